@@ -59,7 +59,7 @@ func (c *cluster) isVoter(via, id env.NodeID) bool {
 }
 
 // filled is a cluster of three with some data and a compacted log, so that a node without a log
-// needs a snapshot. It also returns a follower.
+// needs a snapshot. It also returns a follower that has all the data.
 func filled(t *testing.T) (c *cluster, follower env.NodeID) {
 	c = newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.CompactBytes = 64 << 10 }
@@ -71,7 +71,18 @@ func filled(t *testing.T) (c *cluster, follower env.NodeID) {
 	}
 	leader := c.leader()
 	c.await("the log is compacted", func() bool { return c.group(leader).SnapIndex > 0 })
+	c.catchUp(leader%3 + 1)
 	return c, leader%3 + 1
+}
+
+// catchUp writes a key until a node has applied it from its log. A node that is behind may get a
+// snapshot instead, which looks the same with any older log: as after a crash (REP-13).
+func (c *cluster) catchUp(id env.NodeID) {
+	c.t.Helper()
+	for range 2 { // the second write follows a snapshot that has the first
+		index := c.put(id%3+1, "latest", "v")
+		c.await("it has everything", func() bool { return c.group(id).Applied >= index })
+	}
 }
 
 // requireRejoined waits until a node is a voter again with a new replica id and all the data, and
@@ -180,10 +191,7 @@ func TestOldCopyOfALogIsFoundOut(t *testing.T) {
 	old := filepath.Join(t.TempDir(), "wal")
 	require.NoError(t, os.CopyFS(old, os.DirFS(filepath.Join(dir, "wal"))))
 	c.start(victim, false)
-	for i := range 20 {
-		c.put(victim%3+1, fmt.Sprint("later", i), "v")
-	}
-	c.await("it has everything", func() bool { return c.group(victim).Applied == c.group(victim%3+1).Applied })
+	c.catchUp(victim)
 	c.stop(victim)
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "wal")))
 	require.NoError(t, os.Rename(old, filepath.Join(dir, "wal")))
