@@ -83,6 +83,9 @@ func (m *Machine) commit() error {
 	clear(m.dirty)
 	m.dirty = m.dirty[:0]
 	m.overlay.reset()
+	if len(m.expiries) > 0 {
+		m.expiries = map[string]expiry{}
+	}
 	clear(m.command.Ops[:cap(m.command.Ops)]) // release the entries' memory
 	return err
 }
@@ -131,10 +134,12 @@ func (m *Machine) known(c *Command) bool {
 
 // run executes one command and fills in its result.
 func (m *Machine) run(c *Command, res *Result) error {
-	if c.Kind == CmdAdvance {
+	if c.Kind == CmdAdvance || c.Kind == CmdRaiseLevel && m.Leases().Any {
 		if err := m.separateBatch(); err != nil {
 			return err
 		}
+	}
+	if c.Kind == CmdAdvance {
 		return m.advance(c)
 	}
 	if c.Time > m.meta.logTime {
@@ -226,6 +231,11 @@ func (m *Machine) executePlain(c *Command, res *Result) error {
 	if err := m.check(c, res); err != nil || res.Status != StatusOK {
 		return err
 	}
+	if m.feature.level >= LevelExpiry {
+		if err := m.attachAll(c.Ops, m.restore.version(res.Index)); err != nil {
+			return err
+		}
+	}
 	for i := range c.Ops {
 		if err := m.applyOp(&c.Ops[i], m.restore.version(res.Index), &res.Ops[i]); err != nil {
 			return err
@@ -253,7 +263,7 @@ func (m *Machine) check(c *Command, res *Result) error {
 			res.Ops[i].CondFailed = true
 		}
 	}
-	if err := m.prepare(c, res); err != nil {
+	if err := m.prepare(c, res); err != nil || res.Status == StatusInvalid {
 		return err
 	}
 	fits, err := m.resultFits(c, res)
@@ -330,6 +340,7 @@ func (m *Machine) applyOp(op *Op, version uint64, res *OpResult) error {
 		if err != nil {
 			return err
 		}
+		now.TTL = res.TTL // from prepare
 		*res = now
 	case OpIncrement:
 		m.put(op.Key, res.Value, version) // prepare has made the sum
@@ -337,10 +348,14 @@ func (m *Machine) applyOp(op *Op, version uint64, res *OpResult) error {
 		res.Version = version
 	case OpLeasedPut:
 		m.put(op.Key, op.Value, version)
-		m.attach(op, version)
+		if m.feature.level < LevelExpiry {
+			m.attach(op.Key, m.ownerOf(op), version)
+		}
 		res.Version = version
 	case OpLease, OpKeepLease, OpEndLease:
 		m.applyLease(op)
+	case OpExpire: // prepare found nothing to change
+		return nil
 	default:
 		panic(fmt.Sprintf("machine: operation %d was not refused by the decoder", op.Kind))
 	}

@@ -28,6 +28,7 @@ const (
 	effectDropped
 	effectDecision
 	effectAborted
+	effectTTL
 )
 
 // begin starts an entry after a state with this hash.
@@ -65,6 +66,9 @@ func (h *chain) result(res *Result) {
 		op := &res.Ops[i]
 		h.note(effectOpResult, uint64(op.flags()), op.Version)
 		h.data(op.Value)
+		if op.TTL != 0 {
+			h.note(effectTTL, uint64(op.TTL), 0)
+		}
 	}
 }
 

@@ -38,8 +38,8 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 	}
 	switch r.command.Kind {
 	case CmdApply, CmdCommit:
-		if slices.ContainsFunc(r.command.Ops, func(op Op) bool { return op.Kind == OpIncrement }) {
-			return out, false // only the result has the sum
+		if slices.ContainsFunc(r.command.Ops, func(op Op) bool { return op.Kind == OpIncrement || op.Kind == OpExpire }) {
+			return out, false // only the result has the value
 		}
 		return appendChanges(out, e.Index, e.Index+r.Base, r.command.Ops, nil), true
 	case CmdBeginRestore, CmdRestore, CmdEndRestore, CmdFinish:

@@ -35,9 +35,15 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
+// tagExpiry is Op.Expiry in the first byte of an operation.
+const tagExpiry = 0x80
+
 func appendOp(dst []byte, op *Op) []byte {
-	dst = append(dst, byte(op.Kind)|byte(op.Cond)<<4)
-	dst = canon.AppendString(dst, op.Key)
+	tag := byte(op.Kind) | byte(op.Cond)<<4
+	if op.Expiry {
+		tag |= tagExpiry
+	}
+	dst = canon.AppendString(append(dst, tag), op.Key)
 	switch op.Kind {
 	case OpPut:
 		dst = canon.AppendString(dst, op.Value)
@@ -50,6 +56,8 @@ func appendOp(dst []byte, op *Op) []byte {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
 	case OpLease, OpKeepLease, OpEndLease:
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
+	case OpExpire:
+		dst = binary.AppendUvarint(append(dst, byte(op.If)), uint64(op.TTL))
 	case OpErase, OpGet:
 	}
 	switch op.Cond {
@@ -111,7 +119,7 @@ func decodeCommand(c *Command, b []byte) error {
 
 func decodeOp(op *Op, r *canon.Reader) error {
 	tag := r.Byte()
-	op.Kind, op.Cond = OpKind(tag&15), CondKind(tag>>4)
+	op.Kind, op.Cond, op.Expiry = OpKind(tag&15), CondKind(tag>>4&7), tag&tagExpiry != 0
 	op.Key = text(r)
 	switch op.Kind {
 	case OpPut:
@@ -125,6 +133,8 @@ func decodeOp(op *Op, r *canon.Reader) error {
 		op.Value, op.Lease, op.TTL = text(r), r.Uvarint(), time.Duration(r.Uvarint())
 	case OpLease, OpKeepLease, OpEndLease:
 		op.Lease, op.TTL = r.Uvarint(), time.Duration(r.Uvarint())
+	case OpExpire:
+		op.If, op.TTL = ExpireIf(r.Byte()), time.Duration(r.Uvarint())
 	case OpErase, OpGet:
 	}
 	switch op.Cond {
@@ -137,7 +147,10 @@ func decodeOp(op *Op, r *canon.Reader) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	if op.Kind < OpPut || op.Kind > OpEndLease || op.Cond > CondValue || op.Kind == OpRestore && op.Cond != CondNone {
+	if op.Kind < OpPut || op.Kind > OpExpire || op.Cond > CondValue || op.Kind == OpRestore && op.Cond != CondNone {
+		return errKind
+	}
+	if op.If > AllExpireIfs || op.Expiry && op.Kind != OpPut && op.Kind != OpGet && op.Kind != OpIncrement {
 		return errKind
 	}
 	return nil

@@ -28,6 +28,10 @@ const (
 	OpKeepLease
 	// OpEndLease ends Lease, if it is there. Its keys are deleted soon after.
 	OpEndLease
+	// OpExpire writes the value of Key again, to end after TTL, or never if that is 0. It does
+	// nothing if there is no value, if If does not hold, or if there is no time to remove. It needs
+	// LevelExpiry.
+	OpExpire
 )
 
 // CondKind is the type of a condition on a key.
@@ -51,13 +55,18 @@ const (
 type Op struct {
 	Kind OpKind
 	Cond CondKind
-	Key  []byte
+	// Expiry lets OpPut and OpIncrement keep the time or lease of the key, and OpGet tell it. It
+	// needs LevelExpiry.
+	Expiry bool
+	// If belongs to OpExpire.
+	If  ExpireIf
+	Key []byte
 	// Value is what OpPut and OpRestore write; it may be empty.
 	Value []byte
 	// Version belongs to OpRestore, Delta to OpIncrement.
 	Version uint64
 	Delta   int64
-	// Lease and TTL belong to OpLeasedPut and operations on leases.
+	// Lease and TTL belong to OpLeasedPut and operations on leases, TTL also to OpExpire.
 	Lease uint64
 	TTL   time.Duration
 	// CondVersion and CondValue belong to the CondKind of the same name.

@@ -8,29 +8,49 @@ import (
 
 // Level is the lowest feature level that knows the command, as far as it is above LevelRestore.
 func (c *Command) Level() uint64 {
+	level := uint64(LevelFirst)
 	if c.Kind.ofTxn() {
-		return LevelTxn
-	}
-	if c.Kind > CmdEndRestore {
-		return LevelLeases
+		level = LevelTxn
+	} else if c.Kind > CmdEndRestore {
+		level = LevelLeases
 	}
 	for i := range c.Ops {
-		if c.Ops[i].Kind >= OpIncrement {
-			return LevelLeases
+		switch op := &c.Ops[i]; {
+		case op.Expiry, op.Kind == OpExpire, op.Kind == OpLeasedPut && c.Kind == CmdPrepare:
+			return LevelExpiry
+		case op.Kind >= OpIncrement:
+			level = max(level, LevelLeases)
 		}
 	}
-	return LevelFirst
+	return level
 }
 
-// prepare makes the sums of the increments and looks for the leases, before anything is written: a
-// command with an impossible operation changes nothing. Like all operations these see the writes of
-// earlier ones.
-func (m *Machine) prepare(c *Command, res *Result) error {
+// prepare makes the sums of the increments and looks for leases and times, before anything is
+// written: a command with an impossible operation changes nothing. Like all operations these see
+// the writes of earlier ones.
+func (m *Machine) prepare(c *Command, res *Result) (err error) {
 	if res.Status != StatusOK {
 		return nil
 	}
+	rewritten := 0
 	for i := range c.Ops {
 		op := &c.Ops[i]
+		switch {
+		case op.Kind == OpGet && op.Expiry:
+			if res.Ops[i].TTL, err = m.leftAfter(c.Ops[:i], op.Key); err != nil {
+				return err
+			}
+		case op.Kind == OpExpire:
+			m.missed = c.Kind != CmdPrepare // the log does not have the value
+			if err := m.resolveExpire(c.Ops, res.Ops, i); err != nil {
+				return err
+			}
+			if rewritten += len(op.Value); rewritten > maxRewritten {
+				res.Ops, res.Status = nil, StatusInvalid
+				return nil
+			}
+			continue
+		}
 		if op.Kind < OpIncrement || op.Kind > OpIncrement && m.leaseHolds(c.Ops[:i], op) {
 			continue
 		}
@@ -71,7 +91,7 @@ func (m *Machine) readAfter(ops []Op, results []OpResult, key []byte) (OpResult,
 	return now, nil
 }
 
-// writes reports whether the operation changes its key.
+// writes reports whether the operation changes its key. An OpExpire that does has become a put.
 func (op *Op) writes() bool { return op.Kind != OpGet && op.Kind < OpLease }
 
 // Sum returns the sum of a counter and delta. It fails if the value is no integer in the form that

@@ -15,7 +15,7 @@ func increment(session, seq uint64, key string, delta int64) machine.Command {
 
 func newCounters(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.MaxLevel, 9))
+	r.do(raise(machine.LevelLeases, 9))
 	return r
 }
 

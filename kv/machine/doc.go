@@ -48,6 +48,9 @@
 // Nothing ends between two such commands. A key that was written again does not end with the lease
 // that it had, since its version is another one; the note about it stays until the lease ends.
 //
+// From LevelExpiry on a second record finds that note by the key. Only operations that tell, keep
+// or change a time read it, so plain writes cost nothing more.
+//
 // # Transactions
 //
 // A transaction over several partitions is decided in one of them, its home. The others promise
@@ -105,6 +108,8 @@
 //	        it names is finished.
 //	MACH-17 A promise is finished only by its index, or dropped. Until then its locks hold, also
 //	        after a restart or in a snapshot.
+//	MACH-18 From LevelExpiry on, a key ends as its last write says, also within one command. A write
+//	        that keeps the expiry neither shortens nor prolongs it.
 //
 // A leader whose wall clock is far ahead advances the log time and so expires sessions: their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -23,8 +23,10 @@ const (
 	// kindLease is the lease time without an id, else a lease.
 	kindLease    byte = 0x07
 	kindAttached byte = 0x08
-	kindData     byte = 0x10
-	imageEnd     byte = 0x40
+	// kindExpiry finds the newest record of kindAttached by its key.
+	kindExpiry byte = 0x09
+	kindData   byte = 0x10
+	imageEnd   byte = 0x40
 
 	// Records of the group, outside both images.
 	kindLive  byte = 0x70
@@ -78,6 +80,10 @@ func (l layout) indexed(dst []byte, kind byte, index uint64) []byte {
 // attached is for a key that ends with owner, a lease, or a lease time.
 func (l layout) attached(dst []byte, owner uint64, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(l.key(dst, kindAttached), owner), key...)
+}
+
+func (l layout) expiry(dst, key []byte) []byte {
+	return append(l.key(dst, kindExpiry), key...)
 }
 
 // savedBounds are the bounds [lo, hi) of a session's saved results.

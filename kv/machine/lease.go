@@ -92,18 +92,25 @@ func (m *Machine) leaseHolds(before []Op, op *Op) bool {
 // applyLease executes an operation on a lease.
 func (m *Machine) applyLease(op *Op) {
 	l := m.leases.byID[op.Lease]
+	if op.Kind == OpEndLease {
+		if l.ends == 0 {
+			return
+		}
+		m.leases.overdue = true
+	}
+	m.setLease(op.Lease, m.leaseAfter(l, op))
+}
+
+// leaseAfter returns a lease as an operation on it leaves it.
+func (m *Machine) leaseAfter(l lease, op *Op) lease {
 	switch op.Kind {
 	case OpLease:
 		l.ttl = int64(op.TTL)
 	case OpEndLease:
-		if l.ends != 0 {
-			m.setLease(op.Lease, lease{ttl: l.ttl, ends: min(l.ends, m.leases.clock)})
-			m.leases.overdue = true
-		}
-		return
+		return lease{ttl: l.ttl, ends: min(l.ends, m.leases.clock)}
 	default:
 	}
-	m.setLease(op.Lease, lease{ttl: l.ttl, ends: m.endOf(l.ttl)})
+	return lease{ttl: l.ttl, ends: m.endOf(l.ttl)}
 }
 
 // endOf is the lease time at which something ends that begins now.
@@ -116,14 +123,17 @@ func (m *Machine) setLease(id uint64, l lease) {
 	m.chain.note(effectLease, id, uint64(l.ends))
 }
 
-// attach notes that a version of a key ends with a lease, or by itself.
-func (m *Machine) attach(op *Op, version uint64) {
-	owner := op.Lease
-	if owner == 0 {
-		owner = uint64(m.endOf(int64(op.TTL)))
+// ownerOf is what the key of an OpLeasedPut ends with: its lease, or a lease time.
+func (m *Machine) ownerOf(op *Op) uint64 {
+	return cmp.Or(op.Lease, uint64(m.endOf(int64(op.TTL))))
+}
+
+// attach notes that a version of a key ends with owner.
+func (m *Machine) attach(key []byte, owner, version uint64) {
+	if owner < LeaseBit {
 		m.leases.next = min(m.leases.next, int64(owner))
 	}
-	m.batch.Set(m.keys.attached(nil, owner, op.Key), binary.AppendUvarint(nil, version))
+	m.batch.Set(m.keys.attached(nil, owner, key), binary.AppendUvarint(nil, version))
 	m.chain.note(effectAttach, owner, version)
 }
 
@@ -201,7 +211,11 @@ func (m *Machine) expire(lo, hi uint64, left *int) (locked bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if version, _ := binary.Uvarint(a.record); now.Found && now.Version == version {
+		version, _ := binary.Uvarint(a.record)
+		if err := m.forgetExpiry(a.key[skip:], version); err != nil {
+			return false, err
+		}
+		if now.Found && now.Version == version {
 			m.erase(a.key[skip:])
 			index := m.meta.index + 1
 			m.gone = append(m.gone, Change{Index: index, Key: a.key[skip:], Version: m.restore.version(index), Erased: true})
@@ -288,6 +302,8 @@ func (op *Op) checkLease() error {
 		ok = timed && named
 	case OpKeepLease, OpEndLease:
 		ok = named && op.TTL == 0
+	case OpExpire:
+		ok = timed || op.TTL == 0
 	default:
 	}
 	if !ok {

@@ -21,8 +21,10 @@ const (
 	LevelLeases = 4
 	// LevelTxn has transactions over several partitions.
 	LevelTxn = 5
+	// LevelExpiry tells, keeps and changes the time that a key has left.
+	LevelExpiry = 6
 	// MaxLevel is the highest level that this program supports.
-	MaxLevel = LevelTxn
+	MaxLevel = LevelExpiry
 )
 
 // feature is the group's level with its data. It is the value of the format key, so that an older
@@ -84,9 +86,18 @@ func (m *Machine) raiseLevel(c *Command, res *Result) error {
 		res.Status = StatusInvalid
 		return nil
 	}
+	m.chain.note(effectLevel, to.level, to.cluster)
+	return m.setFeature(to)
+}
+
+// setFeature adds the level to the batch, with the records that it needs.
+func (m *Machine) setFeature(to feature) error {
+	from := m.feature.level
 	m.feature = to
 	m.batch.Set(m.keys.key(nil, kindFormat), to.append(nil))
-	m.chain.note(effectLevel, to.level, to.cluster)
+	if from < LevelExpiry && to.level >= LevelExpiry && m.Leases().Any {
+		return m.indexExpiries()
+	}
 	return nil
 }
 
@@ -97,10 +108,12 @@ func (m *Machine) SetCluster(cluster, level uint64) error {
 	if m.failed != nil {
 		return m.failed
 	}
-	m.feature = feature{level: max(level, m.feature.level), cluster: cluster}
-	b := m.engine.NewBatch()
-	b.Set(m.keys.key(nil, kindFormat), m.feature.append(nil))
-	if err := m.engine.Apply(b); err != nil {
+	m.batch = m.engine.NewBatch()
+	err := m.setFeature(feature{level: max(level, m.feature.level), cluster: cluster})
+	if err == nil {
+		err = m.engine.Apply(m.batch)
+	}
+	if m.batch, m.expiries = nil, map[string]expiry{}; err != nil {
 		return m.fail(fmt.Errorf("change the cluster: %w", err))
 	}
 	return nil

@@ -63,6 +63,8 @@ func (t *txns) blocks(ops []Op) bool {
 		op := &ops[i]
 		if l := t.locks[string(op.Key)]; l.written && op.Kind < OpLease || l.read > 0 && op.writes() {
 			return true
+		} else if op.Kind == OpExpire && l != (lock{}) {
+			return true
 		}
 	}
 	return false

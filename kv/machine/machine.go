@@ -42,6 +42,7 @@ type Machine struct {
 	// The rest is scratch space of Apply.
 	batch    env.Batch
 	overlay  overlay
+	expiries map[string]expiry // those that the batch writes
 	chain    chain
 	command  Command
 	results  []OpResult // unused rest of the current block of results
@@ -96,6 +97,7 @@ func newMachine(keys layout, engine env.Engine, limits Limits) *Machine {
 		feature:  feature{level: LevelFirst},
 		sessions: table{byID: make(map[uint64]*session)},
 		overlay:  overlay{newest: make(map[uint64]int32)},
+		expiries: map[string]expiry{},
 	}
 }
 

@@ -1,9 +1,11 @@
 package machine_test
 
 import (
+	"cmp"
 	"maps"
 	"math/big"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -17,9 +19,8 @@ type model struct {
 	sessions []*modelSession // in order of last activity
 	now      int64
 
-	leased   int64 // lease time
-	leases   map[uint64]modelLease
-	attached []modelAttached
+	leased int64 // lease time
+	leases map[uint64]modelLease
 
 	restore             uint64 // id
 	restoring, restored bool
@@ -29,18 +30,13 @@ type model struct {
 type modelValue struct {
 	value   string
 	version uint64
+	// It ends with a lease, or at a lease time, unless both are 0.
+	lease uint64
+	ends  int64
 }
 
 // modelLease ends at a lease time.
 type modelLease struct{ ttl, ends int64 }
-
-// modelAttached is a version of a key that ends with a lease, or at a lease time.
-type modelAttached struct {
-	key     string
-	version uint64
-	lease   uint64
-	ends    int64
-}
 
 type modelSession struct {
 	id     uint64
@@ -69,7 +65,7 @@ func (m *model) special(index uint64, c *machine.Command) machine.Status {
 		m.restore, m.restoring, m.begun = c.Session, true, index
 	case c.Kind == machine.CmdRestore:
 		for _, op := range c.Ops {
-			m.data[string(op.Key)] = modelValue{string(op.Value), op.Version}
+			m.data[string(op.Key)] = modelValue{value: string(op.Value), version: op.Version}
 		}
 	case c.Kind == machine.CmdEndRestore:
 		m.restoring, m.restored = false, true
@@ -167,15 +163,44 @@ func (m *model) look(key []byte) machine.OpResult {
 func (m *model) advance(elapsed int64) {
 	m.leased += elapsed
 	maps.DeleteFunc(m.leases, func(_ uint64, l modelLease) bool { return l.ends <= m.leased })
-	m.attached = slices.DeleteFunc(m.attached, func(a modelAttached) bool {
-		if _, there := m.leases[a.lease]; there || a.lease == 0 && a.ends > m.leased {
-			return false
-		}
-		if m.data[a.key].version == a.version {
-			delete(m.data, a.key)
-		}
-		return true
+	maps.DeleteFunc(m.data, func(_ string, v modelValue) bool {
+		_, there := m.leases[v.lease]
+		return v.lease != 0 && !there || v.ends != 0 && v.ends <= m.leased
 	})
+}
+
+func (m *model) left(key []byte) time.Duration {
+	v := m.data[string(key)]
+	if v.lease != 0 {
+		v.ends = m.leases[v.lease].ends
+	} else if v.ends == 0 {
+		return 0
+	}
+	return time.Duration(max(v.ends-m.leased-1e9, 1e6))
+}
+
+// store writes a value, which ends as the operation says.
+func (m *model) store(op *machine.Op, value string, version uint64) {
+	v := modelValue{lease: op.Lease}
+	if op.Expiry {
+		v = m.data[string(op.Key)]
+	} else if op.TTL != 0 {
+		v.ends = m.leased + int64(op.TTL) + 1e9
+	}
+	v.value, v.version = value, version
+	m.data[string(op.Key)] = v
+}
+
+func (m *model) expire(op *machine.Op, version uint64) machine.OpResult {
+	const never = time.Duration(1 << 62)
+	is, from, to := m.look(op.Key), cmp.Or(m.left(op.Key), never), cmp.Or(op.TTL, never)
+	if !is.Found || from == never && to == never ||
+		op.If&machine.IfNoTTL != 0 && from != never || op.If&machine.IfTTL != 0 && from == never ||
+		op.If&machine.IfLonger != 0 && to <= from || op.If&machine.IfShorter != 0 && to >= from {
+		return machine.OpResult{Found: is.Found}
+	}
+	m.store(op, string(is.Value), version)
+	return machine.OpResult{Found: true, Applied: true, Version: version}
 }
 
 // lease executes an operation on a lease, and reports whether that is possible.
@@ -228,22 +253,32 @@ func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machi
 	if status != machine.StatusOK {
 		return status, out
 	}
-	before, leases, attached := maps.Clone(m.data), maps.Clone(m.leases), slices.Clone(m.attached)
+	return m.executeAll(index, ops, out)
+}
+
+// executeAll executes operations whose conditions hold.
+func (m *model) executeAll(index uint64, ops []machine.Op, out []machine.OpResult) (machine.Status, []machine.OpResult) {
+	before, leases := maps.Clone(m.data), maps.Clone(m.leases)
 	undo := func() (machine.Status, []machine.OpResult) {
-		m.data, m.leases, m.attached = before, leases, attached
+		m.data, m.leases = before, leases
 		return machine.StatusConditionFailed, make([]machine.OpResult, len(ops))
 	}
 	for i, op := range ops {
 		is := m.look(op.Key)
 		switch op.Kind {
 		case machine.OpPut:
-			m.data[string(op.Key)] = modelValue{string(op.Value), index}
+			m.store(&op, string(op.Value), index)
 			out[i] = machine.OpResult{Version: index}
 		case machine.OpErase:
 			delete(m.data, string(op.Key))
 			out[i] = machine.OpResult{Found: is.Found, Version: index}
 		case machine.OpGet:
-			out[i] = is
+			if out[i] = is; op.Expiry {
+				out[i].TTL = m.left(op.Key)
+			}
+		case machine.OpExpire:
+			out[i] = m.expire(&op, index)
+			continue
 		case machine.OpIncrement:
 			sum := new(big.Int)
 			if _, ok := sum.SetString(string(is.Value), 10); is.Found && !ok || is.Found && sum.String() != string(is.Value) || !sum.IsInt64() ||
@@ -253,7 +288,7 @@ func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machi
 				out[i] = is
 				return status, out
 			}
-			m.data[string(op.Key)] = modelValue{sum.String(), index}
+			m.store(&op, sum.String(), index)
 			out[i] = machine.OpResult{Version: index, Value: []byte(sum.String())}
 		}
 		if op.Kind >= machine.OpLeasedPut {
@@ -264,12 +299,11 @@ func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machi
 				return status, out
 			}
 			if op.Kind == machine.OpLeasedPut {
-				m.data[string(op.Key)] = modelValue{string(op.Value), index}
-				m.attached = append(m.attached, modelAttached{string(op.Key), index, op.Lease, m.leased + int64(op.TTL) + 1e9})
+				m.store(&op, string(op.Value), index)
 				out[i] = machine.OpResult{Version: index}
 			}
 		}
 		out[i].Applied = true
 	}
-	return status, out
+	return machine.StatusOK, out
 }

@@ -50,6 +50,8 @@ func (r *record) check(index uint64, restored *restore) error {
 		return err
 	case kindAttached:
 		return r.checkAttached(restored.version(index))
+	case kindExpiry:
+		return r.checkExpiry(restored.version(index))
 	case kindData:
 		return r.checkData(restored.version(index))
 	}

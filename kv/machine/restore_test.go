@@ -181,12 +181,12 @@ func TestVersionsNeverGoBack(t *testing.T) {
 					c.Ops[0].Cond, c.Ops[0].CondVersion = machine.CondVersion, was.version
 				}
 				l.wrote(key, l.do(c))
-				l.present[key] = modelValue{fmt.Sprint(i), l.newest[key]}
+				l.present[key] = modelValue{value: fmt.Sprint(i), version: l.newest[key]}
 			}
 			for key, want := range l.present {
 				is, err := l.m.Get([]byte(key))
 				require.NoError(t, err)
-				require.Equal(t, want, modelValue{string(is.Value), is.Version})
+				require.Equal(t, want, modelValue{value: string(is.Value), version: is.Version})
 			}
 		}
 		requireIntact(t, l.e)

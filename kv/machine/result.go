@@ -1,6 +1,9 @@
 package machine
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // Status is the outcome of a command. With any but StatusOK no key was changed.
 type Status uint8
@@ -72,8 +75,8 @@ func (s Status) String() string {
 
 // OpResult is the result of one Op, or of a read.
 type OpResult struct {
-	// Found: for OpGet, whether there is a value; for OpErase, whether there was one; with
-	// CondFailed, whether the key has one. OpPut does not set it.
+	// Found: for OpGet and OpExpire, whether there is a value; for OpErase, whether there was one;
+	// with CondFailed, whether the key has one. OpPut does not set it.
 	Found bool
 	// Applied: the operation was executed.
 	Applied bool
@@ -86,6 +89,8 @@ type OpResult struct {
 	// Value is the value that was read, or the sum of OpIncrement. It may share memory with the
 	// entries given to Apply.
 	Value []byte
+	// TTL, for OpGet with Expiry, is how long the key has left: 0 if it does not expire.
+	TTL time.Duration
 }
 
 // Result is the result of one log entry.

@@ -2,13 +2,14 @@ package machine
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
 // A saved result is the response to a command of a session, kept until the client acknowledges it.
 // Its encoding: status, number of operations, then for each a byte of flags and, as these say,
-// version and value.
+// version, value and time.
 
 const (
 	flagFound byte = 1 << iota
@@ -18,6 +19,7 @@ const (
 	flagOwnVersion
 	flagVersion
 	flagValue
+	flagTTL
 )
 
 // inlineResult is the maximum size of a saved result in memory and in its session's record; a
@@ -67,12 +69,18 @@ func appendSaved(dst []byte, res *Result, own uint64) []byte {
 		if op.Value != nil {
 			f |= flagValue
 		}
+		if op.TTL != 0 {
+			f |= flagTTL
+		}
 		dst = append(dst, f)
 		if f&flagVersion != 0 {
 			dst = binary.AppendUvarint(dst, op.Version)
 		}
 		if f&flagValue != 0 {
 			dst = canon.AppendString(dst, op.Value)
+		}
+		if f&flagTTL != 0 {
+			dst = binary.AppendUvarint(dst, uint64(op.TTL))
 		}
 	}
 	return dst
@@ -99,6 +107,9 @@ func decodeSaved(res *Result, b []byte, own uint64) error {
 		}
 		if f&flagValue != 0 {
 			op.Value = text(&r)
+		}
+		if f&flagTTL != 0 {
+			op.TTL = time.Duration(r.Uvarint())
 		}
 	}
 	return r.Done()

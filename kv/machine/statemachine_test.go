@@ -104,6 +104,7 @@ func drawOp(t *rapid.T, index uint64, raised bool) machine.Op {
 	if raised {
 		drawCounter(t, &op)
 		drawLeased(t, &op)
+		drawExpiry(t, &op)
 	}
 	switch op.Cond {
 	case machine.CondVersion:
@@ -145,6 +146,18 @@ func drawLeased(t *rapid.T, op *machine.Op) {
 	}
 	if kind == 0 || op.Kind == machine.OpLease {
 		op.TTL = time.Duration(rapid.IntRange(1, 3).Draw(t, "ttl")) * time.Second
+	}
+}
+
+// drawExpiry lets some operations tell, keep or change the time of their key.
+func drawExpiry(t *rapid.T, op *machine.Op) {
+	switch rapid.IntRange(0, 5).Draw(t, "expiry") {
+	case 0, 1, 2:
+		op.Expiry = op.Kind == machine.OpPut || op.Kind == machine.OpGet || op.Kind == machine.OpIncrement
+	case 3:
+		*op = machine.Op{Kind: machine.OpExpire, Key: op.Key, Cond: op.Cond}
+		op.TTL = time.Duration(rapid.IntRange(0, 3).Draw(t, "ttl")) * time.Second
+		op.If = machine.ExpireIf(max(0, rapid.IntRange(-10, 15).Draw(t, "if")))
 	}
 }
 

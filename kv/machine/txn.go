@@ -107,7 +107,7 @@ func (m *Machine) runTxn(c *Command, res *Result) error {
 	case CmdPrepare:
 		return m.prepareTxn(c, res)
 	case CmdFinish:
-		m.finishTxn(c, res)
+		return m.finishTxn(c, res)
 	case CmdDrop:
 		m.dropTxn(c)
 	case CmdCommit:
@@ -157,6 +157,7 @@ func (m *Machine) prepareTxn(c *Command, res *Result) error {
 		return err
 	}
 	p.ops, p.results = cloneOps(c.Ops), cloneResults(res.Ops)
+	p.size = c.size() // with the values of OpExpire, as after a restart
 	if old != nil {
 		m.batch.Delete(m.keys.indexed(nil, kindPromise, old.index))
 		m.chain.note(effectDropped, old.index, 0)
@@ -185,28 +186,32 @@ func (m *Machine) promiseResults(ops []Op, res *Result) error {
 			} else if slices.ContainsFunc(ops[:i], func(o Op) bool { return o.writes() && bytes.Equal(o.Key, op.Key) }) {
 				now.Version = version
 			}
+			now.TTL = r.TTL
 			*r = now
 		}
 		if op.writes() {
 			r.Version = version
 		}
-		r.Applied = true
+		r.Applied = op.Kind != OpExpire
 	}
 	return nil
 }
 
 // finishTxn executes CmdFinish: what was promised, if it has not been done. The home has committed
 // the transaction.
-func (m *Machine) finishTxn(c *Command, res *Result) {
+func (m *Machine) finishTxn(c *Command, res *Result) error {
 	res.Changes = noChanges
 	p := m.txns.promises[c.Txn.Index]
 	if p == nil {
-		return
+		return nil
 	}
 	version := m.restore.version(p.index)
+	if err := m.attachAll(p.ops, version); err != nil {
+		return err
+	}
 	for i := range p.ops {
 		switch op := &p.ops[i]; op.Kind {
-		case OpPut:
+		case OpPut, OpLeasedPut:
 			m.put(op.Key, op.Value, version)
 		case OpIncrement:
 			m.put(op.Key, p.results[i].Value, version)
@@ -219,6 +224,7 @@ func (m *Machine) finishTxn(c *Command, res *Result) {
 		res.Changes = &changes
 	}
 	m.removePromise(p)
+	return nil
 }
 
 func (m *Machine) removePromise(p *promise) {
@@ -377,7 +383,7 @@ func (c *Command) validTxn() bool {
 	t := c.Txn
 	switch c.Kind {
 	case CmdPrepare:
-		return t.Home != 0 && c.Session != 0 && c.Seq != 0 && !slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Kind > OpIncrement })
+		return t.Home != 0 && c.Session != 0 && c.Seq != 0 && !slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Lease != 0 })
 	case CmdCommit:
 		return c.Session != 0 && c.Seq != 0
 	case CmdSettle:

@@ -17,7 +17,7 @@ const home raft.GroupID = 9
 // newTxnRig is a rig at the feature level of transactions.
 func newTxnRig(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
-	require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.LevelTxn, Session: 5}).Status)
+	require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5}).Status)
 	return r
 }
 
@@ -176,6 +176,7 @@ func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
 				Kind: rapid.SampledFrom([]machine.OpKind{machine.OpPut, machine.OpErase, machine.OpGet, machine.OpIncrement}).Draw(t, "kind"),
 				Key:  []byte{byte('a' + rapid.IntRange(0, 4).Draw(t, "key"))}, Value: []byte("5"), Delta: 2,
 			})
+			drawExpiry(t, &ops[len(ops)-1])
 		}
 		return ops
 	}
@@ -209,7 +210,7 @@ func TestTransactionsSurviveRestarts(t *testing.T) {
 		var log []raft.Entry
 		session := uint64(0)
 		for n := range rapid.IntRange(5, 60).Draw(rt, "entries") {
-			c := machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.LevelTxn, Session: 5}
+			c := machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5}
 			if n == 1 {
 				c = machine.Command{Kind: machine.CmdOpenSession}
 			} else if n > 1 {

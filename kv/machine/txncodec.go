@@ -78,7 +78,8 @@ func (c *Command) size() (n int) {
 func cloneOps(ops []Op) []Op {
 	out := make([]Op, len(ops))
 	for i := range ops {
-		out[i] = Op{Kind: ops[i].Kind, Key: bytes.Clone(ops[i].Key), Value: bytes.Clone(ops[i].Value), Delta: ops[i].Delta}
+		op := &ops[i]
+		out[i] = Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL}
 	}
 	return out
 }
