@@ -41,6 +41,7 @@ const (
 	KindBeginLease  = core.BeginLease
 	KindKeepLease   = core.KeepLease
 	KindEndLease    = core.EndLease
+	KindExpire      = core.Expire
 
 	KindRequireVersion = core.RequireVersion
 	KindRequireValue   = core.RequireValue
@@ -54,6 +55,7 @@ const (
 	withStale Option = 1 << iota
 	withoutSession
 	withFollower
+	withKeepTTL
 )
 
 // WithStale lets any replica answer a read from its local state, which may be out of date: see
@@ -70,15 +72,30 @@ func WithFollower() Option { return withFollower }
 // is not retried once it may have been applied, so that more outcomes are unknown.
 func WithoutSession() Option { return withoutSession }
 
+// WithKeepTTL lets a write or an increment leave the key its time or lease, which it otherwise
+// loses.
+func WithKeepTTL() Option { return withKeepTTL }
+
 // Put stores value under key. Result.Version is the new version.
 func (c *Client) Put(ctx context.Context, key, value []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Put, Key: key, Value: value}, opts)
 }
 
 // PutWithTTL stores value under key for a time: it is deleted soon after, but never before. Writing
-// the key again ends that.
+// the key again ends that, unless WithKeepTTL is given.
 func (c *Client) PutWithTTL(ctx context.Context, key, value []byte, ttl time.Duration, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Put, Key: key, Value: value, TTL: ttl}, opts)
+}
+
+// TTL is Get, and also sets Result.TTL: how long the key has left, 0 if it does not expire.
+func (c *Client) TTL(ctx context.Context, key []byte, opts ...Option) (Result, error) {
+	return c.do(ctx, &Op{Kind: core.Get, Key: key, ReadTTL: true}, opts)
+}
+
+// Expire lets key end after ttl, or never if that is 0. It keeps its value and gets a new version.
+// Result.Found tells whether it exists.
+func (c *Client) Expire(ctx context.Context, key []byte, ttl time.Duration, opts ...Option) (Result, error) {
+	return c.do(ctx, &Op{Kind: core.Expire, Key: key, TTL: ttl}, opts)
 }
 
 // Get reads key, linearizably unless WithStale is given (also WithFollower). Result.Found tells
@@ -172,6 +189,7 @@ func (c *Client) do(ctx context.Context, op *Op, opts []Option) (Result, error) 
 		op.Stale = op.Stale || o&withStale != 0
 		op.Follower = op.Follower || o&withFollower != 0
 		op.NoSession = op.NoSession || o&withoutSession != 0
+		op.KeepTTL = op.KeepTTL || o&withKeepTTL != 0
 	}
 	if err := ctx.Err(); err != nil {
 		return Result{}, c.errorOf(&core.Error{Kind: op.Kind, Outcome: Failed, Reason: core.ReasonCanceled, LastEndpoint: -1}, err)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,9 +153,25 @@ func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
 // Put stores value under key.
 func (tx *Tx) Put(key, value []byte) { tx.state.Put(key, value, 0) }
 
-// PutWithTTL stores value under key for a time, as Client.PutWithTTL does. All such keys of a
-// transaction must be in one partition.
+// PutWithTTL stores value under key for a time, as Client.PutWithTTL does.
 func (tx *Tx) PutWithTTL(key, value []byte, ttl time.Duration) { tx.state.Put(key, value, ttl) }
+
+// PutKeepTTL stores value under key, which keeps its time or lease.
+func (tx *Tx) PutKeepTTL(key, value []byte) { tx.state.PutKeepTTL(key, value) }
+
+// TTL returns how long key has left, 0 if it does not exist or does not expire.
+func (tx *Tx) TTL(key []byte) (time.Duration, error) {
+	if ttl, known := tx.state.TTL(key); known {
+		return ttl, nil
+	}
+	res, err := tx.client.TTL(tx.ctx, key)
+	if err != nil {
+		tx.failed = cmp.Or(tx.failed, err)
+		return 0, err
+	}
+	tx.state.ReadTTL(key, &res.ItemResult)
+	return res.TTL, nil
+}
 
 // Erase deletes key.
 func (tx *Tx) Erase(key []byte) { tx.state.Erase(key) }

@@ -172,7 +172,7 @@ const (
 	RequestKind_WATCH RequestKind = 14
 	// TXN is a WRITE whose ops may be in different partitions. partition, session and seq belong to one
 	// of them, the home of the transaction, whose leader coordinates it. It needs a session and feature
-	// level 5. Keys that end with a lease must be in the home.
+	// level 5. Keys that end with a lease must be in the home, and below level 6 those with a time.
 	RequestKind_TXN RequestKind = 20
 )
 
@@ -262,31 +262,48 @@ const (
 	OpKind_LEASE      OpKind = 6
 	OpKind_KEEP_LEASE OpKind = 7
 	OpKind_END_LEASE  OpKind = 8
+	// What follows needs feature level 6. PUT_KEEP_TTL and INCREMENT_KEEP_TTL leave the key its time or
+	// lease, which PUT and INCREMENT remove. GET_TTL is a GET whose result has ttl_ms.
+	OpKind_PUT_KEEP_TTL       OpKind = 9
+	OpKind_INCREMENT_KEEP_TTL OpKind = 10
+	OpKind_GET_TTL            OpKind = 11
+	// EXPIRE writes the key's value again, to end after ttl_ms, or never if that is 0. It is not applied,
+	// though the rest of the request is, if there is no value, no time to remove, or expire_if does not
+	// hold.
+	OpKind_EXPIRE OpKind = 12
 )
 
 // Enum value maps for OpKind.
 var (
 	OpKind_name = map[int32]string{
-		0: "OP_UNSPECIFIED",
-		1: "PUT",
-		2: "ERASE",
-		3: "GET",
-		4: "INCREMENT",
-		5: "LEASED_PUT",
-		6: "LEASE",
-		7: "KEEP_LEASE",
-		8: "END_LEASE",
+		0:  "OP_UNSPECIFIED",
+		1:  "PUT",
+		2:  "ERASE",
+		3:  "GET",
+		4:  "INCREMENT",
+		5:  "LEASED_PUT",
+		6:  "LEASE",
+		7:  "KEEP_LEASE",
+		8:  "END_LEASE",
+		9:  "PUT_KEEP_TTL",
+		10: "INCREMENT_KEEP_TTL",
+		11: "GET_TTL",
+		12: "EXPIRE",
 	}
 	OpKind_value = map[string]int32{
-		"OP_UNSPECIFIED": 0,
-		"PUT":            1,
-		"ERASE":          2,
-		"GET":            3,
-		"INCREMENT":      4,
-		"LEASED_PUT":     5,
-		"LEASE":          6,
-		"KEEP_LEASE":     7,
-		"END_LEASE":      8,
+		"OP_UNSPECIFIED":     0,
+		"PUT":                1,
+		"ERASE":              2,
+		"GET":                3,
+		"INCREMENT":          4,
+		"LEASED_PUT":         5,
+		"LEASE":              6,
+		"KEEP_LEASE":         7,
+		"END_LEASE":          8,
+		"PUT_KEEP_TTL":       9,
+		"INCREMENT_KEEP_TTL": 10,
+		"GET_TTL":            11,
+		"EXPIRE":             12,
 	}
 )
 
@@ -613,8 +630,11 @@ type Op struct {
 	Delta int64 `protobuf:"zigzag64,40,opt,name=delta,proto3" json:"delta,omitempty"`
 	// lease is the id of a lease, which the client draws at random, with the highest bit set.
 	Lease uint64 `protobuf:"fixed64,41,opt,name=lease,proto3" json:"lease,omitempty"`
-	// ttl_ms, for LEASE and LEASED_PUT, is a time in milliseconds.
-	TtlMs         uint64 `protobuf:"varint,42,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	// ttl_ms, for LEASE, LEASED_PUT and EXPIRE, is a time in milliseconds.
+	TtlMs uint64 `protobuf:"varint,42,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	// expire_if, for EXPIRE, is a sum of conditions. 1: the key does not expire. 2: it does. 4: it will
+	// last longer than before. 8: less long.
+	ExpireIf      uint32 `protobuf:"varint,43,opt,name=expire_if,json=expireIf,proto3" json:"expire_if,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -719,6 +739,13 @@ func (x *Op) GetTtlMs() uint64 {
 	return 0
 }
 
+func (x *Op) GetExpireIf() uint32 {
+	if x != nil {
+		return x.ExpireIf
+	}
+	return 0
+}
+
 type OpResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// found tells whether the key had a value, before the op if it is a put or an erase. It is only
@@ -728,7 +755,9 @@ type OpResult struct {
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Value   []byte `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	// applied is set if the op changed the store.
-	Applied       bool `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
+	Applied bool `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
+	// ttl_ms, for GET_TTL, is how long the key has left, to about a second; 0 if it does not expire.
+	TtlMs         uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -789,6 +818,13 @@ func (x *OpResult) GetApplied() bool {
 		return x.Applied
 	}
 	return false
+}
+
+func (x *OpResult) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
 }
 
 type Request struct {
@@ -5264,7 +5300,7 @@ var File_kv_kvpb_kvpb_proto protoreflect.FileDescriptor
 
 const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
-	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\xa0\x02\n" +
+	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\xbd\x02\n" +
 	"\x02Op\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.holdfast.v1.OpKindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -5276,12 +5312,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x14 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05delta\x18( \x01(\x12R\x05delta\x12\x14\n" +
 	"\x05lease\x18) \x01(\x06R\x05lease\x12\x15\n" +
-	"\x06ttl_ms\x18* \x01(\x04R\x05ttlMs\"j\n" +
+	"\x06ttl_ms\x18* \x01(\x04R\x05ttlMs\x12\x1b\n" +
+	"\texpire_if\x18+ \x01(\rR\bexpireIf\"\x81\x01\n" +
 	"\bOpResult\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
-	"\aapplied\x18\x04 \x01(\bR\aapplied\"\xc1\x05\n" +
+	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xc1\x05\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -5711,7 +5749,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\vRESTORE_PUT\x10\f\x12\x0f\n" +
 	"\vRESTORE_END\x10\r\x12\t\n" +
 	"\x05WATCH\x10\x0e\x12\a\n" +
-	"\x03TXN\x10\x14*\x82\x01\n" +
+	"\x03TXN\x10\x14*\xc5\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +
@@ -5723,7 +5761,13 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05LEASE\x10\x06\x12\x0e\n" +
 	"\n" +
 	"KEEP_LEASE\x10\a\x12\r\n" +
-	"\tEND_LEASE\x10\b*?\n" +
+	"\tEND_LEASE\x10\b\x12\x10\n" +
+	"\fPUT_KEEP_TTL\x10\t\x12\x16\n" +
+	"\x12INCREMENT_KEEP_TTL\x10\n" +
+	"\x12\v\n" +
+	"\aGET_TTL\x10\v\x12\n" +
+	"\n" +
+	"\x06EXPIRE\x10\f*?\n" +
 	"\tCondition\x12\b\n" +
 	"\x04NONE\x10\x00\x12\n" +
 	"\n" +

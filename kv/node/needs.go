@@ -17,13 +17,27 @@ func needs(req *kvpb.Request) (what string, level uint64) {
 	}
 	for _, op := range req.Ops {
 		switch {
+		case op.Kind > kvpb.OpKind_END_LEASE:
+			return usingTTL, machine.LevelExpiry
 		case op.Kind == kvpb.OpKind_INCREMENT:
-			return "an increment", machine.LevelLeases
+			what, level = "an increment", machine.LevelLeases
 		case op.Kind > kvpb.OpKind_INCREMENT:
-			return "a key that expires", machine.LevelLeases
+			what, level = "a key that expires", machine.LevelLeases
 		}
 	}
-	return "", 0
+	return what, level
+}
+
+const usingTTL = "reading, keeping or changing the time of a key"
+
+// belowLevel refuses a request for which its group does not have the feature level.
+func (q *request) belowLevel(what string, needed, level uint64) {
+	if q.node.level() >= needed || q.node.levels.isFounding() {
+		q.refuse(kvpb.Code_UNAVAILABLE, "the partition is about to reach the feature level of the cluster: try again")
+		return
+	}
+	q.refuse(kvpb.Code_INVALID, fmt.Sprintf("%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
+		what, needed, level))
 }
 
 // supports refuses a write unless the group has the feature level for it when the command is
@@ -39,8 +53,7 @@ func (q *request) supports(what string, needed uint64) bool {
 	case !known:
 		q.refuse(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
 	default:
-		q.refuse(kvpb.Code_INVALID, fmt.Sprintf("%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
-			what, needed, level))
+		q.belowLevel(what, needed, level)
 	}
 	return false
 }
@@ -52,6 +65,12 @@ func checkLease(op *kvpb.Op) string {
 	switch {
 	case op.Kind < kvpb.OpKind_LEASED_PUT:
 		return ""
+	case op.Kind == kvpb.OpKind_EXPIRE && (op.TtlMs > most || op.Lease != 0 || op.ExpireIf > uint32(machine.AllExpireIfs)):
+		return fmt.Sprintf("EXPIRE has a time of 0 to %d ms, conditions up to %d, and no lease", most, machine.AllExpireIfs)
+	case op.Kind == kvpb.OpKind_EXPIRE, op.Kind > kvpb.OpKind_END_LEASE && op.TtlMs == 0 && op.Lease == 0:
+		return ""
+	case op.Kind > kvpb.OpKind_END_LEASE:
+		return "an operation that keeps or reads the time of a key has no time or lease of its own"
 	case timed && (op.TtlMs == 0 || op.TtlMs > most):
 		return fmt.Sprintf("the time is %d ms, allowed are 1 to %d", op.TtlMs, most)
 	case !timed && op.TtlMs != 0:
@@ -82,7 +101,7 @@ func impossible(req *kvpb.Request, res *machine.Result) string {
 		op, is := req.Ops[i], &res.Ops[i]
 		switch {
 		case !is.CondFailed || !conditionHolds(op, is):
-		case op.Kind == kvpb.OpKind_INCREMENT:
+		case opKinds[op.Kind] == machine.OpIncrement:
 			return machine.Uncounted(op.Key, is.Value)
 		case op.Kind == kvpb.OpKind_LEASE:
 			return "the lease has ended, or the partition has too many"

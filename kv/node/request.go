@@ -23,6 +23,8 @@ type request struct {
 	more   bool
 	erased uint64
 	err    error
+	// lowLevel is the feature level of the state, if it is too low for the read.
+	lowLevel uint64
 
 	// size is that of a write's keys and values; passing is set while a large write is proposed.
 	size    int
@@ -177,11 +179,11 @@ func checkOp(op *kvpb.Op, kind kvpb.RequestKind, limits *machine.Limits) string 
 	case len(op.Value) > limits.MaxValue || len(op.CondValue) > limits.MaxValue:
 		return fmt.Sprintf("a value has %d bytes, the limit is %d: split it over several keys",
 			max(len(op.Value), len(op.CondValue)), limits.MaxValue)
-	case kind == kvpb.RequestKind_READ && op.Kind != kvpb.OpKind_GET:
+	case kind == kvpb.RequestKind_READ && op.Kind != kvpb.OpKind_GET && op.Kind != kvpb.OpKind_GET_TTL:
 		return "a read request only has GET operations"
 	case kind == kvpb.RequestKind_READ && op.Cond != kvpb.Condition_NONE:
 		return "a read request has no conditions: send the GET in a write request"
-	case op.Kind < kvpb.OpKind_PUT || op.Kind > kvpb.OpKind_END_LEASE:
+	case op.Kind < kvpb.OpKind_PUT || op.Kind > kvpb.OpKind_EXPIRE:
 		return fmt.Sprintf("unknown operation kind %d", op.Kind)
 	case op.Cond < kvpb.Condition_NONE || op.Cond > kvpb.Condition_VALUE_IS:
 		return fmt.Sprintf("unknown condition %d", op.Cond)
@@ -198,6 +200,8 @@ var (
 		kvpb.OpKind_PUT: machine.OpPut, kvpb.OpKind_ERASE: machine.OpErase, kvpb.OpKind_GET: machine.OpGet,
 		kvpb.OpKind_INCREMENT: machine.OpIncrement, kvpb.OpKind_LEASED_PUT: machine.OpLeasedPut,
 		kvpb.OpKind_LEASE: machine.OpLease, kvpb.OpKind_KEEP_LEASE: machine.OpKeepLease, kvpb.OpKind_END_LEASE: machine.OpEndLease,
+		kvpb.OpKind_PUT_KEEP_TTL: machine.OpPut, kvpb.OpKind_INCREMENT_KEEP_TTL: machine.OpIncrement, kvpb.OpKind_GET_TTL: machine.OpGet,
+		kvpb.OpKind_EXPIRE: machine.OpExpire,
 	}
 	conditions = [...]machine.CondKind{
 		kvpb.Condition_NONE: machine.CondNone, kvpb.Condition_ABSENT: machine.CondAbsent,
@@ -232,6 +236,7 @@ func machineOps(ops []*kvpb.Op) []machine.Op {
 		out[i] = machine.Op{
 			Kind: opKinds[op.Kind], Key: op.Key, Value: op.Value, Delta: op.Delta,
 			Lease: op.Lease, TTL: time.Duration(op.TtlMs) * time.Millisecond,
+			Expiry: op.Kind >= kvpb.OpKind_PUT_KEEP_TTL && op.Kind <= kvpb.OpKind_GET_TTL, If: machine.ExpireIf(op.ExpireIf),
 			Cond: conditions[op.Cond], CondVersion: op.CondVersion, CondValue: op.CondValue,
 		}
 	}

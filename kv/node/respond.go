@@ -85,6 +85,14 @@ func (q *request) Read(m *machine.Machine) (size int) {
 			return size
 		}
 		size += len(q.values[i].Value)
+		if op.Kind != kvpb.OpKind_GET_TTL {
+			continue
+		}
+		if m.Level() < machine.LevelExpiry {
+			q.lowLevel = m.Level()
+		} else if q.values[i].TTL, q.err = m.TTL(op.Key); q.err != nil {
+			return size
+		}
 	}
 	return size
 }
@@ -109,6 +117,10 @@ func (q *request) ReadDone(index uint64) {
 	if q.err != nil {
 		q.refuse(kvpb.Code_UNAVAILABLE, fmt.Sprintf("node %d could not read its storage: %v", q.node.cfg.ID, q.err))
 		q.node.Fail(fmt.Errorf("reading the storage engine: %w", q.err))
+		return
+	}
+	if q.lowLevel != 0 {
+		q.belowLevel(usingTTL, machine.LevelExpiry, q.lowLevel)
 		return
 	}
 	if message := q.unreadable(); message != "" {
@@ -179,6 +191,7 @@ func results(ops []machine.OpResult) []*kvpb.OpResult {
 	for i := range ops {
 		b := &backing[i]
 		b.Found, b.Applied, b.Version, b.Value = ops[i].Found, ops[i].Applied, ops[i].Version, ops[i].Value
+		b.TtlMs = uint64(ops[i].TTL / time.Millisecond)
 		out[i] = b
 	}
 	return out

@@ -26,6 +26,15 @@ func (n *Node) beginTxn(q *request) {
 	case !q.supports("a transaction over several partitions", machine.LevelTxn):
 		return
 	}
+	for i, p := range parts {
+		c := machine.Command{Kind: machine.CmdPrepare, Ops: p.Ops}
+		if i == 0 {
+			c.Kind = machine.CmdCommit
+		}
+		if level := c.Level(); level > machine.LevelTxn && !q.supports("a transaction with the times of keys in several partitions", level) {
+			return
+		}
+	}
 	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts}
 	n.txns.Begin(t, &txnWriter{q, order})
 }
@@ -41,8 +50,8 @@ func (n *Node) partsOf(q *request) (parts []txn.Part, order []int, message strin
 		if n.cfg.sharded() {
 			groups[i] = raft.GroupID(n.agent.table.Cluster.Partition(op.Key))
 		}
-		if op.Kind > kvpb.OpKind_INCREMENT && groups[i] != home {
-			return nil, nil, fmt.Sprintf("key %q is to end with a lease or after a time, so it must be in the home of the transaction, partition %d, and it is in %d",
+		if op.Kind > kvpb.OpKind_INCREMENT && op.Lease != 0 && groups[i] != home {
+			return nil, nil, fmt.Sprintf("key %q is to end with a lease, so it must be in the home of the transaction, partition %d, and it is in %d",
 				op.Key, home, groups[i])
 		}
 		order = append(order, i)
@@ -117,7 +126,7 @@ func (n txnNode) Write(g raft.GroupID, command []byte, w replica.Writer) {
 		w.WriteDropped(replica.NotLeader)
 		return
 	}
-	if level, known := r.LevelOfMembers(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < machine.LevelTxn) {
+	if level, known := r.LevelOfMembers(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < max(machine.LevelTxn, n.level())) {
 		w.WriteDropped(replica.Overloaded)
 		return
 	}

@@ -100,7 +100,7 @@ func TestConflictingTransactionsAllEnd(t *testing.T) {
 func TestBadTransactionsAreRefused(t *testing.T) {
 	r, s, k := txnRig(t)
 	leased := op(kvpb.OpKind_LEASED_PUT, k[1], "v")
-	leased.TtlMs = 1000
+	leased.Lease = 1<<63 | 1
 	for reason, req := range map[string]*kvpb.Request{
 		"a session there":       txnOf(2, 0, 1, op(kvpb.OpKind_PUT, k[1], "v")),
 		"no key":                txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[1], "v")),

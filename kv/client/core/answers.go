@@ -167,7 +167,10 @@ func resultOf(ep int, o *op, resp *kvpb.Response) Result {
 }
 
 func itemResult(p *kvpb.OpResult) ItemResult {
-	return ItemResult{Found: p.GetFound(), Applied: p.GetApplied(), Version: p.GetVersion(), Value: p.GetValue()}
+	return ItemResult{
+		Found: p.GetFound(), Applied: p.GetApplied(), Version: p.GetVersion(), Value: p.GetValue(),
+		TTL: time.Duration(p.GetTtlMs()) * time.Millisecond,
+	}
 }
 
 // ambiguous handles an answer that leaves the attempt unsettled permanently.

@@ -34,13 +34,15 @@ func (c *Core) batchGroup(now env.Instant, o *op) (*group, string) {
 }
 
 // home returns the partition with most writes, the lowest one of several. One in which something
-// ends with a lease goes first: only the home can have that.
+// ends with a lease goes first: only the home can have that, and below feature level 6 a time.
 func (t *table) home(items []Item) int {
 	in, writes := make([]int, len(items)), make(map[int]int)
 	for i := range items {
 		in[i] = t.partitionOf(items[i].Key)
 		switch it := &items[i]; {
-		case it.Lease != 0 || it.TTL != 0:
+		case it.Lease != 0:
+			writes[in[i]] += len(items) * len(items)
+		case it.TTL != 0:
 			writes[in[i]] += len(items)
 		case it.Kind != Get && it.Kind < RequireVersion:
 			writes[in[i]]++
@@ -82,7 +84,7 @@ func (c *Core) compare(o *op) {
 	case s.unchanged():
 		r := Result{Items: s.items}
 		for i, it := range r.Items {
-			r.Items[i] = ItemResult{Found: it.Found, Version: it.Version, Value: it.Value}
+			r.Items[i] = ItemResult{Found: it.Found, Version: it.Version, Value: it.Value, TTL: it.TTL}
 		}
 		r.ItemResult = r.Items[0]
 		c.finish(o, Completion{Outcome: OK, Result: r})

@@ -55,6 +55,22 @@ const (
 	RequireVersion
 	RequireValue
 	RequireAbsent
+	// Expire writes the value of Key again, to end after TTL, or never if that is 0. Result.Applied
+	// is false if there is no value, no time to remove, or if ExpireIf does not hold. It needs
+	// feature level 6.
+	Expire
+)
+
+// ExpireIf says which keys Expire changes. All bits that are set must hold.
+type ExpireIf uint8
+
+const (
+	// IfNoTTL requires that the key does not expire, IfTTL that it does.
+	IfNoTTL ExpireIf = 1 << iota
+	IfTTL
+	// IfLonger requires that the key will last longer than it would have, IfShorter less long.
+	IfLonger
+	IfShorter
 )
 
 // String names the kind as errors do.
@@ -92,6 +108,8 @@ func (k Kind) String() string {
 		return "check of a version"
 	case RequireValue, RequireAbsent:
 		return "check of a value"
+	case Expire:
+		return "expire"
 	}
 	return fmt.Sprintf("operation %d", uint8(k))
 }
@@ -107,9 +125,11 @@ type Item struct {
 	ExpectValue   []byte
 	// Delta belongs to Increment.
 	Delta int64
-	// Lease and TTL are as in Op.
-	Lease uint64
-	TTL   time.Duration
+	// Lease and what follows are as in Op.
+	Lease            uint64
+	TTL              time.Duration
+	KeepTTL, ReadTTL bool
+	ExpireIf         ExpireIf
 }
 
 // Op is an operation.
@@ -126,6 +146,11 @@ type Op struct {
 	// without a lease, after TTL, unless that is 0 too. It is deleted then, but never before.
 	Lease uint64
 	TTL   time.Duration
+	// KeepTTL lets a write leave the key its time or lease. ReadTTL lets a Get set Result.TTL. Both
+	// need feature level 6.
+	KeepTTL, ReadTTL bool
+	// ExpireIf belongs to Expire.
+	ExpireIf ExpireIf
 	// Items belongs to Batch, MultiGet and MultiPut.
 	Items []Item
 	// Prefix, Limit and Cursor belong to Scan. An empty Prefix selects all keys. Limit bounds the
@@ -208,6 +233,8 @@ type ItemResult struct {
 	Version uint64
 	// Value is what was read, the sum of an increment, or the actual value if the condition failed.
 	Value []byte
+	// TTL, with ReadTTL, is how long the key has left, to about a second; 0 if it does not expire.
+	TTL time.Duration
 
 	// The following fields are only set for the items of a MultiGet or MultiPut.
 

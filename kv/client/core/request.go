@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -54,6 +55,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 		s := &o.spec
 		fillOp(&m.op, s.Kind, s.Key, s.Value, s.ExpectVersion, s.ExpectValue)
 		extend(&m.op, s.Delta, s.Lease, s.TTL)
+		useTTL(&m.op, s.KeepTTL, s.ReadTTL, s.ExpireIf)
 		m.ops[0] = &m.op
 		r.Ops = m.ops[:]
 		return r
@@ -64,6 +66,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 		it := &o.spec.Items[i]
 		fillOp(&ops[i], it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue)
 		extend(&ops[i], it.Delta, it.Lease, it.TTL)
+		useTTL(&ops[i], it.KeepTTL || o.spec.KeepTTL, it.ReadTTL || o.spec.ReadTTL, it.ExpireIf)
 		r.Ops[i] = &ops[i]
 	}
 	return r
@@ -80,6 +83,9 @@ func fillOp(p *kvpb.Op, kind Kind, key, value []byte, expectVersion uint64, expe
 		return
 	case Increment:
 		p.Kind = kvpb.OpKind_INCREMENT
+		return
+	case Expire:
+		p.Kind = kvpb.OpKind_EXPIRE
 		return
 	case RequireVersion:
 		p.Kind, p.Cond, p.CondVersion = kvpb.OpKind_GET, kvpb.Condition_VERSION_IS, expectVersion
@@ -110,7 +116,23 @@ func extend(p *kvpb.Op, delta int64, lease uint64, ttl time.Duration) {
 		return
 	}
 	p.Lease, p.TtlMs = lease, uint64((ttl+time.Millisecond-1)/time.Millisecond)
+	if ttl < 0 {
+		p.TtlMs = math.MaxUint64 // refused; rounded to 0 it would mean for good
+	}
 	if p.Kind == kvpb.OpKind_PUT {
 		p.Kind = kvpb.OpKind_LEASED_PUT
+	}
+}
+
+// useTTL gives operations that keep or read the time of a key their kinds, for the same reason. A
+// put with a time or lease of its own keeps none.
+func useTTL(p *kvpb.Op, keep, read bool, cond ExpireIf) {
+	switch p.ExpireIf = uint32(cond); {
+	case keep && p.Kind == kvpb.OpKind_PUT:
+		p.Kind = kvpb.OpKind_PUT_KEEP_TTL
+	case keep && p.Kind == kvpb.OpKind_INCREMENT:
+		p.Kind = kvpb.OpKind_INCREMENT_KEEP_TTL
+	case read && p.Kind == kvpb.OpKind_GET:
+		p.Kind = kvpb.OpKind_GET_TTL
 	}
 }

@@ -83,11 +83,12 @@ func (c *Core) beginPart(now env.Instant, parent *op) {
 	}
 	share := &s.shares[s.begun]
 	spec := Op{Kind: Batch, Stale: parent.spec.Stale, Follower: parent.spec.Follower, NoSession: parent.spec.NoSession}
+	spec.KeepTTL, spec.ReadTTL = parent.spec.KeepTTL, parent.spec.ReadTTL
 	spec.Items = make([]Item, len(share.items))
 	for i, at := range share.items {
 		spec.Items[i] = parent.spec.Items[at]
 		if parent.read {
-			spec.Items[i] = Item{Kind: Get, Key: spec.Items[i].Key}
+			spec.Items[i] = Item{Kind: Get, Key: spec.Items[i].Key, ReadTTL: spec.Items[i].ReadTTL}
 		}
 	}
 	o := c.newOp(rolePart)

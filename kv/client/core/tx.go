@@ -17,6 +17,8 @@ type Tx struct {
 	keys     []*txKey
 	byName   map[string]*txKey
 	required []Item
+	// reread: a key was read twice, for its time.
+	reread bool
 }
 
 // txKey is a key as the function sees it.
@@ -30,6 +32,9 @@ type txKey struct {
 	// not known before the end.
 	value []byte
 	known bool
+	// ttl is the time that the key had left in the cluster, if ttlRead.
+	ttl     time.Duration
+	ttlRead bool
 }
 
 func (t *Tx) at(key []byte) *txKey {
@@ -61,11 +66,57 @@ func (t *Tx) Get(key []byte) (value []byte, known bool, err error) {
 // Read notes what the cluster has under a key that Get did not know.
 func (t *Tx) Read(key []byte, r *ItemResult) {
 	k := t.at(key)
-	k.known, k.read = true, Item{Kind: RequireAbsent, Key: k.key}
-	if r.Found {
+	k.known = true
+	if k.require(r); r.Found {
 		k.value = append([]byte{}, r.Value...)
+	}
+}
+
+func (k *txKey) require(r *ItemResult) {
+	k.read = Item{Kind: RequireAbsent, Key: k.key}
+	if r.Found {
 		k.read.Kind, k.read.ExpectVersion = RequireVersion, r.Version
 	}
+}
+
+// TTL returns how long a key has left, 0 if it is absent or does not expire. If known is false it
+// must be read from the cluster first, for ReadTTL.
+func (t *Tx) TTL(key []byte) (ttl time.Duration, known bool) {
+	k := t.byName[string(key)]
+	switch {
+	case k == nil:
+		return 0, false
+	case k.setsTTL():
+		return k.writes[len(k.writes)-1].TTL, true
+	}
+	return k.ttl, k.ttlRead || k.read.Kind == RequireAbsent
+}
+
+// setsTTL tells whether the writes replace the time that the key has in the cluster.
+func (k *txKey) setsTTL() bool { return len(k.writes) > 0 && !k.writes[len(k.writes)-1].KeepTTL }
+
+// ReadTTL notes what the cluster has under a key whose time TTL did not know.
+func (t *Tx) ReadTTL(key []byte, r *ItemResult) {
+	k := t.at(key)
+	switch k.ttl, k.ttlRead = r.TTL, true; {
+	case k.read.Kind != 0:
+		t.reread = true
+	case len(k.writes) == 0:
+		t.Read(key, r)
+	default:
+		k.require(r)
+	}
+}
+
+// PutKeepTTL stores value under key, which keeps its time or lease.
+func (t *Tx) PutKeepTTL(key, value []byte) {
+	k := t.at(key)
+	if k.setsTTL() {
+		t.Put(key, value, k.writes[len(k.writes)-1].TTL)
+		return
+	}
+	t.Put(key, value, 0)
+	k.writes[0].KeepTTL = true
 }
 
 // Put stores value under key, for a time unless ttl is 0.
@@ -131,7 +182,7 @@ func (t *Tx) Gets(tried bool) []Item {
 	for _, it := range t.conditions() {
 		items = append(items, Item{Kind: Get, Key: it.Key})
 	}
-	if len(items) < 2 && len(t.required) == 0 && !tried {
+	if len(items) < 2 && len(t.required) == 0 && !tried && !t.reread {
 		return nil
 	}
 	return items

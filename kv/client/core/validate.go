@@ -84,7 +84,7 @@ func (c *Core) validateMulti(o *Op) string {
 
 func (c *Core) validateItem(kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) string {
 	switch {
-	case kind < Put || kind > RequireAbsent || kind > PutIfAbsent && kind < Increment:
+	case kind < Put || kind > Expire || kind > PutIfAbsent && kind < Increment:
 		return fmt.Sprintf("unknown operation kind %d", uint8(kind))
 	case len(key) == 0:
 		return "the key is empty"

@@ -15,7 +15,7 @@ var rules = build(map[Rights]string{
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
 		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end
 		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit
-		Op.kind Op.key Op.value Op.cond Op.delta Op.lease Op.ttl_ms
+		Op.kind Op.key Op.value Op.cond Op.delta Op.lease Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
 		WatchRequest.keys WatchRequest.prefix WatchRequest.state WatchRequest.token
 		PutRequest.key PutRequest.value GetRequest.key GetRequest.stale EraseRequest.key
@@ -29,12 +29,12 @@ var rules = build(map[Rights]string{
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
 		UpgradeRequest.level`,
 	Read: `
-		KV.Get KV.Watch READ SCAN GET SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
+		KV.Get KV.Watch READ SCAN GET GET_TTL SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
 		Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
 		PutRequest.if_absent`,
 	Write: `
-		KV.Put KV.Erase WRITE TXN PUT ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
-	Data: `KV.CompareAndSet INCREMENT LEASED_PUT LEASE KEEP_LEASE END_LEASE`,
+		KV.Put KV.Erase WRITE TXN PUT PUT_KEEP_TTL ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
+	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASED_PUT LEASE KEEP_LEASE END_LEASE`,
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade
