@@ -41,6 +41,7 @@ func init() { // COMMAND refers to the table
 	commands = map[string]*command{
 		"get": reads(2, 1, planGet), "mget": reads(-2, -1, planMGet), "exists": reads(-2, -1, planExists),
 		"strlen": reads(2, 1, planStrlen), "type": reads(2, 1, planType), "getrange": reads(4, 1, planGetRange),
+		"ttl": reads(2, 1, planTTL), "pttl": reads(2, 1, planTTL),
 
 		"set": writes(-3, 1, 1, planSet), "setnx": writes(3, 1, 1, planSetNX),
 		"setex": writes(4, 1, 1, planSetFor), "psetex": writes(4, 1, 1, planSetFor),
@@ -51,6 +52,8 @@ func init() { // COMMAND refers to the table
 		"incr": writes(2, 1, 1, planIncr), "decr": writes(2, 1, 1, planDecr),
 		"incrby": writes(3, 1, 1, planIncrBy), "decrby": writes(3, 1, 1, planDecrBy),
 		"expire": writes(-3, 1, 1, planExpire), "pexpire": writes(-3, 1, 1, planExpire),
+		"expireat": writes(-3, 1, 1, planExpire), "pexpireat": writes(-3, 1, 1, planExpire),
+		"persist": writes(2, 1, 1, planPersist), "getex": writes(-2, 1, 1, planGetEx),
 
 		"ping": local(-1, (*conn).ping), "echo": local(2, (*conn).echo), "select": local(2, (*conn).selectDB),
 		"auth": local(-2, (*conn).auth), "info": local(-1, (*conn).info), "command": local(-1, (*conn).describe),
@@ -66,10 +69,7 @@ func init() { // COMMAND refers to the table
 
 // refusals say what to use in place of commands that cannot be served exactly.
 var refusals = map[string]string{
-	"ttl":     "the store does not tell how long a key has left: EXISTS tells whether it is there",
-	"pttl":    "the store does not tell how long a key has left: EXISTS tells whether it is there",
-	"persist": "the store does not tell whether a key expires: SET writes it without an expiry",
-	"dbsize":  "keys are not counted: SCAN lists them",
+	"dbsize": "keys are not counted: SCAN lists them",
 }
 
 // find returns the command with a name in any case, nil if there is none.

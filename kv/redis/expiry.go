@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -34,8 +35,8 @@ func lifetime(number []byte, option, command string) (ttl time.Duration, wrong s
 
 // setOptions are those of SET.
 type setOptions struct {
-	nx, xx, get bool
-	ttl         time.Duration
+	nx, xx, get, keep bool
+	ttl               time.Duration
 }
 
 func readSetOptions(args [][]byte) (o setOptions, wrong string) {
@@ -48,7 +49,7 @@ func readSetOptions(args [][]byte) (o setOptions, wrong string) {
 		case "GET":
 			o.get = true
 		case "KEEPTTL":
-			return o, errKeepTTL
+			o.keep = true
 		case "EX", "PX", "EXAT", "PXAT":
 			if i++; i == len(args) || o.ttl != 0 {
 				return o, errSyntax
@@ -60,7 +61,7 @@ func readSetOptions(args [][]byte) (o setOptions, wrong string) {
 			return o, errSyntax
 		}
 	}
-	if o.nx && o.xx {
+	if o.nx && o.xx || o.keep && o.ttl != 0 {
 		return o, errSyntax
 	}
 	return o, ""
@@ -69,11 +70,12 @@ func readSetOptions(args [][]byte) (o setOptions, wrong string) {
 func planSet(a [][]byte) (*plan, string) {
 	key, value := a[1], a[2]
 	o, wrong := readSetOptions(a[3:])
+	it := client.Item{Kind: client.KindPut, Key: key, Value: value, TTL: o.ttl, KeepTTL: o.keep}
 	switch {
 	case wrong != "":
 		return nil, wrong
 	case o.xx:
-		return replace(key, value, o), ""
+		return replace(it, o.get), ""
 	case o.nx:
 		return &plan{
 			items: []client.Item{{Kind: client.KindPutIfAbsent, Key: key, Value: value, TTL: o.ttl}},
@@ -89,25 +91,26 @@ func planSet(a [][]byte) (*plan, string) {
 			},
 		}, ""
 	case o.get:
-		return swap(client.Item{Kind: client.KindPut, Key: key, Value: value, TTL: o.ttl})
+		return swap(it)
 	}
-	return put(key, value, o.ttl)
+	return put(it)
 }
 
 // replace writes a key only if it exists.
-func replace(key, value []byte, o setOptions) *plan {
+func replace(it client.Item, get bool) *plan {
+	key := it.Key
 	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
 		old, err := tx.Get(key)
 		if err != nil {
 			return err
 		}
 		if old != nil {
-			tx.PutWithTTL(key, value, o.ttl)
+			putInside(tx, &it)
 		}
 		switch {
 		case old == nil:
 			r.null()
-		case o.get:
+		case get:
 			r.bulk(old)
 		default:
 			r.ok()
@@ -116,45 +119,107 @@ func replace(key, value []byte, o setOptions) *plan {
 	}}
 }
 
-const errCounter = "ERR this value is a number, and the next INCR would end the expiry: send INCR and EXPIRE together between MULTI and EXEC"
+// planTTL is TTL and PTTL.
+func planTTL(a [][]byte) (*plan, string) {
+	unit := time.Second
+	if strings.EqualFold(string(a[0]), "PTTL") {
+		unit = time.Millisecond
+	}
+	return one(client.Item{Kind: client.KindGet, Key: a[1], ReadTTL: true}, func(r *reply, it *client.ItemResult) {
+		switch {
+		case !it.Found:
+			r.number(-2)
+		case it.TTL == 0:
+			r.number(-1)
+		default:
+			r.number(int64(it.TTL.Round(unit) / unit))
+		}
+	})
+}
 
-// planExpire is EXPIRE and PEXPIRE: the value is written again, with a time. The next increment
-// would end that, and a limit of calls that never expires locks users out for good. So for numbers
-// it must be part of the same transaction.
+var (
+	// expireLike has the option of SET that takes the same time as a command.
+	expireLike = map[string]string{"EXPIRE": "EX", "PEXPIRE": "PX", "EXPIREAT": "EXAT", "PEXPIREAT": "PXAT"}
+	expireIfs  = map[string]core.ExpireIf{"NX": core.IfNoTTL, "XX": core.IfTTL, "GT": core.IfLonger, "LT": core.IfShorter}
+)
+
+func readExpireOptions(args [][]byte) (cond core.ExpireIf, wrong string) {
+	for _, option := range args {
+		bit := expireIfs[strings.ToUpper(string(option))]
+		if bit == 0 {
+			return 0, fmt.Sprintf("ERR Unsupported option %.64s", option)
+		}
+		cond |= bit
+	}
+	switch {
+	case cond&core.IfNoTTL != 0 && cond != core.IfNoTTL:
+		return 0, "ERR NX and XX, GT or LT options at the same time are not compatible"
+	case cond&core.IfLonger != 0 && cond&core.IfShorter != 0:
+		return 0, "ERR GT and LT options at the same time are not compatible"
+	}
+	return cond, ""
+}
+
+// planExpire is EXPIRE and its relatives.
 func planExpire(a [][]byte) (*plan, string) {
-	if len(a) > 3 {
-		return nil, "ERR the options of EXPIRE are not supported, as the store does not tell how long a key has left"
-	}
-	n, ok := machine.Integer(a[2])
-	if !ok {
-		return nil, errInteger
-	}
-	option := "EX"
-	if strings.EqualFold(string(a[0]), "PEXPIRE") {
-		option = "PX"
-	}
-	ttl, wrong := lifetime(a[2], option, string(a[0]))
-	if n > 0 && wrong != "" {
+	cond, wrong := readExpireOptions(a[3:])
+	if wrong != "" {
 		return nil, wrong
 	}
-	key := a[1]
+	option := expireLike[strings.ToUpper(string(a[0]))]
+	ttl, wrong := lifetime(a[2], option, string(a[0]))
+	switch {
+	case wrong == "":
+		return one(client.Item{Kind: client.KindExpire, Key: a[1], TTL: ttl, ExpireIf: cond}, applied)
+	case !isPast(a[2], option):
+		return nil, wrong
+	case cond == 0:
+		return planDel(a[:2])
+	}
+	return eraseIf(a[1], machine.ExpireIf(cond)), ""
+}
+
+func applied(r *reply, it *client.ItemResult) { r.truth(it.Applied) }
+
+// isPast tells whether the argument of an option of SET is a time that is over.
+func isPast(number []byte, option string) bool {
+	n, ok := machine.Integer(number)
+	return ok && (n <= 0 || strings.HasSuffix(option, "AT") && n <= time.Now().UnixNano()/int64(units[option]))
+}
+
+// eraseIf is EXPIRE with options and a time that is over.
+func eraseIf(key []byte, cond machine.ExpireIf) *plan {
 	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
-		value, err := tx.Get(key)
-		if err != nil {
+		var now client.ItemResult
+		if err := read(tx, &client.Item{Key: key, ReadTTL: true}, &now); err != nil {
 			return err
 		}
-		_, counts := machine.Integer(value)
-		switch {
-		case value == nil:
-		case n <= 0:
+		ends := now.Found && cond.Holds(now.TTL, -1)
+		if ends {
 			tx.Erase(key)
-		case counts && !r.queued:
-			r.fail(errCounter)
-			return nil
-		default:
-			tx.PutWithTTL(key, value, ttl)
 		}
-		r.truth(value != nil)
+		r.truth(ends)
 		return nil
-	}}, ""
+	}}
+}
+
+func planPersist(a [][]byte) (*plan, string) {
+	return one(client.Item{Kind: client.KindExpire, Key: a[1]}, applied)
+}
+
+func planGetEx(a [][]byte) (*plan, string) {
+	if len(a) == 2 {
+		return planGet(a)
+	}
+	it, wrong := client.Item{Kind: client.KindExpire, Key: a[1]}, ""
+	switch option := strings.ToUpper(string(a[2])); {
+	case len(a) == 4 && units[option] != 0:
+		it.TTL, wrong = lifetime(a[3], option, "getex")
+	case len(a) != 3 || option != "PERSIST":
+		wrong = errSyntax
+	}
+	if wrong != "" {
+		return nil, wrong
+	}
+	return swap(it)
 }

@@ -77,7 +77,10 @@ func (p *plan) isSingle() bool { return len(p.items) == 1 }
 
 func (p *plan) single() client.Op {
 	it := &p.items[0]
-	return client.Op{Kind: it.Kind, Key: it.Key, Value: it.Value, Delta: it.Delta, TTL: it.TTL}
+	return client.Op{
+		Kind: it.Kind, Key: it.Key, Value: it.Value, Delta: it.Delta,
+		TTL: it.TTL, KeepTTL: it.KeepTTL, ReadTTL: it.ReadTTL, ExpireIf: it.ExpireIf,
+	}
 }
 
 func (p *plan) answerSingle(r *reply, res *client.Result, err error) {
@@ -135,7 +138,7 @@ func (p *plan) inside(tx *client.Tx, r *reply) error {
 		if it.Kind != client.KindPutIfAbsent {
 			continue
 		}
-		if err := read(tx, it.Key, now); err != nil {
+		if err := read(tx, it, now); err != nil {
 			return err
 		}
 		a.refused = a.refused || now.Found
@@ -156,11 +159,11 @@ func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
 	now := &a.items[i]
 	switch it.Kind {
 	case client.KindPut, client.KindPutIfAbsent:
-		tx.PutWithTTL(it.Key, it.Value, it.TTL)
+		putInside(tx, it)
 		return nil
 	default:
 	}
-	if err := read(tx, it.Key, now); err != nil {
+	if err := read(tx, it, now); err != nil {
 		return err
 	}
 	switch it.Kind {
@@ -175,14 +178,33 @@ func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
 			return nil
 		}
 		now.Found, now.Value = true, sum
-		tx.Put(it.Key, sum)
+		tx.PutKeepTTL(it.Key, sum)
+	case client.KindExpire:
+		now.Applied = now.Found && machine.ExpireIf(it.ExpireIf).Holds(now.TTL, it.TTL) && (now.TTL != 0 || it.TTL != 0)
+		if now.Applied {
+			tx.PutWithTTL(it.Key, now.Value, it.TTL)
+		}
 	default:
 	}
 	return nil
 }
 
-func read(tx *client.Tx, key []byte, into *client.ItemResult) error {
-	value, err := tx.Get(key)
-	into.Found, into.Value = value != nil, value
+func putInside(tx *client.Tx, it *client.Item) {
+	if it.KeepTTL {
+		tx.PutKeepTTL(it.Key, it.Value)
+	} else {
+		tx.PutWithTTL(it.Key, it.Value, it.TTL)
+	}
+}
+
+// read reads what an item needs to know of its key.
+func read(tx *client.Tx, it *client.Item, into *client.ItemResult) (err error) {
+	if it.ReadTTL || it.Kind == client.KindExpire {
+		if into.TTL, err = tx.TTL(it.Key); err != nil {
+			return err
+		}
+	}
+	into.Value, err = tx.Get(it.Key)
+	into.Found = into.Value != nil
 	return err
 }

@@ -12,8 +12,6 @@ import (
 type reply struct {
 	data    []byte
 	version resp.Version
-	// queued: the command is between MULTI and EXEC.
-	queued bool
 }
 
 func (r *reply) ok()              { r.data = resp.AppendSimple(r.data, "OK") }

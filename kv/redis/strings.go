@@ -3,7 +3,6 @@ package redis
 import (
 	"bytes"
 	"strings"
-	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -20,7 +19,6 @@ const (
 	errOverflow = "ERR increment or decrement would overflow"
 	errKeys     = "ERR too many keys: at most 128 can be changed at once"
 	errLength   = "ERR string exceeds maximum allowed size (1048576 bytes)"
-	errKeepTTL  = "ERR KEEPTTL is not supported, as the store does not tell how long a key has left: give the time again with EX or PX"
 )
 
 // one is the plan of a command for a single item.
@@ -122,11 +120,11 @@ func planDel(a [][]byte) (*plan, string) {
 }
 
 // put is a plan that writes a value and replies OK.
-func put(key, value []byte, ttl time.Duration) (*plan, string) {
-	return one(client.Item{Kind: client.KindPut, Key: key, Value: value, TTL: ttl}, func(r *reply, _ *client.ItemResult) { r.ok() })
+func put(it client.Item) (*plan, string) {
+	return one(it, func(r *reply, _ *client.ItemResult) { r.ok() })
 }
 
-// swap is a plan that returns the value and then puts or erases the key.
+// swap is a plan that returns the value and then changes the key.
 func swap(it client.Item) (*plan, string) {
 	return &plan{
 		items: []client.Item{{Kind: client.KindGet, Key: it.Key}, it}, joins: true,
@@ -152,7 +150,7 @@ func planSetFor(a [][]byte) (*plan, string) {
 	if wrong != "" {
 		return nil, wrong
 	}
-	return put(a[1], a[3], ttl)
+	return put(client.Item{Kind: client.KindPut, Key: a[1], Value: a[3], TTL: ttl})
 }
 
 func planSetNX(a [][]byte) (*plan, string) { return unlessThere(a[1:]) }
@@ -241,7 +239,7 @@ func edit(key []byte, f func(old []byte) (changed []byte, wrong string)) (*plan,
 			return nil
 		}
 		if changed != nil && (old == nil || !bytes.Equal(old, changed)) {
-			tx.Put(key, changed)
+			tx.PutKeepTTL(key, changed)
 		}
 		r.number(int64(len(changed)))
 		return nil
@@ -251,7 +249,7 @@ func edit(key []byte, f func(old []byte) (changed []byte, wrong string)) (*plan,
 // counter is the plan of INCR and its relatives.
 func counter(key []byte, delta int64) (*plan, string) {
 	return &plan{
-		items: []client.Item{{Kind: client.KindIncrement, Key: key, Delta: delta}}, joins: true,
+		items: []client.Item{{Kind: client.KindIncrement, Key: key, Delta: delta, KeepTTL: true}}, joins: true,
 		answer: func(r *reply, a *answer) {
 			n, ok := machine.Integer(a.items[0].Value)
 			switch {

@@ -163,8 +163,44 @@ func (t *transaction) needs() (keys [][]byte) {
 	return keys
 }
 
+// asBatch executes a transaction that needs to read nothing beforehand, so that no other client can
+// make it begin again. It returns false, and has changed nothing, if that is impossible.
+func (t *transaction) asBatch(ctx context.Context, store *client.Client, r *reply) bool {
+	var items []client.Item
+	for i := range t.queue {
+		if p := t.queue[i].plan; p != nil {
+			if !p.joins {
+				return false
+			}
+			items = append(items, p.items...)
+		}
+	}
+	if len(t.watched) > 0 || len(items) == 0 || len(items) > maxAtomic {
+		return false
+	}
+	res, err := store.Batch(ctx, items)
+	switch {
+	case err == nil && res.ConditionFailed, isInvalid(err):
+		return false
+	case err != nil:
+		r.outcome(err)
+		return true
+	}
+	r.array(len(t.queue))
+	for _, q := range t.queue {
+		if r.data = append(r.data, q.reply...); q.plan != nil {
+			q.plan.answer(r, &answer{items: res.Items[:len(q.plan.items)]})
+			res.Items = res.Items[len(q.plan.items):]
+		}
+	}
+	return true
+}
+
 // run executes the transaction, and writes all replies as one.
 func (t *transaction) run(ctx context.Context, store *client.Client, r *reply) {
+	if t.asBatch(ctx, store, r) {
+		return
+	}
 	needs := t.needs()
 	if len(needs) > maxAtomic {
 		r.fail("ERR the transaction has too many keys: at most 128 are possible")
@@ -172,7 +208,7 @@ func (t *transaction) run(ctx context.Context, store *client.Client, r *reply) {
 	}
 	var all reply
 	err := store.Txn(ctx, func(tx *client.Tx) error {
-		all = reply{version: r.version, queued: true}
+		all = reply{version: r.version}
 		all.array(len(t.queue))
 		for _, it := range t.watched {
 			if err := tx.Require(it); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,7 +118,7 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 		SET b x EX 1000 NX => OK
 		SET b y PX 1000000 XX => OK
 		SET b z PXAT 1 => -ERR invalid expire time
-		SET b z KEEPTTL => -ERR KEEPTTL is not supported
+		SET b z KEEPTTL EX 1 => -ERR syntax
 		SET b z EX 10 PX 10 => -ERR syntax
 		SET b z NX XX => -ERR syntax
 		SET b z FOO => -ERR syntax
@@ -158,11 +159,14 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 		INCR n => -ERR increment or decrement would overflow
 		EXPIRE s 1000 => 1
 		EXPIRE none 1000 => 0
-		EXPIRE n 1000 => -ERR this value is a number
-		EXPIRE s 1000 NX => -ERR the options of EXPIRE
+		EXPIRE s 1000 NX => 0
+		EXPIRE s 1000 NX GT => -ERR NX and XX
+		EXPIRE s -1 GT => 0
 		PEXPIRE s -1 => 1
 		EXISTS s => 0
-		TTL n => -ERR TTL is not supported
+		TTL n => -1
+		PTTL s => -2
+		DBSIZE => -ERR DBSIZE is not supported
 		GET n => "9223372036854775807"`)
 }
 
@@ -192,10 +196,34 @@ func TestKeysOfRedisClientsExpire(t *testing.T) {
 		PEXPIRE b 1 => 1
 		SET c v NX PX 1 => OK
 		SET d v => OK`)
-	for _, key := range []string{"a", "b", "c"} {
+	r.do("MULTI", "SET e v PX 1", "SET e v", "SET f 1 PX 1", "INCR f", "SET f v KEEPTTL", "EXEC")
+	for _, key := range []string{"a", "b", "c", "f"} {
 		c.gone(key)
 	}
-	r.converse(`GET d => "v"`)
+	r.converse(`MGET d e => ["v" "v"]`)
+}
+
+// The usual limit of calls: all clients count one key, and the first one gives it its time.
+func TestRedisClientsLimitCalls(t *testing.T) {
+	c := forRedis(t, 1, hang)
+	const clients, times = 20, 20
+	var all sync.WaitGroup
+	var timed atomic.Int64
+	for range clients {
+		r := c.redis(1)
+		all.Go(func() {
+			for range times {
+				if strings.HasSuffix(r.do("MULTI", "INCR calls", "EXPIRE calls 100000 NX", "EXEC")[3], " 1]") {
+					timed.Add(1)
+				}
+			}
+		})
+	}
+	all.Wait()
+	require.EqualValues(t, 1, timed.Load())
+	replies := c.redis(1).do("GET calls", "APPEND calls x", "TTL calls")
+	require.Equal(t, strconv.Quote(fmt.Sprint(clients*times)), replies[0])
+	require.Regexp(t, `^(100000|9....)$`, replies[2])
 }
 
 // REDIS-3: commands of a pipeline on one key take effect in order, whatever is between them.
@@ -267,8 +295,10 @@ func TestRedisTransactionsSpanPartitions(t *testing.T) {
 		SET b x EX 100 => QUEUED
 		SET c x EX 100 => QUEUED
 		SET d x EX 100 => QUEUED
-		EXEC => -ERR batch: failed, not applied: invalid request: key
-		GET a => "4"`)
+		EXEC => [OK OK OK OK]
+		PERSIST a => 1
+		PERSIST d => 1
+		PERSIST d => 0`)
 }
 
 // REDIS-5: counters that are changed by WATCH and EXEC lose no change.
