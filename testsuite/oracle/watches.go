@@ -62,12 +62,14 @@ type clientWatch struct {
 	next map[string]int
 	// states are by partition: the keys of a state that is not complete.
 	states map[int]map[string]bool
+	// second are the keys whose second write in one command has come.
+	second map[string]bool
 }
 
 // Watched implements workload.WatchWatcher.
 func (o *Oracle) Watched(watch int, events []core.Event) {
 	for len(o.watches) <= watch {
-		o.watches = append(o.watches, &clientWatch{next: map[string]int{}, states: map[int]map[string]bool{}})
+		o.watches = append(o.watches, &clientWatch{next: map[string]int{}, states: map[int]map[string]bool{}, second: map[string]bool{}})
 	}
 	for i := range events {
 		e := &events[i]
@@ -113,6 +115,8 @@ func (w *clientWatch) see(p *past, e *core.Event) string {
 		return fmt.Sprintf("%q is in a state twice", key)
 	case state != nil && at+1 < next:
 		return fmt.Sprintf("%q went back to version %d", key, e.Version)
+	case state == nil && at+1 == next && strings.HasSuffix(key, plan.WrittenTwice) && !w.second[key]:
+		w.second[key] = true // the states show one change for both writes
 	case state == nil && known && at != next:
 		return fmt.Sprintf("version %d of %q is its change %d, and change %d had to come", e.Version, key, at+1, next+1)
 	}

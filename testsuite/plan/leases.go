@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// WrittenTwice ends the name of an expiring key whose first command writes it twice.
+const WrittenTwice = "-twice"
+
 // Expiring is a key that a client stores for a time, and then reads until it is gone.
 type Expiring struct {
 	At     time.Duration `json:"at"`

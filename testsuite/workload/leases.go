@@ -27,6 +27,14 @@ type expiring struct {
 	turn, begun int
 }
 
+// Bits of the random id choose what else happens to a key.
+const (
+	// byExpire: it has no lease, and is renewed by core.Expire.
+	byExpire = 1 << iota
+	// rewritten: it is written between the other operations, and must keep its time.
+	rewritten
+)
+
 // step is the tag of one of its operations.
 type step struct {
 	of   *expiring
@@ -64,10 +72,22 @@ func (e *expiring) next(kind core.Kind) {
 		e.begun = turn
 		now := c.host.Now()
 		op := core.Op{Kind: kind, Key: []byte(e.Key), Deadline: now.Add(e.all.plan.Settings.OperationTimeout)}
+		twice := e.Renewals == 0 && e.id&rewritten != 0
+		if twice {
+			op.Key = append(op.Key, plan.WrittenTwice...)
+		}
 		switch {
+		case kind == core.KeepLease && e.id&byExpire != 0:
+			op.Kind, op.TTL = core.Expire, e.TTL
 		case kind == core.KeepLease:
 			op.Lease = e.id
-		case kind == core.Put && e.Renewals == 0:
+		case kind == core.CASValue: // only while the key is there
+			op.KeepTTL = true
+		case kind == core.Put && twice: // only the last time counts
+			op.Kind, op.Items = core.Batch, []core.Item{
+				{Kind: core.Put, Key: op.Key, TTL: time.Millisecond}, {Kind: core.Expire, Key: op.Key, TTL: e.TTL},
+			}
+		case kind == core.Put && (e.Renewals == 0 || e.id&byExpire != 0):
 			op.TTL = e.TTL
 		case kind == core.Put:
 			op.Kind, op.Items = core.Batch, []core.Item{
@@ -83,8 +103,12 @@ func (e *expiring) next(kind core.Kind) {
 func (c *Client) stepped(s *step, d *core.Completion) {
 	e := s.of
 	ok := d.Outcome == core.OK && !d.Result.ConditionFailed
+	if s.kind == core.KeepLease {
+		ok = ok && d.Result.Applied
+	}
 	now := c.all.world.Now()
 	switch {
+	case s.kind == core.CASValue:
 	case s.kind == core.Put && d.Outcome == core.Failed:
 		c.all.open-- // as in a cluster without leases
 		return
@@ -104,6 +128,8 @@ func (c *Client) stepped(s *step, d *core.Completion) {
 	if s.kind != core.KeepLease && e.left > 0 && now < env.Instant(c.all.plan.HealAt) {
 		kind = core.KeepLease
 		e.left--
+	} else if s.kind == core.Get && e.id&rewritten != 0 {
+		kind = core.CASValue
 	}
 	c.all.world.After(e.TTL/6, func() { e.next(kind) })
 }
