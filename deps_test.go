@@ -45,7 +45,7 @@ var sets = map[string]string{
 	"pure": "decisions raft/... hashing/... github.com/cespare/xxhash/v2 " +
 		"bytes cmp container/heap container/list encoding/binary encoding/hex errors fmt hash hash/crc32 io io/fs iter maps math " +
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
-	"decisions": "kv/machine/... kv/env/... kv/replica/... kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/client/core/...",
+	"decisions": "kv/machine/... kv/env/... kv/replica/... kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/users/... kv/client/core/...",
 	"shells":    "kv/client kv/grpcio/... kv/osio/... kv/server/... kv/storage/...",
 	"ours":      "checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... testsuite/...",
 	"tests": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +

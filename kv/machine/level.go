@@ -21,7 +21,8 @@ const (
 	LevelLeases = 4
 	// LevelTxn has transactions over several partitions.
 	LevelTxn = 5
-	// LevelExpiry tells, keeps and changes the time that a key has left.
+	// LevelExpiry tells, keeps and changes the time that a key has left. The metadata group may
+	// have a list of users.
 	LevelExpiry = 6
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelExpiry

@@ -10,6 +10,7 @@
 //	cluster   the parameters of the cluster: partitions, replicas, seed
 //	node/ID   a node: address, store, weight, zone, and whether it is up, draining or removed
 //	part/G    a group: epoch, target nodes, initial replicas. The metadata group has one, too.
+//	users     who may do what (package users), once an operator has changed that
 //
 // Decode makes a State of them, the table. From any table, however old, a node learns the target of
 // the groups that it leads (Target) and the groups that begin in its store (InitialGroups).

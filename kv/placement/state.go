@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // Pair is a key of the metadata group with its value and version.
@@ -27,6 +29,9 @@ type State struct {
 	// Partitions are ascending by group, so the metadata group is last. A partition has no record
 	// until the driver has created it.
 	Partitions []Partition
+	// Users is nil until an operator has changed rights. UsersVersion is that of its record.
+	Users        *users.List
+	UsersVersion uint64
 }
 
 var (
@@ -59,6 +64,11 @@ func (s *State) add(p Pair) error {
 		s.Cluster.Version = p.Version
 		return err
 	}
+	if key == usersKey {
+		l, err := users.Decode(p.Value)
+		s.Users, s.UsersVersion = l, p.Version
+		return err
+	}
 	if id, ok := number(key, nodePrefix); ok {
 		n, err := DecodeNode(p.Value)
 		if n.Version = p.Version; err == nil && n.ID != id {
@@ -83,6 +93,9 @@ func (s *State) Check() error {
 	if s.Version != s.Cluster.Version || s.Version > s.Index {
 		return fmt.Errorf("%w: read at index %d, version %d, that of the cluster's record is %d",
 			errState, s.Index, s.Version, s.Cluster.Version)
+	}
+	if err := s.checkUsers(); err != nil {
+		return err
 	}
 	if s.Version == 0 {
 		if len(s.Nodes)+len(s.Partitions) > 0 {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/users"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -16,7 +17,7 @@ const MaxTable = 1 << 20
 //	format version (one byte), version, the cluster, the number of nodes, each: the fields of its
 //	record, version - its version; the number of groups, each: group - the previous one, epoch,
 //	version - its version, target nodes, the number of initial replicas, each: node, store, or 0 if
-//	that is the node's present one
+//	that is the node's present one; if there are users: version - their version, their record
 //
 // Index is not included: decoding sets it to Version.
 func AppendTable(dst []byte, s *State) []byte {
@@ -48,6 +49,9 @@ func AppendTable(dst []byte, s *State) []byte {
 			}
 			dst = binary.AppendUvarint(dst, r.Store)
 		}
+	}
+	if s.Users != nil {
+		dst = users.Append(binary.AppendUvarint(dst, s.Version-s.UsersVersion), s.Users)
 	}
 	return dst
 }
@@ -98,6 +102,13 @@ func (r *reader) records(s *State) {
 			return
 		}
 		s.Partitions = append(s.Partitions, p)
+	}
+	if len(r.Rest()) > 0 && s.Cluster.Level >= levelUsers {
+		s.UsersVersion = s.Version - r.Upto(s.Version)
+		var err error
+		if s.Users, err = users.Decode(r.Bytes(uint64(len(r.Rest())))); err != nil {
+			r.Fail(err)
+		}
 	}
 }
 

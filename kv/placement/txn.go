@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // maxOps is the limit of operations in one command (machine.DefaultLimits).
@@ -54,6 +55,9 @@ func (s *State) Rewrite() []Txn {
 	}
 	for i := range s.Partitions {
 		ops = append(ops, TxnOp{Key: s.Partitions[i].key(), Value: AppendPartition(nil, &s.Partitions[i])})
+	}
+	if s.Users != nil {
+		ops = append(ops, TxnOp{Key: []byte(usersKey), Value: users.Append(nil, s.Users)})
 	}
 	ops = append(ops, TxnOp{Key: []byte(clusterKey), Value: AppendCluster(nil, &s.Cluster)})
 	var txns []Txn

@@ -283,6 +283,9 @@ func (d *decision) newTable() *placement.State {
 	const version = 1
 	t := &placement.State{Index: version, Version: version, Cluster: d.old.Cluster, Nodes: slices.Clone(d.old.Nodes)}
 	t.Cluster.Name, t.Cluster.Recovered, t.Cluster.Level, t.Cluster.Version = d.Cluster, d.ID, d.Level, version
+	if d.old.Users != nil {
+		t.Users, t.UsersVersion = d.old.Users, version
+	}
 	for _, x := range d.Nodes {
 		if t.Node(x.ID) == nil { // its copy of the table was lost, or older than the node
 			t.Nodes = append(t.Nodes, placement.Node{ID: x.ID, Weight: hashing.DefaultWeight, State: placement.Up})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/kv/users"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -240,4 +241,25 @@ func TestPlanRefusals(t *testing.T) {
 		require.ErrorContains(t, err, because)
 		require.NotEmpty(t, refused.Next)
 	}
+}
+
+// Goal: a recovered cluster has the users of the old one. Without them every user could use all
+// keys.
+func TestUsersAreRecovered(t *testing.T) {
+	old := oldTable(9)
+	old.Cluster.Level, old.UsersVersion = machine.MaxLevel, 7
+	old.Users = &users.List{Key: string(make([]byte, users.KeyBytes)), Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app"}}}
+	o := options()
+	o.AcceptEmpty = true
+	p, err := Decide([]Inspection{sharded(1, old, copyOf(1, 1, 2, 20, config(7, []uint64{1, 2, 3})))}, o)
+	require.NoError(t, err)
+	table, err := placement.DecodeTable(p.Table)
+	require.NoError(t, err)
+	var records []placement.Pair
+	for _, op := range table.Rewrite()[0].Ops {
+		records = append(records, placement.Pair{Key: op.Key, Value: op.Value, Version: 2})
+	}
+	written, err := placement.Decode(records, 2)
+	require.NoError(t, err)
+	require.Equal(t, old.Users, written.Users)
 }

@@ -1,0 +1,43 @@
+package placement
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/users"
+)
+
+const (
+	usersKey = "users"
+	// levelUsers is the first feature level whose programs all know the record of the users.
+	levelUsers = machine.LevelExpiry
+)
+
+// ChangeUsers changes who may do what.
+func ChangeUsers(s *State, c *users.Change) (Txn, error) {
+	if s.Cluster.Level < levelUsers {
+		return Txn{}, refused("rights need feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first", levelUsers, s.Cluster.Level)
+	}
+	next, err := s.Users.Apply(c)
+	if err != nil {
+		return Txn{}, refused("%v", err)
+	}
+	record := users.Append(nil, next)
+	if s.Users != nil && bytes.Equal(record, users.Append(nil, s.Users)) {
+		return Txn{}, nil
+	}
+	t := s.change(s.Cluster)
+	t.put(TxnOp{Key: []byte(usersKey), Value: record, IfVersion: s.UsersVersion}, "rights were changed")
+	return *t, nil
+}
+
+func (s *State) checkUsers() error {
+	switch {
+	case s.Users == nil:
+		return nil
+	case s.Cluster.Level < levelUsers:
+		return fmt.Errorf("%w: users at feature level %d", errState, s.Cluster.Level)
+	}
+	return s.checkVersion(s.UsersVersion)
+}

@@ -1,0 +1,124 @@
+package users
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
+// Limits of a list.
+const (
+	MaxUsers  = 1000
+	MaxGrants = 256
+	MaxBytes  = 256 << 10
+	// MaxTokens are valid at a time, so that one can be replaced while it is in use.
+	MaxTokens = 2
+	maxName   = 128
+	maxPrefix = 4 << 10
+)
+
+// Sizes in bytes: of List.Key, of the hash of a token, and of salt and hash of a password.
+const (
+	KeyBytes      = 32
+	TokenBytes    = 32
+	PasswordBytes = 48
+)
+
+// The roles, as certificates name them.
+const (
+	RoleOperator = "operator"
+	RoleViewer   = "viewer"
+	RoleUser     = "user"
+)
+
+// Rights are what may be done with a key.
+type Rights uint8
+
+const (
+	// Read is for all that tells a value, Write for all that changes one.
+	Read Rights = 1 << iota
+	Write
+)
+
+// RightsOf returns the rights that two flags stand for.
+func RightsOf(read, write bool) (r Rights) {
+	if read {
+		r |= Read
+	}
+	if write {
+		r |= Write
+	}
+	return r
+}
+
+// String names the rights, as a verb.
+func (r Rights) String() string {
+	return [...]string{"use", "read", "write", "read and write"}[r&(Read|Write)]
+}
+
+// Grant gives rights to all keys that begin with a prefix.
+type Grant struct {
+	Prefix string
+	Rights Rights
+}
+
+// Grants are ascending by prefix. They add up: none takes a right away.
+type Grants []Grant
+
+// Everything grants all keys.
+func Everything() Grants { return Grants{{Rights: Read | Write}} }
+
+// On returns the rights to a key, which also are those to all keys that begin with it.
+func (g Grants) On(key []byte) (r Rights) {
+	for i := range g {
+		if p := g[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
+			r |= g[i].Rights
+		}
+	}
+	return r
+}
+
+// User is a caller with any role.
+type User struct {
+	Role, Name string
+	// Revoked: its certificates are refused. It has nothing else then.
+	Revoked bool
+	Grants  Grants
+	// Tokens are hashes, the oldest first. Password is a salt and a hash, or empty.
+	Tokens   []string
+	Password string
+}
+
+// List is the users of a cluster.
+type List struct {
+	// Key is the secret with which nodes bind sessions to users. It never changes.
+	Key string
+	// Restricted: there has been a grant (USER-2).
+	Restricted bool
+	// Users are ascending by role and name.
+	Users []User
+}
+
+func (u *User) compare(role, name string) int {
+	return cmp.Or(cmp.Compare(role, u.Role), cmp.Compare(name, u.Name))
+}
+
+func (l *List) search(role, name string) (int, bool) {
+	return sort.Find(len(l.Users), func(i int) int { return l.Users[i].compare(role, name) })
+}
+
+// Find returns a user, nil if there is none.
+func (l *List) Find(role, name string) *User {
+	if l == nil {
+		return nil
+	}
+	if i, ok := l.search(role, name); ok {
+		return &l.Users[i]
+	}
+	return nil
+}
+
+// HasSecret reports whether a hash is that of one of the user's tokens, or of its password.
+func (u *User) HasSecret(hash string) bool {
+	return u != nil && hash != "" && (u.Password == hash || slices.Contains(u.Tokens, hash))
+}
