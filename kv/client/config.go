@@ -57,6 +57,9 @@ type Config struct {
 	// (tls.crt, tls.key, ca.crt), as `holdfast certs create` makes it. The files are read again when
 	// they change. Without it connections are neither encrypted nor authenticated.
 	TLSDir string
+	// TokenFile has a token from `holdfast access token`, in the place of a certificate: TLSDir then
+	// only needs ca.crt. The file is read again for each connection.
+	TokenFile string
 	// Seed fixes random choices; 0 is a random seed.
 	Seed uint64
 }
@@ -77,6 +80,9 @@ func (cfg *Config) core() (core.Config, error) {
 		if address == "" {
 			return core.Config{}, errors.New("client: an endpoint is empty: use host:port")
 		}
+	}
+	if cfg.TokenFile != "" && cfg.TLSDir == "" {
+		return core.Config{}, errors.New("client: tokens are only sent with TLS: set TLSDir to a directory with ca.crt")
 	}
 	if cfg.MaxClockDrift < 0 || cfg.MaxClockDrift > mostClockDrift {
 		return core.Config{}, fmt.Errorf("client: MaxClockDrift is %d, allowed are 0 to %d", cfg.MaxClockDrift, mostClockDrift)

@@ -37,8 +37,8 @@ var (
 	// it was re-created; or the endpoints belong to several clusters. The error names the nodes.
 	// The outcome may be Failed or Unknown. A new client is needed.
 	ErrWrongCluster = errors.New("wrong cluster")
-	// ErrAccessDenied: every node refuses this client's certificate, or the lack of one, or this
-	// client refuses theirs. The error says why. The outcome may be Failed or Unknown.
+	// ErrAccessDenied: this client lacks the rights to a key; or every node refuses its certificate
+	// or token, or this client theirs. The error says why. The outcome may be Failed or Unknown.
 	ErrAccessDenied = errors.New("access denied")
 )
 

@@ -75,7 +75,7 @@ func (c *Client) addLink(ep int, address string) error {
 			l.refused(refused.Reason)
 		}
 		return conn, err
-	})
+	}, c.secure.Token())
 	if err != nil {
 		return fmt.Errorf("client: endpoint %q: %w", address, err)
 	}

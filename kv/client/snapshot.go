@@ -123,6 +123,9 @@ func (s *Snapshot) take(ctx context.Context) error {
 		if dial.Refused(a.err) {
 			denied = snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", a.call.Address, reason(a.err)))
 		}
+		if a.resp.GetDenied() {
+			denied = snapshotError(core.ReasonRefused, errors.New(a.resp.Message))
+		}
 		if a.resp.GetCode() == kvpb.Code_INVALID {
 			invalid = true
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"path"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -14,8 +16,8 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
+	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -28,31 +30,22 @@ type Gate struct {
 	// Secure has the node's credentials, nil if it is open. With Optional, callers without TLS are
 	// accepted as who they say they are.
 	Secure *dial.Secure
-	// Member tells whether a node belongs to the cluster now. Others may only join it.
-	Member func(env.NodeID) bool
-	// Denied counts refused calls by reason; nil counts nothing.
-	Denied *prometheus.CounterVec
+	// Guard judges callers; it is needed with Secure.
+	Guard *access.Guard
 }
 
-// NewDenied returns the metric of refused calls.
-func NewDenied(reg prometheus.Registerer) *prometheus.CounterVec {
+// NewDenied registers the metric of refused calls, and returns what counts one.
+func NewDenied(reg prometheus.Registerer) func(access.Reason) {
 	denied := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_denied_total",
-		Help: "Calls that were refused, by reason: no certificate, an invalid one, or missing rights.",
+		Help: "Calls that were refused, by reason: no certificate, an invalid one, a wrong token or password, or missing rights.",
 	}, []string{"reason"})
 	reg.MustRegister(denied)
-	for _, reason := range []string{deniedPlain, deniedCertificate, deniedRights} {
-		denied.WithLabelValues(reason)
+	for _, reason := range []access.Reason{access.NoTLS, access.BadCertificate, access.BadSecret, access.NoRights} {
+		denied.WithLabelValues(string(reason))
 	}
-	return denied
+	return func(reason access.Reason) { denied.WithLabelValues(string(reason)).Inc() }
 }
-
-// The reasons of holdfast_denied_total.
-const (
-	deniedPlain       = "no_tls"
-	deniedCertificate = "certificate"
-	deniedRights      = "rights"
-)
 
 // Caller is who made a call. It is the AuthInfo of accepted connections.
 type Caller struct {
@@ -92,7 +85,7 @@ func (c *Caller) impostor(from uint64) string {
 func (g *Gate) options() []grpc.ServerOption {
 	options := []grpc.ServerOption{grpc.Creds(&greeter{gate: g})}
 	if g.Secure != nil {
-		options = append(options, grpc.InTapHandle(g.admit))
+		options = append(options, grpc.InTapHandle(g.admit), grpc.UnaryInterceptor(g.audit))
 	}
 	return options
 }
@@ -108,64 +101,71 @@ func (g *Gate) admit(ctx context.Context, info *tap.Info) (context.Context, erro
 		return ctx, nil
 	}
 	needs, public, known := access.Method(info.FullMethodName)
-	switch {
+	a := &admitted{guard: g.Guard, address: addressOf(ctx)}
+	deny := func(reason access.Reason, code codes.Code, why string) (context.Context, error) {
+		g.Guard.Refused(a.who, a.address, reason)
+		return nil, status.Error(code, why)
+	}
+	var err error
+	switch token := info.Header.Get(dial.TokenKey); {
 	case public:
 		return ctx, nil
 	case caller.plain:
-		return nil, g.deny(deniedPlain, codes.Unauthenticated, needsTLS)
+		return deny(access.NoTLS, codes.Unauthenticated, needsTLS)
+	case len(token) > 0:
+		a.who, err = g.Guard.Token(strings.TrimPrefix(token[0], dial.TokenScheme))
 	case caller.Stranger != "":
-		return nil, g.deny(deniedCertificate, codes.Unauthenticated, caller.Stranger)
+		return deny(access.BadCertificate, codes.Unauthenticated, caller.Stranger)
+	default:
+		a.who = &access.Proof{Identity: caller.Identity}
+	}
+	if err == nil {
+		err = a.refresh()
+	}
+	switch has := a.permit.Rights; {
+	case errors.Is(err, access.ErrNoList):
+		return nil, status.Error(codes.Unavailable, err.Error())
+	case errors.Is(err, access.ErrSecret):
+		return deny(access.BadSecret, codes.Unauthenticated, err.Error())
+	case err != nil:
+		return deny(access.NoRights, codes.PermissionDenied, err.Error())
 	case !known:
-		return nil, g.deny(deniedRights, codes.PermissionDenied, "there is no rule for "+info.FullMethodName)
+		return deny(access.NoRights, codes.PermissionDenied, "there is no rule for "+info.FullMethodName)
+	case needs&^has != 0:
+		return deny(access.NoRights, codes.PermissionDenied,
+			fmt.Sprintf("%s may not call %s: use the certificate of %s", a.who.Identity, info.FullMethodName, access.Missing(needs, has)))
 	}
-	has := g.rights(caller)
-	if needs&^has != 0 {
-		return nil, g.deny(deniedRights, codes.PermissionDenied,
-			fmt.Sprintf("%s may not call %s: use the certificate of %s", caller.Identity, info.FullMethodName, access.Missing(needs, has)))
-	}
-	return ctx, nil
+	g.Guard.Admitted(a.who, a.address)
+	return context.WithValue(ctx, admittedKey{}, a), nil
 }
 
-// rights are those of a caller with a valid certificate. A node that is no member may join, and one
-// that was removed learns of it.
-func (g *Gate) rights(c *Caller) access.Rights {
-	if c.Role == secure.Node && g.Member != nil && !g.Member(env.NodeID(c.NodeID())) {
-		return access.Speak | access.View
+func addressOf(ctx context.Context) string {
+	if p, ok := grpcpeer.FromContext(ctx); ok {
+		return p.Addr.String()
 	}
-	return access.Of(c.Role)
+	return ""
 }
 
-func (g *Gate) deny(reason string, code codes.Code, why string) error {
-	if g.Denied != nil {
-		g.Denied.WithLabelValues(reason).Inc()
+// audit logs the calls that change nodes or rights.
+func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	resp, err := handler(ctx, req)
+	answer, ok := resp.(interface{ GetCode() kvpb.Code })
+	if needs, _, _ := access.Method(info.FullMethod); !ok || needs&access.Operate == 0 || answer.GetCode() == kvpb.Code_NOT_LEADER {
+		return resp, err
 	}
-	return status.Error(code, why)
-}
-
-// limit returns a function that refuses what the caller of KV.Do or KV.Stream may not do, nil if it
-// may do everything there. It is quick for users, who send most requests.
-func limit(ctx context.Context) func(*kvpb.Request) *kvpb.Response {
-	caller := callerOf(ctx)
-	has := access.Of(caller.Role)
-	if everything := access.Data | access.Operate; caller.Anyone || has&everything == everything {
-		return nil
-	}
-	return func(req *kvpb.Request) *kvpb.Response {
-		if has&access.Data == access.Data && access.OnlyData(req.Kind) {
-			return nil
+	if change, ok := req.(*kvpb.AccessRequest); ok {
+		if change.Action == kvpb.AccessAction_ACCESS_LIST {
+			return resp, err
 		}
-		needs, err := access.Needs(req)
-		switch {
-		case err != nil:
-			return &kvpb.Response{Id: req.Id, Code: kvpb.Code_INVALID, Message: err.Error()}
-		case needs&^has != 0:
-			return &kvpb.Response{
-				Id: req.Id, Code: kvpb.Code_INVALID,
-				Message: fmt.Sprintf("%s may not do this: use the certificate of %s", caller.Identity, access.Missing(needs, has)),
-			}
-		}
-		return nil
+		change = proto.CloneOf(change)
+		change.Hash, req = nil, change
 	}
+	var who *access.Proof
+	if a := admittedOf(ctx); a != nil {
+		who = a.who
+	}
+	g.Guard.Changed(who, addressOf(ctx), fmt.Sprintf("%s %.4096v", path.Base(info.FullMethod), req), answer.GetCode().String())
+	return resp, err
 }
 
 // greeter finds out who is at the other end of a new connection. It is gRPC's TransportCredentials

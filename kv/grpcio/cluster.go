@@ -2,13 +2,18 @@ package grpcio
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
+	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // operationTimeout bounds operators' calls that come without a shorter deadline.
@@ -25,7 +30,7 @@ type Cluster struct {
 var _ kvpb.ClusterServer = (*Cluster)(nil)
 
 // NewCluster returns the service. It supports what the backend implements of Operator, Placer,
-// Upgrader and Recorder.
+// Upgrader, Grantor and Recorder.
 func NewCluster(loop Loop, backend Backend) *Cluster {
 	return &Cluster{loop: loop, backend: backend}
 }
@@ -64,6 +69,24 @@ func (c *Cluster) Upgrade(ctx context.Context, req *kvpb.UpgradeRequest) (*kvpb.
 	return operate(ctx, c, req, Upgrader.Upgrade), nil
 }
 
+// Access implements the Cluster service. Callers without a certificate are refused also where they
+// may do everything else: they would leave themselves tokens for when the cluster is closed.
+func (c *Cluster) Access(ctx context.Context, req *kvpb.AccessRequest) (*kvpb.AccessResponse, error) {
+	a := admittedOf(ctx)
+	if a == nil {
+		return nil, status.Error(codes.Unauthenticated,
+			"rights need a cluster with certificates, and that of an operator in --tls-dir: `holdfast certs create` makes them")
+	}
+	if req.Action == kvpb.AccessAction_ACCESS_REVOKE && req.Role == string(a.who.Role) && slices.Contains(req.Names, a.who.Name) {
+		return nil, status.Errorf(codes.PermissionDenied, "%s cannot revoke itself: use the certificate of another operator", a.who.Identity)
+	}
+	key := make([]byte, users.KeyBytes)
+	_, _ = rand.Read(key) // it never fails
+	return operate(ctx, c, req, func(g Grantor, req *kvpb.AccessRequest, reply func(*kvpb.AccessResponse)) {
+		g.Access(req, string(key), reply)
+	}), nil
+}
+
 // Recent implements the Cluster service. It does not wait for the loop.
 func (c *Cluster) Recent(ctx context.Context, req *kvpb.RecentRequest) (*kvpb.RecentResponse, error) {
 	if backend, ok := c.backend.(Recorder); ok {
@@ -78,6 +101,12 @@ func operate[B, Q any, R proto.Message](ctx context.Context, c *Cluster, req Q, 
 	backend, ok := c.backend.(B)
 	if !ok {
 		return unanswered[R](kvpb.Code_UNAVAILABLE, "not supported: the members of this node's cluster are fixed")
+	}
+	if a := admittedOf(ctx); a != nil { // the request may come long after its header
+		had := a.permit.Rights
+		if err := a.refresh(); err != nil || had&^a.permit.Rights != 0 {
+			return unanswered[R](kvpb.Code_INVALID, a.who.String()+" has lost its rights")
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()

@@ -125,16 +125,18 @@ func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
 	if k.cfg.Watch == nil {
 		return k.UnimplementedKVServer.Watch(in, stream)
 	}
+	if a := admittedOf(stream.Context()); a != nil {
+		guarded := &guardedWatch{stream, a, in}
+		if err := guarded.check(); err != nil {
+			return err
+		}
+		stream = guarded
+	}
 	return k.cfg.Watch(k.stopping, in, stream)
 }
 
 // Do implements the KV service. Unlike the other calls it reports every outcome in the response.
 func (k *KV) Do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, error) {
-	if refuse := limit(ctx); refuse != nil {
-		if refused := refuse(req); refused != nil {
-			return refused, nil
-		}
-	}
 	return k.execute(ctx, req), nil
 }
 
@@ -151,9 +153,16 @@ func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.
 // execute runs a request on this node or, once, on the leader (GRPC-5).
 func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	begin := time.Now()
-	resp := useConn(ctx)
+	resp, a := useConn(ctx), admittedOf(ctx)
+	if resp == nil && a != nil {
+		_ = a.refresh() // the request may come long after its header; refuse answers
+		resp = a.refuse(req)
+	}
 	if resp == nil {
 		resp = k.run(ctx, req)
+	}
+	if a != nil && amends(req) {
+		resp = a.amend(req, resp)
 	}
 	resp.Id = req.Id
 	k.cfg.Metrics.unary(req.Kind, resp.Code, time.Since(begin))

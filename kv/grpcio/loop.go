@@ -57,6 +57,12 @@ type Upgrader interface {
 	Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeResponse))
 }
 
+// Grantor is implemented by a Backend that records who may do what.
+type Grantor interface {
+	// Access is called like the methods of Operator. key is random, for users.Change.
+	Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.AccessResponse))
+}
+
 // Recorder is implemented by a Backend that keeps samples of what it measured.
 type Recorder interface {
 	// Recent returns those of the last hour. It is called from any goroutine.

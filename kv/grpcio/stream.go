@@ -23,8 +23,10 @@ type clientStream struct {
 	stream kvpb.KV_StreamServer
 	// conn is nil if connections are not bounded.
 	conn *conn
-	// refuse answers what the caller may not do, nil if it may do everything.
-	refuse func(*kvpb.Request) *kvpb.Response
+	// caller is nil if it may do everything. It is owned by the loop.
+	caller *admitted
+	// revoked has a token when the caller may do nothing any more.
+	revoked chan struct{}
 	// replies take the answers to writes, reads and scans.
 	replies [numClasses]func(*kvpb.Response)
 	// answered has a token when there may be something to send.
@@ -108,7 +110,7 @@ func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
 		return statusOf(refused)
 	}
 	s := &clientStream{
-		kv: k, stream: stream, conn: connOf(stream.Context()), refuse: limit(stream.Context()),
+		kv: k, stream: stream, conn: connOf(stream.Context()), caller: admittedOf(stream.Context()), revoked: make(chan struct{}, 1),
 		behind: map[uint64]bool{}, answered: make(chan struct{}, 1), room: make(chan struct{}, 1), posted: make(chan struct{}, maxBatchesWaiting),
 	}
 	s.typical[classScan] = scanBytes
@@ -234,6 +236,10 @@ func (s *clientStream) fitting(reqs []*kvpb.Request) (n, large int) {
 func (s *clientStream) execute(reqs []*kvpb.Request) {
 	<-s.posted
 	m := s.kv.cfg.Metrics
+	var revoked error
+	if s.caller != nil {
+		revoked = s.caller.refresh()
+	}
 	for i, req := range reqs {
 		m.received(req.Kind)
 		c := classOf(req)
@@ -245,10 +251,19 @@ func (s *clientStream) execute(reqs []*kvpb.Request) {
 			reply(overloaded(req.Id))
 			continue
 		}
-		if s.refuse != nil {
-			if refused := s.refuse(req); refused != nil {
+		if revoked != nil { // a new stream may come with a new token
+			reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_UNAVAILABLE, Message: revoked.Error()})
+			signal(s.revoked)
+			continue
+		}
+		if s.caller != nil {
+			if refused := s.caller.refuse(req); refused != nil {
 				reply(refused)
 				continue
+			}
+			if amends(req) {
+				rest := reply
+				reply = func(resp *kvpb.Response) { rest(s.caller.amend(req, resp)) }
 			}
 		}
 		if i == 0 && m != nil && c != classWatch {
@@ -351,6 +366,8 @@ func (s *clientStream) send(read <-chan error) error {
 				return err
 			}
 			ending, read = true, nil
+		case <-s.revoked:
+			ending, end = true, errRevoked
 		case <-stopping:
 			ending, end, stopping = true, errClosing, nil
 		case <-s.stream.Context().Done():

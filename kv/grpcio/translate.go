@@ -98,6 +98,9 @@ func statusOf(resp *kvpb.Response) error {
 	if !known {
 		code = codes.Internal
 	}
+	if resp.Denied {
+		code = codes.PermissionDenied
+	}
 	text := resp.Message
 	switch resp.Code {
 	case kvpb.Code_NOT_LEADER:

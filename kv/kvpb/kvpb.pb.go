@@ -616,6 +616,69 @@ func (NodeAction) EnumDescriptor() ([]byte, []int) {
 	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
 }
 
+type AccessAction int32
+
+const (
+	// ACCESS_LIST changes nothing.
+	AccessAction_ACCESS_LIST AccessAction = 0
+	// ACCESS_GRANT sets read and write for each of prefixes; with neither it removes their grants.
+	AccessAction_ACCESS_GRANT AccessAction = 1
+	// ACCESS_ADD_TOKEN adds a token; the newest two are valid. ACCESS_REPLACE_TOKENS makes it the only one.
+	AccessAction_ACCESS_ADD_TOKEN      AccessAction = 2
+	AccessAction_ACCESS_REPLACE_TOKENS AccessAction = 3
+	// ACCESS_SET_PASSWORD sets the password for Redis clients or, without a hash, removes it.
+	AccessAction_ACCESS_SET_PASSWORD AccessAction = 4
+	// ACCESS_REVOKE ends all access, also by certificate.
+	AccessAction_ACCESS_REVOKE AccessAction = 5
+)
+
+// Enum value maps for AccessAction.
+var (
+	AccessAction_name = map[int32]string{
+		0: "ACCESS_LIST",
+		1: "ACCESS_GRANT",
+		2: "ACCESS_ADD_TOKEN",
+		3: "ACCESS_REPLACE_TOKENS",
+		4: "ACCESS_SET_PASSWORD",
+		5: "ACCESS_REVOKE",
+	}
+	AccessAction_value = map[string]int32{
+		"ACCESS_LIST":           0,
+		"ACCESS_GRANT":          1,
+		"ACCESS_ADD_TOKEN":      2,
+		"ACCESS_REPLACE_TOKENS": 3,
+		"ACCESS_SET_PASSWORD":   4,
+		"ACCESS_REVOKE":         5,
+	}
+)
+
+func (x AccessAction) Enum() *AccessAction {
+	p := new(AccessAction)
+	*p = x
+	return p
+}
+
+func (x AccessAction) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AccessAction) Descriptor() protoreflect.EnumDescriptor {
+	return file_kv_kvpb_kvpb_proto_enumTypes[8].Descriptor()
+}
+
+func (AccessAction) Type() protoreflect.EnumType {
+	return &file_kv_kvpb_kvpb_proto_enumTypes[8]
+}
+
+func (x AccessAction) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AccessAction.Descriptor instead.
+func (AccessAction) EnumDescriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
+}
+
 type Op struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Kind        OpKind                 `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.OpKind" json:"kind,omitempty"`
@@ -873,7 +936,9 @@ type Request struct {
 	WatchWaitMs uint32 `protobuf:"varint,32,opt,name=watch_wait_ms,json=watchWaitMs,proto3" json:"watch_wait_ms,omitempty"`
 	// watch_credit lets the node respond again and again, until watch_wait_ms is over or the keys and
 	// values in the responses have that many bytes. Nodes of versions without it respond once.
-	WatchCredit   uint32 `protobuf:"varint,33,opt,name=watch_credit,json=watchCredit,proto3" json:"watch_credit,omitempty"`
+	WatchCredit uint32 `protobuf:"varint,33,opt,name=watch_credit,json=watchCredit,proto3" json:"watch_credit,omitempty"`
+	// ticket is the one that came with the session. Users with rights to only some keys must send it.
+	Ticket        uint64 `protobuf:"fixed64,40,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1069,6 +1134,13 @@ func (x *Request) GetWatchCredit() uint32 {
 	return 0
 }
 
+func (x *Request) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1113,7 +1185,11 @@ type Response struct {
 	// erased, for READ, is an index such that no key of the partition was erased between it and index.
 	// A key that is absent in two reads, the second with an erased up to the index of the first, was
 	// absent all the time in between.
-	Erased        uint64 `protobuf:"varint,40,opt,name=erased,proto3" json:"erased,omitempty"`
+	Erased uint64 `protobuf:"varint,40,opt,name=erased,proto3" json:"erased,omitempty"`
+	// ticket, for OPEN_SESSION, proves that this caller opened the session.
+	Ticket uint64 `protobuf:"fixed64,50,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	// denied, with INVALID: the caller lacks the rights for the request.
+	Denied        bool `protobuf:"varint,51,opt,name=denied,proto3" json:"denied,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1300,6 +1376,20 @@ func (x *Response) GetErased() uint64 {
 		return x.Erased
 	}
 	return 0
+}
+
+func (x *Response) GetTicket() uint64 {
+	if x != nil {
+		return x.Ticket
+	}
+	return 0
+}
+
+func (x *Response) GetDenied() bool {
+	if x != nil {
+		return x.Denied
+	}
+	return false
 }
 
 type WatchRequest struct {
@@ -5296,6 +5386,340 @@ func (x *Sample) GetCommits() []uint32 {
 	return nil
 }
 
+type AccessRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Action AccessAction           `protobuf:"varint,1,opt,name=action,proto3,enum=holdfast.v1.AccessAction" json:"action,omitempty"`
+	// role is "user", "viewer" or "operator".
+	Role     string   `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
+	Names    []string `protobuf:"bytes,3,rep,name=names,proto3" json:"names,omitempty"`
+	Prefixes [][]byte `protobuf:"bytes,4,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
+	Read     bool     `protobuf:"varint,5,opt,name=read,proto3" json:"read,omitempty"`
+	Write    bool     `protobuf:"varint,6,opt,name=write,proto3" json:"write,omitempty"`
+	// hash is that of the token or password (docs/formats.md).
+	Hash          []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessRequest) Reset() {
+	*x = AccessRequest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessRequest) ProtoMessage() {}
+
+func (x *AccessRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
+func (*AccessRequest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *AccessRequest) GetAction() AccessAction {
+	if x != nil {
+		return x.Action
+	}
+	return AccessAction_ACCESS_LIST
+}
+
+func (x *AccessRequest) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *AccessRequest) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *AccessRequest) GetPrefixes() [][]byte {
+	if x != nil {
+		return x.Prefixes
+	}
+	return nil
+}
+
+func (x *AccessRequest) GetRead() bool {
+	if x != nil {
+		return x.Read
+	}
+	return false
+}
+
+func (x *AccessRequest) GetWrite() bool {
+	if x != nil {
+		return x.Write
+	}
+	return false
+}
+
+func (x *AccessRequest) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+type AccessResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// code and what follows are as in ManageNodeResponse.
+	Code          Code   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
+	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	LeaderNode    uint64 `protobuf:"varint,3,opt,name=leader_node,json=leaderNode,proto3" json:"leader_node,omitempty"`
+	LeaderAddress string `protobuf:"bytes,4,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
+	// table_version: nodes with this routing table or a newer one judge by these users.
+	TableVersion uint64 `protobuf:"varint,5,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
+	// restricted: users need grants. Before the first grant they may read and write all keys.
+	Restricted    bool          `protobuf:"varint,6,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	Users         []*AccessUser `protobuf:"bytes,7,rep,name=users,proto3" json:"users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessResponse) Reset() {
+	*x = AccessResponse{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessResponse) ProtoMessage() {}
+
+func (x *AccessResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
+func (*AccessResponse) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+}
+
+func (x *AccessResponse) GetCode() Code {
+	if x != nil {
+		return x.Code
+	}
+	return Code_CODE_UNSPECIFIED
+}
+
+func (x *AccessResponse) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *AccessResponse) GetLeaderNode() uint64 {
+	if x != nil {
+		return x.LeaderNode
+	}
+	return 0
+}
+
+func (x *AccessResponse) GetLeaderAddress() string {
+	if x != nil {
+		return x.LeaderAddress
+	}
+	return ""
+}
+
+func (x *AccessResponse) GetTableVersion() uint64 {
+	if x != nil {
+		return x.TableVersion
+	}
+	return 0
+}
+
+func (x *AccessResponse) GetRestricted() bool {
+	if x != nil {
+		return x.Restricted
+	}
+	return false
+}
+
+func (x *AccessResponse) GetUsers() []*AccessUser {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+type AccessUser struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Role    string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Revoked bool                   `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
+	Grants  []*AccessGrant         `protobuf:"bytes,4,rep,name=grants,proto3" json:"grants,omitempty"`
+	// tokens is their number, password whether there is one.
+	Tokens        uint32 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
+	Password      bool   `protobuf:"varint,6,opt,name=password,proto3" json:"password,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessUser) Reset() {
+	*x = AccessUser{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessUser) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessUser) ProtoMessage() {}
+
+func (x *AccessUser) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
+func (*AccessUser) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *AccessUser) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *AccessUser) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AccessUser) GetRevoked() bool {
+	if x != nil {
+		return x.Revoked
+	}
+	return false
+}
+
+func (x *AccessUser) GetGrants() []*AccessGrant {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+func (x *AccessUser) GetTokens() uint32 {
+	if x != nil {
+		return x.Tokens
+	}
+	return 0
+}
+
+func (x *AccessUser) GetPassword() bool {
+	if x != nil {
+		return x.Password
+	}
+	return false
+}
+
+type AccessGrant struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Prefix        []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	Read          bool                   `protobuf:"varint,2,opt,name=read,proto3" json:"read,omitempty"`
+	Write         bool                   `protobuf:"varint,3,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AccessGrant) Reset() {
+	*x = AccessGrant{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AccessGrant) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AccessGrant) ProtoMessage() {}
+
+func (x *AccessGrant) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
+func (*AccessGrant) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *AccessGrant) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *AccessGrant) GetRead() bool {
+	if x != nil {
+		return x.Read
+	}
+	return false
+}
+
+func (x *AccessGrant) GetWrite() bool {
+	if x != nil {
+		return x.Write
+	}
+	return false
+}
+
 var File_kv_kvpb_kvpb_proto protoreflect.FileDescriptor
 
 const file_kv_kvpb_kvpb_proto_rawDesc = "" +
@@ -5319,7 +5743,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xc1\x05\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xd9\x05\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -5351,7 +5775,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\vwatch_after\x18\x1f \x01(\x04R\n" +
 	"watchAfter\x12\"\n" +
 	"\rwatch_wait_ms\x18  \x01(\rR\vwatchWaitMs\x12!\n" +
-	"\fwatch_credit\x18! \x01(\rR\vwatchCredit\"\xba\x05\n" +
+	"\fwatch_credit\x18! \x01(\rR\vwatchCredit\x12\x16\n" +
+	"\x06ticket\x18( \x01(\x06R\x06ticket\"\xea\x05\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -5376,7 +5801,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\achanges\x18\x1e \x03(\v2\x13.holdfast.v1.ChangeR\achanges\x12#\n" +
 	"\rchanges_after\x18\x1f \x01(\x04R\fchangesAfter\x12\x1a\n" +
 	"\bwatching\x18  \x01(\bR\bwatching\x12\x16\n" +
-	"\x06erased\x18( \x01(\x04R\x06erased\"f\n" +
+	"\x06erased\x18( \x01(\x04R\x06erased\x12\x16\n" +
+	"\x06ticket\x182 \x01(\x06R\x06ticket\x12\x16\n" +
+	"\x06denied\x183 \x01(\bR\x06denied\"f\n" +
 	"\fWatchRequest\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\fR\x06prefix\x12\x14\n" +
@@ -5710,7 +6137,38 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\tlength_ms\x18\x02 \x01(\x04R\blengthMs\x12\x1c\n" +
 	"\tresponses\x18\x03 \x03(\rR\tresponses\x12\x1c\n" +
 	"\tlatencies\x18\x04 \x03(\rR\tlatencies\x12\x18\n" +
-	"\acommits\x18\x05 \x03(\rR\acommits*\xa3\x02\n" +
+	"\acommits\x18\x05 \x03(\rR\acommits\"\xc6\x01\n" +
+	"\rAccessRequest\x121\n" +
+	"\x06action\x18\x01 \x01(\x0e2\x19.holdfast.v1.AccessActionR\x06action\x12\x12\n" +
+	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
+	"\x05names\x18\x03 \x03(\tR\x05names\x12\x1a\n" +
+	"\bprefixes\x18\x04 \x03(\fR\bprefixes\x12\x12\n" +
+	"\x04read\x18\x05 \x01(\bR\x04read\x12\x14\n" +
+	"\x05write\x18\x06 \x01(\bR\x05write\x12\x12\n" +
+	"\x04hash\x18\a \x01(\fR\x04hash\"\x8d\x02\n" +
+	"\x0eAccessResponse\x12%\n" +
+	"\x04code\x18\x01 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
+	"\vleader_node\x18\x03 \x01(\x04R\n" +
+	"leaderNode\x12%\n" +
+	"\x0eleader_address\x18\x04 \x01(\tR\rleaderAddress\x12#\n" +
+	"\rtable_version\x18\x05 \x01(\x04R\ftableVersion\x12\x1e\n" +
+	"\n" +
+	"restricted\x18\x06 \x01(\bR\n" +
+	"restricted\x12-\n" +
+	"\x05users\x18\a \x03(\v2\x17.holdfast.v1.AccessUserR\x05users\"\xb4\x01\n" +
+	"\n" +
+	"AccessUser\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
+	"\arevoked\x18\x03 \x01(\bR\arevoked\x120\n" +
+	"\x06grants\x18\x04 \x03(\v2\x18.holdfast.v1.AccessGrantR\x06grants\x12\x16\n" +
+	"\x06tokens\x18\x05 \x01(\rR\x06tokens\x12\x1a\n" +
+	"\bpassword\x18\x06 \x01(\bR\bpassword\"O\n" +
+	"\vAccessGrant\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x12\n" +
+	"\x04read\x18\x02 \x01(\bR\x04read\x12\x14\n" +
+	"\x05write\x18\x03 \x01(\bR\x05write*\xa3\x02\n" +
 	"\x04Code\x12\x14\n" +
 	"\x10CODE_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02OK\x10\x01\x12\x14\n" +
@@ -5802,7 +6260,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06RETIRE\x10\x03\x12\x0e\n" +
 	"\n" +
 	"SET_WEIGHT\x10\x04\x12\f\n" +
-	"\bSET_ZONE\x10\x052\xca\x03\n" +
+	"\bSET_ZONE\x10\x05*\x8e\x01\n" +
+	"\fAccessAction\x12\x0f\n" +
+	"\vACCESS_LIST\x10\x00\x12\x10\n" +
+	"\fACCESS_GRANT\x10\x01\x12\x14\n" +
+	"\x10ACCESS_ADD_TOKEN\x10\x02\x12\x19\n" +
+	"\x15ACCESS_REPLACE_TOKENS\x10\x03\x12\x17\n" +
+	"\x13ACCESS_SET_PASSWORD\x10\x04\x12\x11\n" +
+	"\rACCESS_REVOKE\x10\x052\xca\x03\n" +
 	"\x02KV\x128\n" +
 	"\x03Put\x12\x17.holdfast.v1.PutRequest\x1a\x18.holdfast.v1.PutResponse\x128\n" +
 	"\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12>\n" +
@@ -5810,7 +6275,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rCompareAndSet\x12!.holdfast.v1.CompareAndSetRequest\x1a\".holdfast.v1.CompareAndSetResponse\x121\n" +
 	"\x02Do\x12\x14.holdfast.v1.Request\x1a\x15.holdfast.v1.Response\x12C\n" +
 	"\x06Stream\x12\x19.holdfast.v1.RequestBatch\x1a\x1a.holdfast.v1.ResponseBatch(\x010\x01\x12@\n" +
-	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\x9f\x04\n" +
+	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xe2\x04\n" +
 	"\aCluster\x12=\n" +
 	"\x06Status\x12\x1a.holdfast.v1.StatusRequest\x1a\x17.holdfast.v1.NodeStatus\x12V\n" +
 	"\rChangeMembers\x12!.holdfast.v1.ChangeMembersRequest\x1a\".holdfast.v1.ChangeMembersResponse\x12Y\n" +
@@ -5819,7 +6284,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"ManageNode\x12\x1e.holdfast.v1.ManageNodeRequest\x1a\x1f.holdfast.v1.ManageNodeResponse\x12J\n" +
 	"\tPlacement\x12\x1d.holdfast.v1.PlacementRequest\x1a\x1e.holdfast.v1.PlacementResponse\x12D\n" +
 	"\aUpgrade\x12\x1b.holdfast.v1.UpgradeRequest\x1a\x1c.holdfast.v1.UpgradeResponse\x12A\n" +
-	"\x06Recent\x12\x1a.holdfast.v1.RecentRequest\x1a\x1b.holdfast.v1.RecentResponse2E\n" +
+	"\x06Recent\x12\x1a.holdfast.v1.RecentRequest\x1a\x1b.holdfast.v1.RecentResponse\x12A\n" +
+	"\x06Access\x12\x1a.holdfast.v1.AccessRequest\x1a\x1b.holdfast.v1.AccessResponse2E\n" +
 	"\x04Peer\x12=\n" +
 	"\aConnect\x12\x16.holdfast.v1.PeerFrame\x1a\x16.holdfast.v1.PeerFrame(\x010\x01B(Z&github.com/holdfastdb/holdfast/kv/kvpbb\x06proto3"
 
@@ -5836,8 +6302,8 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 }
 
 var (
-	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 54)
+	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 58)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		RequestKind(0),                 // 1: holdfast.v1.RequestKind
@@ -5847,60 +6313,65 @@ var (
 		MemberRole(0),                  // 5: holdfast.v1.MemberRole
 		Health(0),                      // 6: holdfast.v1.Health
 		NodeAction(0),                  // 7: holdfast.v1.NodeAction
-		(*Op)(nil),                     // 8: holdfast.v1.Op
-		(*OpResult)(nil),               // 9: holdfast.v1.OpResult
-		(*Request)(nil),                // 10: holdfast.v1.Request
-		(*Response)(nil),               // 11: holdfast.v1.Response
-		(*WatchRequest)(nil),           // 12: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 13: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 14: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 15: holdfast.v1.Change
-		(*Pair)(nil),                   // 16: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 17: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 18: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 19: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 20: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 21: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 22: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 23: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 24: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 25: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 26: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 27: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 28: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 29: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 30: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 31: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 32: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 33: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 34: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 35: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 36: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 37: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 38: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 39: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 40: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 41: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 42: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 43: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 44: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 45: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 46: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 47: holdfast.v1.Hello
-		(*Run)(nil),                    // 48: holdfast.v1.Run
-		(*Founding)(nil),               // 49: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 50: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 51: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 52: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 53: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 54: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 55: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 56: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 57: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 58: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 59: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 60: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 61: holdfast.v1.Sample
+		AccessAction(0),                // 8: holdfast.v1.AccessAction
+		(*Op)(nil),                     // 9: holdfast.v1.Op
+		(*OpResult)(nil),               // 10: holdfast.v1.OpResult
+		(*Request)(nil),                // 11: holdfast.v1.Request
+		(*Response)(nil),               // 12: holdfast.v1.Response
+		(*WatchRequest)(nil),           // 13: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 14: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 15: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 16: holdfast.v1.Change
+		(*Pair)(nil),                   // 17: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 18: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 19: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 20: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 21: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 22: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 23: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 24: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 25: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 26: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 27: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 28: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 29: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 30: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 31: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 32: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 33: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 34: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 35: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 36: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 37: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 38: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 39: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 40: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 41: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 42: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 43: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 44: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 45: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 46: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 47: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 48: holdfast.v1.Hello
+		(*Run)(nil),                    // 49: holdfast.v1.Run
+		(*Founding)(nil),               // 50: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 51: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 52: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 53: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 54: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 55: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 56: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 57: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 58: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 59: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 60: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 61: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 62: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 63: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 64: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 65: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 66: holdfast.v1.AccessGrant
 	}
 )
 
@@ -5908,80 +6379,86 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	2,  // 0: holdfast.v1.Op.kind:type_name -> holdfast.v1.OpKind
 	3,  // 1: holdfast.v1.Op.cond:type_name -> holdfast.v1.Condition
 	1,  // 2: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
-	8,  // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
+	9,  // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
 	0,  // 4: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
-	9,  // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	16, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	17, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	15, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	14, // 9: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	10, // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
+	17, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	18, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	16, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	15, // 9: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
 	4,  // 10: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	18, // 11: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	19, // 12: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	10, // 13: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	11, // 14: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	19, // 11: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	20, // 12: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	11, // 13: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	12, // 14: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
 	5,  // 15: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	31, // 16: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	32, // 17: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	33, // 18: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	32, // 16: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	33, // 17: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	34, // 18: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
 	6,  // 19: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	35, // 20: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	34, // 21: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	36, // 20: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	35, // 21: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
 	6,  // 22: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	37, // 23: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	39, // 24: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	40, // 25: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	41, // 26: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	42, // 27: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	43, // 28: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	38, // 23: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	40, // 24: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	41, // 25: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	42, // 26: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	43, // 27: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	44, // 28: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
 	0,  // 29: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
 	0,  // 30: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	48, // 31: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	48, // 32: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	49, // 33: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	47, // 34: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	49, // 31: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	49, // 32: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	50, // 33: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	48, // 34: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
 	7,  // 35: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
 	0,  // 36: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
 	0,  // 37: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	55, // 38: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	56, // 39: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	56, // 38: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	57, // 39: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
 	0,  // 40: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	61, // 41: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	22, // 42: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	24, // 43: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	26, // 44: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	28, // 45: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	10, // 46: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	20, // 47: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	12, // 48: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	30, // 49: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	38, // 50: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	45, // 51: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	51, // 52: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	53, // 53: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	57, // 54: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	59, // 55: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	50, // 56: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	23, // 57: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	25, // 58: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	27, // 59: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	29, // 60: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	11, // 61: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	21, // 62: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	13, // 63: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	36, // 64: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	44, // 65: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	46, // 66: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	52, // 67: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	54, // 68: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	58, // 69: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	60, // 70: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	50, // 71: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	57, // [57:72] is the sub-list for method output_type
-	42, // [42:57] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	62, // 41: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	8,  // 42: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 43: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	65, // 44: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	66, // 45: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	23, // 46: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	25, // 47: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	27, // 48: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	29, // 49: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	11, // 50: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	21, // 51: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	13, // 52: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	31, // 53: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	39, // 54: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	46, // 55: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	52, // 56: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	54, // 57: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	58, // 58: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	60, // 59: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	63, // 60: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	51, // 61: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	24, // 62: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	26, // 63: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	28, // 64: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	30, // 65: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	12, // 66: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	22, // 67: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	14, // 68: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	37, // 69: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	45, // 70: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	47, // 71: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	53, // 72: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	55, // 73: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	59, // 74: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	61, // 75: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	64, // 76: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	51, // 77: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	62, // [62:78] is the sub-list for method output_type
+	46, // [46:62] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -6002,8 +6479,8 @@ func file_kv_kvpb_kvpb_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
-			NumEnums:      8,
-			NumMessages:   54,
+			NumEnums:      9,
+			NumMessages:   58,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

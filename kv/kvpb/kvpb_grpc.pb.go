@@ -48,6 +48,8 @@ const (
 // also ends calls with UNAVAILABLE, for example if the connection breaks after the request was
 // sent, and with RESOURCE_EXHAUSTED. A write that ends with an error without a Response may or may
 // not have been applied. (INVALID_ARGUMENT never comes from gRPC.)
+//
+// In a closed cluster callers have a certificate, or send the metadata "authorization: Bearer TOKEN".
 type KVClient interface {
 	// Put stores value under key and returns its new version.
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutResponse, error)
@@ -171,6 +173,8 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // also ends calls with UNAVAILABLE, for example if the connection breaks after the request was
 // sent, and with RESOURCE_EXHAUSTED. A write that ends with an error without a Response may or may
 // not have been applied. (INVALID_ARGUMENT never comes from gRPC.)
+//
+// In a closed cluster callers have a certificate, or send the metadata "authorization: Bearer TOKEN".
 type KVServer interface {
 	// Put stores value under key and returns its new version.
 	Put(context.Context, *PutRequest) (*PutResponse, error)
@@ -404,6 +408,7 @@ const (
 	Cluster_Placement_FullMethodName      = "/holdfast.v1.Cluster/Placement"
 	Cluster_Upgrade_FullMethodName        = "/holdfast.v1.Cluster/Upgrade"
 	Cluster_Recent_FullMethodName         = "/holdfast.v1.Cluster/Recent"
+	Cluster_Access_FullMethodName         = "/holdfast.v1.Cluster/Access"
 )
 
 // ClusterClient is the client API for Cluster service.
@@ -433,6 +438,9 @@ type ClusterClient interface {
 	// Recent returns what the node measured in the last hour. Nodes of older versions do not know the
 	// call.
 	Recent(ctx context.Context, in *RecentRequest, opts ...grpc.CallOption) (*RecentResponse, error)
+	// Access shows or changes who may do what in a sharded cluster with certificates. It is idempotent.
+	// The answer comes when the change is recorded.
+	Access(ctx context.Context, in *AccessRequest, opts ...grpc.CallOption) (*AccessResponse, error)
 }
 
 type clusterClient struct {
@@ -513,6 +521,16 @@ func (c *clusterClient) Recent(ctx context.Context, in *RecentRequest, opts ...g
 	return out, nil
 }
 
+func (c *clusterClient) Access(ctx context.Context, in *AccessRequest, opts ...grpc.CallOption) (*AccessResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AccessResponse)
+	err := c.cc.Invoke(ctx, Cluster_Access_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ClusterServer is the server API for Cluster service.
 // All implementations must embed UnimplementedClusterServer
 // for forward compatibility.
@@ -540,6 +558,9 @@ type ClusterServer interface {
 	// Recent returns what the node measured in the last hour. Nodes of older versions do not know the
 	// call.
 	Recent(context.Context, *RecentRequest) (*RecentResponse, error)
+	// Access shows or changes who may do what in a sharded cluster with certificates. It is idempotent.
+	// The answer comes when the change is recorded.
+	Access(context.Context, *AccessRequest) (*AccessResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
 
@@ -576,6 +597,10 @@ func (UnimplementedClusterServer) Upgrade(context.Context, *UpgradeRequest) (*Up
 
 func (UnimplementedClusterServer) Recent(context.Context, *RecentRequest) (*RecentResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Recent not implemented")
+}
+
+func (UnimplementedClusterServer) Access(context.Context, *AccessRequest) (*AccessResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Access not implemented")
 }
 func (UnimplementedClusterServer) mustEmbedUnimplementedClusterServer() {}
 func (UnimplementedClusterServer) testEmbeddedByValue()                 {}
@@ -724,6 +749,24 @@ func _Cluster_Recent_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Cluster_Access_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AccessRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServer).Access(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Cluster_Access_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServer).Access(ctx, req.(*AccessRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Cluster_ServiceDesc is the grpc.ServiceDesc for Cluster service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -758,6 +801,10 @@ var Cluster_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Recent",
 			Handler:    _Cluster_Recent_Handler,
+		},
+		{
+			MethodName: "Access",
+			Handler:    _Cluster_Access_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/users"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -27,6 +28,8 @@ type agent struct {
 	leaders map[raft.GroupID]env.NodeID
 	// store keeps the table in the engine.
 	store tableStore
+	// onUsers may be nil.
+	onUsers func(*users.List)
 
 	// driverNode is the last known driver, 0 if unknown; address is its address, for nodes without
 	// a table. attempts chooses whom to ask otherwise.
@@ -329,9 +332,13 @@ func (a *agent) adopt(now env.Instant, t *placement.State) {
 	same := a.table != nil && slices.EqualFunc(a.table.Nodes, t.Nodes, func(x, y placement.Node) bool {
 		return x.ID == y.ID && x.Address == y.Address
 	})
+	sameUsers := a.table != nil && a.table.UsersVersion == t.UsersVersion
+	if !sameUsers && a.onUsers != nil {
+		a.onUsers(t.Users)
+	}
 	a.table = t
 	a.encoded = placement.AppendTable(nil, t)
-	a.store.save(a.encoded, !same)
+	a.store.save(a.encoded, !same || !sameUsers)
 	a.advanceNext = now
 	a.createInitial()
 	a.raiseGroups()

@@ -18,7 +18,7 @@ import (
 type tableStore struct {
 	node *Node
 	// writing is the table that is being written, next the following one; flush says that its nodes
-	// have changed, so that it must be durable at once.
+	// or users have changed, so that it must be durable at once.
 	writing, next []byte
 	flush         bool
 	err           error

@@ -12,6 +12,11 @@ import (
 
 // ManageNode changes the placement of a node, and responds when that is recorded. It is idempotent.
 func (n *Node) ManageNode(req *kvpb.ManageNodeRequest, reply func(*kvpb.ManageNodeResponse)) {
+	n.changeRecords(n.managed(req), reply)
+}
+
+// changeRecords has the driver write what an operator's command decides.
+func (n *Node) changeRecords(decide func(*placement.State) (placement.Txn, error), reply func(*kvpb.ManageNodeResponse)) {
 	resp := &kvpb.ManageNodeResponse{}
 	switch d := &n.agent.drive; {
 	case n.stopped:
@@ -22,7 +27,7 @@ func (n *Node) ManageNode(req *kvpb.ManageNodeRequest, reply func(*kvpb.ManageNo
 		resp.Code, resp.Message = kvpb.Code_NOT_LEADER, errNotDriver.Error()
 		resp.LeaderNode, resp.LeaderAddress = n.driverHint(0)
 	default:
-		d.enqueue(pendingChange{decide: n.managed(req), done: func(err error) {
+		d.enqueue(pendingChange{decide: decide, done: func(err error) {
 			resp.Code = kvpb.Code_OK
 			switch {
 			case err == nil:

@@ -56,9 +56,10 @@ func init() { // COMMAND refers to the table
 		"persist": writes(2, 1, 1, planPersist), "getex": writes(-2, 1, 1, planGetEx),
 
 		"ping": local(-1, (*conn).ping), "echo": local(2, (*conn).echo), "select": local(2, (*conn).selectDB),
-		"auth": local(-2, (*conn).auth), "info": local(-1, (*conn).info), "command": local(-1, (*conn).describe),
+		"info": local(-1, (*conn).info), "command": local(-1, (*conn).describe),
 		"client": local(-2, (*conn).client), "config": local(-2, (*conn).config), "unwatch": local(1, (*conn).unwatch),
 
+		"auth":  {arity: -2, local: (*conn).auth, outside: true},
 		"hello": {arity: -1, local: (*conn).hello, outside: true},
 		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch, outside: true},
 		"scan":  {arity: -2, local: (*conn).scan, outside: true},
@@ -132,6 +133,8 @@ func (c *conn) handle(in resp.Command) bool {
 		r.ok()
 		c.answer(r, size)
 		return false
+	case !c.known.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
+		r.fail(errNoAuth)
 	case c.server.stopping.Load() && (cmd.plan != nil || cmd == commands["exec"]):
 		c.txn.broken = true
 		r.fail(unavailable + "this node is stopping: use another one")
@@ -149,6 +152,9 @@ func (c *conn) handle(in resp.Command) bool {
 		cmd.local(c, in.Args, &r)
 	default:
 		p, wrong := cmd.plan(in.Args)
+		if wrong == "" {
+			wrong = c.forbidden(p.allowed)
+		}
 		if wrong == "" {
 			k := &call{reply: r, size: size}
 			c.work.plan(k, cmd.keys(in.Args), p)

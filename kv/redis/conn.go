@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -39,6 +40,13 @@ type conn struct {
 	raw, stream net.Conn
 	in          *resp.Reader
 
+	caller Caller
+	// known: the caller needs no AUTH. Any goroutine may read it, and id.
+	known atomic.Bool
+	// alive ends with kill.
+	alive  context.Context
+	cancel context.CancelFunc
+
 	id      int64
 	name    string
 	version resp.Version
@@ -70,6 +78,10 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 	}
 	c.work = schedule{conn: c, last: map[string]*unit{}, slots: make(chan struct{}, maxWorking)}
 	c.in = resp.NewReader(eager{c}, limits)
+	c.alive, c.cancel = context.WithCancel(context.Background())
+	if s.cfg.Admit == nil {
+		c.become(Caller{Anyone: true})
+	}
 	return c
 }
 
@@ -97,7 +109,10 @@ func (e eager) Read(p []byte) (int, error) {
 func (c *conn) stop() { _ = c.raw.SetReadDeadline(time.Now().Add(quietFor)) }
 
 // kill ends the connection at once.
-func (c *conn) kill() { _ = c.raw.Close() }
+func (c *conn) kill() {
+	c.cancel()
+	_ = c.raw.Close()
+}
 
 func (c *conn) serve() {
 	if !c.admit() {
@@ -120,8 +135,8 @@ func (c *conn) admit() bool {
 	if c.server.cfg.Admit == nil {
 		return true
 	}
-	_ = c.raw.SetDeadline(time.Now().Add(admitWithin))
-	stream, err := c.server.cfg.Admit(c.raw)
+	_ = c.raw.SetDeadline(time.Now().Add(max(admitWithin, c.server.cfg.Timeout)))
+	stream, caller, err := c.server.cfg.Admit(c.raw)
 	if stream != nil {
 		c.stream = stream
 	}
@@ -132,7 +147,7 @@ func (c *conn) admit() bool {
 		c.hangUp()
 		return false
 	}
-	_ = c.raw.SetDeadline(time.Time{}) // a node that stops sets it again before each read
+	c.become(caller)
 	return true
 }
 
@@ -147,7 +162,7 @@ func (c *conn) hangUp() {
 
 // read takes commands until the client hangs up, sends QUIT or breaks the protocol.
 func (c *conn) read() {
-	for {
+	for n := 0; n < strangerCommands || c.known.Load(); n++ {
 		command, err := c.in.Next()
 		if err != nil {
 			if _, skipped := errors.AsType[*resp.TooLargeError](err); skipped {

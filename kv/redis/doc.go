@@ -25,4 +25,7 @@
 //	         at WATCH, or if WATCH failed.
 //	REDIS-6  Stop ends each connection after a pause of the client, when all its commands are
 //	         answered. Those that come after Stop has begun are refused.
+//	REDIS-7  In a closed cluster each command is judged by the client's rights of that moment,
+//	         before the node executes it with its own. Until AUTH a client without a certificate
+//	         has 10 s and 32 commands of 16 KiB, and gives way to new clients.
 package redis

@@ -28,7 +28,7 @@ type plan struct {
 	// change reads before it writes the reply and what is to change. It may be called several times.
 	// It only returns errors of the transaction.
 	change func(*client.Tx, *reply) error
-	// reads are the keys that change reads.
+	// reads are the keys that change reads. It writes no others.
 	reads [][]byte
 }
 

@@ -171,3 +171,23 @@ func TestCommandsGiveTheirMemoryBack(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return s.held.Load() == 0 }, 10*time.Minute, time.Millisecond)
 }
+
+// REDIS-7: clients that do not log in keep nobody out, and cannot send commands without end.
+func TestStrangersGiveWay(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s, err := Start(Config{
+		Listener: l, MaxConns: 1, Timeout: time.Hour, Admit: func(c net.Conn) (net.Conn, Caller, error) { return c, Caller{}, nil },
+		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
+	})
+	require.NoError(t, err)
+	defer s.Kill()
+	first, second := connect(t, s), connect(t, s)
+	_, err = first.Read(make([]byte, 1))
+	require.Error(t, err)
+	_, err = io.WriteString(second, strings.Repeat("PING\r\n", 2*strangerCommands))
+	require.NoError(t, err)
+	all, err := io.ReadAll(second)
+	require.NoError(t, err)
+	require.Equal(t, strangerCommands, bytes.Count(all, []byte("-NOAUTH ")))
+}

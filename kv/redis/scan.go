@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -122,6 +123,9 @@ func (c *conn) scan(a [][]byte, r *reply) {
 	number, err := strconv.ParseUint(string(a[1]), 10, 64)
 	cursor, known := c.server.cursors.find(number)
 	o, wrong := readScanOptions(a[2:])
+	if wrong == "" {
+		wrong = c.forbidden(func(p *access.Permit) error { return p.Prefix(literal(o.pattern)) })
+	}
 	switch {
 	case err != nil:
 		r.fail("ERR invalid cursor")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 )
 
 const (
@@ -31,7 +32,9 @@ type Config struct {
 	Listener net.Listener
 	// Admit does what precedes the first command, such as a handshake. If it refuses the client, the
 	// error is the reply, on the connection that it returns with it, if any. nil admits everybody.
-	Admit func(net.Conn) (net.Conn, error)
+	Admit func(net.Conn) (net.Conn, Caller, error)
+	// Guard judges the callers that Admit returns; nil without that.
+	Guard *access.Guard
 	// Client says how to reach the cluster. Its timeouts are replaced.
 	Client client.Config
 	// Version is that of the program, for INFO.
@@ -131,7 +134,7 @@ func (s *Server) accept() {
 func (s *Server) add(raw net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended || len(s.conns) >= s.cfg.MaxConns {
+	if s.ended || len(s.conns) >= s.cfg.MaxConns && !s.dropStranger() {
 		// A new connection has room for so little, so this does not wait.
 		_ = raw.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = raw.Write([]byte("-ERR max number of clients reached\r\n"))
@@ -147,6 +150,22 @@ func (s *Server) add(raw net.Conn) {
 		defer s.mu.Unlock()
 		delete(s.conns, c)
 	})
+}
+
+// dropStranger disconnects the oldest client that has not proven who it is, so that such clients
+// keep nobody out. The caller holds mu.
+func (s *Server) dropStranger() bool {
+	var oldest *conn
+	for c := range s.conns {
+		if !c.known.Load() && (oldest == nil || c.id < oldest.id) {
+			oldest = c
+		}
+	}
+	if oldest != nil {
+		oldest.kill()
+		delete(s.conns, oldest)
+	}
+	return oldest != nil
 }
 
 func (s *Server) clients() int {

@@ -37,20 +37,6 @@ func (c *conn) selectDB(a [][]byte, r *reply) {
 	}
 }
 
-// auth answers as Redis without a password.
-func (c *conn) auth(a [][]byte, r *reply) {
-	switch {
-	case len(a) > 3:
-		r.fail(errSyntax)
-	case len(a) == 2:
-		r.fail("ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?")
-	case string(a[1]) != "default":
-		r.fail("WRONGPASS invalid username-password pair or user is disabled.")
-	default:
-		r.ok()
-	}
-}
-
 // hello chooses the version of the protocol: HELLO [2|3 [AUTH user password] [SETNAME name]].
 func (c *conn) hello(a [][]byte, r *reply) {
 	version, name := c.version, c.name
@@ -62,13 +48,11 @@ func (c *conn) hello(a [][]byte, r *reply) {
 		}
 		version = resp.Version(n)
 	}
+	var login [][]byte
 	for i := 2; i < len(a); {
 		switch option := strings.ToUpper(string(a[i])); {
 		case option == "AUTH" && i+2 < len(a):
-			if string(a[i+1]) != "default" {
-				r.fail("WRONGPASS invalid username-password pair or user is disabled.")
-				return
-			}
+			login = a[i+1 : i+3]
 			i += 3
 		case option == "SETNAME" && i+1 < len(a) && isName(a[i+1]):
 			name = string(a[i+1])
@@ -77,6 +61,16 @@ func (c *conn) hello(a [][]byte, r *reply) {
 			r.fail(errSyntax)
 			return
 		}
+	}
+	if login != nil {
+		if wrong := c.login(string(login[0]), login[1]); wrong != "" {
+			r.fail(wrong)
+			return
+		}
+	}
+	if !c.known.Load() {
+		r.fail(errNoAuth)
+		return
 	}
 	c.version, c.name, r.version = version, name, version
 	r.data = version.AppendMap(r.data, 7)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 )
 
 const (
@@ -75,6 +76,10 @@ func (c *conn) queue(cmd *command, args [][]byte, size int64, r *reply) int64 {
 		var wrong string
 		if q.plan, wrong = cmd.plan(args); wrong != "" {
 			own.fail(wrong)
+		} else if wrong = c.forbidden(q.plan.allowed); wrong != "" {
+			c.txn.broken = true
+			r.fail(wrong)
+			return size
 		}
 		q.keys = cmd.keys(args)
 	}
@@ -91,6 +96,11 @@ func (c *conn) watch(args [][]byte, r *reply) {
 	if len(c.txn.watched)+len(keys) > maxAtomic {
 		c.txn.unsure = true
 		r.fail("ERR too many keys: at most 128 can be watched")
+		return
+	}
+	if wrong := c.forbidden(func(p *access.Permit) error { return p.Watch(keys, nil) }); wrong != "" {
+		c.txn.unsure = true
+		r.fail(wrong)
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
@@ -125,11 +135,16 @@ func (c *conn) exec(size int64) {
 	t := c.txn
 	c.txn = transaction{}
 	k := &call{reply: c.reply(), size: size + t.size}
-	if t.broken || t.unsure {
-		why := "EXECABORT Transaction discarded because of previous errors."
-		if !t.broken {
-			why = "EXECABORT Transaction discarded because WATCH failed."
-		}
+	var why string
+	switch {
+	case t.broken:
+		why = "EXECABORT Transaction discarded because of previous errors."
+	case t.unsure:
+		why = "EXECABORT Transaction discarded because WATCH failed."
+	default:
+		why = c.forbidden(t.allowed)
+	}
+	if why != "" {
 		r := k.reply
 		r.fail(why)
 		c.answer(r, k.size)

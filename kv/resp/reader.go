@@ -57,6 +57,9 @@ func NewReader(r io.Reader, limits Limits) *Reader {
 	return &Reader{buf: bufio.NewReaderSize(r, maxLine), limits: limits}
 }
 
+// SetLimits changes the limits for the commands that follow.
+func (r *Reader) SetLimits(limits Limits) { r.limits = limits }
+
 // Buffered is the number of bytes that have arrived and belong to later commands.
 func (r *Reader) Buffered() int { return r.buf.Buffered() }
 

@@ -28,7 +28,9 @@ func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, no
 	l := c.loaded.Load()
 	var refused *RefusedError
 	conn := tls.Client(raw, &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{l.certificate},
+		MinVersion: tls.VersionTLS13, NextProtos: protocols,
+		// A caller with a token has an empty one.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &l.certificate, nil },
 		// VerifyConnection does all of it: host names do not count.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
@@ -68,6 +70,8 @@ func (c *Credentials) objection(l *loaded, chain []*x509.Certificate, address st
 		return fmt.Sprintf("%s has a certificate that names no node: %v", address, err)
 	case is.Role != Node:
 		return fmt.Sprintf("%s has the certificate of %s, not of a node: start it with the --tls-dir of its node", address, is)
+	case is.Cluster != l.identity.Cluster && c.tokenFile != "":
+		return fmt.Sprintf("%s belongs to cluster %q, and the token in %s to cluster %q", address, is.Cluster, c.tokenFile, l.identity.Cluster)
 	case is.Cluster != l.identity.Cluster:
 		return fmt.Sprintf("%s belongs to cluster %q, and the certificate in %s to cluster %q: use the certificates of one cluster",
 			address, is.Cluster, c.dir, l.identity.Cluster)

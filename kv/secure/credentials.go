@@ -33,8 +33,10 @@ const RefreshEvery = 5 * time.Second
 // Credentials are a certificate with its key, and the authorities that are trusted.
 type Credentials struct {
 	dir string
-	log *slog.Logger
-	now func() time.Time
+	// tokenFile is set for a caller with a token in the place of a certificate.
+	tokenFile string
+	log       *slog.Logger
+	now       func() time.Time
 
 	loaded atomic.Pointer[loaded]
 	// computing has a place for each handshake that may use a processor.
@@ -53,16 +55,19 @@ type Credentials struct {
 type loaded struct {
 	files       [3][]byte
 	certificate tls.Certificate
+	token       string
 	identity    Identity
 	authorities *x509.CertPool
 }
 
 // Load reads the credentials in a directory. Changes are logged to log; nil means slog.Default.
-func Load(dir string, log *slog.Logger) (*Credentials, error) {
+func Load(dir string, log *slog.Logger) (*Credentials, error) { return load(dir, "", log) }
+
+func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 	if log == nil {
 		log = slog.Default()
 	}
-	c := &Credentials{dir: dir, log: log, now: time.Now, computing: make(chan struct{}, handshakesAtOnce()), open: map[*Conn]struct{}{}}
+	c := &Credentials{dir: dir, tokenFile: tokenFile, log: log, now: time.Now, computing: make(chan struct{}, handshakesAtOnce()), open: map[*Conn]struct{}{}}
 	l, err := c.read()
 	if err != nil {
 		return nil, err
@@ -92,14 +97,20 @@ func (c *Credentials) read() (*loaded, error) {
 		if err != nil {
 			return nil, err
 		}
-		l.files[i] = data
+		if l.files[i] = data; c.tokenFile != "" {
+			break
+		}
 	}
 	var err error
-	if l.certificate, err = tls.X509KeyPair(l.files[1], l.files[2]); err != nil {
-		return nil, fmt.Errorf("%s and %s in %s do not fit together: %w", CertificateFile, KeyFile, c.dir, err)
-	}
 	if l.authorities, err = readAuthorities(l.files[0]); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, AuthorityFile), err)
+	}
+	if c.tokenFile != "" {
+		l.token, l.identity.Cluster, err = readToken(c.tokenFile)
+		return l, err
+	}
+	if l.certificate, err = tls.X509KeyPair(l.files[1], l.files[2]); err != nil {
+		return nil, fmt.Errorf("%s and %s in %s do not fit together: %w", CertificateFile, KeyFile, c.dir, err)
 	}
 	leaf := l.certificate.Leaf
 	if l.identity, err = identityOf(leaf); err != nil {
@@ -187,7 +198,7 @@ func (c *Credentials) reload() {
 		return
 	}
 	c.failure = ""
-	same := true
+	same := l.token == before.token
 	for i := range l.files {
 		same = same && bytes.Equal(l.files[i], before.files[i])
 	}
@@ -195,7 +206,9 @@ func (c *Credentials) reload() {
 		return
 	}
 	c.loaded.Store(l)
-	c.log.Info("certificates were renewed", "directory", c.dir, "expires", l.certificate.Leaf.NotAfter)
+	if c.tokenFile == "" {
+		c.log.Info("certificates were renewed", "directory", c.dir, "expires", l.certificate.Leaf.NotAfter)
+	}
 	if bytes.Equal(l.files[0], before.files[0]) {
 		return
 	}

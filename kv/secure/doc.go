@@ -3,7 +3,8 @@
 //
 // A certificate names its owner by a URI: the cluster, a role, and a name or the id of a node. Host
 // names do not count between nodes, so that a node may change its address. Credentials are the
-// files ca.crt, tls.crt and tls.key of a directory, which are read again when they change.
+// files ca.crt, tls.crt and tls.key of a directory, which are read again when they change. A
+// caller may have a token in the place of the last two.
 //
 // Contract, by number:
 //

@@ -20,6 +20,8 @@ type Caller struct {
 	// Stranger is why the identity is not known: what is wrong with the certificate, and what to do.
 	// It is empty if the identity is known.
 	Stranger string
+	// NoCertificate: it has shown none, and may have a token.
+	NoCertificate bool
 }
 
 // Answer does the handshake of an accepted connection (SEC-2). Its time is bounded by the deadline
@@ -51,7 +53,7 @@ func (c *Credentials) Answer(raw net.Conn) (net.Conn, Caller, error) {
 // callerOf says who presents a chain.
 func (c *Credentials) callerOf(l *loaded, chain []*x509.Certificate) Caller {
 	if len(chain) == 0 {
-		return Caller{Stranger: "this cluster needs a certificate: set --tls-dir to a directory that `holdfast certs create` made"}
+		return Caller{NoCertificate: true, Stranger: "this cluster needs a certificate or a token: set --tls-dir to a directory that `holdfast certs create` made"}
 	}
 	if why := distrust(chain, l.authorities, c.now(), x509.ExtKeyUsageClientAuth); why != "" {
 		return Caller{Stranger: "this caller " + why}

@@ -56,12 +56,12 @@ func (s *Server) serveRedis() (err error) {
 		}
 		return open(ctx, address)
 	}
-	var admit func(net.Conn) (net.Conn, error)
+	var admit func(net.Conn) (net.Conn, redis.Caller, error)
 	if s.secure != nil {
 		admit = s.admitRedisClient
 	}
 	s.redis, err = redis.Start(redis.Config{
-		Listener: s.redisListener, Admit: admit, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
+		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
 		MaxConns: s.cfg.files().redis,
 		Client:   client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
 	})
@@ -72,29 +72,35 @@ func (s *Server) serveRedis() (err error) {
 }
 
 // How Redis clients learn what they need. redis-cli has these names for its options.
-const redisTLS = "connect with TLS and the ca.crt, tls.crt and tls.key of a user (redis-cli: --tls --cacert, --cert and --key)"
+const redisTLS = "connect with TLS and ca.crt, and with a token or the tls.crt and tls.key of a user " +
+	"(redis-cli: --tls --cacert, and --askpass or --cert and --key)"
 
-// admitRedisClient encrypts a connection, and admits who may read and write keys.
-func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, error) {
+// admitRedisClient encrypts a connection, and looks at its certificate if it has one.
+func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Caller, error) {
 	conn, encrypted, err := secure.Begin(raw)
+	refuse := func(who *access.Proof, reason access.Reason, reply string) (net.Conn, redis.Caller, error) {
+		s.guard.Refused(who, raw.RemoteAddr().String(), reason)
+		return conn, redis.Caller{}, errors.New(reply)
+	}
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, redis.Caller{}, err
 	case !encrypted && s.secure.Optional:
-		return conn, nil
+		return conn, redis.Caller{Anyone: true}, nil
 	case !encrypted:
-		return conn, errors.New("NOAUTH this cluster needs certificates: " + redisTLS)
+		return refuse(nil, access.NoTLS, "NOAUTH this cluster needs certificates: "+redisTLS)
 	}
 	conn, caller, err := s.secure.Credentials.Answer(conn)
+	who := &access.Proof{Identity: caller.Identity}
 	switch {
-	case err != nil:
-		return nil, err
+	case err != nil, caller.NoCertificate:
+		return conn, redis.Caller{}, err
 	case caller.Stranger != "":
-		return conn, fmt.Errorf("NOAUTH %s; %s", caller.Stranger, redisTLS)
+		return refuse(nil, access.BadCertificate, "NOAUTH "+caller.Stranger+"; "+redisTLS)
 	case access.Of(caller.Role)&access.Data != access.Data:
-		return conn, fmt.Errorf("NOPERM %s may not read and write keys: use the certificate of a user", caller.Identity)
+		return refuse(who, access.NoRights, "NOPERM "+who.String()+" may not read and write keys: use the certificate of a user")
 	}
-	return conn, nil
+	return conn, redis.Caller{Proof: who}, nil
 }
 
 // RedisAddr is the address for Redis clients, "" if there is none.

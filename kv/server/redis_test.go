@@ -517,7 +517,7 @@ func TestRedisClientsOfClosedClustersNeedCertificates(t *testing.T) {
 		require.Error(t, err)
 	}
 	refused(c.redisWith(k, k.of(secure.Viewer, "v")), "-NOPERM viewer v may not read and write keys")
-	refused(c.redisWith(k, ""), "-NOAUTH this cluster needs a certificate")
+	c.redisWith(k, "").converse(`GET a => -NOAUTH Authentication required`)
 	refused(c.redisWith(k, newKeyring(t).of(secure.User, "u")), "-NOAUTH this caller has a certificate of an unknown authority")
 	refused(c.redis(1), "-NOAUTH this cluster needs certificates: connect with TLS")
 

@@ -10,7 +10,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
@@ -66,7 +68,7 @@ func (s *Server) exposed() bool {
 
 // openGate prepares who may call, and tells the operator.
 func (s *Server) openGate() *grpcio.Gate {
-	gate := &grpcio.Gate{Secure: s.secure, Member: s.peers.Member, Denied: grpcio.NewDenied(s.registry)}
+	denied := grpcio.NewDenied(s.registry)
 	gauge := func(name, help string, value func() float64) {
 		s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 	}
@@ -82,13 +84,15 @@ func (s *Server) openGate() *grpcio.Gate {
 			"`holdfast certs create` makes certificates and --tls-dir uses them, --insecure says that this is meant", "address", s.Addr())
 	}
 	if s.secure != nil {
+		s.guard = access.NewGuard(func(id uint64) bool { return s.peers.Member(env.NodeID(id)) }, s.log, denied)
+		s.node.OnUsers(s.guard.SetUsers)
 		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node ends, in seconds since 1970.",
 			func() float64 { return float64(s.secure.Credentials.Expires().Unix()) })
 		ctx, cancel := context.WithCancel(context.Background())
 		s.endRefresh = cancel
 		s.running.Go(func() { s.refreshCredentials(ctx) })
 	}
-	return gate
+	return &grpcio.Gate{Secure: s.secure, Guard: s.guard}
 }
 
 // refreshCredentials looks for new certificates until ctx ends.

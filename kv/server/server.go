@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -66,8 +67,9 @@ type Server struct {
 	grpc      *grpc.Server
 	// conns are the incoming connections.
 	conns *grpcio.Conns
-	// secure is nil if the node is open to everybody.
+	// secure and guard are nil if the node is open to everybody.
 	secure     *dial.Secure
+	guard      *access.Guard
 	watches    watches
 	endRefresh context.CancelFunc
 	recent     *recent.Samples

@@ -231,6 +231,10 @@ func (c *Core) refused(now env.Instant, o *op, ep int, resp *kvpb.Response, a at
 			c.ownDone(now, o, resp)
 			return
 		}
+		if resp.Denied {
+			c.giveUp(now, o, ReasonRefused, resp.Message)
+			return
+		}
 		message := resp.Message
 		if o.txn && strings.Contains(message, ofOnePartition) {
 			message = "a node has a version without transactions over several partitions: upgrade all, and then run `holdfast cluster upgrade`"

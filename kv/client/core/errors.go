@@ -38,7 +38,7 @@ const (
 	// it was re-created, or the endpoints belong to several clusters. Message names the nodes.
 	ReasonWrongCluster
 	// ReasonRefused: every node refuses this client, or the client refuses the node, as without a
-	// valid certificate. Message says why.
+	// valid certificate; or the client lacks the rights for the operation. Message says why.
 	ReasonRefused
 )
 

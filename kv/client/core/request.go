@@ -30,6 +30,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 		return r
 	case o.role == roleKeepAlive:
 		r.Kind, r.Session, r.Acked = kvpb.RequestKind_KEEP_ALIVE, o.session, o.group.sess.acked
+		r.Ticket = o.group.sess.ticket
 		return r
 	case o.spec.Kind == Scan:
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_SCAN, o.spec.Stale, o.spec.Follower
@@ -48,7 +49,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 			r.Kind = kvpb.RequestKind_TXN
 		}
 		if o.seq != 0 {
-			r.Session, r.Seq, r.Acked = o.session, o.seq, o.group.sess.acked
+			r.Session, r.Seq, r.Acked, r.Ticket = o.session, o.seq, o.group.sess.acked, o.group.sess.ticket
 		}
 	}
 	if o.spec.Kind != Batch {

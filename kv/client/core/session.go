@@ -14,6 +14,8 @@ const idleKeepAlives = 5
 // session is the session of a group's writes. id 0 means there is none.
 type session struct {
 	id uint64
+	// ticket proves to a closed cluster that this client opened it.
+	ticket uint64
 	// next is the next sequence number; acked is the highest number up to which all are complete
 	// (CORE-4).
 	next, acked uint64
@@ -93,7 +95,7 @@ func (c *Core) closeSession(g *group) {
 	if l := g.leader.ep; g.sess.id != 0 && l >= 0 && c.endpoints[l].connected {
 		c.out.Sends = append(c.out.Sends, Send{Endpoint: l, Request: &kvpb.Request{
 			Id: c.newID(slotMask), Kind: kvpb.RequestKind_CLOSE_SESSION, Partition: g.id, Session: g.sess.id,
-			ClusterId: c.routes.cluster,
+			ClusterId: c.routes.cluster, Ticket: g.sess.ticket,
 		}})
 	}
 	g.sess.id, g.sess.done = 0, nil
@@ -155,6 +157,7 @@ func (c *Core) ownDone(now env.Instant, o *op, resp *kvpb.Response) {
 		g.sess.kept++
 	case role == roleOpenSession && ok && resp.Session != 0:
 		g.sess.begin(resp.Session, now)
+		g.sess.ticket = resp.Ticket
 	case role == roleOpenSession:
 		message := resp.Message
 		if ok {

@@ -16,7 +16,7 @@ import (
 type Rights uint8
 
 const (
-	// Read and Write are for keys and values.
+	// Read and Write are for keys and values. They have the numbers of users.Rights.
 	Read Rights = 1 << iota
 	Write
 	// View is for the state of the cluster.

@@ -14,8 +14,8 @@ var rules = build(map[Rights]string{
 		Request.id Request.kind Request.partition Request.session Request.seq Request.acked Request.ops
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
 		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end
-		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit
-		Op.kind Op.key Op.value Op.cond Op.delta Op.lease Op.ttl_ms Op.expire_if
+		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket
+		Op.kind Op.key Op.value Op.cond Op.delta Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
 		WatchRequest.keys WatchRequest.prefix WatchRequest.state WatchRequest.token
 		PutRequest.key PutRequest.value GetRequest.key GetRequest.stale EraseRequest.key
@@ -27,17 +27,19 @@ var rules = build(map[Rights]string{
 		TransferLeaderRequest.to_node TransferLeaderRequest.partition
 		ManageNodeRequest.node ManageNodeRequest.action ManageNodeRequest.force ManageNodeRequest.weight ManageNodeRequest.zone
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
-		UpgradeRequest.level`,
+		UpgradeRequest.level
+		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
+		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE`,
 	Read: `
 		KV.Get KV.Watch READ SCAN GET GET_TTL SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
-		Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
+		Op.lease Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
 		PutRequest.if_absent`,
 	Write: `
-		KV.Put KV.Erase WRITE TXN PUT PUT_KEEP_TTL ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
-	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASED_PUT LEASE KEEP_LEASE END_LEASE`,
+		KV.Put KV.Erase WRITE TXN PUT PUT_KEEP_TTL LEASED_PUT ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
+	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASE KEEP_LEASE END_LEASE`,
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
-		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade
+		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
 		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version`,
 	Speak: `
 		Peer.Connect PeerFrame.hello PeerFrame.payloads

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -41,6 +42,31 @@ func (s *Secure) Open(open Func, node uint64, deadAfter time.Duration) Func {
 		return conn, err
 	}
 }
+
+// The metadata of a call with a token.
+const (
+	TokenKey    = "authorization"
+	TokenScheme = "Bearer "
+)
+
+// Token is the option that sends the caller's token, if it has one, on connections from Open.
+func (s *Secure) Token() grpc.DialOption {
+	if s == nil || s.Optional || s.Credentials.Token() == "" {
+		return grpc.EmptyDialOption{}
+	}
+	return grpc.WithPerRPCCredentials(bearer{s.Credentials})
+}
+
+type bearer struct{ of *secure.Credentials }
+
+// GetRequestMetadata implements credentials.PerRPCCredentials.
+func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{TokenKey: TokenScheme + b.of.Token()}, nil
+}
+
+// RequireTransportSecurity implements credentials.PerRPCCredentials. gRPC does not see the TLS of
+// Open.
+func (bearer) RequireTransportSecurity() bool { return false }
 
 // Refused tells whether a node refused a call because of who made it. Then nothing was done.
 func Refused(err error) bool {

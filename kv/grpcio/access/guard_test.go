@@ -1,0 +1,91 @@
+package access
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/users"
+)
+
+var app = &Proof{Identity: secure.Identity{Role: secure.User, Name: "app"}}
+
+func newGuard() *Guard { return NewGuard(nil, slog.New(slog.DiscardHandler), func(Reason) {}) }
+
+// permitOf is that of a user who may read "r", write "w", and do both with "x".
+func permitOf(t *testing.T) *Permit {
+	g := newGuard()
+	g.SetUsers(&users.List{Key: "key", Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app", Grants: users.Grants{
+		{Prefix: "r", Rights: users.Read}, {Prefix: "w", Rights: users.Write}, {Prefix: "x", Rights: users.Read | users.Write},
+	}}}})
+	p, err := g.Permit(app)
+	require.NoError(t, err)
+	return &p
+}
+
+// ACCESS-1, ACCESS-2, ACCESS-3: each kind of operation, also a future one, is allowed on the right
+// keys alone, wherever it is in a request.
+func TestOperationsNeedRightsToTheirKeys(t *testing.T) {
+	p := permitOf(t)
+	allowed := func(op *kvpb.Op) (keys string) {
+		for _, key := range []string{"o", "r", "w", "x"} {
+			op.Key = []byte(key)
+			if p.Request(&kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte("r")}, op}}) == nil {
+				keys += key
+			}
+		}
+		return keys
+	}
+	besidesX := map[string]string{"GET": "r", "GET_TTL": "r", "PUT": "w", "ERASE": "w", "LEASED_PUT": "w", "PUT_KEEP_TTL": "w"}
+	for number, name := range kvpb.OpKind_name {
+		if kind, want := kvpb.OpKind(number), besidesX[name]+"x"; number != 0 {
+			require.Equal(t, want, allowed(&kvpb.Op{Kind: kind}), name)
+			want = strings.TrimPrefix(want, "w")
+			require.Equal(t, want, allowed(&kvpb.Op{Kind: kind, Cond: kvpb.Condition_ABSENT}), name)
+			require.Equal(t, want, allowed(&kvpb.Op{Kind: kind, Lease: 1}), name)
+		}
+	}
+	require.Empty(t, allowed(&kvpb.Op{Kind: 99}))
+}
+
+// ACCESS-1: no kind of request reaches the keys of others.
+func TestRequestsForOtherKeysAreRefused(t *testing.T) {
+	p, other := permitOf(t), []byte("other")
+	var allowed []string
+	for kind := range kvpb.RequestKind(100) {
+		if p.Request(&kvpb.Request{Kind: kind, ScanPrefix: other, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: other}}}) == nil {
+			allowed = append(allowed, kind.String())
+		}
+	}
+	require.Equal(t, []string{"OPEN_SESSION", "CLOSE_SESSION", "KEEP_ALIVE", "TABLE"}, allowed)
+	require.Error(t, p.Watch([][]byte{[]byte("r"), other}, []byte("r")))
+}
+
+// ACCESS-4: a new node must not take its lack of a list for a cluster without grants.
+func TestUsersWaitForTheList(t *testing.T) {
+	g := newGuard()
+	_, err := g.Permit(app)
+	require.ErrorIs(t, err, ErrNoList)
+	_, err = g.Permit(&Proof{Identity: secure.Identity{Role: secure.Operator, Name: "o"}})
+	require.NoError(t, err)
+	g.SetUsers(nil)
+	p, err := g.Permit(app)
+	require.NoError(t, err)
+	require.True(t, p.AllKeys())
+}
+
+// ACCESS-5
+func TestNewSessionsAreBounded(t *testing.T) {
+	g, now := newGuard(), time.Unix(1, 0)
+	for range sessionsEachSecond {
+		require.True(t, g.MayOpenSession(app, 1, now))
+	}
+	require.False(t, g.MayOpenSession(app, 1, now))
+	require.True(t, g.MayOpenSession(app, 2, now))
+	require.True(t, g.MayOpenSession(app, 1, now.Add(time.Second)))
+}

@@ -1,0 +1,77 @@
+package node
+
+import (
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/kv/users"
+)
+
+// OnUsers calls f, now and on the loop, with the users in the node's newest table. It is not called
+// while the node has no table. An unsharded cluster has the nil list.
+func (n *Node) OnUsers(f func(*users.List)) {
+	switch n.agent.onUsers = f; {
+	case !n.cfg.sharded():
+		f(nil)
+	case n.agent.table != nil:
+		f(n.agent.table.Users)
+	}
+}
+
+// Access changes who may do what, and responds with all users when that is recorded. It is
+// idempotent. key is that of users.Change.
+func (n *Node) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.AccessResponse)) {
+	if !n.cfg.sharded() {
+		reply(&kvpb.AccessResponse{Code: kvpb.Code_INVALID, Message: "an unsharded cluster has no rights but the roles of certificates"})
+		return
+	}
+	change := changeOf(req, key)
+	// A deposed driver must not answer from its old records that a user is revoked already.
+	n.agent.drive.stale = true
+	var records *placement.State
+	n.changeRecords(func(s *placement.State) (placement.Txn, error) {
+		switch records = s; {
+		case !s.Bootstrapped():
+			return placement.Txn{}, errBusy
+		case req.Action == kvpb.AccessAction_ACCESS_LIST:
+			return placement.Txn{}, nil
+		}
+		return placement.ChangeUsers(s, change)
+	}, func(outcome *kvpb.ManageNodeResponse) {
+		resp := &kvpb.AccessResponse{Code: outcome.Code, Message: outcome.Message, LeaderNode: outcome.LeaderNode, LeaderAddress: outcome.LeaderAddress}
+		if resp.Code == kvpb.Code_OK {
+			describeUsers(resp, records)
+		}
+		reply(resp)
+	})
+}
+
+var accessActions = map[kvpb.AccessAction]users.Action{
+	kvpb.AccessAction_ACCESS_GRANT: users.SetGrants, kvpb.AccessAction_ACCESS_ADD_TOKEN: users.AddToken,
+	kvpb.AccessAction_ACCESS_REPLACE_TOKENS: users.ReplaceTokens, kvpb.AccessAction_ACCESS_SET_PASSWORD: users.SetPassword,
+	kvpb.AccessAction_ACCESS_REVOKE: users.Revoke,
+}
+
+func changeOf(req *kvpb.AccessRequest, key string) *users.Change {
+	c := &users.Change{Action: accessActions[req.Action], Role: req.Role, Names: req.Names, Hash: string(req.Hash), Key: key}
+	for _, p := range req.Prefixes {
+		c.Prefixes = append(c.Prefixes, string(p))
+	}
+	c.Rights = users.RightsOf(req.Read, req.Write)
+	return c
+}
+
+// describeUsers adds the users, without their hashes.
+func describeUsers(resp *kvpb.AccessResponse, s *placement.State) {
+	if s.Users == nil {
+		return
+	}
+	resp.TableVersion, resp.Restricted = s.UsersVersion, s.Users.Restricted
+	for i := range s.Users.Users {
+		u := &s.Users.Users[i]
+		out := &kvpb.AccessUser{Role: u.Role, Name: u.Name, Revoked: u.Revoked, Tokens: uint32(len(u.Tokens)), Password: u.Password != ""}
+		for _, g := range u.Grants {
+			out.Grants = append(out.Grants, &kvpb.AccessGrant{Prefix: []byte(g.Prefix), Read: g.Rights&users.Read != 0, Write: g.Rights&users.Write != 0})
+		}
+		resp.Users = append(resp.Users, out)
+	}
+}
