@@ -126,7 +126,7 @@ func (o *connection) explain(err error, what string) error {
 // clusterName is for people only, and may be empty.
 func (o *connection) clusterName(ctx context.Context) (name string) {
 	if o.TLSDir != "" { // a user may not ask the nodes
-		if credentials, err := secure.Load(o.TLSDir, nil); err == nil {
+		if credentials, err := secure.LoadCaller(o.TLSDir, o.TokenFile); err == nil {
 			return credentials.Identity().Cluster
 		}
 	}

@@ -56,7 +56,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 		Long: "Make a certificate for each name, in a directory of its own for --tls-dir. The first call also makes the certificate\n" +
 			"authority of the cluster, and a certificate for an operator. Later calls add certificates, or renew them.\n\n" +
 			"Keep the directory of the authority (--ca-dir) on a safe machine: whoever has its key can do everything.\n\n" +
-			"Operators may do everything, users read and write all keys, viewers see the state of the cluster but no keys.",
+			"Operators may do everything, users read and write keys (see `holdfast access`), viewers see the cluster but no keys.",
 		Example: "  holdfast certs create --cluster mine --nodes 1=10.0.0.1,2=10.0.0.2,3=10.0.0.3\n" +
 			"  holdfast certs create --nodes 4=10.0.0.4 --users app1,app2",
 		Args: exit.Args(0, 0),

@@ -60,8 +60,9 @@ func (a *App) build(extra []*cobra.Command) {
 		&cobra.Group{ID: groupUse, Title: "Read and write data:"},
 		&cobra.Group{ID: groupTest, Title: "Benchmark, test and check:"},
 	)
-	a.add(groupRun, dev.Command(a.Streams, &a.format), serve.Command(a.Streams), a.statusCommand(), a.clusterCommand(),
-		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format))
+	page := dev.Console{Listen: console.DefaultListen, Serve: console.Serve}
+	a.add(groupRun, dev.Command(a.Streams, &a.format, page), serve.Command(a.Streams), a.statusCommand(), a.clusterCommand(),
+		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format), a.accessCommand())
 	a.add(groupUse, a.putCommand(), a.getCommand(), a.deleteCommand(), a.casCommand(), a.incrCommand(), a.txnCommand(), a.scanCommand(), a.watchCommand(),
 		a.exportCommand(), a.importCommand(), a.lockCommand(), a.electCommand(), a.shellCommand())
 	a.add(groupTest, append([]*cobra.Command{a.benchCommand(), a.checkCommand()}, extra...)...)
@@ -78,6 +79,12 @@ func (a *App) add(group string, commands ...*cobra.Command) {
 
 func (a *App) clusterCommand() *cobra.Command {
 	c := cluster.Command(a.Streams, &a.format, dev.DefaultEndpoints())
+	c.Args = a.unknownCommand
+	return c
+}
+
+func (a *App) accessCommand() *cobra.Command {
+	c := cluster.AccessCommand(a.Streams, &a.format, dev.DefaultEndpoints())
 	c.Args = a.unknownCommand
 	return c
 }
@@ -154,7 +161,8 @@ func useCertificate(c *cobra.Command) error {
 		return nil // it talks to no cluster
 	}
 	optional, _ := flags.GetBool(serve.OptionalFlag) // only servers have it
-	ctx, err := store.WithTLS(c.Context(), dir, optional)
+	token, _ := flags.GetString(store.TokenFlag)     // they do not have this
+	ctx, err := store.WithTLS(c.Context(), dir, token, optional)
 	c.SetContext(ctx)
 	return err
 }

@@ -62,7 +62,7 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 				return cmp.Or(s.Check(), store.CheckTimeout("--wait", s.wait))
 			}
 			config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, store.EndpointsHelp)
-			store.AddTLSFlag(sub.Flags(), &s.TLSDir)
+			s.AddTLSFlags(sub.Flags())
 			c.AddCommand(sub)
 		}
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,8 @@ type answer struct {
 	// leads is the node that leads when a transfer is done.
 	leads uint64
 	done  bool
+	// next says what to do after a refusal, if that is not to look at the nodes.
+	next string
 }
 
 // response is what the responses to operators' requests have in common.
@@ -98,7 +101,8 @@ func (o *operator) run(ctx context.Context, what string, ask call) (answer, erro
 		case a.done:
 			return a, nil
 		case a.code == kvpb.Code_INVALID:
-			return a, exit.With(exit.Denied, fmt.Errorf("cannot %s: %s (nothing was changed)", what, a.message), "`holdfast cluster status` shows the nodes")
+			return a, exit.With(exit.Denied, fmt.Errorf("cannot %s: %s (nothing was changed)", what, a.message),
+				cmp.Or(a.next, "`holdfast cluster status` shows the nodes"))
 		default:
 			hint = o.learn(address, a)
 			if o.progress != nil {
@@ -176,7 +180,7 @@ func (o *operator) once(ctx context.Context, address string, ask call) (a answer
 	ctx, cancel := context.WithTimeout(ctx, o.callTime)
 	defer cancel()
 	var watch sendWatch
-	conn, err := dial.Node(address, store.Opener(ctx), grpc.WithStatsHandler(&watch))
+	conn, err := store.Connect(ctx, address, grpc.WithStatsHandler(&watch))
 	if err != nil {
 		return answer{}, false, err
 	}

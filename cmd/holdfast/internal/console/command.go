@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"net"
 	"slices"
 	"time"
 
@@ -15,7 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
-const defaultListen = "127.0.0.1:7080"
+// DefaultListen is the address of the page, unless it is in use.
+const DefaultListen = "127.0.0.1:7080"
 
 // Command is `console`. endpoints are the default ones.
 func Command(streams *style.Streams, endpoints []string) *cobra.Command {
@@ -33,20 +35,25 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 			if err := loopback.CheckAddress(listen); err != nil {
 				return err
 			}
-			listener, err := loopback.Listen(listen, defaultListen)
+			listener, err := loopback.Listen(listen, DefaultListen)
 			if err != nil {
 				return err
 			}
 			streams.Data("http://%s/", listener.Addr())
 			streams.Talk("open this address in a browser; Ctrl-C stops")
-			a := newAsker(c.Context(), o)
-			return loopback.Serve(c.Context(), listener, Handler(a.state, a.recent))
+			return Serve(c.Context(), listener, o)
 		},
 	}
 	o.AddFlags(c, endpoints, 5*time.Second, "time for all questions to the nodes")
-	c.Flags().StringVar(&listen, "listen", defaultListen, "loopback address to listen on (port 0 = any free port)")
+	c.Flags().StringVar(&listen, "listen", DefaultListen, "loopback address to listen on (port 0 = any free port)")
 	config.Argument(c.Flags(), "listen") // HOLDFAST_LISTEN is the address of a node
 	return c
+}
+
+// Serve serves the page until ctx ends, which has the certificate.
+func Serve(ctx context.Context, listener net.Listener, o store.Options) error {
+	a := newAsker(ctx, o)
+	return loopback.Serve(ctx, listener, Handler(a.state, a.recent))
 }
 
 // Ask returns what the page shows of the cluster. Its context ends with the reader.

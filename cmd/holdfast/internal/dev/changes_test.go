@@ -119,7 +119,6 @@ func TestWordsOfTheOtherKindOfCluster(t *testing.T) {
 	out, talk, err := ask(o, "TRANSFER 2\nHELP\nDRAIN 9\nUNDRAIN 1\nREMOVE 9\nREMOVE 1 now\nREMOVE 1 FORCE\nREMOVE 2\nUNDRAIN 9\nNODES\nPLACEMENT\n")
 	require.Equal(t, exit.Denied, exit.Code(err), talk)
 	require.Contains(t, talk, "each partition has its own leader, which follows the placement")
-	require.Contains(t, talk, "holdfast console ")
 	require.Equal(t, 3, strings.Count(talk, "there is no node 9\n"))
 	require.Contains(t, out, "Node 1 is back in service; PLACEMENT")
 	require.Contains(t, talk, "expected FORCE, got now")

@@ -49,7 +49,7 @@ type Shape struct {
 	DeadAfter time.Duration
 	// Secure uses certificates, as does a cluster that has them already.
 	Secure bool
-	// Redis is where node 1 serves Redis clients, "" for nowhere.
+	// Redis is where node 1 serves Redis clients if it has a certificate, "" for nowhere.
 	Redis string
 }
 
@@ -127,7 +127,7 @@ func (c *Cluster) StartNode(id env.NodeID) error {
 		return err
 	}
 	redis := ""
-	if id == 1 {
+	if id == 1 && c.certs != nil {
 		redis = c.redis
 	}
 	s, err := server.Start(server.Config{

@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
@@ -39,6 +40,9 @@ type options struct {
 	secure          bool
 	noShell         bool
 	redis           string
+	redisGiven      bool
+	console         string
+	page            Console
 	timing          bool
 	logLevel        string
 	timeout         time.Duration
@@ -46,8 +50,8 @@ type options struct {
 }
 
 // Command is `dev`.
-func Command(streams *style.Streams, format *style.Format) *cobra.Command {
-	var o options
+func Command(streams *style.Streams, format *style.Format, page Console) *cobra.Command {
+	o := options{page: page}
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a local cluster with an interactive shell, for development and failure testing",
@@ -62,7 +66,7 @@ func Command(streams *style.Streams, format *style.Format) *cobra.Command {
 		Args:    exit.Args(0, 0),
 		PreRunE: func(*cobra.Command, []string) error { return o.check() },
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.partitionsGiven = c.Flags().Changed("partitions")
+			o.partitionsGiven, o.redisGiven = c.Flags().Changed("partitions"), c.Flags().Changed(serve.RedisFlag)
 			return run(c.Context(), streams, *format, o)
 		},
 	}
@@ -73,7 +77,8 @@ func Command(streams *style.Streams, format *style.Format) *cobra.Command {
 	f.StringVar(&o.data, "data", "holdfast-data", "data directory")
 	f.BoolVar(&o.ephemeral, "ephemeral", false, "use a temporary data directory that is removed at the end")
 	f.BoolVar(&o.secure, "secure", false, "use certificates, which are made in the data directory")
-	f.StringVar(&o.redis, serve.RedisFlag, "", serve.RedisHelp+"; node 1 serves them")
+	f.StringVar(&o.redis, serve.RedisFlag, defaultRedis, "address for Redis clients (empty = none); with --secure only if it is given, and on node 1")
+	f.StringVar(&o.console, "console-listen", page.Listen, "loopback address of the page that shows the cluster (empty = none)")
 	f.BoolVar(&o.noShell, "no-shell", false, "serve until SIGINT or SIGTERM, without a shell")
 	f.BoolVar(&o.timing, "timing", false, "show the duration of each command (always on a terminal)")
 	f.StringVar(&o.logLevel, "log-level", "info", "level of dev.log: debug, info, warn or error")
@@ -87,6 +92,9 @@ func (o *options) check() error {
 	_, err := serve.Logger(io.Discard, "text", o.logLevel)
 	if o.data == "" {
 		err = exit.Usagef("the default is --data holdfast-data; --ephemeral needs none", "--data is empty")
+	}
+	if o.console != "" && loopback.CheckAddress(o.console) != nil {
+		err = exit.Usagef("example: --console-listen 127.0.0.1:8080", "--console-listen must be a loopback address, got %s", o.console)
 	}
 	return cmp.Or(
 		exit.CheckRange("--nodes", o.nodes, 1, maxNodes, "3 nodes tolerate the loss of one, 5 of two"),
@@ -118,7 +126,11 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	if err != nil {
 		return err
 	}
-	cluster, err := Start(o.data, Shape{Nodes: o.nodes, Partitions: o.partitions, AnyPartitions: !o.partitionsGiven, DeadAfter: o.deadAfter, Secure: o.secure, Redis: o.redis}, o.port, logger)
+	shape := Shape{Nodes: o.nodes, Partitions: o.partitions, AnyPartitions: !o.partitionsGiven, DeadAfter: o.deadAfter, Secure: o.secure}
+	if o.redisGiven || o.redis != defaultRedis {
+		shape.Redis = o.redis
+	}
+	cluster, err := Start(o.data, shape, o.port, logger)
 	if err != nil {
 		return err
 	}
@@ -128,13 +140,19 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	if !cluster.AwaitLeader(waitCtx) && ctx.Err() == nil {
 		streams.Talk("warning: some partitions have no leader after %v, see %s", firstLeader, logPath)
 	}
+	if ctx, err = store.WithTLS(ctx, cluster.certs.operator(), "", false); err != nil {
+		return err
+	}
+	var beside services
+	defer beside.stop()
+	if err := beside.start(ctx, cluster, &o); err != nil {
+		return err
+	}
+	o.console, o.redis = beside.console, beside.redis
 	welcome(streams, cluster, o, logPath)
 	if o.noShell {
 		<-ctx.Done()
 		return nil
-	}
-	if ctx, err = store.WithTLS(ctx, cluster.certs.operator(), false); err != nil {
-		return err
 	}
 	s, err := store.Dial(store.Options{Endpoints: cluster.Endpoints(), Timeout: o.timeout, TLSDir: cluster.certs.operator()})
 	if err != nil {
@@ -161,23 +179,24 @@ func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
 	streams.Talk("%s %s at %s", paint.Bold("Holdfast is up:"), style.Plural(len(c.members), "node", "nodes"), strings.ReplaceAll(endpoints, ",", ", "))
 	streams.Talk("  cluster   %s", divided(c.mark.Partitions))
 	streams.Talk("  data      %s (log: %s)", where, logPath)
+	if o.console != "" {
+		streams.Talk("  console   http://%s/", o.console)
+	}
 	export := ""
 	if slices.ContainsFunc(c.Endpoints(), func(e string) bool { return !slices.Contains(DefaultEndpoints(), e) }) {
 		export = "HOLDFAST_ENDPOINTS=" + endpoints + " "
 	}
-	plain := "-plaintext"
+	plain, redisTLS := "-plaintext", ""
 	if dir := c.certs.operator(); dir != "" {
 		export += "HOLDFAST_TLS_DIR=" + dir + " "
 		plain = fmt.Sprintf("-cacert %[1]s/ca.crt -cert %[1]s/tls.crt -key %[1]s/tls.key", dir)
+		redisTLS = fmt.Sprintf(" --tls --cacert %[1]s/ca.crt --cert %[1]s/tls.crt --key %[1]s/tls.key", dir)
 	}
 	streams.Talk("Connect from another terminal:")
 	streams.Talk("  %sholdfast put user1 john", export)
-	if c.Sharded() {
-		streams.Talk("  %sholdfast console    # shows the cluster in a browser", export)
-	}
 	streams.Talk("  grpcurl %s %s list", plain, c.Endpoints()[0])
 	if o.redis != "" {
-		streams.Talk("  redis-cli %s", redisArguments(o.redis))
+		streams.Talk("  redis-cli %s%s get user1", redisArguments(o.redis), redisTLS)
 	}
 	if o.noShell {
 		streams.Talk("Ctrl-C stops the cluster.")

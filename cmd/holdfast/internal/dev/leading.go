@@ -6,14 +6,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // HandOver asks the leader of an unsharded cluster to transfer leadership to a node, 0 for the best
 // candidate.
 func (c *Cluster) HandOver(ctx context.Context, from, to env.NodeID) (*kvpb.TransferLeaderResponse, error) {
-	conn, err := dial.Node(c.members[from], store.Opener(ctx))
+	conn, err := store.Connect(ctx, c.members[from])
 	if err != nil {
 		return nil, err
 	}

@@ -87,14 +87,19 @@ func AskPlacement(ctx context.Context, address string) (*kvpb.PlacementResponse,
 // ErrOlder means that a node's version does not know the question.
 var ErrOlder = errors.New("its version does not know the question")
 
+// Older tells whether a call failed because the node's version does not know it. A closed node has
+// a rule for each call that it knows.
+func Older(err error) bool {
+	s := status.Convert(err)
+	return s.Code() == codes.Unimplemented || s.Code() == codes.PermissionDenied && strings.HasPrefix(s.Message(), "there is no rule for ")
+}
+
 // AskRecent asks one node for what it measured in the last hour, for askTime at most.
 func AskRecent(ctx context.Context, address string) (*kvpb.RecentResponse, error) {
 	older := false
 	answer, err := ask(ctx, address, func(ctx context.Context, c kvpb.ClusterClient) (*kvpb.RecentResponse, error) {
 		r, err := c.Recent(ctx, &kvpb.RecentRequest{})
-		s := status.Convert(err)
-		// A closed node has a rule for each call that it knows.
-		older = s.Code() == codes.Unimplemented || s.Code() == codes.PermissionDenied && strings.HasPrefix(s.Message(), "there is no rule for ")
+		older = Older(err)
 		return r, err
 	})
 	if older {
@@ -106,7 +111,7 @@ func AskRecent(ctx context.Context, address string) (*kvpb.RecentResponse, error
 func ask[A any](ctx context.Context, address string, question func(context.Context, kvpb.ClusterClient) (*A, error)) (*A, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	conn, err := dial.Node(address, Opener(ctx))
+	conn, err := Connect(ctx, address)
 	if err != nil {
 		return nil, err
 	}

@@ -22,6 +22,8 @@ type Options struct {
 	Timeout time.Duration
 	// TLSDir has the certificate, "" for an open cluster.
 	TLSDir string
+	// TokenFile is as in client.Config.
+	TokenFile string
 }
 
 // CheckAddress says why an address is not of the form host:port.
@@ -64,7 +66,7 @@ func CheckTimeout(flag string, d time.Duration) error {
 
 // Client returns a Go client, for what a Store cannot do. Ended explains its errors.
 func Client(o Options) (*client.Client, error) {
-	c, err := client.Dial(context.Background(), client.Config{Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir})
+	c, err := client.Dial(context.Background(), client.Config{Endpoints: o.Endpoints, RequestTimeout: o.Timeout, TLSDir: o.TLSDir, TokenFile: o.TokenFile})
 	if err != nil {
 		return nil, &Error{Ending: Denied, Err: err}
 	}

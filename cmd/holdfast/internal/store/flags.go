@@ -13,6 +13,8 @@ import (
 const (
 	// TLSFlag is the setting with the directory of certificates.
 	TLSFlag = "tls-dir"
+	// TokenFlag is the setting with the file of a token.
+	TokenFlag = "token-file"
 	// Patience is the default of --timeout for commands that run for long, and PatienceHelp describes
 	// it.
 	Patience     = time.Minute
@@ -24,7 +26,7 @@ const (
 func (o *Options) AddFlags(c *cobra.Command, endpoints []string, timeout time.Duration, help string) {
 	config.ListVar(c.Flags(), &o.Endpoints, "endpoints", endpoints, EndpointsHelp)
 	c.Flags().DurationVar(&o.Timeout, "timeout", timeout, help)
-	AddTLSFlag(c.Flags(), &o.TLSDir)
+	o.AddTLSFlags(c.Flags())
 	c.PreRunE = func(*cobra.Command, []string) error { return o.Check() }
 }
 
@@ -33,7 +35,8 @@ func (o *Options) Check() error {
 	return cmp.Or(CheckEndpoints(o.Endpoints), CheckTimeout("--timeout", o.Timeout))
 }
 
-// AddTLSFlag adds only the last of them.
-func AddTLSFlag(flags *pflag.FlagSet, dir *string) {
-	flags.StringVar(dir, TLSFlag, "", "directory with tls.crt, tls.key and ca.crt, for a cluster that needs certificates")
+// AddTLSFlags adds only those that say who calls.
+func (o *Options) AddTLSFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&o.TokenFile, TokenFlag, "", "file with a token, in the place of a certificate; --tls-dir then only needs ca.crt")
+	flags.StringVar(&o.TLSDir, TLSFlag, "", "directory with tls.crt, tls.key and ca.crt, for a cluster that needs certificates")
 }

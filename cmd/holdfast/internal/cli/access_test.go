@@ -1,0 +1,111 @@
+package cli_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cli"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/testsuite/output"
+)
+
+// realApp is the command line on real clusters.
+func realApp(input string, out, talk io.Writer, env map[string]string) *cli.App {
+	return &cli.App{Dial: store.Dial, Streams: &style.Streams{
+		In: strings.NewReader(input), Out: out, Err: talk, LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+	}}
+}
+
+// startDev runs `holdfast dev` with one node until the test ends, and returns what it said.
+func startDev(t *testing.T, flags ...string) (dir, endpoint, welcome string) {
+	for range 20 { // the port may be in use
+		dir, port := t.TempDir(), fmt.Sprint(10_000+rand.IntN(9_000))
+		args := append([]string{"dev", "--no-shell", "--nodes=1", "--partitions=2", "--data", dir, "--port", port}, flags...)
+		talk := &output.Buffer{}
+		running, ended := context.WithCancel(context.Background())
+		go func() {
+			defer ended()
+			realApp("", io.Discard, talk, nil).Run(t.Context(), args)
+		}()
+		t.Cleanup(func() { <-running.Done() })
+		for ; running.Err() == nil; time.Sleep(10 * time.Millisecond) {
+			if strings.Contains(talk.String(), "Ctrl-C stops") {
+				return dir, "127.0.0.1:" + port, talk.String()
+			}
+		}
+		t.Log(talk)
+	}
+	t.Fatal("dev does not start")
+	return "", "", ""
+}
+
+// The first screen of the README: `dev` serves Redis clients and the console by itself.
+func TestDevServesRedisClientsAndTheConsole(t *testing.T) {
+	_, _, welcome := startDev(t)
+	conn, err := net.Dial("tcp", "127.0.0.1:"+regexp.MustCompile(`redis-cli .* -p (\d+)`).FindStringSubmatch(welcome)[1])
+	require.NoError(t, err)
+	defer conn.Close()
+	for reply, in := "", bufio.NewReader(conn); reply != "+OK\r\n"; {
+		fmt.Fprint(conn, "*3\r\n$3\r\nSET\r\n$5\r\nuser1\r\n$4\r\njohn\r\n")
+		reply, err = in.ReadString('\n')
+		require.NoError(t, err)
+		require.Regexp(t, `^(\+OK|-UNAVAILABLE|-UNKNOWN)`, reply) // on a busy machine it takes too long
+	}
+	browser := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	page, err := browser.Get(regexp.MustCompile(`http://\S+`).FindString(welcome))
+	require.NoError(t, err)
+	defer page.Body.Close()
+	require.Equal(t, http.StatusOK, page.StatusCode)
+}
+
+// The commands of docs/security.md, on a real cluster.
+func TestOperatorsGiveAndRevokeRights(t *testing.T) {
+	dir, endpoint, _ := startDev(t, "--secure")
+	env := map[string]string{
+		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",
+	}
+	token := filepath.Join(dir, "token")
+	run := func(line string, code int, says string) string {
+		t.Helper()
+		var out, talk output.Buffer
+		args := strings.Fields(line)
+		if strings.HasSuffix(line, "--token-file") {
+			args = append(args, token)
+		}
+		require.Equal(t, code, realApp("sesame\n", &out, &talk, env).Run(t.Context(), args), "%s: %s", line, &talk)
+		require.Contains(t, out.String()+talk.String(), says, line)
+		return out.String()
+	}
+	run("access list", exit.OK, "no grant yet")
+	run("access user app1 --read", exit.Usage, "needs --prefix")
+	run("access user app1 --read --prefix=", exit.Usage, "use --all-keys")
+	run("access token app1", exit.Denied, `there is no user "app1"`)
+	run("access user app1 --prefix orders/ --read --write", exit.OK, "the first grant")
+	require.NoError(t, os.WriteFile(token, []byte(run("access token app1", exit.OK, "holdfast_")), 0o600))
+	run("access password app1 --file -", exit.OK, "is set")
+	run("access list", exit.OK, `app1  user  1       yes       read and write "orders/"`)
+	run("access list -o json", exit.OK, `"prefix": "orders/"`)
+	run("put orders/1 v --token-file", exit.OK, "")
+	run("put users/1 v --token-file", exit.Denied, `user app1 may not write "users/1"`)
+	run("access revoke app1 --prefix orders", exit.OK, `no grant for exactly "orders"`)
+	run("access revoke app1", exit.OK, "Revoked")
+	run("get orders/1 --token-file", exit.Denied, "replaced or revoked")
+	run("access revoke operator --role operator", exit.Denied, "cannot revoke itself")
+	require.NoError(t, os.WriteFile(token, []byte("no token"), 0o600))
+	run("get orders/1 --token-file", exit.Usage, "has no token")
+}

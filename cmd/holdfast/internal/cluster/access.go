@@ -1,0 +1,341 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
+	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/users"
+)
+
+const maxPassword = 1024
+
+// AccessCommand is `access` with its subcommands. endpoints are the default ones.
+func AccessCommand(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
+	s := &commands{streams: streams, format: format}
+	c := &cobra.Command{
+		Use:   "access",
+		Short: "Give users rights to keys, tokens and passwords, and revoke them",
+		Long: "Show and change who may do what in a sharded cluster with certificates. The commands need the certificate of an\n" +
+			"operator. They end when all nodes that answer know the change, which also applies to open connections.",
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	for _, sub := range []*cobra.Command{s.accessList(), s.accessUser(), s.accessToken(), s.accessPassword(), s.accessRevoke()} {
+		sub.PreRunE = func(*cobra.Command, []string) error {
+			return cmp.Or(store.CheckEndpoints(s.Endpoints), store.CheckTimeout("--wait", s.wait))
+		}
+		config.Argument(sub.Flags(), config.Names(sub.Flags())...) // no setting may widen a grant
+		config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, store.EndpointsHelp)
+		sub.Flags().StringVar(&s.TLSDir, store.TLSFlag, "", "directory with tls.crt and tls.key of an operator, and ca.crt")
+		sub.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to wait for the cluster")
+		c.AddCommand(sub)
+	}
+	return c
+}
+
+func (s *commands) accessUser() *cobra.Command {
+	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_GRANT, Role: users.RoleUser}
+	c := &cobra.Command{
+		Use:   "user NAME...",
+		Short: "Let users read or write the keys with a prefix",
+		Long: "Set the rights of users to all keys that begin with a prefix, and create the users if they are new. Grants for other\n" +
+			"prefixes stay, and add up.\n\n" +
+			"Until the first grant in a cluster, each user with a certificate may use all keys. From then on every user needs a\n" +
+			"grant: name all users that are at work in the first command.",
+		Example: "  holdfast access user app1 --prefix orders/ --read --write\n  holdfast access user app2 app3 --all-keys --read",
+		Args:    exit.Args(1, users.MaxUsers),
+	}
+	prefixes := prefixFlags(c)
+	c.Flags().BoolVar(&req.Read, "read", false, "allow gets, scans and watches")
+	c.Flags().BoolVar(&req.Write, "write", false, "allow puts and deletions; with --read also conditions, counters and leases")
+	c.RunE = func(c *cobra.Command, names []string) (err error) {
+		if req.Prefixes, err = prefixes(); err != nil {
+			return err
+		}
+		if len(req.Prefixes) == 0 || !req.Read && !req.Write {
+			return exit.Usagef("example: holdfast access user app1 --prefix orders/ --read --write", "a grant needs --prefix or --all-keys, and --read or --write")
+		}
+		before, err := s.askAccess(c.Context(), "give the rights", &kvpb.AccessRequest{})
+		if err != nil {
+			return err
+		}
+		req.Names = names
+		if err = s.changeAccess(c.Context(), "give the rights", req, nil, "Granted."); err == nil && !before.Restricted {
+			s.streams.Talk("This was the first grant: from now on users without one may do nothing.")
+		}
+		return err
+	}
+	return c
+}
+
+// prefixFlags adds the flags that name keys, and returns what reads them. An empty --prefix is
+// refused: it may be a variable that was not set.
+func prefixFlags(c *cobra.Command) func() ([][]byte, error) {
+	given := c.Flags().StringArray("prefix", nil, "the keys that begin with this text; may be repeated")
+	all := c.Flags().Bool("all-keys", false, "all keys")
+	return func() (prefixes [][]byte, err error) {
+		for _, p := range *given {
+			if p == "" {
+				return nil, exit.Usagef("use --all-keys if that is meant", "--prefix is empty")
+			}
+			prefixes = append(prefixes, []byte(p))
+		}
+		if *all {
+			prefixes = append(prefixes, []byte{})
+		}
+		return prefixes, nil
+	}
+}
+
+func (s *commands) accessToken() *cobra.Command {
+	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_ADD_TOKEN}
+	c := &cobra.Command{
+		Use:   "token NAME",
+		Short: "Make a token, which takes the place of a certificate",
+		Long: "Make a token for --token-file, or for AUTH of Redis clients. It is shown once: the cluster keeps only a hash. The\n" +
+			"newest two tokens of a name are valid, so that one can be replaced while it is in use.",
+		Example: "  holdfast access token app1 > app1.token\n  holdfast access token grafana --role viewer",
+		Args:    exit.Args(1, 1),
+	}
+	c.Flags().StringVar(&req.Role, "role", users.RoleUser, "user or viewer")
+	only := c.Flags().Bool("only", false, "end all earlier tokens at once")
+	c.RunE = func(c *cobra.Command, names []string) error {
+		if *only {
+			req.Action = kvpb.AccessAction_ACCESS_REPLACE_TOKENS
+		}
+		token := secure.NewToken(store.ClusterOf(c.Context()))
+		req.Names, req.Hash = names, []byte(secure.HashToken(token))
+		return s.changeAccess(c.Context(), "add the token", req, map[string]any{"token": token}, token)
+	}
+	return c
+}
+
+func (s *commands) accessPassword() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "password NAME",
+		Short: "Set the password with which Redis clients log in as a user",
+		Long: "Set the password of a user, for AUTH of Redis clients. Clients that send no name are the user `default`. Prefer\n" +
+			"tokens, which cannot be guessed.",
+		Example: "  holdfast access password app1 --file password.txt",
+		Args:    exit.Args(1, 1),
+	}
+	file := c.Flags().String("file", "", "file with the password on one line (- = standard input)")
+	remove := c.Flags().Bool("remove", false, "remove the password")
+	c.RunE = func(c *cobra.Command, names []string) error {
+		req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_SET_PASSWORD, Role: users.RoleUser, Names: names}
+		switch {
+		case *remove == (*file != ""):
+			return exit.Usagef("example: holdfast access password app1 --file password.txt", "give either --file or --remove")
+		case *remove:
+			return s.changeAccess(c.Context(), "remove the password", req, nil, "The password is removed.")
+		}
+		password, err := readPassword(*file, s.streams.In)
+		if err != nil {
+			return exit.Usagef("", "--file: %w", err)
+		}
+		req.Hash = access.HashPassword(password)
+		return s.changeAccess(c.Context(), "set the password", req, nil, "The password is set.")
+	}
+	return c
+}
+
+func readPassword(file string, in io.Reader) ([]byte, error) {
+	if file != "-" {
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	password, err := io.ReadAll(io.LimitReader(textfile.Decode(in, maxPassword), 2*maxPassword))
+	password = bytes.TrimRight(password, "\r\n")
+	switch _, isToken := secure.ClusterOfToken(string(password)); {
+	case err != nil:
+		return nil, err
+	case len(password) == 0 || len(password) > maxPassword || bytes.ContainsAny(password, "\r\n"):
+		return nil, fmt.Errorf("a password is one line of 1 to %d bytes", maxPassword)
+	case isToken:
+		return nil, errors.New("this is a token, which Redis clients can send without a password being set")
+	}
+	return password, nil
+}
+
+func (s *commands) accessRevoke() *cobra.Command {
+	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_REVOKE}
+	c := &cobra.Command{
+		Use:   "revoke NAME...",
+		Short: "End all access of a name, or remove a grant",
+		Long: "End all access of a name: by certificate, token and password. A new grant lets a user in again, also with its old\n" +
+			"certificate; viewers and operators need a new name. With --prefix or --all-keys only that grant is removed.",
+		Example: "  holdfast access revoke app1\n  holdfast access revoke app1 --prefix orders/\n  holdfast access revoke alice --role operator",
+		Args:    exit.Args(1, users.MaxUsers),
+	}
+	prefixes := prefixFlags(c)
+	c.Flags().StringVar(&req.Role, "role", users.RoleUser, "user, viewer or operator")
+	c.RunE = func(c *cobra.Command, names []string) (err error) {
+		if req.Prefixes, err = prefixes(); err != nil {
+			return err
+		}
+		if req.Names = names; len(req.Prefixes) > 0 {
+			req.Action = kvpb.AccessAction_ACCESS_GRANT
+		}
+		before, err := s.askAccess(c.Context(), "revoke", &kvpb.AccessRequest{})
+		if err != nil {
+			return err
+		}
+		s.warnOfAbsent(before, req)
+		return s.changeAccess(c.Context(), "revoke", req, nil, "Revoked.")
+	}
+	return c
+}
+
+// warnOfAbsent names what is to be revoked and is not there: a mistyped name must not look safe.
+func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessRequest) {
+	if req.Role != users.RoleUser || !list.Restricted {
+		return // the cluster does not know who has a certificate
+	}
+	for _, name := range req.Names {
+		i := slices.IndexFunc(list.Users, func(u *kvpb.AccessUser) bool { return u.Role == req.Role && u.Name == name })
+		if i < 0 {
+			s.streams.Talk("warning: there is no user %q; see `holdfast access list`, and --role", name)
+			continue
+		}
+		for _, p := range req.Prefixes {
+			if !slices.ContainsFunc(list.Users[i].Grants, func(g *kvpb.AccessGrant) bool { return bytes.Equal(g.Prefix, p) }) {
+				s.streams.Talk("warning: user %q has no grant for exactly %q, and keeps its others; see `holdfast access list`", name, p)
+			}
+		}
+	}
+}
+
+func (s *commands) askAccess(ctx context.Context, what string, req *kvpb.AccessRequest) (resp *kvpb.AccessResponse, err error) {
+	_, err = s.carryOut(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (a answer, err error) {
+		if resp, err = c.Access(ctx, req); store.Older(err) {
+			return answer{code: kvpb.Code_INVALID, message: "a node has a version without rights: upgrade all, and then run `holdfast cluster upgrade`"}, nil
+		}
+		a = answerOf(resp, resp.GetCode() == kvpb.Code_OK)
+		a.next = "`holdfast access list` shows the users"
+		return a, err
+	})
+	return resp, err
+}
+
+// changeAccess makes a change, waits until the nodes know it, and prints the answer.
+func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.AccessRequest, object map[string]any, text string) error {
+	resp, err := s.askAccess(ctx, what, req)
+	if err != nil {
+		return err
+	}
+	behind := s.awaitTable(ctx, resp.TableVersion)
+	for _, address := range behind {
+		s.streams.Talk("warning: the node at %s has not confirmed the change: it judges by the old rights until it reaches the others", address)
+	}
+	if object == nil {
+		object = map[string]any{}
+	}
+	object["done"], object["unconfirmed"] = true, behind
+	return s.print(object, "%s", text)
+}
+
+// awaitTable waits until all nodes that answer have a table, for --wait at most. It returns the
+// addresses of the members that may lack it.
+func (s *commands) awaitTable(ctx context.Context, version uint64) []string {
+	for until := time.Now().Add(s.wait); ; {
+		members, answered := map[uint64]string{}, map[uint64]uint64{}
+		for _, r := range store.AskAll(ctx, s.Endpoints) {
+			answered[r.Status.GetNode()] = r.Status.GetTableVersion()
+			for _, m := range r.Status.GetMembers() {
+				members[m.Node] = m.ClientAddress
+			}
+		}
+		behind, waiting := []string{}, len(members) == 0
+		if waiting {
+			behind = slices.Clone(s.Endpoints)
+		}
+		for id, address := range members {
+			if has, alive := answered[id]; has < version {
+				behind, waiting = append(behind, address), waiting || alive
+			}
+		}
+		if !waiting || ctx.Err() != nil || time.Now().After(until) {
+			slices.Sort(behind)
+			return behind
+		}
+		time.Sleep(pauseTime)
+	}
+}
+
+func (s *commands) accessList() *cobra.Command {
+	return &cobra.Command{
+		Use:     "list",
+		Short:   "Show users and their rights",
+		Long:    "Show all names with rights or tokens, and revoked ones. Others that have a certificate are not known to the cluster.",
+		Example: "  holdfast access list",
+		Args:    exit.Args(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error {
+			list, err := s.askAccess(c.Context(), "list the users", &kvpb.AccessRequest{})
+			switch {
+			case err != nil:
+				return err
+			case *s.format == style.JSON:
+				return style.PrintJSON(s.streams.Out, usersObject(list))
+			case !list.Restricted:
+				s.streams.Talk("There has been no grant yet: users with a certificate may read and write all keys.")
+			}
+			return style.Table(s.streams.Out, "NAME\tROLE\tTOKENS\tPASSWORD\tRIGHTS", func(row func(...any)) {
+				for _, u := range list.Users {
+					row(style.Line([]byte(u.Name)), u.Role, style.NonZero(uint64(u.Tokens)), map[bool]string{true: "yes"}[u.Password], rightsText(u))
+				}
+			})
+		},
+	}
+}
+
+func usersObject(list *kvpb.AccessResponse) map[string]any {
+	all := []any{}
+	for _, u := range list.Users {
+		grants := []any{}
+		for _, g := range u.Grants {
+			grants = append(grants, map[string]any{"prefix": style.Blob(g.Prefix), "read": g.Read, "write": g.Write})
+		}
+		all = append(all, map[string]any{"name": u.Name, "role": u.Role, "revoked": u.Revoked, "tokens": u.Tokens, "password": u.Password, "grants": grants})
+	}
+	return map[string]any{"restricted": list.Restricted, "users": all}
+}
+
+func rightsText(u *kvpb.AccessUser) string {
+	switch {
+	case u.Revoked:
+		return "revoked"
+	case u.Role == users.RoleViewer:
+		return "see the cluster"
+	}
+	var texts []string
+	for _, g := range u.Grants {
+		keys := "all keys"
+		if len(g.Prefix) > 0 {
+			keys = strconv.Quote(string(g.Prefix))
+		}
+		texts = append(texts, users.RightsOf(g.Read, g.Write).String()+" "+keys)
+	}
+	return cmp.Or(strings.Join(texts, ", "), "none")
+}
