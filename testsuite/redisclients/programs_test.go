@@ -47,24 +47,23 @@ func newPort(t *testing.T) string {
 	return port
 }
 
-// redisTools returns the paths of redis-cli and redis-benchmark, which it installs if necessary.
-func redisTools(t *testing.T) (cli, benchmark string) {
-	cli, missing := exec.LookPath("redis-cli")
-	if benchmark, err := exec.LookPath("redis-benchmark"); err == nil && missing == nil {
-		return cli, benchmark
+// redisTool returns the path of a program of Redis, which it installs if necessary.
+func redisTool(t *testing.T, name string) string {
+	if path, err := exec.LookPath(name); err == nil {
+		return path
 	}
 	if _, err := exec.LookPath("micromamba"); err != nil {
-		t.Skip("there is no redis-cli or no redis-benchmark here: install Debian's package redis-tools, or micromamba")
+		t.Skipf("there is no %s here: install Debian's package redis-server, or micromamba", name)
 	}
 	dir := t.TempDir()
 	install(t, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge", "redis-server")
-	return filepath.Join(dir, "bin", "redis-cli"), filepath.Join(dir, "bin", "redis-benchmark")
+	return filepath.Join(dir, "bin", name)
 }
 
 // RCLI-2: redis-cli prints what it prints with Redis, also with --scan and --pipe.
 func TestRedisCLIWorks(t *testing.T) {
 	t.Parallel()
-	cli, _ := redisTools(t)
+	cli := redisTool(t, "redis-cli")
 	port := newPort(t)
 	var commands, replies strings.Builder
 	for _, x := range [][2]string{
@@ -97,7 +96,7 @@ func TestRedisCLIWorks(t *testing.T) {
 // RCLI-2: redis-benchmark gets to its end, which it does not after an error.
 func TestRedisBenchmarkWorks(t *testing.T) {
 	t.Parallel()
-	_, benchmark := redisTools(t)
+	benchmark := redisTool(t, "redis-benchmark")
 	out := run(t, "", benchmark, "-p", newPort(t), "-q", "-n", "2000", "-P", "16", "-r", "1000", "-t", "ping,set,get,incr,mset")
 	for _, name := range []string{"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)"} {
 		require.Regexp(t, regexp.QuoteMeta(name)+`: [0-9.]+ requests per second`, out)
