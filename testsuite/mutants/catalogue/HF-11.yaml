@@ -7,7 +7,7 @@ directed:
 edits:
   - file: kv/node/agent.go
     old: |2
-      	a.store.save(a.encoded, !same)
+      	a.store.save(a.encoded, !same || !sameUsers)
     new: |2
       	_ = same
       	a.store.save(a.encoded, false)
