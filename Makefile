@@ -22,7 +22,7 @@ lint: ## run the formatter's check, vet, staticcheck and the tidiness checks
 	.ci/run format vet staticcheck generated tidy
 
 race: ## run the tests of the packages with goroutines under the race detector
-	.ci/run race
+	RACE_SKIP= .ci/run race
 
 fuzz: ## run each fuzz target for FUZZTIME (40000x inputs, or a time)
 	.ci/run fuzz
