@@ -37,7 +37,7 @@ var (
 	// it was re-created; or the endpoints belong to several clusters. The error names the nodes.
 	// The outcome may be Failed or Unknown. A new client is needed.
 	ErrWrongCluster = errors.New("wrong cluster")
-	// ErrAccessDenied: this client lacks the rights to a key; or every node refuses its certificate
+	// ErrAccessDenied: this client lacks the rights to a key; or the nodes refuse its certificate
 	// or token, or this client theirs. The error says why. The outcome may be Failed or Unknown.
 	ErrAccessDenied = errors.New("access denied")
 )

@@ -113,8 +113,8 @@
 //	CORE-18 A large write is only sent to a confirmed leader of its group. The bytes of large writes
 //	        in progress to one endpoint are bounded, depending on how fast they are answered; one is
 //	        always allowed. The others wait in order.
-//	CORE-19 If all endpoints refused the client since they last answered, operations end with
-//	        ReasonRefused instead of waiting for their deadline.
+//	CORE-19 If most endpoints refused the client since they last answered, and the others are
+//	        unreachable, operations end with ReasonRefused instead of waiting for their deadline.
 //	CORE-20 A Taker sends no confirmation before all partitions have taken their states. So there
 //	        was a moment, after the last state and before the first confirmation, at which all
 //	        confirmed states were current.

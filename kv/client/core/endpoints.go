@@ -218,10 +218,20 @@ func (c *Core) Refused(now env.Instant, ep int, why string) {
 		return
 	}
 	c.endpoints[ep].refused = true
+	refusing, down := 0, 0
 	for i := range c.endpoints {
-		if e := &c.endpoints[i]; !e.refused && !e.gone {
+		switch e := &c.endpoints[i]; {
+		case e.gone:
+		case e.refused:
+			refusing++
+		case e.unreachable:
+			down++
+		default:
 			return
 		}
+	}
+	if refusing <= down {
+		return
 	}
 	c.endAll(now, ReasonRefused, why)
 	c.advance(now)

@@ -306,3 +306,19 @@ func TestOperationsEndWhenAllEndpointsRefuse(t *testing.T) {
 	s.take()
 	require.Empty(t, s.done, "one endpoint answers again")
 }
+
+// CORE-19: a node that is down does not hide from a client that it was revoked.
+func TestOperationsEndWhenMostEndpointsRefuse(t *testing.T) {
+	s := newScript(t, 3, nil)
+	for ep := 1; ep <= 2; ep++ {
+		s.c.Disconnected(s.now, ep, nil)
+		s.c.Unreachable(s.now, ep)
+	}
+	s.put()
+	s.c.Refused(s.now, 0, "revoked")
+	s.take()
+	require.Empty(t, s.done, "one node may be set up wrongly")
+	s.c.Refused(s.now, 1, "revoked")
+	s.take()
+	s.ended(Failed, ReasonRefused)
+}

@@ -37,7 +37,7 @@ const (
 	// ReasonWrongCluster: only nodes of another cluster than the client's can be reached, as after
 	// it was re-created, or the endpoints belong to several clusters. Message names the nodes.
 	ReasonWrongCluster
-	// ReasonRefused: every node refuses this client, or the client refuses the node, as without a
+	// ReasonRefused: the nodes refuse this client, or the client refuses them, as without a
 	// valid certificate; or the client lacks the rights for the operation. Message says why.
 	ReasonRefused
 )
