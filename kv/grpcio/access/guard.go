@@ -146,11 +146,13 @@ func (p *Permit) Watch(keys [][]byte, prefix []byte) error {
 	return nil
 }
 
+var grantFlags = [...]string{users.Read: "--read", users.Write: "--write", users.Read | users.Write: "--read --write"}
+
 func (p *Permit) lacks(what string, key []byte, needs Rights) error {
 	missing := users.Rights(needs&Data) &^ p.grants.On(key)
 	if missing == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s may not %s %s%.100q: an operator allows it with `holdfast access user %s --prefix PREFIX --read --write`",
-		p.Who.Identity, missing, what, key, p.Who.Name)
+	return fmt.Errorf("%s may not %s %s%.100q: an operator allows it with `holdfast access user %s --prefix PREFIX %s`",
+		p.Who.Identity, missing, what, key, p.Who.Name, grantFlags[missing|p.grants.On(key)])
 }

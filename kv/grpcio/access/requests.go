@@ -39,7 +39,10 @@ func (p *Permit) Request(req *kvpb.Request) error {
 	case kvpb.RequestKind_WATCH:
 		return p.Watch(req.WatchKeys, req.ScanPrefix)
 	case kvpb.RequestKind_SNAPSHOT_TAKE, kvpb.RequestKind_SNAPSHOT_CONFIRM, kvpb.RequestKind_SNAPSHOT_SCAN:
-		return p.Prefix(nil) // a snapshot holds back the writes of everybody
+		if p.Prefix(nil) != nil { // a snapshot holds back the writes of everybody
+			return fmt.Errorf("%s may not take snapshots, which needs the right to read all keys: use a scan", p.Who.Identity)
+		}
+		return nil
 	}
 	return fmt.Errorf("this node has no rule for the keys of requests of kind %v", req.Kind)
 }
