@@ -15,7 +15,7 @@ func (c *Core) Response(now env.Instant, ep int, resp *kvpb.Response) {
 		return
 	}
 	e := &c.endpoints[ep]
-	e.asked, e.shunUntil, e.refused = 0, 0, false
+	e.asked, e.heard, e.shunUntil, e.refused = 0, now, 0, false
 	if resp.Node != 0 && resp.Node != e.node && !e.gone {
 		e.node = resp.Node
 		c.aims++

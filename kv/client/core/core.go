@@ -221,7 +221,7 @@ func (c *Core) Tick(now env.Instant) {
 			c.giveUp(now, o, ReasonDeadline, c.deadlineMessage(o))
 		case o.place == inFlight:
 			// This endpoint may answer others, but not be able to reach the leader.
-			if c.suspect(now, o.cur.ep) || o.silences > 0 || o.anywhere() || o.role == roleTable {
+			if c.suspect(now, o) || o.silences > 0 || o.anywhere() || o.role == roleTable {
 				o.shun = o.cur.ep + 1
 			}
 			o.silences++
@@ -281,7 +281,7 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 		return
 	}
 	if o.cur.id != 0 {
-		c.suspect(now, o.cur.ep)
+		c.suspect(now, o)
 	}
 	outcome := Failed
 	if !o.read && o.unsettled() > 0 {

@@ -17,7 +17,8 @@ type endpoint struct {
 	node      uint64
 	connected bool
 	// asked is when the first request since the last answer was sent, 0 if there was none.
-	asked env.Instant
+	// Watches do not count, since nodes keep them. heard is when the last answer came.
+	asked, heard env.Instant
 	// shunUntil is until when it is avoided.
 	shunUntil env.Instant
 

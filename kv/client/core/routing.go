@@ -189,11 +189,16 @@ func (c *Core) deposed(ep int) {
 	}
 }
 
-// suspect checks an endpoint that did not answer an operation, and avoids it if it answered nothing
-// at all for AttemptTimeout. It reports whether it does.
-func (c *Core) suspect(now env.Instant, ep int) bool {
+// suspect checks the endpoint that did not answer an operation, and avoids it if it answered
+// nothing at all for AttemptTimeout. It reports whether it does.
+func (c *Core) suspect(now env.Instant, o *op) bool {
+	ep := o.cur.ep
 	e := &c.endpoints[ep]
-	if e.asked == 0 || now.Sub(e.asked) < c.cfg.AttemptTimeout {
+	since := e.asked
+	if o.spec.Kind == Watch { // no answer is due before its time is over
+		since = max(e.heard, o.cur.sent.Add(o.spec.Watch.Wait))
+	}
+	if since == 0 || now.Sub(since) < c.cfg.AttemptTimeout {
 		return false // it lives: only this request or its answer is slow or lost
 	}
 	e.shunUntil = now.Add(silenceFactor * c.cfg.AttemptTimeout)

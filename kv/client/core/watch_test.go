@@ -90,3 +90,28 @@ func TestWatchTakesOneAnswerOfOlderNodes(t *testing.T) {
 	require.False(t, more)
 	require.Zero(t, s.c.Pending())
 }
+
+// CORE-22: a client that only watches leaves a leader that has gone silent, and follows the hint of
+// another node.
+func TestWatchLeavesASilentLeader(t *testing.T) {
+	s, sent := watchScript(t)
+	s.answer(sent, changesUpTo(5, 6, true))
+	s.wait(time.Second + s.c.cfg.AttemptTimeout)
+	other := s.next()
+	require.NotEqual(t, sent.Endpoint, other.Endpoint)
+
+	leader := 3 - sent.Endpoint - other.Endpoint
+	s.answer(other, &kvpb.Response{Code: kvpb.Code_NOT_LEADER, LeaderAddress: s.c.cfg.Addresses[leader]})
+	again := s.next()
+	require.Equal(t, leader, again.Endpoint)
+	require.Equal(t, uint64(6), again.Request.WatchAfter)
+}
+
+// A leader that has just answered is alive: only the last answer of the watch was lost.
+func TestWatchStaysWithALeaderThatAnswers(t *testing.T) {
+	s, sent := watchScript(t)
+	s.wait(time.Second + s.c.cfg.AttemptTimeout/2)
+	s.answer(sent, changesUpTo(5, 6, true))
+	s.wait(s.c.cfg.AttemptTimeout / 2)
+	require.Equal(t, sent.Endpoint, s.next().Endpoint)
+}
