@@ -240,6 +240,26 @@ func TestOldDriversAreNotNamed(t *testing.T) {
 	}
 }
 
+// Goal: a node does not rely on its own replica of the metadata group, which may be outdated.
+// Method: the leader that the replica knows answers no report.
+func TestReportsGoToOthersIfTheKnownLeaderIsSilent(t *testing.T) {
+	r := &rig{t: t, cfg: shard(t, 2).cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
+	r.cfg.Members = append(r.cfg.Members, Member{ID: 2, ClientAddress: "two"}, Member{ID: 3, ClientAddress: "three"})
+	require.NoError(t, r.start())
+	asked := map[env.NodeID]bool{}
+	for range 20 {
+		r.n.Receive(2, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: placement.MetaGroup, From: 2, To: 1, Term: 5}))
+		r.settle()
+		require.Equal(t, raft.ReplicaID(2), r.n.Replica(placement.MetaGroup).Raft().Leader())
+		r.sent, r.now = nil, r.now.Add(r.cfg.Sharding.ReportEvery)
+		r.n.agent.report(r.now)
+		for _, s := range r.sent {
+			asked[s.to] = true
+		}
+	}
+	require.Equal(t, map[env.NodeID]bool{2: true, 3: true}, asked)
+}
+
 // Goal: the initial replicas are created after a crash between the storing of the table and the log
 // write.
 func TestReplicasThatTheTableNamesBeginAfterARestart(t *testing.T) {

@@ -255,7 +255,8 @@ func (c *client) step() {
 	if c.res != nil || c.w.now < c.next {
 		return
 	}
-	c.next = c.w.now.Add(300 * time.Millisecond)
+	// Some repetitions come before the sides have heard of the commit.
+	c.next = c.w.now.Add(5 * time.Millisecond << c.w.rng.IntN(7))
 	home := c.w.partitions[c.home]
 	t := txn.Txn{Session: home.session, Seq: c.seq}
 	for _, p := range c.over {

@@ -1,7 +1,7 @@
 id: ELEC-08
 title: the up-to-date check compares only the length of the logs
 source: MIT 6.824 student guide
-oracles: [leader-completeness, crash, state-machine-safety]
+oracles: [leader-completeness, crash, state-machine-safety, liveness/no-progress-after-healing]
 edits:
   - file: raft/log.go
     old: |2

@@ -2,8 +2,8 @@ id: HF-08
 title: a node believes its own replica of the metadata group, which was removed long ago
 source: Holdfast, seed 133 with partitions
 directed:
-  package: ./testsuite
-  run: TestKeptPlansAreClean
+  package: ./kv/node
+  run: TestReportsGoToOthersIfTheKnownLeaderIsSilent
 edits:
   - file: kv/node/agent.go
     old: |2-

@@ -1,7 +1,7 @@
 id: MEMB-15
 title: a removed replica is not notified, and requests votes permanently
 source: "logcabin 4f74c25 (#56); hashicorp/raft 99125f5"
-oracles: [liveness/not-repaired]
+oracles: [liveness/not-repaired, liveness/operations-without-end]
 edits:
   - file: raft/table.go
     old: |2

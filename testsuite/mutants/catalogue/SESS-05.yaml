@@ -1,7 +1,7 @@
 id: SESS-05
 title: an expired session is re-created by its next command, so that a late retry is applied again
 source: "apache/ratis PR#915, apache/iotdb PR#11045"
-oracles: [linearizability, read-index, crash/machine, state-hash]
+oracles: [linearizability, read-index, crash/machine, state-hash, serializability]
 edits:
   - file: kv/machine/exactlyonce.go
     old: |2

@@ -9,13 +9,17 @@ edits:
     old: |2
       	s, err := m.engine.Snapshot()
     new: |2
-      	s, err := env.Snapshot(notFrozen{m.engine}), error(nil)
+      	s, err := m.engine.Snapshot()
+      	s = notFrozen{s, m.engine}
   - file: kv/machine/export.go
     old: |2-
       var errNothingApplied
     new: |2-
-      type notFrozen struct{ env.Reader }
+      type notFrozen struct {
+      	env.Snapshot
+      	engine env.Reader
+      }
 
-      func (notFrozen) Close() error { return nil }
+      func (s notFrozen) Scan(lo, hi []byte, fn func(key, value []byte) bool) error { return s.engine.Scan(lo, hi, fn) }
 
       var errNothingApplied

@@ -1,8 +1,9 @@
 id: TXN-17
 title: a coordinator asks for promises again without looking whether the transaction was committed
 source: "package txn, TPC-3"
-sharded: true
-oracles: [serializability]
+directed:
+  package: ./kv/txn
+  run: TestTransactionsAreAtomicInABadNetwork
 edits:
   - file: kv/txn/coordinate.go
     old: |2
