@@ -38,7 +38,7 @@ func (c *cluster) grow(ctx context.Context, o Options, from, to int) (map[string
 	values := map[string]float64{}
 	for _, w := range []struct{ operation, value string }{{put, putsPerSecond}, {get, getsPerSecond}} {
 		if w.operation == get {
-			if err := errors.Join(c.rest(ctx), warm(ctx, clients, to, o.ValueSize)); err != nil {
+			if err := errors.Join(c.rest(ctx), warm(ctx, clients, to)); err != nil {
 				return nil, err
 			}
 		}

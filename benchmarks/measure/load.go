@@ -83,13 +83,12 @@ func putAll(ctx context.Context, c Client, pairs []Pair) (err error) {
 	return err
 }
 
-// warm reads a key from each block of data, so that the measured gets find in memory what fits
-// there, as in a store that has run for long.
-func warm(ctx context.Context, clients []Client, keys, valueSize int) error {
-	step := int64(max(1, 2048/valueSize)) // stores read blocks of 4 KiB or more
+// warm reads each key, so that the measured gets find in memory what fits there, as in a store that
+// has run for long.
+func warm(ctx context.Context, clients []Client, keys int) error {
 	var next atomic.Int64
 	return each(ctx, clients, 8*fillers, func(ctx context.Context, _ int, c Client) error {
-		for i := next.Add(step) - step; i < int64(keys); i = next.Add(step) - step {
+		for i := next.Add(1) - 1; i < int64(keys); i = next.Add(1) - 1 {
 			if _, err := c.Get(ctx, Key(int(i))); err != nil {
 				return fmt.Errorf("reading keys: %w", err)
 			}

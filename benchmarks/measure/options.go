@@ -16,6 +16,7 @@ const (
 	Compare  = "compare"
 	Failover = "failover"
 	Growth   = "growth"
+	Size     = "size"
 	Watch    = "watch"
 	Txn      = "txn"
 	Redis    = "redis"
@@ -57,6 +58,7 @@ const usageText = `Measures Holdfast beside other stores on this machine.
   go run . [FLAGS]            throughput, and what an operation costs
   go run . failover [FLAGS]   time from a kill -9 until every key can be written again
   go run . growth [FLAGS]     memory, disk, restart and throughput with more and more keys
+  go run . size [FLAGS]       throughput with many keys, relative to that with few
   go run . watch [FLAGS]      what 1,000 watches cost that share the keys, and when events come
   go run . txn [FLAGS]        transactions that put two keys, beside puts
   go run . redis [FLAGS]      the port for Redis clients beside Redis
@@ -76,6 +78,8 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Rounds = 10
 	case Growth:
 		o.Rounds, o.Clients, o.Keys = 1, []int{256}, []int{100_000, 1_000_000}
+	case Size:
+		o.Rounds, o.Clients, o.Keys, o.Stores = 1, []int{256}, []int{100_000, 3_000_000}, []string{reference}
 	case Watch:
 		o.Rounds, o.Clients, o.Stores = 3, []int{64}, []string{reference}
 	case Txn:
@@ -90,7 +94,7 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Files = args
 		return o, nil
 	default:
-		return o, fmt.Errorf("there is no command %q: use failover, growth, watch, txn, redis, table, or none to compare throughput", o.Command)
+		return o, fmt.Errorf("there is no command %q: use failover, growth, size, watch, txn, redis, table, or none to compare throughput", o.Command)
 	}
 	f := o.flags(stores)
 	f.SetOutput(io.Discard) // errors are printed once, by the caller
@@ -125,9 +129,12 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	if o.Command == Watch {
 		duration, warming = 400*time.Millisecond, "after a quarter of it"
 	}
+	if o.Command == Size {
+		duration, warming = 5*time.Second, "after a twentieth of it"
+	}
 	f.DurationVar(&o.Duration, "duration", duration, "of each measurement, "+warming+" to warm up")
 	keys, clients := "number of `KEYS`", "`CLIENTS` that wait for an answer at the same time"
-	if o.Command == Growth {
+	if o.Command == Growth || o.Command == Size {
 		keys = "numbers of `KEYS`, ascending"
 	}
 	if o.Command == Compare || o.Command == Txn {
@@ -147,7 +154,9 @@ func (o *Options) check() error {
 		return fmt.Errorf("--value-size must be from 1 to %d, not %d", maxValue, o.ValueSize)
 	case o.Command != Failover && o.Duration <= 0:
 		return fmt.Errorf("--duration must be positive, not %v", o.Duration)
-	case o.Command != Growth && len(o.Keys) > 1:
+	case o.Command == Size && len(o.Keys) != 2:
+		return fmt.Errorf("--keys must be two numbers for size, not %s", join(o.Keys))
+	case o.Command != Growth && o.Command != Size && len(o.Keys) > 1:
 		return fmt.Errorf("--keys must be one number, not %s; growth takes several", join(o.Keys))
 	case o.Command != Compare && o.Command != Txn && len(o.Clients) > 1:
 		return fmt.Errorf("--clients must be one number for %s, not %s", o.Command, join(o.Clients))

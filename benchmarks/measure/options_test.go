@@ -62,6 +62,7 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		"failover --clients 3":      "clients",
 		"redis --stores etcd":       `"etcd"`,
 		"failover now":              `"now"`,
+		"size --keys 10":            "two numbers for size, not 10",
 		"growth --keys 1e5":         `"1e5"`,
 		"growth --keys 20,10":       "ascend, not 20,10",
 		"watch --keys 10,20":        "one number, not 10,20",

@@ -15,7 +15,7 @@ type Result struct {
 	Round string `json:"round"`
 	// Store is the name of the store.
 	Store string `json:"store"`
-	// Measured is put, get, pipelinedPut, pipelinedGet, failover, growth, watch or txn.
+	// Measured is put, get, pipelinedPut, pipelinedGet, failover, growth, size, watch or txn.
 	Measured string `json:"measured"`
 	// Keys and Clients are 0 where they do not matter.
 	Keys      int `json:"keys,omitempty"`
@@ -48,6 +48,9 @@ const (
 	startMillis   = "start_ms"
 	putsPerSecond = "puts_per_s"
 	getsPerSecond = "gets_per_s"
+	// putRate and getRate are operations per second with many keys, relative to those with few.
+	putRate = "put_rate"
+	getRate = "get_rate"
 	// getMillis, putMillis and eventMillis are medians at rest; events count from the begin of a put.
 	getMillis   = "get_ms"
 	putMillis   = "put_ms"

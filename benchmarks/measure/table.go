@@ -45,6 +45,12 @@ var columnsOf = map[string][]column{
 		{"puts/s", putsPerSecond, 0.5, true},
 		{"gets/s", getsPerSecond, 0.5, true},
 	},
+	Size: {
+		{"puts/s ×", putRate, 0.5, false},
+		{"gets/s ×", getRate, 0.5, false},
+		{"memory MB", memoryMB, 0.5, false},
+		{"disk MB", diskMB, 0.5, false},
+	},
 	Watch: {
 		{"memory MB", memoryMB, 0.5, false},
 		{"server CPU of other puts ×", othersCPU, 0.5, false},
