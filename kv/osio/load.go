@@ -19,8 +19,9 @@ const (
 
 // Meter measures how busy a node is. Its methods must not be called concurrently.
 type Meter struct {
-	root fs.FS
-	last usage
+	root      fs.FS
+	requested func() int64
+	last      usage
 }
 
 // usage is what was used up to a time.
@@ -29,13 +30,17 @@ type usage struct {
 	// processor is the time of this process on all processors, read what it read from disk.
 	processor time.Duration
 	read      int64
+	// requested is what requests read from files, on disk or in the system's cache.
+	requested int64
 	// sent are the bytes that the machine sent, by network interface.
 	sent map[string]int64
 }
 
-// NewMeter returns a meter that starts now.
-func NewMeter() *Meter {
-	m := &Meter{root: os.DirFS("/")}
+// NewMeter returns a meter that starts now. requested returns how many bytes requests have read
+// from files so far. No more than that counts as load of the disk: compactions and restarts read as
+// much whoever leads.
+func NewMeter(requested func() int64) *Meter {
+	m := &Meter{root: os.DirFS("/"), requested: requested}
 	m.last = m.usage()
 	return m
 }
@@ -54,7 +59,8 @@ func (m *Meter) Load() int {
 
 func (m *Meter) usage() usage {
 	return usage{
-		at: time.Now(), processor: processorTime(), read: value(m.root, "proc/self/io", "read_bytes:"), sent: sentBytes(m.root),
+		at: time.Now(), processor: processorTime(), read: value(m.root, "proc/self/io", "read_bytes:"),
+		requested: m.requested(), sent: sentBytes(m.root),
 	}
 }
 
@@ -64,7 +70,8 @@ func (m *Meter) since(now *usage, processors int) float64 {
 	if seconds <= 0 {
 		return 0
 	}
-	load := max((now.processor-m.last.processor).Seconds()/float64(processors), float64(now.read-m.last.read)/fullReads)
+	read := min(now.read-m.last.read, now.requested-m.last.requested)
+	load := max((now.processor-m.last.processor).Seconds()/float64(processors), float64(read)/fullReads)
 	for name, sent := range now.sent {
 		if before, known := m.last.sent[name]; known {
 			load = max(load, float64(8*(sent-before))/1e6/float64(speed(m.root, name)))

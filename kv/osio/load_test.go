@@ -24,11 +24,13 @@ func TestLoadIsThatOfWhatIsUsedMost(t *testing.T) {
 	}
 	require.Equal(t, map[string]int64{"eth0": 25e6, "eth1": 25e6}, sentBytes(root))
 	began := time.Unix(1000, 0)
-	m := &Meter{root: root, last: usage{at: began, sent: map[string]int64{"eth0": 0, "eth1": 0}}}
+	m := &Meter{root: root, requested: func() int64 { return 1 << 30 }, last: usage{at: began, sent: map[string]int64{"eth0": 0, "eth1": 0}}}
 	now := m.usage()
 	now.at, now.processor = began.Add(2*time.Second), 2*time.Second
 	require.InDelta(t, 0.5, m.since(&now, 2), 1e-9, "half of two processors, half of the disk")
 	require.InDelta(t, 0.5, m.since(&now, 8), 1e-9, "the disk")
+	now.requested = 8 << 20
+	require.InDelta(t, 0.25, m.since(&now, 8), 1e-9, "compactions have read the other half")
 	now.read = 0
 	require.InDelta(t, 0.125, m.since(&now, 8), 1e-9, "an eighth of the processors")
 	now.processor = 0
@@ -44,7 +46,7 @@ func TestLoadOfThisProcess(t *testing.T) {
 	if processorTime() == 0 {
 		t.Skip("this system does not tell")
 	}
-	m := NewMeter()
+	m := NewMeter(func() int64 { return 0 })
 	for range 3 {
 		load := m.Load()
 		require.GreaterOrEqual(t, load, 1)

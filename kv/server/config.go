@@ -136,9 +136,6 @@ func (c *Config) setDefaults() {
 	if c.Listen == nil {
 		c.Listen = net.Listen
 	}
-	if c.Load == nil {
-		c.Load = osio.NewMeter().Load
-	}
 	c.ListenAddress = cmp.Or(c.ListenAddress, c.Members[c.Node])
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("node", uint64(c.Node))
 }

@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,6 +88,9 @@ type Server struct {
 	ending sync.Once
 	ended  chan struct{}
 	endErr error
+
+	// randomReads counts the bytes that requests read from the files of the engine.
+	randomReads atomic.Int64
 }
 
 // Start opens everything and returns with the node serving. Its errors are *ListenError,
@@ -178,9 +182,13 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	}
 	cfg := s.cfg.nodeConfig(members, s.addresses)
 	cfg.Start, cfg.Damage, cfg.OnViolation = d.Start, d.SetAside, s.violated
+	load := s.cfg.Load
+	if load == nil {
+		load = osio.NewMeter(s.randomReads.Load).Load
+	}
 	return node.New(cfg, node.Deps{
 		Host: s.host, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine, Rows: s.newRowCache(), Gate: s.dir, Seed: rand.Uint64(),
-		Load: s.cfg.Load,
+		Load: load,
 	})
 }
 
@@ -208,7 +216,7 @@ func (s *Server) newRowCache() *rowcache.Cache {
 func (s *Server) openEngine(dir string) (env.Engine, error) {
 	var engine *storage.Pebble
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
-		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine,
+		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {

@@ -75,7 +75,7 @@ func (p *Pebble) open(files env.FS) error {
 	if err := env.MakeDir(files, p.dir, 0o755); err != nil {
 		return err
 	}
-	fs := markerFS{pebbleFS(files)}
+	fs := markerFS{tableFS{pebbleFS(files), p.opts.RandomReads}}
 	lock, err := pebble.LockDirectory(p.dir, fs)
 	if err != nil {
 		return fmt.Errorf("the data directory is in use by another process, or cannot be locked; "+

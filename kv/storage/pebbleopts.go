@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -17,12 +18,15 @@ type PebbleOptions struct {
 	// do not need of theirs holds blocks, too.
 	CacheBytes int64
 	// MemTableBytes is how much is written before Pebble flushes by itself, by default
-	// 8 MiB. Up to 16 such tables exist when the disk is slow; then Apply waits.
+	// 32 MiB. Up to 4 such tables exist when the disk is slow; then Apply waits.
 	MemTableBytes uint64
 	// MaxOpenFiles bounds open table files, by default 1000.
 	MaxOpenFiles int
 	// ReclaimDelay is how long Reclaim gathers what is deleted, by default 5 seconds.
 	ReclaimDelay time.Duration
+	// RandomReads counts the bytes that gets and short scans read from files. The data that
+	// compactions and long scans read is not counted.
+	RandomReads *atomic.Int64
 	// Log takes Pebble's messages; by default they are dropped.
 	Log func(message string)
 	// OnFailure is called once, from any goroutine, with the error that made the engine
@@ -39,12 +43,12 @@ const (
 	// DefaultMemTables is the most memory that the memtables take by default.
 	DefaultMemTables = maxMemTables * defaultMemTable
 
-	// A write follows a path of random nodes through the memtable, so it is faster if the
-	// processor's cache holds much of it.
-	defaultMemTable = 8 << 20
+	// Writes to a smaller memtable are a little faster, since the processor's cache holds more of
+	// it. But compactions then rewrite as much old data for less new data.
+	defaultMemTable = 32 << 20
 	// stopWrites is the number of memtables at which writes wait, and maxMemTables the number that
 	// exist at most: Pebble keeps one to use it again.
-	stopWrites   = 16
+	stopWrites   = 4
 	maxMemTables = stopWrites + 1
 )
 
@@ -60,6 +64,9 @@ func (o *PebbleOptions) setDefaults() {
 	}
 	if o.ReclaimDelay == 0 {
 		o.ReclaimDelay = 5 * time.Second
+	}
+	if o.RandomReads == nil {
+		o.RandomReads = new(atomic.Int64)
 	}
 	if o.Log == nil {
 		o.Log = func(string) {}
@@ -91,10 +98,10 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 		L0StopWritesThreshold:      128,
 		// Pebble's 4 compacts as soon as two flushed files overlap, and each time rewrites all that
 		// they cover. Where keys are often written again, later compactions write less. A get looks
-		// at up to eight more filters.
-		L0CompactionThreshold: 16,
+		// at up to sixteen more filters.
+		L0CompactionThreshold: 32,
 		// With Pebble's 64 MiB there is one level more, and each key is rewritten more often.
-		LBaseMaxBytes: 256 << 20,
+		LBaseMaxBytes: 512 << 20,
 		Logger:        pebbleLogger{p},
 		EventListener: &pebble.EventListener{
 			BackgroundError: func(err error) { p.fail(fmt.Errorf("background work: %w", err)) },
@@ -105,12 +112,16 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 	}
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+		// Much of a compaction's work is for each block, and Pebble's have only 4 KiB.
+		o.Levels[i].BlockSize = 16 << 10
 		// One index block for each file: a larger index has two levels, and each get reads both.
 		o.Levels[i].IndexBlockSize = 256 << 10
 	}
 	// The files of the base level; those of each level below are twice as large. So MaxOpenFiles
 	// suffice for about 30 GiB. A get from a file that is not open must first read its index again.
 	o.TargetFileSizes[1] = 8 << 20
+	// Flushed files are as large, so that there are few of them to sync and to keep open.
+	o.TargetFileSizes[0] = 8 << 20
 	return o
 }
 

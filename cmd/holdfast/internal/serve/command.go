@@ -145,7 +145,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	f.IntVar(&o.gcPercent, "gc-percent", 100, "heap growth between garbage collections, in percent (GOGC takes precedence)")
 	f.StringVar(&o.memory, "memory-limit", autoSize, "heap size above which garbage is collected more often (auto = up to 2GiB, depending on the available memory; 0 = none; GOMEMLIMIT takes precedence)")
-	f.StringVar(&o.cache, "cache-size", autoSize, "memory for cached data, besides the write buffers (auto = an eighth of the available memory, 64MiB to 1GiB)")
+	f.StringVar(&o.cache, "cache-size", autoSize, "memory for cached data, besides the write buffers (auto = an eighth of the available memory, 64MiB to 2GiB)")
 	f.StringVar(&o.compact, "compact-size", fmt.Sprintf("%dMiB", standard.CompactBytes>>20), "log size that triggers compaction")
 	f.BoolVar(&o.lease, "lease-reads", false, "serve reads from a leader lease, without asking the other nodes; reads may be stale if clocks drift more than --max-clock-drift; same on all nodes")
 	f.IntVar(&o.drift, "max-clock-drift", defaultDrift, "maximum error of any node's clock rate in ppm, for --lease-reads; same on all nodes")

@@ -15,7 +15,7 @@ const autoSize = "auto"
 
 const (
 	// minCache and maxCache bound the automatic --cache-size. Several nodes may run on one machine.
-	minCache, maxCache = 64 << 20, 1 << 30
+	minCache, maxCache = 64 << 20, 2 << 30
 	// leastCache and mostCache bound what operators may set.
 	leastCache, mostCache = 1 << 20, 1 << 40
 	// minHeap and maxHeap bound the automatic --memory-limit, without what the engine has in the

@@ -21,8 +21,8 @@ func TestMemoryIsDivided(t *testing.T) {
 		return m
 	}
 	for available, want := range map[int64]memory{
-		256 * mib: {64 * mib, 128 * mib}, 512 * mib: {64 * mib, 248 * mib}, 2 * gib: {256 * mib, 1400 * mib},
-		8 * gib: {gib, 2 * gib}, 256 * gib: {gib, 2 * gib},
+		256 * mib: {64 * mib, 128 * mib}, 512 * mib: {64 * mib, 224 * mib}, 2 * gib: {256 * mib, 1376 * mib},
+		8 * gib: {gib, 2 * gib}, 256 * gib: {2 * gib, 2 * gib},
 	} {
 		m := divide(available, autoSize, autoSize)
 		require.Equal(t, want, m, "%d MiB", available/mib)
