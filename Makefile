@@ -24,7 +24,7 @@ lint: ## run the formatter's check, vet, staticcheck and the tidiness checks
 race: ## run the tests of the packages with goroutines under the race detector
 	RACE_SKIP= .ci/run race
 
-fuzz: ## run each fuzz target for FUZZTIME (40000x inputs, or a time)
+fuzz: ## run each fuzz target for FUZZTIME (25000x inputs, or a time)
 	.ci/run fuzz
 
 fmt: ## format all Go files
