@@ -25,7 +25,7 @@ func CopyPebble(from, to string, files env.FS) error {
 		switch {
 		case name == "LOCK":
 			continue
-		case strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, ".blob"):
+		case isTable(name), strings.HasSuffix(name, ".blob"):
 			copyFile = vfs.LinkOrCopy
 		}
 		if err := copyFile(fs, fs.PathJoin(from, name), fs.PathJoin(to, name)); err != nil {

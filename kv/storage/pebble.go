@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,7 +115,7 @@ func checkVirgin(fs vfs.FS, dir string) error {
 		return err
 	}
 	for _, name := range names {
-		if strings.HasSuffix(name, ".sst") {
+		if isTable(name) {
 			return corruptf("the directory holds data (%s) but no marker of a manifest: it is damaged; "+
 				"move it away to start this node without data", name)
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // tableFS writes and reads Pebble's table files in large pieces. Pebble makes a system call for
-// each 4 KiB, which is a large part of the cost of flushes and compactions.
+// each block, which is a large part of the cost of flushes and compactions.
 type tableFS struct {
 	vfs.FS
 	randomReads *atomic.Int64 // PebbleOptions.RandomReads
