@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -58,6 +59,15 @@ func startCluster(ctx context.Context, store Store, dir string, valueSize int) (
 		return nil, err
 	}
 	return c, nil
+}
+
+// startAnother starts a second cluster of the same store, in a subdirectory with that name.
+func (c *cluster) startAnother(ctx context.Context, name string) (*cluster, error) {
+	dir := filepath.Join(c.dir, name)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	return startCluster(ctx, c.store, dir, len(c.value))
 }
 
 // launch starts the server with an ID, on the data that it has.

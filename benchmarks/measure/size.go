@@ -3,8 +3,6 @@ package measure
 import (
 	"context"
 	"errors"
-	"os"
-	"path/filepath"
 	"runtime"
 )
 
@@ -21,11 +19,7 @@ type sized struct {
 // size compares a cluster with many keys to one with few. They take turns, since the speed of a
 // machine changes within the minutes that this takes.
 func size(ctx context.Context, many *cluster, o Options, report func(Result)) error {
-	dir := filepath.Join(many.dir, "few")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	few, err := startCluster(ctx, many.store, dir, o.ValueSize)
+	few, err := many.startAnother(ctx, "few")
 	if err != nil {
 		return err
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -31,11 +29,7 @@ type Watcher interface {
 // half, and for puts to watched keys, each of which is delivered. A second cluster without watches
 // tells what puts cost there. They take turns many times, since other programs disturb.
 func watch(ctx context.Context, c *cluster, o Options, report func(Result)) error {
-	dir := filepath.Join(c.dir, "without")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		return err
-	}
-	without, err := startCluster(ctx, c.store, dir, o.ValueSize)
+	without, err := c.startAnother(ctx, "without")
 	if err != nil {
 		return err
 	}
