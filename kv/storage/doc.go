@@ -18,6 +18,9 @@
 // The Pebble engine takes concurrent readers, writers (of different keys) and flushes. A Flush with
 // nothing to flush is free.
 //
+// Small batches gather in a buffer, where Get finds them, and reach Pebble together (buffer.go).
+// Scan, Snapshot and Flush first hand over what is there, so they may wait as a write does.
+//
 // An open snapshot holds up neither flushes nor compactions; it keeps what they
 // would drop. Reading a snapshot in pieces, each with a Scan of its own, costs a seek a
 // piece (tens of microseconds), and pins no files in between, as an open iterator would.

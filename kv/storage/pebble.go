@@ -34,6 +34,7 @@ type Pebble struct {
 	wedged chan struct{}
 	wedge  sync.Once
 
+	buffer    *writeBuffer
 	reclaimer *reclaimer
 	pacer     pacer
 
@@ -137,7 +138,9 @@ func (p *Pebble) openDB(fs vfs.FS) error {
 	}()
 	select {
 	case o := <-done:
-		p.db = o.db
+		if p.db = o.db; o.err == nil {
+			p.buffer = newWriteBuffer(p.db, int(p.opts.MemTableBytes/bufferShare), p.commit)
+		}
 		return readError(o.err)
 	case <-p.wedged:
 		return errors.Unwrap(p.failure()) // what wraps it says that the engine runs
@@ -183,6 +186,9 @@ func (p *Pebble) Get(key []byte) ([]byte, bool, error) {
 	if err := p.failure(); err != nil {
 		return nil, false, err
 	}
+	if value, found, known := p.buffer.get(key); known {
+		return value, found, nil
+	}
 	return pebbleGet(p.db, key)
 }
 
@@ -203,7 +209,7 @@ func pebbleGet(r pebble.Reader, key []byte) ([]byte, bool, error) {
 
 // Scan implements env.Reader.
 func (p *Pebble) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
-	if err := p.failure(); err != nil {
+	if err := p.drain(); err != nil {
 		return err
 	}
 	return pebbleScan(p.db, lo, hi, false, fn)
@@ -256,7 +262,7 @@ func (p *Pebble) Apply(batch env.Batch) error {
 		return err
 	}
 	size := b.b.Len()
-	if err := errors.Join(b.err, p.db.Apply(b.b, pebble.NoSync), b.b.Close()); err != nil {
+	if err := errors.Join(p.write(b), b.b.Close()); err != nil {
 		return p.fail(fmt.Errorf("apply a batch of %d writes: %w", b.writes, err))
 	}
 	p.applied.Add(1)
@@ -264,9 +270,42 @@ func (p *Pebble) Apply(batch env.Batch) error {
 	return nil
 }
 
+// write passes a batch to the buffer, or else to Pebble, behind all that the buffer has (STO-2).
+func (p *Pebble) write(b *pebbleBatch) error {
+	if b.err != nil {
+		return b.err
+	}
+	if !b.ranges && p.buffer.takes(b.b) {
+		return p.buffer.add(b.b)
+	}
+	if err := p.drain(); err != nil {
+		return err
+	}
+	return p.commit(b.b)
+}
+
+// commit applies a batch to Pebble, unless an earlier one has failed.
+func (p *Pebble) commit(b *pebble.Batch) error {
+	if err := p.failure(); err != nil {
+		return err
+	}
+	if err := p.db.Apply(b, pebble.NoSync); err != nil {
+		return p.fail(fmt.Errorf("apply a batch of %d writes: %w", b.Count(), err))
+	}
+	return nil
+}
+
+// drain returns when Pebble has all applied batches, or with the final error.
+func (p *Pebble) drain() error {
+	if err := p.failure(); err != nil {
+		return err
+	}
+	return p.buffer.drain()
+}
+
 // Snapshot implements env.Engine.
 func (p *Pebble) Snapshot() (env.Snapshot, error) {
-	if err := p.failure(); err != nil {
+	if err := p.drain(); err != nil {
 		return nil, err
 	}
 	return &pebbleSnapshot{p.db.NewSnapshot()}, nil
@@ -280,6 +319,9 @@ func (p *Pebble) Flush() error {
 	applied := p.applied.Load()
 	if p.flushed.Load() >= applied {
 		return nil
+	}
+	if err := p.drain(); err != nil {
+		return err
 	}
 	flushed, err := p.db.AsyncFlush()
 	if err != nil {
@@ -323,6 +365,7 @@ func (p *Pebble) Close() error {
 		return err
 	}
 	p.reclaimer.end()
+	p.buffer.wait()
 	closed := errClosed
 	p.failed.Store(&closed)
 	if err := errors.Join(p.db.Close(), p.lock.Close()); err != nil {
@@ -336,6 +379,7 @@ type pebbleBatch struct {
 	engine *Pebble // nil once applied
 	b      *pebble.Batch
 	writes int
+	ranges bool  // some of the writes delete ranges
 	err    error // the first error of a write, reported by Apply
 }
 
@@ -355,6 +399,7 @@ func (b *pebbleBatch) Delete(key []byte) { b.wrote(b.b.Delete(key, nil)) }
 // DeleteRange implements env.Batch.
 func (b *pebbleBatch) DeleteRange(lo, hi []byte) {
 	if bytes.Compare(lo, hi) < 0 {
+		b.ranges = true
 		b.wrote(b.b.DeleteRange(lo, hi, nil))
 	}
 }
