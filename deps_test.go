@@ -52,7 +52,7 @@ var sets = map[string]string{
 		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
-	"protobuf": "google.golang.org/protobuf/... kv/kvpb/...",
+	"protobuf": "google.golang.org/protobuf/... github.com/planetscale/vtprotobuf/... kv/kvpb/...",
 	"messages": "google.golang.org/protobuf/proto kv/kvpb",
 	"pebble":   "github.com/cockroachdb/pebble/...",
 	"vfs":      "github.com/cockroachdb/pebble/v2/vfs",

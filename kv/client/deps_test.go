@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A program that imports the client gets no server code, and no libraries but gRPC, protobuf and
-// the hash.
+// A program that imports the client gets no server code, and no libraries but gRPC, those for
+// protobuf, and the hash.
 func TestClientHasFewDependencies(t *testing.T) {
 	const format = "{{with .Module}}{{if .Main}}{{$.ImportPath}}{{else}}{{.Path}}{{end}}{{end}}"
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-buildvcs=false", "-deps", "-f", format, ".").Output()
@@ -19,6 +19,7 @@ func TestClientHasFewDependencies(t *testing.T) {
 	require.Equal(t, []string{
 		"github.com/cespare/xxhash/v2",
 		ours + "hashing", ours + "kv/client", ours + "kv/client/core", ours + "kv/env", ours + "kv/grpcio/dial", ours + "kv/kvpb", ours + "kv/secure",
+		"github.com/planetscale/vtprotobuf",
 		"golang.org/x/net", "golang.org/x/sys", "golang.org/x/text", "google.golang.org/genproto/googleapis/rpc", // of gRPC
 		"google.golang.org/grpc", "google.golang.org/protobuf",
 	}, slices.Compact(slices.Sorted(slices.Values(strings.Fields(string(out))))))

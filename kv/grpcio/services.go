@@ -56,6 +56,7 @@ const (
 // ServerOptions are the settings of a node's gRPC server.
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
+		grpc.ForceServerCodecV2(dial.Codec{}),
 		grpc.MaxRecvMsgSize(dial.MaxRequestBytes),
 		grpc.StaticStreamWindowSize(dial.StreamWindow),
 		grpc.StaticConnWindowSize(dial.ConnWindow),

@@ -3,8 +3,6 @@ package cluster
 import (
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
@@ -28,7 +26,7 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 		return
 	}
 	var batch kvpb.RequestBatch
-	if proto.Unmarshal(payload, &batch) != nil {
+	if batch.UnmarshalVT(payload) != nil {
 		panic("cluster: a client sent bytes that do not decode")
 	}
 	for _, req := range batch.Requests {
@@ -63,7 +61,7 @@ func (m *Member) Turn() {
 	m.Node.Turn()
 	host := m.Process.Host()
 	for i := range m.outbox {
-		payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(m.outbox[i].batch)
+		payload, err := m.outbox[i].batch.MarshalVT()
 		if err != nil {
 			panic("cluster: encoding answers: " + err.Error())
 		}

@@ -7,8 +7,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -152,13 +150,13 @@ func describeRequest(out *Message, payload []byte) {
 	if out.Answer {
 		var b kvpb.ResponseBatch
 		out.Text = "Answer"
-		if proto.Unmarshal(payload, &b) == nil && len(b.Responses) > 0 && b.Responses[0].Code != kvpb.Code_OK {
+		if b.UnmarshalVT(payload) == nil && len(b.Responses) > 0 && b.Responses[0].Code != kvpb.Code_OK {
 			out.Text = "Refused: " + strings.ToLower(strings.ReplaceAll(b.Responses[0].Code.String(), "_", " "))
 		}
 		return
 	}
 	var b kvpb.RequestBatch
-	if proto.Unmarshal(payload, &b) != nil || len(b.Requests) == 0 {
+	if b.UnmarshalVT(payload) != nil || len(b.Requests) == 0 {
 		out.Text = "Request"
 		return
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -53,7 +51,7 @@ func (c *caller) after(d time.Duration, fn func()) {
 // Receive implements env.Program.
 func (c *caller) Receive(_ env.NodeID, payload []byte) {
 	var batch kvpb.ResponseBatch
-	if proto.Unmarshal(payload, &batch) != nil {
+	if batch.UnmarshalVT(payload) != nil {
 		panic("workload: a node sent bytes that do not decode")
 	}
 	for _, resp := range batch.Responses {
@@ -78,7 +76,7 @@ func (c *caller) call(address string, req *kvpb.Request, answered func(*kvpb.Res
 		c.after(0, func() { c.answered(id, nil) })
 		return
 	}
-	payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(&kvpb.RequestBatch{Requests: []*kvpb.Request{req}})
+	payload, err := (&kvpb.RequestBatch{Requests: []*kvpb.Request{req}}).MarshalVT()
 	if err != nil {
 		panic("workload: encoding a request: " + err.Error())
 	}

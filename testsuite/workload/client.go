@@ -3,8 +3,6 @@ package workload
 import (
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -77,7 +75,7 @@ func (c *Client) invoke(in *history.Input) history.OpID {
 // Receive handles a batch of answers.
 func (c *Client) Receive(from env.NodeID, payload []byte) {
 	var batch kvpb.ResponseBatch
-	if proto.Unmarshal(payload, &batch) != nil {
+	if batch.UnmarshalVT(payload) != nil {
 		panic("workload: a node sent bytes that do not decode")
 	}
 	for _, resp := range batch.Responses {

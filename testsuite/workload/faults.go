@@ -10,7 +10,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
-	"google.golang.org/protobuf/proto"
 )
 
 // errClientCrashed ends the operations of a client that crashed.
@@ -105,7 +104,7 @@ func (c *Client) crowd(partition uint64, sessions int) {
 			Id: crowd<<lifeShift | uint64(i), Kind: kvpb.RequestKind_OPEN_SESSION, Partition: partition,
 		})
 	}
-	payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(batch)
+	payload, err := batch.MarshalVT()
 	if err != nil {
 		panic("workload: encoding requests: " + err.Error())
 	}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -121,7 +119,7 @@ func (l *lockClient) after(d time.Duration, fn func()) {
 // Receive implements env.Program.
 func (l *lockClient) Receive(from env.NodeID, payload []byte) {
 	var batch kvpb.ResponseBatch
-	if proto.Unmarshal(payload, &batch) != nil {
+	if batch.UnmarshalVT(payload) != nil {
 		panic("workload: a node sent bytes that do not decode")
 	}
 	for _, resp := range batch.Responses {

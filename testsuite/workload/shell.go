@@ -1,8 +1,6 @@
 package workload
 
 import (
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -82,7 +80,7 @@ func (s *shell) send(sends []core.Send) {
 		b.Requests = append(b.Requests, x.Request)
 	}
 	for _, ep := range order {
-		payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(batches[ep])
+		payload, err := batches[ep].MarshalVT()
 		if err != nil {
 			panic("workload: encoding requests: " + err.Error())
 		}

@@ -3,8 +3,6 @@ package workload
 import (
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -59,7 +57,7 @@ func (c *Client) stray() {
 			batch.Requests = append(batch.Requests, req)
 		}
 	}
-	payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(batch)
+	payload, err := batch.MarshalVT()
 	if err != nil {
 		panic("workload: encoding requests: " + err.Error())
 	}

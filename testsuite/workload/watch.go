@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -99,7 +97,7 @@ type tagged struct {
 // Receive implements env.Program.
 func (w *watchClient) Receive(from env.NodeID, payload []byte) {
 	var batch kvpb.ResponseBatch
-	if proto.Unmarshal(payload, &batch) != nil {
+	if batch.UnmarshalVT(payload) != nil {
 		panic("workload: a node sent bytes that do not decode")
 	}
 	for _, resp := range batch.Responses {
@@ -133,7 +131,7 @@ func (w *watchClient) submit() bool {
 	}
 	out := w.core.Output()
 	for _, s := range out.Sends {
-		payload, err := proto.MarshalOptions{Deterministic: true}.Marshal(&kvpb.RequestBatch{Requests: []*kvpb.Request{s.Request}})
+		payload, err := (&kvpb.RequestBatch{Requests: []*kvpb.Request{s.Request}}).MarshalVT()
 		if err != nil {
 			panic("workload: encoding a request: " + err.Error())
 		}

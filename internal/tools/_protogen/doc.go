@@ -1,6 +1,6 @@
 // Command protogen turns the project's .proto files into Go code without protoc:
-// bufbuild/protocompile parses and links them, and protoc-gen-go and protoc-gen-go-grpc, pinned in
-// tools.mod, write the code.
+// bufbuild/protocompile parses and links them, and protoc-gen-go, protoc-gen-go-grpc and
+// protoc-gen-go-vtproto, pinned in tools.mod, write the code.
 //
 // Run it from anywhere inside the module:
 //

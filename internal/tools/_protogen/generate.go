@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 
 	"github.com/bufbuild/protocompile"
 	"github.com/bufbuild/protocompile/linker"
@@ -15,8 +16,16 @@ import (
 	"google.golang.org/protobuf/types/pluginpb"
 )
 
-// plugins are the code generators, in the order they run. Both are `tool`s of tools.mod.
-var plugins = []string{"protoc-gen-go", "protoc-gen-go-grpc"}
+// plugins are the code generators, in the order they run. All are `tool`s of tools.mod.
+var plugins = []struct {
+	name, options string
+	// streamedOnly: it only gets the messages of bidirectional streams.
+	streamedOnly bool
+}{
+	{"protoc-gen-go", "paths=source_relative", false},
+	{"protoc-gen-go-grpc", "paths=source_relative", false},
+	{"protoc-gen-go-vtproto", "paths=source_relative,features=marshal+unmarshal+size", true},
+}
 
 // generate returns the Go files for all .proto files of one directory, by path from the root.
 func generate(ctx context.Context, root, dir string) (map[string][]byte, error) {
@@ -31,17 +40,23 @@ func generate(ctx context.Context, root, dir string) (map[string][]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	request, err := proto.MarshalOptions{Deterministic: true}.Marshal(&pluginpb.CodeGeneratorRequest{
-		FileToGenerate: sources,
-		Parameter:      proto.String("paths=source_relative"),
-		ProtoFile:      descriptors(files),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("encode the request for the plugins: %w", err)
-	}
 	out := make(map[string][]byte)
 	for _, plugin := range plugins {
-		if err := runPlugin(ctx, root, plugin, request, out); err != nil {
+		input := descriptors(files)
+		for i, file := range input {
+			if plugin.streamedOnly && slices.Contains(sources, file.GetName()) {
+				input[i] = streamed(file)
+			}
+		}
+		request, err := proto.MarshalOptions{Deterministic: true}.Marshal(&pluginpb.CodeGeneratorRequest{
+			FileToGenerate: sources,
+			Parameter:      proto.String(plugin.options),
+			ProtoFile:      input,
+		})
+		if err != nil {
+			return nil, fmt.Errorf("encode the request for %s: %w", plugin.name, err)
+		}
+		if err := runPlugin(ctx, root, plugin.name, request, out); err != nil {
 			return nil, err
 		}
 	}

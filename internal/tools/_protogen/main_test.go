@@ -85,6 +85,25 @@ func TestCheckFailsUntilTheFilesAreCurrent(t *testing.T) {
 	}
 }
 
+// Goal: exactly the messages of bidirectional streams, and those in them, get fast encoders.
+func TestOnlyStreamedMessagesGetFastEncoders(t *testing.T) {
+	inModule(t)
+	put(t, "api/pets.proto", source+`message Toy {} message Ball {} message Box { repeated Toy toys = 1; Box inner = 2; }
+service Play { rpc Fetch(stream Box) returns (stream Ball); rpc List(Pet) returns (stream Pet); }`)
+	if err := run(context.Background(), []string{"api"}, false, &bytes.Buffer{}); err != nil {
+		t.Fatal(err)
+	}
+	code, err := os.ReadFile("api/pets_vtproto.pb.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"Toy": true, "Ball": true, "Box": true, "Pet": false} {
+		if got := bytes.Contains(code, []byte("func (m *"+name+") UnmarshalVT")); got != want {
+			t.Errorf("%s has a decoder: %v, want %v", name, got, want)
+		}
+	}
+}
+
 // Goal: a broken source writes nothing and is reported by file and line (GEN-2). Method: generate
 // from a file with a type that does not exist.
 func TestBrokenSourceIsNamedAndNothingIsWritten(t *testing.T) {

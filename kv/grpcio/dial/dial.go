@@ -56,6 +56,7 @@ func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn,
 		grpc.WithReadBufferSize(BufferBytes),
 		grpc.WithWriteBufferSize(BufferBytes),
 		grpc.WithDefaultCallOptions(
+			grpc.ForceCodecV2(Codec{}),
 			grpc.MaxCallRecvMsgSize(maxResponseBytes),
 			grpc.MaxCallSendMsgSize(MaxRequestBytes),
 		),
