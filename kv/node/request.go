@@ -14,8 +14,10 @@ import (
 type request struct {
 	node    *Node
 	replica *replica.Replica
-	req     *kvpb.Request
-	reply   func(*kvpb.Response)
+	// req is nil in a watcher; id is its Id.
+	req   *kvpb.Request
+	id    uint64
+	reply func(*kvpb.Response)
 
 	// These are the results of a read. They belong to the apply job until ReadDone.
 	values []machine.OpResult
@@ -39,7 +41,7 @@ var (
 // Request executes a client's request and calls reply, possibly before it returns: exactly once, or
 // for a watch until a response does not have Watching.
 func (n *Node) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
-	q := &request{node: n, req: req, reply: reply}
+	q := &request{node: n, req: req, id: req.Id, reply: reply}
 	if n.stopped {
 		q.refuse(kvpb.Code_UNAVAILABLE, n.stopMessage())
 		return

@@ -15,7 +15,7 @@ func (q *request) respond(resp *kvpb.Response) {
 	if q.passing {
 		q.node.large.passed(q)
 	}
-	resp.Id = q.req.Id
+	resp.Id = q.id
 	resp.Node = uint64(q.node.cfg.ID)
 	if q.replica != nil {
 		resp.Partition = uint64(q.replica.Group())

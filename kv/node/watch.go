@@ -58,16 +58,20 @@ func (n *Node) watch(q *request) {
 	if q.req.WatchWaitMs >= longWatchMs {
 		until -= until % env.Instant(time.Second)
 	}
-	n.use(q.replica).Watch(&replica.Watch{
+	w := &watcher{request: *q, after: q.req.WatchAfter}
+	w.watch = replica.Watch{
 		Keys: q.req.WatchKeys, Prefix: q.req.ScanPrefix, After: q.req.WatchAfter, Until: until,
-		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: &watcher{q, q.req.WatchAfter},
-	})
+		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: w,
+	}
+	w.req = nil // a node keeps many watches, and for long
+	n.use(q.replica).Watch(&w.watch)
 }
 
 // watcher answers a watch. after is the index of the last answer.
 type watcher struct {
-	*request
+	watch replica.Watch
 	after uint64
+	request
 }
 
 // changed is an answer, allocated together with its first change.

@@ -73,6 +73,7 @@ func (h *history) between(lo, hi uint64) []differentEntry {
 // changesIn returns what entries changed. known is false if the log does not tell.
 func changesIn(entries []raft.Entry, different []differentEntry, versionBase uint64) (changes []machine.Change, known bool) {
 	reader := machine.ChangeReader{Base: versionBase}
+	changes = make([]machine.Change, 0, len(entries))
 	for i := range entries {
 		e := &entries[i]
 		if len(different) > 0 && different[0].index == e.Index {

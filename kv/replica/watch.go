@@ -11,7 +11,8 @@ import (
 
 // Watch waits for changes of keys behind a position of the log (REP-19).
 type Watch struct {
-	// Keys are those to watch. Without any it is all keys that begin with Prefix.
+	// Keys are those to watch. Without any it is all keys that begin with Prefix. The replica
+	// copies both, and sets them to nil.
 	Keys   [][]byte
 	Prefix []byte
 	// After is the last position that the client knows; 0 only asks for the present one. It moves on
@@ -24,11 +25,14 @@ type Watch struct {
 	Credit  int
 	Watcher Watcher
 
+	// packed has the keys or, if byPrefix, the prefix.
+	packed   []byte
+	byPrefix bool
 	// found are the changes to deliver.
 	found []machine.Change
-	// at and places are for watchIndex: the positions in its lists.
-	at     int
-	places []int
+	// at and links are for watchIndex: the positions in its lists.
+	at    int
+	links linkID
 }
 
 // Watcher waits for the results of a Watch. All but the last one are calls of Changed with more.
@@ -89,11 +93,13 @@ func (r *Replica) Watch(w *Watch) {
 	case w.After+1 < max(ws.history.since, r.raft.FirstIndex()):
 		w.Watcher.HistoryGone()
 	default:
+		w.pack()
 		if len(ws.live.all) == 0 {
 			ws.live.next = r.applied + 1
-			if len(ws.behind) == 0 && ws.read == nil && r.remembers(w.After+1) {
-				ws.live.next = w.After + 1
-			}
+		}
+		// A renewed watch is a little behind. The others skip what they have when all go back.
+		if w.After+1 < ws.live.next && len(ws.behind) == 0 && ws.read == nil && r.remembers(w.After+1) {
+			ws.live.next = w.After + 1
 		}
 		ws.expire = min(ws.expire, w.Until)
 		ws.place(w)

@@ -46,6 +46,7 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 	key := func() []byte { return []byte("abab"[r.IntN(4):]) }
 	var x watchIndex
 	var all []*Watch
+	asked := map[*Watch]Watch{}
 	for step := range 3000 {
 		if len(all) > 0 && r.IntN(2) == 0 {
 			i := r.IntN(len(all))
@@ -58,6 +59,8 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 			} else {
 				w.Keys = [][]byte{key(), key(), key()}
 			}
+			asked[w] = *w
+			w.pack()
 			x.add(w)
 			all = append(all, w)
 		}
@@ -67,7 +70,7 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 			var want []machine.Change
 			for _, c := range changes {
 				same := func(key []byte) bool { return bytes.Equal(key, c.Key) }
-				if len(w.Keys) == 0 && bytes.HasPrefix(c.Key, w.Prefix) || slices.ContainsFunc(w.Keys, same) {
+				if a := asked[w]; len(a.Keys) == 0 && bytes.HasPrefix(c.Key, a.Prefix) || slices.ContainsFunc(a.Keys, same) {
 					want = append(want, c)
 				}
 			}
@@ -82,6 +85,28 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 	require.Empty(t, x.all)
 	require.Empty(t, x.keys)
 	require.Empty(t, x.prefixes)
+	require.Less(t, len(x.links), len(asked)/2, "links are used again")
+}
+
+// Goal: REP-19, a watch that is a little behind gets its changes at once, without a read, and no
+// other watch gets one twice.
+func TestRenewedWatchesCatchUpFromMemory(t *testing.T) {
+	g := newGroup(t, 1, nil)
+	h := g.elect(1)
+	first, live := h.r.applied, &seen{}
+	h.r.Watch(&Watch{Keys: [][]byte{[]byte("k")}, After: first, Until: env.Never - 1, Credit: 1000, Watcher: live})
+	put := func(value string) {
+		h.put("k", value)
+		h.turn()
+		g.settle()
+	}
+	put("1")
+	put("2")
+	renewed := h.watch(first+1, "k")
+	require.Equal(t, []string{"2"}, renewed.values)
+	require.False(t, h.run(env.LaneFetch))
+	put("3")
+	require.Equal(t, []string{"1", "2", "3"}, live.values)
 }
 
 // Goal: an event comes at once at rest; while many watches are answered, changes are collected, and

@@ -1,58 +1,102 @@
 package replica
 
 import (
-	"slices"
+	"bytes"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 // watchIndex finds the watches of a key. The cost does not depend on how many there are of others,
 // and that of removing one not on how many there are of the same key.
+//
+// It has no object for each key, since the garbage collector would visit them all, again and again.
 type watchIndex struct {
 	all []*Watch
-	// keys and prefixes lead from what is watched to the watches.
-	keys, prefixes map[string]*[]watchPlace
+	// keys and prefixes have the first link of a list for each hash of what is watched.
+	keys, prefixes map[uint64]linkID
+	// links has those of all lists. free is the first unused one.
+	links []watchLink
+	free  linkID
 	// lengths has the number of watches for each length of a prefix.
 	lengths []int
 }
 
-// watchPlace is an element of a list: a watch, for its key number n.
-type watchPlace struct {
+// linkID is a position in watchIndex.links, plus one. 0 ends a list.
+type linkID int32
+
+// watchLink puts a watch into the list of one of its keys.
+type watchLink struct {
 	watch *Watch
-	n     int
+	// keyAt is the position of the key in Watch.packed.
+	keyAt      int32
+	prev, next linkID
+	// sibling is the next link of the same watch, or the next unused one.
+	sibling linkID
 }
+
+// pack moves what is watched into one allocation: each key, or the prefix, behind its length.
+func (w *Watch) pack() {
+	keys := w.Keys
+	if w.byPrefix = len(keys) == 0; w.byPrefix {
+		keys = [][]byte{w.Prefix}
+	}
+	size := 0
+	for _, key := range keys {
+		size += 4 + len(key)
+	}
+	w.packed = make([]byte, 0, size)
+	for _, key := range keys {
+		w.packed = append(binary.LittleEndian.AppendUint32(w.packed, uint32(len(key))), key...)
+	}
+	w.Keys, w.Prefix = nil, nil
+}
+
+func (w *Watch) key(at int32) []byte {
+	return w.packed[at+4:][:binary.LittleEndian.Uint32(w.packed[at:])]
+}
+
+func (x *watchIndex) link(id linkID) *watchLink { return &x.links[id-1] }
 
 func (x *watchIndex) add(w *Watch) {
-	w.at = len(x.all)
+	w.at, w.links = len(x.all), 0
 	x.all = append(x.all, w)
 	if x.keys == nil {
-		x.keys, x.prefixes = make(map[string]*[]watchPlace), make(map[string]*[]watchPlace)
+		x.keys, x.prefixes = map[uint64]linkID{}, map[uint64]linkID{}
 	}
-	if len(w.Keys) == 0 {
-		w.places = []int{0}
-		enlist(x.prefixes, w.Prefix, w, 0)
-		x.lengths = append(x.lengths, make([]int, max(0, len(w.Prefix)+1-len(x.lengths)))...)
-		x.lengths[len(w.Prefix)]++
+	if w.byPrefix {
+		length := len(w.key(0))
+		x.lengths = append(x.lengths, make([]int, max(0, length+1-len(x.lengths)))...)
+		x.lengths[length]++
+		x.enlist(x.prefixes, w, 0)
 		return
 	}
-	w.places = make([]int, len(w.Keys))
-	for n, key := range w.Keys {
-		enlist(x.keys, key, w, n)
+	for at := int32(0); int(at) < len(w.packed); at += 4 + int32(len(w.key(at))) {
+		x.enlist(x.keys, w, at)
 	}
 }
 
-func enlist(lists map[string]*[]watchPlace, key []byte, w *Watch, n int) {
-	list := lists[string(key)]
-	if list == nil {
-		list = new([]watchPlace)
-		lists[string(key)] = list
+func (x *watchIndex) enlist(lists map[uint64]linkID, w *Watch, keyAt int32) {
+	key := w.key(keyAt)
+	hash := xxhash.Sum64(key)
+	first := lists[hash]
+	for id := first; id != 0 && x.link(id).watch == w; id = x.link(id).next {
+		if bytes.Equal(w.key(x.link(id).keyAt), key) {
+			return // the request has this key twice
+		}
 	}
-	if l := len(*list); l > 0 && (*list)[l-1].watch == w {
-		w.places[n] = -1 // the request has this key twice
-		return
+	if x.free == 0 {
+		x.links = append(x.links, watchLink{})
+		x.free = linkID(len(x.links))
 	}
-	w.places[n] = len(*list)
-	*list = append(*list, watchPlace{w, n})
+	id := x.free
+	x.free = x.link(id).sibling
+	*x.link(id) = watchLink{watch: w, keyAt: keyAt, next: first, sibling: w.links}
+	if lists[hash], w.links = id, id; first != 0 {
+		x.link(first).prev = id
+	}
 }
 
 func (x *watchIndex) remove(w *Watch) {
@@ -60,53 +104,57 @@ func (x *watchIndex) remove(w *Watch) {
 	x.all[w.at], last.at = last, w.at
 	x.all[len(x.all)-1] = nil
 	x.all = x.all[:len(x.all)-1]
-	if len(w.Keys) == 0 {
-		x.lengths[len(w.Prefix)]--
-		strike(x.prefixes, w.Prefix, w.places[0])
+	lists := x.keys
+	if w.byPrefix {
+		lists = x.prefixes
+		x.lengths[len(w.key(0))]--
 	}
-	for n, key := range w.Keys {
-		if w.places[n] >= 0 {
-			strike(x.keys, key, w.places[n])
+	for w.links != 0 {
+		id, l := w.links, *x.link(w.links)
+		if l.next != 0 {
+			x.link(l.next).prev = l.prev
 		}
+		switch {
+		case l.prev != 0:
+			x.link(l.prev).next = l.next
+		case l.next != 0:
+			lists[xxhash.Sum64(w.key(l.keyAt))] = l.next
+		default:
+			delete(lists, xxhash.Sum64(w.key(l.keyAt)))
+		}
+		*x.link(id) = watchLink{sibling: x.free}
+		x.free, w.links = id, l.sibling
 	}
-}
-
-func strike(lists map[string]*[]watchPlace, key []byte, at int) {
-	list := lists[string(key)]
-	end := len(*list) - 1
-	if end == 0 {
-		delete(lists, string(key))
-		return
-	}
-	moved := (*list)[end]
-	(*list)[at], moved.watch.places[moved.n] = moved, at
-	*list = slices.Delete(*list, end, end+1)
 }
 
 // find notes changes in the watches that wait for them, and returns these.
 func (x *watchIndex) find(changes []machine.Change) (hit []*Watch) {
 	for i := range changes {
 		c := &changes[i]
-		note := func(list *[]watchPlace) {
-			if list == nil {
-				return
-			}
-			for _, p := range *list {
-				if c.Index <= p.watch.After { // its client has seen a newer leader
-					continue
-				}
-				if p.watch.found == nil {
-					hit = append(hit, p.watch)
-				}
-				p.watch.found = append(p.watch.found, *c)
-			}
-		}
-		note(x.keys[string(c.Key)])
+		hit = x.note(x.keys, c.Key, c, hit)
 		for length, watches := range x.lengths[:min(len(x.lengths), len(c.Key)+1)] {
 			if watches > 0 {
-				note(x.prefixes[string(c.Key[:length])])
+				hit = x.note(x.prefixes, c.Key[:length], c, hit)
 			}
 		}
+	}
+	return hit
+}
+
+// note gives a change to the watches of a key or prefix, and appends those that had none before.
+func (x *watchIndex) note(lists map[uint64]linkID, key []byte, c *machine.Change, hit []*Watch) []*Watch {
+	for id := lists[xxhash.Sum64(key)]; id != 0; id = x.link(id).next {
+		w := x.link(id).watch
+		if c.Index <= w.After { // it has the change already
+			continue
+		}
+		if !bytes.Equal(w.key(x.link(id).keyAt), key) {
+			continue
+		}
+		if w.found == nil {
+			hit = append(hit, w)
+		}
+		w.found = append(w.found, *c)
 	}
 	return hit
 }

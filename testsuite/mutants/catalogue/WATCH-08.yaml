@@ -5,6 +5,6 @@ oracles: [watch]
 edits:
   - file: kv/replica/watchindex.go
     old: |2
-      				if c.Index <= p.watch.After { // its client has seen a newer leader
+      		if c.Index <= w.After { // it has the change already
     new: |2
-      				if c.Index <= 0 {
+      		if c.Index <= 0 {
