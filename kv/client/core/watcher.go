@@ -64,7 +64,9 @@ type Watcher struct {
 	sum    keysSum
 	layout *table
 	parts  []*watchedPart
-	begun  bool
+	// marks has one for each part. Every event needs them all, so they are together in memory.
+	marks []mark
+	begun bool
 	// idle is the number of parts without an operation in progress. So while all of them wait for
 	// changes, Ops has nothing to look for.
 	idle int
@@ -78,6 +80,7 @@ type watchedPart struct {
 	watcher *Watcher
 	number  int
 	keys    [][]byte
+	mark    *mark
 	// after is the position up to which all changes are in events; 0 if the state is needed first,
 	// unless fromNow.
 	after   uint64
@@ -96,6 +99,22 @@ type watchedPart struct {
 	// events wait to be taken; size is that of their keys and values.
 	events []Event
 	size   int
+}
+
+// mark is what tokens and Synced need to know of a part.
+type mark struct {
+	// after is the position to continue from, 0 if the state has to be read again.
+	after uint64
+	// begun: it can be continued. synced: it has a position, and its state is not being read.
+	begun, synced bool
+}
+
+// setMark is called whenever the part may have changed.
+func (p *watchedPart) setMark() {
+	*p.mark = mark{begun: p.after > 0 || !p.fromNow, synced: p.after > 0 && !p.reading}
+	if !p.reading && len(p.covered) == 0 {
+		p.mark.after = p.after
+	}
 }
 
 // coveredKeys are those up to last, or all behind the ones before if last is nil.
@@ -185,6 +204,7 @@ func (w *Watcher) Done(tag any, r *Result) error {
 	if !of {
 		return w.begin(r.Watched.Layout.table)
 	}
+	defer p.setMark()
 	if r.Watched == nil || !r.Watched.More {
 		p.busy = false
 		w.idle++
@@ -233,8 +253,10 @@ func (w *Watcher) begin(layout *table) error {
 			add(number, nil)
 		}
 	}
-	w.idle = len(w.parts)
-	for _, p := range w.parts {
+	w.idle, w.marks = len(w.parts), make([]mark, len(w.parts))
+	for i, p := range w.parts {
+		p.mark = &w.marks[i]
+		p.setMark()
 		if len(p.keys) > maxWatchKeys {
 			return fmt.Errorf("%d of the keys are in one partition, and a watch has at most %d there: use several watches", len(p.keys), maxWatchKeys)
 		}
@@ -362,7 +384,7 @@ func (w *Watcher) Take() (events []Event, token []byte) {
 
 // Synced reports whether the watch has begun everywhere, and no partition's state is being read.
 func (w *Watcher) Synced() bool {
-	return w.layout != nil && !slices.ContainsFunc(w.parts, func(p *watchedPart) bool { return p.after == 0 || p.reading })
+	return w.layout != nil && !slices.ContainsFunc(w.marks, func(m mark) bool { return !m.synced })
 }
 
 // A token is: version (1), varints partitions, cluster, number of parts, and of each part its
@@ -378,15 +400,11 @@ func (w *Watcher) token() []byte {
 	b = binary.AppendUvarint(b, uint64(w.layout.partitions))
 	b = binary.AppendUvarint(b, w.layout.cluster)
 	b = binary.AppendUvarint(b, uint64(len(w.parts)))
-	for _, p := range w.parts {
-		switch {
-		case p.after == 0 && p.fromNow:
+	for _, m := range w.marks {
+		if !m.begun {
 			return nil
-		case p.reading || len(p.covered) > 0:
-			b = append(b, 0)
-		default:
-			b = binary.AppendUvarint(b, p.after)
 		}
+		b = binary.AppendUvarint(b, m.after)
 	}
 	return binary.BigEndian.AppendUint32(b, w.checksum(b))
 }
@@ -446,6 +464,7 @@ func (w *Watcher) resume() error {
 		if same {
 			p.after = number()
 		}
+		p.setMark()
 	}
 	return nil
 }
