@@ -13,6 +13,9 @@ const (
 	watchers = 1000
 	// turnsOfPuts is how often each round measures each kind of put.
 	turnsOfPuts = 20
+	// watchAge is how old the watches are when puts begin. New ones are renewed after 1, 2, 4, 8 and
+	// 16 s, and then each 30 s.
+	watchAge = 35 * time.Second
 	// atRest is the number of puts whose events are timed, one each restFor.
 	atRest  = 50
 	restFor = 30 * time.Millisecond
@@ -57,6 +60,7 @@ func watch(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 	if err := w.timeEvents(ctx, clients[1][0], values); err != nil {
 		return err
 	}
+	pause(ctx, watchAge)
 	kinds := []struct {
 		cluster *cluster
 		from    int
