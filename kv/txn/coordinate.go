@@ -31,6 +31,8 @@ type coordination struct {
 	term    uint64
 	phase   phase
 	attempt machine.Attempt
+	// unused: the home had no result under the number when this began.
+	unused bool
 	// sides are those of Parts[1:].
 	sides []side
 	// tries counts the attempts that met a lock, sent the messages of this one.
@@ -75,15 +77,24 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 		case c.phase != checking:
 		case !ok:
 			c.drop(replica.NotLeader)
-		case unused:
-			c.prepare()
-		default: // the home has the answer
-			c.decide(machine.StatusAborted, nil)
+		default:
+			c.unused = unused
+			c.try()
 		}
 	})
 }
 
-// prepare begins an attempt.
+// try begins an attempt. Under a used number it only fetches the answer of the home: new promises
+// would replace those of the commit, or be dropped with them (TPC-3).
+func (c *coordination) try() {
+	if !c.unused {
+		c.decide(machine.StatusAborted, nil)
+		return
+	}
+	c.prepare()
+}
+
+// prepare asks for promises.
 func (c *coordination) prepare() {
 	m := c.manager
 	m.count++
@@ -230,7 +241,7 @@ func (c *coordination) dropPromises() {
 	}
 }
 
-// again ends an attempt that met a lock, and begins the next one after a pause.
+// again ends an attempt that met a lock or was refused, and begins the next one after a pause.
 func (c *coordination) again() {
 	m, now := c.manager, c.manager.node.Now()
 	if now >= c.until {
@@ -278,7 +289,7 @@ func (m *Manager) turnRunning(now env.Instant) {
 		case c.phase == preparing:
 			c.sendPrepares()
 		case c.phase == pausing:
-			c.prepare()
+			c.try()
 		}
 	}
 }

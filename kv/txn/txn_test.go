@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 // run runs some transactions in a world, and lets it come to rest.
@@ -37,5 +39,31 @@ func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
+	}
+}
+
+// Goal: TPC-3, a repetition of a committed transaction leaves its promises alone, also if the home
+// first refuses the entry that fetches the answer. Method: the side hears nothing of the commit,
+// the client asks again, and the home is overloaded once.
+func TestARefusedRepetitionAsksForNoPromises(t *testing.T) {
+	for seed := range uint64(20) {
+		w := newWorld(t, seed)
+		w.calm = true
+		c := &client{w: w, over: []int{0, 1}, seq: 1}
+		w.clients = append(w.clients, c)
+		for c.res == nil {
+			w.step()
+		}
+		require.Equal(t, machine.StatusOK, c.res.Status)
+		require.Equal(t, 1, w.partitions[1].machine.Txns().Promises)
+		w.mail, w.refusals = nil, 1
+		c.res, c.next = nil, 0
+		for range 100_000 {
+			if w.step(); w.atRest() {
+				break
+			}
+		}
+		require.Zero(t, w.refusals)
+		w.check()
 	}
 }

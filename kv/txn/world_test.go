@@ -30,6 +30,8 @@ type world struct {
 	todo       []func()
 	calm       bool
 	clients    []*client
+	// refusals is how many of the next commits are refused.
+	refusals int
 }
 
 type letter struct {
@@ -157,6 +159,11 @@ func (n *node) Write(g raft.GroupID, command []byte, writer replica.Writer) {
 		return
 	}
 	if n.rng.IntN(20) == 0 && !n.calm {
+		writer.WriteDropped(replica.Overloaded)
+		return
+	}
+	if n.refusals > 0 && machine.KindOf(command) == machine.CmdCommit {
+		n.refusals--
 		writer.WriteDropped(replica.Overloaded)
 		return
 	}

@@ -7,6 +7,6 @@ directed:
 edits:
   - file: kv/txn/coordinate.go
     old: |2
-      		case unused:
+      			c.unused = unused
     new: |2
-      		case unused || c.phase == checking:
+      			c.unused = unused || c.phase == checking
