@@ -117,9 +117,9 @@
 //	RAFT-8  A message that is sent never states more than is durable.
 //	RAFT-9  A committed entry is never truncated.
 //	RAFT-10 A read is granted only by a leader that committed an entry of its term, at an index >=
-//	        its commit index at arrival, after a quorum echoed a later round or while it holds a
-//	        lease; or by a follower at such an index of its leader. Pending reads are bounded, and
-//	        none waits where no leader is known.
+//	        its commit index at arrival, after a quorum echoed a later round, or had no newer term
+//	        when it was asked later, or while it holds a lease; or by a follower at such an index of
+//	        its leader. Pending reads are bounded, and none waits where no leader is known.
 //	RAFT-11 Only a leader transfers its leadership, to another replica, for at most one
 //	        ElectionTimeout.
 //	RAFT-12 A leader that sent MsgTimeoutNow holds no lease for the rest of its term.

@@ -85,7 +85,9 @@ type peer struct {
 	// round is the newest round echoed, lastContact the time of the last response.
 	round       uint64
 	lastContact time.Duration
-	stall       stall
+	// asked is the newest round after whose start the peer had no newer term (ConfirmRound).
+	asked uint64
+	stall stall
 	// catchUp measures the pace of a learner. sending: the shell was asked to send a snapshot.
 	catchUp catchUp
 	sending bool

@@ -96,9 +96,53 @@ func (r *Raft) startReads() {
 		return
 	}
 	r.leading.round++
-	r.leading.announce = true
+	r.leading.announce = r.leading.announce || !r.hostConfirms()
 	s.round = r.leading.round
 	r.confirmReads()
+}
+
+// hostConfirms reports whether the shell confirms reads. With leases they need the heartbeats, for
+// the next lease.
+func (r *Raft) hostConfirms() bool { return r.cfg.HostConfirmsReads && !r.cfg.LeaseReads }
+
+// ReadRound returns the round that the shell must confirm for this leader's reads, 0 if there is
+// none. A new one begins only in Output.
+func (r *Raft) ReadRound() uint64 {
+	if s := &r.reads; r.role == Leader && r.hostConfirms() && len(s.confirming)+len(s.confirmingRemote) > 0 {
+		return s.round
+	}
+	return 0
+}
+
+// ConfirmRound records that a voter was asked after a round of this term had begun, and had no
+// newer term. So it had voted for no later leader, and if a quorum had not, there was none. It does
+// not count as contact, and gives no lease: the voter may campaign at once.
+func (r *Raft) ConfirmRound(now time.Duration, from ReplicaID, term, round uint64) {
+	r.advance(now)
+	p := r.peer(from)
+	if r.role != Leader || term != r.term || p == nil || round > r.leading.round {
+		return
+	}
+	p.asked = max(p.asked, round)
+	r.confirmReads()
+}
+
+// QuorumWith reports whether this replica and the voters for which has is true are a quorum.
+func (r *Raft) QuorumWith(has func(ReplicaID) bool) bool {
+	return r.config.CommittedIndex(func(id uint64) uint64 {
+		if voter := ReplicaID(id); voter == r.id || has(voter) {
+			return 1
+		}
+		return 0
+	}) == 1
+}
+
+// AnnounceRound sends heartbeats for the round of ReadRound, if the shell cannot confirm it.
+func (r *Raft) AnnounceRound(now time.Duration) {
+	r.advance(now)
+	if r.ReadRound() != 0 {
+		r.leading.announce = true
+	}
 }
 
 // committedInTerm reports whether this leader has committed an entry of its own term.
@@ -107,7 +151,7 @@ func (r *Raft) committedInTerm() bool { return r.commit >= r.leading.start }
 // confirmReads grants the current batch once a quorum has echoed its round.
 func (r *Raft) confirmReads() {
 	s := &r.reads
-	if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.roundOf) < s.round {
+	if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.confirmedBy) < s.round {
 		return
 	}
 	r.grantReads()
@@ -130,6 +174,15 @@ func (r *Raft) roundOf(id uint64) uint64 {
 		return r.leading.round
 	}
 	return r.peer(ReplicaID(id)).round
+}
+
+// confirmedBy returns the newest round after whose start the voter had voted for no later leader.
+func (r *Raft) confirmedBy(id uint64) uint64 {
+	if ReplicaID(id) == r.id {
+		return r.leading.round
+	}
+	p := r.peer(ReplicaID(id))
+	return max(p.round, p.asked)
 }
 
 // onReadIndex adds a follower's request to the next batch.

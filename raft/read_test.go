@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,6 +44,58 @@ func TestReadIsGrantedAfterQuorumEchoed(t *testing.T) {
 	require.Empty(t, s.out().Reads, "a round that never began")
 	s.echo(3, round)
 	require.Equal(t, []ReadGrant{{ID: 42, Index: 1}}, s.out().Reads)
+}
+
+// Goal: RAFT-10 where the shell confirms rounds: a quorum must have had no newer term after the
+// read arrived. Method: five replicas; others, old rounds and terms, too few, enough.
+func TestShellConfirmsReads(t *testing.T) {
+	s := leading(t, 5, func(c *Config) { c.HostConfirmsReads = true })
+	s.tick()
+	s.flush()
+	require.Zero(t, s.ReadRound())
+	s.Read(s.now, 42)
+	require.Empty(t, s.out().Messages, "no heartbeats")
+	round := s.ReadRound()
+	require.NotZero(t, round)
+	for _, c := range []struct {
+		from        ReplicaID
+		term, round uint64
+	}{
+		{2, s.Term(), round - 1},
+		{3, s.Term(), round + 1},
+		{4, s.Term() - 1, round},
+		{5, s.Term() + 1, round},
+		{6, s.Term(), round},
+		{2, s.Term(), round},
+		{2, s.Term(), round},
+	} {
+		s.ConfirmRound(s.now, c.from, c.term, c.round)
+		require.Empty(t, s.out().Reads, "%+v", c)
+	}
+	s.AnnounceRound(s.now)
+	require.Len(t, of(s.out().Messages, MsgHeartbeat), 4)
+	s.echo(3, round)
+	require.Equal(t, []ReadGrant{{ID: 42, Index: 1}}, s.out().Reads, "one answer and one echo")
+	require.Zero(t, s.ReadRound())
+	s.AnnounceRound(s.now)
+	require.Empty(t, s.out().Messages, "nothing waits")
+	has := func(ids ...ReplicaID) func(ReplicaID) bool {
+		return func(id ReplicaID) bool { return slices.Contains(ids, id) }
+	}
+	require.False(t, s.QuorumWith(has(2, 6)))
+	require.True(t, s.QuorumWith(has(2, 4)))
+}
+
+// Goal: the shell's confirmations give no lease, and with leases heartbeats confirm reads.
+func TestLeasesNeedHeartbeats(t *testing.T) {
+	s := leading(t, 3, func(c *Config) { c.HostConfirmsReads, c.CheckQuorum, c.LeaseReads = true, true, true })
+	s.advance(s.now + s.cfg.ElectionTimeout)
+	s.Read(s.now, 1)
+	require.Len(t, of(s.out().Messages, MsgHeartbeat), 2)
+	require.Zero(t, s.ReadRound())
+	end := s.LeaseEnd()
+	s.ConfirmRound(s.now, 2, s.Term(), s.leading.round)
+	require.Equal(t, end, s.LeaseEnd())
 }
 
 // Claim: an append's answer echoes too. Method: a proposal shares the Output of a read.

@@ -293,6 +293,10 @@ type Config struct {
 	// documented there.
 	QuiesceAfter time.Duration
 
+	// HostConfirmsReads: the shell confirms the rounds that reads wait for (ReadRound, ConfirmRound),
+	// or lets AnnounceRound do so, instead of heartbeats for each batch. With LeaseReads it has no
+	// effect.
+	HostConfirmsReads bool
 	// LeaseReads lets a leader serve reads without a round for a while after a quorum responded
 	// (dissertation §6.4.1). It needs CheckQuorum and must be the same on all replicas of a group.
 	// Reads are linearizable only if the rate of each replica's clock is within 1±MaxClockDrift/1e6

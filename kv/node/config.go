@@ -227,6 +227,7 @@ func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) r
 			MaxUncommittedBytes: c.MaxUncommittedBytes,
 			MaxCacheBytes:       c.MaxCacheBytes,
 			MaxPendingReads:     c.MaxWaitingReads,
+			HostConfirmsReads:   c.sharded(),
 			LeaseReads:          c.LeaseReads,
 			MaxClockDrift:       c.MaxClockDrift,
 			QuiesceAfter:        c.Sharding.QuiesceAfter,

@@ -65,4 +65,6 @@
 //	        most maxWatchWait.
 //	NODE-23 When a node refuses connections (ENV-6), exactly the replicas that follow a leader there
 //	        suspect it, also quiescent ones.
+//	NODE-24 A node confirms a leader's round only for the replica that it has, and only while that
+//	        has no newer term. A read is held back for at most maxHold, and only before its round.
 package node

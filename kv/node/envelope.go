@@ -35,6 +35,9 @@ const (
 	kindLevelReady = 9
 	// kindTxn: a message about a transaction (kv/txn).
 	kindTxn = 10
+	// kindReadQuestion and kindReadAnswer confirm reads (confirm.go).
+	kindReadQuestion = 11
+	kindReadAnswer   = 12
 )
 
 // envelopeBytes is the size of version and kind.
@@ -190,6 +193,7 @@ type decoded struct {
 	response reportResponse
 	level    uint64
 	txn      []byte
+	rounds   []roundQuestion
 	ready    readiness
 	// chunk or ack, depending on isAck.
 	chunk transfer.Chunk
@@ -249,6 +253,8 @@ func decode(b []byte) (d decoded, err error) {
 		d.level = r.Number()
 	case kindLevelReady:
 		d.ready = readiness{store: r.Number(), supported: r.Number(), accepted: r.Number(), lowest: r.Number()}
+	case kindReadQuestion, kindReadAnswer:
+		d.rounds = decodeRounds(&r)
 	case kindTxn:
 		d.txn = r.Rest()
 		return d, nil

@@ -88,6 +88,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(appendLevelAsk(nil, 2))
 	f.Add(appendReadiness(nil, readiness{store: 300, supported: 2, accepted: 1, lowest: 1}))
 	f.Add([]byte{envelopeVersion, kindTxn, 5, 1})
+	f.Add(appendRounds(nil, kindReadQuestion, []roundQuestion{{1, 0, readRound{2, 300}}, {2, 1, readRound{3, 4}}}))
 	f.Add([]byte{envelopeVersion})
 	f.Add([]byte{2, 1, 0})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -124,6 +125,8 @@ func reencode(d *decoded) []byte {
 		return appendReport(nil, &d.report)
 	case d.kind == kindReportResponse:
 		return appendReportResponse(nil, &d.response)
+	case d.kind == kindReadQuestion, d.kind == kindReadAnswer:
+		return appendRounds(nil, d.kind, d.rounds)
 	case d.kind == kindLevelAsk:
 		return appendLevelAsk(nil, d.level)
 	case d.kind == kindLevelReady:

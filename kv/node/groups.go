@@ -35,6 +35,9 @@ type group struct {
 	// bytes is the approximate size of the replica in the engine, 0 if unknown (engine.go).
 	bytes uint64
 
+	// confirming is the round that the replica's reads wait for (confirm.go).
+	confirming readRound
+
 	// ready is set while the group waits for its part of the turn (NODE-10).
 	ready bool
 	// deadline is when the replica next needs a Tick; heapAt is its index in the heap.

@@ -28,6 +28,7 @@ type Node struct {
 	// locate returns the present address of a node; nil if only the records are known.
 	locate func(env.NodeID) string
 	commit groupCommit
+	rounds readRounds
 	large  largeWrites
 	// snapshots are those of clients, and watching counts their watches.
 	snapshots snapshots
@@ -68,6 +69,7 @@ func New(cfg Config, deps Deps) (*Node, error) {
 	n.txns = txn.New(txnNode{n}, cfg.ID, deps.Seed)
 	n.flush.node, n.large.node, n.snapshots.node = n, n, n
 	n.applies.init(n)
+	n.rounds.init(n)
 	n.levels.init(n)
 	if err := n.agent.init(n); err != nil {
 		return nil, err
@@ -143,6 +145,7 @@ func (n *Node) Stop() {
 	for r := range n.Replicas() {
 		r.Stop()
 	}
+	n.rounds.release(env.Never)
 }
 
 // Fail stops the node because of an error (NODE-2).
@@ -216,6 +219,10 @@ func (n *Node) deliver(from env.NodeID, d *decoded) bool {
 	case kindLevelReady:
 		d.ready.heard = now
 		n.levels.ready[from] = d.ready
+	case kindReadQuestion:
+		n.rounds.deliverQuestion(from, d.rounds)
+	case kindReadAnswer:
+		n.rounds.deliverAnswer(now, from, d.rounds)
 	case kindTxn:
 		return n.txns.Receive(d.txn)
 	case kindReportResponse:
@@ -321,6 +328,7 @@ func (n *Node) Turn() {
 		n.groups.touch(n.groups.all[0]) // a node with one group has it take part in every turn
 	}
 	n.large.pass(now)
+	n.rounds.release(now)
 	txnDeadline := n.txns.Turn(now)
 	n.applies.gathering = true
 	for _, g := range n.groups.take() {
@@ -334,13 +342,14 @@ func (n *Node) Turn() {
 		}
 		n.flush.note(g)
 		n.noteQuiescence(now, g)
+		n.rounds.note(g)
 		n.groups.schedule(g)
 	}
 	n.applies.submit()
 	if n.stopped {
 		return
 	}
-	deadline = min(deadline, n.groups.deadline(), txnDeadline, n.large.due(now), n.snapshots.expire(now))
+	deadline = min(deadline, n.groups.deadline(), txnDeadline, n.large.due(now), n.snapshots.expire(now), n.rounds.turn(now))
 	n.flush.start()
 	n.commit.start()
 	// A deadline that moved back is handled by the earlier Tick, so contact with the leader, which

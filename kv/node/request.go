@@ -75,7 +75,7 @@ func (n *Node) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	case reads && req.Follower:
 		n.use(q.replica).ReadHere(q)
 	case reads:
-		n.use(q.replica).Read(q)
+		n.rounds.read(q)
 	default:
 		n.write(q)
 	}

@@ -23,6 +23,8 @@ type rig struct {
 	disk   *netsim.Disk
 	log    *wal.Log
 	engine env.Engine
+	// number gives each rig of a cluster its own store and seed.
+	number uint64
 
 	now   env.Instant
 	wall  int64
@@ -64,12 +66,12 @@ func newRig(t require.TestingT, members int) *rig {
 
 // start opens log and engine, and starts a node.
 func (r *rig) start() error {
-	log, recovery, err := wal.Open(wal.Options{FS: r.disk, Dir: "log", Cluster: 9, Node: 1, SegmentBytes: 64 << 10, Store: 55})
+	log, recovery, err := wal.Open(wal.Options{FS: r.disk, Dir: "log", Cluster: 9, Node: 1, SegmentBytes: 64 << 10, Store: 55 + r.number})
 	require.NoError(r.t, err)
 	r.engine, err = memory.Open(r.disk, "engine", memory.Options{})
 	require.NoError(r.t, err)
 	r.log, r.jobs = log, [env.NumLanes][]env.Job{}
-	r.n, err = New(r.cfg, Deps{Host: r, Log: log, Recovery: recovery, Engine: r.engine, Seed: 1})
+	r.n, err = New(r.cfg, Deps{Host: r, Log: log, Recovery: recovery, Engine: r.engine, Seed: 1 + r.number})
 	return err
 }
 

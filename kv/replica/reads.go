@@ -70,6 +70,23 @@ func (r *Replica) ReadHere(rd Reader) {
 	}
 }
 
+// ConfirmRound records that a peer had no newer term after a round of reads had begun
+// (raft.Raft.ConfirmRound).
+func (r *Replica) ConfirmRound(now env.Instant, from raft.ReplicaID, term, round uint64) {
+	r.now = max(r.now, now)
+	if !r.stopped {
+		r.raft.ConfirmRound(time.Duration(now), from, term, round)
+	}
+}
+
+// AnnounceRound has heartbeats confirm the round of reads (raft.Raft.AnnounceRound).
+func (r *Replica) AnnounceRound(now env.Instant) {
+	r.now = max(r.now, now)
+	if !r.stopped {
+		r.raft.AnnounceRound(time.Duration(now))
+	}
+}
+
 // ReadStale serves a read from the applied state.
 func (r *Replica) ReadStale(rd Reader) {
 	if r.admit(rd) {

@@ -215,6 +215,8 @@ func (r *recorder) sent(now time.Duration, m *netsim.Message) {
 	} else if rm, ok := node.PeekRaft(m.Payload); ok {
 		describeRaft(&out, &rm)
 		r.learn(rm.Group, rm.Entries)
+	} else if node.DescribeRounds(m.Payload) != "" {
+		out.Kind, out.Text = "other", "confirmation of the leader before reads"
 	} else {
 		out.Kind, out.Text = "other", "status report, partition table or part of a snapshot"
 	}

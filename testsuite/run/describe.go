@@ -24,6 +24,9 @@ func describe(e netsim.Event) string {
 	if e.Payload == nil || e.From >= netsim.FirstClient || e.To >= netsim.FirstClient {
 		return ""
 	}
+	if rounds := node.DescribeRounds(e.Payload); rounds != "" {
+		return "  " + rounds
+	}
 	m, ok := node.PeekRaft(e.Payload)
 	if !ok {
 		return ""

@@ -6,6 +6,6 @@ oracles: [core-invariant, election-safety, leadership, leader-append-only, log-m
 edits:
   - file: raft/read.go
     old: |2
-      	if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.roundOf) < s.round {
+      	if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.confirmedBy) < s.round {
     new: |2
       	if len(s.confirming)+len(s.confirmingRemote) == 0 {

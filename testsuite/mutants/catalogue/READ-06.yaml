@@ -6,7 +6,7 @@ seeds: 10000
 edits:
   - file: raft/read.go
     old: |2
-      r.config.CommittedIndex(r.roundOf) < s.round {
+      r.config.CommittedIndex(r.confirmedBy) < s.round {
     new: |2
       r.newestEcho() < s.round {
   - file: raft/read.go
@@ -19,7 +19,7 @@ edits:
       		n = r.leading.round
       	}
       	for i := range r.peers {
-      		n = max(n, r.peers[i].round)
+      		n = max(n, r.peers[i].round, r.peers[i].asked)
       	}
       	return n
       }

@@ -6,7 +6,7 @@ seeds: 10000
 edits:
   - file: raft/read.go
     old: |2
-      r.config.CommittedIndex(r.roundOf) < s.round {
+      r.config.CommittedIndex(r.confirmedBy) < s.round {
     new: |2
       r.echoesOfAll() < s.round {
   - file: raft/read.go
@@ -16,7 +16,7 @@ edits:
       func (r *Raft) echoesOfAll() uint64 {
       	rounds := []uint64{r.leading.round}
       	for i := range r.peers {
-      		rounds = append(rounds, r.peers[i].round)
+      		rounds = append(rounds, max(r.peers[i].round, r.peers[i].asked))
       	}
       	slices.Sort(rounds)
       	return rounds[len(rounds)-1-min(len(rounds)-1, len(r.config.Voters())/2)]
