@@ -1,7 +1,6 @@
 id: COMM-04
 title: the search for the commit index stops at an entry of an older term
 source: "zhebrak/raftos PR#30 (SandTable RaftOS#4)"
-quick: true
 oracles: [liveness]
 edits:
   - file: raft/commit.go

@@ -1,7 +1,6 @@
 id: COMM-05
 title: learners count in quorums of commits, votes and reads
 source: "KAFKA-16530 (apache/kafka PR#16079: high watermark must follow the voter set)"
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - file: raft/confchange/config.go

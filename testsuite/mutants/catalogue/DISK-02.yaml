@@ -1,7 +1,6 @@
 id: DISK-02
 title: an error of fsync is ignored
 source: fsyncgate; tikv/raft-engine 2e465e7
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 edits:
   - file: kv/wal/log.go

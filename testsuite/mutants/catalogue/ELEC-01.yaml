@@ -1,7 +1,6 @@
 id: ELEC-01
 title: the vote is volatile, so a restarted node can vote twice in one term
 source: akka-raft#62
-quick: true
 oracles: [recovery, election-safety, leadership]
 edits:
   - file: raft/raft.go

@@ -1,7 +1,6 @@
 id: ELEC-04
 title: a candidate asks for votes before its own term and vote are durable
 source: sofa-jraft 5222f3ff
-quick: true
 oracles: [recovery, core-invariant, election-safety, leadership]
 edits:
   - file: raft/election.go

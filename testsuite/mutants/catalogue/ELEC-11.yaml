@@ -1,7 +1,6 @@
 id: ELEC-11
 title: the last voter that remains leads by default, without a new term
 source: "RedisLabs/raft 004c63e / PR#11"
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - file: raft/follower.go

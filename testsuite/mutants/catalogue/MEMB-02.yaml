@@ -1,7 +1,6 @@
 id: MEMB-02
 title: several changes of the members may be uncommitted at a time
 source: RedisLabs/raft da936a9 (removals were exempt)
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - file: raft/membership.go

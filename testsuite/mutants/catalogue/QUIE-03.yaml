@@ -2,7 +2,6 @@ id: QUIE-03
 title: a leader keeps its lease while it is quiescent
 source: a class of its own; see the catalogue
 sharded: true
-quick: true
 oracles: [core-invariant/RAFT-18]
 edits:
   - file: raft/quiesce.go

@@ -1,7 +1,6 @@
 id: SESS-07
 title: only equality with the newest sequence number is checked, so an older reordered duplicate is applied again
 source: MIT 6.824 student guide
-quick: true
 oracles: [linearizability, read-index]
 edits:
   - file: kv/machine/apply.go
