@@ -15,8 +15,6 @@ const probeEvery = 10 * time.Millisecond
 // failover kills the server that leads the most shards, and measures how long it takes until every
 // key can be written again.
 func failover(ctx context.Context, c *cluster, _ Options, report func(Result)) error {
-	led := c.led()
-	most := slices.Max(led[:])
 	client, err := c.store.Open(ctx, c.nodes[0].Clients)
 	if err != nil {
 		return err
@@ -26,6 +24,11 @@ func failover(ctx context.Context, c *cluster, _ Options, report func(Result)) e
 		return err
 	}
 	pause(ctx, time.Second+time.Duration(rand.IntN(200))*time.Millisecond) // at any time between heartbeats
+	if c.shards, err = client.Shards(ctx); err != nil { // leaders of a new cluster may have changed
+		return err
+	}
+	led := c.led()
+	most := slices.Max(led[:])
 	begin := time.Now()
 	c.running[slices.Index(led[:], most)].kill()
 	if err := c.writable(ctx, client); err != nil {
