@@ -24,7 +24,8 @@ func failover(ctx context.Context, c *cluster, _ Options, report func(Result)) e
 		return err
 	}
 	pause(ctx, time.Second+time.Duration(rand.IntN(200))*time.Millisecond) // at any time between heartbeats
-	if c.shards, err = client.Shards(ctx); err != nil { // leaders of a new cluster may have changed
+	// The leaders of a new cluster may have changed meanwhile.
+	if c.shards, err = client.Shards(ctx); err != nil {
 		return err
 	}
 	led := c.led()

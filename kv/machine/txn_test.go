@@ -134,6 +134,8 @@ func TestTheHomeDecidesOnce(t *testing.T) {
 	again := r.do(commit(session, 1, 3, []machine.PromiseRef{{Group: 4, Index: 18}}, opPut("a", "1")))
 	require.True(t, again.Duplicate)
 	require.Equal(t, machine.TxnState{Decisions: 1}, r.m.Txns())
+	other := r.do(settle(session, 1, machine.PromiseRef{Group: 4, Index: 18}))
+	require.Equal(t, machine.StatusAborted, other.Status, "it was committed, but with another promise")
 
 	r.do(machine.Command{Kind: machine.CmdCloseSession, Session: session})
 	require.Equal(t, done.Index, r.do(settle(session, 1, ref)).ResultIndex, "it outlives the session")

@@ -69,6 +69,17 @@ func TestTransactionIsSentAgainUnderItsNumber(t *testing.T) {
 	require.Equal(t, uint64(9), d.Result.Items[1].Version)
 }
 
+// CORE-3: a transaction that may have been applied is not sent again in another session.
+func TestDoubtfulTransactionEndsWithItsSession(t *testing.T) {
+	s := shardScript(t, 3, 3, nil)
+	s.submit(across(3, Put, Put))
+	s.open(100)
+	s.code(s.next(), kvpb.Code_OUTCOME_UNKNOWN)
+	again, _ := s.until(time.Second)
+	s.code(again, kvpb.Code_SESSION_UNKNOWN)
+	s.ended(Unknown, ReasonSessionLost)
+}
+
 // CORE-25: an aborted transaction gets another number, also if the answer is for an earlier
 // attempt. As none of its attempts can take effect any more, it is Failed when it gives up.
 func TestAbortedTransactionBeginsAgain(t *testing.T) {
