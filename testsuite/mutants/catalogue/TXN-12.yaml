@@ -2,6 +2,7 @@ id: TXN-12
 title: a late promise is finished because its transaction was committed, with another one
 source: "tikv#7364, #16620"
 sharded: true
+seeds: 10000
 oracles: [serializability]
 edits:
   - file: kv/machine/txn.go
