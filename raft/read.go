@@ -3,6 +3,8 @@ package raft
 import (
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/raft/quorum"
 )
 
 // readState holds the reads that wait for a grant (dissertation §6.4).
@@ -129,12 +131,12 @@ func (r *Raft) ConfirmRound(now time.Duration, from ReplicaID, term, round uint6
 
 // QuorumWith reports whether this replica and the voters for which has is true are a quorum.
 func (r *Raft) QuorumWith(has func(ReplicaID) bool) bool {
-	return r.config.CommittedIndex(func(id uint64) uint64 {
+	return r.config.VoteResult(func(id uint64) quorum.Vote {
 		if voter := ReplicaID(id); voter == r.id || has(voter) {
-			return 1
+			return quorum.Granted
 		}
-		return 0
-	}) == 1
+		return quorum.Unknown
+	}) == quorum.Won
 }
 
 // AnnounceRound sends heartbeats for the round of ReadRound, if the shell cannot confirm it.
