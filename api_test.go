@@ -26,8 +26,8 @@ var rewriteAPI = flag.Bool("rewrite-api", false, "write "+releasedAPI+" with tod
 
 // releasedPackages may be imported by anyone.
 var releasedPackages = []string{
-	"checker/history", "checker/jepsen", "checker/linear", "checker/verdict", "hashing",
-	"kv/client", "kv/client/core", "kv/kvpb", "raft", "raft/confchange",
+	"checker", "checker/history", "checker/jepsen", "checker/linear", "checker/objects", "checker/txn", "checker/verdict",
+	"hashing", "kv/client", "kv/client/core", "kv/kvpb", "raft", "raft/confchange", "testsuite/live/target",
 }
 
 // api collects lines, each of which is a promise: a name with its type.
