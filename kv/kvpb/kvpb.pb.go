@@ -166,7 +166,7 @@ const (
 	RequestKind_RESTORE_PUT RequestKind = 12
 	RequestKind_RESTORE_END RequestKind = 13
 	// WATCH returns the changes of watch_keys, or of all keys that begin with scan_prefix, in one
-	// partition behind the log index watch_after: as soon as there are some, or none after
+	// partition after the log index watch_after: as soon as there are some, or none after
 	// watch_wait_ms. To go on, repeat it with the index of the response. Only leaders answer. With
 	// watch_credit one request on a Stream gets many responses, all but the last one with watching.
 	RequestKind_WATCH RequestKind = 14
@@ -174,6 +174,9 @@ const (
 	// of them, the home of the transaction, whose leader coordinates it. It needs a session and feature
 	// level 5. Keys that end with a lease must be in the home, and below level 6 those with a time.
 	RequestKind_TXN RequestKind = 20
+	// LIST_LEASES returns the leases of one partition whose ids are greater than lease_after, in
+	// ascending order: at most scan_limit. It is for operators.
+	RequestKind_LIST_LEASES RequestKind = 30
 )
 
 // Enum value maps for RequestKind.
@@ -195,6 +198,7 @@ var (
 		13: "RESTORE_END",
 		14: "WATCH",
 		20: "TXN",
+		30: "LIST_LEASES",
 	}
 	RequestKind_value = map[string]int32{
 		"REQUEST_UNSPECIFIED": 0,
@@ -213,6 +217,7 @@ var (
 		"RESTORE_END":         13,
 		"WATCH":               14,
 		"TXN":                 20,
+		"LIST_LEASES":         30,
 	}
 )
 
@@ -630,6 +635,10 @@ const (
 	AccessAction_ACCESS_SET_PASSWORD AccessAction = 4
 	// ACCESS_REVOKE ends all access, also by certificate.
 	AccessAction_ACCESS_REVOKE AccessAction = 5
+	// ACCESS_EXPORT changes nothing, and returns the users in AccessResponse.list, for a backup.
+	AccessAction_ACCESS_EXPORT AccessAction = 6
+	// ACCESS_RESTORE restores the users in AccessRequest.list, which is from ACCESS_EXPORT.
+	AccessAction_ACCESS_RESTORE AccessAction = 7
 )
 
 // Enum value maps for AccessAction.
@@ -641,6 +650,8 @@ var (
 		3: "ACCESS_REPLACE_TOKENS",
 		4: "ACCESS_SET_PASSWORD",
 		5: "ACCESS_REVOKE",
+		6: "ACCESS_EXPORT",
+		7: "ACCESS_RESTORE",
 	}
 	AccessAction_value = map[string]int32{
 		"ACCESS_LIST":           0,
@@ -649,6 +660,8 @@ var (
 		"ACCESS_REPLACE_TOKENS": 3,
 		"ACCESS_SET_PASSWORD":   4,
 		"ACCESS_REVOKE":         5,
+		"ACCESS_EXPORT":         6,
+		"ACCESS_RESTORE":        7,
 	}
 )
 
@@ -923,6 +936,8 @@ type Request struct {
 	ScanBackward bool   `protobuf:"varint,15,opt,name=scan_backward,json=scanBackward,proto3" json:"scan_backward,omitempty"`
 	ScanSince    uint64 `protobuf:"varint,16,opt,name=scan_since,json=scanSince,proto3" json:"scan_since,omitempty"`
 	SnapshotEnd  bool   `protobuf:"varint,17,opt,name=snapshot_end,json=snapshotEnd,proto3" json:"snapshot_end,omitempty"`
+	// scan_ttl, for SNAPSHOT_SCAN, asks for Pair.ttl_ms and Pair.leased.
+	ScanTtl bool `protobuf:"varint,18,opt,name=scan_ttl,json=scanTtl,proto3" json:"scan_ttl,omitempty"`
 	// restore is the id of a restore, which the client chooses: not 0, and the same in all its
 	// requests.
 	Restore uint64 `protobuf:"varint,20,opt,name=restore,proto3" json:"restore,omitempty"`
@@ -938,7 +953,12 @@ type Request struct {
 	// values in the responses have that many bytes. Nodes of versions without it respond once.
 	WatchCredit uint32 `protobuf:"varint,33,opt,name=watch_credit,json=watchCredit,proto3" json:"watch_credit,omitempty"`
 	// ticket is the one that came with the session. Users with rights to only some keys must send it.
-	Ticket        uint64 `protobuf:"fixed64,40,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	Ticket uint64 `protobuf:"fixed64,40,opt,name=ticket,proto3" json:"ticket,omitempty"`
+	// user is the name of the user whose quota new leases count against. The node that authenticates
+	// the client sets it, and replaces what the client sent.
+	User string `protobuf:"bytes,50,opt,name=user,proto3" json:"user,omitempty"`
+	// lease_after, for LIST_LEASES, is the last id of the previous page, 0 for the first page.
+	LeaseAfter    uint64 `protobuf:"fixed64,51,opt,name=lease_after,json=leaseAfter,proto3" json:"lease_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1092,6 +1112,13 @@ func (x *Request) GetSnapshotEnd() bool {
 	return false
 }
 
+func (x *Request) GetScanTtl() bool {
+	if x != nil {
+		return x.ScanTtl
+	}
+	return false
+}
+
 func (x *Request) GetRestore() uint64 {
 	if x != nil {
 		return x.Restore
@@ -1141,6 +1168,20 @@ func (x *Request) GetTicket() uint64 {
 	return 0
 }
 
+func (x *Request) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Request) GetLeaseAfter() uint64 {
+	if x != nil {
+		return x.LeaseAfter
+	}
+	return 0
+}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1174,9 +1215,12 @@ type Response struct {
 	// newest, for SNAPSHOT_TAKE, is a version that no key of the state exceeds. Later writes have
 	// higher ones.
 	Newest uint64 `protobuf:"varint,17,opt,name=newest,proto3" json:"newest,omitempty"`
+	// has_ttls, for SNAPSHOT_SCAN with scan_ttl, confirms that the pairs have their TTLs. Nodes of
+	// older versions do not set it.
+	HasTtls bool `protobuf:"varint,18,opt,name=has_ttls,json=hasTtls,proto3" json:"has_ttls,omitempty"`
 	// restored: the restore has ended in this partition, and the request changed nothing.
 	Restored bool `protobuf:"varint,20,opt,name=restored,proto3" json:"restored,omitempty"`
-	// changes, for WATCH, are all behind the log index changes_after up to index, in the order of the
+	// changes, for WATCH, are all after the log index changes_after up to index, in the order of the
 	// log. changes_after is the index of the response before, at first watch_after.
 	Changes      []*Change `protobuf:"bytes,30,rep,name=changes,proto3" json:"changes,omitempty"`
 	ChangesAfter uint64    `protobuf:"varint,31,opt,name=changes_after,json=changesAfter,proto3" json:"changes_after,omitempty"`
@@ -1189,7 +1233,9 @@ type Response struct {
 	// ticket, for OPEN_SESSION, proves that this caller opened the session.
 	Ticket uint64 `protobuf:"fixed64,50,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	// denied, with INVALID: the caller lacks the rights for the request.
-	Denied        bool `protobuf:"varint,51,opt,name=denied,proto3" json:"denied,omitempty"`
+	Denied bool `protobuf:"varint,51,opt,name=denied,proto3" json:"denied,omitempty"`
+	// leases are one page of LIST_LEASES. more is set if the partition has further leases.
+	Leases        []*LeaseInfo `protobuf:"bytes,60,rep,name=leases,proto3" json:"leases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1343,6 +1389,13 @@ func (x *Response) GetNewest() uint64 {
 	return 0
 }
 
+func (x *Response) GetHasTtls() bool {
+	if x != nil {
+		return x.HasTtls
+	}
+	return false
+}
+
 func (x *Response) GetRestored() bool {
 	if x != nil {
 		return x.Restored
@@ -1392,6 +1445,94 @@ func (x *Response) GetDenied() bool {
 	return false
 }
 
+func (x *Response) GetLeases() []*LeaseInfo {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+// LeaseInfo describes a lease in one partition.
+type LeaseInfo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	// ttl_ms is how long the lease lasts after a renewal, and remaining_ms how long it has left.
+	TtlMs       uint64 `protobuf:"varint,2,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	RemainingMs uint64 `protobuf:"varint,3,opt,name=remaining_ms,json=remainingMs,proto3" json:"remaining_ms,omitempty"`
+	// user is the user who created the lease. It is empty in an insecure cluster, for leases of
+	// operators, and for leases that were created below feature level 7.
+	User string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	// key is the first of the keys that were written with the lease, or empty if there are none.
+	Key           []byte `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeaseInfo) Reset() {
+	*x = LeaseInfo{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeaseInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeaseInfo) ProtoMessage() {}
+
+func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
+func (*LeaseInfo) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *LeaseInfo) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *LeaseInfo) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *LeaseInfo) GetRemainingMs() uint64 {
+	if x != nil {
+		return x.RemainingMs
+	}
+	return 0
+}
+
+func (x *LeaseInfo) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *LeaseInfo) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// keys are those to watch. Without any it is all keys that begin with prefix.
@@ -1407,7 +1548,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1419,7 +1560,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1432,7 +1573,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WatchRequest) GetKeys() [][]byte {
@@ -1476,7 +1617,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1488,7 +1629,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1501,7 +1642,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchEvent {
@@ -1540,7 +1681,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1693,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1706,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WatchEvent) GetKind() WatchEventKind {
@@ -1620,7 +1761,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1773,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1786,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Change) GetKey() []byte {
@@ -1685,17 +1826,21 @@ func (x *Change) GetIndex() uint64 {
 
 // Pair is a key with its value and version.
 type Pair struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value   []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Version uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	// ttl_ms, with scan_ttl, is how long the key has left; 0 if it does not expire. leased is set if
+	// the key expires with a lease, and ttl_ms then is the remaining time of that lease.
+	TtlMs         uint64 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	Leased        bool   `protobuf:"varint,5,opt,name=leased,proto3" json:"leased,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1852,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1865,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Pair) GetKey() []byte {
@@ -1742,6 +1887,20 @@ func (x *Pair) GetVersion() uint64 {
 		return x.Version
 	}
 	return 0
+}
+
+func (x *Pair) GetTtlMs() uint64 {
+	if x != nil {
+		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *Pair) GetLeased() bool {
+	if x != nil {
+		return x.Leased
+	}
+	return false
 }
 
 // RoutingTable maps keys to partitions, and partitions to nodes. The first mapping never changes in
@@ -1769,7 +1928,7 @@ type RoutingTable struct {
 
 func (x *RoutingTable) Reset() {
 	*x = RoutingTable{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1781,7 +1940,7 @@ func (x *RoutingTable) String() string {
 func (*RoutingTable) ProtoMessage() {}
 
 func (x *RoutingTable) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1794,7 +1953,7 @@ func (x *RoutingTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingTable.ProtoReflect.Descriptor instead.
 func (*RoutingTable) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RoutingTable) GetVersion() uint64 {
@@ -1857,7 +2016,7 @@ type RoutingNode struct {
 
 func (x *RoutingNode) Reset() {
 	*x = RoutingNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1869,7 +2028,7 @@ func (x *RoutingNode) String() string {
 func (*RoutingNode) ProtoMessage() {}
 
 func (x *RoutingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1882,7 +2041,7 @@ func (x *RoutingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingNode.ProtoReflect.Descriptor instead.
 func (*RoutingNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RoutingNode) GetNode() uint64 {
@@ -1915,7 +2074,7 @@ type RoutingPartition struct {
 
 func (x *RoutingPartition) Reset() {
 	*x = RoutingPartition{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2086,7 @@ func (x *RoutingPartition) String() string {
 func (*RoutingPartition) ProtoMessage() {}
 
 func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2099,7 @@ func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingPartition.ProtoReflect.Descriptor instead.
 func (*RoutingPartition) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RoutingPartition) GetPartition() uint64 {
@@ -1980,7 +2139,7 @@ type RequestBatch struct {
 
 func (x *RequestBatch) Reset() {
 	*x = RequestBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1992,7 +2151,7 @@ func (x *RequestBatch) String() string {
 func (*RequestBatch) ProtoMessage() {}
 
 func (x *RequestBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2005,7 +2164,7 @@ func (x *RequestBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestBatch.ProtoReflect.Descriptor instead.
 func (*RequestBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RequestBatch) GetRequests() []*Request {
@@ -2024,7 +2183,7 @@ type ResponseBatch struct {
 
 func (x *ResponseBatch) Reset() {
 	*x = ResponseBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2195,7 @@ func (x *ResponseBatch) String() string {
 func (*ResponseBatch) ProtoMessage() {}
 
 func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2208,7 @@ func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseBatch.ProtoReflect.Descriptor instead.
 func (*ResponseBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ResponseBatch) GetResponses() []*Response {
@@ -2071,7 +2230,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2083,7 +2242,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2096,7 +2255,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PutRequest) GetKey() []byte {
@@ -2133,7 +2292,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2304,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2317,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PutResponse) GetVersion() uint64 {
@@ -2192,7 +2351,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2204,7 +2363,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2217,7 +2376,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetRequest) GetKey() []byte {
@@ -2246,7 +2405,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2417,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2430,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetResponse) GetFound() bool {
@@ -2311,7 +2470,7 @@ type EraseRequest struct {
 
 func (x *EraseRequest) Reset() {
 	*x = EraseRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2323,7 +2482,7 @@ func (x *EraseRequest) String() string {
 func (*EraseRequest) ProtoMessage() {}
 
 func (x *EraseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2336,7 +2495,7 @@ func (x *EraseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseRequest.ProtoReflect.Descriptor instead.
 func (*EraseRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EraseRequest) GetKey() []byte {
@@ -2356,7 +2515,7 @@ type EraseResponse struct {
 
 func (x *EraseResponse) Reset() {
 	*x = EraseResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2527,7 @@ func (x *EraseResponse) String() string {
 func (*EraseResponse) ProtoMessage() {}
 
 func (x *EraseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2540,7 @@ func (x *EraseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseResponse.ProtoReflect.Descriptor instead.
 func (*EraseResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *EraseResponse) GetFound() bool {
@@ -2404,7 +2563,7 @@ type CompareAndSetRequest struct {
 
 func (x *CompareAndSetRequest) Reset() {
 	*x = CompareAndSetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2575,7 @@ func (x *CompareAndSetRequest) String() string {
 func (*CompareAndSetRequest) ProtoMessage() {}
 
 func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2429,7 +2588,7 @@ func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetRequest.ProtoReflect.Descriptor instead.
 func (*CompareAndSetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CompareAndSetRequest) GetKey() []byte {
@@ -2473,7 +2632,7 @@ type CompareAndSetResponse struct {
 
 func (x *CompareAndSetResponse) Reset() {
 	*x = CompareAndSetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2485,7 +2644,7 @@ func (x *CompareAndSetResponse) String() string {
 func (*CompareAndSetResponse) ProtoMessage() {}
 
 func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2498,7 +2657,7 @@ func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetResponse.ProtoReflect.Descriptor instead.
 func (*CompareAndSetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CompareAndSetResponse) GetSwapped() bool {
@@ -2537,7 +2696,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2708,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2721,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
 }
 
 type PeerProgress struct {
@@ -2588,7 +2747,7 @@ type PeerProgress struct {
 
 func (x *PeerProgress) Reset() {
 	*x = PeerProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2600,7 +2759,7 @@ func (x *PeerProgress) String() string {
 func (*PeerProgress) ProtoMessage() {}
 
 func (x *PeerProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2613,7 +2772,7 @@ func (x *PeerProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProgress.ProtoReflect.Descriptor instead.
 func (*PeerProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PeerProgress) GetNode() uint64 {
@@ -2704,7 +2863,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2875,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2888,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GroupMember) GetNode() uint64 {
@@ -2821,7 +2980,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2992,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +3005,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SnapshotProgress) GetPeer() uint64 {
@@ -2936,14 +3095,17 @@ type GroupStatus struct {
 	// replica is this replica's id, 0 if the node has no replica of the group.
 	Replica uint64 `protobuf:"varint,25,opt,name=replica,proto3" json:"replica,omitempty"`
 	// generation is the highest one of any replica that was ever a member.
-	Generation    uint32 `protobuf:"varint,26,opt,name=generation,proto3" json:"generation,omitempty"`
+	Generation uint32 `protobuf:"varint,26,opt,name=generation,proto3" json:"generation,omitempty"`
+	// restoring is set while a restore of the partition has begun and not ended. The partition serves
+	// no other request until then.
+	Restoring     bool `protobuf:"varint,27,opt,name=restoring,proto3" json:"restoring,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2955,7 +3117,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2968,7 +3130,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GroupStatus) GetGroup() uint64 {
@@ -3153,6 +3315,13 @@ func (x *GroupStatus) GetGeneration() uint32 {
 	return 0
 }
 
+func (x *GroupStatus) GetRestoring() bool {
+	if x != nil {
+		return x.Restoring
+	}
+	return false
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          uint64                 `protobuf:"varint,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -3164,7 +3333,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3176,7 +3345,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3189,7 +3358,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -3249,7 +3418,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3261,7 +3430,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3274,7 +3443,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -3421,7 +3590,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3433,7 +3602,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3446,7 +3615,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Security) GetTls() bool {
@@ -3495,7 +3664,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3676,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3689,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -3633,7 +3802,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3645,7 +3814,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3658,7 +3827,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -3706,7 +3875,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3718,7 +3887,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3731,7 +3900,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -3751,7 +3920,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3763,7 +3932,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3776,7 +3945,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -3796,7 +3965,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3808,7 +3977,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3821,7 +3990,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -3841,7 +4010,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3853,7 +4022,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3866,7 +4035,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -3902,7 +4071,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3914,7 +4083,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3927,7 +4096,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -3984,7 +4153,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3996,7 +4165,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4009,7 +4178,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -4040,7 +4209,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4221,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4234,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -4136,7 +4305,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4148,7 +4317,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4161,7 +4330,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -4290,7 +4459,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4302,7 +4471,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4315,7 +4484,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -4365,7 +4534,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4377,7 +4546,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4390,7 +4559,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -4418,7 +4587,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4430,7 +4599,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4443,7 +4612,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -4476,7 +4645,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4488,7 +4657,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4501,7 +4670,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -4553,7 +4722,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4565,7 +4734,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4578,7 +4747,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -4617,7 +4786,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4629,7 +4798,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4642,7 +4811,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 type PlacementResponse struct {
@@ -4670,7 +4839,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4851,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +4864,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -4805,7 +4974,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4817,7 +4986,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4830,7 +4999,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -4951,7 +5120,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4963,7 +5132,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4976,7 +5145,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -5066,7 +5235,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +5247,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +5260,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -5120,7 +5289,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5132,7 +5301,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5145,7 +5314,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -5205,7 +5374,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5217,7 +5386,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5230,7 +5399,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 type RecentResponse struct {
@@ -5248,7 +5417,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5260,7 +5429,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5273,7 +5442,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -5323,7 +5492,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5335,7 +5504,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5348,7 +5517,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -5396,14 +5565,16 @@ type AccessRequest struct {
 	Read     bool     `protobuf:"varint,5,opt,name=read,proto3" json:"read,omitempty"`
 	Write    bool     `protobuf:"varint,6,opt,name=write,proto3" json:"write,omitempty"`
 	// hash is that of the token or password (docs/formats.md).
-	Hash          []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
+	Hash []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
+	// list, for ACCESS_RESTORE, is an encoded list of users (docs/formats.md).
+	List          []byte `protobuf:"bytes,8,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5415,7 +5586,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5428,7 +5599,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -5480,6 +5651,13 @@ func (x *AccessRequest) GetHash() []byte {
 	return nil
 }
 
+func (x *AccessRequest) GetList() []byte {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
 type AccessResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// code and what follows are as in ManageNodeResponse.
@@ -5490,15 +5668,18 @@ type AccessResponse struct {
 	// table_version: nodes with this routing table or a newer one judge by these users.
 	TableVersion uint64 `protobuf:"varint,5,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
 	// restricted: users need grants. Before the first grant they may read and write all keys.
-	Restricted    bool          `protobuf:"varint,6,opt,name=restricted,proto3" json:"restricted,omitempty"`
-	Users         []*AccessUser `protobuf:"bytes,7,rep,name=users,proto3" json:"users,omitempty"`
+	Restricted bool          `protobuf:"varint,6,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	Users      []*AccessUser `protobuf:"bytes,7,rep,name=users,proto3" json:"users,omitempty"`
+	// list, for ACCESS_EXPORT, is the encoded list of users, with the hashes of their tokens and
+	// passwords.
+	List          []byte `protobuf:"bytes,8,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5510,7 +5691,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5523,7 +5704,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -5575,6 +5756,13 @@ func (x *AccessResponse) GetUsers() []*AccessUser {
 	return nil
 }
 
+func (x *AccessResponse) GetList() []byte {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
 type AccessUser struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Role    string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
@@ -5590,7 +5778,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5602,7 +5790,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5615,7 +5803,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -5671,7 +5859,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5683,7 +5871,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5696,7 +5884,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -5743,7 +5931,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xd9\x05\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xa9\x06\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -5767,7 +5955,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rscan_backward\x18\x0f \x01(\bR\fscanBackward\x12\x1d\n" +
 	"\n" +
 	"scan_since\x18\x10 \x01(\x04R\tscanSince\x12!\n" +
-	"\fsnapshot_end\x18\x11 \x01(\bR\vsnapshotEnd\x12\x18\n" +
+	"\fsnapshot_end\x18\x11 \x01(\bR\vsnapshotEnd\x12\x19\n" +
+	"\bscan_ttl\x18\x12 \x01(\bR\ascanTtl\x12\x18\n" +
 	"\arestore\x18\x14 \x01(\x04R\arestore\x12!\n" +
 	"\frestore_base\x18\x15 \x01(\x04R\vrestoreBase\x12\x1d\n" +
 	"\n" +
@@ -5776,7 +5965,10 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"watchAfter\x12\"\n" +
 	"\rwatch_wait_ms\x18  \x01(\rR\vwatchWaitMs\x12!\n" +
 	"\fwatch_credit\x18! \x01(\rR\vwatchCredit\x12\x16\n" +
-	"\x06ticket\x18( \x01(\x06R\x06ticket\"\xea\x05\n" +
+	"\x06ticket\x18( \x01(\x06R\x06ticket\x12\x12\n" +
+	"\x04user\x182 \x01(\tR\x04user\x12\x1f\n" +
+	"\vlease_after\x183 \x01(\x06R\n" +
+	"leaseAfter\"\xb5\x06\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -5796,14 +5988,22 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04more\x18\x0e \x01(\bR\x04more\x12/\n" +
 	"\x05table\x18\x0f \x01(\v2\x19.holdfast.v1.RoutingTableR\x05table\x12#\n" +
 	"\rtable_version\x18\x10 \x01(\x04R\ftableVersion\x12\x16\n" +
-	"\x06newest\x18\x11 \x01(\x04R\x06newest\x12\x1a\n" +
+	"\x06newest\x18\x11 \x01(\x04R\x06newest\x12\x19\n" +
+	"\bhas_ttls\x18\x12 \x01(\bR\ahasTtls\x12\x1a\n" +
 	"\brestored\x18\x14 \x01(\bR\brestored\x12-\n" +
 	"\achanges\x18\x1e \x03(\v2\x13.holdfast.v1.ChangeR\achanges\x12#\n" +
 	"\rchanges_after\x18\x1f \x01(\x04R\fchangesAfter\x12\x1a\n" +
 	"\bwatching\x18  \x01(\bR\bwatching\x12\x16\n" +
 	"\x06erased\x18( \x01(\x04R\x06erased\x12\x16\n" +
 	"\x06ticket\x182 \x01(\x06R\x06ticket\x12\x16\n" +
-	"\x06denied\x183 \x01(\bR\x06denied\"f\n" +
+	"\x06denied\x183 \x01(\bR\x06denied\x12.\n" +
+	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\"{\n" +
+	"\tLeaseInfo\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x15\n" +
+	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12!\n" +
+	"\fremaining_ms\x18\x03 \x01(\x04R\vremainingMs\x12\x12\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\fR\x03key\"f\n" +
 	"\fWatchRequest\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x16\n" +
 	"\x06prefix\x18\x02 \x01(\fR\x06prefix\x12\x14\n" +
@@ -5825,11 +6025,13 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
 	"\x06erased\x18\x04 \x01(\bR\x06erased\x12\x14\n" +
-	"\x05index\x18\x05 \x01(\x04R\x05index\"H\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\"w\n" +
 	"\x04Pair\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xfd\x01\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x15\n" +
+	"\x06ttl_ms\x18\x04 \x01(\x04R\x05ttlMs\x12\x16\n" +
+	"\x06leased\x18\x05 \x01(\bR\x06leased\"\xfd\x01\n" +
 	"\fRoutingTable\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1e\n" +
 	"\n" +
@@ -5919,7 +6121,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\xb2\x06\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\"\xd0\x06\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -5951,7 +6153,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\areplica\x18\x19 \x01(\x04R\areplica\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x1a \x01(\rR\n" +
-	"generation\"f\n" +
+	"generation\x12\x1c\n" +
+	"\trestoring\x18\x1b \x01(\bR\trestoring\"f\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
@@ -6137,7 +6340,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\tlength_ms\x18\x02 \x01(\x04R\blengthMs\x12\x1c\n" +
 	"\tresponses\x18\x03 \x03(\rR\tresponses\x12\x1c\n" +
 	"\tlatencies\x18\x04 \x03(\rR\tlatencies\x12\x18\n" +
-	"\acommits\x18\x05 \x03(\rR\acommits\"\xc6\x01\n" +
+	"\acommits\x18\x05 \x03(\rR\acommits\"\xda\x01\n" +
 	"\rAccessRequest\x121\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x19.holdfast.v1.AccessActionR\x06action\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x14\n" +
@@ -6145,7 +6348,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\bprefixes\x18\x04 \x03(\fR\bprefixes\x12\x12\n" +
 	"\x04read\x18\x05 \x01(\bR\x04read\x12\x14\n" +
 	"\x05write\x18\x06 \x01(\bR\x05write\x12\x12\n" +
-	"\x04hash\x18\a \x01(\fR\x04hash\"\x8d\x02\n" +
+	"\x04hash\x18\a \x01(\fR\x04hash\x12\x12\n" +
+	"\x04list\x18\b \x01(\fR\x04list\"\xa1\x02\n" +
 	"\x0eAccessResponse\x12%\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x1f\n" +
@@ -6156,7 +6360,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
 	"restricted\x18\x06 \x01(\bR\n" +
 	"restricted\x12-\n" +
-	"\x05users\x18\a \x03(\v2\x17.holdfast.v1.AccessUserR\x05users\"\xb4\x01\n" +
+	"\x05users\x18\a \x03(\v2\x17.holdfast.v1.AccessUserR\x05users\x12\x12\n" +
+	"\x04list\x18\b \x01(\fR\x04list\"\xb4\x01\n" +
 	"\n" +
 	"AccessUser\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\x12\n" +
@@ -6188,7 +6393,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\x8a\x02\n" +
+	"\aABORTED\x10\x14*\x9b\x02\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -6207,7 +6412,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\vRESTORE_PUT\x10\f\x12\x0f\n" +
 	"\vRESTORE_END\x10\r\x12\t\n" +
 	"\x05WATCH\x10\x0e\x12\a\n" +
-	"\x03TXN\x10\x14*\xc5\x01\n" +
+	"\x03TXN\x10\x14\x12\x0f\n" +
+	"\vLIST_LEASES\x10\x1e*\xc5\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +
@@ -6260,14 +6466,16 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06RETIRE\x10\x03\x12\x0e\n" +
 	"\n" +
 	"SET_WEIGHT\x10\x04\x12\f\n" +
-	"\bSET_ZONE\x10\x05*\x8e\x01\n" +
+	"\bSET_ZONE\x10\x05*\xb5\x01\n" +
 	"\fAccessAction\x12\x0f\n" +
 	"\vACCESS_LIST\x10\x00\x12\x10\n" +
 	"\fACCESS_GRANT\x10\x01\x12\x14\n" +
 	"\x10ACCESS_ADD_TOKEN\x10\x02\x12\x19\n" +
 	"\x15ACCESS_REPLACE_TOKENS\x10\x03\x12\x17\n" +
 	"\x13ACCESS_SET_PASSWORD\x10\x04\x12\x11\n" +
-	"\rACCESS_REVOKE\x10\x052\xca\x03\n" +
+	"\rACCESS_REVOKE\x10\x05\x12\x11\n" +
+	"\rACCESS_EXPORT\x10\x06\x12\x12\n" +
+	"\x0eACCESS_RESTORE\x10\a2\xca\x03\n" +
 	"\x02KV\x128\n" +
 	"\x03Put\x12\x17.holdfast.v1.PutRequest\x1a\x18.holdfast.v1.PutResponse\x128\n" +
 	"\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12>\n" +
@@ -6303,7 +6511,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 58)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 59)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		RequestKind(0),                 // 1: holdfast.v1.RequestKind
@@ -6318,60 +6526,61 @@ var (
 		(*OpResult)(nil),               // 10: holdfast.v1.OpResult
 		(*Request)(nil),                // 11: holdfast.v1.Request
 		(*Response)(nil),               // 12: holdfast.v1.Response
-		(*WatchRequest)(nil),           // 13: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 14: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 15: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 16: holdfast.v1.Change
-		(*Pair)(nil),                   // 17: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 18: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 19: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 20: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 21: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 22: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 23: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 24: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 25: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 26: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 27: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 28: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 29: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 30: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 31: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 32: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 33: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 34: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 35: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 36: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 37: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 38: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 39: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 40: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 41: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 42: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 43: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 44: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 45: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 46: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 47: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 48: holdfast.v1.Hello
-		(*Run)(nil),                    // 49: holdfast.v1.Run
-		(*Founding)(nil),               // 50: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 51: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 52: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 53: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 54: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 55: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 56: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 57: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 58: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 59: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 60: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 61: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 62: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 63: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 64: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 65: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 66: holdfast.v1.AccessGrant
+		(*LeaseInfo)(nil),              // 13: holdfast.v1.LeaseInfo
+		(*WatchRequest)(nil),           // 14: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 15: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 16: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 17: holdfast.v1.Change
+		(*Pair)(nil),                   // 18: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 19: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 20: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 21: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 22: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 23: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 24: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 25: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 26: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 27: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 28: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 29: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 30: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 31: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 32: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 33: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 34: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 35: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 36: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 37: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 38: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 39: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 40: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 41: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 42: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 43: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 44: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 45: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 46: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 47: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 48: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 49: holdfast.v1.Hello
+		(*Run)(nil),                    // 50: holdfast.v1.Run
+		(*Founding)(nil),               // 51: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 52: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 53: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 54: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 55: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 56: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 57: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 58: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 59: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 60: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 61: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 62: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 63: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 64: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 65: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 66: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 67: holdfast.v1.AccessGrant
 	}
 )
 
@@ -6382,83 +6591,84 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	9,  // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
 	0,  // 4: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
 	10, // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	17, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	18, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	16, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	15, // 9: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
-	4,  // 10: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	19, // 11: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	20, // 12: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	11, // 13: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	12, // 14: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
-	5,  // 15: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	32, // 16: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	33, // 17: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	34, // 18: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
-	6,  // 19: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	36, // 20: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	35, // 21: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	6,  // 22: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	38, // 23: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	40, // 24: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	41, // 25: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	42, // 26: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	43, // 27: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	44, // 28: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 29: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 30: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	49, // 31: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	49, // 32: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	50, // 33: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	48, // 34: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	7,  // 35: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 36: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 37: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	56, // 38: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	57, // 39: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 40: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	62, // 41: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	8,  // 42: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 43: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	65, // 44: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	66, // 45: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	23, // 46: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	25, // 47: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	27, // 48: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	29, // 49: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	11, // 50: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	21, // 51: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	13, // 52: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	31, // 53: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	39, // 54: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	46, // 55: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	52, // 56: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	54, // 57: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	58, // 58: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	60, // 59: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	63, // 60: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	51, // 61: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	24, // 62: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	26, // 63: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	28, // 64: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	30, // 65: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	12, // 66: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	22, // 67: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	14, // 68: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	37, // 69: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	45, // 70: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	47, // 71: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	53, // 72: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	55, // 73: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	59, // 74: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	61, // 75: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	64, // 76: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	51, // 77: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	62, // [62:78] is the sub-list for method output_type
-	46, // [46:62] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	18, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	19, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	17, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	13, // 9: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
+	16, // 10: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	4,  // 11: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
+	20, // 12: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	21, // 13: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	11, // 14: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	12, // 15: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	5,  // 16: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
+	33, // 17: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	34, // 18: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	35, // 19: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	6,  // 20: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
+	37, // 21: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	36, // 22: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	6,  // 23: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	39, // 24: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	41, // 25: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	42, // 26: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	43, // 27: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	44, // 28: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	45, // 29: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 30: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 31: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	50, // 32: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	50, // 33: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	51, // 34: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	49, // 35: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	7,  // 36: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 37: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 38: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	57, // 39: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	58, // 40: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 41: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	63, // 42: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	8,  // 43: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 44: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	66, // 45: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	67, // 46: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	24, // 47: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	26, // 48: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	28, // 49: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	30, // 50: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	11, // 51: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	22, // 52: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	14, // 53: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	32, // 54: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	40, // 55: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	47, // 56: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	53, // 57: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	55, // 58: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	59, // 59: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	61, // 60: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	64, // 61: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	52, // 62: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	25, // 63: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	27, // 64: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	29, // 65: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	31, // 66: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	12, // 67: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	23, // 68: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	15, // 69: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	38, // 70: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	46, // 71: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	48, // 72: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	54, // 73: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	56, // 74: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	60, // 75: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	62, // 76: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	65, // 77: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	52, // 78: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	63, // [63:79] is the sub-list for method output_type
+	47, // [47:63] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -6466,8 +6676,8 @@ func file_kv_kvpb_kvpb_proto_init() {
 	if File_kv_kvpb_kvpb_proto != nil {
 		return
 	}
-	file_kv_kvpb_kvpb_proto_msgTypes[20].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[30].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[21].OneofWrappers = []any{}
+	file_kv_kvpb_kvpb_proto_msgTypes[31].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -6480,7 +6690,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

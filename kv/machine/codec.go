@@ -35,13 +35,20 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
-// tagExpiry is Op.Expiry in the first byte of an operation.
-const tagExpiry = 0x80
+// tagExpiry is Op.Expiry in the first byte of an operation. In an OpLease the same bit is tagUser,
+// which says that Op.User follows the TTL.
+const (
+	tagExpiry = 0x80
+	tagUser   = 0x80
+)
 
 func appendOp(dst []byte, op *Op) []byte {
 	tag := byte(op.Kind) | byte(op.Cond)<<4
 	if op.Expiry {
 		tag |= tagExpiry
+	}
+	if op.hasUser() {
+		tag |= tagUser
 	}
 	dst = canon.AppendString(append(dst, tag), op.Key)
 	switch op.Kind {
@@ -56,6 +63,9 @@ func appendOp(dst []byte, op *Op) []byte {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
 	case OpLease, OpKeepLease, OpEndLease:
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
+		if op.hasUser() {
+			dst = canon.AppendString(dst, op.User)
+		}
 	case OpExpire:
 		dst = binary.AppendUvarint(append(dst, byte(op.If)), uint64(op.TTL))
 	case OpErase, OpGet:
@@ -69,6 +79,8 @@ func appendOp(dst []byte, op *Op) []byte {
 	}
 	return dst
 }
+
+func (op *Op) hasUser() bool { return op.Kind == OpLease && len(op.User) > 0 }
 
 // Records are read with Uvarint, which accepts any form of a number: stricter decoding would let
 // versions of the program compute different states.
@@ -133,6 +145,10 @@ func decodeOp(op *Op, r *canon.Reader) error {
 		op.Value, op.Lease, op.TTL = text(r), r.Uvarint(), time.Duration(r.Uvarint())
 	case OpLease, OpKeepLease, OpEndLease:
 		op.Lease, op.TTL = r.Uvarint(), time.Duration(r.Uvarint())
+		if op.Kind == OpLease && tag&tagUser != 0 {
+			op.User = text(r)
+			op.Expiry = !op.hasUser() // an empty name is rejected below, as by earlier versions
+		}
 	case OpExpire:
 		op.If, op.TTL = ExpireIf(r.Byte()), time.Duration(r.Uvarint())
 	case OpErase, OpGet:

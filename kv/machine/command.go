@@ -69,6 +69,8 @@ type Op struct {
 	// Lease and TTL belong to OpLeasedPut and operations on leases, TTL also to OpExpire.
 	Lease uint64
 	TTL   time.Duration
+	// User, for OpLease, is the user whose quota a new lease counts against. It needs LevelBounds.
+	User []byte
 	// CondVersion and CondValue belong to the CondKind of the same name.
 	CondVersion uint64
 	CondValue   []byte

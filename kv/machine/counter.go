@@ -16,8 +16,10 @@ func (c *Command) Level() uint64 {
 	}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
+		case op.hasUser(), op.Kind == OpRestore && op.TTL != 0:
+			return LevelBounds
 		case op.Expiry, op.Kind == OpExpire, op.Kind == OpLeasedPut && c.Kind == CmdPrepare:
-			return LevelExpiry
+			level = LevelExpiry
 		case op.Kind >= OpIncrement:
 			level = max(level, LevelLeases)
 		}

@@ -24,8 +24,11 @@ const (
 	// LevelExpiry tells, keeps and changes the time that a key has left. The metadata group may
 	// have a list of users.
 	LevelExpiry = 6
+	// LevelBounds bounds the bytes of saved results and of prepared transactions, gives each user a
+	// quota of leases, and lets a restore write TTLs.
+	LevelBounds = 7
 	// MaxLevel is the highest level that this program supports.
-	MaxLevel = LevelExpiry
+	MaxLevel = LevelBounds
 )
 
 // feature is the group's level with its data. It is the value of the format key, so that an older

@@ -249,6 +249,10 @@ type ItemResult struct {
 type Pair struct {
 	Key, Value []byte
 	Version    uint64
+	// TTL is how long the key has left, or 0 if it does not expire. Leased reports whether the key
+	// expires with a lease, whose remaining time TTL then is. Only snapshots set these two fields.
+	TTL    time.Duration
+	Leased bool
 }
 
 // Result is the result of an operation that ended OK.

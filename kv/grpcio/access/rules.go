@@ -13,8 +13,8 @@ var rules = build(map[Rights]string{
 		RequestBatch.requests
 		Request.id Request.kind Request.partition Request.session Request.seq Request.acked Request.ops
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
-		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end
-		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket
+		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end Request.scan_ttl
+		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket Request.user
 		Op.kind Op.key Op.value Op.cond Op.delta Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
 		WatchRequest.keys WatchRequest.prefix WatchRequest.state WatchRequest.token
@@ -29,7 +29,8 @@ var rules = build(map[Rights]string{
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
 		UpgradeRequest.level
 		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
-		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE`,
+		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
+		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,
 	Read: `
 		KV.Get KV.Watch READ SCAN GET GET_TTL SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
 		Op.lease Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
@@ -40,7 +41,8 @@ var rules = build(map[Rights]string{
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
-		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version`,
+		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version
+		LIST_LEASES Request.lease_after`,
 	Speak: `
 		Peer.Connect PeerFrame.hello PeerFrame.payloads
 		Hello.protocol Hello.cluster Hello.from Hello.to Hello.refused Hello.address Hello.store Hello.channel Hello.founders_hash
