@@ -288,7 +288,7 @@ func (r *Raft) CaughtUp(id ReplicaID) bool {
 		return false
 	}
 	limit := r.cfg.ElectionTimeout
-	return p.catchUp.fast && r.now-p.lastContact < limit && (p.catchUp.target == 0 || r.now-p.catchUp.began < limit)
+	return p.catchUp.fast && r.sinceHeard(p) < limit && (p.catchUp.target == 0 || r.now-p.catchUp.began < limit)
 }
 
 // A replica that was removed while it was partitioned gets no log entries that tell it. It would

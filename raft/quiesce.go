@@ -70,6 +70,16 @@ func (r *Raft) WakeSilent(now, heard time.Duration) {
 	r.election.lastContact = contact
 }
 
+// sinceHeard returns how long a peer has not responded to this leader. Quiescence does not count as
+// silence, however far inputs that wake nobody have advanced the clock: the leader sends nothing
+// to respond to, and the shell wakes it when the peer's node fails.
+func (r *Raft) sinceHeard(p *peer) time.Duration {
+	if r.quiescence.active {
+		return 0
+	}
+	return r.now - p.lastContact
+}
+
 func (r *Raft) unquiesce() {
 	r.quiescence.active, r.quiescence.notifyLeader, r.quiescence.lastActivity = false, false, r.now
 	// Nobody checked the disk meanwhile: its timeout starts again.

@@ -495,3 +495,19 @@ func TestSilenceCountsAsTheLeadersOwn(t *testing.T) {
 		}
 	}
 }
+
+// The peers of a quiescent leader are not silent, although ticks advance its clock. Their silence
+// begins when it wakes.
+func TestQuiescenceIsNotSilence(t *testing.T) {
+	s := quiescentLeader(t, nil)
+	s.Tick(s.now)
+	require.True(t, s.Quiescent())
+	for _, p := range s.Status().Peers {
+		require.Zero(t, p.SinceHeard)
+	}
+	s.Wake(s.now)
+	s.Tick(s.now + testHeartbeat)
+	for _, p := range s.Status().Peers {
+		require.Equal(t, testHeartbeat, p.SinceHeard)
+	}
+}

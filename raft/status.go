@@ -53,7 +53,8 @@ type PeerStatus struct {
 	Fetching      bool
 	Inflight      int
 	InflightBytes int
-	// SinceHeard is the time since its last response.
+	// SinceHeard is the time since its last response. It is 0 while the group is quiescent, because
+	// the leader then expects no responses.
 	SinceHeard time.Duration
 	// NeedsSnapshot: it needs compacted entries.
 	NeedsSnapshot bool
@@ -83,7 +84,7 @@ func (r *Raft) Status() Status {
 		s.Peers = append(s.Peers, PeerStatus{
 			ID: p.id, State: p.progress.State(), Match: p.progress.Match(), Next: p.progress.Next(),
 			Paused: p.progress.Paused(), Fetching: p.progress.Fetching() != 0, Inflight: appends, InflightBytes: bytes,
-			SinceHeard: r.now - p.lastContact, NeedsSnapshot: p.progress.State() == progress.Snapshot,
+			SinceHeard: r.sinceHeard(p), NeedsSnapshot: p.progress.State() == progress.Snapshot,
 			Learner: !p.voter, CaughtUp: r.CaughtUp(p.id),
 		})
 	}

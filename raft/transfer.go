@@ -58,7 +58,7 @@ func (r *Raft) bestTarget() ReplicaID {
 	var best *peer
 	for i := range r.peers {
 		p := &r.peers[i]
-		if !r.isIncomingVoter(p.id) || r.now-p.lastContact >= r.cfg.ElectionTimeout {
+		if !r.isIncomingVoter(p.id) || r.sinceHeard(p) >= r.cfg.ElectionTimeout {
 			continue
 		}
 		if best == nil || r.preferred(p, best) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -69,6 +70,34 @@ func TestGroupsAreQuiescentOnlyWhileTheirNodesAreAlive(t *testing.T) {
 	r.turn()
 	require.False(t, r.quiescent(), "node 3 has restarted")
 	require.Empty(t, r.n.liveness.watched)
+}
+
+// Requests that a quiescent leader serves without waking do not make its followers look
+// unreachable, in the status or in the metrics. A follower whose node really is silent does.
+func TestRequestsToAQuiescentGroupMakeNoFollowerSilent(t *testing.T) {
+	r := quiescentRig(t)
+	serve := func(alive ...env.NodeID) {
+		for end := r.now.Add(4 * time.Second); r.now < end; {
+			r.now = r.now.Add(20 * time.Millisecond)
+			for _, id := range alive {
+				r.n.Receive(id, appendAlive(nil, 7))
+			}
+			r.call(watching(r.status().Last, "k"))
+			r.call(&kvpb.Request{Id: 9, Kind: kvpb.RequestKind_SCAN, Stale: true})
+			r.n.Tick()
+			r.settle()
+			r.answerFrom(alive...)
+		}
+	}
+	serve(2, 3)
+	require.True(t, r.quiescent())
+	for _, p := range r.status().Peers {
+		require.Zero(t, p.SinceHeardMs)
+	}
+	serve(2)
+	peers := r.status().Peers
+	require.Less(t, peers[0].SinceHeardMs, uint64(1000))
+	require.Greater(t, peers[1].SinceHeardMs, uint64(1000))
 }
 
 // followerRig is a quiescent follower of node 2. hear delivers a message and returns what the node

@@ -6,6 +6,6 @@ seeds: 10000
 edits:
   - file: raft/membership.go
     old: |2
-      	return p.catchUp.fast && r.now-p.lastContact < limit && (p.catchUp.target == 0 || r.now-p.catchUp.began < limit)
+      	return p.catchUp.fast && r.sinceHeard(p) < limit && (p.catchUp.target == 0 || r.now-p.catchUp.began < limit)
     new: |2
       	return limit > 0
