@@ -33,7 +33,7 @@ func checkWatch(req *kvpb.Request, limits *machine.Limits) string {
 	}
 	for _, key := range req.WatchKeys {
 		if len(key) == 0 || len(key) > limits.MaxKey {
-			return fmt.Sprintf("keys have 1 to %d bytes, and one to watch has %d", limits.MaxKey, len(key))
+			return fmt.Sprintf("a watched key must be 1 to %d bytes long, got %d", limits.MaxKey, len(key))
 		}
 	}
 	return ""
@@ -64,8 +64,26 @@ func (n *Node) watch(q *request) {
 		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: w,
 	}
 	w.req = nil // a node keeps many watches, and for long
+	if w.watch.After > q.replica.Raft().LastIndex() {
+		n.use(q.replica).Read(unknownPosition{w})
+		return
+	}
 	n.use(q.replica).Watch(&w.watch)
 }
+
+// unknownPosition handles a watch whose position is beyond the end of the log. Either this replica
+// is no longer the leader, or the position comes from a history that the cluster has lost, as when
+// old copies of the data directories were put back. A linearizable read tells the two apart.
+type unknownPosition struct{ *watcher }
+
+// Read implements replica.Reader.
+func (unknownPosition) Read(*machine.Machine) int { return 0 }
+
+// ReadDone implements replica.Reader.
+func (u unknownPosition) ReadDone(uint64) { u.HistoryGone() }
+
+// ReadDropped implements replica.Reader.
+func (u unknownPosition) ReadDropped(why replica.Drop) { u.WatchDropped(why) }
 
 // watcher answers a watch. after is the index of the last answer.
 type watcher struct {

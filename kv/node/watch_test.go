@@ -39,7 +39,7 @@ func TestWatchIsAnsweredWholeOrRefused(t *testing.T) {
 	require.Len(t, all.answers[0].Changes, 2)
 
 	for message, req := range map[string]*kvpb.Request{
-		"has 0":             watching(start, ""),
+		"got 0":             watching(start, ""),
 		"split it":          watching(start, strings.Split(strings.Repeat("k ", MaxWatchKeys), " ")...),
 		"the limit of keys": {Kind: kvpb.RequestKind_WATCH, ScanPrefix: make([]byte, r.cfg.Limits.MaxKey+1)},
 	} {
@@ -92,4 +92,18 @@ func TestWatchesWithCreditEnd(t *testing.T) {
 		}
 		require.Zero(t, r.n.watching)
 	}
+}
+
+// A position beyond the log of a confirmed leader belongs to another history. The watch is told so,
+// instead of skipping changes until the log has grown that far. A leader that cannot confirm its
+// leadership may merely be out of date, and does not reset the watch.
+func TestWatchFromBeyondTheLogIsReset(t *testing.T) {
+	r := newRig(t, 3).lead()
+	w := r.call(watching(r.status().Last+100, "a"))
+	r.settle()
+	require.Empty(t, w.answers)
+	r.answerFrom(2, 3)
+	r.settle()
+	require.Equal(t, kvpb.Code_HISTORY_GONE, w.code())
+	require.Zero(t, r.n.watching)
 }
