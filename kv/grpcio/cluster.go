@@ -2,18 +2,13 @@ package grpcio
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // operationTimeout bounds operators' calls that come without a shorter deadline.
@@ -67,24 +62,6 @@ func (c *Cluster) Placement(ctx context.Context, req *kvpb.PlacementRequest) (*k
 // Upgrade implements the Cluster service.
 func (c *Cluster) Upgrade(ctx context.Context, req *kvpb.UpgradeRequest) (*kvpb.UpgradeResponse, error) {
 	return operate(ctx, c, req, Upgrader.Upgrade), nil
-}
-
-// Access implements the Cluster service. Callers without a certificate are refused also where they
-// may do everything else: they would leave themselves tokens for when the cluster is closed.
-func (c *Cluster) Access(ctx context.Context, req *kvpb.AccessRequest) (*kvpb.AccessResponse, error) {
-	a := admittedOf(ctx)
-	if a == nil {
-		return nil, status.Error(codes.Unauthenticated,
-			"rights need a cluster with certificates, and that of an operator in --tls-dir: `holdfast certs create` makes them")
-	}
-	if req.Action == kvpb.AccessAction_ACCESS_REVOKE && req.Role == string(a.who.Role) && slices.Contains(req.Names, a.who.Name) {
-		return nil, status.Errorf(codes.PermissionDenied, "%s cannot revoke itself: use the certificate of another operator", a.who.Identity)
-	}
-	key := make([]byte, users.KeyBytes)
-	_, _ = rand.Read(key) // it never fails
-	return operate(ctx, c, req, func(g Grantor, req *kvpb.AccessRequest, reply func(*kvpb.AccessResponse)) {
-		g.Access(req, string(key), reply)
-	}), nil
 }
 
 // Recent implements the Cluster service. It does not wait for the loop.

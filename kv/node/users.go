@@ -20,8 +20,12 @@ func (n *Node) OnUsers(f func(*users.List)) {
 // Access changes who may do what, and responds with all users when that is recorded. It is
 // idempotent. key is that of users.Change.
 func (n *Node) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.AccessResponse)) {
+	if req.Action == kvpb.AccessAction_ACCESS_EXPORT {
+		reply(n.exportUsers())
+		return
+	}
 	if !n.cfg.sharded() {
-		reply(&kvpb.AccessResponse{Code: kvpb.Code_INVALID, Message: "an unsharded cluster has no rights but the roles of certificates"})
+		reply(&kvpb.AccessResponse{Code: kvpb.Code_INVALID, Message: "per-prefix permissions require a sharded cluster"})
 		return
 	}
 	change := changeOf(req, key)
@@ -34,6 +38,8 @@ func (n *Node) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.Acce
 			return placement.Txn{}, errBusy
 		case req.Action == kvpb.AccessAction_ACCESS_LIST:
 			return placement.Txn{}, nil
+		case req.Action == kvpb.AccessAction_ACCESS_RESTORE:
+			return placement.RestoreUsers(s, req.List, key)
 		}
 		return placement.ChangeUsers(s, change)
 	}, func(outcome *kvpb.ManageNodeResponse) {
@@ -43,6 +49,24 @@ func (n *Node) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.Acce
 		}
 		reply(resp)
 	})
+}
+
+// exportUsers returns the users in this node's table. It does not involve the driver, so that a
+// cluster can still be backed up when its metadata group has no leader. Clients ask several nodes,
+// and take the response with the highest table version.
+func (n *Node) exportUsers() *kvpb.AccessResponse {
+	resp, table := &kvpb.AccessResponse{Code: kvpb.Code_OK}, n.agent.table
+	var list *users.List
+	switch {
+	case !n.cfg.sharded():
+	case table == nil:
+		return &kvpb.AccessResponse{Code: kvpb.Code_UNAVAILABLE, Message: "this node does not know the users of its cluster yet"}
+	default:
+		list = table.Users
+		describeUsers(resp, table)
+	}
+	resp.List = users.Append(nil, list.Export())
+	return resp
 }
 
 var accessActions = map[kvpb.AccessAction]users.Action{

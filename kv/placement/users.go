@@ -16,10 +16,26 @@ const (
 
 // ChangeUsers changes who may do what.
 func ChangeUsers(s *State, c *users.Change) (Txn, error) {
+	return s.replaceUsers(func() (*users.List, error) { return s.Users.Apply(c) })
+}
+
+// RestoreUsers replaces the users with an encoded list from a backup. key is as in users.Change.
+func RestoreUsers(s *State, encoded []byte, key string) (Txn, error) {
+	return s.replaceUsers(func() (*users.List, error) {
+		saved, err := users.Decode(encoded)
+		if err != nil {
+			return nil, err
+		}
+		return s.Users.Restore(saved, key)
+	})
+}
+
+// replaceUsers records the list that change returns, unless it is the current one.
+func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 	if s.Cluster.Level < levelUsers {
 		return Txn{}, refused("rights need feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first", levelUsers, s.Cluster.Level)
 	}
-	next, err := s.Users.Apply(c)
+	next, err := change()
 	if err != nil {
 		return Txn{}, refused("%v", err)
 	}

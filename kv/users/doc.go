@@ -10,4 +10,6 @@
 //	        user may only do what its grants say.
 //	USER-3  A change that is repeated changes nothing more.
 //	USER-4  A list has one encoding, of at most MaxBytes. It has no token or password, only hashes.
+//	USER-5  Restoring a backup never lifts the restriction of USER-2, and ends a revocation only as
+//	        a grant would. A backup does not contain the key of the list.
 package users
