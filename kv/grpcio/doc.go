@@ -1,7 +1,8 @@
 // Package grpcio connects a Holdfast node to the network. It has the transport between nodes
 // (Peers, which is env.Transport over the Peer service), the client service (KV), the operators'
-// service (Cluster), health checks and metrics. It only moves messages, and makes no decisions
-// about the store.
+// service (Cluster), health checks and metrics. It moves messages, authorizes requests (GRPC-12),
+// detects copied nodes (GRPC-11) and bounds the memory that clients use. It makes no decisions about
+// the data.
 //
 // The node runs on an event loop (Loop). Everything for it is posted there, a whole frame or batch
 // at a time. Its answers are collected per stream and passed to the stream's sender once per turn
@@ -19,8 +20,10 @@
 //	        bounded number of such nodes can be answered.
 //	GRPC-4  A request is answered at most once, except a watch on a Stream, and a write that may have
 //	        reached the node is never reported as not applied.
-//	GRPC-5  A node that is not the leader forwards a unary call to the leader once. If the
-//	        connection is lost after the request was sent, the outcome of a write is unknown.
+//	GRPC-5  A node that cannot serve a unary call forwards it to the partition's leader. It follows
+//	        hints, tries the other replicas, and waits for an election. A forwarded call is not
+//	        forwarded again. A write is sent again only if it was certainly not applied: if the
+//	        connection is lost after it was sent, its outcome is unknown.
 //	GRPC-6  The requests in flight on a Stream are bounded. At the limit the node stops reading from
 //	        the client, so that flow control slows it down. Watches do not count: the node bounds
 //	        them (NODE-22).

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// forwarder passes calls on to the leader, over connections that are opened on first use.
+// forwarder passes calls on to other nodes, over connections that are opened on first use.
 type forwarder struct {
 	open dial.Func
 
@@ -26,26 +26,34 @@ func newForwarder(open dial.Func) *forwarder {
 	return &forwarder{open: open, conns: make(map[string]*grpc.ClientConn)}
 }
 
-// do sends the request to the leader named by hint and returns its answer. If the leader is
-// unreachable, it returns the hint, as nothing was applied.
-func (f *forwarder) do(ctx context.Context, hint *kvpb.Response, req *kvpb.Request) *kvpb.Response {
-	conn, err := f.conn(hint.LeaderAddress)
+// do sends a request to another node and returns its response. If the node did not answer, the
+// response is nil if it has certainly not executed the request, and comes from lost otherwise.
+func (f *forwarder) do(ctx context.Context, to *kvpb.RoutingNode, req *kvpb.Request) (resp *kvpb.Response, answered bool) {
+	conn, err := f.conn(to.Address)
+	if err != nil || !awaitReady(ctx, conn) {
+		return nil, false
+	}
+	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(ctx, forwardedKey, "1"))
+	defer cancel()
+	// Unlike Invoke, this reveals whether the call failed before the request was sent.
+	call, err := conn.NewStream(ctx, &grpc.StreamDesc{}, kvpb.KV_Do_FullMethodName)
 	if err != nil {
-		return hint
+		return nil, false
 	}
-	// Only a failure before the call begins proves that nothing was sent.
-	if !awaitReady(ctx, conn) {
-		return hint
+	resp = &kvpb.Response{}
+	if err = call.SendMsg(req); err == nil {
+		err = call.RecvMsg(resp)
 	}
-	ctx = metadata.AppendToOutgoingContext(ctx, forwardedKey, "1")
-	resp, err := kvpb.NewKVClient(conn).Do(ctx, req)
+	if err == nil {
+		return resp, true
+	}
 	if dial.Refused(err) {
-		return hint // the leader has not read the request
+		return nil, false // the node has not read the request
 	}
-	if err != nil {
-		return lost(req, fmt.Sprintf("forwarded to the leader, node %d at %s, which did not answer: %v", hint.LeaderNode, hint.LeaderAddress, err))
+	if rejected := responseOf(err); rejected != nil {
+		return rejected, true
 	}
-	return resp
+	return lost(req, fmt.Sprintf("forwarded to node %d at %s, which did not answer: %v", to.Node, to.Address, err)), false
 }
 
 // awaitReady waits until the connection is ready, an attempt failed or ctx ends.

@@ -17,7 +17,7 @@ import (
 type KVConfig struct {
 	Loop    Loop
 	Backend Backend
-	// Dial opens connections to the leader for forwarded calls; nil means TCP.
+	// Dial opens connections to other nodes for forwarded calls; nil means TCP.
 	Dial dial.Func
 	// Secure encrypts these connections; nil leaves them open.
 	Secure *dial.Secure
@@ -27,6 +27,9 @@ type KVConfig struct {
 	Metrics *Metrics
 	// UnaryTimeout bounds unary calls without a shorter deadline; 0 means 10 s.
 	UnaryTimeout time.Duration
+	// RouteTimeout bounds the time for which a unary call waits until its partition has a reachable
+	// leader; 0 means 5 s.
+	RouteTimeout time.Duration
 	// MaxOutstanding bounds the requests in flight on one Stream; 0 means 16384.
 	MaxOutstanding int
 	// MaxBuffered bounds the bytes held for one Stream (see GRPC-10) and the unary answers not yet
@@ -57,6 +60,7 @@ var _ kvpb.KVServer = (*KV)(nil)
 // NewKV returns the service; Close releases it.
 func NewKV(cfg KVConfig) *KV {
 	cfg.UnaryTimeout = cmp.Or(cfg.UnaryTimeout, 10*time.Second)
+	cfg.RouteTimeout = cmp.Or(cfg.RouteTimeout, 5*time.Second)
 	cfg.MaxOutstanding = cmp.Or(cfg.MaxOutstanding, 16384)
 	cfg.MaxBuffered = cmp.Or(cfg.MaxBuffered, 16<<20)
 	cfg.MaxHeld = cmp.Or(cfg.MaxHeld, 256<<20)
@@ -150,7 +154,7 @@ func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.
 	return resp, res, err
 }
 
-// execute runs a request on this node or, once, on the leader (GRPC-5).
+// execute runs a request on this node or on the node that serves its partition (GRPC-5).
 func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	begin := time.Now()
 	resp, a := useConn(ctx), admittedOf(ctx)
@@ -179,9 +183,8 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	defer cancel()
 	resp := k.local(ctx, req)
 	// The client of a snapshot must know which node keeps it.
-	forwards := req.Snapshot == 0 && !isForwarded(ctx)
-	if resp.Code == kvpb.Code_NOT_LEADER && resp.LeaderAddress != "" && forwards {
-		resp = k.forward.do(ctx, resp, req)
+	if redirects(resp) && req.Snapshot == 0 && !isForwarded(ctx) {
+		resp = k.route(ctx, req, resp)
 	}
 	content := contentBytes(resp)
 	if content < largeBytes {

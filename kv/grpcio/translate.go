@@ -122,6 +122,16 @@ func statusOf(resp *kvpb.Response) error {
 	return st.Err()
 }
 
+// responseOf returns the response that statusOf attached to an error, or nil.
+func responseOf(err error) *kvpb.Response {
+	for _, detail := range status.Convert(err).Details() {
+		if resp, ok := detail.(*kvpb.Response); ok {
+			return resp
+		}
+	}
+	return nil
+}
+
 // lost is the answer to a request whose fate is unknown after it was passed on: a write may have
 // been applied, a read changed nothing.
 func lost(req *kvpb.Request, why string) *kvpb.Response {

@@ -105,6 +105,22 @@ func (n *Node) elsewhere(q *request, g raft.GroupID) {
 	q.respond(resp)
 }
 
+// ReplicaNodes returns the nodes that should have a replica of a partition, as far as this node
+// knows. It returns nil if there is no such partition.
+func (n *Node) ReplicaNodes(partition uint64) (nodes []*kvpb.RoutingNode) {
+	switch t := n.agent.table; {
+	case !n.cfg.sharded() && raft.GroupID(partition) == TheGroup:
+		for _, m := range n.members() {
+			nodes = append(nodes, &kvpb.RoutingNode{Node: m.Node, Address: m.ClientAddress})
+		}
+	case n.cfg.sharded() && t != nil && t.Partition(partition) != nil:
+		for _, id := range t.Partition(partition).Replicas {
+			nodes = append(nodes, &kvpb.RoutingNode{Node: id, Address: n.addressOf(env.NodeID(id))})
+		}
+	}
+	return nodes
+}
+
 func (n *Node) routeToTheGroup(q *request) bool {
 	if q.replica = n.Replica(raft.GroupID(q.req.Partition)); q.replica != nil {
 		return true
