@@ -14,18 +14,23 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/versions"
 )
 
 // ErrRestored is returned by Client.Restore if this restore has finished before.
 var ErrRestored = errors.New("this restore has finished before")
 
-// RestoredPair is a key of a backup, with its value and its version there.
+// RestoredPair is a key of a backup, with its value, version and remaining TTL there.
 type RestoredPair = Pair
 
 // Restore fills a new cluster with the keys of a backup. Until Finish the cluster serves nothing
 // else. It is safe for concurrent use, and ends with its Client.
 type Restore struct {
 	client *Client
+	// base is the highest known version of the old cluster.
+	base uint64
+	// op and hint are the operation's name in errors, and what to do if its outcome is unknown.
+	op, hint string
 	// slots has a token for each request in progress.
 	slots chan struct{}
 
@@ -41,30 +46,27 @@ const (
 	restoreAttempt = 10 * time.Second
 )
 
-// Restore begins to restore a backup, or continues an interrupted restore: with the same id and
-// base, the same pairs and any client. It returns ErrRestored if that has finished. The number of
-// partitions may be another one than that of the cluster of the backup.
+// Restore begins to restore a backup, or continues an interrupted restore: with the same id, the
+// same pairs and any client. It returns ErrRestored if that has finished. The new cluster may have a
+// different number of partitions than the cluster of the backup.
 //
-// The cluster must be new: one with keys is refused (ErrInvalid), and not changed. base is at least
-// the highest version that the old cluster had given. Every later write gets a higher one, so
-// versions from before the backup stay valid for CASVersion and as fencing tokens. Writes after the
-// backup are lost, but clients may know their versions: to exceed these too, choose a base that is
-// far higher.
+// The cluster must be new: one with keys is refused (ErrInvalid), and not changed. base is the highest
+// version that the old cluster had given out when the backup was taken (SnapshotPart.Newest). Every
+// later write gets a higher one, so versions from before the backup stay valid for CASVersion and as
+// fencing tokens. As with RaiseVersions, later writes also exceed the versions that were given out
+// after the backup, so there is no need to add a gap to base.
 //
 // As all requests of a restore may be repeated, they are retried until the context ends. If it has
 // no deadline, each has Config.RequestTimeout.
 func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error) {
-	if id == 0 || base == 0 {
-		return nil, restoreError(core.ReasonInvalid, Failed, "", errors.New("a restore needs an id and a base of at least 1"))
-	}
-	r := &Restore{
-		client: c, slots: make(chan struct{}, restoreRequests), core: core.NewRestorer(id, c.cfg.Endpoints),
-		random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+	r := c.newRestore(id, "restore", "repeat the restore with the same id to continue it")
+	if r.base = base; id == 0 || base == 0 {
+		return nil, r.failure(core.ReasonInvalid, Failed, "", errors.New("a restore needs an id and a base of at least 1"))
 	}
 	if err := r.request(ctx, r.core.Table()); err != nil {
 		return nil, err
 	}
-	for _, base := range []uint64{0, base} { // first ask all partitions
+	for _, base := range []uint64{0, versions.Floor(base, time.Now())} { // first ask all partitions
 		if err := r.all(ctx, r.core.Begin(base)); err != nil {
 			return nil, err
 		}
@@ -75,13 +77,22 @@ func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error)
 	return r, nil
 }
 
+func (c *Client) newRestore(id uint64, op, hint string) *Restore {
+	return &Restore{
+		client: c, op: op, hint: hint, slots: make(chan struct{}, restoreRequests), core: core.NewRestorer(id, c.cfg.Endpoints),
+		random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+	}
+}
+
 // Put writes pairs with their versions, in any partitions and any order. When it returns nil, they
 // are durable; after an error, repeat all of them. It is efficient with thousands of pairs at once.
+//
+// A pair with a TTL expires that long after Put, also if it belonged to a lease. TTLs require feature
+// level 7 (ErrInvalid).
 func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	ops := make([]*kvpb.Op, len(pairs))
 	for i := range pairs {
-		p := &pairs[i]
-		ops[i] = &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: p.Key, Value: p.Value, Version: p.Version}
+		ops[i] = core.RestoreOp(&pairs[i])
 	}
 	return r.all(ctx, r.core.Put(ops))
 }
@@ -89,7 +100,7 @@ func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 // Finish ends the restore: the cluster serves clients from now on. Call it when all pairs have been
 // put. After an error, continue with Client.Restore.
 func (r *Restore) Finish(ctx context.Context) error {
-	return r.all(ctx, r.core.End())
+	return r.all(ctx, r.core.EndAbove(versions.Floor(r.base, time.Now())))
 }
 
 // all sends requests, several at a time, and returns the first error.
@@ -115,7 +126,7 @@ func (r *Restore) all(ctx context.Context, requests []*core.RestoreRequest) erro
 	}
 	calls.Wait()
 	if first == nil && ctx.Err() != nil {
-		return restoreError(core.ReasonCanceled, Unknown, "", ctx.Err())
+		return r.failure(core.ReasonCanceled, Unknown, "", ctx.Err())
 	}
 	return first
 }
@@ -135,15 +146,15 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return restoreError(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last answer: %w", context.Cause(ctx), why))
+			return r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last answer: %w", context.Cause(ctx), why))
 		}
 		last = address
 		resp, err := r.ask(ctx, address, req)
 		switch {
 		case dial.Refused(err):
-			return restoreError(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
+			return r.failure(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
 		case errors.Is(err, ErrClosed), status.Code(err) == codes.Canceled && ctx.Err() == nil:
-			return restoreError(core.ReasonClosed, Unknown, address, ErrClosed)
+			return r.failure(core.ReasonClosed, Unknown, address, ErrClosed)
 		}
 		r.mu.Lock()
 		done, reason, message := q.Answered(resp)
@@ -152,7 +163,7 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		case done && reason == 0:
 			return nil
 		case done:
-			return restoreError(reason, Failed, address, errors.New(message))
+			return r.failure(reason, Failed, address, errors.New(message))
 		case err != nil:
 			why = err
 		default:
@@ -172,10 +183,10 @@ func (r *Restore) ask(ctx context.Context, address string, req *kvpb.Request) (*
 	return kvpb.NewKVClient(conn).Do(ctx, req)
 }
 
-func restoreError(reason core.Reason, outcome Outcome, endpoint string, cause error) error {
-	e := &Error{Outcome: outcome, Op: "restore", Endpoint: endpoint, Cause: cause, reason: reason}
+func (r *Restore) failure(reason core.Reason, outcome Outcome, endpoint string, cause error) error {
+	e := &Error{Outcome: outcome, Op: r.op, Endpoint: endpoint, Cause: cause, reason: reason}
 	if outcome == Unknown {
-		e.Hint = "repeat the restore with the same id to continue it"
+		e.Hint = r.hint
 	}
 	return e
 }

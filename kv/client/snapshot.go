@@ -212,6 +212,12 @@ func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, wi
 // Parts are the states of the partitions, ascending.
 func (s *Snapshot) Parts() []SnapshotPart { return slices.Clone(s.parts) }
 
+// HasTTLs reports whether the pairs of the snapshot have their TTLs. It is false if a node is too old
+// to report them: keys that expire then look like keys that do not.
+func (s *Snapshot) HasTTLs() bool {
+	return !slices.ContainsFunc(s.parts, func(p SnapshotPart) bool { return !p.HasTTLs })
+}
+
 // Table describes the cluster: the number of partitions, the seed of the hash of keys, key tags,
 // and the cluster's id.
 func (s *Snapshot) Table() *kvpb.RoutingTable { return s.table }
@@ -238,7 +244,8 @@ func passing(resp *kvpb.Response, err error) bool {
 	return status.Code(err) == codes.Unavailable || err == nil && (code == kvpb.Code_OVERLOADED || code == kvpb.Code_UNAVAILABLE)
 }
 
-// Page reads a part of the keys of one partition, in order. more tells whether others follow.
+// Page reads a part of the keys of one partition, in order, with the TTLs that they had when the
+// snapshot was taken. more reports whether others follow.
 func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more bool, err error) {
 	i := slices.IndexFunc(s.parts, func(x core.SnapshotPart) bool { return x.Partition == p.Partition })
 	if i < 0 {
@@ -252,7 +259,7 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	defer cancel()
 	req := &kvpb.Request{
 		Kind: kvpb.RequestKind_SNAPSHOT_SCAN, Partition: p.Partition, Snapshot: s.id, ScanPrefix: p.Prefix, ScanAfter: p.From,
-		ScanBackward: p.Backward, ScanSince: p.Since, ScanLimit: uint32(min(max(p.Limit, 0), 1000)),
+		ScanBackward: p.Backward, ScanSince: p.Since, ScanLimit: uint32(min(max(p.Limit, 0), 1000)), ScanTtl: s.parts[i].HasTTLs,
 	}
 	resp, err := s.do(ctx, s.parts[i].Address, req, within)
 	for passing(resp, err) && ctx.Err() == nil {
@@ -270,7 +277,9 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 		return nil, false, fmt.Errorf("holdfast: reading the snapshot of partition %d from %s: %s: %s", p.Partition, s.parts[i].Address, resp.Code, resp.Message)
 	}
 	for _, x := range resp.Pairs {
-		pairs = append(pairs, Pair{Key: x.Key, Value: x.Value, Version: x.Version})
+		pairs = append(pairs, Pair{
+			Key: x.Key, Value: x.Value, Version: x.Version, TTL: time.Duration(x.TtlMs) * time.Millisecond, Leased: x.Leased,
+		})
 	}
 	return pairs, resp.More, nil
 }

@@ -160,9 +160,11 @@ const (
 	// RESTORE_BEGIN begins to restore a backup into a partition without keys. From then on until
 	// RESTORE_END the partition answers everything else with UNAVAILABLE. The three requests may be
 	// repeated at any time: once the restore has ended they change nothing (Response.restored). It
-	// needs feature level 3.
+	// needs feature level 3. From level 7 on, another restore may follow one that has ended, if the
+	// partition has no keys.
 	RequestKind_RESTORE_BEGIN RequestKind = 11
-	// RESTORE_PUT writes the keys in ops, which are PUTs with a version.
+	// RESTORE_PUT writes the keys in ops, which are PUTs with a version. From feature level 7 on they
+	// may also be LEASED_PUTs with a version and ttl_ms, but without a lease.
 	RequestKind_RESTORE_PUT RequestKind = 12
 	RequestKind_RESTORE_END RequestKind = 13
 	// WATCH returns the changes of watch_keys, or of all keys that begin with scan_prefix, in one
@@ -170,6 +172,9 @@ const (
 	// watch_wait_ms. To go on, repeat it with the index of the response. Only leaders answer. With
 	// watch_credit one request on a Stream gets many responses, all but the last one with watching.
 	RequestKind_WATCH RequestKind = 14
+	// RAISE_VERSIONS makes the versions of all later writes in a partition exceed version_floor. It may
+	// be repeated. It requires feature level 7, and permission to read and write all keys.
+	RequestKind_RAISE_VERSIONS RequestKind = 15
 	// TXN is a WRITE whose ops may be in different partitions. partition, session and seq belong to one
 	// of them, the home of the transaction, whose leader coordinates it. It needs a session and feature
 	// level 5. Keys that end with a lease must be in the home, and below level 6 those with a time.
@@ -197,6 +202,7 @@ var (
 		12: "RESTORE_PUT",
 		13: "RESTORE_END",
 		14: "WATCH",
+		15: "RAISE_VERSIONS",
 		20: "TXN",
 		30: "LIST_LEASES",
 	}
@@ -216,6 +222,7 @@ var (
 		"RESTORE_PUT":         12,
 		"RESTORE_END":         13,
 		"WATCH":               14,
+		"RAISE_VERSIONS":      15,
 		"TXN":                 20,
 		"LIST_LEASES":         30,
 	}
@@ -944,8 +951,11 @@ type Request struct {
 	// restore_base, for RESTORE_BEGIN, is a version that none in the backup exceeds. Every later write
 	// gets a higher one. With 0 the request changes nothing, and only tells whether the restore could
 	// begin or continue.
-	RestoreBase uint64   `protobuf:"varint,21,opt,name=restore_base,json=restoreBase,proto3" json:"restore_base,omitempty"`
-	WatchKeys   [][]byte `protobuf:"bytes,30,rep,name=watch_keys,json=watchKeys,proto3" json:"watch_keys,omitempty"`
+	RestoreBase uint64 `protobuf:"varint,21,opt,name=restore_base,json=restoreBase,proto3" json:"restore_base,omitempty"`
+	// version_floor belongs to RAISE_VERSIONS, and is at most 2^62. From feature level 7 on, RESTORE_END
+	// raises the versions in the same way; below that level it ignores the field.
+	VersionFloor uint64   `protobuf:"varint,22,opt,name=version_floor,json=versionFloor,proto3" json:"version_floor,omitempty"`
+	WatchKeys    [][]byte `protobuf:"bytes,30,rep,name=watch_keys,json=watchKeys,proto3" json:"watch_keys,omitempty"`
 	// watch_after is an index of the partition's log; 0 asks for the present one, to begin with.
 	WatchAfter  uint64 `protobuf:"varint,31,opt,name=watch_after,json=watchAfter,proto3" json:"watch_after,omitempty"`
 	WatchWaitMs uint32 `protobuf:"varint,32,opt,name=watch_wait_ms,json=watchWaitMs,proto3" json:"watch_wait_ms,omitempty"`
@@ -1133,6 +1143,13 @@ func (x *Request) GetRestoreBase() uint64 {
 	return 0
 }
 
+func (x *Request) GetVersionFloor() uint64 {
+	if x != nil {
+		return x.VersionFloor
+	}
+	return 0
+}
+
 func (x *Request) GetWatchKeys() [][]byte {
 	if x != nil {
 		return x.WatchKeys
@@ -1215,8 +1232,8 @@ type Response struct {
 	// newest, for SNAPSHOT_TAKE, is a version that no key of the state exceeds. Later writes have
 	// higher ones.
 	Newest uint64 `protobuf:"varint,17,opt,name=newest,proto3" json:"newest,omitempty"`
-	// has_ttls, for SNAPSHOT_SCAN with scan_ttl, confirms that the pairs have their TTLs. Nodes of
-	// older versions do not set it.
+	// has_ttls, for SNAPSHOT_TAKE, says that the node supports scan_ttl. For SNAPSHOT_SCAN with scan_ttl
+	// it confirms that the pairs have their TTLs. Nodes of older versions do not set it.
 	HasTtls bool `protobuf:"varint,18,opt,name=has_ttls,json=hasTtls,proto3" json:"has_ttls,omitempty"`
 	// restored: the restore has ended in this partition, and the request changed nothing.
 	Restored bool `protobuf:"varint,20,opt,name=restored,proto3" json:"restored,omitempty"`
@@ -3098,7 +3115,9 @@ type GroupStatus struct {
 	Generation uint32 `protobuf:"varint,26,opt,name=generation,proto3" json:"generation,omitempty"`
 	// restoring is set while a restore of the partition has begun and not ended. The partition serves
 	// no other request until then.
-	Restoring     bool `protobuf:"varint,27,opt,name=restoring,proto3" json:"restoring,omitempty"`
+	Restoring bool `protobuf:"varint,27,opt,name=restoring,proto3" json:"restoring,omitempty"`
+	// restore_id is the id of the partition's last restore, ended or not; 0 if there was none.
+	RestoreId     uint64 `protobuf:"varint,28,opt,name=restore_id,json=restoreId,proto3" json:"restore_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3320,6 +3339,13 @@ func (x *GroupStatus) GetRestoring() bool {
 		return x.Restoring
 	}
 	return false
+}
+
+func (x *GroupStatus) GetRestoreId() uint64 {
+	if x != nil {
+		return x.RestoreId
+	}
+	return 0
 }
 
 type Member struct {
@@ -5931,7 +5957,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xa9\x06\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xce\x06\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -5958,7 +5984,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\fsnapshot_end\x18\x11 \x01(\bR\vsnapshotEnd\x12\x19\n" +
 	"\bscan_ttl\x18\x12 \x01(\bR\ascanTtl\x12\x18\n" +
 	"\arestore\x18\x14 \x01(\x04R\arestore\x12!\n" +
-	"\frestore_base\x18\x15 \x01(\x04R\vrestoreBase\x12\x1d\n" +
+	"\frestore_base\x18\x15 \x01(\x04R\vrestoreBase\x12#\n" +
+	"\rversion_floor\x18\x16 \x01(\x04R\fversionFloor\x12\x1d\n" +
 	"\n" +
 	"watch_keys\x18\x1e \x03(\fR\twatchKeys\x12\x1f\n" +
 	"\vwatch_after\x18\x1f \x01(\x04R\n" +
@@ -6121,7 +6148,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\xd0\x06\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\"\xef\x06\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -6154,7 +6181,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
 	"generation\x18\x1a \x01(\rR\n" +
 	"generation\x12\x1c\n" +
-	"\trestoring\x18\x1b \x01(\bR\trestoring\"f\n" +
+	"\trestoring\x18\x1b \x01(\bR\trestoring\x12\x1d\n" +
+	"\n" +
+	"restore_id\x18\x1c \x01(\x04R\trestoreId\"f\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
@@ -6393,7 +6422,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\x9b\x02\n" +
+	"\aABORTED\x10\x14*\xaf\x02\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -6411,7 +6440,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rRESTORE_BEGIN\x10\v\x12\x0f\n" +
 	"\vRESTORE_PUT\x10\f\x12\x0f\n" +
 	"\vRESTORE_END\x10\r\x12\t\n" +
-	"\x05WATCH\x10\x0e\x12\a\n" +
+	"\x05WATCH\x10\x0e\x12\x12\n" +
+	"\x0eRAISE_VERSIONS\x10\x0f\x12\a\n" +
 	"\x03TXN\x10\x14\x12\x0f\n" +
 	"\vLIST_LEASES\x10\x1e*\xc5\x01\n" +
 	"\x06OpKind\x12\x12\n" +

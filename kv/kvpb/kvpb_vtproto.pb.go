@@ -282,6 +282,13 @@ func (m *Request) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xf2
 		}
 	}
+	if m.VersionFloor != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.VersionFloor))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.RestoreBase != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestoreBase))
 		i--
@@ -1607,6 +1614,9 @@ func (m *Request) SizeVT() (n int) {
 	}
 	if m.RestoreBase != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RestoreBase))
+	}
+	if m.VersionFloor != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.VersionFloor))
 	}
 	if len(m.WatchKeys) > 0 {
 		for _, b := range m.WatchKeys {
@@ -2963,6 +2973,25 @@ func (m *Request) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.RestoreBase |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 22:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field VersionFloor", wireType)
+			}
+			m.VersionFloor = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.VersionFloor |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

@@ -35,7 +35,7 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
-// tagExpiry is Op.Expiry in the first byte of an operation. In an OpLease the same bit is tagUser,
+// tagExpiry is Op.Expiry in the first byte of an operation. For OpRestore it says that a TTL follows. In an OpLease the same bit is tagUser,
 // which says that Op.User follows the TTL.
 const (
 	tagExpiry = 0x80
@@ -44,7 +44,7 @@ const (
 
 func appendOp(dst []byte, op *Op) []byte {
 	tag := byte(op.Kind) | byte(op.Cond)<<4
-	if op.Expiry {
+	if op.Expiry || op.restoresTTL() {
 		tag |= tagExpiry
 	}
 	if op.hasUser() {
@@ -56,6 +56,9 @@ func appendOp(dst []byte, op *Op) []byte {
 		dst = canon.AppendString(dst, op.Value)
 	case OpRestore:
 		dst = binary.AppendUvarint(canon.AppendString(dst, op.Value), op.Version)
+		if op.restoresTTL() {
+			dst = binary.AppendUvarint(dst, uint64(op.TTL))
+		}
 	case OpIncrement:
 		dst = binary.AppendVarint(dst, op.Delta)
 	case OpLeasedPut:
@@ -107,7 +110,7 @@ func decodeCommand(c *Command, b []byte) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	if c.Kind < CmdApply || c.Kind > CmdForget || !c.Kind.hasOps() && n != 0 {
+	if c.Kind < CmdApply || c.Kind > CmdRaiseVersions || !c.Kind.hasOps() && n != 0 {
 		return errKind
 	}
 	for range n {
@@ -138,6 +141,10 @@ func decodeOp(op *Op, r *canon.Reader) error {
 		op.Value = text(r)
 	case OpRestore:
 		op.Value, op.Version = text(r), r.Uvarint()
+		if op.Expiry {
+			op.TTL = time.Duration(r.Uvarint())
+			op.Expiry = op.TTL == 0 // rejected below
+		}
 	case OpIncrement:
 		delta := r.Uvarint()
 		op.Delta = int64(delta>>1) ^ -int64(delta&1) // as AppendVarint writes it

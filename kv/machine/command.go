@@ -14,6 +14,7 @@ const (
 	// command.
 	OpGet
 	// OpRestore writes Value under Key with Version. It belongs to CmdRestore, and has no condition.
+	// With a TTL, which requires LevelBounds, the key expires.
 	OpRestore
 	// OpIncrement adds Delta to the decimal integer under Key; a missing key counts as 0. It has a
 	// condition of its own: the value is such an integer, and the sum has 64 bits. It needs
@@ -66,7 +67,8 @@ type Op struct {
 	// Version belongs to OpRestore, Delta to OpIncrement.
 	Version uint64
 	Delta   int64
-	// Lease and TTL belong to OpLeasedPut and operations on leases, TTL also to OpExpire.
+	// Lease and TTL belong to OpLeasedPut and operations on leases, TTL also to OpExpire and
+	// OpRestore.
 	Lease uint64
 	TTL   time.Duration
 	// User, for OpLease, is the user whose quota a new lease counts against. It needs LevelBounds.
@@ -100,6 +102,7 @@ const (
 	// restore's id.
 	CmdRestore
 	// CmdEndRestore ends the restore: the group is used from now on. Session is the restore's id.
+	// From LevelBounds on, it also raises the versions to Seq, like CmdRaiseVersions.
 	CmdEndRestore
 	// CmdAdvance adds to the lease time what the leader measured since its last one: Seq, in
 	// nanoseconds, at most MaxAdvance. What has expired then is deleted (LevelLeases).
@@ -116,6 +119,9 @@ const (
 	CmdSettle
 	// CmdForget removes finished promises from the decisions that name them.
 	CmdForget
+	// CmdRaiseVersions makes the versions of all later writes exceed Seq, which is at most
+	// MaxRestoreBase (LevelBounds).
+	CmdRaiseVersions
 )
 
 // Command is the payload of a normal log entry.

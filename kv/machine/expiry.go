@@ -157,7 +157,13 @@ func (m *Machine) leftAfter(ops []Op, key []byte) (time.Duration, error) {
 		}
 		ends = l.ends
 	}
-	return max(time.Duration(ends-m.leases.clock)-MaxAdvance, time.Millisecond), nil
+	return timeLeft(ends, m.leases.clock), nil
+}
+
+// timeLeft returns the remaining TTL of a key that expires at the lease time ends. It is at least a
+// millisecond, since 0 means no expiry.
+func timeLeft(ends, clock int64) time.Duration {
+	return max(time.Duration(ends-clock)-MaxAdvance, time.Millisecond)
 }
 
 // TTL returns how long a key has left at the applied index, as OpResult.TTL does. It needs

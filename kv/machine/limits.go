@@ -95,6 +95,8 @@ func (l *Limits) Check(c *Command) error {
 		return errRestoreZero
 	case c.Kind == CmdBeginRestore && c.Seq > MaxRestoreBase:
 		return fmt.Errorf("the base of the restore is %d, the limit is %d", c.Seq, uint64(MaxRestoreBase))
+	case c.Kind == CmdRaiseVersions && c.Seq > MaxRestoreBase:
+		return fmt.Errorf("the version floor is %d, the limit is %d", c.Seq, uint64(MaxRestoreBase))
 	case c.Kind.ofTxn() && !c.validTxn():
 		return errTxn
 	case !c.Kind.hasOps():
@@ -130,6 +132,8 @@ func (l *Limits) checkOp(op *Op) error {
 		return errCondVersion
 	case op.Kind == OpRestore && op.Version == 0:
 		return errRestoreVersion
+	case op.Kind == OpRestore && (op.TTL < 0 || op.TTL > MaxTTL):
+		return fmt.Errorf("the TTL of a restored key is %v, the limit is %v", op.TTL, MaxTTL)
 	case op.Kind >= OpLeasedPut:
 		return op.checkLease()
 	}

@@ -57,12 +57,12 @@ func (m *model) special(index uint64, c *machine.Command) machine.Status {
 		return machine.StatusRestoring
 	case same && m.restored:
 		return machine.StatusRestored
-	case m.restore != 0 && !same, m.restore == 0 && c.Kind != machine.CmdBeginRestore:
+	case !same && (m.restoring || c.Kind != machine.CmdBeginRestore):
 		return machine.StatusOtherRestore
-	case c.Kind == machine.CmdBeginRestore && m.restore == 0 && len(m.data) > 0:
+	case c.Kind == machine.CmdBeginRestore && !m.restoring && len(m.data) > 0:
 		return machine.StatusNotEmpty
-	case c.Kind == machine.CmdBeginRestore && m.restore == 0 && c.Seq != 0:
-		m.restore, m.restoring, m.begun = c.Session, true, index
+	case c.Kind == machine.CmdBeginRestore && !m.restoring && c.Seq != 0:
+		m.restore, m.restoring, m.restored, m.begun = c.Session, true, false, index
 	case c.Kind == machine.CmdRestore:
 		for _, op := range c.Ops {
 			m.data[string(op.Key)] = modelValue{value: string(op.Value), version: op.Version}

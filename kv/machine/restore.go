@@ -15,10 +15,11 @@ var ErrRestoring = errors.New("the cluster is being restored from a backup")
 // MaxRestoreBase bounds the base of a restore, so that versions never overflow.
 const MaxRestoreBase = 1 << 62
 
-// restore says that the group got its first keys from a backup (MACH-14). It is one engine record
-// (kindRestore), and zero without a restore.
+// restore says how the group continues an older cluster: whether it got its first keys from a backup
+// (MACH-14), and where its versions were raised. It is one engine record (kindRestore), and zero if
+// neither happened.
 type restore struct {
-	// id is chosen by the client.
+	// id is chosen by the client. Without a restore it is 0, like base and begun.
 	id uint64
 	// base is what versions after the restore are above their log index: no version in the backup
 	// is higher.
@@ -26,22 +27,29 @@ type restore struct {
 	// begun is the index at which it began.
 	begun    uint64
 	finished bool
+	// raises are ascending. The slice is replaced, never changed, since views share it.
+	raises []raise
 }
 
 func (r *restore) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, r.id)
 	dst = binary.AppendUvarint(dst, r.base)
 	dst = binary.AppendUvarint(dst, r.begun)
+	finished := byte(0)
 	if r.finished {
-		return append(dst, 1)
+		finished = 1
 	}
-	return append(dst, 0)
+	return appendRaises(append(dst, finished), r.raises)
 }
 
 func decodeRestore(b []byte) (restore, error) {
 	r := canon.NewReader(b)
 	is := restore{id: r.Uvarint(), base: r.Uvarint(), begun: r.Uvarint(), finished: r.Byte() == 1}
-	if r.Done() != nil || is.id == 0 || is.base == 0 || is.base > MaxRestoreBase || is.begun == 0 {
+	var ascending bool
+	is.raises, ascending = decodeRaises(&r)
+	restored := is.id != 0 && is.base != 0 && is.base <= MaxRestoreBase && is.begun != 0
+	onlyRaised := is.id == 0 && is.base == 0 && is.begun == 0 && len(is.raises) > 0
+	if r.Done() != nil || !ascending || !restored && !onlyRaised {
 		return restore{}, damagef("the record of the restore is damaged: % x", b)
 	}
 	return is, nil
@@ -52,11 +60,18 @@ func (r *restore) unfinished() bool { return r.id != 0 && !r.finished }
 
 // version is the version that a write at index gives (MACH-3).
 func (r *restore) version(index uint64) uint64 {
-	if index > r.begun {
+	base := raisedBase(r.raises, index)
+	if index > r.begun && r.base > base {
 		return index + r.base
 	}
-	return index
+	return index + base
 }
+
+// Restoring reports whether a restore has begun and not ended.
+func (m *Machine) Restoring() bool { return m.restore.unfinished() }
+
+// RestoreID returns the id of the group's last restore, or 0 if there was none.
+func (m *Machine) RestoreID() uint64 { return m.restore.id }
 
 // readable returns why the machine cannot be read.
 func (m *Machine) readable() error {
@@ -78,6 +93,8 @@ func (m *Machine) runRestore(c *Command, res *Result) error {
 	case is.id == c.Session && is.finished:
 		res.Status = StatusRestored
 		return nil
+	case is.finished && c.Kind == CmdBeginRestore && m.feature.level >= LevelBounds:
+		return m.beginRestore(c, res)
 	case is.id != c.Session && (is.id != 0 || c.Kind != CmdBeginRestore),
 		is.id != 0 && c.Kind == CmdBeginRestore && c.Seq != 0 && c.Seq != is.base:
 		res.Status = StatusOtherRestore
@@ -92,21 +109,51 @@ func (m *Machine) runRestore(c *Command, res *Result) error {
 			}
 		}
 		for i := range c.Ops {
-			m.put(c.Ops[i].Key, c.Ops[i].Value, c.Ops[i].Version)
+			if err := m.restoreKey(&c.Ops[i]); err != nil {
+				return err
+			}
 		}
 	case CmdEndRestore:
-		is.finished = true
-		m.saveRestore()
+		m.endRestore(c, res)
 	default:
 		return m.beginRestore(c, res)
 	}
 	return nil
 }
 
+// restoresTTL reports whether the operation restores a key that expires.
+func (op *Op) restoresTTL() bool { return op.Kind == OpRestore && op.TTL != 0 }
+
+// restoreKey executes an OpRestore. A repetition leaves the key the expiry that it got first.
+func (m *Machine) restoreKey(op *Op) error {
+	if op.restoresTTL() {
+		now, err := m.read(op.Key)
+		if err != nil || now.Version == op.Version {
+			return err
+		}
+		ends := uint64(m.endOf(int64(op.TTL)))
+		m.attach(op.Key, ends, op.Version)
+		m.setExpiry(op.Key, expiry{version: op.Version, owner: ends})
+	}
+	m.put(op.Key, op.Value, op.Version)
+	return nil
+}
+
+// endRestore ends a restore. It may have begun long ago, so the versions are raised once more.
+func (m *Machine) endRestore(c *Command, res *Result) {
+	if m.feature.level >= LevelBounds {
+		if m.runRaise(min(c.Seq, MaxRestoreBase), res); res.Status != StatusOK {
+			return
+		}
+	}
+	m.restore.finished = true
+	m.saveRestore()
+}
+
 // beginRestore begins a restore, unless one is unfinished. Without a base it only checks whether it
 // could.
 func (m *Machine) beginRestore(c *Command, res *Result) error {
-	if m.restore.id != 0 {
+	if m.restore.unfinished() {
 		return nil
 	}
 	empty, err := m.isEmpty()
@@ -116,7 +163,7 @@ func (m *Machine) beginRestore(c *Command, res *Result) error {
 	case !empty:
 		res.Status = StatusNotEmpty
 	case c.Seq != 0:
-		m.restore = restore{id: c.Session, base: c.Seq, begun: res.Index}
+		m.restore = restore{id: c.Session, base: c.Seq, begun: res.Index, raises: m.restore.allRaises()}
 		m.saveRestore()
 	}
 	return nil

@@ -3,12 +3,17 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"time"
 )
 
 // Pair is one key of a scan.
 type Pair struct {
 	Key, Value []byte
 	Version    uint64
+	// TTL is how long the key has left, or 0 if it does not expire. Leased is set if it expires with a
+	// lease. Both are only set if Page.TTLs asks for them.
+	TTL    time.Duration
+	Leased bool
 }
 
 // Scan returns the pairs whose keys have the prefix and are above after, ascending: at most limit,
@@ -30,6 +35,8 @@ type Page struct {
 	Backward bool
 	// Since, if not 0, leaves out the values of keys with this version or a lower one.
 	Since uint64
+	// TTLs makes a View report when keys expire.
+	TTLs bool
 	// Limit bounds the pairs, and Bytes their keys and values: the last pair may exceed it.
 	Limit, Bytes int
 }

@@ -83,7 +83,7 @@ func (n *Node) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 
 func (n *Node) write(q *request) {
 	if n.levels.isFounding() {
-		q.refuse(kvpb.Code_UNAVAILABLE, "the cluster is being founded: try again")
+		q.refuse(kvpb.Code_UNAVAILABLE, "the cluster is still bootstrapping: try again")
 		return
 	}
 	if what, level := needs(q.req); level > 0 && !q.supports(what, level) {
@@ -139,7 +139,7 @@ func checkRequest(req *kvpb.Request, limits *machine.Limits) string {
 			return fmt.Sprintf("the prefix and the start of a scan have at most %d bytes, like keys", limits.MaxKey)
 		}
 		return ""
-	case kvpb.RequestKind_RESTORE_BEGIN, kvpb.RequestKind_RESTORE_PUT, kvpb.RequestKind_RESTORE_END:
+	case kvpb.RequestKind_RESTORE_BEGIN, kvpb.RequestKind_RESTORE_PUT, kvpb.RequestKind_RESTORE_END, kvpb.RequestKind_RAISE_VERSIONS:
 		if message := checkRestore(req); message != "" || req.Kind != kvpb.RequestKind_RESTORE_PUT {
 			return message
 		}
@@ -191,8 +191,8 @@ func checkOp(op *kvpb.Op, kind kvpb.RequestKind, limits *machine.Limits) string 
 		return fmt.Sprintf("unknown condition %d", op.Cond)
 	case op.Cond == kvpb.Condition_VERSION_IS && op.CondVersion == 0:
 		return "version must be at least 1; to require a missing key, use the condition ABSENT"
-	case kind == kvpb.RequestKind_RESTORE_PUT && (op.Kind != kvpb.OpKind_PUT || op.Cond != kvpb.Condition_NONE || op.Version == 0):
-		return "a restore only has PUT operations with a version, and without a condition"
+	case kind == kvpb.RequestKind_RESTORE_PUT && !restorable(op):
+		return "a restore only accepts PUT and LEASED_PUT operations with a version, and without a condition or a lease"
 	}
 	return checkLease(op)
 }

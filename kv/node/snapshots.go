@@ -119,7 +119,7 @@ func (v *viewRequest) ReadDone(uint64) {
 	n.snapshots.list = append(n.snapshots.list, &keptView{
 		snapshot: v.req.Snapshot, partition: uint64(v.replica.Group()), view: v.view, used: n.host.Now(),
 	})
-	v.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: v.view.Index(), Newest: v.view.Newest()})
+	v.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: v.view.Index(), Newest: v.view.Newest(), HasTtls: true})
 }
 
 // ReadDropped implements replica.Reader.
@@ -197,6 +197,7 @@ func (j *viewScan) Run() {
 	req := j.request.req
 	j.pairs, j.more, j.err = j.kept.view.Scan(&machine.Page{
 		Prefix: req.ScanPrefix, From: req.ScanAfter, Backward: req.ScanBackward, Since: req.ScanSince, Limit: pageLimit(req), Bytes: maxPageBytes,
+		TTLs: req.ScanTtl,
 	})
 }
 
@@ -211,8 +212,12 @@ func (j *viewScan) Done() {
 		q.ReadDone(0)
 		return
 	}
+	pairs := pairsOf(j.pairs)
+	for i, p := range pairs {
+		p.TtlMs, p.Leased = uint64(j.pairs[i].TTL/time.Millisecond), j.pairs[i].Leased
+	}
 	q.respond(&kvpb.Response{
-		Code: kvpb.Code_OK, Partition: j.kept.partition, Index: j.kept.view.Index(), Pairs: pairsOf(j.pairs), More: j.more,
+		Code: kvpb.Code_OK, Partition: j.kept.partition, Index: j.kept.view.Index(), Pairs: pairs, More: j.more, HasTtls: q.req.ScanTtl,
 	})
 }
 

@@ -67,6 +67,7 @@ func (n *Node) groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 		TransferringTo: core.Transferring().Node(), SnapIndex: core.FirstIndex() - 1, First: core.FirstIndex(),
 		LogBytes: uint64(r.LogBytes()), Lease: st.Lease, Removed: st.Removed, Replica: uint64(r.ID()), Generation: config.Generation,
 	}
+	g.RestoreId, g.Restoring = r.Restore()
 	for i := range config.Members {
 		m := groupMember(&config.Members[i])
 		g.Configuration = append(g.Configuration, m)

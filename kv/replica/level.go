@@ -16,10 +16,14 @@ type machineState struct {
 	// level is the group's feature level, cluster the id of its cluster.
 	level, cluster uint64
 	logTime        int64
-	// versionBase is what versions are above the index.
+	// bases maps log indexes to versions, and versionBase is the base of the group's restore.
+	bases       machine.VersionBases
 	versionBase uint64
-	leases      machine.LeaseState
-	txns        machine.TxnState
+	// restoring is set while the restore with restoreID has begun and not ended.
+	restoring bool
+	restoreID uint64
+	leases    machine.LeaseState
+	txns      machine.TxnState
 }
 
 func stateOf(m *machine.Machine) machineState {
@@ -27,7 +31,8 @@ func stateOf(m *machine.Machine) machineState {
 	return machineState{
 		applied: applied, hash: m.Hash(), sessions: m.Sessions(),
 		level: m.Level(), cluster: m.ClusterID(), logTime: m.LogTime(),
-		versionBase: m.VersionBase(), leases: m.Leases(), txns: m.Txns(),
+		bases: m.VersionBases(), versionBase: m.VersionBase(),
+		restoring: m.Restoring(), restoreID: m.RestoreID(), leases: m.Leases(), txns: m.Txns(),
 	}
 }
 
@@ -42,6 +47,10 @@ type raiseTo struct {
 // Level returns the group's feature level at the applied index, and the id of its cluster, 0 if the
 // group has none.
 func (r *Replica) Level() (level, cluster uint64) { return r.level, r.cluster }
+
+// Restore returns the id of the group's last restore, 0 if there was none, and whether it is
+// unfinished at the applied index.
+func (r *Replica) Restore() (id uint64, unfinished bool) { return r.restoreID, r.restoring }
 
 // Unwritten reports whether no client has written to the group yet, as far as this replica knows;
 // settled, whether it has applied its whole log.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -62,14 +63,24 @@ func (r *Restorer) Table() *RestoreRequest {
 
 // Begin returns a request for each partition. With a base of 0 they only ask whether the restore
 // could begin, so that a cluster in use is not blocked in part. The base is at least the highest
-// version that the old cluster had given.
+// version that the old cluster had given. A partition in which this restore has begun keeps its base.
 func (r *Restorer) Begin(base uint64) []*RestoreRequest {
 	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN, RestoreBase: base} })
 }
 
 // End returns the requests that end the restore. All pairs must have been written.
-func (r *Restorer) End() []*RestoreRequest {
-	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_END} })
+func (r *Restorer) End() []*RestoreRequest { return r.EndAbove(0) }
+
+// EndAbove is End, and also makes the versions of later writes exceed floor if the cluster has
+// feature level 7.
+func (r *Restorer) EndAbove(floor uint64) []*RestoreRequest {
+	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_END, VersionFloor: floor} })
+}
+
+// RaiseVersions returns the requests that make the versions of all later writes exceed floor. They
+// are for a cluster that is not being restored, and the id of the Restorer must be 0.
+func (r *Restorer) RaiseVersions(floor uint64) []*RestoreRequest {
+	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RAISE_VERSIONS, VersionFloor: floor} })
 }
 
 // Ended reports whether the restore has ended in all partitions.
@@ -89,7 +100,15 @@ func (r *Restorer) request(p *restorePart, req *kvpb.Request) *RestoreRequest {
 	return &RestoreRequest{restorer: r, part: p, request: req}
 }
 
-// Put returns the requests that write pairs: puts with the versions of the backup.
+// RestoreOp returns the operation that restores a pair. A key that belonged to a lease gets the
+// remaining time of that lease as a plain TTL, since nobody can renew the lease in the new cluster.
+func RestoreOp(p *Pair) *kvpb.Op {
+	op := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: p.Key, Value: p.Value, Version: p.Version}
+	extend(op, 0, 0, p.TTL)
+	return op
+}
+
+// Put returns the requests that write pairs, which RestoreOp makes.
 func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 	waiting := make([][]*kvpb.Op, len(r.parts))
 	for _, p := range pairs {
@@ -157,12 +176,32 @@ func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason
 		}
 		return true, 0, ""
 	case code == kvpb.Code_INVALID:
-		return true, ReasonInvalid, resp.Message
+		return q.rejected(resp)
 	case code == kvpb.Code_WRONG_CLUSTER:
 		return true, ReasonWrongCluster, resp.Message
 	default:
 		return false, 0, fmt.Sprintf("%s: %s", code, resp.Message)
 	}
+}
+
+// rejected handles an INVALID response, with the results of Answered. It matches the texts of
+// released nodes, which have no codes for these cases.
+func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason, message string) {
+	const tooOld = " requires feature level 7, which this node does not support: update all nodes, and run `holdfast cluster upgrade`"
+	switch req := q.request; {
+	case resp.Denied:
+		return true, ReasonRefused, resp.Message
+	case req.RestoreBase != 0 && strings.Contains(resp.Message, "restored from another backup"):
+		// The base comes from the clock, so a restore that is resumed has another one. A request
+		// without a base succeeds where this restore has begun.
+		q.request = q.restorer.request(q.part, &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN}).request
+		return false, 0, resp.Message
+	case req.Kind == kvpb.RequestKind_RAISE_VERSIONS && strings.HasSuffix(resp.Message, " is not known"):
+		return true, ReasonInvalid, "raising versions" + tooOld
+	case strings.HasPrefix(resp.Message, "a restore only has PUT operations") && slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.TtlMs != 0 }):
+		return true, ReasonInvalid, "restoring keys with a TTL" + tooOld
+	}
+	return true, ReasonInvalid, resp.Message
 }
 
 // learn makes the partitions those of a table, nil in an unsharded cluster of an older version.

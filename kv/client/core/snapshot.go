@@ -39,6 +39,8 @@ type SnapshotPart struct {
 	// Index is the log position of the state. No key in it has a version above Newest, and all
 	// later writes have.
 	Index, Newest uint64
+	// HasTTLs is false if the node is too old to report the TTLs of keys.
+	HasTTLs bool
 }
 
 type takerPart struct {
@@ -158,6 +160,7 @@ func (t *Taker) Answered(c *SnapshotCall, resp *kvpb.Response) {
 	case kvpb.RequestKind_SNAPSHOT_TAKE:
 		if code == kvpb.Code_OK {
 			p.taken, p.Index, p.Newest = true, resp.Index, resp.Newest
+			p.HasTTLs = resp.HasTtls
 		} else {
 			t.fail(fmt.Sprintf("partition %d: %s", p.Partition, reasonOf(resp)))
 		}

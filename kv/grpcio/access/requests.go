@@ -43,6 +43,8 @@ func (p *Permit) Request(req *kvpb.Request) error {
 			return fmt.Errorf("%s may not take snapshots, which needs the right to read all keys: use a scan", p.Who.Identity)
 		}
 		return nil
+	case kvpb.RequestKind_RAISE_VERSIONS:
+		return fmt.Errorf("%s may not raise versions, which requires permission to read and write all keys", p.Who.Identity)
 	}
 	return fmt.Errorf("this node has no rule for the keys of requests of kind %v", req.Kind)
 }

@@ -37,7 +37,7 @@ var rules = build(map[Rights]string{
 		PutRequest.if_absent`,
 	Write: `
 		KV.Put KV.Erase WRITE TXN PUT PUT_KEEP_TTL LEASED_PUT ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
-	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASE KEEP_LEASE END_LEASE`,
+	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASE KEEP_LEASE END_LEASE RAISE_VERSIONS Request.version_floor`,
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
