@@ -35,7 +35,7 @@ func admittedOf(ctx context.Context) *admitted {
 	return a
 }
 
-// refresh looks at what the caller may do now. After an error that is nothing.
+// refresh reloads the client's permissions. On error it has none.
 func (a *admitted) refresh() error {
 	permit, err := a.guard.Permit(a.who)
 	if err != nil {
@@ -56,7 +56,7 @@ func (a *admitted) refuse(req *kvpb.Request) *kvpb.Response {
 	case req.Session != 0 && req.Ticket != a.ticket(req.Session):
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_SESSION_UNKNOWN, Message: "the request lacks the ticket of its session: open a new one, and send its ticket"}
 	case req.Kind == kvpb.RequestKind_OPEN_SESSION && !a.guard.MayOpenSession(a.who, req.Partition, time.Now()):
-		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_OVERLOADED, Message: a.who.String() + " opens too many sessions: keep clients for longer"}
+		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_OVERLOADED, Message: a.who.String() + " is opening sessions too quickly: reuse one client"}
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -13,6 +12,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -29,6 +29,8 @@ const (
 type Authority struct {
 	cert *x509.Certificate
 	key  crypto.Signer
+	// intermediates follow each certificate that an intermediate CA issues.
+	intermediates []*x509.Certificate
 	// Certificate is its certificate, in PEM format.
 	Certificate []byte
 }
@@ -57,15 +59,23 @@ func NewAuthority(cluster string, now time.Time) (*Authority, []byte, error) {
 
 // OpenAuthority returns the authority with a certificate and its key, in PEM format.
 func OpenAuthority(certificate, key []byte) (*Authority, error) {
-	pair, err := tls.X509KeyPair(certificate, key)
+	chain, err := ParseCertificates(certificate)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := keyPair(chain, string(key))
 	if err != nil {
 		return nil, err
 	}
 	signer, ok := pair.PrivateKey.(crypto.Signer)
-	if !ok || !pair.Leaf.IsCA {
-		return nil, errors.New("the certificate is not one of an authority")
+	if !ok || !chain[0].IsCA {
+		return nil, errors.New("the certificate is not a CA certificate")
 	}
-	return &Authority{cert: pair.Leaf, key: signer, Certificate: certificate}, nil
+	a := &Authority{cert: chain[0], key: signer, Certificate: certificate}
+	if !selfSigned(a.cert) {
+		a.intermediates = slices.DeleteFunc(chain, selfSigned)
+	}
+	return a, nil
 }
 
 // Cluster is the name of the cluster that the authority was made for, "" if it does not say.
@@ -111,7 +121,7 @@ func (a *Authority) Issue(id Identity, hosts []string, now time.Time) (certifica
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot issue a certificate for %s: %w", id, err)
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), key, nil
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), EncodeCertificates(a.intermediates...)...), key, nil
 }
 
 // template has a random serial number of 127 bits.

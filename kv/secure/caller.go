@@ -27,6 +27,7 @@ func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, no
 	c.Refresh()
 	l := c.loaded.Load()
 	var refused *RefusedError
+	var peer Validity
 	conn := tls.Client(raw, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols,
 		// A caller with a token has an empty one.
@@ -34,7 +35,14 @@ func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, no
 		// VerifyConnection does all of it: host names do not count.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if why := c.objection(l, s.PeerCertificates, address, node); why != "" {
+			var why string
+			peer, why = c.checkNode(l, s.PeerCertificates, address, node)
+			if why != "" && c.follow(s.PeerCertificates, x509.ExtKeyUsageServerAuth) {
+				l = c.loaded.Load() // the client certificate is sent after this check
+				c.reviewConns()
+				peer, why = c.checkNode(l, s.PeerCertificates, address, node)
+			}
+			if why != "" {
 				refused = &RefusedError{Reason: why}
 				return refused
 			}
@@ -44,7 +52,7 @@ func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, no
 	})
 	err := conn.HandshakeContext(ctx)
 	if err == nil {
-		return c.known(l, conn, conn.ConnectionState().PeerCertificates, x509.ExtKeyUsageServerAuth), nil
+		return c.track(l, conn, x509.ExtKeyUsageServerAuth, peer), nil
 	}
 	_ = raw.Close() // the handshake has failed already
 	if _, plain := errors.AsType[tls.RecordHeaderError](err); plain {
@@ -56,15 +64,21 @@ func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, no
 	return nil, err
 }
 
-// objection says why a caller does not accept the node at address, or "".
-func (c *Credentials) objection(l *loaded, chain []*x509.Certificate, address string, node uint64) string {
+// checkNode returns the validity of the chain of the node at address, or why it is rejected.
+func (c *Credentials) checkNode(l *loaded, chain []*x509.Certificate, address string, node uint64) (Validity, string) {
 	if len(chain) == 0 {
-		return address + " has no certificate"
+		return Validity{}, address + " has no certificate"
 	}
-	if why := distrust(chain, l.authorities, c.now(), x509.ExtKeyUsageServerAuth); why != "" {
-		return address + " " + why
+	v, why := l.authorities.distrust(chain, time.Now(), x509.ExtKeyUsageServerAuth)
+	if why != "" {
+		return v, address + " " + why
 	}
-	is, err := identityOf(chain[0])
+	return v, c.objection(l, chain[0], address, node)
+}
+
+// objection says why a valid certificate does not name the expected node, or "".
+func (c *Credentials) objection(l *loaded, cert *x509.Certificate, address string, node uint64) string {
+	is, err := IdentityOf(cert)
 	switch {
 	case err != nil:
 		return fmt.Sprintf("%s has a certificate that names no node: %v", address, err)
@@ -80,29 +94,3 @@ func (c *Credentials) objection(l *loaded, chain []*x509.Certificate, address st
 	}
 	return ""
 }
-
-// distrust says what is wrong with a chain, as the predicate of a sentence, or "".
-func distrust(chain []*x509.Certificate, authorities *x509.CertPool, now time.Time, usage x509.ExtKeyUsage) string {
-	err := verify(chain, authorities, now, usage)
-	if err == nil {
-		return ""
-	}
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
-		switch {
-		case invalid.Reason == x509.Expired && now.Before(chain[0].NotBefore):
-			return fmt.Sprintf("has a certificate that begins on %s: check the clocks", day(chain[0].NotBefore))
-		case invalid.Reason == x509.Expired:
-			return fmt.Sprintf("has a certificate that ended on %s: renew it with `holdfast certs create`", day(chain[0].NotAfter))
-		case invalid.Reason == x509.IncompatibleUsage && usage == x509.ExtKeyUsageServerAuth:
-			return "has a certificate that is not for servers: use one that `holdfast certs create --nodes` made"
-		case invalid.Reason == x509.IncompatibleUsage:
-			return "has a certificate that is not for callers: use one that `holdfast certs create` made"
-		}
-	}
-	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return "has a certificate of an unknown authority: use certificates of one `holdfast certs create`, or add the authority to " + AuthorityFile
-	}
-	return "has an invalid certificate: " + err.Error()
-}
-
-func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }

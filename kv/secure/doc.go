@@ -13,8 +13,14 @@
 //	SEC-2  A node takes a caller for who its certificate says, if that is valid and of the node's
 //	       cluster. Any other caller is a stranger. Its connection stays open, so that it can be
 //	       told why it is refused.
-//	SEC-3  Files that do not fit together are never used: what was loaded before stays in use.
-//	SEC-4  When an authority is removed from ca.crt, the connections that depended on it are closed.
+//	SEC-3  A reload never replaces working credentials with files that do not fit together, have
+//	       expired, are not valid yet, lack a usage, name somebody else or belong to an unrelated CA.
+//	       Rejected files are used as soon as the reason is gone.
+//	SEC-4  A connection is closed when a certificate in the other end's chain expires, or when the CA
+//	       of that chain is removed from ca.crt. An outgoing connection reports that it is stale
+//	       beforehand, so that new calls can avoid it.
 //	SEC-5  Handshakes occupy a bounded number of processors, so that a flood of them does not stop a
 //	       node. One that waits for its caller occupies none.
+//	SEC-6  A certificate is valid while all certificates of its chain are. It may outlive its CA, and
+//	       then expires with it.
 package secure

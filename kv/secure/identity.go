@@ -103,8 +103,8 @@ func parse(u *url.URL) (Identity, error) {
 	return i, nil
 }
 
-// identityOf returns whom a certificate names. It must name exactly one.
-func identityOf(cert *x509.Certificate) (Identity, error) {
+// IdentityOf returns whom a certificate names. It must name exactly one.
+func IdentityOf(cert *x509.Certificate) (Identity, error) {
 	var found []Identity
 	for _, u := range cert.URIs {
 		if u.Scheme != scheme {

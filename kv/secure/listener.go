@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"strconv"
+	"time"
 )
 
 // protocols are offered in each handshake: gRPC runs over HTTP/2.
@@ -27,9 +28,12 @@ type Caller struct {
 // Answer does the handshake of an accepted connection (SEC-2). Its time is bounded by the deadline
 // of raw. It does not close raw if it fails.
 func (c *Credentials) Answer(raw net.Conn) (net.Conn, Caller, error) {
-	l := c.loaded.Load()
 	c.computing <- struct{}{}
 	defer func() { <-c.computing }()
+	if c.loaded.Load().check(time.Now()) != nil {
+		c.refreshEarly() // the certificate may have been renewed at the last moment
+	}
+	l := c.loaded.Load()
 	conn := tls.Server(&waiting{Conn: raw, computing: c.computing}, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{l.certificate},
 		// Who is refused here would only see a broken connection.
@@ -43,22 +47,30 @@ func (c *Credentials) Answer(raw net.Conn) (net.Conn, Caller, error) {
 	}
 	conn.NetConn().(*waiting).computing = nil
 	chain := conn.ConnectionState().PeerCertificates
-	caller := c.callerOf(l, chain)
-	if caller.Stranger != "" {
-		return conn, caller, nil
+	if len(chain) == 0 {
+		return conn, Caller{NoCertificate: true, Stranger: "this cluster needs a certificate or a token: set --tls-dir to a directory that `holdfast certs create` made"}, nil
 	}
-	return c.known(l, conn, chain, x509.ExtKeyUsageClientAuth), caller, nil
+	peer, why := l.authorities.distrust(chain, time.Now(), x509.ExtKeyUsageClientAuth)
+	if why != "" {
+		c.refreshEarly() // its CA may just have been added
+		if c.follow(chain, x509.ExtKeyUsageClientAuth) {
+			c.reviewConns()
+		}
+		if newest := c.loaded.Load(); newest != l {
+			l = newest
+			peer, why = l.authorities.distrust(chain, time.Now(), x509.ExtKeyUsageClientAuth)
+		}
+	}
+	caller := Caller{Stranger: "this caller " + why}
+	if why == "" {
+		caller = callerOf(l, chain[0])
+	}
+	return c.track(l, conn, x509.ExtKeyUsageClientAuth, peer), caller, nil
 }
 
-// callerOf says who presents a chain.
-func (c *Credentials) callerOf(l *loaded, chain []*x509.Certificate) Caller {
-	if len(chain) == 0 {
-		return Caller{NoCertificate: true, Stranger: "this cluster needs a certificate or a token: set --tls-dir to a directory that `holdfast certs create` made"}
-	}
-	if why := distrust(chain, l.authorities, c.now(), x509.ExtKeyUsageClientAuth); why != "" {
-		return Caller{Stranger: "this caller " + why}
-	}
-	is, err := identityOf(chain[0])
+// callerOf returns whom a valid certificate names.
+func callerOf(l *loaded, cert *x509.Certificate) Caller {
+	is, err := IdentityOf(cert)
 	switch {
 	case err != nil:
 		return Caller{Stranger: err.Error() + ": use one that `holdfast certs create` made"}

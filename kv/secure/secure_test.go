@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -109,8 +110,8 @@ func TestCallersCheckWhoAnswers(t *testing.T) {
 		{mine.load(t, Node, "3"), 2, "10.0.0.3:7001 has the certificate of node 3, not of node 2: check the addresses in --peers"},
 		{other.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate of an unknown authority"},
 		{foreign.load(t, Node, "2"), 2, `10.0.0.3:7001 belongs to cluster "theirs"`},
-		{mine.load(t, User, "app1"), 2, "10.0.0.3:7001 has a certificate that is not for servers"},
-		{old.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate that ended on "},
+		{mine.load(t, User, "app1"), 2, "10.0.0.3:7001 has a certificate that does not allow server authentication"},
+		{old.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate that expired on "},
 	} {
 		m := meet(t, me, x.node, x.id)
 		if x.why == "" {
@@ -139,7 +140,7 @@ func TestNodesKnowTheirCallers(t *testing.T) {
 		{mine.load(t, Operator, "a b/c"), ""},
 		{other.load(t, User, "app1"), "this caller has a certificate of an unknown authority"},
 		{foreign.load(t, User, "app1"), `the certificate is for cluster "theirs", and this is cluster "mine"`},
-		{old.load(t, User, "app1"), "this caller has a certificate that ended on "},
+		{old.load(t, User, "app1"), "this caller has a certificate that expired on "},
 		{nil, "this cluster needs a certificate"},
 	} {
 		m := meetBy(t, node, func(raw net.Conn) (net.Conn, error) {
@@ -190,36 +191,30 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	var said bytes.Buffer
 	node, err := Load(dir, slog.New(slog.NewTextHandler(&said, nil)))
 	require.NoError(t, err)
-	clock := time.Now()
-	node.now = func() time.Time { return clock }
-	refresh := func() {
-		clock = clock.Add(RefreshEvery)
-		node.Refresh()
-	}
 	first := meet(t, before.load(t, User, "old"), node, 1)
 	require.NoError(t, first.callErr)
 	require.Empty(t, first.caller.Stranger)
 
 	// A key without its certificate, as in the middle of a copy.
-	certificate, key, err := after.Issue(NodeIdentity("mine", 1), nil, clock)
+	certificate, key, err := after.Issue(NodeIdentity("mine", 1), nil, time.Now())
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, KeyFile), key, 0o600))
-	refresh()
-	refresh()
+	node.Refresh()
+	node.Refresh()
 	require.Equal(t, 1, strings.Count(said.String(), "cannot be used"), "it is logged once")
 	require.NoError(t, meet(t, before.load(t, User, "old"), node, 1).callErr)
 
 	// Both authorities are trusted, and the node has a new certificate.
 	both := append(bytes.Clone(before.Certificate), after.Certificate...)
 	writeFiles(t, dir, both, certificate, key)
-	refresh()
+	node.Refresh()
 	second := meet(t, after.load(t, User, "new"), node, 1)
 	require.NoError(t, second.callErr)
 	require.Empty(t, second.caller.Stranger)
 
 	// The old one goes.
 	writeFiles(t, dir, after.Certificate, certificate, key)
-	refresh()
+	node.Refresh()
 	_, err = first.called.Read(make([]byte, 1))
 	require.Error(t, err, "the connection of the old authority is closed")
 	go func() { _, _ = second.answered.Write([]byte("x")) }()
@@ -233,7 +228,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 
 	// A certificate of somebody else is a mistake, not a renewal.
 	after.write(t, dir, Node, "2")
-	refresh()
+	node.Refresh()
 	require.Equal(t, uint64(1), node.Identity().NodeID())
 }
 
@@ -244,14 +239,15 @@ func TestAuthoritiesMayGoDuringAHandshake(t *testing.T) {
 	before.write(t, dir, Node, "1")
 	node, err := Load(dir, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	clock := time.Now()
-	node.now = func() time.Time { return clock }
 	old := before.load(t, User, "old").loaded.Load().certificate
 	m := meetBy(t, node, func(raw net.Conn) (net.Conn, error) {
 		conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			after.write(t, dir, Node, "1")
-			clock = clock.Add(RefreshEvery)
-			node.Refresh()
+			certificate, key, err := after.Issue(NodeIdentity("mine", 1), nil, after.now)
+			require.NoError(t, err)
+			for _, trusted := range [][]byte{slices.Concat(before.Certificate, after.Certificate), after.Certificate} {
+				writeFiles(t, dir, trusted, certificate, key)
+				node.Refresh()
+			}
 			return &old, nil
 		}})
 		return conn, conn.Handshake()
@@ -305,7 +301,7 @@ func TestLoadNamesTheMistake(t *testing.T) {
 		"tls.crt and tls.key in ":      {mine.Certificate, certificate, otherKey},
 		"not issued by an authority":   {other.Certificate, certificate, key},
 		"no certificate in PEM format": {nil, certificate, key},
-		"is not one of an authority":   {certificate, certificate, key},
+		"is not a CA certificate":      {certificate, certificate, key},
 		"should have only":             {key, certificate, key},
 		"has 0 names of the form":      {mine.Certificate, mine.Certificate, key},
 	} {

@@ -38,6 +38,9 @@ func (s *Server) loadCredentials() error {
 	if is != want {
 		return fmt.Errorf("the certificate in %s is that of %s: give each node its own directory", s.cfg.TLSDir, is.Mismatch(want))
 	}
+	if err := credentials.Validity().Check(time.Now()); err != nil {
+		s.log.Error("nobody will accept the certificate of this node: check the clock, or renew it; no restart is needed", "directory", s.cfg.TLSDir, "error", err)
+	}
 	s.secure = &dial.Secure{Credentials: credentials, Optional: s.cfg.TLSOptional}
 	return nil
 }
@@ -73,12 +76,7 @@ func (s *Server) openGate() *grpcio.Gate {
 		s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 	}
 	gauge("holdfast_insecure", "1 if everybody who reaches this node from another machine may read, write and delete everything, and --insecure was not given.",
-		func() float64 {
-			if s.exposed() {
-				return 1
-			}
-			return 0
-		})
+		func() float64 { return oneIf(s.exposed()) })
 	if s.exposed() {
 		s.log.Warn("OPEN TO EVERYBODY: whoever reaches this address can read, write and delete all data; "+
 			"`holdfast certs create` makes certificates and --tls-dir uses them, --insecure says that this is meant", "address", s.Addr())
@@ -86,13 +84,22 @@ func (s *Server) openGate() *grpcio.Gate {
 	if s.secure != nil {
 		s.guard = access.NewGuard(func(id uint64) bool { return s.peers.Member(env.NodeID(id)) }, s.log, denied)
 		s.node.OnUsers(s.guard.SetUsers)
-		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node ends, in seconds since 1970.",
+		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node expires, or a CA in its chain if that is earlier, in seconds since 1970.",
 			func() float64 { return float64(s.secure.Credentials.Expires().Unix()) })
+		gauge("holdfast_certificate_reload_failed", "1 if the files in --tls-dir were rejected, and the node still uses earlier ones. The log has the reason.",
+			func() float64 { return oneIf(s.secure.Credentials.ReloadFailed()) })
 		ctx, cancel := context.WithCancel(context.Background())
 		s.endRefresh = cancel
 		s.running.Go(func() { s.refreshCredentials(ctx) })
 	}
 	return &grpcio.Gate{Secure: s.secure, Guard: s.guard}
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 // refreshCredentials looks for new certificates until ctx ends.

@@ -3,6 +3,7 @@ package dial
 import (
 	"context"
 	"net"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -44,9 +45,8 @@ func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn,
 	if open == nil {
 		open = TCP
 	}
-	return grpc.NewClient("passthrough:///"+address, append([]grpc.DialOption{
+	return grpc.NewClient("passthrough:///"+address, slices.Concat((&renewer{address: address}).options(open), []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(open),
 		grpc.WithNoProxy(),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
@@ -66,7 +66,7 @@ func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn,
 			Backoff:           backoff.Config{BaseDelay: FirstRetry, Multiplier: 1.6, Jitter: 0.2, MaxDelay: LastRetry},
 			MinConnectTimeout: time.Second,
 		}),
-	}, more...)...)
+	}, more)...)
 }
 
 // KeepAlive closes a connection whose other side has been silent for timeout. gRPC pings at most
