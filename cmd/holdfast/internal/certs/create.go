@@ -1,12 +1,13 @@
 package certs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -27,6 +29,8 @@ type Options struct {
 	Nodes, Users, Viewers, Operators []string
 	// Dir gets a directory for each certificate, AuthorityDir has the authority.
 	Dir, AuthorityDir string
+	// Renew also renews every certificate of the cluster in Dir.
+	Renew bool
 }
 
 // Made is a certificate that was made.
@@ -54,26 +58,31 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 		Use:   "create",
 		Short: "Make certificates for nodes, users, viewers and operators",
 		Long: "Make a certificate for each name, in a directory of its own for --tls-dir. The first call also makes the certificate\n" +
-			"authority of the cluster, and a certificate for an operator. Later calls add certificates, or renew them.\n\n" +
+			"authority (CA) of the cluster, and a certificate for an operator. Later calls add certificates, or renew them.\n\n" +
+			"A renewal replaces tls.crt and tls.key, and keeps ca.crt. Nothing is written if that ca.crt would not accept the new\n" +
+			"certificate. To start replacing the CA, give a new --ca-dir and no names.\n\n" +
 			"Keep the directory of the authority (--ca-dir) on a safe machine: whoever has its key can do everything.\n\n" +
 			"Operators may do everything, users read and write keys (see `holdfast access`), viewers see the cluster but no keys.",
 		Example: "  holdfast certs create --cluster mine --nodes 1=10.0.0.1,2=10.0.0.2,3=10.0.0.3\n" +
-			"  holdfast certs create --nodes 4=10.0.0.4 --users app1,app2",
+			"  holdfast certs create --nodes 4=10.0.0.4 --users app1,app2\n" +
+			"  holdfast certs create --renew",
 		Args: exit.Args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			made, first, err := Create(o, time.Now())
 			if err != nil {
 				return err
 			}
+			if behind := distrusting(o.Dir, made, time.Now()); len(behind) > 0 {
+				streams.Talk("Warning: the new certificates are rejected by %s. Append %s to the ca.crt there before you use them.",
+					strings.Join(behind, ", "), filepath.Join(o.AuthorityDir, secure.AuthorityFile))
+			}
 			if *format == style.JSON {
-				return style.PrintJSON(streams.Out, made)
+				return style.PrintJSON(streams.Out, append([]Made{}, made...))
 			}
 			for _, m := range made {
 				fmt.Fprintf(streams.Out, "%s  %s  until %s\n", m.Directory, m.For, m.Expires.Format(time.DateOnly))
 			}
-			if first {
-				streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.AuthorityDir)
-			}
+			o.advise(streams, made, first)
 			return nil
 		},
 	}
@@ -85,50 +94,53 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 	config.ListVar(f, &o.Operators, "operators", nil, "names that may do everything (comma-separated)")
 	f.StringVar(&o.Dir, "dir", "certs", "where to write the certificates")
 	f.StringVar(&o.AuthorityDir, "ca-dir", "holdfast-ca", "directory of the certificate authority")
-	config.Argument(f, "cluster", "nodes", "users", "viewers", "operators", "dir", "ca-dir")
+	f.BoolVar(&o.Renew, "renew", false, "renew all certificates of the cluster in --dir, with the host names that they have")
+	config.Argument(f, "cluster", "nodes", "users", "viewers", "operators", "dir", "ca-dir", "renew")
 	return c
 }
 
-// order is a certificate to make.
-type order struct {
-	secure.Identity
-	hosts []string
-	dir   string
+// advise prints the next step.
+func (o *Options) advise(streams *style.Streams, made []Made, first bool) {
+	switch {
+	case len(made) == 0:
+		streams.Talk("Made a new CA in %s, and left the certificates in %s as they are. To switch to it, append its ca.crt to every other ca.crt, "+
+			"and then run `holdfast certs create --ca-dir %[1]s --dir %[2]s --renew`.", o.AuthorityDir, o.Dir)
+	case first:
+		streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.AuthorityDir)
+	case time.Until(made[0].Expires) < store.RenewBefore:
+		streams.Talk("The CA in %s expires soon, and these certificates expire with it. To start replacing it, give a new --ca-dir and no names.", o.AuthorityDir)
+	}
 }
 
-// Create makes certificates. first tells whether the authority is new.
+// Create makes certificates. first reports whether the CA is new. If that CA is meant to replace
+// the CA of the certificates in Dir, no certificate is made.
 func Create(o Options, now time.Time) (made []Made, first bool, err error) {
-	authority, first, err := o.authority(now)
+	existing, err := survey(o.Dir)
 	if err != nil {
 		return nil, false, err
 	}
-	cluster := authority.Cluster()
-	if o.Cluster != "" && cluster != "" && o.Cluster != cluster {
-		return nil, false, exit.Usagef("use another --ca-dir for another cluster", "the authority in %s belongs to cluster %q, not to %q", o.AuthorityDir, cluster, o.Cluster)
-	}
-	if cluster == "" {
-		cluster = o.Cluster
-	}
-	orders, err := o.orders(cluster, first)
+	ca, err := o.authority(existing, now)
 	if err != nil {
 		return nil, false, err
+	}
+	first = ca.key != nil
+	orders, err := o.orders(ca, existing, now)
+	if err != nil {
+		return nil, false, err
+	}
+	for i := range orders {
+		if err := orders[i].prepare(&o, ca, existing, now); err != nil {
+			return nil, false, err
+		}
 	}
 	if first {
-		if err := os.MkdirAll(o.AuthorityDir, 0o700); err != nil {
+		if err := createDir(o.AuthorityDir, file{secure.AuthorityKeyFile, ca.key, 0o600}, file{secure.AuthorityFile, ca.Certificate, 0o600}); err != nil {
 			return nil, false, notWritten(err)
 		}
-		for name, data := range map[string][]byte{secure.AuthorityFile: authority.Certificate, secure.AuthorityKeyFile: authority.key} {
-			if err := os.WriteFile(filepath.Join(o.AuthorityDir, name), data, 0o600); err != nil {
-				return nil, false, notWritten(err)
-			}
-		}
 	}
-	for _, x := range orders {
-		certificate, key, err := authority.Issue(x.Identity, x.hosts, now)
-		if err != nil {
-			return made, first, err
-		}
-		if err := store(x.dir, authority.Certificate, certificate, key); err != nil {
+	for i := range orders {
+		x := &orders[i]
+		if err := x.write(); err != nil {
 			return made, first, notWritten(err)
 		}
 		credentials, err := secure.Load(x.dir, nil)
@@ -144,41 +156,105 @@ func notWritten(err error) error {
 	return exit.With(exit.Failure, fmt.Errorf("cannot write certificates: %w", err), "use another --dir or --ca-dir")
 }
 
-// issuer is an authority, with its key if it is new.
+// issuer is a CA, with its key if it is new.
 type issuer struct {
 	*secure.Authority
 	key []byte
+	// cluster is the cluster that certificates are issued for.
+	cluster string
 }
 
-// authority opens the authority, or makes one that is not written yet.
-func (o *Options) authority(now time.Time) (a issuer, first bool, err error) {
-	certificate, err := os.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityFile))
-	key, keyErr := os.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityKeyFile))
+// authority opens the CA, or makes a CA that is not written yet.
+func (o *Options) authority(existing directories, now time.Time) (a issuer, err error) {
+	certificate, err := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityFile))
+	key, keyErr := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityKeyFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
-		if o.Cluster == "" {
-			o.Cluster = "holdfast"
-		}
-		a.Authority, a.key, err = secure.NewAuthority(o.Cluster, now)
-		return a, true, err
+		a.cluster = cmp.Or(o.Cluster, existing.cluster(), "holdfast")
+		a.Authority, a.key, err = secure.NewAuthority(a.cluster, now)
+		return a, err
 	case err != nil || keyErr != nil:
-		return a, false, exit.With(exit.Failure, fmt.Errorf("cannot read the certificate authority: %w", errors.Join(err, keyErr)),
+		return a, exit.With(exit.Failure, fmt.Errorf("cannot read the certificate authority: %w", errors.Join(err, keyErr)),
 			"restore "+o.AuthorityDir+", or use another --ca-dir to make a new authority")
 	}
 	if a.Authority, err = secure.OpenAuthority(certificate, key); err != nil {
-		return a, false, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.AuthorityDir, err),
+		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.AuthorityDir, err),
 			"restore it, or use another --ca-dir to make a new authority")
 	}
-	return a, false, nil
+	if a.cluster = cmp.Or(a.Cluster(), o.Cluster, existing.cluster()); o.Cluster != "" && o.Cluster != a.cluster {
+		return a, exit.Usagef("use another --ca-dir for another cluster", "the authority in %s belongs to cluster %q, not to %q", o.AuthorityDir, a.cluster, o.Cluster)
+	}
+	if now.After(a.Expires()) {
+		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s expired on %s", o.AuthorityDir, a.Expires().UTC().Format(time.DateOnly)),
+			"make a new CA and new certificates with `holdfast certs create --ca-dir NEW --renew`")
+	}
+	return a, nil
 }
 
-// orders are the certificates to make. The names are checked (CERTS-3).
-func (o *Options) orders(cluster string, first bool) (all []order, err error) {
-	const example = "example: --nodes 1=10.0.0.1,2=10.0.0.2,3=10.0.0.3"
+const (
+	nodesExample = "example: --nodes 1=10.0.0.1,2=10.0.0.2,3=10.0.0.3"
+	// firstOperator is the name and the directory of the operator that comes with a new CA.
+	firstOperator = "operator"
+)
+
+// orders returns the certificates to make, one for each directory.
+func (o *Options) orders(ca issuer, existing directories, now time.Time) ([]order, error) {
+	all, err := o.named(ca.cluster)
+	if err != nil {
+		return nil, err
+	}
+	ours := existing.of(ca.cluster)
+	if o.Renew && len(ours) == 0 {
+		return nil, exit.Usagef("set --dir to the directory that has node-1, operator and so on", "there are no certificates of cluster %q in %s to renew", ca.cluster, o.Dir)
+	}
+	if ca.key != nil && slices.ContainsFunc(ours, func(d *directory) bool { return d.works(now) }) {
+		if len(all) == 0 && !o.Renew {
+			return nil, nil
+		}
+		return nil, exit.Usagef("set --ca-dir to the CA that issued them; to start replacing that CA, give a new --ca-dir and no names",
+			"%s has certificates of cluster %q, but there is no CA in %s, and the cluster would not trust a new CA", o.Dir, ca.cluster, o.AuthorityDir)
+	}
+	operator := order{Identity: secure.Identity{Cluster: ca.cluster, Role: secure.Operator, Name: firstOperator}, dir: filepath.Join(o.Dir, firstOperator)}
+	for _, d := range ours {
+		// The directory of the first operator is not named like those of --operators.
+		if o.Renew || d.path == operator.dir && slices.Contains(o.Operators, firstOperator) {
+			all = append(all, order{Identity: d.identity, hosts: d.hosts(), dir: d.path})
+		}
+	}
+	if ca.key != nil {
+		all = append(all, operator)
+	}
+	if len(all) == 0 {
+		return nil, exit.Usagef(nodesExample+", --users app1, or --renew", "there is nothing to make")
+	}
+	return merge(all), nil
+}
+
+// merge joins the orders for one directory, such as a node that is listed with two host names.
+func merge(all []order) (merged []order) {
+	at := map[[2]string]int{}
+	for _, x := range all {
+		i, seen := at[[2]string{x.dir, x.String()}]
+		if !seen {
+			at[[2]string{x.dir, x.String()}] = len(merged)
+			merged = append(merged, x)
+			continue
+		}
+		for _, host := range x.hosts {
+			if !slices.Contains(merged[i].hosts, host) {
+				merged[i].hosts = append(merged[i].hosts, host)
+			}
+		}
+	}
+	return merged
+}
+
+// named returns the certificates that the options name, and checks the names (CERTS-3).
+func (o *Options) named(cluster string) (all []order, err error) {
 	add := func(role secure.Role, name, dir string, hosts ...string) error {
 		id := secure.Identity{Cluster: cluster, Role: role, Name: name}
 		if err := id.Check(); err != nil {
-			return exit.Usagef(example, "%w", err)
+			return exit.Usagef(nodesExample, "%w", err)
 		}
 		if strings.ContainsAny(name, `/\`) || name == ".." || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' }) {
 			return exit.Usagef("use letters and digits", "the name %q cannot be the name of a directory", name)
@@ -192,7 +268,7 @@ func (o *Options) orders(cluster string, first bool) (all []order, err error) {
 			host = h // as in --peers
 		}
 		if _, err := strconv.ParseUint(id, 10, 32); !found || host == "" || err != nil {
-			return nil, exit.Usagef(example, "--nodes: %q is not of the form ID=HOST", pair)
+			return nil, exit.Usagef(nodesExample, "--nodes: %q is not of the form ID=HOST", pair)
 		}
 		if err := add(secure.Node, id, "node-"+id, host, "localhost", "127.0.0.1", "::1"); err != nil {
 			return nil, err
@@ -208,35 +284,5 @@ func (o *Options) orders(cluster string, first bool) (all []order, err error) {
 			}
 		}
 	}
-	if first {
-		if err := add(secure.Operator, "operator", "operator"); err != nil {
-			return nil, err
-		}
-	}
-	if len(all) == 0 {
-		return nil, exit.Usagef(example+", or --users app1", "there is nothing to make")
-	}
 	return all, nil
-}
-
-// store writes the files of one certificate. A process that reads them meanwhile sees files that do
-// not fit together, and keeps the previous ones.
-func store(dir string, authority, certificate, key []byte) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	for _, f := range []struct {
-		name string
-		data []byte
-		mode os.FileMode
-	}{{secure.KeyFile, key, 0o600}, {secure.CertificateFile, certificate, 0o644}, {secure.AuthorityFile, authority, 0o644}} {
-		path := filepath.Join(dir, f.name)
-		if err := os.WriteFile(path+".new", f.data, f.mode); err != nil {
-			return err
-		}
-		if err := os.Rename(path+".new", path); err != nil {
-			return err
-		}
-	}
-	return nil
 }

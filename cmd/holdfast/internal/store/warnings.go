@@ -30,11 +30,12 @@ func Warnings(reports []NodeReport, now time.Time) []string {
 			optional = append(optional, id)
 		}
 		if ends := time.Unix(s.CertificateExpires, 0).UTC(); s.Tls && ends.Sub(now) < RenewBefore {
-			verb := "ends"
+			verb := "expires"
 			if ends.Before(now) {
-				verb = "ended"
+				verb = "expired"
 			}
-			out = append(out, fmt.Sprintf("the certificate of node %s %s on %s: renew it with `holdfast certs create --nodes %s=HOST`", id, verb, ends.Format(time.DateOnly), id))
+			out = append(out, fmt.Sprintf("the certificate of node %s or its CA %s on %s: `holdfast certs show DIR` says which, and `holdfast certs create --renew` renews certificates",
+				id, verb, ends.Format(time.DateOnly)))
 		}
 	}
 	if len(optional) > 0 {
