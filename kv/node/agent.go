@@ -306,8 +306,9 @@ func (a *agent) applyResponse(now env.Instant, from env.NodeID, o *reportRespons
 	}
 	if a.refused = o.refused; len(o.table) > 0 {
 		// A table that cannot be decoded is from another version of the program. One of another
-		// cluster is from a node that was left over when a new cluster got the same name.
-		if t, err := placement.DecodeTable(o.table); err == nil && (a.table == nil || t.Cluster.ID() == a.table.Cluster.ID()) {
+		// cluster is from a node that was left over when a new cluster got the same name. The
+		// table of a removed node lacks the users (tableFor).
+		if t, err := placement.DecodeTable(o.table); err == nil && !removedIn(&t, from) && (a.table == nil || t.Cluster.ID() == a.table.Cluster.ID()) {
 			a.adopt(now, &t)
 		}
 	}

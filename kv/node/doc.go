@@ -67,4 +67,7 @@
 //	        suspect it, also quiescent ones.
 //	NODE-24 A node confirms a leader's round only for the replica that it has, and only while that
 //	        has no newer term. A read is held back for at most maxHold, and only before its round.
+//	NODE-30 A node that the table lists as removed gets no log entries, snapshots or secrets of
+//	        users, and its messages have no effect. It still learns of its removal. Only members
+//	        take part in transactions.
 package node

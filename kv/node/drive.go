@@ -281,7 +281,7 @@ func (a *agent) deliverReport(now env.Instant, from env.NodeID, r *report) bool 
 	if env.NodeID(r.body.Node) != from || from == a.node.cfg.ID {
 		return false
 	}
-	if a.isStranger(from) {
+	if a.isStranger(from) || a.isRemoved(from) {
 		r.body.Disclaim()
 	}
 	o := reportResponse{}
@@ -293,7 +293,7 @@ func (a *agent) deliverReport(now env.Instant, from env.NodeID, r *report) bool 
 		o.leader, o.address = env.NodeID(leader), address
 	}
 	if a.table != nil && a.table.Version > r.version {
-		o.table = a.encoded
+		o.table = a.tableFor(from)
 	}
 	a.node.host.Send(from, env.ChannelLog, appendReportResponse(nil, &o))
 	return true

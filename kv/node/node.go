@@ -162,6 +162,10 @@ func (n *Node) Receive(from env.NodeID, payload []byte) {
 	if n.stopped {
 		return
 	}
+	if !n.agent.accepts(from, payload) {
+		n.rejected++
+		return
+	}
 	ok := false
 	// Most messages are of the first two kinds. A decoded is too large to make one for each.
 	if isRaft(payload) {
@@ -280,7 +284,7 @@ func (n *Node) deliverTransfer(now env.Instant, from env.NodeID, d *decoded) boo
 
 // SendChunk implements replica.Node.
 func (n *Node) SendChunk(c *transfer.Chunk) {
-	if n.stopped {
+	if n.stopped || n.agent.isRemoved(env.NodeID(c.To.Node())) {
 		return
 	}
 	payload := append(make([]byte, 0, len(c.Data)+len(c.Mark.Config)+256), envelopeVersion, kindTransfer)
@@ -365,7 +369,7 @@ const lateBytes = 32 << 10
 
 // Send implements replica.Node.
 func (n *Node) Send(m *raft.Message) {
-	if n.stopped {
+	if n.stopped || n.agent.isRemoved(env.NodeID(m.To.Node())) {
 		return
 	}
 	size, to := 64, env.NodeID(m.To.Node())

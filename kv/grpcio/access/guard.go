@@ -15,6 +15,8 @@ var (
 	ErrNoList = errors.New("this node does not know the users of its cluster yet: try again, or use another node")
 	// ErrSecret: a token or password is not valid, or no longer.
 	ErrSecret = errors.New("the token or password is wrong, or was replaced or revoked: `holdfast access token` makes a new token")
+
+	errRemoved = errors.New("this node was removed from its cluster: connect to another node")
 )
 
 // Guard judges the callers of one node. It is safe for concurrent use.
@@ -72,6 +74,9 @@ func (g *Guard) Token(token string) (*Proof, error) {
 	if k == nil {
 		return nil, ErrNoList
 	}
+	if k.list.Withheld() {
+		return nil, errRemoved
+	}
 	hash := secure.HashToken(token)
 	if u := k.tokens[hash]; u != nil {
 		return proofOf(u, hash), nil
@@ -108,6 +113,8 @@ func (g *Guard) Permit(who *Proof) (Permit, error) {
 		return p, nil
 	}
 	switch u := k.list.Find(string(who.Role), who.Name); {
+	case k.list.Withheld() && (who.Role == secure.User || who.hash != ""):
+		return Permit{}, errRemoved
 	case who.hash != "" && !u.HasSecret(who.hash):
 		return Permit{}, ErrSecret
 	case u != nil && u.Revoked:

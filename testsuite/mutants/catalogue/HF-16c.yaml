@@ -6,5 +6,5 @@ directed:
   run: TestStrangersLeadNoPartitions
 edits:
   - file: kv/node/drive.go
-    old: "	if a.isStranger(from) {"
-    new: "	if from == 0 {"
+    old: "	if a.isStranger(from) || a.isRemoved(from) {"
+    new: "	if a.isRemoved(from) {"

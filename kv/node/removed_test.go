@@ -1,0 +1,136 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/kv/transfer"
+	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+const (
+	memberNode  env.NodeID = 2
+	removedNode env.NodeID = 3
+	unknownNode env.NodeID = 9
+)
+
+// withRemovedNode is node 1 of a cluster that has users, a second member and a removed node.
+func withRemovedNode(t *testing.T) *rig {
+	r := formed(t, 1)
+	r.learn(3, func(s *placement.State) {
+		s.Nodes[2].State = placement.Removed
+		s.UsersVersion, s.Users = s.Version, &users.List{Key: strings.Repeat("k", users.KeyBytes), Restricted: true, Users: []users.User{
+			{Role: users.RoleOperator, Name: "gone", Revoked: true},
+			{
+				Role: users.RoleUser, Name: "app", Grants: users.Everything(),
+				Tokens: []string{strings.Repeat("t", users.TokenBytes)}, Password: strings.Repeat("p", users.PasswordBytes),
+			},
+		}}
+	})
+	r.settle()
+	return r
+}
+
+// tableSentTo has a node report, and returns the table in the response.
+func (r *rig) tableSentTo(id env.NodeID) []byte {
+	r.sent = nil
+	r.n.Receive(id, appendReport(nil, &report{body: placement.Report{Node: uint64(id), Store: 1000 + uint64(id), Address: "there"}}))
+	d, err := decode(r.sent[len(r.sent)-1].payload)
+	require.NoError(r.t, err)
+	require.EqualValues(r.t, kindReportResponse, d.kind)
+	return d.response.table
+}
+
+// Goal: NODE-30, only members get the secrets in the table, and a removed node still learns of its
+// removal.
+func TestOnlyMembersGetTheUsers(t *testing.T) {
+	r := withRemovedNode(t)
+	require.Equal(t, r.n.agent.encoded, r.tableSentTo(memberNode))
+	require.Empty(t, r.tableSentTo(unknownNode))
+	encoded := r.tableSentTo(removedNode)
+	for _, secret := range []string{"kkkk", "tttt", "pppp", "app"} {
+		require.NotContains(t, string(encoded), secret)
+	}
+	table, err := placement.DecodeTable(encoded)
+	require.NoError(t, err)
+	require.True(t, removedIn(&table, removedNode))
+	require.True(t, table.Users.Restricted, "users have no access to what is left on it")
+	require.True(t, table.Users.Find(users.RoleOperator, "gone").Revoked)
+
+	// A member that has not heard of the removal does not take that table for the real one.
+	behind := formed(t, 1)
+	before := behind.n.Table()
+	behind.n.Receive(removedNode, appendReportResponse(nil, &reportResponse{table: encoded}))
+	require.Same(t, before, behind.n.Table())
+}
+
+// Goal: NODE-30, messages of a removed node have no effect. Method: each payload is accepted from a
+// member, so it is the sender that makes the difference.
+func TestMessagesOfRemovedNodesAreDropped(t *testing.T) {
+	finished := []byte{envelopeVersion, kindTxn, 4, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+	payloads := func(from env.NodeID) map[string][]byte {
+		id := raft.MakeReplicaID(uint64(from), 0)
+		return map[string][]byte{
+			"raft":     appendRaft(nil, &raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: id, To: 1, Term: 99}),
+			"hash":     appendHash(nil, hashReport{group: 1, from: id, index: 1}),
+			"rejoin":   appendRejoin(nil, rejoin{group: placement.MetaGroup, node: from, store: 7}),
+			"transfer": transfer.AppendAck([]byte{envelopeVersion, kindTransfer}, &transfer.Ack{Group: 1, From: id, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Refused, Reason: 1}),
+			"alive":    appendAlive(nil, 1),
+			"response": appendReportResponse(nil, &reportResponse{leader: from}),
+			"level":    appendLevelAsk(nil, 0),
+			"txn":      finished,
+			"question": appendRounds(nil, kindReadQuestion, nil),
+			"answer":   appendRounds(nil, kindReadAnswer, nil),
+		}
+	}
+	r := withRemovedNode(t)
+	dropped := func(from env.NodeID, payload []byte) bool {
+		before := r.n.rejected
+		r.n.Receive(from, payload)
+		return r.n.rejected > before
+	}
+	r.sent = nil
+	for kind, payload := range payloads(removedNode) {
+		require.True(t, dropped(removedNode, payload), kind)
+	}
+	require.Empty(t, r.sent)
+	require.Equal(t, raft.Leader, r.n.Replica(1).Raft().Role())
+	require.True(t, dropped(unknownNode, finished))
+	for kind, payload := range payloads(memberNode) {
+		require.False(t, dropped(memberNode, payload), kind)
+	}
+}
+
+// Goal: NODE-30, a removed node gets neither log entries nor snapshots, also while a configuration
+// still has its replica.
+func TestRemovedNodesGetNoData(t *testing.T) {
+	r := withRemovedNode(t)
+	for to, want := range map[env.NodeID]int{memberNode: 2, removedNode: 0} {
+		r.sent = nil
+		id := raft.MakeReplicaID(uint64(to), 1)
+		r.n.Send(&raft.Message{Type: raft.MsgAppend, Group: 1, From: 1, To: id, Term: 1})
+		r.n.SendChunk(&transfer.Chunk{Kind: transfer.Data, Group: 1, From: 1, To: id, Mark: raft.Mark{Index: 9}, Try: 1, Data: []byte("d")})
+		require.Len(t, r.sent, want)
+	}
+}
+
+// Goal: NODE-30, a removed node cannot make the driver believe that replicas are gone. Method: it
+// claims to lead a partition that consists of itself.
+func TestRemovedNodesLeadNoPartitions(t *testing.T) {
+	r := withRemovedNode(t)
+	id := uint64(raft.MakeReplicaID(uint64(removedNode), 1))
+	r.n.Receive(removedNode, appendReport(nil, &report{body: placement.Report{Node: uint64(removedNode), Store: 1003, Address: "there", Replicas: []placement.ReplicaReport{{
+		Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
+		Members: []placement.MemberReport{{Replica: id, Store: 1003, Voter: true}},
+	}}}}))
+	r.pass(3 * time.Second)
+	require.NotNil(t, r.n.Replica(1))
+	require.False(t, slices.ContainsFunc(r.n.Driver().Leaders(), func(l placement.LeaderHint) bool { return l.Node == uint64(removedNode) }))
+}
