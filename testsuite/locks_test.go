@@ -88,3 +88,12 @@ func TestClientThatNeverGetsALockIsStalled(t *testing.T) {
 	require.Equal(t, verdict.Stalled, v.Outcome, "%v", v.Reasons)
 	require.Contains(t, v.Reasons[0], "did not get the lock")
 }
+
+// Goal: clients that only try a lock get it when it is free, and never share it (CORE-24).
+func TestClientsThatTryALockNeverShareIt(t *testing.T) {
+	p := withLocks(3, plan.ClientLock{Name: "a", TTL: time.Second, Hold: 200 * time.Millisecond, Pause: 50 * time.Millisecond, Try: true})
+	p.HealAt = 8 * time.Second
+	v := runLocks(t, p)
+	require.Greater(t, v.Evidence.Count("locks taken"), int64(10))
+	require.Zero(t, v.Evidence.Count("locks lost"))
+}

@@ -40,7 +40,8 @@
 // Watch returns the changes of keys as they happen, and WatchMap keeps their present values.
 //
 // Increment adds to a number. PutWithTTL stores a key for a time, and a Lease keeps keys for as
-// long as the client lives. Lock waits for a lock or an office; see there what a lock cannot do.
+// long as the client lives. Lock waits for a distributed lock or an election, and TryLock does not
+// wait; the type Lock describes what a lock cannot do.
 //
 // Without Config.TLSDir connections are unencrypted and unauthenticated: use them only on trusted
 // networks.

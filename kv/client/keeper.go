@@ -24,7 +24,7 @@ type keeper struct {
 	held context.Context
 	lose context.CancelFunc
 
-	// mu is for what the core has.
+	// mu guards kept.
 	mu   sync.Mutex
 	kept kept
 	// changed tells the keeper that something was done to it, and turned that the keeper passed on

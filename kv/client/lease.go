@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// ErrLeaseLost: a lease has ended, because it was not renewed in time or was closed.
+// ErrLeaseLost means that a lease has ended: it was not renewed in time, or was closed or revoked.
 var ErrLeaseLost = core.ErrLeaseLost
 
 // Lease keeps keys for as long as this client renews it. If the client dies, or cannot reach the

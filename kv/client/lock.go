@@ -11,97 +11,207 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// Lock is a lock that this client holds, or the office that it was elected to.
+var (
+	// ErrLocked means that another client holds the lock, or is ahead in its queue.
+	ErrLocked = core.ErrLocked
+	// ErrLockKeyLost means that the key of a held lock was deleted or overwritten. Revoking the
+	// holder's lease deletes the key, too.
+	ErrLockKeyLost = core.ErrLockKeyLost
+)
+
+// Lock is a distributed lock that this client holds, or the leadership that it won in an election.
 //
-// A holder that pauses, or cannot reach the cluster, for longer than the TTL loses the lock, and
-// Lost tells it. It may learn that late: so whatever it changes elsewhere should refuse tokens that
-// are lower than one it has seen. Inside the cluster, Guard does that.
+// The holder loses the lock if it pauses or cannot reach the cluster for longer than the TTL, if
+// its lease is revoked, or if its key is deleted or overwritten. Lost reports that, but possibly
+// late, so other systems that the holder writes to should reject tokens lower than the highest one
+// they have seen. Inside the cluster, Guard does that.
 type Lock struct {
 	*keeper
 	core *core.Lock
 }
 
-// LockOptions are those of a lock.
+// LockOptions configure Lock and TryLock.
 type LockOptions struct {
 	// TTL is how long the lock outlives a holder that died; 0 means 10 s.
 	TTL time.Duration
 	// Value is what Holder shows of this client.
 	Value []byte
+	// OnRetry, if set, is called with the reason whenever the client could not join the queue, or
+	// lost its place in it, and is about to try again. It runs in the goroutine that waits.
+	OnRetry func(error)
 }
 
-const defaultLockTTL = 10 * time.Second
+const (
+	defaultLockTTL = 10 * time.Second
+	// minRequeuePause and maxRequeuePause bound the pause between attempts to join a queue.
+	minRequeuePause, maxRequeuePause = 50 * time.Millisecond, time.Second
+)
 
-// Lock waits for the lock with a name, and returns it. Clients get it in the order in which they
-// came. It waits until ctx ends, also beyond Config.RequestTimeout.
+// Lock waits for the named lock and returns it. Clients get the lock in the order of their arrival.
+//
+// Lock waits until ctx ends, also beyond Config.RequestTimeout and through outages of any length. A
+// client whose lease expires or whose key is removed meanwhile joins the end of the queue again. If
+// ctx ends while another client is ahead, the error wraps ErrLocked as well as the context's error.
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
-	l, err := c.lock(ctx, name, o)
-	if ended := ctx.Err(); ended != nil && err != nil && !errors.Is(err, ended) {
-		err = fmt.Errorf("%w: %w", ended, err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("lock %q: %w", name, err)
-	}
-	return l, nil
+	return c.acquire(ctx, name, o, false)
 }
 
-var errNoName = errors.New("client: the name of a lock is empty")
+// TryLock is like Lock, but returns ErrLocked instead of waiting if another client holds the lock
+// or is waiting for it. If ctx has no deadline, Config.RequestTimeout applies.
+func (c *Client) TryLock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
+	if _, bounded := ctx.Deadline(); !bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = c.withRequestTimeout(ctx)
+		defer cancel()
+	}
+	return c.acquire(ctx, name, o, true)
+}
 
-func (c *Client) lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
+func (c *Client) withRequestTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.cfg.RequestTimeout < 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, c.cfg.RequestTimeout)
+}
+
+var errNoName = &Error{Outcome: Failed, Op: "lock", Cause: errors.New("the name of a lock must not be empty"), reason: core.ReasonInvalid}
+
+// acquire joins the queue of a lock as often as it takes to get the lock.
+func (c *Client) acquire(ctx context.Context, name string, o LockOptions, try bool) (*Lock, error) {
 	if name == "" {
 		return nil, errNoName
 	}
-	lease, err := c.leaseSpec(cmp.Or(o.TTL, defaultLockTTL))
-	if err != nil {
-		return nil, err
+	a := &acquisition{client: c, options: o, spec: core.LockSpec{Name: name, Value: bytes.Clone(o.Value), Try: try}}
+	err := a.run(ctx)
+	if err == nil {
+		return a.lock, nil
 	}
-	res, err := c.Do(ctx, Op{Kind: core.Watch, Watch: &core.WatchOp{Partition: -1}}) // returns the layout
-	if err != nil {
-		return nil, err
+	if ended := ctx.Err(); ended != nil && !errors.Is(err, ended) {
+		err = fmt.Errorf("%w: %w", ended, err)
 	}
-	m := core.NewLock(core.LockSpec{Name: name, Value: bytes.Clone(o.Value), Lease: lease, Layout: res.Watched.Layout})
-	l := &Lock{c.keep(m), m}
-	if err := l.wait(ctx); err != nil {
-		// What fails here ends with the lease.
+	if a.lock != nil {
+		// If this fails, the key expires with the lease.
 		leave, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = l.Unlock(leave)
-		return nil, err
+		_ = a.lock.Unlock(leave)
 	}
-	return l, nil
+	return nil, fmt.Errorf("lock %q: %w", name, err)
+}
+
+// acquisition is one call of Lock or TryLock.
+type acquisition struct {
+	client  *Client
+	options LockOptions
+	spec    core.LockSpec
+	// lock is the latest attempt, whose key may be in the queue.
+	lock *Lock
+}
+
+// run makes attempts until one succeeds, one fails permanently, or ctx ends.
+func (a *acquisition) run(ctx context.Context) error {
+	var previous error
+	for pause := minRequeuePause; ; pause = min(2*pause, maxRequeuePause) {
+		err := a.attempt(ctx)
+		switch {
+		case err == nil || errors.Is(err, ErrLocked):
+			return err
+		case ctx.Err() != nil:
+			return cmp.Or(previous, err) // the last attempt was only cut short
+		case !core.CanRequeue(err):
+			return err
+		}
+		if previous = err; a.options.OnRetry != nil {
+			a.options.OnRetry(err)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// attempt joins the queue with a new lease, and waits until the lock is held or the place is lost.
+func (a *acquisition) attempt(ctx context.Context) (err error) {
+	c := a.client
+	if a.spec.Lease, err = c.leaseSpec(cmp.Or(a.options.TTL, defaultLockTTL)); err != nil {
+		return err
+	}
+	request, cancel := c.withRequestTimeout(ctx)
+	defer cancel()
+	// Leases do not age while a partition has no leader, so the previous attempt's key has probably
+	// survived an outage. It would block the queue for another TTL.
+	if a.lock != nil {
+		if err := a.lock.Unlock(request); err != nil {
+			return err
+		}
+		a.lock = nil
+	}
+	res, err := c.Do(request, Op{Kind: core.Watch, Watch: &core.WatchOp{Partition: -1}}) // returns the layout
+	if err != nil {
+		return err
+	}
+	a.spec.Layout = res.Watched.Layout
+	m := core.NewLock(a.spec)
+	a.lock = &Lock{c.keep(m), m}
+	return a.lock.wait(ctx)
 }
 
 // wait waits until the client holds the lock, or cannot get it.
 func (l *Lock) wait(ctx context.Context) error {
-	for {
+	for blocked := false; ; {
+		// The keeper stops after the core has ended, so the order of these two reads matters.
+		stopped := l.held.Err() != nil
 		l.mu.Lock()
 		now := l.client.now()
-		held, ended, err := l.core.Held(now), l.core.Ended(now), l.core.Err()
+		held, ended := l.core.Held(now), l.core.Ended(now)
+		blocked = blocked || l.core.Blocked()
 		l.mu.Unlock()
 		switch {
+		case ended || stopped:
+			return l.Err()
 		case held:
 			return nil
-		case ended:
-			if failed := (*core.Error)(nil); errors.As(err, &failed) {
-				return l.client.errorOf(failed, nil)
-			}
-			return err
-		case l.held.Err() != nil:
-			return ErrClosed
+		case ctx.Err() != nil && blocked:
+			return ErrLocked
+		case ctx.Err() != nil:
+			return ctx.Err()
 		}
 		select {
 		case <-l.turned:
 		case <-l.held.Done():
 		case <-ctx.Done():
-			return ctx.Err()
 		}
 	}
+}
+
+// Err returns why the lock was lost: ErrLeaseLost, ErrLockKeyLost, ErrClosed or ErrWrongCluster. It
+// is nil while the lock is held, and if Unlock came first.
+func (l *Lock) Err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.core.Ended(l.client.now()) && l.held.Err() != nil {
+		return ErrClosed
+	}
+	if failed, ok := errors.AsType[*core.Error](l.core.Err()); ok {
+		return l.client.errorOf(failed, nil)
+	}
+	return l.core.Err()
+}
+
+// ValidUntil returns when the lock is lost unless its lease is renewed first. Each renewal moves
+// that time forward. Work that needs time to stop should begin to stop early enough before it.
+func (l *Lock) ValidUntil() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.client.start.Add(time.Duration(l.core.ValidUntil() - 1))
 }
 
 // Token is the fencing token: each holder of a lock has a higher one than all before it, also in a
 // restored cluster.
 func (l *Lock) Token() uint64 { return l.core.Token() }
 
-// Lost is closed when the lock is lost, or may be.
+// Lost is closed when the lock is lost or may be, and by Unlock. Err returns the reason.
 func (l *Lock) Lost() <-chan struct{} { return l.held.Done() }
 
 // Guard returns an item that lets a batch or a transaction (Tx.Require) fail unless this client
@@ -109,7 +219,8 @@ func (l *Lock) Lost() <-chan struct{} { return l.held.Done() }
 // cluster with key tags, those with the tag {name}.
 func (l *Lock) Guard() Item { return l.core.Guard() }
 
-// Unlock gives the lock to the next client. After an error it passes on when the TTL is over.
+// Unlock gives the lock to the next client. After an error the lock passes on when its TTL is over.
+// Call Unlock for a lost lock too, once the work has stopped: its key may still block the queue.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.mu.Lock()
 	op, needed := l.core.Leave()
@@ -134,7 +245,7 @@ func (c *Client) Holder(ctx context.Context, name string) (value []byte, token u
 			return nil, 0, err
 		}
 		for _, p := range res.Pairs {
-			if token == 0 || p.Version < token {
+			if core.InQueue(queue, p.Key) && (token == 0 || p.Version < token) {
 				_, value, _ = bytes.Cut(p.Value, []byte(" "))
 				token = p.Version
 			}

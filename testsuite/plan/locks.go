@@ -21,6 +21,8 @@ type ClientLock struct {
 	Pause time.Duration `json:"pause"`
 	// GiveUp is how long it waits for the lock at most; 0: for as long as it takes.
 	GiveUp time.Duration `json:"give_up,omitempty"`
+	// Try makes it give up at once if another client is ahead, except in its last attempt.
+	Try bool `json:"try,omitempty"`
 	// WriteEvery is the time between two guarded writes while it holds the lock; 0: none.
 	WriteEvery time.Duration `json:"write_every,omitempty"`
 	// StopEvery is after how many renewals of the lock it stops for about a TTL, before it can take
@@ -107,6 +109,7 @@ func (p *Plan) drawLocks(s *rand.Rand) {
 		if s.IntN(2) == 0 {
 			l.At = between(s, 0, p.HealAt)
 		}
+		l.Try = l.GiveUp > ttl*2/3 // a third of the clients that give up
 		p.ClientLocks = append(p.ClientLocks, l)
 	}
 	p.schedule(s, pick(s, 300*ms, time.Second, 3*time.Second), p.HealAt/4, p.HealAt, func(f *Fault) bool {

@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -230,7 +231,7 @@ func (l *lockClient) want() {
 	}
 	l.wanted = &wantedLock{lock: core.NewLock(core.LockSpec{
 		Name: l.Name, Layout: *l.layout, Value: strconv.AppendInt(nil, int64(l.number), 10),
-		Lease: l.leaseSpec(l.random.Uint64() | 1<<63),
+		Lease: l.leaseSpec(l.random.Uint64() | 1<<63), Try: l.Try && !l.final,
 	})}
 	if l.GiveUp > 0 {
 		l.after(l.GiveUp, func() {
@@ -259,7 +260,7 @@ func (l *lockClient) look() {
 	since := now.Sub(w.renewed)
 	switch {
 	case w.lock.Ended(now):
-		if err := w.lock.Err(); err != core.ErrLeaseLost {
+		if err := w.lock.Err(); !errors.Is(err, core.ErrLeaseLost) && !errors.Is(err, core.ErrLockKeyLost) {
 			if l.last = "it failed: " + err.Error(); l.final && strings.Contains(l.last, "holdfast cluster upgrade") {
 				l.end() // there are no locks in this cluster
 			}

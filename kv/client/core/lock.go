@@ -20,10 +20,20 @@ type LockSpec struct {
 	Lease LeaseSpec
 	// Layout is that of the cluster.
 	Layout Layout
+	// Try makes the lock end with ErrLocked instead of waiting for another client.
+	Try bool
 }
 
-// ErrLeaseLost: a lease has ended, because it was not renewed in time or was closed.
-var ErrLeaseLost = errors.New("the lease has ended")
+var (
+	// ErrLeaseLost means that a lease has ended: it was not renewed in time, or was closed or
+	// revoked.
+	ErrLeaseLost = errors.New("the lease has ended")
+	// ErrLockKeyLost means that the client's key in the queue of a lock was deleted or overwritten.
+	// Revoking the client's lease deletes the key, too.
+	ErrLockKeyLost = errors.New("the lock's key was deleted or overwritten")
+	// ErrLocked means that another client holds the lock, or is ahead in its queue.
+	ErrLocked = errors.New("the lock is held by another client")
+)
 
 // Lock waits for a lock, and holds it (CORE-24). It returns operations for a Core and takes their
 // results. It is single-threaded and deterministic, like Core.
@@ -49,9 +59,10 @@ type Lock struct {
 	cursor []byte
 	self   bool
 	before Pair
-	// watcher watches the place before it. abandoned: the lease of that place does not exist.
-	// restored: so it was with the last one, as with all places that a restored cluster begins with.
-	watcher             *Watcher
+	// watch follows the client's own key and, while it waits, the previous client's key.
+	watch *lockWatch
+	// abandoned is set if the previous client's lease does not exist. restored is set if the lease
+	// of the client that was removed last was missing too, as all leases are after a restore.
 	abandoned, restored bool
 	err                 error
 }
@@ -65,6 +76,7 @@ const (
 	lockReads
 	// lockWaits waits until the place before it is gone.
 	lockWaits
+	// lockHeld checks that the client's key is still there.
 	lockHeld
 	lockEnded
 )
@@ -75,6 +87,9 @@ const (
 	lockPatience = 2
 	// lockRetry is the pause before a failed operation is repeated.
 	lockRetry = 100 * time.Millisecond
+	// lockFirstCheck is when a new holder starts to check its key, so that a lock that is held only
+	// briefly costs no further requests.
+	lockFirstCheck = 100 * time.Millisecond
 )
 
 // lockCall is the tag of an operation of a lock.
@@ -95,6 +110,13 @@ func NewLock(spec LockSpec) *Lock {
 // QueueOf returns the prefix of the keys of all who want a lock. They are in its partition (Op.Key
 // of a scan).
 func QueueOf(name string) []byte { return fmt.Appendf(nil, "lock/{%s}/", name) }
+
+// InQueue reports whether a key belongs to the queue with the given prefix. The prefix alone does
+// not decide that: the keys of the lock "a}/b" also begin with the prefix of the lock "a".
+func InQueue(queue, key []byte) bool {
+	member, found := bytes.CutPrefix(key, queue)
+	return found && !bytes.Contains(member, []byte("}/"))
+}
 
 func (l *Lock) place(member string) []byte {
 	return l.spec.Layout.Near(append(bytes.Clone(l.queue), member...), l.queue)
@@ -125,8 +147,25 @@ func (l *Lock) Ended(now env.Instant) bool {
 	return l.phase == lockEnded
 }
 
-// Err is why the lock has ended: an *Error or ErrLeaseLost, or nil after Leave.
+// Err is why the lock has ended: an *Error, ErrLeaseLost, ErrLockKeyLost or ErrLocked. It is nil if
+// the client left first.
 func (l *Lock) Err() error { return l.err }
+
+// Blocked reports whether the client has found another client ahead of it in the queue.
+func (l *Lock) Blocked() bool { return l.phase == lockWaits }
+
+// ValidUntil is when the lock ends unless its lease is renewed. The cluster does not expire the
+// lease before then.
+func (l *Lock) ValidUntil() env.Instant { return l.lease.end() }
+
+// CanRequeue reports whether a client whose wait for a lock ended with err should join the queue
+// again, with a new Lock and lease. That is the case after an outage, or if its key was removed.
+func CanRequeue(err error) bool {
+	if failed, ok := errors.AsType[*Error](err); ok {
+		return !failed.lasting()
+	}
+	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLockKeyLost)
+}
 
 // Token is the fencing token. Each holder has a higher one than all before it.
 func (l *Lock) Token() uint64 { return l.token }
@@ -136,7 +175,7 @@ func (l *Lock) Guard() Item { return Item{Kind: RequireVersion, Key: l.key, Expe
 
 // Deadline is when to call Ops again, at the latest.
 func (l *Lock) Deadline() env.Instant {
-	if l.busy || l.phase >= lockHeld {
+	if l.busy || l.phase == lockEnded {
 		return l.lease.Deadline()
 	}
 	return min(l.next, l.lease.Deadline())
@@ -148,14 +187,17 @@ func (l *Lock) Ops(now env.Instant) []Op {
 		return nil
 	}
 	ops := l.lease.Ops(now)
-	if l.phase < lockHeld && !l.busy && now >= l.next {
+	if !l.busy && now >= l.next {
+		if l.phase == lockHeld && l.watch == nil {
+			l.watch = newLockWatch(l.key, l.token, nil)
+		}
 		l.busy = true
 		op := l.nextOp(now)
 		op.Tag = &lockCall{step: l.step, tag: op.Tag}
 		ops = append(ops, op)
 	}
-	if l.phase == lockWaits {
-		for _, op := range l.watcher.Ops() {
+	if l.watch != nil {
+		for _, op := range l.watch.Ops() {
 			op.Tag = &lockCall{step: l.step, watches: true, tag: op.Tag}
 			ops = append(ops, op)
 		}
@@ -174,6 +216,9 @@ func (l *Lock) nextOp(now env.Instant) Op {
 		return op
 	case l.phase == lockReads:
 		return Op{Kind: Scan, Prefix: l.queue, Key: l.queue, Cursor: l.cursor}
+	case l.phase == lockHeld:
+		// The watch is quicker, but it may be waiting on a node that was cut off.
+		return Op{Kind: Get, Key: l.key}
 	case l.abandoned:
 		return Op{Kind: Batch, Items: []Item{
 			{Kind: RequireVersion, Key: l.before.Key, ExpectVersion: l.before.Version}, {Kind: Erase, Key: l.before.Key},
@@ -204,7 +249,10 @@ func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 		l.lease.Done(now, c.tag, r, err)
 	}
 	switch {
-	case c.step != l.step || l.Ended(now):
+	case c.step != l.step:
+	case l.phase == lockJoins && r != nil && r.ConditionFailed:
+		l.fail(fmt.Errorf("%w: the cluster did not grant it (%s)", ErrLeaseLost, r.Message))
+	case l.Ended(now):
 	case r == nil:
 		l.failed(now, c, err)
 	case c.watches:
@@ -218,6 +266,9 @@ func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 // failed decides what to do after an operation that did not end OK.
 func (l *Lock) failed(now env.Instant, c *lockCall, err *Error) {
 	switch {
+	case l.phase == lockHeld && err.Reason != ReasonWrongCluster:
+		// A failed check says nothing about the key. If the failure lasts, the lease ends.
+		l.enter(lockHeld, now.Add(l.checkInterval()))
 	case l.phase == lockJoins || err.lasting():
 		l.placed = l.placed && (l.phase != lockJoins || err.Outcome != Failed)
 		l.fail(err)
@@ -240,20 +291,29 @@ func (e *Error) lasting() bool {
 // took takes the result of the phase's operation.
 func (l *Lock) took(now env.Instant, r *Result) {
 	switch {
-	case l.phase == lockJoins && r.ConditionFailed:
-		l.fail(ErrLeaseLost)
 	case l.phase == lockJoins:
 		l.token = r.Items[1].Version
 		l.enter(lockReads, now)
 	case l.phase == lockReads:
 		l.read(now, r)
+	case l.phase == lockHeld && (!r.Found || r.Version != l.token):
+		l.fail(ErrLockKeyLost)
+	case l.phase == lockHeld:
+		l.next = now.Add(l.checkInterval())
 	case !l.abandoned && r.ConditionFailed:
 		l.abandoned, l.restored = true, true
+	case l.spec.Try && l.abandoned:
+		l.enter(lockReads, now)
+	case l.spec.Try:
+		l.fail(ErrLocked)
 	default:
 		l.restored = l.restored && l.abandoned
 		l.wait(now)
 	}
 }
+
+// checkInterval is how often a holder reads its key.
+func (l *Lock) checkInterval() time.Duration { return l.spec.Lease.TTL / renewals }
 
 // wait gives the place before it some time.
 func (l *Lock) wait(now env.Instant) {
@@ -265,6 +325,9 @@ func (l *Lock) wait(now env.Instant) {
 // were taken before, and never come back.
 func (l *Lock) read(now env.Instant, r *Result) {
 	for _, p := range r.Pairs {
+		if !InQueue(l.queue, p.Key) {
+			continue
+		}
 		l.self = l.self || p.Version == l.token
 		if p.Version < l.token && p.Version > l.before.Version {
 			l.before = p
@@ -273,40 +336,38 @@ func (l *Lock) read(now env.Instant, r *Result) {
 	switch l.cursor = r.Cursor; {
 	case l.cursor != nil:
 	case !l.self:
-		l.fail(ErrLeaseLost)
+		l.fail(ErrLockKeyLost)
 	case l.before.Version == 0:
-		l.enter(lockHeld, env.Never)
+		l.enter(lockHeld, now.Add(lockFirstCheck))
 	default:
 		l.enter(lockWaits, now)
-		if l.wait(now); l.restored {
+		if l.wait(now); l.restored || l.spec.Try {
 			l.next = now
 		}
-		l.watcher = NewWatcher(WatchSpec{Keys: [][]byte{l.before.Key}, State: true})
+		if !l.spec.Try {
+			l.watch = newLockWatch(l.key, l.token, l.before.Key)
+		}
 	}
 }
 
-// watched takes the result of an operation of the watcher. When the place is gone, the client reads
-// the queue again: somebody before it may still be there, and its own place may not.
+// watched takes the result of an operation of the watch. When the previous client's key is gone,
+// the client reads the queue again, because other clients may still be ahead of it.
 func (l *Lock) watched(now env.Instant, tag any, r *Result) {
-	if err := l.watcher.Done(tag, r); err != nil {
+	switch err := l.watch.update(tag, r); {
+	case err != nil:
 		l.fail(err)
-		return
-	}
-	events, _ := l.watcher.Take()
-	there := len(events) == 0
-	for i := range events {
-		if e := &events[i]; e.Kind != EventSynced {
-			there = e.Kind == EventPut && e.Version == l.before.Version
-		}
-	}
-	if !there {
+	case l.watch.previousGone:
 		l.enter(lockReads, now)
+	default:
+		// Overwriting a key moves it to the end of the queue, but its owner may still be working.
+		// The client keeps waiting until the owner removes the key, or the owner's lease ends.
+		l.before.Version = max(l.before.Version, l.watch.previousVersion)
 	}
 }
 
 // enter begins a phase. Its first operation is due at a time.
 func (l *Lock) enter(phase lockPhase, next env.Instant) {
-	l.phase, l.next, l.busy = phase, next, false
+	l.phase, l.next, l.busy, l.watch = phase, next, false, nil
 	l.step++
 	if phase == lockReads {
 		l.cursor, l.self, l.before = nil, false, Pair{}

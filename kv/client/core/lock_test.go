@@ -18,13 +18,23 @@ type queueTest struct {
 }
 
 // newQueueTest has a client whose place has version 5.
-func newQueueTest(t *testing.T) *queueTest {
+func newQueueTest(t *testing.T) *queueTest { return joinQueue(t, false) }
+
+func joinQueue(t *testing.T, try bool) *queueTest {
 	layout := Layout{&table{}}
-	q := &queueTest{t: t, now: 1, l: NewLock(LockSpec{Name: "job", Layout: layout, Lease: LeaseSpec{ID: testLease, TTL: testTTL}})}
+	q := &queueTest{t: t, now: 1, l: NewLock(LockSpec{Name: "job", Layout: layout, Try: try, Lease: LeaseSpec{ID: testLease, TTL: testTTL}})}
 	join := q.op(Batch)
 	require.Equal(t, PutIfAbsent, join.Items[1].Kind)
 	q.done(join, &Result{Items: []ItemResult{{}, {Version: 5}}})
 	return q
+}
+
+// key returns the key of the place that was taken at a version.
+func (q *queueTest) key(version uint64) []byte {
+	if version == 5 {
+		return q.l.key
+	}
+	return fmt.Append(nil, "lock/{job}/", version)
 }
 
 // op returns the next operation, which is of a kind.
@@ -43,7 +53,7 @@ func (q *queueTest) queue(versions ...uint64) {
 	q.t.Helper()
 	r := &Result{}
 	for _, v := range versions {
-		r.Pairs = append(r.Pairs, Pair{Key: fmt.Append(nil, "place ", v), Version: v, Value: fmt.Appendf(nil, "%016x ", 1<<63|v)})
+		r.Pairs = append(r.Pairs, Pair{Key: q.key(v), Version: v, Value: fmt.Appendf(nil, "%016x ", 1<<63|v)})
 	}
 	q.done(q.op(Scan), r)
 }
@@ -54,15 +64,21 @@ func (q *queueTest) watch(version uint64) {
 	q.done(q.op(Watch), &Result{Watched: &Watched{Layout: q.l.spec.Layout}})
 	q.done(q.op(Watch), &Result{Watched: &Watched{}, Index: 10})
 	read := q.op(Batch)
-	require.Equal(q.t, fmt.Sprint("place ", version), string(read.Items[0].Key))
-	q.done(read, &Result{Index: 10, Items: []ItemResult{{Found: true, Version: version}}})
+	require.Equal(q.t, []Item{{Kind: Get, Key: q.key(version)}, {Kind: Get, Key: q.l.key}}, read.Items)
+	q.done(read, &Result{Index: 10, Items: []ItemResult{{Found: true, Version: version}, {Found: true, Version: 5}}})
 }
 
 // erased tells the watcher that a place is gone.
 func (q *queueTest) erased(version uint64) {
 	q.t.Helper()
-	gone := &kvpb.Change{Key: fmt.Append(nil, "place ", version), Index: 11, Version: 11, Erased: true}
-	q.done(q.op(Watch), &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{gone}}})
+	q.changed(q.key(version), 11, true)
+}
+
+// changed tells the watcher that a key was overwritten or deleted.
+func (q *queueTest) changed(key []byte, index uint64, deleted bool) {
+	q.t.Helper()
+	change := &kvpb.Change{Key: key, Index: index, Version: index, Erased: deleted}
+	q.done(q.op(Watch), &Result{Index: index, Watched: &Watched{Changes: []*kvpb.Change{change}}})
 }
 
 // Goal: CORE-24, a client waits for the place before its own, and reads the queue again when that
@@ -88,7 +104,7 @@ func TestClientsWithoutAPlaceGetNoLock(t *testing.T) {
 	q := newQueueTest(t)
 	q.queue(8)
 	require.True(t, q.l.Ended(q.now))
-	require.ErrorIs(t, q.l.Err(), ErrLeaseLost)
+	require.ErrorIs(t, q.l.Err(), ErrLockKeyLost)
 }
 
 // Goal: CORE-24, only places without a lease are removed. Method: one whose lease exists, and then
@@ -122,9 +138,9 @@ func TestOnlyAbandonedPlacesAreRemoved(t *testing.T) {
 	renew()
 	q.done(check(), &Result{ConditionFailed: true})
 	remove := q.op(Batch)
-	require.Equal(t, []Item{{Kind: RequireVersion, Key: []byte("place 3"), ExpectVersion: 3}, {Kind: Erase, Key: []byte("place 3")}}, remove.Items)
+	require.Equal(t, []Item{{Kind: RequireVersion, Key: q.key(3), ExpectVersion: 3}, {Kind: Erase, Key: q.key(3)}}, remove.Items)
 	q.done(remove, &Result{})
-	q.done(changes, &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{{Key: []byte("place 3"), Index: 11, Version: 11, Erased: true}}}})
+	q.done(changes, &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{{Key: q.key(3), Index: 11, Version: 11, Erased: true}}}})
 	q.queue(5)
 	require.True(t, q.l.Held(q.now))
 }
@@ -139,7 +155,7 @@ func TestPlacesOfARestoredClusterAreRemovedTogether(t *testing.T) {
 	ops := q.l.Ops(q.now)
 	q.done(ops[0], &Result{ConditionFailed: true})
 	q.done(q.op(Batch), &Result{})
-	gone := &kvpb.Change{Key: []byte("place 3"), Index: 11, Version: 11, Erased: true}
+	gone := &kvpb.Change{Key: q.key(3), Index: 11, Version: 11, Erased: true}
 	q.done(ops[1], &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{gone}}})
 	q.queue(2, 5)
 	require.Equal(t, uint64(1<<63|2), q.l.Ops(q.now)[0].Items[0].Lease)

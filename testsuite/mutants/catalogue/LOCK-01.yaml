@@ -6,8 +6,8 @@ oracles: [locks]
 edits:
   - file: kv/client/core/lock.go
     old: |2
-      	if !there {
+      	case l.watch.previousGone:
       		l.enter(lockReads, now)
     new: |2
-      	if !there {
+      	case l.watch.previousGone:
       		l.enter(lockHeld, env.Never)
