@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,51 +14,95 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/supervise"
 )
 
 // lockOptions are those of lock and elect.
 type lockOptions struct {
 	ttl, wait time.Duration
+	noWait    bool
 	value     string
 }
 
 func (o *lockOptions) add(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.ttl, "ttl", 10*time.Second, "how long the lock outlives a holder that died, at least 1s")
 	flags.DurationVar(&o.wait, "wait", 0, "give up after this time (0 = never)")
-	config.Argument(flags, "ttl", "wait")
+	flags.BoolVarP(&o.noWait, "no-wait", "n", false, "exit with 7 instead of waiting if another process holds the lock")
+	config.Argument(flags, "ttl", "wait", "no-wait")
 }
 
-func (o *lockOptions) check() error {
-	if o.ttl < time.Second || o.wait < 0 {
+func (o *lockOptions) check(name string) error {
+	switch {
+	case name == "":
+		return exit.Usagef("if the name comes from a shell variable, check that the variable is set", "NAME must not be empty")
+	case o.ttl < time.Second || o.wait < 0:
 		return exit.Usagef("example: --ttl 10s --wait 1m", "--ttl is at least 1s, and --wait is not negative")
+	case o.noWait && o.wait > 0:
+		return exit.Usagef("use only one of the two flags", "--no-wait contradicts --wait")
 	}
 	return nil
 }
 
+// notice is how long before the lease can expire the command gets SIGTERM.
+func (o *lockOptions) notice() time.Duration { return o.ttl / 5 }
+
 func (a *App) lockCommand() *cobra.Command {
 	var o lockOptions
+	var grace time.Duration
 	c := &cobra.Command{
 		Use:   "lock NAME -- COMMAND [ARGUMENT ...]",
 		Short: "Run a command while holding a lock",
-		Long: "Wait for a lock, run the command, and give the lock to the next one who waits. The command finds its fencing token,\n" +
-			"a number that grows with each holder, in HOLDFAST_LOCK_TOKEN. If the lock is lost, the command gets SIGTERM.\n" +
-			"The exit code is that of the command.",
+		Long: "Wait for a lock, run the command, and release the lock. The command finds its fencing token, a number that grows\n" +
+			"with each holder, in HOLDFAST_LOCK_TOKEN. The exit code is that of the command, or 1 if the lock was lost.\n\n" +
+			"If this process is told to end or is killed, or if the lock is lost or cannot be renewed, the command and all\n" +
+			"processes that it started are stopped: first with SIGTERM or the signal that was received, then with SIGKILL, at\n" +
+			"the latest before the lock can expire. Background processes keep running if the command exits with 0 by itself.",
 		Example: "  holdfast lock nightly -- ./backup.sh\n" +
-			"  holdfast lock deploy --wait 5m -- make deploy",
+			"  holdfast lock deploy --wait 5m -- make deploy\n" +
+			"  holdfast lock cleanup --no-wait -- ./cleanup.sh",
 		Args: exit.Args(2, -1),
 	}
 	f := addClientFlags(c)
 	o.add(c.Flags())
+	c.Flags().DurationVar(&grace, "kill-after", 10*time.Second, "how long a command that is being stopped may take before it gets SIGKILL")
+	config.Argument(c.Flags(), "kill-after")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := o.check(); err != nil {
+		if err := o.check(args[0]); err != nil {
 			return err
 		}
-		return a.holding(c.Context(), f, args[0], &o, func(ctx context.Context, l *client.Lock) error {
-			return a.command(ctx, l, args[1:])
+		if grace < 0 {
+			return exit.Usagef("example: --kill-after 30s", "--kill-after must not be negative")
+		}
+		var result supervise.Result
+		err := a.holding(c.Context(), f, args[0], &o, func(h *holder) (err error) {
+			result, err = h.run(args[1:], grace)
+			return err
 		})
+		if result.Interrupted {
+			supervise.Reraise()
+		}
+		return err
 	}
 	return c
+}
+
+// run runs a command under the lock.
+func (h *holder) run(args []string, grace time.Duration) (supervise.Result, error) {
+	result, err := supervise.Run(supervise.Command{
+		Args: args, Env: append(os.Environ(), fmt.Sprintf("%s=%d", config.LockTokenVariable, h.lock.Token())),
+		Deadline: h.lock.ValidUntil, Notice: h.options.notice(), Grace: grace, Lost: h.lock.Lost(), Signals: h.signals,
+	})
+	switch {
+	case err != nil:
+		err = fmt.Errorf("run %s: %w", args[0], err)
+	case result.Expired:
+		err = h.lost("the command was stopped and may not have finished; another process may hold the lock now")
+	case result.StartError != "":
+		err = exit.With(result.Code, errors.New("cannot run "+args[0]+": "+result.StartError), "")
+	case result.Code != 0:
+		err = exit.Quietly(result.Code)
+	}
+	return result, err
 }
 
 func (a *App) electCommand() *cobra.Command {
@@ -69,8 +111,8 @@ func (a *App) electCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "elect NAME",
 		Short: "Take part in an election",
-		Long: "Wait until this candidate is elected, print its fencing token, and stay in office until Ctrl-C. If the office is\n" +
-			"lost, the command fails. --show prints who is in office.",
+		Long: "Wait until this candidate is elected, print its fencing token, and stay the leader until Ctrl-C. If the leadership\n" +
+			"is lost, the command fails. --show prints the current leader.",
 		Example: "  holdfast elect scheduler --value host7\n" +
 			"  holdfast elect scheduler --show",
 		Args: exit.Args(1, 1),
@@ -78,20 +120,26 @@ func (a *App) electCommand() *cobra.Command {
 	f := addClientFlags(c)
 	o.add(c.Flags())
 	c.Flags().StringVar(&o.value, "value", "", "what --show prints of this candidate (default: the name of the machine)")
-	c.Flags().BoolVar(&show, "show", false, "only print who is in office")
+	c.Flags().BoolVar(&show, "show", false, "print the current leader and exit")
 	config.Argument(c.Flags(), "value", "show")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := o.check(); err != nil {
+		if err := o.check(args[0]); err != nil {
 			return err
 		}
 		if show {
 			return a.showHolder(c.Context(), f, args[0])
 		}
-		return a.holding(c.Context(), f, args[0], &o, func(ctx context.Context, l *client.Lock) error {
+		return a.holding(c.Context(), f, args[0], &o, func(h *holder) error {
+			l := h.lock
 			if err := a.print(fmt.Sprintf("elected (token %d)", l.Token()), l.Token(), holderJSON{Found: true, Value: style.Blob(o.value), Token: l.Token()}); err != nil {
 				return err
 			}
-			<-ctx.Done()
+			select {
+			case <-l.Lost():
+				return h.lost("another candidate may have been elected already")
+			case <-h.signals:
+			case <-c.Context().Done():
+			}
 			return nil
 		})
 	}
@@ -119,68 +167,4 @@ func (a *App) showHolder(ctx context.Context, f *store.Options, name string) err
 		return exit.With(exit.NotFound, fmt.Errorf("nobody holds %s", style.Bytes([]byte(name))), "")
 	}
 	return a.print(fmt.Sprintf("%s (token %d)", style.Bytes(value), token), string(value), holderJSON{token != 0, value, token})
-}
-
-// holding calls do while this process holds a lock. The context ends with the lock.
-func (a *App) holding(ctx context.Context, f *store.Options, name string, o *lockOptions, do func(context.Context, *client.Lock) error) error {
-	cl, err := store.Client(*f)
-	if err != nil {
-		return store.Explain(err, "connect")
-	}
-	defer cl.Close()
-	if o.value == "" {
-		o.value, _ = os.Hostname()
-	}
-	waiting, cancel := context.WithCancel(ctx)
-	if o.wait > 0 {
-		waiting, cancel = context.WithTimeout(ctx, o.wait)
-	}
-	defer cancel()
-	l, err := cl.Lock(waiting, name, client.LockOptions{TTL: o.ttl, Value: []byte(o.value)})
-	switch {
-	case err == nil:
-	case waiting.Err() != nil:
-		return exit.With(exit.NotApplied, fmt.Errorf("gave up waiting for %s", style.Bytes([]byte(name))), "`holdfast elect "+name+" --show` says who has it")
-	default:
-		return store.ExplainWrite(f.Ended(err), "lock "+style.Bytes([]byte(name)))
-	}
-	held, lose := context.WithCancel(ctx)
-	defer lose()
-	go func() {
-		select {
-		case <-l.Lost():
-			lose()
-		case <-held.Done():
-		}
-	}()
-	err = do(held, l)
-	select {
-	case <-l.Lost():
-		return errors.Join(exit.With(exit.Failure, fmt.Errorf("%s was lost: this process or its connection paused for more than %v", style.Bytes([]byte(name)), o.ttl),
-			"another process may have it already"), err)
-	default:
-	}
-	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), f.Timeout)
-	defer cancel()
-	if failed := l.Unlock(leaving); failed != nil && err == nil {
-		a.Streams.Talk("the lock is free in %v, since it could not be given back: %v", o.ttl, failed)
-	}
-	return err
-}
-
-// command runs a command until it ends, or ctx does.
-func (a *App) command(ctx context.Context, l *client.Lock, args []string) error {
-	run := exec.CommandContext(ctx, args[0], args[1:]...)
-	run.Stdin, run.Stdout, run.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err
-	run.Env = append(os.Environ(), fmt.Sprintf("HOLDFAST_LOCK_TOKEN=%d", l.Token()))
-	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
-	run.WaitDelay = 10 * time.Second
-	err := run.Run()
-	if failed, ok := errors.AsType[*exec.ExitError](err); ok && failed.ExitCode() > 0 {
-		return exit.Quietly(failed.ExitCode())
-	}
-	if err != nil {
-		return fmt.Errorf("run %s: %w", args[0], err)
-	}
-	return nil
 }

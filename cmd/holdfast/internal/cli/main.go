@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/supervise"
 )
 
 // App is one run of the program.
@@ -31,6 +32,9 @@ type App struct {
 // further commands (CLI-3). SIGINT and SIGTERM end the context of the command, except for a SIGINT
 // that the shell handles; a second one ends the process.
 func Main(args []string, extra ...*cobra.Command) int {
+	if code, isHelper := supervise.Helper(); isHelper {
+		return code
+	}
 	ctx, stop := shell.Signals(context.Background())
 	defer stop()
 	app := &App{Streams: style.System(), Dial: store.Dial}

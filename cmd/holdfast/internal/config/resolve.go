@@ -143,6 +143,10 @@ func written(flag *pflag.Flag, value string) string {
 	return value
 }
 
+// LockTokenVariable passes the fencing token to the command of `holdfast lock`. It is not a
+// setting.
+const LockTokenVariable = EnvPrefix + "LOCK_TOKEN"
+
 // ofService matches the variables that Kubernetes sets in all containers for a Service named
 // holdfast or holdfast-something.
 var ofService = regexp.MustCompile(`_SERVICE_(HOST|PORT(_\w+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$`)
@@ -150,7 +154,7 @@ var ofService = regexp.MustCompile(`_SERVICE_(HOST|PORT(_\w+)?)$|_PORT(_\d+_(TCP
 // UnknownVariables are variables that begin like settings but are none of any command, as NAME or
 // "NAME, did you mean OTHER?".
 func UnknownVariables(environ []string, known Known) []string {
-	names := []string{EnvName(FileFlag)}
+	names := []string{EnvName(FileFlag), LockTokenVariable}
 	for _, name := range known.settings() {
 		names = append(names, EnvName(name))
 	}

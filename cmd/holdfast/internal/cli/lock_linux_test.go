@@ -1,0 +1,101 @@
+package cli_test
+
+import (
+	"log/slog"
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/server"
+)
+
+// startLockServer starts a cluster of one node, and makes it the default of the programs that the
+// test runs.
+func startLockServer(t *testing.T) *client.Client {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	s, err := server.Start(server.Config{
+		Node: 1, ClusterName: "test", Version: "test", Members: map[env.NodeID]string{1: l.Addr().String()}, New: true,
+		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler), Listen: func(_, _ string) (net.Listener, error) { return l, nil },
+	})
+	require.NoError(t, err)
+	t.Cleanup(s.Kill)
+	t.Setenv("HOLDFAST_ENDPOINTS", l.Addr().String())
+	t.Setenv("HOLDFAST_TIMEOUT", "10m")
+	cl, err := client.Dial(t.Context(), client.Config{Endpoints: []string{l.Addr().String()}, RequestTimeout: -1})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = cl.Close() })
+	return cl
+}
+
+func runAsProgram(args ...string) (code int, output string) {
+	cmd := exec.Command(os.Args[0], args...)
+	cmd.Env = append(os.Environ(), asProgram+"=1")
+	out, _ := cmd.CombinedOutput()
+	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+func TestLockAndElect(t *testing.T) {
+	cl := startLockServer(t)
+	t.Run("the command's result is passed on, with no warning about the token", func(t *testing.T) {
+		code, output := runAsProgram("lock", "outer", "--ttl", "1h", "--", os.Args[0], "lock", "outer", "--ttl", "1h", "--no-wait", "--", "true")
+		require.Equal(t, exit.ConditionFailed, code, output)
+		require.Contains(t, output, "outer is held by another process")
+		require.NotContains(t, output, "warning")
+	})
+	t.Run("a missing command is named", func(t *testing.T) {
+		code, output := runAsProgram("lock", "outer", "--ttl", "1h", "--no-wait", "--", "/missing")
+		require.Equal(t, 127, code, output)
+		require.Contains(t, output, "cannot run /missing")
+	})
+	t.Run("SIGHUP releases the leadership", func(t *testing.T) {
+		if signal.Ignored(syscall.SIGHUP) {
+			t.Skip("the tests run under nohup")
+		}
+		x := onTerminal(t, "elect", "boss", "--ttl", "1h")
+		x.await("elected")
+		require.NoError(t, x.cmd.Process.Signal(syscall.SIGHUP))
+		require.NoError(t, x.cmd.Wait())
+		_, token, err := cl.Holder(t.Context(), "boss")
+		require.NoError(t, err)
+		require.Zero(t, token)
+	})
+	for _, args := range [][]string{{"elect", "lost"}, {"lock", "lost", "--", "sh", "-c", "echo elected; sleep 3600"}} {
+		t.Run(args[0]+" fails when its key is deleted", func(t *testing.T) {
+			x := onTerminal(t, append([]string{args[0], "--ttl", "1h"}, args[1:]...)...)
+			x.await("elected")
+			for p, err := range cl.Scan(t.Context(), []byte("lock/{lost}/")) {
+				require.NoError(t, err)
+				_, err = cl.Erase(t.Context(), p.Key)
+				require.NoError(t, err)
+			}
+			x.await("its key was deleted")
+			require.Error(t, x.cmd.Wait())
+			require.Equal(t, exit.Failure, x.cmd.ProcessState.ExitCode())
+		})
+	}
+}
+
+func TestLockNamesTheReasonForNotRunning(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer silent.Close()
+	endpoints := " --endpoints " + silent.Addr().String()
+	requireExits(t, []exitCase{
+		{"lock job --no-wait --wait 1s -- true", nil, exit.Usage, "--no-wait contradicts --wait"},
+		{"lock job --kill-after -1s -- true", nil, exit.Usage, "--kill-after must not be negative"},
+		{"elect job --wait 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
+		{"elect job --no-wait --timeout 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
+	})
+	code, _, talk := newProgram().run("lock", "", "--", "true")
+	require.Equal(t, exit.Usage, code)
+	require.Contains(t, talk, "NAME must not be empty")
+}
