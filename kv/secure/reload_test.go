@@ -53,10 +53,10 @@ func TestReloadKeepsWorkingCredentials(t *testing.T) {
 				require.True(t, c.ReloadFailed(), why)
 				require.True(t, good.cert.Equal(c.loaded.Load().chain[0]), why)
 				require.Equal(t, 1, strings.Count(logged.String(), why), logged.String())
+				good.install(t, c.dir, root)
+				c.Refresh()
+				require.False(t, c.ReloadFailed())
 			}
-			good.install(t, c.dir, root)
-			c.Refresh()
-			require.False(t, c.ReloadFailed())
 		}
 	})
 }
