@@ -1,10 +1,12 @@
 package recovery
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -12,13 +14,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/kv/versions"
 	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
-
-// partialSuffix ends the name of a new directory that is not complete.
-const partialSuffix = ".partial"
 
 var (
 	// ErrChanged: the data is not what was inspected.
@@ -30,24 +30,27 @@ var (
 // Paths are the directories of one node.
 type Paths struct {
 	FS env.FS
-	// From is the data directory of the stopped node. To is that for the new cluster; it must not
-	// exist.
+	// From is the data directory of the stopped node. To is that for the new cluster; it must be
+	// missing or empty. Both are clean paths, and neither is inside the other.
 	From, To string
 	// ClusterID is the id that belongs to the new cluster's name (server.ClusterID).
 	ClusterID uint64
+	// Now is the wall clock, from which the versions of the new cluster start.
+	Now time.Time
 }
 
-// Apply makes the node's data directory for the new cluster. It can be repeated after any failure.
-func Apply(p *Plan, at Paths) (err error) {
-	if p.Version != Version || p.Level > machine.MaxLevel {
-		return refused("use the version of holdfast that made the plan, for all steps", "this program does not know such a plan")
+// Apply makes the node's data directory for the new cluster. If it fails or ctx ends, it deletes what
+// it has built. It can be repeated after any failure.
+func Apply(ctx context.Context, p *Plan, at Paths) (err error) {
+	if err := p.Check(); err != nil {
+		return err
 	}
 	lock, err := datadir.Lock(at.FS, at.From)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	c := conversion{plan: p, at: at, partial: at.To + partialSuffix}
+	c := conversion{plan: p, at: at}
 	if p.Sharded {
 		if c.table, err = placement.DecodeTable(p.Table); err != nil {
 			return fmt.Errorf("the plan's partition table: %w", err)
@@ -56,28 +59,33 @@ func Apply(p *Plan, at Paths) (err error) {
 	if err := c.readOld(); err != nil {
 		return err
 	}
-	if err := c.checkNew(); err != nil {
+	if err := c.checkDone(); err != nil {
 		return err
 	}
-	if err := c.build(); err != nil {
-		return fmt.Errorf("preparing %s: %w", at.To, err)
-	}
-	if err := at.FS.Rename(c.partial, at.To); err != nil {
+	to, err := openTarget(at.FS, at.To)
+	if err != nil {
 		return err
 	}
-	return at.FS.SyncDir(at.FS.PathDir(at.To))
+	defer func() { err = errors.Join(err, to.close()) }()
+	if err := cmp.Or(c.build(ctx, to.partial), ctx.Err()); errors.Is(err, datadir.ErrLocked) {
+		return err // another process is building it
+	} else if err != nil {
+		return errors.Join(fmt.Errorf("preparing %s: %w", at.To, err), to.discard())
+	}
+	return to.publish()
 }
 
 // conversion makes the new directory of one node.
 type conversion struct {
-	plan    *Plan
-	table   placement.State // of the plan, empty in an unsharded cluster
-	at      Paths
-	partial string
-	node    *Node
-	log     *wal.Reader
-	old     *wal.Recovery
-	engine  env.Engine
+	plan   *Plan
+	table  placement.State // of the plan, empty in an unsharded cluster
+	at     Paths
+	node   *Node
+	log    *wal.Reader
+	old    *wal.Recovery
+	engine env.Engine
+	// newest is the highest version that the node's engine knows of.
+	newest uint64
 	// batch has the beginnings of the new log.
 	batch *wal.Batch
 }
@@ -111,39 +119,25 @@ func changed(format string, args ...any) error {
 	return refused("inspect all nodes again, and make a new plan", "%w: "+format, append([]any{ErrChanged}, args...)...)
 }
 
-// checkNew refuses to replace anything but the remains of an interrupted attempt.
-func (c *conversion) checkNew() error {
+// checkDone returns ErrDone if this plan has made the new directory before.
+func (c *conversion) checkDone() error {
 	files := c.at.FS
-	if _, err := files.Stat(c.at.To); !errors.Is(err, fs.ErrNotExist) {
-		if err != nil {
-			return err
-		}
-		_, made, err := wal.OpenReader(files, files.PathJoin(c.at.To, datadir.WALDir))
-		if err == nil && made.Store == c.node.Store {
-			return ErrDone
-		}
-		return refused("name a directory that does not exist yet", "%s exists", c.at.To)
+	owner, err := datadir.ReadIdentity(files, c.at.To)
+	if err != nil || owner.ClusterName != c.plan.Cluster || uint64(owner.Node) != c.node.ID {
+		return nil // openTarget checks what else is there
 	}
-	names, err := files.List(c.partial)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+	_, made, err := wal.OpenReader(files, files.PathJoin(c.at.To, datadir.WALDir))
+	if err != nil || made.Store != c.node.Store {
+		return refused("if an earlier `holdfast recover apply` made it, start the node with it; otherwise "+nameAnother,
+			"%s exists, and already is the data directory of node %d of cluster %q", c.at.To, owner.Node, owner.ClusterName)
 	}
-	ours := []string{
-		datadir.LockFile, datadir.IdentityFile, datadir.IdentityFile + env.TempSuffix, datadir.ClosedFile, datadir.ClosedFile + env.TempSuffix,
-		datadir.WALDir, datadir.EngineDir,
-	}
-	for _, name := range names {
-		if !slices.Contains(ours, name) {
-			return refused("move it away", "%s has other files than those of an interrupted recovery, such as %s", c.partial, name)
-		}
-	}
-	return errors.Join(err, files.RemoveAll(c.partial))
+	return cmp.Or(files.RemoveAll(files.PathJoin(c.at.To, partialInside)), ErrDone)
 }
 
 // build makes the directory under its temporary name.
-func (c *conversion) build() (err error) {
+func (c *conversion) build(ctx context.Context, dir string) (err error) {
 	files := c.at.FS
-	d, err := datadir.Open(datadir.Options{FS: files, Path: c.partial, Create: true, Identity: datadir.Identity{
+	d, err := datadir.Open(datadir.Options{FS: files, Path: dir, Create: true, Identity: datadir.Identity{
 		Cluster: c.at.ClusterID, ClusterName: c.plan.Cluster, Node: env.NodeID(c.node.ID), Sharded: c.plan.Sharded, Level: c.plan.Level,
 	}})
 	if err != nil {
@@ -153,14 +147,14 @@ func (c *conversion) build() (err error) {
 	if closed, err := datadir.WasClosed(files, c.at.From); err != nil {
 		return err
 	} else if closed {
-		if err := datadir.SetClosed(files, c.partial, true); err != nil {
+		if err := datadir.SetClosed(files, dir, true); err != nil {
 			return err
 		}
 	}
 	if err := storage.CopyPebble(files.PathJoin(c.at.From, datadir.EngineDir), d.EnginePath(), files); err != nil {
 		return err
 	}
-	if err := c.fillEngine(d.EnginePath()); err != nil {
+	if err := c.fillEngine(ctx, d.EnginePath()); err != nil {
 		return err
 	}
 	log, _, err := wal.Open(wal.Options{FS: files, Dir: d.WALPath(), Cluster: c.at.ClusterID, Node: env.NodeID(c.node.ID), Store: c.node.Store})
@@ -174,24 +168,36 @@ func (c *conversion) build() (err error) {
 }
 
 // fillEngine brings the copy of the engine to the state that the new log begins with.
-func (c *conversion) fillEngine(dir string) (err error) {
+func (c *conversion) fillEngine(ctx context.Context, dir string) (err error) {
 	engine, err := storage.OpenPebble(dir, c.at.FS, storage.PebbleOptions{OnFailure: func(error) {}}) // calls return it, too
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, engine.Close()) }()
 	c.engine, c.batch = engine, wal.NewBatch()
-	var kept []*Group
+	var kept, empty []*Group
 	for i := range c.plan.Groups {
-		if g := &c.plan.Groups[i]; g.Node == c.node.ID && !g.Empty() {
+		switch g := &c.plan.Groups[i]; {
+		case g.Node != c.node.ID:
+		case g.Empty():
+			empty = append(empty, g)
+		default:
 			kept = append(kept, g)
 		}
+	}
+	if err := c.findNewest(); err != nil {
+		return err
 	}
 	if err := c.dropOthers(kept); err != nil {
 		return err
 	}
 	for _, g := range kept {
-		if err := c.keep(g); err != nil {
+		if err := c.keep(ctx, g); err != nil {
+			return err
+		}
+	}
+	for _, g := range empty {
+		if err := c.beginEmpty(g); err != nil {
 			return err
 		}
 	}
@@ -221,7 +227,7 @@ func (c *conversion) dropOthers(kept []*Group) error {
 }
 
 // keep applies what the log has of a group, and makes its replica the only voter.
-func (c *conversion) keep(g *Group) error {
+func (c *conversion) keep(ctx context.Context, g *Group) error {
 	id := raft.GroupID(g.Group)
 	i := slices.IndexFunc(c.old.Groups, func(s wal.GroupState) bool { return s.Group == id })
 	if i < 0 {
@@ -241,12 +247,12 @@ func (c *conversion) keep(g *Group) error {
 	var results []machine.Result
 	err = eachEntry(c.log, id, applied, end.Index, func(entries []raft.Entry) (err error) {
 		results, err = m.Apply(entries, results[:0])
-		return err
+		return cmp.Or(err, ctx.Err())
 	})
 	if err != nil {
 		return err
 	}
-	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
+	if err := c.adopt(m); err != nil {
 		return err
 	}
 	config, err := confchange.Decode(end.Config)
@@ -260,38 +266,81 @@ func (c *conversion) keep(g *Group) error {
 	return nil
 }
 
-// beginMetadata writes the records of the new cluster.
-func (c *conversion) beginMetadata() error {
-	id := raft.MakeReplicaID(c.node.ID, 0)
-	m, err := machine.Open(placement.MetaGroup, id, c.engine, machine.DefaultLimits())
+// adopt makes a partition part of the new cluster, and moves its versions above those of the old one
+// (RECO-7).
+func (c *conversion) adopt(m *machine.Machine) error {
+	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
+		return err
+	}
+	return m.RaiseVersions(min(versions.Floor(max(c.newest, m.Newest()), c.at.Now), machine.MaxRestoreBase))
+}
+
+// findNewest finds the highest version in any of the node's replicas. It is all that is known about
+// the versions of a partition that lost all its replicas.
+func (c *conversion) findNewest() error {
+	for i := range c.old.Groups {
+		g := &c.old.Groups[i]
+		if g.Destroyed() {
+			continue
+		}
+		m, err := machine.Open(g.Group, g.Replica, c.engine, machine.DefaultLimits())
+		if err != nil {
+			return err
+		}
+		c.newest = max(c.newest, m.Newest())
+	}
+	return nil
+}
+
+// beginEmpty starts a partition that lost all its replicas.
+func (c *conversion) beginEmpty(g *Group) error {
+	m, err := c.create(raft.GroupID(g.Group), g.Epoch, nil)
 	if err != nil {
 		return err
+	}
+	return c.adopt(m)
+}
+
+// beginMetadata writes the records of the new cluster.
+func (c *conversion) beginMetadata() error {
+	var commands []machine.Command
+	for _, txn := range c.table.Rewrite() {
+		commands = append(commands, machine.Command{Kind: machine.CmdApply, Ops: txn.MachineOps()})
+	}
+	m, err := c.create(placement.MetaGroup, 1, commands)
+	if err != nil {
+		return err
+	}
+	return m.SetCluster(c.plan.ID, c.plan.Level)
+}
+
+// create makes the first replica of a group, with the state that some commands leave.
+func (c *conversion) create(g raft.GroupID, epoch uint64, commands []machine.Command) (*machine.Machine, error) {
+	id := raft.MakeReplicaID(c.node.ID, 0)
+	m, err := machine.Open(g, id, c.engine, machine.DefaultLimits())
+	if err != nil {
+		return nil, err
 	}
 	// Entry 1 is the configuration, as in each group.
 	const term = 1
 	entries := []raft.Entry{{Index: 1, Term: term, Kind: raft.EntryConfig}}
-	for _, txn := range c.table.Rewrite() {
-		command := machine.Command{Kind: machine.CmdApply, Ops: txn.MachineOps()}
-		entries = append(entries, raft.Entry{Index: uint64(len(entries)) + 1, Term: term, Data: machine.AppendCommand(nil, &command)})
+	for i := range commands {
+		entries = append(entries, raft.Entry{Index: uint64(len(entries)) + 1, Term: term, Data: machine.AppendCommand(nil, &commands[i])})
 	}
 	results, err := m.Apply(entries, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, r := range results {
 		if r.Status != machine.StatusOK {
-			return fmt.Errorf("the records of the new cluster were refused: status %d", r.Status)
+			return nil, fmt.Errorf("the records of the new cluster were refused: status %d", r.Status)
 		}
 	}
-	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
-		return err
-	}
-	c.begin(placement.MetaGroup, id, term, raft.Mark{Index: uint64(len(entries)), Term: term},
-		confchange.Config{Epoch: 1, Members: make([]confchange.Member, 1)})
-	return nil
+	c.begin(g, id, term, raft.Mark{Index: uint64(len(entries)), Term: term}, confchange.Config{Epoch: epoch, Members: make([]confchange.Member, 1)})
+	return m, nil
 }
 
-// begin starts the log of a group behind its state, which is that of the entry end. This node's
+// begin starts the log of a group after its state, which is that of the entry end. This node's
 // replica is the only member of the configuration; the leader adds its address.
 func (c *conversion) begin(g raft.GroupID, id raft.ReplicaID, term uint64, end raft.Mark, config confchange.Config) {
 	self := &config.Members[0]

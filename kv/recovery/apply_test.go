@@ -1,12 +1,14 @@
 package recovery
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -108,7 +110,11 @@ func planOfTwo(t *testing.T, files env.FS) *Plan {
 	return p
 }
 
-func paths(files env.FS) Paths { return Paths{FS: files, From: oldDir, To: newDir, ClusterID: 8} }
+var now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func paths(files env.FS) Paths {
+	return Paths{FS: files, From: oldDir, To: newDir, ClusterID: 8, Now: now}
+}
 
 // Goal: an inspection tells all that a plan needs, also of entries that the engine lacks.
 func TestInspection(t *testing.T) {
@@ -160,7 +166,7 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 			require.NoError(t, err)
 			var records []placement.Pair
 			for _, x := range pairs {
-				records = append(records, placement.Pair(x))
+				records = append(records, placement.Pair{Key: x.Key, Value: x.Value, Version: x.Version})
 			}
 			s, err := placement.Decode(records, reports[i].Index)
 			require.NoError(t, err)
@@ -174,6 +180,12 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 		value, err := m.Get([]byte("1"))
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprint(lastEntry), string(value.Value))
+		require.EqualValues(t, lastEntry, value.Version)
+		results, err := m.Apply([]raft.Entry{{Index: lastEntry + 1, Term: 4, Data: machine.AppendCommand(nil, &machine.Command{
+			Kind: machine.CmdApply, Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte("1")}},
+		})}}, nil)
+		require.NoError(t, err)
+		require.EqualValues(t, now.UnixMicro()+1, results[0].Ops[0].Version, "RECO-7")
 	}
 }
 
@@ -200,33 +212,78 @@ func (s *spy) SyncDir(dir string) error             { s.crash(); return s.FS.Syn
 // members, and a crash at any point leaves none or all of it, and the old one as it was. Method:
 // take the files that a crash would leave, and repeat the call on them.
 func TestApplySurvivesCrashes(t *testing.T) {
+	t.Run("into a missing directory", func(t *testing.T) { applyWithCrashes(t, newDir, false) })
+	t.Run("into a mount point", func(t *testing.T) { applyWithCrashes(t, newDir+"/"+datadir.IdentityFile, true) })
+}
+
+// applyWithCrashes requires that the new directory is complete if a crash leaves the path sign.
+func applyWithCrashes(t *testing.T, sign string, mounted bool) {
 	mem := vfs.NewCrashableMem()
 	files := storage.Files(mem)
 	stoppedNode(t, files)
+	if mounted {
+		require.NoError(t, env.MakeDir(files, newDir+"/lost+found", 0o700))
+	}
 	p := planOfTwo(t, files)
 	before := inspectOld(t, files)
 	s := &spy{FS: files, mem: mem}
-	require.NoError(t, Apply(p, paths(s)))
+	require.NoError(t, Apply(t.Context(), p, paths(s)))
 	requireNew(t, files, p)
-	require.ErrorIs(t, Apply(p, paths(files)), ErrDone)
+	require.ErrorIs(t, Apply(t.Context(), p, paths(files)), ErrDone)
 	require.Equal(t, before, inspectOld(t, files))
 
 	require.Greater(t, len(s.crashes), 20)
+	if mounted { // only the last steps differ
+		s.crashes = s.crashes[len(s.crashes)-10:]
+	}
 	done := 0
 	for _, left := range s.crashes {
 		files := storage.Files(left)
-		_, err := files.Stat(newDir)
+		_, err := files.Stat(sign)
 		exists := !errors.Is(err, fs.ErrNotExist)
-		if err = Apply(p, paths(files)); exists {
+		if err = Apply(t.Context(), p, paths(files)); exists {
 			require.ErrorIs(t, err, ErrDone)
 			done++
 		} else {
 			require.NoError(t, err)
 		}
 		requireNew(t, files, p)
+		if mounted || !exists { // a crash of vfs.MemFS may keep both names of a rename
+			requireNoRemains(t, files)
+		}
 		require.Equal(t, before, inspectOld(t, files))
 	}
 	require.Less(t, done, 3)
+}
+
+func requireNoRemains(t *testing.T, files env.FS) {
+	t.Helper()
+	for _, partial := range []string{newDir + PartialSuffix, newDir + "/" + partialInside} {
+		_, err := files.Stat(partial)
+		require.ErrorIs(t, err, fs.ErrNotExist)
+	}
+}
+
+// Goal: an interrupted Apply leaves no copy of the data, and does not disturb one that is running.
+func TestAnInterruptedApplyLeavesNothing(t *testing.T) {
+	files := storage.Files(vfs.NewMem())
+	stoppedNode(t, files)
+	p := planOfTwo(t, files)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorIs(t, Apply(ctx, p, paths(files)), context.Canceled)
+	requireNoRemains(t, files)
+
+	require.NoError(t, files.MkdirAll(newDir+PartialSuffix, 0o700))
+	running, err := datadir.Lock(files, newDir+PartialSuffix)
+	require.NoError(t, err)
+	require.ErrorIs(t, Apply(t.Context(), p, paths(files)), datadir.ErrLocked)
+	require.NoError(t, errors.Join(running.Close(), files.RemoveAll(newDir+PartialSuffix), files.MkdirAll(newDir, 0o700)))
+
+	require.ErrorIs(t, Apply(ctx, p, paths(files)), context.Canceled)
+	names, err := files.List(newDir)
+	require.NoError(t, err)
+	require.Empty(t, datadir.Foreign(names))
 }
 
 // Goal: RECO-6, data and directories that the plan does not fit are refused, and nothing is made.
@@ -238,11 +295,14 @@ func TestApplyRefusals(t *testing.T) {
 	for because, spoil := range map[string]func(*testing.T, env.FS, *Plan){
 		"the log of partition 1 ends with entry 30 of term 2, not 31 of term 2": func(_ *testing.T, _ env.FS, p *Plan) { p.Groups[0].Index++ },
 		"its log is another one":                       func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes[0].OldStore++ },
-		"the plan does not use the data of node 1":     func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes = p.Nodes[1:] },
+		"the plan does not use the data of node 1":     func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes[0].ID, p.Groups[0].Node, p.Metadata = 7, 7, 7 },
 		`the plan is for cluster "other"`:              func(_ *testing.T, _ env.FS, p *Plan) { p.From = "other" },
 		"this program does not know such a plan":       func(_ *testing.T, _ env.FS, p *Plan) { p.Level++ },
+		"the plan is incomplete":                       func(_ *testing.T, _ env.FS, p *Plan) { p.Groups[1].Node = 77 },
+		"it contains wal":                              func(t *testing.T, files env.FS, _ *Plan) { write(t, files, newDir+"/wal/1.log") },
+		"is not a directory":                           func(t *testing.T, files env.FS, _ *Plan) { write(t, files, newDir) },
 		"/data/new exists":                             func(t *testing.T, files env.FS, _ *Plan) { write(t, files, newDir+"/thesis.tex") },
-		"has other files than those of an interrupted": func(t *testing.T, files env.FS, _ *Plan) { write(t, files, newDir+partialSuffix+"/thesis.tex") },
+		"has other files than those of an interrupted": func(t *testing.T, files env.FS, _ *Plan) { write(t, files, newDir+PartialSuffix+"/thesis.tex") },
 		"the data directory is in use": func(t *testing.T, files env.FS, _ *Plan) {
 			lock, err := datadir.Lock(files, oldDir)
 			require.NoError(t, err)
@@ -254,9 +314,9 @@ func TestApplyRefusals(t *testing.T) {
 			stoppedNode(t, files)
 			p := planOfTwo(t, files)
 			spoil(t, files, p)
-			require.ErrorContains(t, Apply(p, paths(files)), because)
+			require.ErrorContains(t, Apply(t.Context(), p, paths(files)), because)
 			_, err := files.Stat(newDir + "/" + datadir.IdentityFile)
-			require.ErrorIs(t, err, fs.ErrNotExist)
+			require.Error(t, err)
 		})
 	}
 }

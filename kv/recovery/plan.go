@@ -37,6 +37,24 @@ type Plan struct {
 	Table []byte `json:"table,omitempty"`
 }
 
+// Check rejects a plan that this version of Decide cannot have made.
+func (p *Plan) Check() error {
+	const next = "make a new plan, and use the same version of holdfast for all steps"
+	if p.Version != Version || p.Level < machine.LevelBounds || p.Level > machine.MaxLevel {
+		return refused(next, "this program does not know such a plan")
+	}
+	continues := func(id uint64) bool { return slices.ContainsFunc(p.Nodes, func(x Node) bool { return x.ID == id }) }
+	valid := p.ID != 0 && p.Cluster != "" && p.Cluster != p.From && len(p.Groups) > 0 && (!p.Sharded || continues(p.Metadata)) &&
+		!slices.ContainsFunc(p.Nodes, func(x Node) bool { return x.Store == 0 })
+	for i := range p.Groups {
+		valid = valid && p.Groups[i].Group == uint64(i)+1 && continues(p.Groups[i].Node)
+	}
+	if !valid {
+		return refused(next, "the plan is incomplete or was edited")
+	}
+	return nil
+}
+
 // Node is a node that continues.
 type Node struct {
 	ID      uint64 `json:"node"`

@@ -1,12 +1,9 @@
 package recovercmd
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"math/rand/v2"
-	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -113,11 +110,16 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 		Use:   "apply [--plan FILE | --cluster NAME] DIR NEWDIR",
 		Short: "Make a node's data directory for the new cluster",
 		Long: "Make the data directory NEWDIR for the new cluster from DIR, that of a stopped node, which stays as it is. Both share files\n" +
-			"if they are in the same file system. Without --plan this node must have data of all partitions, and the new cluster\n" +
-			"begins with it alone. Without --accept-data-loss the command only says what it would do.",
+			"if they are in the same file system. NEWDIR must be missing or empty, and outside of DIR.\n\n" +
+			"Without --plan this node must have data of all partitions, and the new cluster begins with it alone. Without\n" +
+			"--accept-data-loss the command only says what it would do.",
 		Args: exit.Args(2, 2),
-		RunE: func(_ *cobra.Command, args []string) error {
-			p, err := planFor(planFile, &name, args[0])
+		RunE: func(c *cobra.Command, args []string) error {
+			old, made, err := directories(args[0], args[1])
+			if err != nil {
+				return err
+			}
+			p, err := planFor(planFile, &name, old)
 			if err != nil {
 				return err
 			}
@@ -126,15 +128,15 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 				streams.Talk("\nNothing was changed. To continue, repeat the command with --accept-data-loss.")
 				return nil
 			}
-			err = recovery.Apply(p, recovery.Paths{FS: osio.RealFS(), From: args[0], To: args[1], ClusterID: server.ClusterID(p.Cluster)})
+			err = recovery.Apply(c.Context(), p, recovery.Paths{FS: osio.RealFS(), From: old, To: made, ClusterID: server.ClusterID(p.Cluster), Now: time.Now()})
 			if err != nil && !errors.Is(err, recovery.ErrDone) {
 				return explain(err)
 			}
-			closed, err := datadir.WasClosed(osio.ReadFS(), args[1])
+			closed, err := datadir.WasClosed(osio.ReadFS(), made)
 			if err != nil {
 				return explain(err)
 			}
-			printStart(streams, p, args[0], args[1], closed)
+			printStart(streams, p, old, made, closed)
 			return nil
 		},
 	}
@@ -158,7 +160,10 @@ func planFor(file string, name *newName, dir string) (*recovery.Plan, error) {
 		return nil, exit.Usagef("set them for `holdfast recover plan`", "--cluster and --accept-empty-partitions cannot be combined with --plan")
 	}
 	var p recovery.Plan
-	return &p, read(file, &p, "plan")
+	if err := read(file, &p, "plan"); err != nil {
+		return nil, err
+	}
+	return &p, explain(p.Check())
 }
 
 // inspect checks and describes the directory of a stopped node.
@@ -193,18 +198,4 @@ func explain(err error) error {
 		return exit.With(exit.Failure, err, "")
 	}
 	return exit.With(exit.Failure, err, datadir.Advice(err))
-}
-
-// read reads the output of another command of this version.
-func read(file string, into any, command string) error {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return exit.With(exit.Failure, err, "")
-	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("%s is not the output of `holdfast recover %s`: %w", file, command, err), "repeat that command, with this version of holdfast")
-	}
-	return nil
 }

@@ -7,4 +7,5 @@
 //	RCMD-2  What the plan costs is said before anything is done, and by each step that has a plan.
 //	RCMD-3  Plans and inspections go to the output stream, as JSON, everything else to the error
 //	        stream.
+//	RCMD-4  The old and the new directory never overlap, so that deleting the old one is safe.
 package recovercmd

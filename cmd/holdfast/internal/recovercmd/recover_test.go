@@ -90,6 +90,7 @@ func TestFiveNodesLoseThree(t *testing.T) {
 	lost := func(partition uint64) bool { return p.Groups[partition-1].Empty() }
 	cl := c.client(1, 2)
 	requireReadable(t, cl, keys, lost)
+	requireVersionsAbove(t, cl, 1<<50)
 	_, err := outdated.Get(t.Context(), []byte("key1"))
 	require.ErrorIs(t, err, client.ErrWrongCluster)
 
@@ -109,7 +110,19 @@ func TestFiveNodesLoseThree(t *testing.T) {
 	c.running[1].Kill()
 	delete(c.running, 1)
 	requireReadable(t, c.client(2, 6), keys, lost)
-	put(t, c.client(2, 6), 10)
+	requireVersionsAbove(t, c.client(2, 6), 1<<50)
+}
+
+// requireVersionsAbove writes new keys, in all partitions, and returns their highest version.
+func requireVersionsAbove(t *testing.T, cl *client.Client, floor uint64) (highest uint64) {
+	t.Helper()
+	for i := range 40 {
+		res, err := cl.Put(t.Context(), fmt.Append(nil, "new", i), nil)
+		require.NoError(t, err)
+		require.Greater(t, res.Version, floor, "partition %d", res.Partition)
+		highest = max(highest, res.Version)
+	}
+	return highest
 }
 
 // requireOldNodeRefused has a node of the old cluster come back with its data, and then without.
@@ -150,7 +163,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	cl := c.client(1)
 	none := func(uint64) bool { return false }
 	requireReadable(t, cl, keys, none)
-	put(t, cl, 10)
+	requireVersionsAbove(t, cl, 1<<50)
 	_, err := outdated.Get(t.Context(), []byte("key1"))
 	require.ErrorIs(t, err, client.ErrWrongCluster)
 
@@ -193,6 +206,8 @@ func TestBadInput(t *testing.T) {
 	one := save(t, dir, "one", out)
 	refused("is not the output of `holdfast recover plan`", "apply", "--plan", one, "--accept-data-loss", old, made)
 	refused("is not the output of `holdfast recover inspect`", "plan", "--cluster", "new", save(t, dir, "half", out[:len(out)/2]))
+	refused("more text follows", "plan", "--cluster", "new", save(t, dir, "two", out+out))
+	refused("does not know such a plan", "apply", "--plan", save(t, dir, "nothing", "{}"), old, made)
 	refused("cannot be combined with --plan", "apply", "--plan", one, "--cluster", "x", old, made)
 	code, _, _ := holdfast(t, "apply", old)
 	require.Equal(t, exit.Usage, code)
@@ -204,4 +219,23 @@ func TestBadInput(t *testing.T) {
 	data[100] ^= 1
 	require.NoError(t, os.WriteFile(segments[0], data, 0o600))
 	refused("is damaged", "inspect", old)
+}
+
+// Goal: RECO-7, versions grow from one recovered cluster to the next although both start from the
+// same data, also in partitions that lost all replicas.
+func TestVersionsGrowAcrossRecoveries(t *testing.T) {
+	c := newNodes(t, 3, 3, 4)
+	for id := range env.NodeID(3) {
+		c.start("old", id+1, func(cfg *server.Config) { cfg.New, cfg.Replicas = true, 1 })
+	}
+	highest := requireVersionsAbove(t, c.client(1, 2, 3), 0)
+	c.end()
+	for _, name := range []string{"second", "third"} {
+		require.NoError(t, os.Mkdir(c.data(name, 1), 0o700))
+		_, talk := succeed(t, "apply", "--cluster", name, "--accept-empty-partitions", "--accept-data-loss", c.data("old", 1), c.data(name, 1)+"/")
+		require.Contains(t, talk, "ALL DATA IS LOST")
+		c.start(name, 1, func(cfg *server.Config) { cfg.Replicas = 1 })
+		highest = requireVersionsAbove(t, c.client(1), highest)
+		c.end()
+	}
 }

@@ -15,6 +15,9 @@ func list(one, many string, ids []uint64) string {
 		words[i] = fmt.Sprint(id)
 	}
 	last := len(words) - 1
+	if last < 0 {
+		return "no " + many
+	}
 	if last == 0 {
 		return one + " " + words[0]
 	}
@@ -58,9 +61,9 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 	if len(unsure) == 0 {
 		return
 	}
-	streams.Talk("\n%s: WRITES MAY BE LOST here, since most replicas are. The newest copy is used. Writes after its last entry\n"+
-		"are gone, even if they were acknowledged. Writes shortly before it that failed, or whose outcome was unknown, may\n"+
-		"turn out to be applied.\n", streams.ErrPaint().Bad("warning"))
+	streams.Talk("\n%s: WRITES MAY BE LOST: a majority of the replicas is gone. The newest copy is used. Writes after its last\n"+
+		"entry are gone, even if they were acknowledged. Writes shortly before it that failed, or whose outcome was unknown,\n"+
+		"may turn out to be applied.\n", streams.ErrPaint().Bad("warning"))
 	// An error of the error stream has nowhere to go.
 	_ = style.Table(streams.Err, "PARTITION\tCOPY OF\tLAST ENTRY\tLAST WRITE\tREPLICAS WERE ON", func(row func(...any)) {
 		for _, g := range unsure {
