@@ -81,15 +81,6 @@ func (c *Caller) impostor(from uint64) string {
 	return fmt.Sprintf("your certificate is that of %s, and you say that you are node %d: give each node its own --tls-dir", c.Identity, from)
 }
 
-// options are the parts of a gRPC server that make up the gate.
-func (g *Gate) options() []grpc.ServerOption {
-	options := []grpc.ServerOption{grpc.Creds(&greeter{gate: g})}
-	if g.Secure != nil {
-		options = append(options, grpc.InTapHandle(g.admit), grpc.UnaryInterceptor(g.audit))
-	}
-	return options
-}
-
 // needsTLS tells callers without TLS why they are refused.
 const needsTLS = "this cluster accepts only callers with a certificate: set --tls-dir, or HOLDFAST_TLS_DIR, to a directory that `holdfast certs create` made"
 
@@ -130,7 +121,7 @@ func (g *Gate) admit(ctx context.Context, info *tap.Info) (context.Context, erro
 	case err != nil:
 		return deny(access.NoRights, codes.PermissionDenied, err.Error())
 	case !known:
-		return deny(access.NoRights, codes.PermissionDenied, "there is no rule for "+info.FullMethodName)
+		return deny(access.NoRights, codes.PermissionDenied, fmt.Sprintf("there is no rule for %.200s", info.FullMethodName))
 	case needs&^has != 0:
 		return deny(access.NoRights, codes.PermissionDenied,
 			fmt.Sprintf("%s may not call %s: use the certificate of %s", a.who.Identity, info.FullMethodName, access.Missing(needs, has)))

@@ -10,6 +10,10 @@ import (
 // are bounded by their number.
 const largeBytes = 1 << 10
 
+// hugeBytes is the size from which a response is dropped when the node is full, even if it answers
+// a write or its client has taken all others. It is more than one value.
+const hugeBytes = 2 << 20
+
 // held counts the bytes held for all clients: of requests in flight, of answers that wait to be
 // sent, and of answers that gRPC has taken but not written (GRPC-10).
 type held struct {
@@ -22,27 +26,37 @@ func (h *held) add(n int) { h.bytes.Add(int64(n)) }
 // full tells whether to refuse large requests.
 func (h *held) full() bool { return h.bytes.Load() > h.limit }
 
+// overfull reports whether to drop huge responses. It leaves room for those to the requests that
+// were accepted before the node was full.
+func (h *held) overfull() bool { return h.bytes.Load() > h.limit+h.limit/4 }
+
 // share is the limit for one client: a part of the free bytes, so that something is left for others
 // even if many clients use their whole share.
 func (h *held) share() int { return int(max(0, h.limit-h.bytes.Load()) / 4) }
 
-// requestBytes is the approximate size of a request.
+// The approximate memory of messages without their content. smallRequestBytes is charged for each
+// request on a Stream, and includes the content of one that is not large.
+const (
+	smallRequestBytes = 512
+	opBytes           = 160
+	watchKeyBytes     = 32
+	baseResponseBytes = 384
+	elementBytes      = 96
+)
+
+// requestBytes is the approximate memory of a request's content, including fields that its kind
+// does not use and fields that this version does not know.
 func requestBytes(req *kvpb.Request) int {
-	size := len(req.ScanPrefix) + len(req.ScanAfter)
-	for _, key := range req.WatchKeys {
-		size += len(key)
-	}
-	for _, op := range req.Ops {
-		if op != nil {
-			size += len(op.Key) + len(op.Value) + len(op.CondValue)
-		}
-	}
-	return size
+	return req.SizeVT() + opBytes*len(req.Ops) + watchKeyBytes*len(req.WatchKeys)
 }
 
-// contentBytes is the size of the keys and values in a response, which is larger on the wire.
+// contentBytes is the size of the keys, values and other content in a response. The response is at
+// least as large on the wire.
 func contentBytes(resp *kvpb.Response) int {
-	size := 0
+	size := resp.Table.SizeVT()
+	for _, l := range resp.Leases {
+		size += l.SizeVT()
+	}
 	for _, r := range resp.Results {
 		size += len(r.Value)
 	}
@@ -55,9 +69,11 @@ func contentBytes(resp *kvpb.Response) int {
 	return size
 }
 
-// responseBytes is the approximate size of a response on the wire.
+// responseBytes is the approximate memory of a response.
 func responseBytes(resp *kvpb.Response) int {
-	return 48 + len(resp.Message) + len(resp.LeaderAddress) + 16*(len(resp.Results)+len(resp.Pairs)+len(resp.Changes)) + contentBytes(resp)
+	elements := len(resp.Results) + len(resp.Pairs) + len(resp.Changes) + len(resp.Leases) +
+		len(resp.Table.GetPlaces()) + len(resp.Table.GetNodes())
+	return baseResponseBytes + len(resp.Message) + len(resp.LeaderAddress) + elementBytes*elements + contentBytes(resp)
 }
 
 // reads tells whether a request changes nothing, so that its answer may be dropped.
@@ -66,4 +82,14 @@ func reads(req *kvpb.Request) bool { return classOf(req) != classWrite }
 // overloaded is the answer to a request for which there is no memory.
 func overloaded(id uint64) *kvpb.Response {
 	return &kvpb.Response{Id: id, Code: kvpb.Code_OVERLOADED, Message: "too much data in flight on this node: retry later"}
+}
+
+// dropped replaces a response for which there is no memory. A write has been executed, so it cannot
+// be reported as not applied.
+func dropped(id uint64, c class) *kvpb.Response {
+	if c != classWrite {
+		return overloaded(id)
+	}
+	return &kvpb.Response{Id: id, Code: kvpb.Code_OUTCOME_UNKNOWN, Message: "too much data in flight on this node to return the result: " +
+		"repeat the request with the same session and sequence number"}
 }

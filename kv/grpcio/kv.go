@@ -176,7 +176,7 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 // run executes a request within the limits of GRPC-10.
 func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	from := connOf(ctx)
-	if k.refuses(req) || reads(req) && from.waiting() > k.cfg.MaxBuffered {
+	if k.refuses(req, requestBytes(req)) || reads(req) && from.waiting() > k.cfg.MaxBuffered {
 		return overloaded(req.Id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.UnaryTimeout)
@@ -193,13 +193,17 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	if reads(req) && (k.held.full() || from.waiting()+content > 2*k.cfg.MaxBuffered) {
 		return overloaded(req.Id)
 	}
+	if content >= hugeBytes && k.held.overfull() {
+		return dropped(req.Id, classOf(req))
+	}
 	from.hand(content)
 	return resp
 }
 
-// refuses tells whether there is no memory for a request. Small writes are always accepted.
-func (k *KV) refuses(req *kvpb.Request) bool {
-	return k.held.full() && (reads(req) || requestBytes(req) >= largeBytes)
+// refuses reports whether there is no memory for a request of size bytes. Small writes and requests
+// for the routing table are always accepted.
+func (k *KV) refuses(req *kvpb.Request, size int) bool {
+	return k.held.full() && (size >= largeBytes || reads(req) && req.Kind != kvpb.RequestKind_TABLE)
 }
 
 // local runs a request on this node.

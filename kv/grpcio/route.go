@@ -13,8 +13,8 @@ import (
 // Router is implemented by a Backend that knows where partitions are. Without it, a unary call is
 // only forwarded to the node that the Backend names as the leader.
 type Router interface {
-	// ReplicaNodes returns the nodes that should have a replica of a partition, or nil if there is no
-	// such partition. It is called on the loop.
+	// ReplicaNodes returns the nodes that should have a replica of a partition, or nil if there is
+	// no such partition. It is called on the loop.
 	ReplicaNodes(partition uint64) []*kvpb.RoutingNode
 }
 
@@ -27,8 +27,8 @@ const (
 	firstReadTimeout = 2 * time.Second
 )
 
-// redirects reports whether a response says that the request was not executed because it reached the
-// wrong node.
+// redirects reports whether a response says that the request was not executed because it reached
+// the wrong node.
 func redirects(resp *kvpb.Response) bool {
 	return resp.Code == kvpb.Code_NOT_LEADER || resp.Code == kvpb.Code_WRONG_PARTITION
 }
@@ -68,8 +68,8 @@ func (k *KV) sleep(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// unreachable is the response to a request for which no leader was found. WRONG_PARTITION would tell
-// the client that it has asked the wrong node.
+// unreachable is the response to a request for which no leader was found. WRONG_PARTITION would
+// tell the client that it has asked the wrong node.
 func unreachable(redirect *kvpb.Response) *kvpb.Response {
 	if redirect.Code == kvpb.Code_WRONG_PARTITION {
 		redirect.Code = kvpb.Code_UNAVAILABLE
@@ -106,8 +106,8 @@ func (s *leaderSearch) run(ctx context.Context, redirect *kvpb.Response) *kvpb.R
 		case redirects(resp):
 			s.last = resp
 		case resp.Code == kvpb.Code_UNAVAILABLE:
-			// The node may be stopping or starting, and another one may lead. If none does, the reason
-			// concerns the partition, such as a restore, and the client should see it.
+			// The node may be stopping or starting, and another one may lead. If none does, the
+			// reason concerns the partition, such as a restore, and the client should see it.
 			unavailable = cmp.Or(unavailable, resp)
 		default:
 			return resp

@@ -19,8 +19,8 @@ type routingNode struct {
 
 func (r routingNode) ReplicaNodes(uint64) []*kvpb.RoutingNode { return r.replicas }
 
-// withoutReplica returns the service of node 1, which has no replica. The replicas are on the nodes 2,
-// 3, and so on, at the given addresses. Node 1 takes node 2 for the leader.
+// withoutReplica returns the service of node 1, which has no replica. The replicas are on the nodes
+// 2, 3, and so on, at the given addresses. Node 1 takes node 2 for the leader.
 func withoutReplica(t *testing.T, routeTimeout time.Duration, addresses ...string) *KV {
 	node := routingNode{fakeNode: answering(&kvpb.Response{
 		Code: kvpb.Code_WRONG_PARTITION, Node: 1, Partition: 5, LeaderNode: 2, LeaderAddress: addresses[0],
@@ -46,7 +46,8 @@ func deadNode(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// GRPC-5: a write reaches the leader exactly once, whatever has become of the node in the first hint.
+// GRPC-5: a write reaches the leader exactly once, whatever has become of the node in the first
+// hint.
 func TestWriteFindsTheLeaderDespiteAStaleHint(t *testing.T) {
 	leader := startService(t, &fakeNode{id: 9}, KVConfig{})
 	responding := func(resp *kvpb.Response) string { return startService(t, answering(resp), KVConfig{}).address }
@@ -65,7 +66,8 @@ func TestWriteFindsTheLeaderDespiteAStaleHint(t *testing.T) {
 	}
 }
 
-// GRPC-5: a call waits for an election. If none succeeds, the client learns that nothing was applied.
+// GRPC-5: a call waits for an election. If none succeeds, the client learns that nothing was
+// applied.
 func TestUnaryCallWaitsForAnElection(t *testing.T) {
 	candidate := answering(notLeader(0, ""))
 	redirect := candidate.answer
@@ -83,8 +85,8 @@ func TestUnaryCallWaitsForAnElection(t *testing.T) {
 	require.ErrorContains(t, err, "not applied: no leader of partition 5 can be reached")
 }
 
-// GRPC-4, GRPC-5: if a node dies with a forwarded request, a read is sent to the next replica, and a
-// write is not.
+// GRPC-4, GRPC-5: if a node dies with a forwarded request, a read is sent to the next replica, and
+// a write is not.
 func TestOnlyReadsAreRepeatedAfterALostResponse(t *testing.T) {
 	next := startService(t, &fakeNode{id: 3}, KVConfig{})
 	dying := func() string {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -29,8 +30,15 @@ func NewServer(s Services) *grpc.Server {
 	if gate == nil {
 		gate = &Gate{}
 	}
-	options := append(ServerOptions(), grpc.StreamInterceptor(s.Health.reflection))
-	srv := grpc.NewServer(append(options, gate.options()...)...)
+	cfg := intake.Config{
+		Credentials: &greeter{gate: gate}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
+	}
+	options := append(ServerOptions(), grpc.ChainStreamInterceptor(s.Health.reflection), grpc.ChainUnaryInterceptor(keepReports))
+	if gate.Secure != nil {
+		cfg.Authorize = gate.admit
+		options = append(options, grpc.UnaryInterceptor(gate.audit))
+	}
+	srv := intake.NewServer(cfg, options...)
 	kvpb.RegisterKVServer(srv, s.KV)
 	kvpb.RegisterClusterServer(srv, s.Cluster)
 	kvpb.RegisterPeerServer(srv, s.Peers)
@@ -39,7 +47,7 @@ func NewServer(s Services) *grpc.Server {
 	for _, service := range []string{"", kvpb.KV_ServiceDesc.ServiceName, kvpb.Cluster_ServiceDesc.ServiceName} {
 		s.Health.SetServingStatus(service, healthpb.HealthCheckResponse_SERVING)
 	}
-	return srv
+	return srv.Server
 }
 
 const (

@@ -39,12 +39,14 @@ type clientStream struct {
 	// turn collects the responses of the current turn. It is owned by the loop.
 	turn      []*kvpb.Response
 	turnBytes int
+	// turnHeld is the part of turnBytes that is already counted in kv.held.
+	turnHeld int
 	// settled is what this turn removes from pending, and between the number of answers after which
 	// more will come to the same request. They are owned by the loop.
 	settled pending
 	between int
-	// behind are the watches that were refused since the client does not read their answers. The next
-	// ones are dropped, up to the last one of each. It is owned by the loop.
+	// behind are the watches that were refused since the client does not read their answers. The
+	// next ones are dropped, up to the last one of each. It is owned by the loop.
 	behind map[uint64]bool
 	// typical is the approximate size of recent answers. It is owned by the loop.
 	typical [numClasses]int
@@ -70,6 +72,7 @@ const (
 	classWrite class = iota
 	classRead
 	classScan
+	classTable
 	classWatch
 	numClasses
 )
@@ -78,8 +81,10 @@ func classOf(req *kvpb.Request) class {
 	switch req.Kind {
 	case kvpb.RequestKind_READ:
 		return classRead
-	case kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN:
+	case kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN, kvpb.RequestKind_LIST_LEASES:
 		return classScan
+	case kvpb.RequestKind_TABLE:
+		return classTable
 	case kvpb.RequestKind_WATCH:
 		return classWatch
 	}
@@ -91,6 +96,15 @@ type pending struct {
 	requests [numClasses]int
 	// bytes is the size of the large requests, and watched that of the watches among them.
 	bytes, watched int
+}
+
+// memory is what the requests are charged (GRPC-10).
+func (p *pending) memory() int {
+	memory := p.bytes
+	for _, n := range p.requests {
+		memory += n * smallRequestBytes
+	}
+	return memory
 }
 
 func (p *pending) subtract(q *pending) {
@@ -152,102 +166,24 @@ func (s *clientStream) read() error {
 	}
 }
 
-// submit posts the requests of a batch, as many at a time as admit allows.
-func (s *clientStream) submit(rest []*kvpb.Request) error {
-	size := 0
-	for _, req := range rest {
-		if n := requestBytes(req); n >= largeBytes {
-			size += n
-		}
-	}
-	s.kv.held.add(size)
-	for len(rest) > 0 {
-		n, large, err := s.admit(rest)
-		part := rest[:n]
-		if err == nil && !s.kv.cfg.Loop.Post(func() { s.execute(part) }) {
-			err = errClosing
-		}
-		if err != nil {
-			s.kv.held.add(-size)
-			return err
-		}
-		rest, size = rest[n:], size-large
-	}
-	return nil
-}
-
-// admit waits until some of the requests fit, and until their batch may wait for the loop (GRPC-6).
-// It returns their number, and the size of the large ones among them.
-func (s *clientStream) admit(reqs []*kvpb.Request) (n, large int, err error) {
-	for {
-		s.mu.Lock()
-		n, large = s.fitting(reqs)
-		s.mu.Unlock()
-		if n > 0 {
-			break
-		}
-		select {
-		case <-s.room:
-		case <-s.stream.Context().Done():
-			return 0, 0, s.stream.Context().Err()
-		}
-	}
-	select {
-	case s.posted <- struct{}{}:
-		return n, large, nil
-	case <-s.stream.Context().Done():
-		return 0, 0, s.stream.Context().Err()
-	}
-}
-
-// fitting accepts as many of the requests as the limits allow, and one if nothing else is in
-// flight. Answers to come are assumed to be like recent ones. Watches take no room, as they may
-// wait for long; the node bounds them. The caller holds mu.
-func (s *clientStream) fitting(reqs []*kvpb.Request) (n, large int) {
-	limit := min(s.kv.cfg.MaxBuffered, s.kv.held.share())
-	size := s.buffered + s.pending.bytes - s.pending.watched
-	for c, requests := range s.pending.requests[:classWatch] {
-		size += requests * s.expected[c]
-	}
-	for _, req := range reqs {
-		c, bytes := classOf(req), requestBytes(req)
-		if bytes < largeBytes {
-			bytes = 0
-		}
-		if c == classWatch {
-			s.pending.watched += bytes
-		} else {
-			size += bytes + s.expected[c]
-			others := s.outstanding - s.pending.requests[classWatch]
-			if others >= s.kv.cfg.MaxOutstanding || size > limit && others > 0 {
-				break
-			}
-		}
-		s.outstanding++
-		s.pending.requests[c]++
-		s.pending.bytes += bytes
-		n, large = n+1, large+bytes
-	}
-	return n, large
-}
-
-// execute passes requests to the node, on the loop. The latency of one request of each batch is
-// measured.
-func (s *clientStream) execute(reqs []*kvpb.Request) {
+// execute passes requests to the node, on the loop, or rejects all of them if shed is set. The
+// latency of one request of each batch is measured.
+func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 	<-s.posted
 	m := s.kv.cfg.Metrics
 	var revoked error
 	if s.caller != nil {
 		revoked = s.caller.refresh()
 	}
-	for i, req := range reqs {
+	for i := range reqs {
+		req, size := reqs[i].Request, reqs[i].large
 		m.received(req.Kind)
 		c := classOf(req)
 		reply := s.replies[c]
-		if size := requestBytes(req); size >= largeBytes {
+		if size > 0 {
 			reply = func(resp *kvpb.Response) { s.collect(resp, c, size) }
 		}
-		if s.kv.refuses(req) {
+		if shed || s.kv.refuses(req, size) {
 			reply(overloaded(req.Id))
 			continue
 		}
@@ -288,15 +224,20 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 		s.kv.cfg.Loop.AtTurnEnd(s.flush)
 	}
 	s.typical[c] = max(size, s.typical[c]-s.typical[c]/8)
-	if (more || size >= largeBytes && c != classWrite) && s.crowded(size) {
+	droppable := more || size >= baseResponseBytes+largeBytes && c != classWrite
+	if droppable && s.crowded(size) || size >= hugeBytes && s.kv.held.overfull() {
 		if more {
 			s.behind[resp.Id] = true
 		}
-		resp = overloaded(resp.Id)
+		resp = dropped(resp.Id, c)
 		size = responseBytes(resp)
 	}
 	s.turn = append(s.turn, resp)
 	s.turnBytes += size
+	if size >= largeBytes { // the other streams of this turn must see it
+		s.kv.held.add(size)
+		s.turnHeld += size
+	}
 	s.kv.cfg.Metrics.answered(resp.Code)
 	if more {
 		s.between++
@@ -325,7 +266,7 @@ func (s *clientStream) flush() {
 	s.pending.subtract(&s.settled)
 	s.outstanding += s.between
 	s.expected = s.typical
-	s.kv.held.add(-s.settled.bytes)
+	s.kv.held.add(-s.settled.memory() - s.turnHeld)
 	if !s.ended {
 		s.kv.held.add(s.turnBytes)
 		s.buffered += s.turnBytes
@@ -337,7 +278,7 @@ func (s *clientStream) flush() {
 	}
 	s.mu.Unlock()
 	clear(s.turn)
-	s.turn, s.turnBytes, s.settled, s.between = s.turn[:0], 0, pending{}, 0
+	s.turn, s.turnBytes, s.turnHeld, s.settled, s.between = s.turn[:0], 0, 0, pending{}, 0
 	signal(s.answered)
 }
 

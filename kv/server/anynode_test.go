@@ -86,8 +86,8 @@ func (p *plainClient) usePartition(partition uint64, value string) {
 	require.Equal(p.t, codes.PermissionDenied, status.Code(err), "the node must not lend its own permissions")
 }
 
-// GRPC-5: with more nodes than replicas, each node serves all partitions to a user with a token and a
-// prefix grant, also while replicas move and after a node has died.
+// GRPC-5: with more nodes than replicas, each node serves all partitions to a user with a token and
+// a prefix grant, also while replicas move and after a node has died.
 func TestEveryNodeServesEveryKey(t *testing.T) {
 	g := newGuarded(t, 4)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), dial.TokenKey, dial.TokenScheme+g.token())

@@ -47,7 +47,11 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if !ok {
 		return encoding.GetCodecV2(proto.Name).Unmarshal(data, v)
 	}
-	whole := data.MaterializeToBuffer(buffers)
+	whole := Contiguous(data)
 	defer whole.Free()
 	return m.UnmarshalVT(whole.ReadOnlyData())
 }
+
+// Contiguous returns data as one buffer, which the caller must free. It copies data only if that
+// has several parts.
+func Contiguous(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
