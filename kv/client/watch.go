@@ -27,16 +27,18 @@ const (
 
 // Changes are events that came together.
 type Changes struct {
+	// Events is empty if only the token is new: once when the watch has begun in all partitions, and
+	// more often with WatchSpec.Progress.
 	Events []Event
-	// Token continues the watch after these events (WatchSpec.Token), also in another process. It is
-	// nil as long as the watch has not begun in all partitions.
+	// Token continues the watch after these events (WatchSpec.Token), also in another process.
 	Token []byte
 	// Synced: the watch has begun everywhere, and no EventReset waits for its EventSynced.
 	Synced bool
 }
 
-// Watch returns the changes of keys, each once, and for each key in order. It goes on through
-// failures of nodes, new leaders and moves of partitions, until the context ends.
+// Watch returns the changes of keys, each once, and for each key in order. A batch or transaction
+// makes at most one event for each key. The watch continues through failures of nodes, new leaders
+// and moves of partitions, until the context ends.
 //
 //	for changes, err := range c.Watch(ctx, client.WatchSpec{Prefix: []byte("jobs/")}) {
 //		if err != nil {
@@ -72,7 +74,7 @@ type watching struct {
 	watcher *core.Watcher
 }
 
-// next waits for events.
+// next waits for events or a new token.
 func (w *watching) next(ctx context.Context) (*Changes, error) {
 	for {
 		w.submit(w.watcher.Ops())
@@ -87,7 +89,7 @@ func (w *watching) next(ctx context.Context) (*Changes, error) {
 				return nil, err
 			}
 		}
-		if events, token := w.watcher.Take(); len(events) > 0 {
+		if events, token := w.watcher.Take(); token != nil {
 			return &Changes{events, token, w.watcher.Synced()}, nil
 		}
 	}

@@ -7,8 +7,10 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -71,22 +73,45 @@ func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream 
 		case <-ctx.Done():
 		}
 	}()
-	for changes, err := range c.Watch(ctx, client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token}) {
+	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token}
+	token := in.Token
+	if len(token) == 0 {
+		token = core.ResetToken(spec)
+	}
+	for changes, err := range c.Watch(ctx, spec) {
 		if err != nil {
 			return watchStatus(context.Cause(ctx), err)
 		}
-		resp := &kvpb.WatchResponse{Token: changes.Token, Synced: changes.Synced}
-		for i := range changes.Events {
-			e := &changes.Events[i]
-			resp.Events = append(resp.Events, &kvpb.WatchEvent{
-				Kind: eventKinds[e.Kind], Partition: uint32(e.Partition), Key: e.Key, Value: e.Value, Version: e.Version,
-			})
+		for _, resp := range watchResponses(changes, token) {
+			if err := stream.Send(resp); err != nil {
+				return err
+			}
 		}
-		if err := stream.Send(resp); err != nil {
-			return err
-		}
+		token = changes.Token
 	}
 	return nil
+}
+
+// maxWatchResponse is the size at which a response takes no further events. Together with one
+// large value it stays below the 4 MiB that gRPC clients accept by default.
+const maxWatchResponse = 1 << 20
+
+// watchResponses converts changes into one or more responses. All but the last one repeat the
+// previous token, since the new token also covers the events that are still to come.
+func watchResponses(changes *client.Changes, previous []byte) []*kvpb.WatchResponse {
+	resp, size := &kvpb.WatchResponse{Token: previous}, 0
+	all := []*kvpb.WatchResponse{resp}
+	for i := range changes.Events {
+		if size >= maxWatchResponse {
+			resp, size = &kvpb.WatchResponse{Token: previous}, 0
+			all = append(all, resp)
+		}
+		e := &changes.Events[i]
+		event := &kvpb.WatchEvent{Kind: eventKinds[e.Kind], Partition: uint32(e.Partition), Key: e.Key, Value: e.Value, Version: e.Version}
+		resp.Events, size = append(resp.Events, event), size+proto.Size(event)
+	}
+	resp.Token, resp.Synced = changes.Token, changes.Synced
+	return all
 }
 
 // watchStatus is the status of a watch that ended with an error. cause is why its context ended,

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -141,7 +142,18 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 		_, err := cl.Put(t.Context(), []byte(key), []byte(value))
 		require.NoError(t, err)
 	}
+	quiet, err := c.clients[3].Watch(t.Context(), &kvpb.WatchRequest{})
+	require.NoError(t, err)
+	begun, err := quiet.Recv()
+	require.NoError(t, err)
+	require.Empty(t, begun.Events)
 	put("a", "1")
+	resumed, err := c.clients[1].Watch(t.Context(), &kvpb.WatchRequest{Token: begun.Token})
+	require.NoError(t, err)
+	missed, err := resumed.Recv()
+	require.NoError(t, err)
+	require.Equal(t, "a", string(missed.Events[0].Key), "a watch that saw no event can be resumed")
+
 	stream, err := c.clients[2].Watch(t.Context(), &kvpb.WatchRequest{State: true})
 	require.NoError(t, err)
 	seen := map[string]string{}
@@ -178,4 +190,21 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 	require.NoError(t, err)
 	_, err = stream.Recv()
 	require.Equal(t, codes.InvalidArgument, status.Code(err), err)
+}
+
+// A large state is sent in responses that a gRPC client accepts by default, and no token is ahead of
+// the events that were sent.
+func TestLargeWatchResponsesAreSplit(t *testing.T) {
+	changes := &client.Changes{Token: []byte("new"), Synced: true}
+	for range 20 {
+		changes.Events = append(changes.Events, client.Event{Kind: client.EventPut, Value: make([]byte, 600<<10)})
+	}
+	responses, events := watchResponses(changes, []byte("old")), 0
+	for i, resp := range responses {
+		last := i == len(responses)-1
+		require.Less(t, proto.Size(resp), 4<<20)
+		require.Equal(t, []bool{last, last}, []bool{string(resp.Token) == "new", resp.Synced})
+		events += len(resp.Events)
+	}
+	require.Equal(t, 20, events)
 }

@@ -160,11 +160,11 @@ func (w *watchClient) take() {
 		return
 	}
 	events, token := w.watcher.Take()
-	if len(events) == 0 {
+	if token == nil {
 		return
 	}
 	w.all.Watches.Watched(w.number, events)
-	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery && token != nil {
+	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery {
 		w.begin(token)
 	}
 	if w.Pause > 0 {

@@ -3,11 +3,7 @@ package core
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"hash/crc32"
-	"math/bits"
 	"slices"
 	"time"
 )
@@ -27,6 +23,10 @@ type WatchSpec struct {
 	// Buffer is how many bytes of keys and values may come from each partition before they are
 	// taken, approximately (64 KiB).
 	Buffer int
+	// Progress reports a token without events in two more cases: when a watch that continues from a
+	// token has begun, and about once per Wait if writes to other keys have advanced its position.
+	// A recent position is less likely to need a reset when the watch is resumed.
+	Progress bool
 }
 
 // EventKind is what an Event says.
@@ -73,6 +73,11 @@ type Watcher struct {
 	// filled are the parts with events, and size is the sum of their sizes.
 	filled []*watchedPart
 	size   int
+	// reported is the last token that the caller got, and positioned says whether it has a position
+	// in every partition. renewals counts the results without changes since then.
+	reported   []byte
+	positioned bool
+	renewals   int
 }
 
 // watchedPart is the watch of one partition.
@@ -105,13 +110,13 @@ type watchedPart struct {
 type mark struct {
 	// after is the position to continue from, 0 if the state has to be read again.
 	after uint64
-	// begun: it can be continued. synced: it has a position, and its state is not being read.
-	begun, synced bool
+	// synced: it has a position, and its state is not being read.
+	synced bool
 }
 
 // setMark is called whenever the part may have changed.
 func (p *watchedPart) setMark() {
-	*p.mark = mark{begun: p.after > 0 || !p.fromNow, synced: p.after > 0 && !p.reading}
+	*p.mark = mark{synced: p.after > 0 && !p.reading}
 	if !p.reading && len(p.covered) == 0 {
 		p.mark.after = p.after
 	}
@@ -354,14 +359,18 @@ func (p *watchedPart) follow(r *Result) {
 	}
 	if p.after > 0 && len(r.Watched.Changes) == 0 {
 		p.wait = min(2*p.wait, p.watcher.spec.Wait)
+		p.watcher.renewals++
 	}
 	p.after = max(p.after, r.Index)
 	p.uncover()
 }
 
 // Take returns the events that came, and a token to continue after them, also in another process.
-// With it the watch never misses a change, unless it gets EventReset. The token is nil as long as
-// the watch has not begun everywhere.
+// With it the watch never misses a change, unless it gets EventReset.
+//
+// Take returns a token without events as soon as the watch has a position in every partition, so
+// that a watch that has seen no change can be continued too; see also WatchSpec.Progress. If there
+// is nothing new, both results are nil.
 func (w *Watcher) Take() (events []Event, token []byte) {
 	w.filled = slices.DeleteFunc(w.filled, func(p *watchedPart) bool {
 		if !w.due(p) {
@@ -376,95 +385,25 @@ func (w *Watcher) Take() (events []Event, token []byte) {
 		p.events, p.size = nil, 0
 		return true
 	})
-	if len(events) == 0 {
+	progressed := w.spec.Progress && w.renewals >= len(w.parts)
+	if w.layout == nil || len(events) == 0 && !progressed && (w.positioned || !w.hasPositions()) {
 		return nil, nil
 	}
-	return events, w.token()
+	token = w.token()
+	unchanged := bytes.Equal(token, w.reported)
+	w.reported, w.positioned, w.renewals = token, w.hasPositions(), 0
+	if len(events) == 0 && unchanged {
+		return nil, nil
+	}
+	return events, token
+}
+
+// hasPositions reports whether a token would continue every partition without a reset.
+func (w *Watcher) hasPositions() bool {
+	return !slices.ContainsFunc(w.marks, func(m mark) bool { return m.after == 0 })
 }
 
 // Synced reports whether the watch has begun everywhere, and no partition's state is being read.
 func (w *Watcher) Synced() bool {
 	return w.layout != nil && !slices.ContainsFunc(w.marks, func(m mark) bool { return !m.synced })
-}
-
-// A token is: version (1), varints partitions, cluster, number of parts, and of each part its
-// position, 0 if its state has to be read again; then the CRC-32 (IEEE, big endian) of all that and
-// of the watched keys.
-const tokenVersion = 1
-
-func (w *Watcher) token() []byte {
-	if w.layout == nil {
-		return nil
-	}
-	b := append(make([]byte, 0, 32+5*len(w.parts)), tokenVersion)
-	b = binary.AppendUvarint(b, uint64(w.layout.partitions))
-	b = binary.AppendUvarint(b, w.layout.cluster)
-	b = binary.AppendUvarint(b, uint64(len(w.parts)))
-	for _, m := range w.marks {
-		if !m.begun {
-			return nil
-		}
-		b = binary.AppendUvarint(b, m.after)
-	}
-	return binary.BigEndian.AppendUint32(b, w.checksum(b))
-}
-
-// checksum is that of a token's positions and what is watched.
-func (w *Watcher) checksum(b []byte) uint32 { return w.sum.after(crc32.ChecksumIEEE(b)) }
-
-// keysSum continues a CRC-32 with what is watched, without reading that again. Each bit of the sum
-// before has its own effect on the result, and all effects are combined by exclusive or.
-type keysSum struct {
-	zero uint32
-	bits [32]uint32
-}
-
-func sumKeys(spec *WatchSpec) (s keysSum) {
-	var all []byte
-	for _, key := range append([][]byte{spec.Prefix}, spec.Keys...) {
-		all = append(binary.AppendUvarint(all, uint64(len(key))), key...)
-	}
-	s.zero = crc32.Update(0, crc32.IEEETable, all)
-	for i := range s.bits {
-		s.bits[i] = crc32.Update(1<<i, crc32.IEEETable, all) ^ s.zero
-	}
-	return s
-}
-
-func (s *keysSum) after(sum uint32) uint32 {
-	result := s.zero
-	for ; sum != 0; sum &= sum - 1 {
-		result ^= s.bits[bits.TrailingZeros32(sum)]
-	}
-	return result
-}
-
-var errToken = errors.New("the token is damaged, or of a watch of other keys")
-
-// resume continues from the token.
-func (w *Watcher) resume() error {
-	b := w.spec.Token
-	n := len(b) - 4
-	if n < 1 || w.checksum(b[:n]) != binary.BigEndian.Uint32(b[n:]) {
-		return errToken
-	}
-	if b[0] != tokenVersion {
-		return fmt.Errorf("the token has version %d, but this client supports version %d: start without it", b[0], tokenVersion)
-	}
-	b = b[1:n]
-	number := func() uint64 {
-		v, n := binary.Uvarint(b)
-		b = b[max(n, 0):]
-		return v
-	}
-	partitions, cluster, parts := number(), number(), number()
-	same := partitions == uint64(w.layout.partitions) && cluster == w.layout.cluster && parts == uint64(len(w.parts))
-	for _, p := range w.parts {
-		p.fromNow, p.after = false, 0 // in another cluster: its state is new
-		if same {
-			p.after = number()
-		}
-		p.setMark()
-	}
-	return nil
 }

@@ -75,3 +75,70 @@ func FuzzToken(f *testing.F) {
 		}
 	})
 }
+
+// answer gives the pending operation of each listed partition a result at a log index.
+func answer(t *testing.T, w *Watcher, index uint64, changes []*kvpb.Change, partitions ...int) {
+	w.Ops()
+	for _, number := range partitions {
+		require.NoError(t, w.Done(w.parts[number-1], &Result{Index: index, Watched: &Watched{Changes: changes}}))
+	}
+}
+
+// positionsOf returns the log indexes from which a watch with the token continues; 0 means a reset.
+func positionsOf(t *testing.T, token []byte) (after []uint64) {
+	require.NotNil(t, token)
+	w, err := started(t, WatchSpec{Token: token}, 7)
+	require.NoError(t, err)
+	for _, p := range w.parts {
+		require.False(t, p.fromNow)
+		after = append(after, p.after)
+	}
+	return after
+}
+
+// CORE-22: a watch reports its position once even if it sees no change, and with Progress whenever
+// the position has advanced.
+func TestWatcherReportsItsPositionWithoutEvents(t *testing.T) {
+	for _, progress := range []bool{false, true} {
+		w, err := started(t, WatchSpec{Progress: progress}, 7)
+		require.NoError(t, err)
+		take := func() []byte {
+			events, token := w.Take()
+			require.Empty(t, events)
+			return token
+		}
+		answer(t, w, 10, nil, 1)
+		require.Nil(t, take(), "partition 2 has not answered")
+		answer(t, w, 20, nil, 2)
+		first := take()
+		require.Equal(t, []uint64{10, 20}, positionsOf(t, first))
+		answer(t, w, 10, nil, 1, 2)
+		require.Nil(t, take(), "nothing has moved")
+		answer(t, w, 30, nil, 1, 2)
+		if token := take(); progress {
+			require.Equal(t, []uint64{30, 30}, positionsOf(t, token))
+		} else {
+			require.Nil(t, token)
+		}
+
+		w, err = started(t, WatchSpec{Progress: progress, Token: first}, 7)
+		require.NoError(t, err)
+		require.Equal(t, progress, take() != nil)
+	}
+}
+
+// CORE-22: where a watch has no position yet, its token asks for a reset, so that no change is
+// skipped silently. A better token follows when the position is known.
+func TestTokenResetsPartitionsWithoutAPosition(t *testing.T) {
+	require.Equal(t, []uint64{0, 0}, positionsOf(t, ResetToken(WatchSpec{})))
+	w, err := started(t, WatchSpec{}, 7)
+	require.NoError(t, err)
+	answer(t, w, 10, nil, 1)
+	answer(t, w, 11, []*kvpb.Change{{Key: []byte("a"), Version: 11, Index: 11}}, 1)
+	events, token := w.Take()
+	require.Len(t, events, 1)
+	require.Equal(t, []uint64{11, 0}, positionsOf(t, token))
+	answer(t, w, 20, nil, 2)
+	_, token = w.Take()
+	require.Equal(t, []uint64{11, 20}, positionsOf(t, token))
+}
