@@ -2,12 +2,9 @@ package cli
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,8 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
 type watchOptions struct {
@@ -32,10 +28,10 @@ func (a *App) watchCommand() *cobra.Command {
 		Use:   "watch [KEY ...]",
 		Short: "Show changes of keys as they happen",
 		Long: "Show each change of the keys, or of all that begin with --prefix, until Ctrl-C: lines of put or delete, key and value.\n" +
-			"The watch goes on through failures of nodes. If the nodes do not know all changes any more, it says so, and shows\n" +
-			"the keys that are there.",
+			"The watch continues through failures of nodes. If the nodes do not know all changes any more, it says so on standard\n" +
+			"error (with -o json, in a reset event) and shows the keys that exist; any others were deleted.",
 		Example: "  holdfast watch --prefix user\n" +
-			"  holdfast watch --prefix user -o json --resume position    # a later run goes on where this one ends",
+			"  holdfast watch --prefix user -o json --resume position    # a later run resumes where this one ends",
 		Args: exit.Args(0, -1),
 	}
 	f := addClientFlags(c)
@@ -50,90 +46,62 @@ func (a *App) watchCommand() *cobra.Command {
 		case a.format == style.Raw:
 			return exit.Usagef("use -o json", "-o raw prints one value")
 		}
-		spec := client.WatchSpec{Prefix: []byte(o.prefix), State: o.state}
+		spec := client.WatchSpec{Prefix: []byte(o.prefix), State: o.state, Progress: true}
 		for _, key := range keys {
 			if err := checkKey(key); err != nil {
 				return err
 			}
 			spec.Keys = append(spec.Keys, []byte(key))
 		}
-		var err error
-		if spec.Token, err = readPosition(o.resume); err != nil {
+		position, err := openPosition(o.resume)
+		if err != nil {
 			return err
 		}
+		spec.Token = position.token
 		s, err := a.open(f)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		if _, err := within(c.Context(), f, func(ctx context.Context) (store.Page, error) { // is there a cluster?
-			return s.Scan(ctx, []byte("\x00"), nil, 1, store.Fresh)
-		}); err != nil {
-			return store.Explain(err, "watch")
+		if err := a.watch(c.Context(), s, spec, position, f.Timeout); err != nil {
+			return err
 		}
-		return a.watch(c.Context(), s, spec, o.resume)
+		if position.token == nil { // interrupted before the watch had begun
+			return position.save(core.ResetToken(spec))
+		}
+		return nil
 	}
 	return c
 }
 
-func (a *App) watch(ctx context.Context, s store.Store, spec client.WatchSpec, resume string) error {
-	for changes, err := range s.Watch(ctx, spec) {
-		if ctx.Err() != nil {
+// watch prints events until the context ends. The watch must begin within the timeout; after that
+// it waits through any outage.
+func (a *App) watch(ctx context.Context, s store.Store, spec client.WatchSpec, position *positionFile, timeout time.Duration) error {
+	watching, cancel := context.WithCancel(ctx)
+	defer cancel()
+	starting := time.AfterFunc(timeout, cancel)
+	defer starting.Stop()
+	printer := store.NewEventPrinter(a.Streams, a.format, spec)
+	for changes, err := range s.Watch(watching, spec) {
+		starting.Stop()
+		switch {
+		case ctx.Err() != nil:
 			return nil // Ctrl-C
-		}
-		if err != nil && resume != "" && errors.Is(err, client.ErrInvalid) {
-			return exit.With(exit.Denied, fmt.Errorf("cannot continue from %s: %w", resume, err), "delete that file to start again")
-		}
-		if err != nil {
+		case watching.Err() != nil:
+			late := fmt.Errorf("timed out after %v: no node replied, or a partition has no leader", timeout)
+			return store.Explain(&store.Error{Ending: store.NotApplied, Err: late}, "watch")
+		case spec.Token != nil && errors.Is(err, client.ErrInvalid):
+			return exit.With(exit.Denied, fmt.Errorf("cannot continue from %s: %w", position.name, err),
+				"watch the same keys as before, or delete that file to start again")
+		case err != nil:
 			return store.Explain(err, "watch")
 		}
-		for i := range changes.Events {
-			if err := a.showEvent(&changes.Events[i], spec.State); err != nil {
-				return err
-			}
+		if err := printer.Print(changes.Events); err != nil {
+			return err
 		}
-		if resume != "" && changes.Token != nil {
-			if err := env.ReplaceFile(osio.RealFS(), resume, []byte(base64.RawURLEncoding.EncodeToString(changes.Token)+"\n")); err != nil {
-				return fmt.Errorf("cannot keep the position in %s: %w", resume, err)
-			}
+		if err := position.save(changes.Token); err != nil {
+			return err
 		}
 	}
 	return nil
-}
-
-func (a *App) showEvent(e *client.Event, state bool) error {
-	if a.format == style.JSON {
-		line, err := style.Marshal(store.EventAsJSON(e))
-		if err == nil {
-			_, err = a.Streams.Out.Write(append(line, '\n'))
-		}
-		return err
-	}
-	if e.Kind == client.EventReset && !state {
-		a.Streams.Talk("some changes are not known any more: the present keys of partition %d follow", e.Partition)
-	}
-	if line := store.EventLine(e, a.Streams.OutTerminal); line != "" {
-		_, err := fmt.Fprintln(a.Streams.Out, line)
-		return err
-	}
-	return nil
-}
-
-// readPosition returns the token in a file, nil if there is none.
-func readPosition(file string) ([]byte, error) {
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	token, err := base64.RawURLEncoding.DecodeString(strings.TrimSpace(string(text)))
-	if err != nil || len(token) == 0 {
-		return nil, exit.Usagef("delete it to start again, or name another file", "--resume: %s has no position of a watch", file)
-	}
-	return token, nil
 }

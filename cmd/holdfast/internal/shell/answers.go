@@ -148,17 +148,17 @@ func watch(ctx context.Context, s *Session, args []string) error {
 	if !s.Streams.Interactive {
 		return exit.Usagef("use `holdfast watch`", "WATCH ends with Ctrl-C, and needs a terminal")
 	}
-	for changes, err := range s.Store.Watch(ctx, client.WatchSpec{Prefix: []byte(strings.Join(args, ""))}) {
+	spec := client.WatchSpec{Prefix: []byte(strings.Join(args, ""))}
+	printer := store.NewEventPrinter(s.Streams, s.Format, spec)
+	for changes, err := range s.Store.Watch(ctx, spec) {
 		if ctx.Err() != nil {
 			return nil
 		}
 		if err != nil {
 			return store.Explain(err, "watch")
 		}
-		for i := range changes.Events {
-			if line := store.EventLine(&changes.Events[i], s.Streams.OutTerminal); line != "" {
-				s.Streams.Data("%s", line)
-			}
+		if err := printer.Print(changes.Events); err != nil {
+			return err
 		}
 	}
 	return nil
