@@ -31,6 +31,8 @@ type Options struct {
 	Rate float64
 	// KeySize and ValueSize in bytes. In recorded runs both may be longer, to be unique.
 	KeySize, ValueSize int
+	// Prefix is put before every key.
+	Prefix string
 	// Keys is the number of different keys.
 	Keys int
 	// Timeout of each operation.

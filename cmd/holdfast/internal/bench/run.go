@@ -45,10 +45,10 @@ func (r *Run) Do(ctx context.Context) (*Report, *history.History, error) {
 	if err := o.Check(); err != nil {
 		return nil, nil, err
 	}
-	r.prefix = "k"
+	r.prefix = o.Prefix + "k"
 	if o.Record {
 		r.recorder = history.NewSyncRecorder()
-		r.prefix = fmt.Sprintf("bench-%08x-", rand.Uint32())
+		r.prefix = fmt.Sprintf("%sbench-%08x-", o.Prefix, rand.Uint32())
 	} else if o.Prefill && o.reads() > 0 {
 		if err := r.prefill(ctx); err != nil {
 			return nil, nil, fmt.Errorf("storing the keys to read: %w", err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -43,9 +44,11 @@ func (a *App) benchCommand() *cobra.Command {
 	flags.IntVar(&o.KeySize, "key-size", 16, "key size in bytes")
 	flags.IntVar(&o.ValueSize, "value-size", 256, "value size in bytes")
 	flags.IntVar(&o.Keys, "keys", 100_000, "number of distinct keys")
+	flags.StringVar(&o.Prefix, "prefix", "", "use only keys that begin with this")
 	flags.BoolVar(&o.Prefill, "prefill", true, "store all keys before measuring gets")
 	flags.Uint64Var(&o.Seed, "seed", 1, "random seed for keys and operations")
 	flags.StringVar(&record, "record", "", "save the history to this file")
+	config.Argument(flags, "prefix")
 	c.PreRunE = func(*cobra.Command, []string) error {
 		o.Mix, o.Timeout, o.Record = bench.Mix(mix), f.Timeout, record != ""
 		if err := o.Check(); err != nil {

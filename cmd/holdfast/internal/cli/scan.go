@@ -3,8 +3,10 @@ package cli
 import (
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
+	"iter"
 
 	"github.com/spf13/cobra"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
 // scanPage bounds a page, so that a node can send it at once, within --timeout.
@@ -33,7 +36,8 @@ func (a *App) scanCommand() *cobra.Command {
 		Long: "List the keys that begin with --prefix as lines of key, tab and value. Results are not globally sorted and are not\n" +
 			"a snapshot: each page is a consistent read of one partition. A key that exists during the whole scan is listed\n" +
 			"exactly once. If there are more than --limit keys, the cursor to continue with is printed.\n\n" +
-			"With --sorted or --reverse the keys are in order, and as they are at one moment.",
+			"With --sorted or --reverse the keys are in order, and from a consistent snapshot. A user who may not read all keys\n" +
+			"cannot take a snapshot, and gets the sorted result of a plain scan.",
 		Example: "  holdfast scan --prefix user\n" +
 			"  holdfast scan --limit 0 -o json > all.json",
 		Args: exit.Args(0, 0),
@@ -64,7 +68,7 @@ func (a *App) scanCommand() *cobra.Command {
 		}
 		defer s.Close()
 		if o.sorted || o.reverse {
-			return a.scanSorted(c.Context(), s, o)
+			return a.scanSorted(c.Context(), s, f, o)
 		}
 		return a.scan(c.Context(), s, f, o, cursor)
 	}
@@ -108,9 +112,9 @@ func (a *App) scan(ctx context.Context, s store.Store, f *store.Options, o scanO
 }
 
 // scanSorted lists the keys in order.
-func (a *App) scanSorted(ctx context.Context, s store.Store, o scanOptions) error {
+func (a *App) scanSorted(ctx context.Context, s store.Store, f *store.Options, o scanOptions) error {
 	out := newPairList(a.Streams, a.format)
-	for p, err := range s.Sorted(ctx, []byte(o.prefix), o.reverse) {
+	for p, err := range a.sortedPairs(ctx, s, f, o) {
 		if err != nil {
 			out.end(nil)
 			return store.Explain(err, fmt.Sprintf("continue the scan after %d keys", out.count))
@@ -124,6 +128,33 @@ func (a *App) scanSorted(ctx context.Context, s store.Store, o scanOptions) erro
 		}
 	}
 	return out.end(nil)
+}
+
+// sortMemory is SortedScan.Memory.
+const sortMemory = 64 << 20
+
+// sortedPairs returns the pairs in order: from a snapshot or, if the user may not take one, from
+// plain scans.
+func (a *App) sortedPairs(ctx context.Context, s store.Store, f *store.Options, o scanOptions) iter.Seq2[store.Pair, error] {
+	return func(yield func(store.Pair, error) bool) {
+		listed := false
+		for p, err := range s.Sorted(ctx, []byte(o.prefix), o.reverse) {
+			if !listed && errors.Is(err, client.ErrAccessDenied) {
+				plain := store.SortedScan{Prefix: []byte(o.prefix), Backward: o.reverse, Timeout: f.Timeout, Memory: sortMemory}
+				plain.All(ctx, s)(func(p store.Pair, err error) bool {
+					if !listed && err == nil {
+						a.Streams.Talk("these keys are not a consistent snapshot: that needs permission to read all keys")
+					}
+					listed = true
+					return yield(p, err)
+				})
+				return
+			}
+			if listed = true; !yield(p, err) {
+				return
+			}
+		}
+	}
 }
 
 func within[A any](ctx context.Context, f *store.Options, call func(context.Context) (A, error)) (A, error) {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -59,18 +58,8 @@ func TestWatchRefusesWhatIsNoPositionFile(t *testing.T) {
 // A user with a grant for one prefix can watch it. A later run shows the changes since the previous
 // run, also if that run saw no change, or was stopped before it had begun.
 func TestUserWithAPrefixResumesAWatch(t *testing.T) {
-	dir, endpoint, _ := startDev(t, "--secure")
-	env := map[string]string{
-		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",
-	}
-	operator := func(line string) string {
-		var out, talk output.Buffer
-		require.Equal(t, exit.OK, realApp("", &out, &talk, env).Run(t.Context(), strings.Fields(line)), "%s: %s", line, &talk)
-		return out.String()
-	}
-	operator("access user app --prefix job/ --read")
+	dir, env, operator := startWithPrefixUser(t, "--read")
 	token := filepath.Join(dir, "token")
-	require.NoError(t, os.WriteFile(token, []byte(operator("access token app")), 0o600))
 
 	// watch runs until done returns true for its output, and then interrupts it.
 	watch := func(position string, done func(out string) bool) (string, string) {
