@@ -122,7 +122,8 @@
 //	        requests may be repeated, also by another Restorer with the same id, base and pairs.
 //	CORE-22 A Watcher returns each change of a watched key once, in the order of the log, or says
 //	        that it begins again with the present state (EventReset). A token continues exactly
-//	        there. A Watch is not active (CORE-8): it delays no other operation. Each answer to it
+//	        there, and is reported as soon as the watch has begun, even without an event.
+//	        A Watch is not active (CORE-8): it delays no other operation. Each answer to it
 //	        says behind which index it begins, so a lost one is noticed and asked for again.
 //	CORE-23 A Lease is held until a TTL has passed since the last answered renewal of each part was
 //	        sent, less what clocks may differ (LeaseSpec.MaxClockDrift). So the cluster never ends
