@@ -27,8 +27,8 @@ const (
 
 // Changes are events that came together.
 type Changes struct {
-	// Events is empty if only the token is new: once when the watch has begun in all partitions, and
-	// more often with WatchSpec.Progress.
+	// Events is empty if only the token is new: once when the watch has begun in all partitions,
+	// and more often with WatchSpec.Progress.
 	Events []Event
 	// Token continues the watch after these events (WatchSpec.Token), also in another process.
 	Token []byte

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// maxWatchWait bounds how long a node waits for changes. Clients that are gone are forgotten then.
+	// maxWatchWait bounds how long a node waits for changes. Clients that are gone are forgotten
+	// then.
 	maxWatchWait = 30 * time.Second
-	// longWatchMs is the time from which watches end at full seconds, so that their answers, and the
-	// requests that follow, travel together.
+	// longWatchMs is the time from which watches end at full seconds, so that their answers, and
+	// the requests that follow, travel together.
 	longWatchMs = 4000
 	// MaxWatchKeys bounds the keys of one request, and maxWatches the requests that a node keeps.
 	MaxWatchKeys = 1024

@@ -192,8 +192,8 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 	require.Equal(t, codes.InvalidArgument, status.Code(err), err)
 }
 
-// A large state is sent in responses that a gRPC client accepts by default, and no token is ahead of
-// the events that were sent.
+// A large state is sent in responses that a gRPC client accepts by default, and no token is ahead
+// of the events that were sent.
 func TestLargeWatchResponsesAreSplit(t *testing.T) {
 	changes := &client.Changes{Token: []byte("new"), Synced: true}
 	for range 20 {

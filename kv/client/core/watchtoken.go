@@ -13,8 +13,8 @@ import (
 // of the watched keys.
 const tokenVersion = 1
 
-// ResetToken returns a token for a watch that was stopped before it had any position. A watch of the
-// same keys that continues from it begins with EventReset in every partition.
+// ResetToken returns a token for a watch that was stopped before it had any position. A watch of
+// the same keys that continues from it begins with EventReset in every partition.
 func ResetToken(spec WatchSpec) []byte {
 	w := NewWatcher(spec)
 	w.layout = &table{}

@@ -11,15 +11,15 @@ import (
 // pairOverhead is about the memory that a Pair takes besides its key and value.
 const pairOverhead = 64
 
-// SortedScan lists keys in order with plain scans. It is for users who may read a prefix but may not
-// take the cluster snapshot that Store.Sorted needs, so its result is not a point-in-time view.
+// SortedScan lists keys in order with plain scans. It is for users who may read a prefix but may
+// not take the cluster snapshot that Store.Sorted needs, so its result is not a point-in-time view.
 type SortedScan struct {
 	Prefix   []byte
 	Backward bool
 	// Timeout bounds the read of each page.
 	Timeout time.Duration
-	// Memory is about how many bytes of pairs one pass over the prefix returns. More data takes several
-	// passes. A pass holds up to twice as much.
+	// Memory is about how many bytes of pairs one pass over the prefix returns. More data takes
+	// several passes. A pass holds up to twice as much.
 	Memory int
 }
 
@@ -53,8 +53,8 @@ func (o *SortedScan) compare(a, b []byte) int {
 	return bytes.Compare(a, b)
 }
 
-// pass scans the whole prefix, and returns the first pairs in order after a key, or from the start if
-// after is nil. more reports that further pairs did not fit.
+// pass scans the whole prefix, and returns the first pairs in order after a key, or from the start
+// if after is nil. more reports that further pairs did not fit.
 func (o *SortedScan) pass(ctx context.Context, s Store, after []byte) (pairs []Pair, more bool, err error) {
 	// Once pairs have been dropped, no key after last can be part of the result.
 	var cursor, last []byte

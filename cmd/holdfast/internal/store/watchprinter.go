@@ -24,21 +24,22 @@ var eventNames = map[client.EventKind]string{
 }
 
 const (
-	// maxShownBytes bounds the memory for the keys that an EventPrinter remembers. Each key costs its
-	// length and shownOverhead.
+	// maxShownBytes bounds the memory for the keys that an EventPrinter remembers. Each key costs
+	// its length and shownOverhead.
 	maxShownBytes = 32 << 20
 	shownOverhead = 64
 )
 
 // EventPrinter prints the events of one watch.
 //
-// JSON has a line for every event. Text has only lines of put and delete, so the printer announces a
-// reset on the error stream, and prints a delete for each key that it has shown and that is missing
-// from the new state.
+// JSON has a line for every event. Text has only lines of put and delete, so the printer announces
+// a reset on the error stream, and prints a delete for each key that it has shown and that is
+// missing from the new state.
 type EventPrinter struct {
 	streams *style.Streams
 	json    bool
-	// initialState is set if the first reset of each partition is the state that the user asked for.
+	// initialState is set if the first reset of each partition is the state that the user asked
+	// for.
 	initialState bool
 	partitions   map[int]*shownPartition
 	shownBytes   int

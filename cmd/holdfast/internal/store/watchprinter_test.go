@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// Text output announces every reset except the state that the user asked for, and shows the deletion
-// of keys that a reset no longer has.
+// Text output announces every reset except the state that the user asked for, and shows the
+// deletion of keys that a reset no longer has.
 func TestResetHidesNoDeletionInTextOutput(t *testing.T) {
 	state := func(partition int, keys ...string) []client.Event {
 		events := []client.Event{{Kind: client.EventReset, Partition: partition}}
