@@ -17,6 +17,12 @@ func restored(key string, version uint64) *kvpb.Op {
 	return &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: []byte(key), Value: []byte("old"), Version: version}
 }
 
+func expiring(key string, ttlMs uint64) *kvpb.Op {
+	op := restored(key, 5)
+	op.Kind, op.TtlMs = kvpb.OpKind_LEASED_PUT, ttlMs
+	return op
+}
+
 // Goal: a restore needs the feature level, valid requests and an empty cluster, and refuses
 // everything else as not applied until its end. Method: each request before, during and after it.
 func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
@@ -40,6 +46,8 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	}
 	conditional, erase := restored("k", 5), restored("k", 5)
 	conditional.Cond, erase.Kind = kvpb.Condition_ABSENT, kvpb.OpKind_ERASE
+	leased, endless := expiring("k", 0), expiring("k", 1<<63)
+	leased.Lease = machine.LeaseBit
 	for _, req := range []*kvpb.Request{
 		{Kind: begin},
 		{Kind: begin, Restore: 7, RestoreBase: 1 << 63},
@@ -55,6 +63,12 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 		require.False(t, answer(kvpb.Code_OK, first).Restored)
 		require.False(t, answer(kvpb.Code_OK, restoring(put, restored("k", 5))).Restored)
 	}
+	for _, op := range []*kvpb.Op{leased, endless, expiring("k", 0)} {
+		answer(kvpb.Code_INVALID, restoring(put, op))
+	}
+	status := r.n.Status().Groups[0]
+	require.True(t, status.Restoring)
+	require.EqualValues(t, 7, status.RestoreId)
 	stale := reading("k")
 	stale.Stale = true
 	for _, req := range []*kvpb.Request{
@@ -65,6 +79,7 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	require.False(t, answer(kvpb.Code_OK, restoring(end)).Restored)
 	require.True(t, answer(kvpb.Code_OK, restoring(end)).Restored)
 	require.True(t, answer(kvpb.Code_OK, first).Restored)
+	require.False(t, r.n.Status().Groups[0].Restoring)
 	require.EqualValues(t, 5, answer(kvpb.Code_OK, reading("k")).Results[0].Version)
 
 	// A write stays one, whatever else is in the request.

@@ -45,6 +45,8 @@ type pastState struct {
 	index uint64
 	at    env.Instant
 	pairs []machine.Pair
+	// hasTTLs is set if the pairs have their TTLs.
+	hasTTLs bool
 }
 
 // newPast returns nil if nobody takes snapshots of the group, watches it, or locks anything.
@@ -82,7 +84,22 @@ func (p *past) keep(index uint64, at env.Instant, e *raft.Entry) {
 			return
 		}
 	}
-	p.states = append(p.states, pastState{index, at, pairs})
+	p.states = append(p.states, pastState{index, at, pairs, p.addTTLs(pairs)})
+}
+
+// addTTLs looks up the TTL of each pair as a client's read does, which a snapshot does not. It reports
+// whether the feature level allows that.
+func (p *past) addTTLs(pairs []machine.Pair) bool {
+	if p.machine.Level() < machine.LevelExpiry {
+		return false
+	}
+	for i := range pairs {
+		var err error
+		if pairs[i].TTL, err = p.machine.TTL(pairs[i].Key); err != nil {
+			panic(fmt.Sprintf("oracle: %v", err))
+		}
+	}
+	return true
 }
 
 func (p *past) appended(e *raft.Entry) {
@@ -174,6 +191,27 @@ func (o *Oracle) SnapshotRead(part *core.SnapshotPart, since uint64, pairs []*kv
 		entries[i] = backup.Entry{Key: x.Key, Value: x.Value, Version: x.Version}
 	}
 	o.sameState("a snapshot", part, since, entries)
+	o.sameTTLs(part, pairs)
+}
+
+// sameTTLs requires that pairs have the TTLs that their keys had in the state of a snapshot's part.
+func (o *Oracle) sameTTLs(part *core.SnapshotPart, pairs []*kvpb.Pair) {
+	g := o.partition(part)
+	state := &g.past.states[g.past.at(part.Index)]
+	if !state.hasTTLs || len(pairs) != len(state.pairs) { // sameState reports that
+		return
+	}
+	for i, p := range pairs {
+		want := state.pairs[i].TTL.Truncate(time.Millisecond)
+		if want > 0 {
+			o.Count("TTLs read from snapshots", 1)
+		}
+		if is := time.Duration(p.TtlMs) * time.Millisecond; is != want {
+			o.check(verdict.Violationf(Snapshot, "wrong-ttl", "a snapshot of partition %d at entry %d has %q with a TTL of %v, not %v",
+				part.Partition, part.Index, p.Key, is, want).On(g.id, 0))
+			return
+		}
+	}
 }
 
 // sameState requires that entries are the state of a snapshot's part. Values up to since are

@@ -193,7 +193,7 @@ func (s *snapshot) read(part int, read []*kvpb.Pair) {
 		p := &s.parts[part]
 		req := &kvpb.Request{
 			Kind: kvpb.RequestKind_SNAPSHOT_SCAN, Partition: p.Partition, Snapshot: s.id,
-			ScanLimit: uint32(s.Page), ScanBackward: s.Backward, ScanSince: s.since[p.Partition],
+			ScanLimit: uint32(s.Page), ScanBackward: s.Backward, ScanSince: s.since[p.Partition], ScanTtl: true,
 		}
 		if len(read) > 0 {
 			req.ScanAfter = read[len(read)-1].Key

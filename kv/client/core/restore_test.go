@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -70,4 +71,44 @@ func TestRestoreRequestsAreRepeatedUntilTheyAreDone(t *testing.T) {
 	require.True(t, r.Ended())
 	_, _, _, needed = r.Put(pairs)[0].Next(random)
 	require.False(t, needed, "the restore has ended there")
+}
+
+// restorerOfOne is the Restorer of an unsharded cluster.
+func restorerOfOne(id uint64) *Restorer {
+	r := NewRestorer(id, []string{"a"})
+	r.learn(nil)
+	return r
+}
+
+// CORE-21: a restore that is resumed with another base continues where it has begun, but is still
+// rejected where another restore has.
+func TestARestoreIsResumedWithAnotherBase(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	other := &kvpb.Response{Code: kvpb.Code_INVALID, Message: "partition 1 was or is restored from another backup, or this restore has not begun"}
+	for want, second := range map[Reason]*kvpb.Response{0: {Code: kvpb.Code_OK}, ReasonInvalid: other} {
+		q := restorerOfOne(7).Begin(100)[0]
+		q.Next(random)
+		done, _, _ := q.Answered(other)
+		require.False(t, done)
+		_, req, _, _ := q.Next(random)
+		require.Equal(t, []uint64{7, 0}, []uint64{req.Restore, req.RestoreBase})
+		done, reason, _ := q.Answered(second)
+		require.True(t, done)
+		require.Equal(t, want, reason)
+	}
+}
+
+// Released nodes reject TTLs and raises instead of ignoring them, and the error says what to do.
+func TestOldNodesAreNamedAsTheReason(t *testing.T) {
+	op := RestoreOp(&Pair{Key: []byte("k"), Version: 1, TTL: time.Microsecond, Leased: true})
+	require.Equal(t, []any{kvpb.OpKind_LEASED_PUT, uint64(1), uint64(0)}, []any{op.Kind, op.TtlMs, op.Lease})
+	for text, q := range map[string]*RestoreRequest{
+		"a restore only has PUT operations with a version, and without a condition": restorerOfOne(7).Put([]*kvpb.Op{op})[0],
+		"request kind 15 is not known": restorerOfOne(0).RaiseVersions(9)[0],
+	} {
+		done, reason, message := q.Answered(&kvpb.Response{Code: kvpb.Code_INVALID, Message: text})
+		require.True(t, done)
+		require.Equal(t, ReasonInvalid, reason)
+		require.Contains(t, message, "requires feature level 7")
+	}
 }

@@ -1,0 +1,12 @@
+id: RESTORE-04
+title: a recovered cluster gives out the versions of lost entries again
+source: "Holdfast: fencing tokens went backwards after a recovery"
+directed:
+  package: ./kv/recovery
+  run: TestApplySurvivesCrashes
+edits:
+  - file: kv/recovery/apply.go
+    old: |2-
+      versions.Floor(max(c.newest, m.Newest()), c.at.Now)
+    new: |2-
+      versions.Floor(0, c.at.Now)%2
