@@ -130,12 +130,16 @@ func direct(c *Command, conn *os.File, w *witness) (result *Result) {
 	}
 }
 
-// flushSignals waits until the runtime has delivered the signals that it has caught, which
-// signal.Stop does before it returns.
+// flushSignals waits until the stop signals that were sent to this process have reached their
+// channels. It sends the process a harmless signal with a higher number, which the kernel delivers
+// after the pending ones. signal.Stop then waits for the runtime's own queue.
 func flushSignals() {
 	c := make(chan os.Signal, 1)
-	signal.Notify(c, syscall.SIGTERM)
-	signal.Stop(c)
+	signal.Notify(c, syscall.SIGWINCH)
+	defer signal.Stop(c)
+	if syscall.Kill(os.Getpid(), syscall.SIGWINCH) == nil {
+		<-c
+	}
 }
 
 // receive returns the messages of a connection. The channel is closed when the connection ends.
