@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -31,7 +33,7 @@ func methodLimits() func(fullMethod string) *intake.Limits {
 		return &intake.Limits{Budget: budget, Call: call, Message: message, Queued: message, Elements: elements}
 	}
 	var (
-		stream = &intake.Limits{Budget: data, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 48 * mib}
+		stream = &intake.Limits{Budget: data, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 48 * mib, End: withoutOutcome}
 		do     = &intake.Limits{Budget: data, Call: plainCall, Message: dial.MaxRequestBytes, Elements: 8 * mib, Respond: asResponse}
 		peer   = &intake.Limits{
 			Budget: &intake.Budget{Open: 256 * mib, Buffered: 192 * mib}, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 4 * mib,
@@ -94,4 +96,14 @@ func asResponse(err error) (any, error) {
 		return resp, nil
 	}
 	return nil, err
+}
+
+// withoutOutcome keeps the error that ends a Stream from claiming that nothing was applied. That is
+// only true of the rejected message, and not of earlier requests that have no response yet
+// (GRPC-4).
+func withoutOutcome(err error) error {
+	if resp := responseOf(err); resp != nil {
+		return status.Error(codes.ResourceExhausted, resp.Message)
+	}
+	return err
 }

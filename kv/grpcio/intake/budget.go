@@ -57,6 +57,8 @@ type Limits struct {
 	Queued int
 	// Respond, if set, may turn the error of a unary call into a response.
 	Respond func(error) (any, error)
+	// End, if set, may replace the error that ends a client stream after it has begun.
+	End func(error) error
 }
 
 // call is one HTTP/2 stream.

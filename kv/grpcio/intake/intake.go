@@ -155,7 +155,11 @@ func interceptStream(srv any, stream grpc.ServerStream, info *grpc.StreamServerI
 	if !info.IsClientStream {
 		return handler(srv, receiver{stream, c.receiveOnly})
 	}
-	return c.untilEnded(func() error { return handler(srv, receiver{stream, c.receiveNext}) })
+	err := c.untilEnded(func() error { return handler(srv, receiver{stream, c.receiveNext}) })
+	if err != nil && c.limits.End != nil {
+		return c.limits.End(err)
+	}
+	return err
 }
 
 // receiver is a stream whose messages pass through receive.
