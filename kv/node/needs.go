@@ -28,7 +28,7 @@ func needs(req *kvpb.Request) (what string, level uint64) {
 	return what, level
 }
 
-const usingTTL = "reading, keeping or changing the time of a key"
+const usingTTL = "reading, keeping or changing the TTL of a key"
 
 // belowLevel refuses a request for which its group does not have the feature level.
 func (q *request) belowLevel(what string, needed, level uint64) {
@@ -72,9 +72,9 @@ func checkLease(op *kvpb.Op) string {
 	case op.Kind > kvpb.OpKind_END_LEASE:
 		return "an operation that keeps or reads the time of a key has no time or lease of its own"
 	case timed && (op.TtlMs == 0 || op.TtlMs > most):
-		return fmt.Sprintf("the time is %d ms, allowed are 1 to %d", op.TtlMs, most)
+		return fmt.Sprintf("the TTL must be between 1 and %d ms, got %d", most, op.TtlMs)
 	case !timed && op.TtlMs != 0:
-		return "only a new lease, or a key without a lease, has a time"
+		return "ttl_ms cannot be set on an operation that uses an existing lease"
 	case op.Lease < machine.LeaseBit && (op.Lease != 0 || op.Kind != kvpb.OpKind_LEASED_PUT):
 		return "the id of a lease is a random number whose highest bit is set"
 	}

@@ -67,9 +67,9 @@ func TestLeasesEndKeys(t *testing.T) {
 		require.Equal(t, code, c.code(), "%v", c.answers)
 		return c.answers[0].Message
 	}
-	require.Contains(t, answer(kvpb.Code_INVALID, leased(put, 0, 0)), "the time is 0 ms")
-	require.Contains(t, answer(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "allowed are 1 to")
-	require.Contains(t, answer(kvpb.Code_INVALID, leased(put, id, 5)), "only a new lease")
+	require.Contains(t, answer(kvpb.Code_INVALID, leased(put, 0, 0)), "got 0")
+	require.Contains(t, answer(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "the TTL must be between 1 and")
+	require.Contains(t, answer(kvpb.Code_INVALID, leased(put, id, 5)), "uses an existing lease")
 	require.Contains(t, answer(kvpb.Code_INVALID, leased(keep, 7, 0)), "highest bit")
 	require.Equal(t, "the lease has ended", answer(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
 	conditional := leased(put, id, 0)

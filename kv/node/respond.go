@@ -29,6 +29,11 @@ func (q *request) refuse(code kvpb.Code, message string) {
 
 // Written implements replica.Writer.
 func (q *request) Written(res *machine.Result) {
+	if len(res.Ops) > 0 && len(res.Ops) != len(q.req.Ops) { // the saved result of another request
+		q.refuse(kvpb.Code_INVALID, fmt.Sprintf("sequence number %d of session %d was used for a request with %d operations, and this one has %d: "+
+			"give each request a new number", q.req.Seq, q.req.Session, len(res.Ops), len(q.req.Ops)))
+		return
+	}
 	resp := &kvpb.Response{Index: res.ResultIndex, Session: res.Session, Duplicate: res.Duplicate}
 	switch res.Status {
 	case machine.StatusOK:
@@ -43,7 +48,7 @@ func (q *request) Written(res *machine.Result) {
 		resp.Message = fmt.Sprintf("request %d of session %d was acknowledged before", q.req.Seq, q.req.Session)
 	case machine.StatusWindowFull:
 		resp.Code = kvpb.Code_WINDOW_FULL
-		resp.Message = fmt.Sprintf("session %d has too many unacknowledged requests: wait for responses", q.req.Session)
+		resp.Message = fmt.Sprintf("session %d has too many unacknowledged requests or results: wait for responses, and acknowledge them", q.req.Session)
 	case machine.StatusRestoring, machine.StatusRestored, machine.StatusNotEmpty, machine.StatusOtherRestore:
 		resp.Code, resp.Message, resp.Restored = q.restoreOutcome(res.Status)
 	case machine.StatusAborted:
@@ -51,7 +56,7 @@ func (q *request) Written(res *machine.Result) {
 		resp.Message = "the transaction was not applied: send it again with another sequence number"
 	default:
 		resp.Code = kvpb.Code_INVALID
-		resp.Message = "the command exceeds a limit of the cluster"
+		resp.Message = "the request or its result exceeds a limit of the cluster: split it into several requests"
 	}
 	resp.Results = results(res.Ops)
 	q.respond(resp)
@@ -150,7 +155,7 @@ func (q *request) dropped(why replica.Drop) {
 	case replica.Locked:
 		q.refuse(kvpb.Code_UNAVAILABLE, "a transaction has locked a key for too long: try again")
 	case replica.GateOpened:
-		q.refuse(kvpb.Code_SNAPSHOT_GONE, "writes were not held back long enough, or the leader changed: take another snapshot")
+		q.refuse(kvpb.Code_SNAPSHOT_GONE, "the snapshot timed out or the leader changed: take a new one")
 	default:
 		panic(fmt.Sprintf("node: request dropped for reason %d", why))
 	}
