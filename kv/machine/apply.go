@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -12,7 +13,16 @@ import (
 //
 // Data, sessions and position go to the engine in one batch (MACH-2). An error is final: every
 // later call returns it, and nothing is appended to out.
+//
+// A small entry can have a large result, so entries of clients belong to ApplyUpTo.
 func (m *Machine) Apply(entries []raft.Entry, out []Result) ([]Result, error) {
+	return m.ApplyUpTo(math.MaxInt, entries, out)
+}
+
+// ApplyUpTo is like Apply, but stops after the entry at which Produced reaches maxBytes. That
+// bounds the memory of the results and of the engine's batch (MACH-9). The number of appended
+// results is the number of applied entries, at least one.
+func (m *Machine) ApplyUpTo(maxBytes int, entries []raft.Entry, out []Result) ([]Result, error) {
 	if m.failed != nil {
 		return out, m.failed
 	}
@@ -20,7 +30,7 @@ func (m *Machine) Apply(entries []raft.Entry, out []Result) ([]Result, error) {
 		return out, nil
 	}
 	m.checkOrder(entries)
-	m.batch = m.engine.NewBatch()
+	m.batch, m.produced = m.engine.NewBatch(), 0
 	if m.meta.index == 0 {
 		m.batch.Set(m.keys.key(nil, kindFormat), m.feature.append(nil))
 	}
@@ -30,12 +40,33 @@ func (m *Machine) Apply(entries []raft.Entry, out []Result) ([]Result, error) {
 		if err != nil {
 			return out[:before], m.fail(err)
 		}
-		out = append(out, res)
+		if out = append(out, res); m.produced >= maxBytes {
+			break
+		}
 	}
 	if err := m.commit(); err != nil {
 		return out[:before], m.fail(err)
 	}
+	m.releaseScratch()
 	return out, nil
+}
+
+// Produced returns the size of the values that the last Apply read, wrote and saved.
+func (m *Machine) Produced() int { return m.produced }
+
+// maxScratch is how much a machine keeps of its scratch space between calls. A node may have a
+// thousand machines.
+const maxScratch = 256 << 10
+
+// releaseScratch lets go of scratch space that has grown large, or refers to large values.
+func (m *Machine) releaseScratch() {
+	if cap(m.valBuf) > maxScratch {
+		m.valBuf = nil
+	}
+	// The unused rest of the block keeps the values of all earlier results in it alive.
+	if m.blockBytes += m.produced; m.blockBytes > maxScratch {
+		m.results, m.blockBytes = nil, 0
+	}
 }
 
 // fail makes err final.
@@ -79,7 +110,9 @@ func (m *Machine) commit() error {
 			r.s.saved[i].enc = nil
 		}
 	}
+	clear(m.separate)
 	m.separate = m.separate[:0]
+	m.txns.releaseValues()
 	clear(m.dirty)
 	m.dirty = m.dirty[:0]
 	m.overlay.reset()
@@ -147,6 +180,7 @@ func (m *Machine) run(c *Command, res *Result) error {
 		m.chain.note(effectTime, uint64(c.Time), 0)
 	}
 	m.expireSessions()
+	m.evictLargeResults()
 	if m.limits.Check(c) != nil {
 		res.Status = StatusInvalid
 		return nil
@@ -204,7 +238,7 @@ func (m *Machine) runOnce(s *session, c *Command, res *Result) error {
 	if done {
 		return m.savedResult(s, at, res)
 	}
-	if c.Seq-s.floor > m.window() {
+	if c.Seq-s.floor > m.window() || m.mustAcknowledge(s, at, c) {
 		res.Status = StatusWindowFull
 		return nil
 	}
@@ -305,7 +339,7 @@ func (m *Machine) resultFits(c *Command, res *Result) (bool, error) {
 	return size <= maxResult, nil
 }
 
-// holds reports whether the operation's condition holds.
+// conditionHolds reports whether the operation's condition holds.
 func conditionHolds(op *Op, actual *OpResult) bool {
 	switch op.Cond {
 	case CondNone:

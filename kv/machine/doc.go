@@ -82,12 +82,13 @@
 //	        has acknowledged it, also when it is delayed and reordered.
 //	MACH-5  Log time is the highest time of any applied command; it never goes back.
 //	MACH-6  Sessions expire by log time alone, are evicted in order of their last activity in the
-//	        log, and never return: StatusSessionUnknown.
+//	        log or by MACH-19, and never return: StatusSessionUnknown.
 //	MACH-7  A command without StatusOK changes no key.
 //	MACH-8  The state hash is a function of the entries alone: not of how they were split into Apply
 //	        calls, nor of restarts. It covers each entry's index, term, writes, session effects and
 //	        results.
-//	MACH-9  Memory is bounded by Limits: sessions, saved results, their bytes.
+//	MACH-9  Memory is bounded by Limits: sessions, saved results, their bytes. That of one ApplyUpTo
+//	        is bounded by its argument and the result of one entry, whatever the feature level.
 //	MACH-10 Install replaces all of the state or nothing, in one batch; the state is durable when it
 //	        returns nil, and it never replaces a newer one.
 //	MACH-11 A stage's record says what the other image has: both change in one batch, so that a
@@ -110,6 +111,11 @@
 //	        after a restart or in a snapshot.
 //	MACH-18 From LevelExpiry on, a key ends as its last write says, also within one command. A write
 //	        that keeps the expiry neither shortens nor prolongs it.
+//	MACH-19 From LevelBounds on, the bytes of saved results are bounded in the engine too. A command
+//	        that asks for values gets StatusWindowFull while the earlier results of its session are
+//	        too large, so the lowest unacknowledged number always passes. Above the limit of the
+//	        group, the session with the largest results is evicted. A CmdPrepare that asks for values
+//	        gets StatusBlocked while the open promises have read too much.
 //
 // A leader whose wall clock is far ahead advances the log time and so expires sessions: their
 // clients get StatusSessionUnknown, and nothing is executed twice.

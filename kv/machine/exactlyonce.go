@@ -42,6 +42,7 @@ func (m *Machine) openSession(res *Result) {
 func (m *Machine) dropSession(s *session) {
 	hasOwn := false
 	m.sessions.results -= len(s.saved)
+	m.sessions.large -= s.large
 	for i := range s.saved {
 		m.sessions.bytes -= s.saved[i].memory()
 		hasOwn = hasOwn || s.saved[i].separate
@@ -93,6 +94,7 @@ func (m *Machine) raiseFloor(s *session, acked uint64) {
 	for ; n < len(s.saved) && s.saved[n].seq <= acked; n++ {
 		r := &s.saved[n]
 		m.sessions.bytes -= r.memory()
+		m.sessions.addLarge(s, -r.large)
 		if r.separate {
 			m.keyBuf = m.keys.saved(m.keyBuf[:0], s.id, r.seq)
 			m.batch.Delete(m.keyBuf)
@@ -127,6 +129,11 @@ func (m *Machine) saveResult(s *session, at int, seq uint64, res *Result) {
 		m.batch.Set(m.keyBuf, r.enc)
 		m.separate = append(m.separate, separateResult{s, seq})
 	}
+	if len(r.enc) > inlineResult && m.feature.level >= LevelBounds {
+		r.large = len(r.enc)
+		m.sessions.addLarge(s, r.large)
+	}
+	m.produced += len(r.enc)
 	m.sessions.results++
 	m.sessions.bytes += r.memory()
 	s.saved = slices.Insert(s.saved, at, r)
@@ -150,6 +157,7 @@ func (m *Machine) savedResult(s *session, at int, res *Result) error {
 				"remove this replica's data, and its group rebuilds it", r.seq, s.id)
 		}
 	}
+	m.produced += len(enc)
 	if err := decodeSaved(res, enc, m.restore.version(r.index)); err != nil {
 		return damagef("the saved result of request %d of session %d is damaged: %w", r.seq, s.id, err)
 	}

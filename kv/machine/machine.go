@@ -52,9 +52,11 @@ type Machine struct {
 	separate []separateResult
 	keyBuf   []byte
 	valBuf   []byte
+	// produced: see Produced. blockBytes is its sum since results was last released.
+	produced, blockBytes int
 }
 
-// ownResult is a saved result whose encoding is released after Apply.
+// separateResult is a saved result whose encoding is released after Apply.
 type separateResult struct {
 	s   *session
 	seq uint64

@@ -56,12 +56,15 @@ func (m *Machine) read(key []byte) (OpResult, error) {
 		if w.version == 0 {
 			return OpResult{}, nil
 		}
+		m.produced += len(w.value)
 		return OpResult{Found: true, Version: w.version, Value: w.value}, nil
 	}
 	if m.keyBuf == nil {
 		m.keyBuf = make([]byte, 0, 64)
 	}
-	return m.fetch(m.keyBuf, key)
+	res, err := m.fetch(m.keyBuf, key)
+	m.produced += len(res.Value)
+	return res, err
 }
 
 func (m *Machine) put(key, value []byte, version uint64) {
@@ -69,6 +72,7 @@ func (m *Machine) put(key, value []byte, version uint64) {
 	m.valBuf = binary.AppendUvarint(m.valBuf[:0], version)
 	m.valBuf = append(m.valBuf, value...)
 	m.batch.Set(m.keyBuf, m.valBuf)
+	m.produced += len(value)
 	m.overlay.add(key, value, version)
 	m.chain.note(effectPut, version, 0)
 	m.chain.data(key)

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/raft/canon"
@@ -18,6 +19,8 @@ type session struct {
 	floor uint64
 	// saved has the results of executed numbers above floor, ascending.
 	saved []saved
+	// large is the sum of saved.large.
+	large int
 
 	// dirty: the engine's record must be written.
 	dirty bool
@@ -29,11 +32,22 @@ type session struct {
 type saved struct {
 	seq   uint64
 	index uint64 // of the first execution
-	// own: the result has an engine key of its own; enc is then only set until the end of the Apply
+	// separate: the result has an engine key of its own; enc is then only set until the end of the Apply
 	// that saved it.
 	separate bool
 	enc      []byte
+	// large is the size of a result above inlineResult that was saved at LevelBounds or later, and 0
+	// for all others.
+	large int
 }
+
+// These values of a byte in the session's record say where a saved result is.
+const (
+	savedInline byte = iota
+	savedSeparate
+	// savedLarge is savedSeparate, followed by the size of the result.
+	savedLarge
+)
 
 // find returns where number seq is or belongs in saved.
 func (s *session) find(seq uint64) (int, bool) {
@@ -61,12 +75,14 @@ func (s *session) appendRecord(dst []byte) []byte {
 		r := &s.saved[i]
 		dst = binary.AppendUvarint(dst, r.seq-s.floor)
 		dst = binary.AppendUvarint(dst, r.index)
-		if r.separate {
-			dst = append(dst, 1)
-			continue
+		switch {
+		case r.large > 0:
+			dst = binary.AppendUvarint(append(dst, savedLarge), uint64(r.large))
+		case r.separate:
+			dst = append(dst, savedSeparate)
+		default:
+			dst = canon.AppendString(append(dst, savedInline), r.enc)
 		}
-		dst = append(dst, 0)
-		dst = canon.AppendString(dst, r.enc)
 	}
 	return dst
 }
@@ -79,7 +95,13 @@ func decodeSession(id uint64, b []byte) (*session, error) {
 		e := &s.saved[i]
 		e.seq = s.floor + r.Uvarint()
 		e.index = r.Uvarint()
-		if e.separate = r.Byte() == 1; !e.separate {
+		switch r.Byte() {
+		case savedLarge:
+			e.separate, e.large = true, int(r.Upto(math.MaxInt32))
+			s.large += e.large
+		case savedSeparate:
+			e.separate = true
+		default:
 			e.enc = slices.Clone(text(&r))
 		}
 	}
@@ -92,6 +114,13 @@ type table struct {
 	oldest, newest *session
 	// results counts the saved results of all sessions, bytes the size of those in memory.
 	results, bytes int
+	// large is the sum of session.large.
+	large int
+}
+
+func (t *table) addLarge(s *session, bytes int) {
+	s.large += bytes
+	t.large += bytes
 }
 
 // push makes s the newest session.
@@ -124,6 +153,7 @@ func (t *table) add(s *session) {
 	t.byID[s.id] = s
 	t.push(s)
 	t.results += len(s.saved)
+	t.large += s.large
 	for i := range s.saved {
 		t.bytes += s.saved[i].memory()
 	}

@@ -51,7 +51,8 @@ type TxnPart struct {
 }
 
 // maxPromises bounds the promises of a partition, and maxPromisedBytes their commands, which are in
-// memory. A transaction beyond that waits, as for a locked key.
+// memory. From LevelBounds on the latter also bounds the values that they have read, which are in
+// the engine. A transaction beyond these limits waits, as for a locked key.
 const (
 	maxPromises      = 4096
 	maxPromisedBytes = 64 << 20
@@ -66,7 +67,10 @@ type txns struct {
 	promises map[uint64]*promise
 	byID     map[TxnID]*promise
 	locks    map[string]lock
-	bytes    int
+	// bytes and readBytes are the sums of promise.size and promise.readBytes.
+	bytes, readBytes int
+	// unreleased are the promises whose large results are still in memory.
+	unreleased []*promise
 	// ended counts the promises that have ended, since the start.
 	ended uint64
 	// decisions has, by the index of a commit, the promises that may be unfinished.
@@ -81,6 +85,10 @@ type promise struct {
 	ops     []Op
 	results []OpResult
 	size    int
+	// readBytes is the size of the values in its results. released is set once these values are only
+	// in the engine.
+	readBytes int
+	released  bool
 }
 
 func newTxns() txns {
@@ -90,6 +98,10 @@ func newTxns() txns {
 func (t *txns) add(p *promise) {
 	t.promises[p.index], t.byID[p.id] = p, p
 	t.bytes += p.size
+	t.readBytes += p.readBytes
+	if p.readBytes > inlineResult && !p.released {
+		t.unreleased = append(t.unreleased, p)
+	}
 	t.lock(p.ops, true)
 }
 
@@ -97,6 +109,7 @@ func (t *txns) remove(p *promise) {
 	delete(t.promises, p.index)
 	delete(t.byID, p.id)
 	t.bytes -= p.size
+	t.readBytes -= p.readBytes
 	t.ended++
 	t.lock(p.ops, false)
 }
@@ -126,7 +139,7 @@ func (m *Machine) runTxn(c *Command, res *Result) error {
 
 // prepareTxn executes CmdPrepare: it promises to execute the operations, and locks their keys.
 // ResultIndex is that of the promise.
-func (m *Machine) prepareTxn(c *Command, res *Result) error {
+func (m *Machine) prepareTxn(c *Command, res *Result) (err error) {
 	id := TxnID{c.Txn.Home, c.Session, c.Seq}
 	old := m.txns.byID[id]
 	if old != nil && !old.attempt.Before(c.Txn.Attempt) {
@@ -134,14 +147,16 @@ func (m *Machine) prepareTxn(c *Command, res *Result) error {
 			res.Status = StatusSuperseded
 			return nil
 		}
-		res.Duplicate, res.ResultIndex, res.Ops = true, old.index, old.results
-		return nil
+		res.Duplicate, res.ResultIndex = true, old.index
+		res.Ops, err = m.preparedResults(old)
+		return err
 	}
 	p := &promise{index: res.Index, id: id, attempt: c.Txn.Attempt, size: c.size()}
 	if old != nil { // its locks are not in the way of its own renewal
 		m.txns.remove(old)
 	}
 	full := len(m.txns.promises) >= maxPromises || m.txns.bytes > 0 && m.txns.bytes+p.size > maxPromisedBytes
+	full = full || m.feature.level >= LevelBounds && m.txns.readBytes >= maxPromisedBytes && c.returnsValues()
 	if full || m.txns.blocks(c.Ops) {
 		res.Status = StatusBlocked
 	} else if err := m.check(c, res); err != nil {
@@ -156,7 +171,7 @@ func (m *Machine) prepareTxn(c *Command, res *Result) error {
 	if err := m.promiseResults(c.Ops, res); err != nil {
 		return err
 	}
-	p.ops, p.results = cloneOps(c.Ops), cloneResults(res.Ops)
+	p.ops, p.results, p.readBytes = cloneOps(c.Ops), cloneResults(res.Ops), valueBytes(res.Ops)
 	p.size = c.size() // with the values of OpExpire, as after a restart
 	if old != nil {
 		m.batch.Delete(m.keys.indexed(nil, kindPromise, old.index))

@@ -100,7 +100,6 @@ func appendPromise(dst []byte, c *Command, res *Result, own uint64) []byte {
 }
 
 func decodePromise(index, own uint64, record []byte) (*promise, error) {
-	record = bytes.Clone(record)
 	r := canon.NewReader(record)
 	c, err := DecodeCommand(text(&r))
 	if err == nil {
@@ -121,7 +120,7 @@ func decodePromise(index, own uint64, record []byte) (*promise, error) {
 	}
 	return &promise{
 		index: index, id: TxnID{c.Txn.Home, c.Session, c.Seq}, attempt: c.Txn.Attempt,
-		ops: cloneOps(c.Ops), results: res.Ops, size: c.size(),
+		ops: cloneOps(c.Ops), results: cloneResults(res.Ops), size: c.size(), readBytes: valueBytes(res.Ops),
 	}, nil
 }
 
@@ -144,6 +143,7 @@ func (m *Machine) loadTxns() error {
 		}
 		p, _ := decodePromise(index, m.restore.version(index), value)
 		m.txns.add(p)
+		m.txns.releaseValues()
 		return true
 	})
 	if err = errors.Join(err, damaged); err != nil {
