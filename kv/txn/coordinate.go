@@ -40,6 +40,8 @@ type coordination struct {
 	// until is when to give up, next when to go on.
 	until, next env.Instant
 	waiters     []replica.Writer
+	// held is the size of the values in sides.
+	held int
 }
 
 type side struct {
@@ -99,6 +101,7 @@ func (c *coordination) prepare() {
 	m := c.manager
 	m.count++
 	c.attempt, c.phase, c.sent = machine.Attempt{Term: c.term, Count: m.count}, preparing, 0
+	c.releaseResults()
 	clear(c.sides)
 	c.sendPrepares()
 }
@@ -143,12 +146,14 @@ func (m *Manager) promised(msg *message) bool {
 	switch res.Status {
 	case machine.StatusOK:
 		c.sides[i] = side{answered: true, ref: machine.PromiseRef{Group: msg.side, Index: msg.index}, results: res.Ops}
+		bytes := c.hold(res.Ops)
 		switch {
-		case slices.ContainsFunc(c.sides, func(s side) bool { return !s.answered }):
-		case c.readBytes() > machine.MaxTxnRead:
+		case c.held > machine.MaxTxnRead:
 			c.decide(machine.StatusInvalid, nil)
-		default:
+		case !slices.ContainsFunc(c.sides, func(s side) bool { return !s.answered }):
 			c.decide(machine.StatusOK, nil)
+		case bytes >= largeResult && m.held > maxHeld:
+			c.again()
 		}
 	case machine.StatusConditionFailed, machine.StatusInvalid:
 		c.sides[i].results = res.Ops
@@ -161,14 +166,23 @@ func (m *Manager) promised(msg *message) bool {
 	return true
 }
 
-// readBytes is the size of what the sides have read.
-func (c *coordination) readBytes() (n int) {
-	for i := range c.sides {
-		for j := range c.sides[i].results {
-			n += len(c.sides[i].results[j].Value)
-		}
+// hold counts the values that a participant has read, and returns their size.
+func (c *coordination) hold(results []machine.OpResult) (bytes int) {
+	for i := range results {
+		bytes += len(results[i].Value)
 	}
-	return n
+	c.held += bytes
+	c.manager.held += bytes
+	return bytes
+}
+
+// releaseResults lets go of the values that the participants have read.
+func (c *coordination) releaseResults() {
+	for i := range c.sides {
+		c.sides[i].results = nil
+	}
+	c.manager.held -= c.held
+	c.held = 0
 }
 
 // decide proposes the entry that decides the transaction: a commit or, with another status, that it
@@ -189,6 +203,7 @@ func (c *coordination) decide(status machine.Status, failed *side) {
 		}
 	}
 	c.phase, c.next = deciding, env.Never
+	c.releaseResults()
 	m := c.manager
 	m.node.Write(c.id.Home, machine.AppendCommand(nil, &machine.Command{
 		Kind: machine.CmdCommit, Time: m.node.WallNow(), Session: c.Session, Seq: c.Seq, Acked: c.Acked, Ops: c.Parts[0].Ops, Txn: t,
@@ -249,6 +264,7 @@ func (c *coordination) again() {
 		return
 	}
 	c.dropPromises()
+	c.releaseResults()
 	c.phase = pausing
 	most := min(minPause<<min(c.tries, 10), maxPause)
 	c.tries++
@@ -267,6 +283,7 @@ func (c *coordination) drop(why replica.Drop) {
 
 func (c *coordination) end() []replica.Writer {
 	c.phase = over
+	c.releaseResults()
 	delete(c.manager.running, c.id)
 	waiters := c.waiters
 	c.waiters = nil

@@ -44,6 +44,10 @@ const (
 	// maxRunning bounds the transactions that a node coordinates, maxWaiters the requests for one.
 	maxRunning = 1 << 14
 	maxWaiters = 4
+	// maxHeld bounds the values that transactions have read while they wait for other participants.
+	// Above it, a transaction that receives a result of largeResult bytes or more starts over.
+	maxHeld     = 4 * machine.MaxTxnRead
+	largeResult = 1 << 10
 	// patience is how long a transaction is tried.
 	patience = 10 * time.Second
 	// resendAfter is when an unanswered message is repeated.
@@ -66,6 +70,8 @@ type Manager struct {
 	running map[machine.TxnID]*coordination
 	// order has them in the order of their beginning; ended ones are removed from time to time.
 	order []*coordination
+	// held is the sum of coordination.held.
+	held int
 	// next is when one of them is due.
 	next env.Instant
 	open unfinished
