@@ -10,8 +10,8 @@ import (
 // are bounded by their number.
 const largeBytes = 1 << 10
 
-// hugeBytes is the size from which a response is dropped when the node is full, even if it answers
-// a write or its client has taken all others. It is more than one value.
+// hugeBytes is the size from which the response to a read is dropped when the node is full, even if
+// its client has taken all others. It is more than one value.
 const hugeBytes = 2 << 20
 
 // held counts the bytes held for all clients: of requests in flight, of answers that wait to be
@@ -26,7 +26,7 @@ func (h *held) add(n int) { h.bytes.Add(int64(n)) }
 // full tells whether to refuse large requests.
 func (h *held) full() bool { return h.bytes.Load() > h.limit }
 
-// overfull reports whether to drop huge responses. It leaves room for those to the requests that
+// overfull reports whether to drop large responses. It leaves room for those to the requests that
 // were accepted before the node was full.
 func (h *held) overfull() bool { return h.bytes.Load() > h.limit+h.limit/4 }
 
@@ -84,12 +84,27 @@ func overloaded(id uint64) *kvpb.Response {
 	return &kvpb.Response{Id: id, Code: kvpb.Code_OVERLOADED, Message: "too much data in flight on this node: retry later"}
 }
 
-// dropped replaces a response for which there is no memory. A write has been executed, so it cannot
-// be reported as not applied.
-func dropped(id uint64, c class) *kvpb.Response {
+// resultBuffers times KVConfig.MaxBuffered may wait for one client before the results of its writes
+// are dropped. The limit is higher than that for reads, because a write costs more to repeat.
+const resultBuffers = 4
+
+// lacksRoomFor reports whether a response must be dropped although its request was admitted: a
+// small request can have a large result. waiting is the size of the responses that the client has
+// not read yet.
+func (k *KV) lacksRoomFor(resp *kvpb.Response, c class, waiting int) bool {
+	content := contentBytes(resp)
 	if c != classWrite {
-		return overloaded(id)
+		return content >= hugeBytes && k.held.overfull()
 	}
-	return &kvpb.Response{Id: id, Code: kvpb.Code_OUTCOME_UNKNOWN, Message: "too much data in flight on this node to return the result: " +
+	return content >= largeBytes && (waiting > resultBuffers*k.cfg.MaxBuffered || k.held.overfull())
+}
+
+// dropped replaces a response for which there is no memory. A write that was applied cannot be
+// reported as not applied.
+func dropped(resp *kvpb.Response, c class) *kvpb.Response {
+	if c != classWrite || resp.Code == kvpb.Code_CONDITION_FAILED {
+		return overloaded(resp.Id)
+	}
+	return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_OUTCOME_UNKNOWN, Message: "too much data in flight on this node to return the result: " +
 		"repeat the request with the same session and sequence number"}
 }

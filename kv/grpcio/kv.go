@@ -193,8 +193,8 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	if reads(req) && (k.held.full() || from.waiting()+content > 2*k.cfg.MaxBuffered) {
 		return overloaded(req.Id)
 	}
-	if content >= hugeBytes && k.held.overfull() {
-		return dropped(req.Id, classOf(req))
+	if k.lacksRoomFor(resp, classOf(req), from.waiting()) {
+		return dropped(resp, classOf(req))
 	}
 	from.hand(content)
 	return resp

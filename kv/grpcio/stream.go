@@ -225,11 +225,11 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 	}
 	s.typical[c] = max(size, s.typical[c]-s.typical[c]/8)
 	droppable := more || size >= baseResponseBytes+largeBytes && c != classWrite
-	if droppable && s.crowded(size) || size >= hugeBytes && s.kv.held.overfull() {
+	if droppable && s.crowded(size) || size >= largeBytes && s.kv.lacksRoomFor(resp, c, s.waiting()) {
 		if more {
 			s.behind[resp.Id] = true
 		}
-		resp = dropped(resp.Id, c)
+		resp = dropped(resp, c)
 		size = responseBytes(resp)
 	}
 	s.turn = append(s.turn, resp)
@@ -254,10 +254,15 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 // crowded tells whether an answer to a read must be dropped, because answers were larger than
 // expected and there is no room.
 func (s *clientStream) crowded(size int) bool {
+	waiting := s.waiting()
+	return waiting > 0 && (waiting+size > 2*s.kv.cfg.MaxBuffered || s.kv.held.full())
+}
+
+// waiting returns the size of the responses that wait to be sent. It is called on the loop.
+func (s *clientStream) waiting() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waiting := s.buffered + s.turnBytes
-	return waiting > 0 && (waiting+size > 2*s.kv.cfg.MaxBuffered || s.kv.held.full())
+	return s.buffered + s.turnBytes
 }
 
 // flush passes the responses of a turn to the sender, on the loop.
