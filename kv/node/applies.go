@@ -70,21 +70,33 @@ type applyPart struct {
 	applies *applies
 	lane    int
 	jobs    []*groupJob
+	// ran is the number of jobs that the last Run ran.
+	ran int
 }
+
+// maxPartBytes is how much the jobs of one Run may produce before the others wait for the next Run.
+// Their results stay in memory until Done.
+const maxPartBytes = 8 << 20
 
 // Run implements env.Job.
 func (p *applyPart) Run() {
-	for _, j := range p.jobs {
-		j.Run()
+	p.ran = 0
+	for produced := 0; p.ran < len(p.jobs) && produced < maxPartBytes; p.ran++ {
+		p.jobs[p.ran].Run()
+		produced += p.jobs[p.ran].replica.Produced()
 	}
 }
 
 // Done implements env.Job.
 func (p *applyPart) Done() {
-	p.applies.busy[p.lane]--
-	for _, j := range p.jobs {
+	for _, j := range p.jobs[:p.ran] {
 		j.Done()
 	}
+	if p.jobs = p.jobs[p.ran:]; len(p.jobs) > 0 {
+		p.applies.node.host.Submit(env.ApplyLane(p.lane), p)
+		return
+	}
+	p.applies.busy[p.lane]--
 }
 
 // groupJob is a replica's job; the replica takes part in the turn after it.

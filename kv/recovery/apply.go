@@ -246,8 +246,11 @@ func (c *conversion) keep(ctx context.Context, g *Group) error {
 	}
 	var results []machine.Result
 	err = eachEntry(c.log, id, applied, end.Index, func(entries []raft.Entry) (err error) {
-		results, err = m.Apply(entries, results[:0])
-		return cmp.Or(err, ctx.Err())
+		for ; len(entries) > 0 && err == nil; entries = entries[len(results):] {
+			results, err = m.ApplyUpTo(maxResultBytes, entries, results[:0])
+			err = cmp.Or(err, ctx.Err())
+		}
+		return err
 	})
 	if err != nil {
 		return err
@@ -348,3 +351,6 @@ func (c *conversion) begin(g raft.GroupID, id raft.ReplicaID, term uint64, end r
 	end.Config = config.Append(nil)
 	c.batch.Add(g, id, &raft.Persist{State: raft.HardState{Term: max(term, end.Term), Commit: end.Index}, Mark: end})
 }
+
+// maxResultBytes bounds the results that are in memory while a log is applied.
+const maxResultBytes = 4 << 20

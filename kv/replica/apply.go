@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -20,18 +21,23 @@ type applyJob struct {
 	// state replaces it, without entries and readers.
 	export  *sending
 	install *installation
-	// size is that of the entries.
-	size int
 	// leads: clients read here what the entries write.
 	leads bool
 	// served is the number of readers that have read, blocked are those of them that could not.
 	served  int
 	blocked []Reader
 
-	results []machine.Result
-	state   machineState
-	err     error
+	// results may be fewer than entries: then the job runs again for the rest, before it serves its
+	// readers. produced is the size of the values that the last run applied and read.
+	results  []machine.Result
+	produced int
+	state    machineState
+	err      error
 }
+
+// producedPerApplied times MaxApplyBytes is how much the entries of one run of a job may produce.
+// Small entries can have large results, which stay in memory until the run is done (REP-22).
+const producedPerApplied = 4
 
 // maxReadBytes is how much the readers of one job may find before the others wait for the next job:
 // the results stay in memory until they are sent.
@@ -40,20 +46,25 @@ const maxReadBytes = 4 << 20
 // Run implements env.Job.
 func (j *applyJob) Run() {
 	m := j.replica.machine
-	j.results, j.err, j.served, j.blocked = j.results[:0], nil, 0, nil
+	j.results, j.err, j.served, j.blocked, j.produced = j.results[:0], nil, 0, nil, 0
 	if j.install != nil {
 		j.install.run(m)
 	}
 	if len(j.entries) > 0 {
 		m.KeepWritten(j.leads)
-		j.results, j.err = m.Apply(j.entries, j.results)
+		j.results, j.err = m.ApplyUpTo(producedPerApplied*j.replica.cfg.MaxApplyBytes, j.entries, j.results)
 		if j.err != nil {
+			return
+		}
+		if j.produced = m.Produced(); len(j.results) < len(j.entries) {
+			j.state = stateOf(m)
 			return
 		}
 	}
 	for found := 0; j.served < len(j.readers) && found < maxReadBytes; j.served++ {
 		if size := j.readers[j.served].Read(m); size != Blocked {
 			found += size
+			j.produced += size
 			continue
 		}
 		j.blocked = append(j.blocked, j.readers[j.served])
@@ -81,6 +92,10 @@ func (j *applyJob) Done() {
 		j.discard()
 		return
 	}
+	if len(j.results) < len(j.entries) {
+		j.resume()
+		return
+	}
 	// The others were granted an index that is reached.
 	r.reads.stale = append(r.reads.stale, readers[j.served:]...)
 	r.reads.waiting += len(readers) - j.served
@@ -88,12 +103,7 @@ func (j *applyJob) Done() {
 		r.waitToRead(rd)
 	}
 	j.blocked = nil
-	ended := r.txns.Ended != j.state.txns.Ended
-	if r.versionBase != j.state.versionBase { // a restore: older entries had other versions
-		r.watches.history.restart(j.state.applied)
-	}
-	r.machineState = j.state
-	r.compaction.total += j.size
+	ended := j.adoptState()
 	if in := j.install; in != nil {
 		j.install = nil
 		r.finished(in)
@@ -104,11 +114,7 @@ func (j *applyJob) Done() {
 		j.export = nil
 		r.exported(s)
 	}
-	r.catchUp()
-	for i := range j.results {
-		r.watches.history.add(&j.results[i])
-		r.complete(&j.results[i], j.entries[i].Data)
-	}
+	j.completeWrites()
 	for _, rd := range readers[:j.served] {
 		if rd != nil {
 			rd.ReadDone(r.applied)
@@ -123,6 +129,48 @@ func (j *applyJob) Done() {
 	if r.applied%HashEvery == 0 && len(j.results) > 0 {
 		r.passedHashPoint()
 	}
+}
+
+// resume ends a run that applied only the first entries, and submits the job again for the others.
+// Its readers and its export need the state after all of them.
+func (j *applyJob) resume() {
+	r := j.replica
+	r.applying, r.applySince = true, r.now
+	r.reads.waiting += len(j.readers)
+	ended := j.adoptState()
+	r.tellApplied()
+	j.completeWrites()
+	if ended {
+		r.unlocked()
+	}
+	j.entries = slices.Delete(j.entries, 0, len(j.results))
+	r.node.Submit(r, env.LaneApply, j)
+}
+
+// adoptState makes the state after the run that of the replica. It reports whether a prepared
+// transaction has ended.
+func (j *applyJob) adoptState() (ended bool) {
+	r := j.replica
+	ended = r.txns.Ended != j.state.txns.Ended
+	if r.versionBase != j.state.versionBase { // a restore: older entries had other versions
+		r.watches.history.restart(j.state.applied)
+	}
+	r.machineState = j.state
+	for i := range j.results {
+		r.compaction.total += j.entries[i].Size()
+	}
+	return ended
+}
+
+// completeWrites passes the results of the run to the history and to their writers.
+func (j *applyJob) completeWrites() {
+	r := j.replica
+	r.catchUp()
+	for i := range j.results {
+		r.watches.history.add(&j.results[i])
+		r.complete(&j.results[i], j.entries[i].Data)
+	}
+	clear(j.results) // an idle replica must not keep their values
 }
 
 // tellApplied reports the applied index to the core, up to what it knows to be applicable: a
@@ -185,6 +233,10 @@ func (r *Replica) Applying() int {
 	return max(1, len(r.job.entries)+len(r.job.readers))
 }
 
+// Produced returns the size of the values that the apply job holds until its Done. It may be called
+// on the job's lane, after its Run.
+func (r *Replica) Produced() int { return r.job.produced }
+
 // machinePatience times ElectionTimeout is how long an apply job may take before the state machine
 // counts as hanging.
 const machinePatience = 10
@@ -207,7 +259,6 @@ func (r *Replica) startApply(now env.Instant) {
 	}
 	j := &r.job
 	if j.install = r.takeInstallation(); j.install != nil {
-		j.size = 0
 		r.applying, r.applySince = true, now
 		r.node.Submit(r, env.LaneApply, j)
 		return
@@ -216,10 +267,7 @@ func (r *Replica) startApply(now env.Instant) {
 	if !r.gathers(now) {
 		j.entries = r.takeEntries(j.entries)
 	}
-	j.size, j.leads = 0, r.raft.Role() == raft.Leader
-	for i := range j.entries {
-		j.size += j.entries[i].Size()
-	}
+	j.leads = r.raft.Role() == raft.Leader
 	reach := r.applied
 	if n := len(j.entries); n > 0 {
 		reach = j.entries[n-1].Index

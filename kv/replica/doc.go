@@ -54,4 +54,6 @@
 //	REP-21 A write that a transaction blocks is proposed again when a promise has ended, as long as
 //	       this replica leads; a linearizable read is tried again then, on any replica. Both wait for
 //	       at most lockPatience election timeouts, and writes that end so had no effect.
+//	REP-22 One run of the apply job holds a bounded amount of results, however small its entries
+//	       are. If it stops early, its reads wait until all its entries are applied.
 package replica
