@@ -190,6 +190,8 @@ func (m *Machine) run(c *Command, res *Result) error {
 		return m.raiseLevel(c, res)
 	case CmdBeginRestore, CmdRestore, CmdEndRestore:
 		return m.runRestore(c, res)
+	case CmdRaiseVersions:
+		return m.raiseVersions(c, res)
 	case CmdOpenSession, CmdApply, CmdCloseSession, CmdKeepAlive, CmdAdvance:
 	}
 	if m.restore.unfinished() {

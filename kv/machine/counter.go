@@ -8,6 +8,9 @@ import (
 
 // Level is the lowest feature level that knows the command, as far as it is above LevelRestore.
 func (c *Command) Level() uint64 {
+	if c.Kind == CmdRaiseVersions {
+		return LevelBounds
+	}
 	level := uint64(LevelFirst)
 	if c.Kind.ofTxn() {
 		level = LevelTxn

@@ -13,7 +13,7 @@ import (
 // needs returns the feature level that a write needs, and for what; 0 if all clusters have it.
 func needs(req *kvpb.Request) (what string, level uint64) {
 	if restores(req) {
-		return "a restore", machine.LevelRestore
+		return restoreNeeds(req)
 	}
 	for _, op := range req.Ops {
 		switch {

@@ -71,8 +71,8 @@ func (h *history) between(lo, hi uint64) []differentEntry {
 }
 
 // changesIn returns what entries changed. known is false if the log does not tell.
-func changesIn(entries []raft.Entry, different []differentEntry, versionBase uint64) (changes []machine.Change, known bool) {
-	reader := machine.ChangeReader{Base: versionBase}
+func changesIn(entries []raft.Entry, different []differentEntry, bases machine.VersionBases) (changes []machine.Change, known bool) {
+	var reader machine.ChangeReader
 	changes = make([]machine.Change, 0, len(entries))
 	for i := range entries {
 		e := &entries[i]
@@ -80,6 +80,9 @@ func changesIn(entries []raft.Entry, different []differentEntry, versionBase uin
 			changes = append(changes, different[0].changes...)
 			different = different[1:]
 			continue
+		}
+		if reader.Base, known = bases.At(e.Index); !known {
+			return nil, false
 		}
 		if changes, known = reader.Append(changes, e); !known {
 			return nil, false
@@ -97,7 +100,7 @@ type historyRead struct {
 	entries     []raft.Entry
 	last        uint64
 	different   []differentEntry
-	versionBase uint64
+	versionBase machine.VersionBases
 	known       bool
 	err         error
 }

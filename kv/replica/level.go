@@ -31,7 +31,7 @@ func stateOf(m *machine.Machine) machineState {
 	return machineState{
 		applied: applied, hash: m.Hash(), sessions: m.Sessions(),
 		level: m.Level(), cluster: m.ClusterID(), logTime: m.LogTime(),
-		bases: m.VersionBases(), versionBase: m.VersionBase(),
+		bases: m.VersionBases(), versionBase: m.VersionBases().RestoreBase(),
 		restoring: m.Restoring(), restoreID: m.RestoreID(), leases: m.Leases(), txns: m.Txns(),
 	}
 }

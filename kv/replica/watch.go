@@ -159,7 +159,7 @@ func (r *Replica) deliver(now env.Instant) {
 		entries, known := r.raft.Slice(l.next, r.applied, watchBytes)
 		var changes []machine.Change
 		if known = known && l.next >= ws.history.since; known {
-			changes, known = changesIn(entries, ws.history.between(l.next, r.applied), r.versionBase)
+			changes, known = changesIn(entries, ws.history.between(l.next, r.applied), r.bases)
 		}
 		if !known { // not in memory any more
 			all, seen := l.all, l.next-1
@@ -217,7 +217,7 @@ func (r *Replica) readHistory() {
 	if len(near)+len(far) == 0 {
 		return
 	}
-	j := &historyRead{replica: r, lo: ws.live.next, hi: ws.live.next - 1, versionBase: r.versionBase}
+	j := &historyRead{replica: r, lo: ws.live.next, hi: ws.live.next - 1, versionBase: r.bases}
 	if ws.readFar = len(far) > 0 && (len(near) == 0 || !ws.readFar); ws.readFar {
 		n := min(len(far), maxFar)
 		j.watches, ws.behind = far[:n:n], append(far[n:], near...)
