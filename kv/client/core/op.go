@@ -171,6 +171,10 @@ type Op struct {
 	// NoSession sends a write without a session. Since it could then be applied twice, it is not
 	// retried once it may have been applied.
 	NoSession bool
+	// AdmitValues, if set, bounds the memory of a read that is gathered from several responses: a
+	// MultiGet, or a batch of Gets in several partitions. It is called for each response with the
+	// size of all values so far. If it returns false, the response is dropped and the read fails.
+	AdmitValues func(bytes int) bool
 	// Deadline is when to give up; 0 means never.
 	Deadline env.Instant
 	// Tag is returned in the Completion.
