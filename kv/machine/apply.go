@@ -267,6 +267,9 @@ func (m *Machine) executePlain(c *Command, res *Result) error {
 	if err := m.check(c, res); err != nil || res.Status != StatusOK {
 		return err
 	}
+	if err := m.noteTransient(c.Ops); err != nil {
+		return err
+	}
 	if m.feature.level >= LevelExpiry {
 		if err := m.attachAll(c.Ops, m.restore.version(res.Index)); err != nil {
 			return err

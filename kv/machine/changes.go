@@ -7,7 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Change is what one entry did to one key.
+// Change is the net effect of one entry on one key. If the entry writes the key several times, only
+// the last write is a change, because no read can see the others.
 type Change struct {
 	// Index is that of the entry.
 	Index uint64
@@ -48,9 +49,10 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 	return out, true
 }
 
-// appendChanges appends the changes of operations that were executed. With results, an erase that
-// found nothing is none.
+// appendChanges appends the changes of operations that were executed, one for each key. With
+// results, an erase that found nothing is not a change.
 func appendChanges(out []Change, index, version uint64, ops []Op, results []OpResult) []Change {
+	first := len(out)
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == OpPut, op.Kind == OpLeasedPut:
@@ -61,7 +63,58 @@ func appendChanges(out []Change, index, version uint64, ops []Op, results []OpRe
 			out = append(out, Change{Index: index, Key: op.Key, Version: version, Erased: true})
 		}
 	}
-	return out
+	return out[:first+len(lastOfEachKey(out[first:]))]
+}
+
+// lastOfEachKey removes, in place, the changes that a later change of the same key overwrites.
+func lastOfEachKey(changes []Change) []Change {
+	if len(changes) < 2 {
+		return changes
+	}
+	last := make(map[string]int, len(changes))
+	for i := range changes {
+		last[string(changes[i].Key)] = i
+	}
+	kept := changes[:0]
+	for i, c := range changes {
+		if last[string(c.Key)] == i {
+			kept = append(kept, c)
+		}
+	}
+	clear(changes[len(kept):])
+	return kept
+}
+
+// noteTransient must be called before operations are executed. It records the absent keys that they
+// write and then erase: such a key is absent before and after the entry, so it has not changed.
+func (m *Machine) noteTransient(ops []Op) error {
+	if len(ops) < 2 || !slices.ContainsFunc(ops[1:], func(op Op) bool { return op.Kind == OpErase }) {
+		return nil
+	}
+	written := map[string]bool{}
+	for i := range ops {
+		op := &ops[i]
+		if op.Kind != OpErase {
+			if op.writes() {
+				written[string(op.Key)] = true
+			}
+			continue
+		}
+		if !written[string(op.Key)] {
+			continue
+		}
+		before, err := m.read(op.Key)
+		if err != nil {
+			return err
+		}
+		if !before.Found {
+			if m.transient == nil {
+				m.transient = map[string]bool{}
+			}
+			m.transient[string(op.Key)] = true
+		}
+	}
+	return nil
 }
 
 // noChanges are those of an entry that was not executed.
@@ -69,20 +122,24 @@ var noChanges = new([]Change)
 
 // noteChanges completes the result of an entry that did not change what its operations say.
 func (m *Machine) noteChanges(c *Command, res *Result) {
-	missed := m.missed
-	m.missed = false
+	missed, transient := m.missed, m.transient
+	m.missed, m.transient = false, nil
 	switch {
 	case res.Status != StatusOK || res.Duplicate:
 		res.Changes = noChanges
 	case len(m.gone) > 0:
 		changes := m.gone
 		m.gone, res.Changes = nil, &changes
-	case missed:
+	case res.Changes != nil: // finishTxn has set them
+	case missed || transient != nil:
 		changes := appendChanges(nil, res.Index, m.restore.version(res.Index), c.Ops, res.Ops)
 		for i := range changes { // the entries are not kept
 			changes[i].Key, changes[i].Value = bytes.Clone(changes[i].Key), bytes.Clone(changes[i].Value)
 		}
 		res.Changes = &changes
+	}
+	if transient != nil && res.Changes != noChanges {
+		*res.Changes = slices.DeleteFunc(*res.Changes, func(c Change) bool { return c.Erased && transient[string(c.Key)] })
 	}
 }
 

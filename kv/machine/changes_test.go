@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -41,13 +42,16 @@ func TestChangesLeadFromStateToState(t *testing.T) {
 			}
 			if known {
 				now := maps.Clone(before)
+				changed := map[string]bool{}
 				for _, c := range changes {
 					require.Equal(t, res.Index, c.Index)
+					require.NotContains(t, changed, string(c.Key), "one entry changed the key twice")
+					changed[string(c.Key)] = true
 					if !c.Erased {
 						now[string(c.Key)] = fmt.Sprintf("%s@%d", c.Value, c.Version)
 						continue
 					}
-					require.Contains(t, now, string(c.Key), "it was not there")
+					require.Contains(t, before, string(c.Key), "it was not there")
 					delete(now, string(c.Key))
 				}
 				require.Equal(t, after, now)
@@ -55,4 +59,52 @@ func TestChangesLeadFromStateToState(t *testing.T) {
 			before = after
 		}
 	})
+}
+
+// An entry reports only the net effect on a key that it writes several times, whether it is a plain
+// batch or the prepared part of a transaction.
+func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
+	erase := machine.Op{Kind: machine.OpErase, Key: []byte("k")}
+	increment := machine.Op{Kind: machine.OpIncrement, Key: []byte("k"), Delta: 12}
+	expire := machine.Op{Kind: machine.OpExpire, Key: []byte("k"), TTL: time.Hour}
+	for name, c := range map[string]struct {
+		present bool
+		ops     []machine.Op
+		want    []string
+	}{
+		"two puts":                      {ops: []machine.Op{opPut("k", "1"), opPut("j", "2"), opPut("k", "3")}, want: []string{"j=2", "k=3"}},
+		"put and increment":             {ops: []machine.Op{opPut("k", "0"), increment}, want: []string{"k=12"}},
+		"put and new TTL":               {ops: []machine.Op{opPut("k", "1"), expire}, want: []string{"k=1"}},
+		"delete and put":                {present: true, ops: []machine.Op{erase, opPut("k", "1")}, want: []string{"k=1"}},
+		"put and delete":                {present: true, ops: []machine.Op{opPut("k", "1"), erase, erase}, want: []string{"delete k"}},
+		"put and delete of absent key":  {ops: []machine.Op{opPut("k", "1"), erase, opPut("j", "2")}, want: []string{"j=2"}},
+		"increment and delete":          {ops: []machine.Op{erase, increment, erase}},
+		"put, delete and put once more": {ops: []machine.Op{opPut("k", "1"), erase, opPut("k", "2")}, want: []string{"k=2"}},
+	} {
+		for _, prepared := range []bool{false, true} {
+			r := newTxnRig(t)
+			if c.present {
+				r.do(put(0, 0, "k", "7"))
+			}
+			command := apply(0, 0, c.ops...)
+			if prepared {
+				command = finish(r.do(prepare(1, 1, c.ops...)).Index)
+			}
+			res := r.do(command)
+			require.Equal(t, machine.StatusOK, res.Status, name)
+			changes, _ := new(machine.ChangeReader).Append(nil, &raft.Entry{Kind: raft.EntryNormal, Data: machine.AppendCommand(nil, &command)})
+			if res.Changes != nil {
+				changes = *res.Changes
+			}
+			var got []string
+			for _, change := range changes {
+				if change.Erased {
+					got = append(got, fmt.Sprintf("delete %s", change.Key))
+				} else {
+					got = append(got, fmt.Sprintf("%s=%s", change.Key, change.Value))
+				}
+			}
+			require.Equal(t, c.want, got, "%s, prepared: %t", name, prepared)
+		}
+	}
 }

@@ -54,6 +54,9 @@ type Machine struct {
 	valBuf   []byte
 	// produced: see Produced. blockBytes is its sum since results was last released.
 	produced, blockBytes int
+
+	// transient has the absent keys that the command writes and then erases.
+	transient map[string]bool
 }
 
 // separateResult is a saved result whose encoding is released after Apply.

@@ -221,6 +221,9 @@ func (m *Machine) finishTxn(c *Command, res *Result) error {
 		return nil
 	}
 	version := m.restore.version(p.index)
+	if err := m.noteTransient(p.ops); err != nil {
+		return err
+	}
 	if err := m.attachAll(p.ops, version); err != nil {
 		return err
 	}

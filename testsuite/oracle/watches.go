@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // Watch requires that the watch of a client gets each change of a key once and in order, and after
@@ -62,14 +60,12 @@ type clientWatch struct {
 	next map[string]int
 	// states are by partition: the keys of a state that is not complete.
 	states map[int]map[string]bool
-	// second are the keys whose second write in one command has come.
-	second map[string]bool
 }
 
 // Watched implements workload.WatchWatcher.
 func (o *Oracle) Watched(watch int, events []core.Event) {
 	for len(o.watches) <= watch {
-		o.watches = append(o.watches, &clientWatch{next: map[string]int{}, states: map[int]map[string]bool{}, second: map[string]bool{}})
+		o.watches = append(o.watches, &clientWatch{next: map[string]int{}, states: map[int]map[string]bool{}})
 	}
 	for i := range events {
 		e := &events[i]
@@ -101,9 +97,6 @@ func (w *clientWatch) see(p *past, e *core.Event) string {
 		delete(w.states, e.Partition)
 		return ""
 	}
-	if plan.OfLocks(key) && strings.Contains(key, "/probe") {
-		return "" // it is written and erased by one command, between the states
-	}
 	at := slices.IndexFunc(p.changes[key], func(c keyChange) bool {
 		return c.version == e.Version && c.erased == (e.Kind == core.EventErase) && bytes.Equal(c.value, e.Value)
 	})
@@ -115,8 +108,8 @@ func (w *clientWatch) see(p *past, e *core.Event) string {
 		return fmt.Sprintf("%q is in a state twice", key)
 	case state != nil && at+1 < next:
 		return fmt.Sprintf("%q went back to version %d", key, e.Version)
-	case state == nil && at+1 == next && strings.HasSuffix(key, plan.WrittenTwice) && !w.second[key]:
-		w.second[key] = true // the states show one change for both writes
+	case state == nil && at+1 == next:
+		return fmt.Sprintf("%q has two events of version %d", key, e.Version)
 	case state == nil && known && at != next:
 		return fmt.Sprintf("version %d of %q is its change %d, and change %d had to come", e.Version, key, at+1, next+1)
 	}
