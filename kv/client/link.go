@@ -75,7 +75,7 @@ func (c *Client) addLink(ep int, address string) error {
 			l.refused(refused.Reason)
 		}
 		return conn, err
-	}, c.secure.Token())
+	}, c.secure.TokenOptions()...)
 	if err != nil {
 		return fmt.Errorf("client: endpoint %q: %w", address, err)
 	}
@@ -174,6 +174,7 @@ func (l *link) once() error {
 	defer cancel()
 	stop := context.AfterFunc(l.closing, cancel)
 	l.connect(ctx)
+	token := l.client.secure.Token()
 	stream, err := kvpb.NewKVClient(l.conn).Stream(ctx, grpc.WaitForReady(true))
 	if err != nil {
 		stop()
@@ -201,7 +202,7 @@ func (l *link) once() error {
 	if posted, _ := l.client.box.post(event{kind: evDisconnected, ep: l.ep}); posted {
 		<-l.disconnected
 	}
-	if dial.Refused(err) {
+	if dial.Refused(err) && !l.client.secure.RetryWithNewToken(l.closing, token, err) {
 		l.refused(status.Convert(err).Message())
 	}
 	return err

@@ -34,7 +34,7 @@ func (u *unary) to(c *Client, address string) (*grpc.ClientConn, error) {
 	if conn := u.conns[address]; conn != nil {
 		return conn, nil
 	}
-	conn, err := dial.Node(address, c.secure.Open(c.cfg.Dialer, 0, dial.DeadAfter), c.secure.Token())
+	conn, err := dial.Node(address, c.secure.Open(c.cfg.Dialer, 0, dial.DeadAfter), c.secure.TokenOptions()...)
 	if err != nil {
 		return nil, err
 	}

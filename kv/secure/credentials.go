@@ -17,6 +17,7 @@ type Credentials struct {
 	dir string
 	// tokenFile is set for a caller with a token in the place of a certificate.
 	tokenFile string
+	tokens    tokenCache
 	log       *slog.Logger
 
 	loaded atomic.Pointer[loaded]
@@ -94,7 +95,7 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, AuthorityFile), err)
 	}
 	if c.tokenFile != "" {
-		l.token, l.identity.Cluster, err = readToken(c.tokenFile)
+		l.token, l.identity.Cluster, err = c.tokens.load(c.tokenFile)
 		return l, err
 	}
 	path := filepath.Join(c.dir, CertificateFile)

@@ -49,12 +49,39 @@ const (
 	TokenScheme = "Bearer "
 )
 
-// Token is the option that sends the caller's token, if it has one, on connections from Open.
-func (s *Secure) Token() grpc.DialOption {
-	if s == nil || s.Optional || s.Credentials.Token() == "" {
-		return grpc.EmptyDialOption{}
+// TokenOptions returns the options that send the caller's token, if it has one, on connections from
+// Open. A unary call that is rejected is repeated if the token was replaced in its file. Callers of
+// streams do that themselves, with Token and RetryWithNewToken.
+func (s *Secure) TokenOptions() []grpc.DialOption {
+	if s.Token() == "" {
+		return nil
 	}
-	return grpc.WithPerRPCCredentials(bearer{s.Credentials})
+	return []grpc.DialOption{grpc.WithPerRPCCredentials(bearer{s.Credentials}), grpc.WithChainUnaryInterceptor(s.invoke)}
+}
+
+// Token returns the token that calls send at present, or "" if they send none.
+func (s *Secure) Token() string {
+	if s == nil || s.Optional {
+		return ""
+	}
+	return s.Credentials.Token()
+}
+
+// RetryWithNewToken reports whether a call failed because its token was rejected, and another token
+// is available. It waits while the token file is being replaced. The node has executed nothing of a
+// rejected call.
+func (s *Secure) RetryWithNewToken(ctx context.Context, token string, err error) bool {
+	return token != "" && status.Code(err) == codes.Unauthenticated && s.Credentials.AwaitToken(ctx, token)
+}
+
+// invoke is a grpc.UnaryClientInterceptor.
+func (s *Secure) invoke(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	for {
+		token := s.Token()
+		if err := call(ctx, method, req, reply, conn, opts...); !s.RetryWithNewToken(ctx, token, err) {
+			return err
+		}
+	}
 }
 
 type bearer struct{ of *secure.Credentials }

@@ -34,7 +34,7 @@ func WithTLS(ctx context.Context, dir, tokenFile string, optional bool) (context
 // Connect returns a connection to a node, with the certificate or token of the context.
 func Connect(ctx context.Context, address string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	s, _ := ctx.Value(secureKey{}).(*dial.Secure)
-	return dial.Node(address, s.Open(nil, 0, dial.DeadAfter), append(more, s.Token())...)
+	return dial.Node(address, s.Open(nil, 0, dial.DeadAfter), append(more, s.TokenOptions()...)...)
 }
 
 // ClusterOf returns the cluster that the certificate or token of the context is for, "" without.
