@@ -191,6 +191,7 @@ type decision struct {
 
 // readTable finds the newest table. Only what never changes is needed, and the settings of nodes.
 func (d *decision) readTable() error {
+	var complete placement.State
 	for i := range d.nodes {
 		x := &d.nodes[i]
 		if len(x.Table) == 0 {
@@ -203,6 +204,15 @@ func (d *decision) readTable() error {
 		if t.Version > d.old.Version {
 			d.old = t
 		}
+		if !t.Users.Withheld() && t.Version > complete.Version {
+			complete = t
+		}
+	}
+	if d.old.Users.Withheld() { // the newest table is the copy of a removed node
+		if complete.Users == nil {
+			return refused("add the inspection of a node that was not removed", "only a removed node knows that the cluster has users, and it does not have them")
+		}
+		d.old.Users = complete.Users
 	}
 	if !d.old.Bootstrapped() {
 		return refused("add the inspection of another node", "none of the nodes has the partition table")
