@@ -16,7 +16,6 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -122,7 +121,7 @@ func (g *Gate) admit(ctx context.Context, info *tap.Info) (context.Context, erro
 		return deny(access.NoRights, codes.PermissionDenied, err.Error())
 	case !known:
 		return deny(access.NoRights, codes.PermissionDenied, fmt.Sprintf("there is no rule for %.200s", info.FullMethodName))
-	case needs&^has != 0:
+	case needs&^has != 0 && !mayExportUsers(info.FullMethodName, has):
 		return deny(access.NoRights, codes.PermissionDenied,
 			fmt.Sprintf("%s may not call %s: use the certificate of %s", a.who.Identity, info.FullMethodName, access.Missing(needs, has)))
 	}
@@ -145,11 +144,10 @@ func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		return resp, err
 	}
 	if change, ok := req.(*kvpb.AccessRequest); ok {
-		if change.Action == kvpb.AccessAction_ACCESS_LIST {
+		if change = auditedAccess(admittedOf(ctx), change); change == nil {
 			return resp, err
 		}
-		change = proto.CloneOf(change)
-		change.Hash, req = nil, change
+		req = change
 	}
 	var who *access.Proof
 	if a := admittedOf(ctx); a != nil {

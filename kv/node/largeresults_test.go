@@ -29,7 +29,7 @@ func TestLargeResultsAreAppliedAFewAtATime(t *testing.T) {
 	applyAll := func(afterFirst func()) {
 		first := applied()
 		for steps := 0; applied() < last; steps++ {
-			require.Less(t, steps, 1000)
+			require.Less(t, steps, 1000, "%v", r.n.Status())
 			for lane := range env.NumLanes {
 				before := applied()
 				r.run(lane)
