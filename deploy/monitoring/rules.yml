@@ -38,6 +38,16 @@ groups:
             but nothing is repaired, and no node can join or leave. Restart a majority of the nodes that
             `holdfast cluster status` lists as metadata.
 
+      - alert: HoldfastRestoreUnfinished
+        expr: sum by (job) (holdfast_groups_restoring) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: the restore of {{ $value }} partitions has not finished"
+          description: >-
+            These partitions reject all clients. If `holdfast backup restore` is not running any more,
+            repeat it: it continues where it stopped.
+
       - alert: HoldfastNodeDown
         expr: max by (job) (sum by (job, instance) (holdfast_nodes{state=~"silent|dead"})) > 0
         for: 15m

@@ -138,6 +138,7 @@ func TestAlertsFireWhenTheyShould(t *testing.T) {
 		{"no driver", driverless(100, 20), "HoldfastNoDriver", 105, 119},
 		{"a driver that changes", driverless(100, 1) + "\n" + `holdfast_partitions{job="holdfast",instance="b",phase="ok"} _x100 17x99`, "", 0, 0},
 		{"a silent node that dies", "holdfast_nodes" + job + `state="silent"} 0x99 1x4 0x95` + "\nholdfast_nodes" + job + `state="dead"} 0x104 1x15 0x80`, "HoldfastNodeDown", 115, 120},
+		{"an interrupted restore", "holdfast_groups_restoring" + job[:len(job)-1] + "} 0x99 4x19 0x80", "HoldfastRestoreUnfinished", 115, 119},
 		{"a restart", "holdfast_nodes" + job + `state="silent"} 0x99 1x9 0x90`, "", 0, 0},
 		{"too few replicas", "holdfast_partitions" + job + `phase="under-replicated"} 0x99 3x19 0x80`, "HoldfastUnderReplicated", 115, 119},
 		{"a disk that fills", "holdfast_disk_free_bytes" + job[:len(job)-1] + "} 500e9x99 500e9-3e9x100", "HoldfastDiskFull", 143, 200},

@@ -135,7 +135,8 @@ var (
 	levelDesc      = prometheus.NewDesc("holdfast_feature_level", "Feature level of the cluster, 0 if unknown.", nil, nil)
 	maxLevelDesc   = prometheus.NewDesc("holdfast_feature_level_supported", "Highest feature level that this node supports.", nil, nil)
 
-	ledDesc = prometheus.NewDesc("holdfast_groups_led", "Partitions that this node leads, with the metadata group.", nil, nil)
+	ledDesc       = prometheus.NewDesc("holdfast_groups_led", "Partitions that this node leads, with the metadata group.", nil, nil)
+	restoringDesc = prometheus.NewDesc("holdfast_groups_restoring", "Partitions led by this node that reject clients because a restore has not finished.", nil, nil)
 	// A follower here is one node, with its replicas of all groups led by this node.
 	unreachableDesc = prometheus.NewDesc("holdfast_follower_unreachable_replicas",
 		"Replicas on the follower that this node, their leader, has not heard from for a second.", []string{"follower"}, nil)
@@ -158,7 +159,7 @@ type followerCollector struct {
 
 // Describe implements prometheus.Collector.
 func (c *followerCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{ledDesc, heldDesc, leaderlessDesc, levelDesc, maxLevelDesc, unreachableDesc, lagDesc} {
+	for _, d := range []*prometheus.Desc{ledDesc, heldDesc, leaderlessDesc, levelDesc, maxLevelDesc, unreachableDesc, lagDesc, restoringDesc} {
 		ch <- d
 	}
 }
@@ -171,7 +172,7 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	led, leaderless, unreachable, lag := 0, 0, map[uint64]int{}, map[uint64]uint64{}
+	led, leaderless, restoring, unreachable, lag := 0, 0, 0, map[uint64]int{}, map[uint64]uint64{}
 	for _, g := range s.Groups {
 		if g.LeaderNode == 0 {
 			leaderless++
@@ -180,6 +181,9 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 			continue
 		}
 		led++
+		if g.Restoring {
+			restoring++
+		}
 		for _, p := range g.Peers {
 			if p.SinceHeardMs >= heardLately {
 				unreachable[p.Node]++
@@ -189,6 +193,7 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for d, value := range map[*prometheus.Desc]int{
 		ledDesc: led, heldDesc: len(s.Groups), leaderlessDesc: leaderless, levelDesc: int(s.Level), maxLevelDesc: int(s.MaxLevel),
+		restoringDesc: restoring,
 	} {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value))
 	}
