@@ -129,8 +129,8 @@
 //	        sent, less what clocks may differ (LeaseSpec.MaxClockDrift). So the cluster never ends
 //	        it first. Once it is not held, it never is again, nor is it renewed.
 //	CORE-24 A Lock is held from a read of its queue that had the client's place, and none before it,
-//	        until its lease ends or the client leaves. A client removes the place of another one
-//	        only if that has no lease.
+//	        until its lease ends, the client leaves, or the client sees that its key was deleted or
+//	        overwritten. A client removes another client's key only if that key has no lease.
 //	CORE-25 The home of a transaction is the partition with most of its writes. It depends only on
 //	        the items, so that all attempts have the same. ABORTED settles all attempts under a
 //	        number, as none can take effect any more. Only then does a transaction get another one
