@@ -1624,7 +1624,7 @@ func (x *WatchRequest) GetToken() []byte {
 type WatchResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Events []*WatchEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
-	// token is empty as long as the watch has not begun in all partitions.
+	// token resumes the watch. A response without events reports the position at which it began.
 	Token []byte `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
 	// synced: the watch has begun everywhere, and no state is incomplete.
 	Synced        bool `protobuf:"varint,3,opt,name=synced,proto3" json:"synced,omitempty"`
