@@ -30,6 +30,11 @@ func TestLargeResultsAreAppliedAFewAtATime(t *testing.T) {
 		first := applied()
 		for steps := 0; applied() < last; steps++ {
 			require.Less(t, steps, 1000, "%v", r.n.Status())
+			if r.status().Role != "leader" {
+				r.now = r.now.Add(100 * time.Millisecond)
+				r.n.Tick()
+				r.turn()
+			}
 			for lane := range env.NumLanes {
 				before := applied()
 				r.run(lane)
@@ -52,9 +57,6 @@ func TestLargeResultsAreAppliedAFewAtATime(t *testing.T) {
 
 	require.NoError(t, r.start()) // the engine was not flushed, so the entries are applied again
 	require.Less(t, applied(), last-writes)
-	r.now = r.now.Add(time.Minute)
-	r.n.Tick()
-	r.turn()
 	applyAll(nil)
 }
 
