@@ -43,7 +43,8 @@ func (c *Credentials) Token() string {
 }
 
 // AwaitToken is called after a node has rejected a token. It reports whether the file has another
-// token to try. If the file is unusable, it is probably being replaced, and AwaitToken waits for it.
+// token to try. If the file is unusable, it is probably being replaced, and AwaitToken waits for
+// it.
 func (c *Credentials) AwaitToken(ctx context.Context, rejected string) bool {
 	if c.tokenFile == "" {
 		return false

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// tokenCaller returns credentials whose token file is not written or loaded yet, and a function that
-// writes the file at the time of the test's clock.
+// tokenCaller returns credentials whose token file is not written or loaded yet, and a function
+// that writes the file at the time of the test's clock.
 func tokenCaller(t *testing.T) (*Credentials, func(string)) {
 	path := filepath.Join(t.TempDir(), "token")
 	return &Credentials{tokenFile: path}, func(text string) {
