@@ -47,14 +47,14 @@ const (
 )
 
 // Restore begins to restore a backup, or continues an interrupted restore: with the same id, the
-// same pairs and any client. It returns ErrRestored if that has finished. The new cluster may have a
-// different number of partitions than the cluster of the backup.
+// same pairs and any client. It returns ErrRestored if that has finished. The new cluster may have
+// a different number of partitions than the cluster of the backup.
 //
-// The cluster must be new: one with keys is refused (ErrInvalid), and not changed. base is the highest
-// version that the old cluster had given out when the backup was taken (SnapshotPart.Newest). Every
-// later write gets a higher one, so versions from before the backup stay valid for CASVersion and as
-// fencing tokens. As with RaiseVersions, later writes also exceed the versions that were given out
-// after the backup, so there is no need to add a gap to base.
+// The cluster must be new: one with keys is refused (ErrInvalid), and not changed. base is the
+// highest version that the old cluster had given out when the backup was taken
+// (SnapshotPart.Newest). Every later write gets a higher one, so versions from before the backup
+// stay valid for CASVersion and as fencing tokens. As with RaiseVersions, later writes also exceed
+// the versions that were given out after the backup, so there is no need to add a gap to base.
 //
 // As all requests of a restore may be repeated, they are retried until the context ends. If it has
 // no deadline, each has Config.RequestTimeout.
@@ -87,8 +87,8 @@ func (c *Client) newRestore(id uint64, op, hint string) *Restore {
 // Put writes pairs with their versions, in any partitions and any order. When it returns nil, they
 // are durable; after an error, repeat all of them. It is efficient with thousands of pairs at once.
 //
-// A pair with a TTL expires that long after Put, also if it belonged to a lease. TTLs require feature
-// level 7 (ErrInvalid).
+// A pair with a TTL expires that long after Put, also if it belonged to a lease. TTLs require
+// feature level 7 (ErrInvalid).
 func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	ops := make([]*kvpb.Op, len(pairs))
 	for i := range pairs {

@@ -48,7 +48,8 @@ const (
 	snapshotCall = time.Second
 	// snapshotPause is the mean pause before another attempt.
 	snapshotPause = 200 * time.Millisecond
-	// snapshotKeep is how often nodes hear that a snapshot is still in use. They keep it for a minute.
+	// snapshotKeep is how often nodes hear that a snapshot is still in use. They keep it for a
+	// minute.
 	snapshotKeep = 15 * time.Second
 )
 
@@ -212,8 +213,8 @@ func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, wi
 // Parts are the states of the partitions, ascending.
 func (s *Snapshot) Parts() []SnapshotPart { return slices.Clone(s.parts) }
 
-// HasTTLs reports whether the pairs of the snapshot have their TTLs. It is false if a node is too old
-// to report them: keys that expire then look like keys that do not.
+// HasTTLs reports whether the pairs of the snapshot have their TTLs. It is false if a node is too
+// old to report them: keys that expire then look like keys that do not.
 func (s *Snapshot) HasTTLs() bool {
 	return !slices.ContainsFunc(s.parts, func(p SnapshotPart) bool { return !p.HasTTLs })
 }

@@ -8,13 +8,13 @@ import (
 )
 
 // RaiseVersions makes the versions and fencing tokens of all later writes exceed those that other
-// clusters have given out so far. Call it before you copy data from an old cluster into this one with
-// ordinary writes; Restore does the same by itself. newest is the highest known version of the old
-// cluster, or 0 if none is known.
+// clusters have given out so far. Call it before you copy data from an old cluster into this one
+// with ordinary writes; Restore does the same by itself. newest is the highest known version of the
+// old cluster, or 0 if none is known.
 //
 // Versions continue at the wall clock in microseconds since 1970 or, if that is not above newest,
-// far above newest. Existing keys keep their versions. The cluster may be in use, and the call may be
-// interrupted and repeated.
+// far above newest. Existing keys keep their versions. The cluster may be in use, and the call may
+// be interrupted and repeated.
 //
 // It requires feature level 7 (ErrInvalid) and permission to read and write all keys
 // (ErrAccessDenied).

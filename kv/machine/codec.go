@@ -35,8 +35,8 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
-// tagExpiry is Op.Expiry in the first byte of an operation. For OpRestore it says that a TTL follows. In an OpLease the same bit is tagUser,
-// which says that Op.User follows the TTL.
+// tagExpiry is Op.Expiry in the first byte of an operation. For OpRestore it says that a TTL
+// follows. In an OpLease the same bit is tagUser, which says that Op.User follows the TTL.
 const (
 	tagExpiry = 0x80
 	tagUser   = 0x80

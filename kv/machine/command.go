@@ -13,8 +13,8 @@ const (
 	// OpGet reads Key as part of a command. It sees writes of earlier operations of the same
 	// command.
 	OpGet
-	// OpRestore writes Value under Key with Version. It belongs to CmdRestore, and has no condition.
-	// With a TTL, which requires LevelBounds, the key expires.
+	// OpRestore writes Value under Key with Version. It belongs to CmdRestore, and has no
+	// condition. With a TTL, which requires LevelBounds, the key expires.
 	OpRestore
 	// OpIncrement adds Delta to the decimal integer under Key; a missing key counts as 0. It has a
 	// condition of its own: the value is such an integer, and the sum has 64 bits. It needs

@@ -15,9 +15,9 @@ var ErrRestoring = errors.New("the cluster is being restored from a backup")
 // MaxRestoreBase bounds the base of a restore, so that versions never overflow.
 const MaxRestoreBase = 1 << 62
 
-// restore says how the group continues an older cluster: whether it got its first keys from a backup
-// (MACH-14), and where its versions were raised. It is one engine record (kindRestore), and zero if
-// neither happened.
+// restore says how the group continues an older cluster: whether it got its first keys from a
+// backup (MACH-14), and where its versions were raised. It is one engine record (kindRestore), and
+// zero if neither happened.
 type restore struct {
 	// id is chosen by the client. Without a restore it is 0, like base and begun.
 	id uint64

@@ -10,8 +10,8 @@ import (
 type Pair struct {
 	Key, Value []byte
 	Version    uint64
-	// TTL is how long the key has left, or 0 if it does not expire. Leased is set if it expires with a
-	// lease. Both are only set if Page.TTLs asks for them.
+	// TTL is how long the key has left, or 0 if it does not expire. Leased is set if it expires
+	// with a lease. Both are only set if Page.TTLs asks for them.
 	TTL    time.Duration
 	Leased bool
 }

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// keptRaises is how many raises a group remembers in any case, for watches that are behind. Older
-	// ones are kept only while a saved result or a prepared transaction needs them.
+	// keptRaises is how many raises a group remembers in any case, for watches that are behind.
+	// Older ones are kept only while a saved result or a prepared transaction needs them.
 	keptRaises = 32
 	// maxRaises bounds the raises that a group remembers. At the limit, further ones are rejected.
 	maxRaises = 1024
@@ -132,8 +132,8 @@ func (m *Machine) oldestRetained() uint64 {
 }
 
 // RaiseVersions makes the versions of all later writes exceed floor, like CmdRaiseVersions but
-// without a log entry. Like SetCluster it is for the replica of a stopped node from which all others
-// of the group will be copied. It requires LevelBounds, and is durable after a Flush.
+// without a log entry. Like SetCluster it is for the replica of a stopped node from which all
+// others of the group will be copied. It requires LevelBounds, and is durable after a Flush.
 func (m *Machine) RaiseVersions(floor uint64) error {
 	switch {
 	case m.failed != nil:

@@ -12,7 +12,8 @@ import (
 // restoringMessage answers all other requests during a restore.
 const restoringMessage = "the cluster is being restored from a backup: try again when that has ended"
 
-// restores reports whether a request belongs to a restore, or raises the versions as a restore does.
+// restores reports whether a request belongs to a restore, or raises the versions as a restore
+// does.
 func restores(req *kvpb.Request) bool {
 	return req.Kind >= kvpb.RequestKind_RESTORE_BEGIN && req.Kind <= kvpb.RequestKind_RESTORE_END || req.Kind == kvpb.RequestKind_RAISE_VERSIONS
 }

@@ -88,3 +88,21 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	resp := answer(kvpb.Code_OK, write)
 	require.Equal(t, resp.Index+100, resp.Results[0].Version)
 }
+
+// Goal: below LevelBounds, TTLs in a restore and raises of versions are rejected with the next
+// step, and never reach the log.
+func TestTTLsAndRaisesRequireTheirLevel(t *testing.T) {
+	r := newRig(t, 1)
+	r.cfg.Limits.MaxLevel = machine.LevelExpiry
+	require.NoError(t, r.start())
+	r.lead()
+	for _, req := range []*kvpb.Request{
+		restoring(kvpb.RequestKind_RESTORE_PUT, expiring("k", 1000)), {Kind: kvpb.RequestKind_RAISE_VERSIONS, VersionFloor: 9},
+	} {
+		c := r.call(req)
+		r.settle()
+		require.Equal(t, kvpb.Code_INVALID, c.code())
+		require.Contains(t, c.answers[0].Message, "feature level 7")
+		require.Contains(t, c.answers[0].Message, "holdfast cluster upgrade")
+	}
+}

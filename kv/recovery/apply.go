@@ -39,8 +39,8 @@ type Paths struct {
 	Now time.Time
 }
 
-// Apply makes the node's data directory for the new cluster. If it fails or ctx ends, it deletes what
-// it has built. It can be repeated after any failure.
+// Apply makes the node's data directory for the new cluster. If it fails or ctx ends, it deletes
+// what it has built. It can be repeated after any failure.
 func Apply(ctx context.Context, p *Plan, at Paths) (err error) {
 	if err := p.Check(); err != nil {
 		return err
@@ -269,8 +269,8 @@ func (c *conversion) keep(ctx context.Context, g *Group) error {
 	return nil
 }
 
-// adopt makes a partition part of the new cluster, and moves its versions above those of the old one
-// (RECO-7).
+// adopt makes a partition part of the new cluster, and moves its versions above those of the old
+// one (RECO-7).
 func (c *conversion) adopt(m *machine.Machine) error {
 	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
 		return err

@@ -24,6 +24,6 @@
 //	        majority of every group is there, Decide refuses: nothing is lost, and the nodes only
 //	        have to be started.
 //	RECO-6  Apply refuses data that has changed since it was inspected.
-//	RECO-7  Every write in the new cluster gets a higher version than the old cluster gave out, in lost
-//	        entries and lost partitions too (package versions). Existing keys keep their versions.
+//	RECO-7  Every write in the new cluster gets a higher version than the old cluster gave out, in
+//	        lost entries and lost partitions too (package versions). Keys keep their versions.
 package recovery

@@ -13,9 +13,9 @@ import (
 const (
 	// PartialSuffix ends the name under which a new directory is built, next to its final place.
 	PartialSuffix = ".partial"
-	// partialInside is where the data is built if the new directory exists already. Such a directory
-	// may be a mount point or a symbolic link, so it cannot be replaced by a rename. No node starts in
-	// a directory that has this name but no IDENTITY.
+	// partialInside is where the data is built if the new directory exists already. Such a
+	// directory may be a mount point or a symbolic link, so it cannot be replaced by a rename. No
+	// node starts in a directory that has this name but no IDENTITY.
 	partialInside = "recovery" + PartialSuffix
 )
 
@@ -30,8 +30,8 @@ type target struct {
 	lock io.Closer
 }
 
-// openTarget prepares for building a directory that is missing or empty. It deletes the remains of an
-// interrupted attempt, and nothing else.
+// openTarget prepares for building a directory that is missing or empty. It deletes the remains of
+// an interrupted attempt, and nothing else.
 func openTarget(files env.FS, path string) (*target, error) {
 	info, err := files.Stat(path)
 	switch {
@@ -61,7 +61,8 @@ func openTarget(files env.FS, path string) (*target, error) {
 
 const nameAnother = "name a directory that is empty or does not exist yet"
 
-// checkEmpty rejects an existing directory that has more than the remains of an interrupted attempt.
+// checkEmpty rejects an existing directory that has more than the remains of an interrupted
+// attempt.
 func (t *target) checkEmpty() error {
 	names, err := t.files.List(t.path)
 	if err != nil {
@@ -100,7 +101,8 @@ func (t *target) removeRemains() error {
 	return errors.Join(lock.Close(), t.discard())
 }
 
-// discard deletes what was built. The temporary directory goes last, since it marks the rest as ours.
+// discard deletes what was built. The temporary directory goes last, since it marks the rest as
+// ours.
 func (t *target) discard() error {
 	if t.lock != nil {
 		for _, name := range dataNames {

@@ -17,8 +17,9 @@ func restoreInto(ctx context.Context, t *testing.T, c *client.Client, pairs []cl
 	require.NoError(t, r.Finish(ctx))
 }
 
-// A restore keeps TTLs, and the place of an old lock holder stays until its lease would have expired.
-// Fencing tokens grow from each cluster to the next, also if both start from the same backup.
+// A restore keeps TTLs, and the place of an old lock holder stays until its lease would have
+// expired. Fencing tokens grow from each cluster to the next, also if both start from the same
+// backup.
 func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()

@@ -87,8 +87,8 @@ func (p *past) keep(index uint64, at env.Instant, e *raft.Entry) {
 	p.states = append(p.states, pastState{index, at, pairs, p.addTTLs(pairs)})
 }
 
-// addTTLs looks up the TTL of each pair as a client's read does, which a snapshot does not. It reports
-// whether the feature level allows that.
+// addTTLs looks up the TTL of each pair as a client's read does, which a snapshot does not. It
+// reports whether the feature level allows that.
 func (p *past) addTTLs(pairs []machine.Pair) bool {
 	if p.machine.Level() < machine.LevelExpiry {
 		return false

@@ -31,8 +31,8 @@ type restorePart struct {
 }
 
 const (
-	// restoreBytes and restorePairs bound a request; a large pair has one of its own. Nodes hold back
-	// larger writes.
+	// restoreBytes and restorePairs bound a request; a large pair has one of its own. Nodes hold
+	// back larger writes.
 	restoreBytes = 60 << 10
 	restorePairs = 128
 	// restorePauseMin and restorePauseMax bound the pause between two attempts.
@@ -63,7 +63,8 @@ func (r *Restorer) Table() *RestoreRequest {
 
 // Begin returns a request for each partition. With a base of 0 they only ask whether the restore
 // could begin, so that a cluster in use is not blocked in part. The base is at least the highest
-// version that the old cluster had given. A partition in which this restore has begun keeps its base.
+// version that the old cluster had given. A partition in which this restore has begun keeps its
+// base.
 func (r *Restorer) Begin(base uint64) []*RestoreRequest {
 	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN, RestoreBase: base} })
 }

@@ -7,6 +7,6 @@ directed:
 edits:
   - file: kv/recovery/apply.go
     old: |2-
-      versions.Floor(max(c.newest, m.Newest()), c.at.Now)
+      c.at.Now), machine.MaxRestoreBase))
     new: |2-
-      versions.Floor(0, c.at.Now)%2
+      c.at.Now), m.Newest()))

@@ -21,8 +21,8 @@ func directories(dir, newDir string) (old, made string, err error) {
 	return old, made, checkSeparate(old, made)
 }
 
-// checkSeparate rejects a new directory that overlaps the old one, by whatever names they are given.
-// The old directory must not change, and the operator deletes it later (RCMD-4).
+// checkSeparate rejects a new directory that overlaps the old one, by whatever names they are
+// given. The old directory must not change, and the operator deletes it later (RCMD-4).
 func checkSeparate(old, made string) error {
 	const next = "name a directory outside of the old one, such as one next to it or on another volume"
 	// The log and the engine may be symbolic links to other disks.
@@ -42,8 +42,9 @@ func checkSeparate(old, made string) error {
 	return nil
 }
 
-// within reports whether path, which need not exist, is the directory dir or lies below it. It compares
-// files and not names, since bind mounts and case-insensitive file systems give a directory several.
+// within reports whether path, which need not exist, is the directory dir or lies below it. It
+// compares files and not names, since bind mounts and case-insensitive file systems give a
+// directory several.
 func within(path, dir string) (bool, error) {
 	at, err := existingPart(path)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// maxFileBytes and maxFileValues bound inspections and plans, at several times those of the largest
-	// cluster. The size alone does not bound the memory, since "{}," decodes to a whole struct.
+	// maxFileBytes and maxFileValues bound inspections and plans, at several times those of the
+	// largest cluster. The size alone does not bound the memory, since "{}," decodes to a whole
+	// struct.
 	maxFileBytes  = 32 << 20
 	maxFileValues = 1 << 18
 )
