@@ -99,6 +99,7 @@ func (c *condition) unsharded(ctx context.Context, reports []store.NodeReport) {
 			c.Problems = append(c.Problems, fmt.Sprintf("node %d is behind", l.Node))
 		}
 	}
+	c.Problems = append(c.Problems, m.Problems...)
 	c.summary = style.Plural(len(m.Members), "member", "members")
 }
 

@@ -61,6 +61,7 @@ func (p *Placement) compare(ctx context.Context, reports []store.NodeReport) []s
 
 // assess sets the health of nodes and groups by what their leaders report.
 func (p *Placement) assess(reports []store.NodeReport, lagging []store.Lagging) {
+	p.restoring = restoring(reports)
 	answers, unreachable := map[uint64]bool{}, map[uint64]bool{}
 	for _, r := range reports {
 		if r.Status != nil {

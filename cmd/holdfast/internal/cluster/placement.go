@@ -20,6 +20,8 @@ type Placement struct {
 	LeftMS uint64        `json:"left_ms,omitempty"`
 	Nodes  []PlacedNode  `json:"nodes"`
 	Groups []PlacedGroup `json:"groups"`
+	// restoring is set by assess if a restore has not finished.
+	restoring bool
 }
 
 // PlacedNode is a node with its replicas.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -36,6 +37,9 @@ func (p *Placement) problems() []Problem {
 	if !p.known() {
 		out = append(out, Problem{noDriver, "restart the nodes of the metadata group with `holdfast server`: it needs a majority"})
 	}
+	if p.restoring {
+		out = append(out, Problem{Text: unfinishedRestore})
+	}
 	add(placement.PhaseUnavailable, "no leader for %s: restart the nodes that hold its replicas",
 		"`holdfast cluster partitions` shows these nodes; if most of them are lost for good, use `holdfast recover`")
 	for i := range p.Nodes {
@@ -52,6 +56,21 @@ func (p *Placement) problems() []Problem {
 	add(placement.PhaseCreating, "not created yet: %s", "start all nodes of the new cluster with `holdfast server`")
 	add(placement.PhaseUnknown, "state unknown, the leader does not answer: %s", "`holdfast status` shows each node: restart the one that does not answer")
 	return out
+}
+
+const unfinishedRestore = "a restore has not finished, so clients are rejected: wait for `holdfast backup restore`, or repeat it if it was interrupted"
+
+// restoring reports whether a restore has begun and not ended. Only leaders count, because a
+// follower may not have applied the end yet.
+func restoring(reports []store.NodeReport) bool {
+	for _, r := range reports {
+		for _, g := range r.Status.GetGroups() {
+			if g.Restoring && leading(g) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // trouble is the problem of a node. Its text is empty if there is none.

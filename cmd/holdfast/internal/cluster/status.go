@@ -29,6 +29,8 @@ type Members struct {
 	// Joint: the voters are being changed. Settled: the configuration is committed and not joint.
 	Joint   bool `json:"joint"`
 	Settled bool `json:"settled"`
+	// Problems are what to fix besides the state of members.
+	Problems []string `json:"problems,omitempty"`
 	// Warnings are about who may call the nodes.
 	Warnings []string `json:"warnings,omitempty"`
 	// TransferringTo is the node that leadership is being transferred to.
@@ -83,7 +85,7 @@ func (s *commands) status() *cobra.Command {
 
 // well tells whether all members are reachable and serve.
 func (m *Members) well() bool {
-	return !slices.ContainsFunc(m.Members, func(x Member) bool { return x.State != stateLeads && x.State != stateUp })
+	return len(m.Problems) == 0 && !slices.ContainsFunc(m.Members, func(x Member) bool { return x.State != stateLeads && x.State != stateUp })
 }
 
 // members is the membership as the leader of the highest term reports it.
@@ -96,7 +98,11 @@ func members(reports []store.NodeReport) (*Members, error) {
 		return nil, exit.With(exit.NotApplied, errors.New("the cluster has no leader"),
 			"a majority of the voters must be up and connected; `holdfast status` shows each node")
 	}
-	return describe(leader, alive), nil
+	m := describe(leader, alive)
+	if restoring(reports) {
+		m.Problems = append(m.Problems, unfinishedRestore)
+	}
+	return m, nil
 }
 
 func group(s *kvpb.NodeStatus) *kvpb.GroupStatus {
@@ -276,6 +282,11 @@ func (m *Members) print(w io.Writer) error {
 		change += fmt.Sprintf("; transferring leadership to node %d", m.TransferringTo)
 	}
 	_, err = fmt.Fprintf(w, "cluster %s, term %d, configuration %d (%s)\n", m.Cluster, m.Term, m.ConfigIndex, change)
+	for _, problem := range m.Problems {
+		if err == nil {
+			_, err = fmt.Fprintf(w, "problem: %s\n", problem)
+		}
+	}
 	for _, warning := range m.Warnings {
 		if err == nil {
 			_, err = fmt.Fprintf(w, "warning: %s\n", warning)
