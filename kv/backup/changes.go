@@ -14,12 +14,13 @@ func (e ChainError) Error() string { return e.Cause.Error() }
 // Unwrap returns the cause.
 func (e ChainError) Unwrap() error { return e.Cause }
 
-var errOtherHistory = errors.New("the earlier backups do not fit the cluster, which had another history")
+var errOtherHistory = errors.New("the cluster's data has diverged from the previous backup")
 
-// Changes compares the state of a chain of backups with a newer one. It returns the keys that have
-// changed or are new, and those that were deleted. Of others the newer state needs no value. An
-// error of the chain is a ChainError.
-func Changes(chain *Chain, newer iter.Seq2[Entry, error]) iter.Seq2[Entry, error] {
+// Changes compares the state of a chain with the newer state of the backup h, which continues it.
+// It returns the keys that are new, changed or deleted, and the TTLs that a reader could not
+// estimate. newer may omit the values of unchanged keys. An error of the chain is a ChainError.
+func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[Entry, error] {
+	chain.now = h.Time
 	return func(yield func(Entry, error) bool) {
 		was, err := chain.Next()
 		// skip passes the keys before e, which do not exist any more, and tells whether to go on.
@@ -50,14 +51,42 @@ func Changes(chain *Chain, newer iter.Seq2[Entry, error]) iter.Seq2[Entry, error
 				if !yield(e, nil) {
 					return
 				}
-			case !known || was.Version != e.Version:
+			case !known || was.Version != e.Version || was.TTL != 0 && e.TTL == 0:
 				yield(Entry{}, ChainError{errOtherHistory})
 				return
+			case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased:
+				if e.Value, e.ttlOnly = nil, true; !yield(e, nil) {
+					return
+				}
 			}
 			if known {
 				was, err = chain.Next()
 			}
 		}
 		skip(nil)
+	}
+}
+
+// Removed returns, as deletions, the keys that occur in any backup of the older chain and that the
+// newer chain does not mention. Both chains must be of the same cluster.
+func Removed(older, newer *Chain) iter.Seq2[Entry, error] {
+	older.Deletions, newer.Deletions = true, true
+	return func(yield func(Entry, error) bool) {
+		is, err := newer.Next()
+		for was, broken := range older.All() {
+			for broken == nil && err == nil && order(&is, &was) < 0 {
+				is, err = newer.Next()
+			}
+			if broken == nil && err != io.EOF {
+				broken = err
+			}
+			if broken != nil {
+				yield(Entry{}, broken)
+				return
+			}
+			if (err == io.EOF || order(&is, &was) > 0) && !yield(Entry{Partition: was.Partition, Key: was.Key}, nil) {
+				return
+			}
+		}
 	}
 }

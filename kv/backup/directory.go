@@ -46,8 +46,8 @@ func ReadDirectory(files env.FS, path string) (*Directory, error) {
 		if !strings.HasSuffix(n, Suffix) {
 			continue
 		}
-		if info, err := files.Stat(name); err == nil && info.IsDir() {
-			continue
+		if info, err := files.Stat(name); err == nil && !info.Mode().IsRegular() {
+			continue // opening a pipe would block
 		}
 		if f, err := Inspect(files, name); err != nil {
 			d.Bad[name] = err
@@ -61,10 +61,10 @@ func ReadDirectory(files env.FS, path string) (*Directory, error) {
 	return d, nil
 }
 
-// Order makes a new backup the newest one, whatever the clock says.
+// Order makes a new backup the newest one of its cluster, whatever the clock says.
 func (d *Directory) Order(h *Header) {
-	if n := len(d.Files); n > 0 && !h.Time.After(d.Files[n-1].Header.Time) {
-		h.Time = d.Files[n-1].Header.Time.Add(1)
+	if s := d.seriesOf(h); s != nil && h.Time.UnixMilli() <= s.Newest().Header.Time.UnixMilli() {
+		h.Time = s.Newest().Header.Time.Add(time.Millisecond)
 	}
 }
 
@@ -89,32 +89,48 @@ func (d *Directory) Chain(f *File) ([]*File, error) {
 	chain := []*File{f}
 	for !chain[0].Header.Full() {
 		parent := chain[0].Header.Parent
-		i := slices.IndexFunc(d.Files, func(x *File) bool { return x.Header.ID == parent })
-		if i < 0 || len(chain) > len(d.Files) {
+		f := d.Find(parent)
+		if f == nil || len(chain) > len(d.Files) {
 			return nil, fmt.Errorf("%s continues a backup that is missing or incomplete (id %s)", chain[0].Path, parent)
 		}
-		chain = slices.Insert(chain, 0, d.Files[i])
+		chain = slices.Insert(chain, 0, f)
 	}
 	return chain, nil
 }
 
-// Parent returns the chain that a backup with this header can continue, or why there is none.
-func (d *Directory) Parent(h *Header) (chain []*File, why string) {
-	if len(d.Files) == 0 {
-		return nil, ""
-	}
-	newest := d.Files[len(d.Files)-1]
-	p := newest.Header
+// Previous returns the newest backup of the cluster in h, if the cluster's state follows from it.
+// Otherwise it says why not, unless the directory is empty.
+func (d *Directory) Previous(h *Header) (newest *File, why string) {
+	series := d.seriesOf(h)
 	switch {
+	case len(d.Files) == 0:
+		return nil, ""
 	case h.Cluster == 0:
 		return nil, "the cluster has no id yet (`holdfast cluster upgrade` gives it one)"
-	case p.Cluster != h.Cluster || p.Partitions != h.Partitions:
-		return nil, "the newest backup, " + newest.Name() + ", is of another cluster"
+	case series == nil:
+		return nil, "the newest backup, " + d.Files[len(d.Files)-1].Name() + ", is of another cluster"
+	}
+	newest = series.Newest()
+	p := newest.Header
+	if p.Cluster != h.Cluster || p.Partitions != h.Partitions {
+		return nil, "the cluster had no id yet at its newest backup, " + newest.Name()
 	}
 	for _, x := range h.Parts {
 		if y := p.Part(x.Partition); y == nil || y.Newest > x.Newest {
 			return nil, "the cluster has an older state than the newest backup, " + newest.Name()
 		}
+	}
+	return newest, ""
+}
+
+// Parent returns the chain that a backup with this header can continue, or why there is none.
+func (d *Directory) Parent(h *Header) (chain []*File, why string) {
+	newest, why := d.Previous(h)
+	if newest == nil {
+		return nil, why
+	}
+	if newest.Header.TTLs && !h.TTLs {
+		return nil, "the newest backup has TTLs, which a node does not report any more"
 	}
 	chain, err := d.Chain(newest)
 	if err != nil {
@@ -125,15 +141,16 @@ func (d *Directory) Parent(h *Header) (chain []*File, why string) {
 		increments += f.Size
 	}
 	if len(chain) > maxChain || increments > chain[0].Size+blockSize {
-		return nil, "the increments since the last full one are large or many"
+		return nil, "the incremental backups since the last full one are large or many"
 	}
 	return chain, ""
 }
 
-// Prune deletes all but the newest full backups and what continues them, and returns the names.
-func (d *Directory) Prune(keep int) (gone []string, err error) {
-	full := 0
-	for i, f := range slices.Backward(d.Files) {
+// Prune deletes the backups of the cluster in h, except for the newest full ones and what continues
+// them, and returns the names. The backups of other clusters stay (BAK-7).
+func (d *Directory) Prune(h *Header, keep int) (gone []string, err error) {
+	series, full := d.seriesOf(h), 0
+	for i, f := range slices.Backward(series) {
 		if f.Header.Full() {
 			full++
 		}
@@ -142,7 +159,7 @@ func (d *Directory) Prune(keep int) (gone []string, err error) {
 		}
 		// The backups that are kept begin with f.
 		needed := map[ID]bool{}
-		for _, kept := range d.Files[i:] {
+		for _, kept := range series[i:] {
 			chain, err := d.Chain(kept)
 			if err != nil {
 				continue
@@ -151,7 +168,7 @@ func (d *Directory) Prune(keep int) (gone []string, err error) {
 				needed[c.Header.ID] = true
 			}
 		}
-		for _, old := range slices.Backward(d.Files[:i]) { // an increment before what it continues
+		for _, old := range slices.Backward(series[:i]) { // an increment before what it continues
 			if needed[old.Header.ID] {
 				continue
 			}

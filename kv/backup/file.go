@@ -58,14 +58,21 @@ func Verify(files env.FS, name string) error {
 		return err
 	}
 	defer f.Close()
-	r, err := newReader(f)
+	_, err = Scan(f, name)
+	return err
+}
+
+// Scan reads and verifies a whole backup from a stream. It stops at the first damage.
+func Scan(stream io.Reader, name string) (*File, error) {
+	r, err := newReader(stream)
 	for err == nil {
 		_, err = r.next()
 	}
-	if err == io.EOF {
-		return nil
+	if err != io.EOF {
+		return nil, err
 	}
-	return err
+	r.totals.Sum = r.sum.Sum64()
+	return &File{Path: name, Size: int64(r.totals.Size()), Header: r.header, Totals: r.totals}, nil
 }
 
 // IsBackup reports whether a file begins as a backup does.

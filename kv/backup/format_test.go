@@ -18,7 +18,7 @@ var anyTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 // header returns that of a backup of partitions 1 and 2.
 func header(id, parent ID) *Header {
 	return &Header{
-		ID: id, Parent: parent, Time: anyTime, Cluster: 7, ClusterName: "test", Partitions: 2, Seed: 1 << 63,
+		ID: id, Parent: parent, Time: anyTime, Cluster: 7, ClusterName: "test", Partitions: 2, Seed: 1 << 63, TTLs: true,
 		Parts: []Part{{Partition: 1, Index: 100, Newest: 100}, {Partition: 2, Index: 90, Newest: 90}},
 	}
 }
@@ -56,7 +56,7 @@ func decode(data []byte) (*Header, []Entry, error) {
 }
 
 var few = []Entry{
-	{Partition: 1, Key: []byte("a"), Value: []byte("1"), Version: 3},
+	{Partition: 1, Key: []byte("a"), Value: []byte("1"), Version: 3, TTL: time.Minute, Leased: true},
 	{Partition: 1, Key: []byte("b"), Value: []byte{}, Version: 1},
 	{Partition: 2, Key: []byte("a\xff"), Value: []byte("long"), Version: 90},
 }
@@ -145,6 +145,7 @@ func TestChainsReadAsTheNewestState(t *testing.T) {
 func FuzzReader(f *testing.F) {
 	f.Add(encode(f, header(9, 0), few...))
 	f.Add(encode(f, header(9, 8), Entry{Partition: 1, Key: []byte("a")}))
+	f.Add(encode(f, header(9, 8), Entry{Partition: 1, Key: []byte("a"), Version: 1, TTL: time.Second, ttlOnly: true}))
 	f.Add([]byte(magic))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, entries, err := decode(data)
@@ -155,7 +156,7 @@ func FuzzReader(f *testing.F) {
 		require.NoError(t, err)
 		require.Equal(t, h, again)
 		require.True(t, slices.EqualFunc(entries, same, func(a, b Entry) bool {
-			return cmp.Or(order(&a, &b), bytes.Compare(a.Value, b.Value), cmp.Compare(a.Version, b.Version)) == 0
+			return cmp.Or(order(&a, &b), bytes.Compare(a.Value, b.Value), cmp.Compare(a.Version, b.Version), cmp.Compare(a.TTL, b.TTL)) == 0
 		}))
 	})
 }

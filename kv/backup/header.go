@@ -2,12 +2,17 @@ package backup
 
 import (
 	"cmp"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // ID identifies a backup or a cluster. In text it is 16 hexadecimal digits.
@@ -28,10 +33,13 @@ func (id *ID) UnmarshalText(text []byte) error {
 
 // Header says what a backup is of. It is JSON in the file.
 type Header struct {
-	// ID is random, and never 0.
+	// ID is never 0. It is random, or what DerivedID returns.
 	ID ID `json:"id"`
 	// Parent is the backup that an increment continues, 0 in a full backup.
 	Parent ID `json:"parent,omitzero"`
+	// Previous, in a full backup, is the cluster's preceding backup in the directory, or 0. A restore
+	// does not need that backup.
+	Previous ID `json:"previous,omitzero"`
 	// Time is when the state was taken, by the clock of the machine that did it.
 	Time time.Time `json:"time"`
 	// Cluster is the cluster's id, 0 if it has none.
@@ -43,6 +51,47 @@ type Header struct {
 	KeyTags    bool   `json:"key_tags,omitempty"`
 	// Parts are the states of the partitions, ascending. That of an unsharded cluster is 0.
 	Parts []Part `json:"parts"`
+	// TTLs reports whether the backup records which keys expire. Users is nil if it does not record
+	// the users. Both are missing in version 1 of the format, and if the nodes were too old.
+	TTLs  bool   `json:"ttls,omitempty"`
+	Users *Users `json:"users,omitempty"`
+}
+
+// Users holds the users of a cluster. Every backup has all of them, also an incremental one.
+type Users struct {
+	// Encoded is an exported users.List.
+	Encoded []byte `json:"list"`
+	// OmittedPasswords names the users whose password hashes were withheld from the client that made
+	// the backup.
+	OmittedPasswords []string `json:"omitted_passwords,omitempty"`
+}
+
+// List returns the users, nil if u is nil. The list has been validated when its header was read.
+func (u *Users) List() *users.List {
+	if u == nil {
+		return nil
+	}
+	list, _ := users.Decode(u.Encoded)
+	return list
+}
+
+// checkBits is the number of low bits of a derived ID that tie it to its cluster.
+const checkBits = 22
+
+// DerivedID returns an ID that consists of the time in milliseconds and a hash of that time and the
+// cluster. A restored cluster remembers only the ID of its backup. From a derived ID, TimeOf can
+// tell where the data came from even after the backup has been deleted.
+func (h *Header) DerivedID() ID { return derivedID(h.Cluster, uint64(max(h.Time.UnixMilli(), 1))) }
+
+func derivedID(cluster ID, millis uint64) ID {
+	data := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(cluster)), millis)
+	return ID(millis<<checkBits | xxhash.Sum64(data)>>(64-checkBits))
+}
+
+// TimeOf returns the time of another backup, if its ID was derived from the same cluster.
+func (h *Header) TimeOf(id ID) (at time.Time, sameCluster bool) {
+	millis := uint64(id) >> checkBits
+	return time.UnixMilli(int64(millis)).UTC(), h.Cluster != 0 && derivedID(h.Cluster, millis) == id
 }
 
 // Part is the state of one partition.
@@ -83,6 +132,11 @@ func decodeHeader(data []byte) (*Header, error) {
 	ascending := slices.IsSortedFunc(h.Parts, func(a, b Part) int { return cmp.Compare(a.Partition, b.Partition) })
 	if h.ID == 0 || len(h.Parts) == 0 || !ascending {
 		return nil, errors.New("impossible values")
+	}
+	if h.Users != nil {
+		if _, err := users.Decode(h.Users.Encoded); err != nil {
+			return nil, err
+		}
 	}
 	return h, nil
 }

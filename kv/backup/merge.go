@@ -3,7 +3,10 @@ package backup
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"io"
+	"iter"
+	"time"
 )
 
 // order is that of the keys in a backup.
@@ -20,10 +23,25 @@ type merged struct {
 	heads   []Entry
 	done    []bool
 	started bool
+	// now is the time for which TTLs are estimated, by default that of the last backup.
+	now time.Time
 }
 
 func merge(readers []*reader) *merged {
-	return &merged{readers: readers, heads: make([]Entry, len(readers)), done: make([]bool, len(readers))}
+	n := len(readers)
+	return &merged{readers: readers, heads: make([]Entry, n), done: make([]bool, n), now: readers[n-1].header.Time}
+}
+
+// All returns the remaining keys. It ends after an error.
+func (m *merged) All() iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		for {
+			e, err := m.Next()
+			if err == io.EOF || !yield(e, err) || err != nil {
+				return
+			}
+		}
+	}
 }
 
 func (m *merged) advance(i int) error {
@@ -55,7 +73,10 @@ func (m *merged) Next() (Entry, error) {
 		if first < 0 {
 			return Entry{}, io.EOF
 		}
-		e := m.heads[first]
+		e, err := m.resolve(first)
+		if err != nil {
+			return Entry{}, err
+		}
 		for i := range m.heads {
 			if !m.done[i] && order(&m.heads[i], &e) == 0 {
 				if err := m.advance(i); err != nil {
@@ -67,4 +88,22 @@ func (m *merged) Next() (Entry, error) {
 			return e, nil
 		}
 	}
+}
+
+// resolve completes the next entry of a reader: it estimates the TTL at m.now, and takes
+// a value that was left out from an earlier backup.
+func (m *merged) resolve(at int) (Entry, error) {
+	e, from := m.heads[at], m.readers[at]
+	if e.TTL != 0 {
+		e.TTL = estimateTTL(e.TTL, m.now.Sub(from.header.Time))
+	}
+	for i := at - 1; e.ttlOnly && i >= 0; i-- {
+		if older := &m.heads[i]; !m.done[i] && order(older, &e) == 0 && older.Version == e.Version {
+			e.Value, e.ttlOnly = older.Value, older.ttlOnly
+		}
+	}
+	if e.ttlOnly {
+		return Entry{}, from.named(fmt.Errorf("the earlier backups lack the value of key %.100q", e.Key))
+	}
+	return e, nil
 }

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -60,8 +62,8 @@ func newReader(from io.Reader) (*reader, error) {
 	case err != nil:
 		return nil, &DamageError{0, "it is cut off"}
 	}
-	if v := binary.LittleEndian.Uint32(start[len(magic):]); v != version {
-		return nil, fmt.Errorf("the backup has version %d of the format, and this program knows version %d: use a newer program", v, version)
+	if v := binary.LittleEndian.Uint32(start[len(magic):]); v == 0 || v > version {
+		return nil, fmt.Errorf("the backup has version %d of the format, and this program knows versions up to %d: use a newer program", v, version)
 	}
 	r.crc = crc32.Checksum(start, castagnoli)
 	r.passed(start)
@@ -188,26 +190,44 @@ func (r *reader) end(data []byte) error {
 
 func (r *reader) entry() (Entry, error) {
 	e := Entry{Partition: r.partition}
-	var ok, valued bool
-	if e.Key, ok = r.text(); ok {
-		var n int
-		e.Version, n = binary.Uvarint(r.block)
-		if ok = n > 0; ok {
-			r.block = r.block[n:]
-		}
+	if len(r.block) > 0 && r.block[0] == 0 && !r.ttl(&e) {
+		return Entry{}, r.damaged("a block with an impossible TTL")
 	}
-	if valued = !e.Deleted(); ok && valued {
+	var ok bool
+	if e.Key, ok = r.text(); ok {
+		e.Version, ok = r.number()
+	}
+	valued := !e.Deleted() && !e.ttlOnly
+	if ok && valued {
 		e.Value, ok = r.text()
 	}
-	if !ok || len(e.Key) == 0 || !valued && r.header.Full() || bytes.Compare(e.Key, r.last) <= 0 {
+	if !ok || len(e.Key) == 0 || !valued && r.header.Full() || e.Deleted() && e.TTL != 0 || bytes.Compare(e.Key, r.last) <= 0 {
 		return Entry{}, r.damaged("a block with an impossible key")
 	}
 	if r.last = e.Key; valued {
 		r.totals.Keys++
-	} else {
+	} else if e.Deleted() {
 		r.totals.Deleted++
 	}
 	return e, nil
+}
+
+// ttl reads what appendTTL wrote, and reports whether it is valid.
+func (r *reader) ttl(e *Entry) bool {
+	if !r.header.TTLs || len(r.block) < 2 {
+		return false
+	}
+	flags := r.block[1]
+	r.block = r.block[2:]
+	millis, ok := r.number()
+	e.TTL, e.Leased, e.ttlOnly = time.Duration(millis)*time.Millisecond, flags&flagLeased != 0, flags&flagTTLOnly != 0
+	return ok && millis > 0 && millis <= uint64(math.MaxInt64/time.Millisecond) && flags <= flagLeased|flagTTLOnly
+}
+
+func (r *reader) number() (uint64, bool) {
+	x, n := binary.Uvarint(r.block)
+	r.block = r.block[max(n, 0):]
+	return x, n > 0
 }
 
 func (r *reader) text() ([]byte, bool) {

@@ -7,13 +7,15 @@ import (
 	"hash/crc32"
 	"io"
 	"iter"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 )
 
 const (
-	magic   = "HOLDFBAK"
-	version = 1
+	magic = "HOLDFBAK"
+	// version is the format that is written. Version 1 is the same without TTLs and users.
+	version = 2
 
 	// blockSize is the size at which a block ends.
 	blockSize = 256 << 10
@@ -34,6 +36,12 @@ const (
 	kindEnd    = 3
 )
 
+// The flags of an entry with a TTL.
+const (
+	flagLeased  = 1
+	flagTTLOnly = 2
+)
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Entry is a key in a backup.
@@ -44,6 +52,12 @@ type Entry struct {
 	Value []byte
 	// Version is 0 if the key was deleted since the parent of an increment.
 	Version uint64
+	// TTL is how long the key has left, or 0 if it does not expire. Leased reports whether it expires
+	// with a lease.
+	TTL    time.Duration
+	Leased bool
+	// ttlOnly marks an entry of an incremental backup that leaves the value to an earlier backup.
+	ttlOnly bool
 }
 
 // Deleted tells whether the key was deleted since the parent.
@@ -53,7 +67,7 @@ func (e *Entry) Deleted() bool { return e.Version == 0 }
 type Totals struct {
 	// Bytes is the size before the last record.
 	Bytes uint64
-	// Keys counts those with a value, Deleted the others.
+	// Keys counts the entries with a value, and Deleted the deleted keys.
 	Keys, Deleted uint64
 	// Sum is xxhash64 of these bytes.
 	Sum uint64
@@ -73,6 +87,9 @@ func Write(out io.Writer, h *Header, entries iter.Seq2[Entry, error]) (Totals, e
 		return Totals{}, err
 	}
 	for e, err := range entries {
+		if err == nil && e.TTL != 0 && !h.TTLs {
+			err = errors.New("a key has a TTL, but the header says that the backup has none")
+		}
 		if err == nil {
 			err = w.add(&e)
 		}
@@ -144,6 +161,9 @@ func (b *writer) add(e *Entry) error {
 	}
 	b.partition = e.Partition
 	b.pairs++
+	if e.TTL > 0 {
+		b.block = appendTTL(b.block, e)
+	}
 	b.block = binary.AppendUvarint(b.block, uint64(len(e.Key)))
 	b.block = append(b.block, e.Key...)
 	b.block = binary.AppendUvarint(b.block, e.Version)
@@ -151,10 +171,26 @@ func (b *writer) add(e *Entry) error {
 		b.totals.Deleted++
 		return nil
 	}
+	if e.ttlOnly {
+		return nil
+	}
 	b.totals.Keys++
 	b.block = binary.AppendUvarint(b.block, uint64(len(e.Value)))
 	b.block = append(b.block, e.Value...)
 	return nil
+}
+
+// appendTTL appends what precedes the key of an expiring entry. It begins with 0, which is not the
+// length of any key.
+func appendTTL(dst []byte, e *Entry) []byte {
+	flags := byte(0)
+	if e.Leased {
+		flags |= flagLeased
+	}
+	if e.ttlOnly {
+		flags |= flagTTLOnly
+	}
+	return binary.AppendUvarint(append(dst, 0, flags), uint64((e.TTL-1)/time.Millisecond+1))
 }
 
 func (b *writer) flush() error {

@@ -138,7 +138,7 @@ func (p *pendingBackup) save() (path string, err error) {
 		if broken != nil {
 			return "", broken
 		}
-		_, err = backup.Write(f, p.header, backup.Changes(old, entries))
+		_, err = backup.Write(f, p.header, backup.Changes(old, p.header, entries))
 		err = errors.Join(err, old.Close())
 	}
 	if err == nil {

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,14 +23,14 @@ import (
 func CheckCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	s := &commands{streams, format}
 	return &cobra.Command{
-		Use:   "backup DIR|FILE",
+		Use:   "backup DIR|FILE|-",
 		Short: "Check backups for damage",
 		Long: "Read everything in a backup, or in all backups of a directory, without changing it. For each damage the command\n" +
 			"reports its place, and it says what can still be restored.\n\n" +
 			"Exit codes: 0 intact, 10 damaged or incomplete, 11 no backup there, 1 unreadable or something else.",
 		Example: "  holdfast check backup /var/backups/holdfast",
 		Args:    exit.Args(1, 1),
-		RunE:    func(_ *cobra.Command, args []string) error { return s.check(args[0]) },
+		RunE:    func(c *cobra.Command, args []string) error { return s.check(c.Context(), args[0]) },
 	}
 }
 
@@ -39,22 +41,15 @@ type inspection struct {
 	damage map[string]error
 	keys   uint64
 	bytes  int64
+	// partial is set for an incremental backup that was checked without the backups before it.
+	partial bool
 }
 
-func (s *commands) check(place string) error {
+func (s *commands) check(ctx context.Context, place string) error {
 	began := time.Now()
-	info, err := os.Stat(place)
+	found, err := interruptible(ctx, func() (*inspection, error) { return s.inspect(ctx, place) })
 	if err != nil {
-		return err
-	}
-	var found *inspection
-	if info.IsDir() {
-		found, err = inspectDirectory(place)
-	} else {
-		found, err = inspectFile(place)
-	}
-	if err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", place, err), "")
+		return fmt.Errorf("cannot check %s: %w", displayName(place), err)
 	}
 	v := found.verdict()
 	if *s.format == style.JSON {
@@ -71,8 +66,37 @@ func (s *commands) check(place string) error {
 			s.streams.Data("  %s", reason)
 		}
 	}
+	found.notes(s.streams)
 	s.streams.Talk("checked in %s", style.Duration(time.Since(began)))
 	return exit.Ended(v.Outcome)
+}
+
+func (s *commands) inspect(ctx context.Context, place string) (*inspection, error) {
+	if isStream(place) {
+		return s.inspectStream(ctx, place)
+	}
+	info, err := os.Stat(place)
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		return inspectDirectory(place)
+	}
+	return inspectFile(place)
+}
+
+// inspectStream checks the backup in a stream, but not the backups that it may continue.
+func (s *commands) inspectStream(ctx context.Context, place string) (*inspection, error) {
+	d := &backup.Directory{Path: displayName(place)}
+	f, err := s.scanStream(ctx, place, io.Discard)
+	if _, damaged := errors.AsType[*backup.DamageError](err); damaged {
+		return &inspection{dir: d, damage: map[string]error{d.Path: err}}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.Files = []*backup.File{f}
+	return &inspection{dir: d, keys: f.Totals.Keys, bytes: f.Size, partial: !f.Header.Full()}, nil
 }
 
 // inspectFile checks one file, and those that an increment continues.
@@ -155,6 +179,23 @@ func (x *inspection) summary() string {
 		style.Count(int64(x.keys)), style.Size(x.bytes))
 }
 
+// notes says what is not damage, but matters for a restore.
+func (x *inspection) notes(streams *style.Streams) {
+	if x.partial {
+		streams.Talk("this is an incremental backup: a restore also needs the backups before it, which were not checked")
+	}
+	all := x.dir.Series()
+	for _, s := range all {
+		if len(all) > 1 {
+			streams.Talk("%s", describeSeries(s))
+		}
+		f := s.Newest()
+		if w := (written{Lacks: lacks(f.Header)}); len(w.Lacks) > 0 {
+			streams.Talk("warning: %s is a backup %s", f.Name(), w.lacking())
+		}
+	}
+}
+
 // verdict says what is damaged, the oldest first, and what can still be restored.
 func (x *inspection) verdict() verdict.Verdict {
 	v := verdict.Verdict{Outcome: verdict.Pass}
@@ -173,19 +214,30 @@ func (x *inspection) verdict() verdict.Verdict {
 	for i := range v.Violations {
 		v.Reasons = append(v.Reasons, v.Violations[i].String())
 	}
+	all := x.dir.Series()
+	if len(all) <= 1 {
+		v.Reasons = append(v.Reasons, x.usable(x.dir.Files))
+		return v
+	}
+	for _, s := range all {
+		v.Reasons = append(v.Reasons, clusterLabel(s.Newest().Header)+": "+x.usable(s))
+	}
+	return v
+}
+
+// usable says which backups of one cluster can still be restored.
+func (x *inspection) usable(backups []*backup.File) string {
 	var good []string
-	for _, f := range x.dir.Files {
+	for _, f := range backups {
 		if x.damage[f.Path] == nil {
 			good = append(good, f.Name())
 		}
 	}
 	switch len(good) {
 	case 0:
-		v.Reasons = append(v.Reasons, "nothing can be restored")
+		return "nothing can be restored"
 	case 1:
-		v.Reasons = append(v.Reasons, "can be restored: "+good[0])
-	default:
-		v.Reasons = append(v.Reasons, fmt.Sprintf("can be restored: %d backups, the newest is %s", len(good), good[len(good)-1]))
+		return "can be restored: " + good[0]
 	}
-	return v
+	return fmt.Sprintf("can be restored: %d backups, the newest is %s", len(good), good[len(good)-1])
 }

@@ -202,7 +202,7 @@ func TestUpdatesBringARestoredClusterUpToDate(t *testing.T) {
 		}
 	}
 	other := newBench(t, t.TempDir())
-	other.create(m, createOptions{})
+	other.create(newModel(2), createOptions{})
 	err = other.s.restore(t.Context(), &o, other.dir)
 	require.Equal(t, exit.Denied, exit.Code(err))
 	require.ErrorContains(t, err, "was not restored from an earlier one")
@@ -245,9 +245,10 @@ func TestRestoresContinue(t *testing.T) {
 	require.Empty(t, stateOf(t, empty))
 	require.NoError(t, empty.Close())
 
-	to, err := cl.Restore(t.Context(), uint64(second.ID), m.version+lostVersions)
+	to, err := cl.Restore(t.Context(), uint64(second.ID), m.version)
 	require.NoError(t, err)
 	require.NoError(t, to.Put(t.Context(), []client.RestoredPair{{Key: []byte("0"), Value: []byte("0"), Version: 1}}))
+	require.Contains(t, exit.Text(b.s.restore(t.Context(), &o, first.File)), "continue it with `holdfast backup restore "+second.File)
 	for _, before := range []bool{false, true} {
 		var out bytes.Buffer
 		b.s.streams.Out = &out
@@ -262,7 +263,7 @@ func TestRestoresContinue(t *testing.T) {
 	require.NoError(t, now.Close())
 	written, err := cl.Put(t.Context(), []byte("new"), nil)
 	require.NoError(t, err)
-	require.Greater(t, written.Version, m.version+lostVersions)
+	require.Greater(t, written.Version, m.version+1<<40)
 	for _, full := range []bool{true, false} {
 		w := &creation{take: taker(cl, &createOptions{connection: o.connection}), say: b.s.streams.Talk, live: b.s.streams.Live()}
 		next, err := b.s.createIn(t.Context(), w, &createOptions{}, b.dir)

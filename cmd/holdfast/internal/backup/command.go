@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,10 +61,11 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 	var o createOptions
 	c := &cobra.Command{
 		Use:   "create DIR|FILE|-",
-		Short: "Write a backup of all keys at one moment",
-		Long: "Write a backup of all keys at one moment, while the cluster is in use. In a directory each backup is a new file,\n" +
-			"which only has what changed since the last one. A file or standard output (-) gets a full backup. A directory\n" +
-			"must exist, or end with a slash.",
+		Short: "Write a point-in-time backup of all keys and users",
+		Long: "Write a point-in-time backup of all keys with their TTLs, and of the users, while the cluster is in use. In a directory\n" +
+			"each backup is a new file, which only has what changed since the last one. A file, a pipe or standard output (-) gets\n" +
+			"a full backup. A directory must exist, or end with a slash. Password hashes are only included with the certificate\n" +
+			"of an operator.",
 		Example: "  holdfast backup create /var/backups/holdfast/\n" +
 			"  holdfast backup create - | zstd > all.backup.zst",
 		Args: exit.Args(1, 1),
@@ -73,7 +75,7 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&o.full, "full", false, "make a full backup, also if the directory has one to continue")
 	f.StringVar(&o.rate, "rate", autoRate, "read at most this much per second, such as 20MiB (auto = leave most of the cluster to others, 0 = no limit)")
-	f.IntVar(&o.keep, "keep", 0, "then delete old backups from the directory: keep this many full ones and what continues them (0 = delete none)")
+	f.IntVar(&o.keep, "keep", 0, "then delete old backups of this cluster: keep this many full ones and what continues them (0 = delete none)")
 	f.StringVar(&o.metrics, "metrics-file", "", "on success write the time of the backup to this file, for node_exporter's textfile collector")
 	config.Argument(f, "full")
 	return c
@@ -91,7 +93,11 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 		}
 	}
 	if o.keep < 0 {
-		return exit.Usagef("use --keep 2 for the newest two full backups and their increments", "--keep must not be negative, got %d", o.keep)
+		return exit.Usagef("use --keep 2 for the newest two full backups and their incremental backups", "--keep must not be negative, got %d", o.keep)
+	}
+	ctx, err := store.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
+	if err != nil {
+		return err
 	}
 	cl, err := store.Client(o.Options)
 	if err != nil {
@@ -101,6 +107,9 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 	w := &creation{take: taker(cl, o), say: s.streams.Talk, live: s.streams.Live(), pace: p}
 	began := time.Now()
 	done, err := s.createIn(ctx, w, o, place)
+	if err != nil && ctx.Err() != nil {
+		return errors.New("the backup was interrupted, and is not complete")
+	}
 	if err != nil {
 		return o.explain(err, "back up the cluster")
 	}
@@ -149,10 +158,16 @@ func taker(cl *client.Client, o *createOptions) func(context.Context) (snapshot,
 		t := s.Table()
 		h := &backup.Header{
 			ID: backup.ID(rand.Uint64() | 1), Time: time.Now().UTC(), Cluster: backup.ID(t.ClusterId), ClusterName: name,
-			Partitions: t.Partitions, Seed: backup.ID(t.Seed), KeyTags: t.KeyTags,
+			Partitions: t.Partitions, Seed: backup.ID(t.Seed), KeyTags: t.KeyTags, TTLs: s.HasTTLs(),
 		}
+		var leaders []string
 		for _, p := range s.Parts() {
 			h.Parts = append(h.Parts, backup.Part{Partition: p.Partition, Index: p.Index, Newest: p.Newest})
+			leaders = append(leaders, p.Address)
+		}
+		// The users are read after the keys, so that no restriction on these keys is missing.
+		if h.Users, err = o.exportUsers(ctx, leaders); err != nil {
+			return nil, nil, errors.Join(err, s.Close())
 		}
 		return s, h, nil
 	}
@@ -170,30 +185,40 @@ type written struct {
 	Deleted uint64    `json:"deleted,omitempty"`
 	Bytes   uint64    `json:"bytes"`
 	Removed []string  `json:"removed,omitempty"`
+	// ClusterID tells clusters with the same name apart.
+	ClusterID backup.ID `json:"cluster_id,omitzero"`
+	// Lacks names what the backup does not record: "TTLs", "users" or "passwords".
+	Lacks []string `json:"lacks,omitempty"`
+
+	header *backup.Header
 }
 
 func writtenAs(r *result, file string) written {
 	return written{
 		File: file, ID: r.Header.ID, Parent: r.Header.Parent, Time: r.Header.Time, Cluster: r.Header.ClusterName, Full: r.Header.Full(),
-		Keys: r.Totals.Keys, Deleted: r.Totals.Deleted, Bytes: r.Totals.Size(),
+		Keys: r.Totals.Keys, Deleted: r.Totals.Deleted, Bytes: r.Totals.Size(), ClusterID: r.Header.ClusterID(), Lacks: lacks(r.Header),
+		header: r.Header,
 	}
+}
+
+const lacksPasswords = "passwords"
+
+func lacks(h *backup.Header) (missing []string) {
+	if !h.TTLs {
+		missing = append(missing, "TTLs")
+	}
+	if h.Users == nil {
+		missing = append(missing, "users")
+	} else if len(h.Users.OmittedPasswords) > 0 {
+		missing = append(missing, lacksPasswords)
+	}
+	return missing
 }
 
 // createIn writes the backup to its place.
 func (s *commands) createIn(ctx context.Context, w *creation, o *createOptions, place string) (written, error) {
-	if place == "-" {
-		if s.streams.OutTerminal {
-			return written{}, exit.Usagef("redirect it to a file or another program", "a backup cannot be shown on a terminal")
-		}
-		out := &stream{Writer: bufio.NewWriterSize(s.streams.Out, backup.BufferSize)}
-		r, err := w.write(ctx, out)
-		if err == nil {
-			err = out.Flush()
-		}
-		if err != nil {
-			return written{}, err
-		}
-		return writtenAs(&r, ""), nil
+	if isStream(place) {
+		return s.createInStream(ctx, w, place)
 	}
 	info, err := os.Stat(place)
 	if err == nil && info.IsDir() || errors.Is(err, fs.ErrNotExist) && strings.HasSuffix(place, "/") {
@@ -212,12 +237,37 @@ func (s *commands) createIn(ctx context.Context, w *creation, o *createOptions, 
 	return save(ctx, w, place, func(time.Time) (string, error) { return place, nil })
 }
 
-// stream is standard output.
+// createInStream writes a backup to standard output, a pipe or an inherited file descriptor.
+func (s *commands) createInStream(ctx context.Context, w *creation, place string) (done written, err error) {
+	to, name := s.streams.Out, ""
+	if !slices.Contains(stdoutNames, place) {
+		// Opening a pipe waits for its reader.
+		f, failed := interruptible(ctx, func() (*os.File, error) { return os.OpenFile(place, os.O_WRONLY|os.O_TRUNC, 0) })
+		if failed != nil {
+			return written{}, failed
+		}
+		defer func() { err = cmp.Or(err, f.Close()) }()
+		to, name = f, place
+	} else if s.streams.OutTerminal {
+		return written{}, exit.Usagef("redirect it to a file or another program", "a backup cannot be shown on a terminal")
+	}
+	out := &stream{bufio.NewWriterSize(interruptibleWriter{ctx, to}, backup.BufferSize)}
+	r, err := w.write(ctx, out)
+	if err == nil {
+		err = out.Flush()
+	}
+	if err != nil {
+		return written{}, err
+	}
+	return writtenAs(&r, name), nil
+}
+
+// stream is an output that cannot be rewound.
 type stream struct{ *bufio.Writer }
 
 // Restart implements output.
 func (s *stream) Restart() error {
-	return errors.New("standard output cannot begin again: discard what was written")
+	return errors.New("a backup to standard output or a pipe cannot be restarted: discard what was written")
 }
 
 // save writes a backup to a file beside its place, and then gives it the name that path returns.
@@ -258,27 +308,21 @@ func (s *commands) createInDirectory(ctx context.Context, w *creation, o *create
 	for path, err := range d.Bad {
 		s.streams.Talk("ignoring %s: %v", path, err)
 	}
-	w.parent = d.Parent
-	if o.full {
-		w.parent = nil
-	}
-	take := w.take
-	w.take = func(ctx context.Context) (snapshot, *backup.Header, error) {
-		s, h, err := take(ctx)
-		if err == nil {
-			d.Order(h)
-		}
-		return s, h, err
-	}
+	w.dir, w.full = d, o.full
 	done, err := save(ctx, w, files.PathJoin(dir, backup.Unfinished), d.Free)
 	if err != nil || o.keep == 0 {
 		return done, err
 	}
 	if d, err = backup.ReadDirectory(files, dir); err == nil {
-		done.Removed, err = d.Prune(o.keep)
+		done.Removed, err = d.Prune(done.header, o.keep)
 	}
 	if err != nil {
 		return done, fmt.Errorf("%s is complete, but old backups cannot be deleted: %w", done.File, err)
+	}
+	for _, other := range d.Series() {
+		if !other.Produced(done.ID) {
+			s.streams.Talk("--keep does not delete the backups of another cluster: %s", describeSeries(other))
+		}
 	}
 	return done, nil
 }
@@ -288,8 +332,15 @@ func (s *commands) report(w *written, place string) error {
 	for _, name := range w.Removed {
 		s.streams.Talk("deleted %s", name)
 	}
+	for _, what := range w.Lacks {
+		if what == lacksPasswords {
+			s.streams.Talk("warning: the backup lacks the passwords of %s, which only an operator may read", listNames(w.header.Users.OmittedPasswords))
+		} else {
+			s.streams.Talk("warning: the backup lacks %s, which the version of the nodes does not report: upgrade all nodes", what)
+		}
+	}
 	switch {
-	case place == "-":
+	case slices.Contains(stdoutNames, place):
 		s.streams.Talk("%s", w.text())
 	case *s.format == style.JSON:
 		return style.PrintJSON(s.streams.Out, w)

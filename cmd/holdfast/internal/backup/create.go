@@ -27,11 +27,13 @@ type output interface {
 type creation struct {
 	// take takes a snapshot of the cluster.
 	take func(context.Context) (snapshot, *backup.Header, error)
-	// parent returns what to continue, or why the backup has to be full. nil means that it is full.
-	parent func(*backup.Header) (chain []*backup.File, why string)
-	pace   *pace
-	say    func(format string, args ...any)
-	live   *style.Live
+	// dir is the directory that gets the backup, nil for a file or a stream. full makes the backup a
+	// full one even if it could continue an earlier one.
+	dir  *backup.Directory
+	full bool
+	pace *pace
+	say  func(format string, args ...any)
+	live *style.Live
 }
 
 // result is a backup that was written.
@@ -61,35 +63,54 @@ func (c *creation) try(ctx context.Context, out output) (r result, err error) {
 	}
 	defer s.Close()
 	defer c.live.End()
-	if c.parent != nil {
-		chain, why := c.parent(h)
-		if chain != nil {
-			next := *h
-			next.Parent = chain[len(chain)-1].Header.ID
-			r, err := c.increment(ctx, s, &next, chain, out)
-			unusable, is := errors.AsType[backup.ChainError](err)
-			if !is {
-				return r, err
-			}
-			if err := out.Restart(); err != nil {
-				return r, err
-			}
-			why = unusable.Error()
-		}
-		if why != "" {
-			c.say("making a full backup: %s", why)
+	if c.dir != nil {
+		c.dir.Order(h)
+	}
+	if h.Cluster != 0 {
+		h.ID = h.DerivedID()
+	}
+	if c.dir != nil {
+		if r, done, err := c.continueSeries(ctx, s, h, out); done {
+			return r, err
 		}
 	}
-	totals, err := backup.Write(out, h, c.scan(s, nil).entries(ctx))
+	totals, err := backup.Write(out, h, c.scan(s, h, nil).entries(ctx))
 	return result{h, totals}, err
 }
 
+// continueSeries writes an incremental backup if it can. Otherwise done is false, and h has been
+// prepared for a full backup.
+func (c *creation) continueSeries(ctx context.Context, s snapshot, h *backup.Header, out output) (r result, done bool, err error) {
+	previous, _ := c.dir.Previous(h)
+	chain, why := c.dir.Parent(h)
+	if chain != nil && !c.full {
+		next := *h
+		next.Parent = previous.Header.ID
+		r, err := c.increment(ctx, s, &next, chain, out)
+		unusable, is := errors.AsType[backup.ChainError](err)
+		if !is || ctx.Err() != nil {
+			return r, true, err
+		}
+		if err := out.Restart(); err != nil {
+			return r, true, err
+		}
+		previous, why = nil, unusable.Error()
+	}
+	if previous != nil {
+		h.Previous = previous.Header.ID
+	}
+	if why != "" && !c.full {
+		c.say("making a full backup: %s", why)
+	}
+	return r, false, nil
+}
+
 // scan reads the snapshot and shows the progress.
-func (c *creation) scan(s snapshot, since *backup.Header) *scan {
+func (c *creation) scan(s snapshot, h, since *backup.Header) *scan {
 	var mu sync.Mutex
 	var keys, bytes, done int
 	began, of := time.Now(), len(s.Parts())
-	return &scan{snapshot: s, since: since, pace: c.pace, read: func(k, b, p int) {
+	return &scan{snapshot: s, since: since, ttls: h.TTLs, pace: c.pace, read: func(k, b, p int) {
 		mu.Lock()
 		defer mu.Unlock()
 		keys, bytes, done = keys+k, bytes+b, done+p
@@ -105,11 +126,11 @@ func (c *creation) scan(s snapshot, since *backup.Header) *scan {
 
 // increment writes what has changed since the last backup of a chain.
 func (c *creation) increment(ctx context.Context, s snapshot, h *backup.Header, chain []*backup.File, out io.Writer) (result, error) {
-	old, err := backup.Open(files, chain)
+	old, err := backup.Open(cancelableFS{files, ctx}, chain)
 	if err != nil {
 		return result{}, backup.ChainError{Cause: err}
 	}
 	defer old.Close()
-	totals, err := backup.Write(out, h, backup.Changes(old, c.scan(s, old.Header).entries(ctx)))
+	totals, err := backup.Write(out, h, backup.Changes(old, h, c.scan(s, h, old.Header).entries(ctx)))
 	return result{h, totals}, err
 }

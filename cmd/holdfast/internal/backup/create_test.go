@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // model is a cluster with three partitions in memory.
@@ -30,6 +31,9 @@ type model struct {
 	keys    [3]map[string]client.Pair
 	// lose makes the next snapshots go away after a page.
 	lose int
+	// old makes backups lack TTLs and users, like those of older versions.
+	old   bool
+	users *users.List
 }
 
 func newModel(id backup.ID) *model {
@@ -39,6 +43,13 @@ func newModel(id backup.ID) *model {
 func (m *model) put(key, value string) {
 	m.version++
 	m.keys[len(key)%3][key] = client.Pair{Key: []byte(key), Value: []byte(value), Version: m.version}
+}
+
+// expire sets what a key has left, without giving it a new version.
+func (m *model) expire(key string, ttl time.Duration, leased bool) {
+	p := m.keys[len(key)%3][key]
+	p.TTL, p.Leased = ttl, leased
+	m.keys[len(key)%3][key] = p
 }
 
 func (m *model) erase(key string) {
@@ -58,7 +69,10 @@ func (m *model) state() map[string]string {
 }
 
 func (m *model) take(context.Context) (snapshot, *backup.Header, error) {
-	h := &backup.Header{ID: backup.ID(rand.Uint64() | 1), Time: time.Now().UTC(), Cluster: m.id, Partitions: 3}
+	h := &backup.Header{ID: backup.ID(rand.Uint64() | 1), Time: time.Now().UTC(), Cluster: m.id, Partitions: 3, TTLs: !m.old}
+	if !m.old {
+		h.Users = &backup.Users{Encoded: users.Append(nil, m.users.Export())}
+	}
 	s := &modelSnapshot{lost: m.lose > 0}
 	m.lose--
 	for i := range m.keys {
@@ -128,7 +142,7 @@ func (b *bench) create(m *model, o createOptions) written {
 func (b *bench) read(file string) map[string]string {
 	d, err := backup.ReadDirectory(files, b.dir)
 	require.NoError(b.t, err)
-	f, err := pick(d, filepath.Base(file))
+	f, err := choice{at: filepath.Base(file)}.pick(d)
 	require.NoError(b.t, err)
 	chain, err := d.Chain(f)
 	require.NoError(b.t, err)
@@ -201,7 +215,7 @@ func TestBackupsAreFullIfTheyCannotContinue(t *testing.T) {
 	fork.version = 2
 	fork.keys[1]["b"] = client.Pair{Key: []byte("b"), Version: 2}
 	require.True(t, b.create(fork, createOptions{}).Full)
-	require.Contains(t, b.talk.String(), "another history")
+	require.Contains(t, b.talk.String(), "has diverged")
 
 	fork.put("d", "long")
 	last := b.create(fork, createOptions{})
@@ -266,7 +280,7 @@ func TestChecksNameTheDamage(t *testing.T) {
 	check := func(place string) (int, string) {
 		var out bytes.Buffer
 		b.s.streams.Out = &out
-		err := b.s.check(place)
+		err := b.s.check(t.Context(), place)
 		return exit.Code(err), out.String()
 	}
 	*b.s.format = style.Text
@@ -306,7 +320,7 @@ func TestChecksNameTheDamage(t *testing.T) {
 	*b.s.format = style.JSON
 	var list bytes.Buffer
 	b.s.streams.Out = &list
-	require.NoError(t, b.s.list(b.dir))
+	require.NoError(t, b.s.list(t.Context(), b.dir))
 	var got []listed
 	require.NoError(t, json.Unmarshal(list.Bytes(), &got))
 	require.Len(t, got, 3)

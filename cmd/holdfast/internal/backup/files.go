@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,7 +22,11 @@ type privateFS struct{ env.FS }
 
 // Create implements env.FS.
 func (privateFS) Create(name string) (env.File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	// An existing file would keep its mode, and a symbolic link would lead elsewhere.
+	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -32,6 +37,33 @@ type privateFile struct{ *os.File }
 
 // SyncData implements env.File.
 func (f privateFile) SyncData() error { return f.Sync() }
+
+// cancelableFS opens files that cannot be read any more once ctx has ended.
+type cancelableFS struct {
+	env.FS
+	ctx context.Context
+}
+
+// Open implements env.FS.
+func (c cancelableFS) Open(name string) (env.File, error) {
+	f, err := c.FS.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	return cancelableFile{f, c.ctx}, nil
+}
+
+type cancelableFile struct {
+	env.File
+	ctx context.Context
+}
+
+func (f cancelableFile) Read(p []byte) (int, error) {
+	if f.ctx.Err() != nil {
+		return 0, errInterrupted
+	}
+	return f.File.Read(p)
+}
 
 // lockName is the file in a directory that a running backup locks.
 const lockName = "LOCK"
@@ -54,13 +86,13 @@ func replaceable(path string) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return exit.Usagef("use - for standard output", "%s is not a file", path)
+		return exit.Usagef("use - for standard output", "%s is not a file or a pipe", path)
 	case info.Size() == 0:
 		return nil
 	}
 	is, err := backup.IsBackup(files, path)
 	if err == nil && !is {
-		err = exit.Usagef("choose another name", "%s is there, and is no backup", path)
+		err = exit.Usagef("choose another name", "%s exists, and is not a backup", path)
 	}
 	return err
 }

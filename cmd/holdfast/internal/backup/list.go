@@ -1,9 +1,14 @@
 package backup
 
 import (
+	"cmp"
+	"context"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,13 +20,14 @@ import (
 
 func (s *commands) listCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "list DIR",
+		Use:   "list DIR|FILE|-",
 		Short: "List the backups in a directory",
-		Long: "List the backups in a directory, the oldest first. KEYS counts the keys that a backup has: of an increment those that\n" +
-			"were written since the backup before it. `holdfast check backup` also reads what is in them.",
+		Long: "List the backups in a directory: those of each cluster together, the oldest first. KEYS counts the keys that a backup\n" +
+			"has, which in an incremental backup are those written since the backup before it. `holdfast check backup` also reads\n" +
+			"what is in them.",
 		Example: "  holdfast backup list /var/backups/holdfast",
 		Args:    exit.Args(1, 1),
-		RunE:    func(_ *cobra.Command, args []string) error { return s.list(args[0]) },
+		RunE:    func(c *cobra.Command, args []string) error { return s.list(c.Context(), args[0]) },
 	}
 }
 
@@ -32,15 +38,32 @@ type listed struct {
 	Error string `json:"error,omitempty"`
 }
 
-func (s *commands) list(dir string) error {
-	d, err := backup.ReadDirectory(files, dir)
+// backupsAt returns the backups in a directory, a file or a stream. whole is set for a directory.
+func (s *commands) backupsAt(ctx context.Context, place string) (d *backup.Directory, whole bool, err error) {
+	var f *backup.File
+	if isStream(place) {
+		f, err = s.scanStream(ctx, place, io.Discard)
+	} else if info, failed := os.Stat(place); failed == nil && !info.IsDir() {
+		f, err = backup.Inspect(files, place)
+	} else {
+		d, err = backup.ReadDirectory(files, place)
+		return d, true, err
+	}
+	if err != nil {
+		return nil, false, fmt.Errorf("cannot list %s: %w", displayName(place), err)
+	}
+	return &backup.Directory{Path: f.Path, Files: []*backup.File{f}}, false, nil
+}
+
+func (s *commands) list(ctx context.Context, dir string) error {
+	d, whole, err := s.backupsAt(ctx, dir)
 	if err != nil {
 		return err
 	}
-	all := []listed{}
-	for _, f := range d.Files {
+	all, series := []listed{}, d.Series()
+	for _, f := range slices.Concat(series...) {
 		x := listed{written: writtenAs(&result{f.Header, f.Totals}, f.Name())}
-		if _, err := d.Chain(f); err != nil {
+		if _, err := d.Chain(f); err != nil && whole {
 			x.Error = err.Error()
 		}
 		all = append(all, x)
@@ -55,13 +78,17 @@ func (s *commands) list(dir string) error {
 		s.streams.Talk("%s has no backups", dir)
 		return nil
 	}
-	return style.Table(s.streams.Out, "NAME\tTIME\tKIND\tKEYS\tDELETED\tSIZE\tCLUSTER\tNOTE", func(row func(cells ...any)) {
+	if len(series) > 1 {
+		s.streams.Talk("%s has backups of %d different clusters: a restore needs --from-cluster or --at", dir, len(series))
+	}
+	return style.Table(s.streams.Out, "NAME\tTIME\tKIND\tKEYS\tDELETED\tSIZE\tCLUSTER\tID\tNOTE", func(row func(cells ...any)) {
 		for _, x := range all {
 			if x.ID == 0 {
-				row(x.File, "", "", "", "", "", "", x.Error)
+				row(x.File, "", "", "", "", "", "", "", x.Error)
 				continue
 			}
-			row(x.File, x.Time.Format(time.RFC3339), x.kind(), style.Count(int64(x.Keys)), style.Count(int64(x.Deleted)), style.Size(x.Bytes), x.Cluster, x.Error)
+			row(x.File, x.Time.Format(time.RFC3339), x.kind(), style.Count(int64(x.Keys)), style.Count(int64(x.Deleted)), style.Size(x.Bytes),
+				x.Cluster, x.ClusterID, cmp.Or(x.Error, x.lacking()))
 		}
 	})
 }
@@ -70,7 +97,30 @@ func (w *written) kind() string {
 	if w.Full {
 		return "full"
 	}
-	return "increment"
+	return "incremental"
+}
+
+// lacking says what the backup does not record, "" if nothing is missing.
+func (w *written) lacking() string {
+	if len(w.Lacks) == 0 {
+		return ""
+	}
+	return "without " + strings.Join(w.Lacks, " and ")
+}
+
+// describeSeries names a cluster and sums up its backups.
+func describeSeries(s backup.Series) string {
+	f, full := s.Newest(), ""
+	for _, x := range s {
+		if x.Header.Full() {
+			full = "; the last full backup has " + countKeys(x.Totals.Keys)
+		}
+	}
+	return fmt.Sprintf("%s: %s, the newest is %s%s", clusterLabel(f.Header), style.Plural(len(s), "backup", "backups"), f.Name(), full)
+}
+
+func clusterLabel(h *backup.Header) string {
+	return fmt.Sprintf("cluster %q with ID %s", h.ClusterName, h.ClusterID())
 }
 
 // text sums a backup up.
@@ -79,7 +129,7 @@ func (w *written) text() string {
 	if w.Full {
 		return fmt.Sprintf("full backup of %s: %s, %s", at, countKeys(w.Keys), size)
 	}
-	return fmt.Sprintf("increment of %s: %s written, %s deleted, %s", at, countKeys(w.Keys), style.Count(int64(w.Deleted)), size)
+	return fmt.Sprintf("incremental backup of %s: %s written, %s deleted, %s", at, countKeys(w.Keys), style.Count(int64(w.Deleted)), size)
 }
 
 func countKeys(n uint64) string {

@@ -63,7 +63,7 @@ func TestMemoryIsBounded(t *testing.T) {
 
 	d, err := backup.ReadDirectory(files, b.dir)
 	require.NoError(t, err)
-	f, err := pick(d, filepath.Base(done.File))
+	f, err := choice{at: filepath.Base(done.File)}.pick(d)
 	require.NoError(t, err)
 	chain, err := d.Chain(f)
 	require.NoError(t, err)

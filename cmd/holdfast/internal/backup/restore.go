@@ -4,11 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,12 +16,10 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 const (
-	// lostVersions is how many versions are left out after a restore. Clients may know versions that
-	// the old cluster gave after the backup, and these must not come again for other values.
-	lostVersions = 1 << 40
 	// restoreKeys and restoreBytes bound the keys that are sent at once, and sendAhead how many times.
 	restoreKeys, restoreBytes = 8192, 4 << 20
 	sendAhead                 = 3
@@ -34,8 +27,8 @@ const (
 
 type restoreOptions struct {
 	connection
-	at     string
-	update bool
+	at, fromCluster             string
+	update, skipUsers, skipTTLs bool
 }
 
 func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
@@ -43,11 +36,13 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "restore DIR|FILE|-",
 		Short: "Write a backup into a new cluster",
-		Long: "Write a backup into a new cluster without keys, which may have other nodes and another number of partitions. The\n" +
-			"backup is read completely before anything is written. Until the end the cluster serves nobody else. Repeat the\n" +
-			"command to continue a restore that was interrupted.\n\n" +
-			"With --update the cluster may also be one that was restored from an earlier backup of the directory. It then gets\n" +
-			"what was written and deleted since, which replaces what was written to these keys in the cluster itself.",
+		Long: "Write a backup into a new cluster without keys, which may have other nodes and another number of partitions. Keys get\n" +
+			"the TTLs that they had left, and users their permissions and credentials. The backup is read completely before\n" +
+			"anything is written. Until the end the cluster serves nobody else. Repeat the command to continue a restore that was\n" +
+			"interrupted.\n\n" +
+			"With --update the cluster may also be one that was restored from an earlier backup of the same cluster. It then gets\n" +
+			"what was written and deleted since, which replaces what was written to these keys in the cluster itself. If some of\n" +
+			"the backups in between are gone, it is made equal to the backup, and keys that only it has are deleted.",
 		Example: "  holdfast backup restore /var/backups/holdfast\n" +
 			"  holdfast backup restore /var/backups/holdfast --at 2006-01-02T15:04:05Z     # the newest one at this time\n" +
 			"  zstd -dc all.backup.zst | holdfast backup restore -",
@@ -57,7 +52,10 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	o.AddFlags(c, endpoints, store.Patience, store.PatienceHelp)
 	c.Flags().StringVar(&o.at, "at", "", "restore an earlier backup of the directory: its name, or a time")
 	c.Flags().BoolVar(&o.update, "update", false, "update a cluster that was restored from an earlier backup")
-	config.Argument(c.Flags(), "at", "update")
+	c.Flags().StringVar(&o.fromCluster, "from-cluster", "", "if the directory has backups of several clusters: the ID or name of the one to restore")
+	c.Flags().BoolVar(&o.skipUsers, "skip-users", false, "do not restore users, grants and revocations")
+	c.Flags().BoolVar(&o.skipTTLs, "skip-ttls", false, "restore expiring keys as permanent ones")
+	config.Argument(c.Flags(), "at", "update", "from-cluster", "skip-users", "skip-ttls")
 	return c
 }
 
@@ -72,58 +70,95 @@ type restored struct {
 	Before bool `json:"restored_before,omitempty"`
 	// Updated: it had an earlier one, and Keys counts those that have changed.
 	Updated bool `json:"updated,omitempty"`
+	// Users counts the names in the cluster's list, if that was restored.
+	Users    int      `json:"users,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// restoration is one run of `backup restore`.
+type restoration struct {
+	*restoreOptions
+	streams *style.Streams
+	client  *client.Client
+	from    *source
+	// status is nil until target has been called.
+	status *targetStatus
+	result restored
 }
 
 func (s *commands) restore(ctx context.Context, o *restoreOptions, place string) error {
-	from := place
-	if place == "-" {
-		var err error
-		if from, err = spool(s.streams.In); err != nil {
-			return fmt.Errorf("cannot keep standard input in a file: %w", err)
-		}
-		defer os.Remove(from)
-	}
-	chain, err := chosen(from, o.at)
+	ctx, err := store.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
 	if err != nil {
 		return err
 	}
-	h := chain[len(chain)-1].Header
-	what := fmt.Sprintf("the backup of %s of cluster %q", h.Time.Format(time.RFC3339), h.ClusterName)
-	r := restored{ID: h.ID, Time: h.Time, Cluster: h.ClusterName}
-	cl, err := store.Client(o.Options)
-	if err != nil {
+	r, c := &restoration{restoreOptions: o, streams: s.streams}, choice{at: o.at, cluster: o.fromCluster}
+	run := r.write
+	if o.update {
+		t, err := r.target(ctx)
+		if err != nil {
+			return err
+		}
+		run, c.origin = r.update, t.origin
+	}
+	if r.from, err = s.open(ctx, place, c); err != nil {
+		return err
+	}
+	defer r.from.close()
+	if r.client, err = store.Client(o.Options); err != nil {
 		return store.Explain(err, "connect to "+strings.Join(o.Endpoints, ", "))
 	}
-	defer cl.Close()
-	if o.update {
-		err = s.update(ctx, cl, chain, &r)
-	} else {
-		err = s.write(ctx, cl, chain, &r)
+	defer r.client.Close()
+	h := r.from.header()
+	r.result = restored{ID: h.ID, Time: h.Time, Cluster: h.ClusterName}
+	if err := run(ctx); err != nil {
+		return r.explainFailure(ctx, err, place)
 	}
-	if _, damaged := errors.AsType[unusable](err); damaged {
-		return exit.With(exit.Failure, fmt.Errorf("cannot restore %s: %w (nothing was written)", what, err),
-			"`holdfast check backup "+place+"` says what can be restored")
-	}
-	if err != nil {
-		err = o.explain(err, "restore "+what)
-		if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied {
-			return exit.With(e.Code, e.Err, "repeat the command to continue; "+store.ReachableHint)
-		}
-		return err
-	}
-	if *s.format == style.JSON {
-		return style.PrintJSON(s.streams.Out, r)
-	}
-	if r.Before {
+	switch {
+	case *s.format == style.JSON:
+		return style.PrintJSON(s.streams.Out, r.result)
+	case r.result.Before:
 		s.streams.Data("the cluster already has this backup: nothing was changed")
-		return nil
+	case r.result.Updated:
+		s.streams.Data("updated %s", countKeys(uint64(r.result.Keys)))
+	case r.result.Users > 0:
+		s.streams.Data("restored %s and %s", countKeys(uint64(r.result.Keys)), style.Plural(r.result.Users, "user", "users"))
+	default:
+		s.streams.Data("restored %s", countKeys(uint64(r.result.Keys)))
 	}
-	if r.Updated {
-		s.streams.Data("updated %s", countKeys(uint64(r.Keys)))
-		return nil
-	}
-	s.streams.Data("restored %s", countKeys(uint64(r.Keys)))
 	return nil
+}
+
+func (r *restoration) explainFailure(ctx context.Context, err error, place string) error {
+	what := fmt.Sprintf("the backup of %s of cluster %q", r.result.Time.Format(time.RFC3339), r.result.Cluster)
+	if _, damaged := errors.AsType[unusable](err); damaged {
+		next := "`holdfast check backup " + place + "` says what can be restored"
+		if ctx.Err() != nil {
+			err, next = errInterrupted, ""
+		}
+		return exit.With(exit.Failure, fmt.Errorf("cannot restore %s: %w (nothing was written)", what, err), next)
+	}
+	if ctx.Err() != nil {
+		return exit.With(exit.Unknown, fmt.Errorf("the restore of %s was interrupted", what), "repeat the command to continue")
+	}
+	err = r.explain(err, "restore "+what)
+	if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied {
+		return exit.With(e.Code, e.Err, "repeat the command to continue; "+store.ReachableHint)
+	}
+	return err
+}
+
+func (r *restoration) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.result.Warnings = append(r.result.Warnings, text)
+	r.streams.Talk("warning: %s", text)
+}
+
+// target returns the status of the cluster. It asks the nodes only once.
+func (r *restoration) target(ctx context.Context) (t *targetStatus, err error) {
+	if r.status == nil {
+		r.status, err = r.survey(ctx)
+	}
+	return r.status, err
 }
 
 // unusable says that the backup cannot be restored. Nothing was written (BAK-4).
@@ -131,21 +166,34 @@ type unusable struct{ error }
 
 func (e unusable) Unwrap() error { return e.error }
 
-// write restores a chain into a new cluster.
-func (s *commands) write(ctx context.Context, cl *client.Client, chain []*backup.File, r *restored) (err error) {
-	s.streams.Talk("checking %s", style.Plural(len(chain), "file", "files"))
-	if r.Keys, r.Bytes, err = measure(ctx, chain); err != nil {
-		return unusable{err}
+// write restores a backup into a new cluster.
+func (r *restoration) write(ctx context.Context) error {
+	found, err := r.measure(ctx)
+	if err != nil {
+		return err
 	}
-	s.streams.Talk("restoring %s, %s, of %s", countKeys(uint64(r.Keys)), style.Size(r.Bytes), r.Time.Format(time.RFC3339))
-	h := chain[len(chain)-1].Header
-	to, err := cl.Restore(ctx, uint64(h.ID), h.Newest()+lostVersions)
-	if errors.Is(err, client.ErrRestored) {
-		r.Before = true
+	r.result.Keys, r.result.Bytes = found.keys, found.bytes
+	plan, err := r.prepare(ctx, found, nil)
+	if err != nil {
+		return err
+	}
+	h := r.from.header()
+	r.streams.Talk("restoring %s, %s, of %s", countKeys(uint64(found.keys)), style.Size(found.bytes), h.Time.Format(time.RFC3339))
+	to, err := r.client.Restore(ctx, uint64(h.ID), max(h.Newest(), 1))
+	if r.result.Before = errors.Is(err, client.ErrRestored); r.result.Before {
 		return nil
 	}
+	if errors.Is(err, client.ErrInvalid) {
+		if t, _ := r.target(ctx); t != nil && t.restoring && t.origin != h.ID {
+			return t.unfinished(r.from.dir)
+		}
+	}
+	// The users are restored once the cluster has proved to be new, and before it has any key.
 	if err == nil {
-		err = s.fill(ctx, to, chain, r.Keys)
+		err = r.restoreUsers(ctx, plan)
+	}
+	if err == nil {
+		err = r.fill(ctx, to, found.keys)
 	}
 	if err == nil {
 		err = to.Finish(ctx)
@@ -153,101 +201,58 @@ func (s *commands) write(ctx context.Context, cl *client.Client, chain []*backup
 	return err
 }
 
-// chosen returns the files to restore.
-func chosen(place, at string) ([]*backup.File, error) {
-	info, err := os.Stat(place)
-	if err == nil && info.IsDir() {
-		return chosenIn(place, at)
-	}
-	if at != "" {
-		return nil, exit.Usagef("leave it out, or name the directory", "--at chooses a backup of a directory")
-	}
-	var f *backup.File
-	if err == nil {
-		f, err = backup.Inspect(files, place)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot restore %s: %w (nothing was written)", place, err)
-	}
-	if f.Header.Full() {
-		return []*backup.File{f}, nil
-	}
-	d, err := backup.ReadDirectory(files, filepath.Dir(place))
-	if err != nil {
-		return nil, err
-	}
-	return d.Chain(f)
+// contents counts what a backup has.
+type contents struct {
+	keys, expiring int
+	bytes          int64
 }
 
-func chosenIn(dir, at string) ([]*backup.File, error) {
-	d, err := backup.ReadDirectory(files, dir)
-	if err != nil {
-		return nil, err
-	}
-	f, err := pick(d, at)
-	if err != nil {
-		return nil, err
-	}
-	if at == "" && len(d.Bad) > 0 { // it may be the newest one
-		bad := slices.Sorted(maps.Keys(d.Bad))[0]
-		return nil, exit.With(exit.Failure, fmt.Errorf("%s: %w (nothing was written)", bad, d.Bad[bad]),
-			"delete it, or choose another backup, such as the newest complete one: --at "+f.Name())
-	}
-	return d.Chain(f)
-}
-
-// spool copies a stream to a temporary file.
-func spool(in io.Reader) (path string, err error) {
-	f, err := os.CreateTemp("", "holdfast-restore-*")
-	if err != nil {
-		return "", err
-	}
-	_, err = io.Copy(f, in)
-	if err = errors.Join(err, f.Close()); err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return f.Name(), err
-}
-
-// measure reads a whole chain, and counts the keys and bytes of its last state.
-func measure(ctx context.Context, chain []*backup.File) (keys int, bytes int64, err error) {
-	o, err := backup.Open(files, chain)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer o.Close()
-	for {
-		e, err := o.Next()
-		if err == io.EOF {
-			return keys, bytes, nil
-		}
-		if err == nil && keys%4096 == 0 {
-			err = ctx.Err()
-		}
+// measure reads and verifies the whole chain.
+func (r *restoration) measure(ctx context.Context) (found contents, err error) {
+	r.streams.Talk("checking %s", style.Plural(len(r.from.chain), "file", "files"))
+	for e, err := range r.from.entries(ctx, false) {
 		if err != nil {
-			return 0, 0, err
+			return found, unusable{err}
 		}
-		keys++
-		bytes += int64(len(e.Key) + len(e.Value))
+		found.keys++
+		found.bytes += int64(len(e.Key) + len(e.Value))
+		if e.TTL != 0 {
+			found.expiring++
+		}
 	}
+	return found, nil
 }
 
-// target is a restore in progress; *client.Restore is one.
-type target interface {
-	Put(context.Context, []client.RestoredPair) error
+const upgradeHint = "upgrade its nodes, and run `holdfast cluster upgrade`"
+
+// prepare checks that the cluster can take the TTLs and users of the backup, before anything is
+// written. changed is as in userMerge.
+func (r *restoration) prepare(ctx context.Context, found contents, changed func(role, name string) bool) (*userPlan, error) {
+	switch expiring := countKeys(uint64(found.expiring)); {
+	case !r.from.header().TTLs:
+		r.warn("this backup is from an older version and has no TTLs: keys that were to expire become permanent")
+	case found.expiring == 0:
+	case r.skipTTLs:
+		r.warn("--skip-ttls makes %s with a TTL permanent", expiring)
+	default:
+		t, err := r.target(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if t.level < machine.LevelBounds {
+			return nil, refusal(fmt.Sprintf("the backup has %s with a TTL, which requires feature level %d, and the cluster has level %d",
+				expiring, machine.LevelBounds, max(t.level, machine.LevelFirst)), upgradeHint+"; --skip-ttls restores these keys as permanent ones")
+		}
+	}
+	return r.planUsers(ctx, changed)
 }
 
-// fill writes the state of a chain.
-func (s *commands) fill(ctx context.Context, to target, chain []*backup.File, total int) error {
-	o, err := backup.Open(files, chain)
-	if err != nil {
-		return err
-	}
-	defer o.Close()
+// fill writes all keys, of which there are total.
+func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	batches := make(chan []client.RestoredPair)
-	live := s.streams.Live()
+	live := r.streams.Live()
 	defer live.End()
 	var mu sync.Mutex
 	done, began := 0, time.Now()
@@ -267,7 +272,7 @@ func (s *commands) fill(ctx context.Context, to target, chain []*backup.File, to
 			}
 		})
 	}
-	err = sendBatches(ctx, o, batches)
+	err := r.sendBatches(ctx, batches)
 	close(batches)
 	sending.Wait()
 	if failed := context.Cause(ctx); failed != nil {
@@ -276,58 +281,26 @@ func (s *commands) fill(ctx context.Context, to target, chain []*backup.File, to
 	return err
 }
 
-// sendBatches sends all keys of a chain.
-func sendBatches(ctx context.Context, o *backup.Chain, to chan<- []client.RestoredPair) error {
+// sendBatches sends all keys of the backup. The receivers take every batch, also after an error.
+func (r *restoration) sendBatches(ctx context.Context, to chan<- []client.RestoredPair) error {
 	var batch []client.RestoredPair
 	size := 0
-	for {
-		e, err := o.Next()
-		if err != nil && err != io.EOF {
+	for e, err := range r.from.entries(ctx, false) {
+		if err != nil {
 			return err
 		}
-		if err == nil {
-			batch = append(batch, client.RestoredPair{Key: e.Key, Value: e.Value, Version: e.Version})
-			size += len(e.Key) + len(e.Value)
+		pair := client.RestoredPair{Key: e.Key, Value: e.Value, Version: e.Version}
+		if !r.skipTTLs {
+			pair.TTL, pair.Leased = e.TTL, e.Leased
 		}
-		if len(batch) > 0 && (err != nil || len(batch) == restoreKeys || size >= restoreBytes) {
-			select {
-			case to <- batch:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
+		batch, size = append(batch, pair), size+len(e.Key)+len(e.Value)
+		if len(batch) == restoreKeys || size >= restoreBytes {
+			to <- batch
 			batch, size = nil, 0
 		}
-		if err != nil {
-			return nil
-		}
 	}
-}
-
-// pick returns the backup with a name, or the newest one at a time. "" is the newest one.
-func pick(d *backup.Directory, at string) (*backup.File, error) {
-	if len(d.Files) == 0 {
-		for path, err := range d.Bad {
-			return nil, fmt.Errorf("%s has no complete backup (%s: %w)", d.Path, path, err)
-		}
-		return nil, fmt.Errorf("%s has no backup", d.Path)
+	if len(batch) > 0 {
+		to <- batch
 	}
-	if at == "" {
-		return d.Files[len(d.Files)-1], nil
-	}
-	for _, f := range d.Files {
-		if f.Name() == at || f.Name() == at+backup.Suffix {
-			return f, nil
-		}
-	}
-	next := "`holdfast backup list " + d.Path + "` shows them"
-	moment, err := time.Parse(time.RFC3339, at)
-	if err != nil {
-		return nil, exit.Usagef(next, "%s has no backup %s, and that is no time like 2006-01-02T15:04:05Z", d.Path, at)
-	}
-	for _, f := range slices.Backward(d.Files) {
-		if !f.Header.Time.After(moment) {
-			return f, nil
-		}
-	}
-	return nil, exit.Usagef(next, "%s has no backup from before %s", d.Path, at)
+	return nil
 }

@@ -27,7 +27,9 @@ type scan struct {
 	snapshot snapshot
 	// since, if set, leaves out the values of keys that have not changed since that backup.
 	since *backup.Header
-	pace  *pace
+	// ttls is set if all nodes report TTLs. Otherwise none are returned.
+	ttls bool
+	pace *pace
 	// read, if set, is called with the keys and bytes of each page, and that one more partition is
 	// complete.
 	read func(keys, bytes, partitions int)
@@ -63,7 +65,11 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 					return
 				}
 				for _, x := range p.pairs {
-					if !yield(backup.Entry{Partition: parts[i].Partition, Key: x.Key, Value: x.Value, Version: x.Version}, nil) {
+					e := backup.Entry{Partition: parts[i].Partition, Key: x.Key, Value: x.Value, Version: x.Version}
+					if s.ttls {
+						e.TTL, e.Leased = x.TTL, x.Leased
+					}
+					if !yield(e, nil) {
 						return
 					}
 				}

@@ -1,129 +1,260 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
+	"iter"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// updateKeys is how many keys an update changes at once.
-const updateKeys = 1000
+const (
+	// updateKeys bounds the keys that an update reads or writes at once.
+	updateKeys = 1000
+	// ttlTolerance is how far a TTL in the cluster may be off before an update writes the key again.
+	ttlTolerance = 2 * time.Second
+)
 
-// missing returns the part of a chain that a cluster lacks which was restored from one of its
-// backups.
-func missing(ctx context.Context, cl *client.Client, chain []*backup.File) ([]*backup.File, error) {
-	// Without keys the cluster would begin to restore the first one that is asked for.
-	for cursor, first := []byte(nil), true; first || cursor != nil; first = false {
+// update brings a cluster that was restored from an earlier backup up to date. It may be repeated.
+//
+// The cluster remembers only that first backup, its origin. While all backups since the origin
+// exist, they tell which keys have changed. Otherwise all keys of the cluster are compared.
+func (r *restoration) update(ctx context.Context) error {
+	h := r.from.header()
+	origin, err := r.origin(ctx)
+	if err != nil {
+		return err
+	}
+	if r.result.Before = origin == h.ID; r.result.Before {
+		return nil
+	}
+	found, err := r.measure(ctx)
+	if err != nil {
+		return err
+	}
+	history := r.history(ctx, origin)
+	plan, err := r.prepare(ctx, found, changedUsers(history, origin))
+	if err != nil {
+		return err
+	}
+	if err := r.restoreUsers(ctx, plan); err != nil {
+		return err
+	}
+	if err := r.client.RaiseVersions(ctx, h.Newest()); errors.Is(err, client.ErrInvalid) {
+		r.warn("the cluster is below feature level %d, so its versions and fencing tokens may be lower than in the old cluster", machine.LevelBounds)
+	} else if err != nil {
+		return err
+	}
+	u := &updater{
+		client: r.client, live: r.streams.Live(), began: time.Now(), backupTime: h.Time,
+		ttls: h.TTLs && !r.skipTTLs && r.status.level >= machine.LevelExpiry,
+	}
+	defer u.live.End()
+	if history == nil {
+		r.warn("some backups since the restore are gone, so all keys are compared, and keys that only this cluster has are deleted")
+		err = u.matchAll(ctx, r.from, found.keys)
+	} else {
+		err = u.applyHistory(ctx, r.from, history, r.from.dir.Find(origin).Header)
+	}
+	r.result.Updated, r.result.Keys, r.result.Bytes = true, u.keys, u.bytes
+	return err
+}
+
+// origin returns the backup that the cluster was restored from, if the chosen one follows it.
+func (r *restoration) origin(ctx context.Context) (backup.ID, error) {
+	t, h := r.status, r.from.header()
+	if t.restoring {
+		return 0, t.unfinished(r.from.dir)
+	}
+	series := backup.Series{r.from.last()}
+	for _, s := range r.from.dir.Series() {
+		if s.Produced(h.ID) {
+			series = s
+		}
+	}
+	origin := t.origin
+	if origin == 0 {
+		var err error
+		if origin, err = probeOrigin(ctx, r.client, series); err != nil {
+			return 0, err
+		}
+	}
+	if origin == 0 || !series.Produced(origin) {
+		return 0, refusal("the cluster was not restored from an earlier one of these backups", "restore into a new cluster")
+	}
+	at, _ := h.TimeOf(origin)
+	if f := r.from.dir.Find(origin); f != nil {
+		at = f.Header.Time
+	}
+	if at.After(h.Time) {
+		return 0, refusal("the cluster was restored from a later backup, of "+at.Format(time.RFC3339), "make a new backup, or restore into a new cluster")
+	}
+	return origin, nil
+}
+
+// probeOrigin finds the origin of a cluster whose nodes do not report it, by trying each backup. It
+// returns 0 if none fits.
+func probeOrigin(ctx context.Context, cl *client.Client, series backup.Series) (backup.ID, error) {
+	// Without keys the cluster would begin to restore the first backup that is tried.
+	for cursor := []byte(nil); ; {
 		page, err := cl.ScanPage(ctx, nil, cursor, 1)
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 		if len(page.Pairs) > 0 {
 			break
 		}
 		if cursor = page.Next; cursor == nil {
-			return nil, exit.With(exit.Denied, errors.New("the cluster has no keys"), "restore without --update")
+			return 0, refusal("the cluster has no keys", "restore without --update")
 		}
 	}
-	for i, f := range slices.Backward(chain) {
-		_, err := cl.Restore(ctx, uint64(f.Header.ID), f.Header.Newest()+lostVersions)
+	for _, f := range slices.Backward(series) {
+		_, err := cl.Restore(ctx, uint64(f.Header.ID), max(f.Header.Newest(), 1))
 		if errors.Is(err, client.ErrRestored) {
-			return chain[i+1:], nil
+			return f.Header.ID, nil
 		}
 		if err != nil && !errors.Is(err, client.ErrInvalid) {
-			return nil, err
+			return 0, err
 		}
 	}
-	return nil, exit.With(exit.Denied, errors.New("the cluster was not restored from an earlier one of these backups (nothing was written)"),
-		"restore into a new cluster")
+	return 0, nil
 }
 
-// update writes and deletes what has changed since the backup from which the cluster was restored.
-// It may be repeated.
-func (s *commands) update(ctx context.Context, cl *client.Client, chain []*backup.File, r *restored) error {
-	increments, err := missing(ctx, cl, chain)
-	if err != nil {
-		return err
-	}
-	if len(increments) == 0 {
-		r.Before = true
+// history returns the chains with all backups since the origin, or nil if one of them is missing or
+// damaged. The last chain has been verified already.
+func (r *restoration) history(ctx context.Context, origin backup.ID) [][]*backup.File {
+	chains := r.from.dir.History(origin, r.from.last())
+	if chains == nil || r.from.dir.Find(origin) == nil {
 		return nil
 	}
-	for _, f := range increments {
-		if err := backup.Verify(files, f.Path); err != nil {
-			return unusable{fmt.Errorf("%s: %w", f.Path, err)}
+	for _, f := range slices.Concat(chains[:len(chains)-1]...) {
+		if backup.Verify(cancelableFS{r.from.fs, ctx}, f.Path) != nil {
+			return nil
 		}
 	}
-	s.streams.Talk("updating the cluster from %s", style.Plural(len(increments), "increment", "increments"))
-	r.Updated = true
-	r.Keys, err = s.apply(ctx, cl, increments)
+	return chains
+}
+
+// updater makes keys of a cluster equal to those of a backup. It writes only the keys that differ.
+type updater struct {
+	client     *client.Client
+	live       *style.Live
+	began      time.Time
+	backupTime time.Time
+	// ttls is set if TTLs are compared and written.
+	ttls bool
+	// compared counts the keys that were looked at, keys and bytes what was changed.
+	compared, keys int
+	bytes          int64
+}
+
+// applyHistory updates the keys that were written or deleted in the old cluster since the origin.
+func (u *updater) applyHistory(ctx context.Context, from *source, history [][]*backup.File, origin *backup.Header) error {
+	err := u.apply(ctx, from.entries(ctx, true), func(e *backup.Entry) bool {
+		part := origin.Part(e.Partition)
+		// A lease is renewed without a new version, and an origin without TTLs made its keys permanent.
+		return e.Deleted() || part == nil || e.Version > part.Newest || e.Leased || e.TTL != 0 && !origin.TTLs
+	})
+	for _, older := range history[:len(history)-1] {
+		if err == nil {
+			err = u.apply(ctx, from.removedSince(ctx, older), nil)
+		}
+	}
 	return err
 }
 
-// apply writes and deletes what increments have, and returns the number of keys.
-func (s *commands) apply(ctx context.Context, cl *client.Client, increments []*backup.File) (keys int, err error) {
-	o, err := backup.Open(files, increments)
-	if err != nil {
-		return 0, err
+// matchAll updates all keys of a backup, of which there are total, and deletes all others.
+func (u *updater) matchAll(ctx context.Context, from *source, total int) error {
+	if err := u.apply(ctx, from.entries(ctx, false), nil); err != nil {
+		return err
 	}
-	defer o.Close()
-	o.Deletions = true
-	live, began := s.streams.Live(), time.Now()
-	defer live.End()
-	var puts []client.Item
-	var deleted [][]byte
-	for {
-		e, err := o.Next()
-		if err != nil && err != io.EOF {
-			return keys, err
-		}
-		switch {
-		case err == io.EOF:
-		case e.Deleted():
-			deleted = append(deleted, e.Key)
-		default:
-			puts = append(puts, client.Item{Kind: client.KindPut, Key: e.Key, Value: e.Value})
-		}
-		if n := len(puts) + len(deleted); n == updateKeys || err == io.EOF {
-			if err := change(ctx, cl, puts, deleted); err != nil {
-				return keys, err
-			}
-			keys += n
-			puts, deleted = nil, nil
-			if time.Since(began) > time.Second {
-				live.Show("", "updated "+style.Count(int64(keys))+" keys")
-			}
-		}
-		if err == io.EOF {
-			return keys, nil
-		}
-	}
+	return u.apply(ctx, surplus(from.entries(ctx, false), u.client.Scan(ctx, nil), total/surplusKeys+1), nil)
 }
 
-// change writes and deletes different keys.
-func change(ctx context.Context, cl *client.Client, puts []client.Item, deleted [][]byte) error {
-	errs := make([]error, len(deleted)+1)
-	var changing sync.WaitGroup
-	if len(puts) > 0 {
-		changing.Go(func() { _, errs[len(deleted)] = cl.MultiPut(ctx, puts) })
-	}
-	for i, key := range deleted {
-		changing.Go(func() { _, errs[i] = cl.Erase(ctx, key) })
-	}
-	changing.Wait()
-	for _, err := range errs {
+// apply updates the entries that wanted accepts, or all of them if it is nil.
+func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, error], wanted func(*backup.Entry) bool) error {
+	var batch []backup.Entry
+	size := 0
+	for e, err := range entries {
 		if err != nil {
 			return err
 		}
+		if wanted != nil && !wanted(&e) {
+			continue
+		}
+		// Without copies, each entry could keep a whole block of the file in memory.
+		e.Key, e.Value = bytes.Clone(e.Key), bytes.Clone(e.Value)
+		batch, size = append(batch, e), size+len(e.Key)+len(e.Value)
+		if len(batch) == updateKeys || size >= restoreBytes {
+			if err := u.write(ctx, batch); err != nil {
+				return err
+			}
+			batch, size = nil, 0
+		}
 	}
-	return nil
+	return u.write(ctx, batch)
+}
+
+// write updates a batch of distinct keys.
+func (u *updater) write(ctx context.Context, batch []backup.Entry) error {
+	changes, err := u.changes(ctx, batch)
+	if err == nil && len(changes) > 0 {
+		var results []client.ItemResult
+		results, err = u.client.MultiPut(ctx, changes)
+		for i, item := range changes {
+			if item.Kind == client.KindPut || results[i].Found {
+				u.keys++
+				u.bytes += int64(len(item.Key) + len(item.Value))
+			}
+		}
+	}
+	if u.compared += len(batch); time.Since(u.began) > time.Second {
+		u.live.Show("", "compared "+countKeys(uint64(u.compared))+", updated "+style.Count(int64(u.keys)))
+	}
+	return err
+}
+
+// changes returns the writes that make the cluster agree with a batch.
+func (u *updater) changes(ctx context.Context, batch []backup.Entry) (changes []client.Item, err error) {
+	var gets, puts []client.Item
+	for _, e := range batch {
+		if e.Deleted() {
+			changes = append(changes, client.Item{Kind: client.KindErase, Key: e.Key})
+			continue
+		}
+		if !u.ttls {
+			e.TTL = 0
+		}
+		gets = append(gets, client.Item{Kind: client.KindGet, Key: e.Key, ReadTTL: u.ttls})
+		puts = append(puts, client.Item{Kind: client.KindPut, Key: e.Key, Value: e.Value, TTL: e.TTL})
+	}
+	if len(gets) == 0 {
+		return changes, nil
+	}
+	current, err := u.client.Do(ctx, client.Op{Kind: client.KindMultiGet, Items: gets})
+	if err != nil {
+		return nil, err
+	}
+	age := max(time.Since(u.backupTime), 0)
+	for i, put := range puts {
+		if is := &current.Items[i]; !is.Found || !bytes.Equal(is.Value, put.Value) || !sameTTL(is.TTL, put.TTL, age) {
+			changes = append(changes, put)
+		}
+	}
+	return changes, nil
+}
+
+// sameTTL reports whether a key's current TTL agrees with the TTL in a backup of some age. It does
+// if the key expires no earlier than in the old cluster, and no later than if it were written now.
+func sameTTL(current, saved, age time.Duration) bool {
+	if current == 0 || saved == 0 {
+		return current == saved
+	}
+	return current >= saved-age && current <= saved+ttlTolerance
 }

@@ -245,7 +245,7 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 	if err != nil {
 		return err
 	}
-	behind := s.awaitTable(ctx, resp.TableVersion)
+	behind, _ := s.awaitTable(ctx, resp.TableVersion)
 	for _, address := range behind {
 		s.streams.Talk("warning: the node at %s has not confirmed the change: it judges by the old rights until it reaches the others", address)
 	}
@@ -257,8 +257,8 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 }
 
 // awaitTable waits until all nodes that answer have a table, for --wait at most. It returns the
-// addresses of the members that may lack it.
-func (s *commands) awaitTable(ctx context.Context, version uint64) []string {
+// addresses of the members that may lack it. settled is false if one of those responds, or none does.
+func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
 	for until := time.Now().Add(s.wait); ; {
 		members, answered := map[uint64]string{}, map[uint64]uint64{}
 		for _, r := range store.AskAll(ctx, s.Endpoints) {
@@ -278,7 +278,7 @@ func (s *commands) awaitTable(ctx context.Context, version uint64) []string {
 		}
 		if !waiting || ctx.Err() != nil || time.Now().After(until) {
 			slices.Sort(behind)
-			return behind
+			return behind, !waiting
 		}
 		time.Sleep(pauseTime)
 	}

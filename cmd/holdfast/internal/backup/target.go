@@ -1,0 +1,96 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/kv/backup"
+	"github.com/holdfastdb/holdfast/kv/machine"
+)
+
+// retryPause is the time between two attempts to get a response from the nodes.
+const retryPause = 200 * time.Millisecond
+
+// targetStatus describes the cluster that a restore writes to.
+type targetStatus struct {
+	name      string
+	addresses []string
+	sharded   bool
+	// level is the cluster's feature level, and supported the highest level of its oldest node.
+	level, supported uint32
+	// origin is the backup that the cluster was restored from. It is 0 if there is none, or if the
+	// nodes are too old to report it. restoring is set until that restore has finished.
+	origin    backup.ID
+	restoring bool
+}
+
+// survey asks the nodes for their status. It waits for a cluster that is still bootstrapping.
+func (o *connection) survey(ctx context.Context) (*targetStatus, error) {
+	for deadline := time.Now().Add(o.Timeout); ; {
+		reports := store.AskAll(ctx, o.Endpoints)
+		t, ready := statusOf(reports)
+		late := time.Now().After(deadline)
+		if t != nil && (ready || late) {
+			return t, nil
+		}
+		if t == nil {
+			if err := store.Unanswered(reports); late || exit.Code(err) == exit.Denied {
+				return nil, err
+			}
+		}
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func pause(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return errInterrupted
+	case <-time.After(retryPause):
+		return nil
+	}
+}
+
+// statusOf combines the reports. It returns nil if no node responded. ready is false until a new
+// cluster has reached its feature level.
+func statusOf(reports []store.NodeReport) (t *targetStatus, ready bool) {
+	hasTable := false
+	for _, r := range reports {
+		s := r.Status
+		if s == nil {
+			continue
+		}
+		if t == nil {
+			t = &targetStatus{name: s.ClusterName, sharded: s.Sharded, supported: s.MaxLevel}
+		}
+		t.addresses = append(t.addresses, r.Endpoint)
+		t.level, t.supported = max(t.level, s.Level), min(t.supported, s.MaxLevel)
+		for _, g := range s.Groups {
+			// A follower may be behind, so its report only counts if no leader has one.
+			if leads := g.Role == "leader"; g.RestoreId != 0 && (leads || t.origin == 0) {
+				t.origin, t.restoring = backup.ID(g.RestoreId), t.restoring || leads && g.Restoring
+			}
+		}
+		hasTable = hasTable || s.TableVersion != 0
+	}
+	return t, t != nil && (hasTable || !t.sharded && (t.level > machine.LevelFirst || t.supported <= machine.LevelFirst))
+}
+
+// refusal is an error about the target that repeating the command does not fix.
+func refusal(why, next string) error {
+	return exit.With(exit.Denied, errors.New(why+" (nothing was written)"), next)
+}
+
+// unfinished is the error for a cluster whose restore has to be continued first.
+func (t *targetStatus) unfinished(d *backup.Directory) error {
+	next := "repeat that restore with the backup that has the id " + t.origin.String() + ", or restore into a new cluster"
+	if f := d.Find(t.origin); f != nil {
+		next = "continue it with `holdfast backup restore " + f.Path + "`"
+	}
+	return refusal("an earlier restore of the cluster has not finished", next)
+}

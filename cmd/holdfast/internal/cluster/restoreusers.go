@@ -1,0 +1,28 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/users"
+)
+
+// RestoreUsers replaces the users of a cluster. It succeeds when every node that responds enforces
+// the new list, and returns the addresses of the nodes that do not respond.
+func RestoreUsers(ctx context.Context, streams *style.Streams, o store.Options, list *users.List) (down []string, err error) {
+	s := &commands{Options: o, streams: streams, wait: o.Timeout}
+	resp, err := s.askAccess(ctx, "restore the users", &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_RESTORE, List: users.Append(nil, list)})
+	if err != nil {
+		return nil, err
+	}
+	behind, settled := s.awaitTable(ctx, resp.TableVersion)
+	if !settled {
+		return nil, exit.With(exit.Unknown, fmt.Errorf("the restored users are not confirmed by the nodes at %s", strings.Join(behind, ", ")), store.ReachableHint)
+	}
+	return behind, nil
+}
