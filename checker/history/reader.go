@@ -10,6 +10,8 @@ import (
 	"io"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 // MaxLine bounds the length of a line in bytes: three values of 1 MiB with every byte escaped, and
@@ -18,20 +20,21 @@ const MaxLine = 32 << 20
 
 // Reader reads a history as a stream.
 type Reader struct {
-	scan         *bufio.Scanner
+	lines        lineReader
 	header       Header
 	number       int // of the current line, from 1
 	version      int
 	read         int64 // operations
-	transactions []Transaction
+	transactions bounded.List[Transaction]
+	passed       int64 // transactions
 	ended        bool
+	ids          *idChecker // nil unless the whole history is kept
 	err          error
 }
 
 // NewReader reads the header and returns a reader for the operations.
 func NewReader(r io.Reader) (*Reader, error) {
-	rd := &Reader{scan: bufio.NewScanner(r)}
-	rd.scan.Buffer(make([]byte, 0, 1<<16), MaxLine)
+	rd := &Reader{lines: lineReader{in: bufio.NewReaderSize(r, 1<<16)}}
 	data, err := rd.line()
 	if errors.Is(err, io.EOF) {
 		return nil, errors.New("history: line 1: the input is empty, a header is expected")
@@ -59,7 +62,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 func (r *Reader) Header() Header { return r.header }
 
 // Transactions are the transactions that Next has passed; after io.EOF all of the history.
-func (r *Reader) Transactions() []Transaction { return r.transactions }
+func (r *Reader) Transactions() []Transaction { return r.transactions.Slice() }
 
 // Next returns the next single operation, or io.EOF after the last one. Any other error names the
 // line, and is final. Ids and event numbers are not compared between operations; History.Validate
@@ -86,10 +89,16 @@ func (r *Reader) next() (Operation, error) {
 			err = r.end(l)
 		case l.Ops != nil:
 			var t Transaction
-			t, err = l.transaction()
-			r.transactions = append(r.transactions, t)
+			if t, err = l.transaction(); err == nil {
+				err = r.ids.add(t.ID)
+			}
+			r.transactions.Add(t)
+			r.passed++
 		default:
 			op, err := l.operation()
+			if err == nil {
+				err = r.ids.add(op.ID)
+			}
 			if err != nil {
 				return Operation{}, r.fail(err)
 			}
@@ -122,7 +131,7 @@ func (r *Reader) object() (*line, error) {
 
 // end checks the end line.
 func (r *Reader) end(l *line) error {
-	read := int64(len(r.transactions))
+	read := r.passed
 	switch {
 	case l.Operations == nil || *l.Operations != r.read:
 		return fmt.Errorf("the end line does not match: %d operations were read", r.read)
@@ -135,28 +144,31 @@ func (r *Reader) end(l *line) error {
 
 // line returns the next line that is not blank.
 func (r *Reader) line() ([]byte, error) {
-	r.number++
-	for r.scan.Scan() {
-		data := r.scan.Bytes()
+	for blank := 0; blank <= MaxLine; {
+		r.number++
+		data, err := r.lines.next()
+		if err == io.EOF {
+			return nil, err
+		}
+		if err != nil {
+			return nil, r.fail(err)
+		}
 		if r.number == 1 {
 			data = bytes.TrimPrefix(data, []byte("\ufeff")) // Windows editors write a byte-order mark
 		}
 		if len(bytes.TrimSpace(data)) == 0 {
-			r.number++
+			blank += len(data)
 			continue
 		}
 		if !utf8.Valid(data) {
 			return nil, r.fail(errors.New("the line is not valid UTF-8"))
 		}
-		return data, nil
-	}
-	if err := r.scan.Err(); err != nil {
-		if errors.Is(err, bufio.ErrTooLong) {
-			err = fmt.Errorf("the line is longer than %d bytes", MaxLine)
+		if err := bounded.CheckJSON(data, bounded.MaxElements); err != nil {
+			return nil, r.fail(err)
 		}
-		return nil, r.fail(err)
+		return bytes.TrimRight(data, "\r\n"), nil
 	}
-	return nil, io.EOF
+	return nil, r.fail(fmt.Errorf("there are more than %d MiB of blank lines", MaxLine>>20))
 }
 
 func (r *Reader) fail(err error) error {
@@ -179,6 +191,23 @@ func decode(data []byte, into any) error {
 	return nil
 }
 
+// idChecker finds repeated ids while a history is still being read, so that a file that repeats
+// the same lines is rejected before it fills the memory.
+type idChecker struct{ ids []OpID }
+
+// add records an id. It looks for repetitions each time the number of ids has doubled.
+func (c *idChecker) add(id OpID) error {
+	const first = 1 << 12
+	if c == nil {
+		return nil
+	}
+	c.ids = append(c.ids, id)
+	if n := len(c.ids); n < first || n&(n-1) != 0 {
+		return nil
+	}
+	return checkDistinct(c.ids)
+}
+
 // Read reads a whole history, sorts it by its calls and validates it.
 func Read(from io.Reader) (*History, error) {
 	r, err := NewReader(from)
@@ -186,6 +215,8 @@ func Read(from io.Reader) (*History, error) {
 		return nil, err
 	}
 	h := &History{Header: r.Header()}
+	r.ids = &idChecker{}
+	var operations bounded.List[Operation]
 	for {
 		op, err := r.Next()
 		if errors.Is(err, io.EOF) {
@@ -194,9 +225,9 @@ func Read(from io.Reader) (*History, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.Operations = append(h.Operations, op)
+		operations.Add(op)
 	}
-	h.Transactions = r.Transactions()
+	h.Operations, h.Transactions = operations.Slice(), r.Transactions()
 	slices.SortFunc(h.Transactions, func(a, b Transaction) int {
 		return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.ID, b.ID))
 	})

@@ -127,13 +127,21 @@ func (h *History) Validate() error {
 	return validateOnce(ids, events)
 }
 
-// validateOnce checks that nothing is used twice.
-func validateOnce(ids []OpID, events []event) error {
+// checkDistinct sorts ids and checks that none is repeated.
+func checkDistinct(ids []OpID) error {
 	slices.Sort(ids)
 	for i := 1; i < len(ids); i++ {
 		if ids[i] == ids[i-1] {
-			return fmt.Errorf("history: the id %d is used twice", ids[i])
+			return fmt.Errorf("the id %d is used twice", ids[i])
 		}
+	}
+	return nil
+}
+
+// validateOnce checks that nothing is used twice.
+func validateOnce(ids []OpID, events []event) error {
+	if err := checkDistinct(ids); err != nil {
+		return fmt.Errorf("history: %w", err)
 	}
 	slices.SortFunc(events, func(a, b event) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.op, b.op)) })
 	for i := 1; i < len(events); i++ {

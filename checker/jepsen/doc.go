@@ -16,4 +16,6 @@
 //	       processes are not the clients of the original.
 //	EDN-4  Different values stay different: bytes that are not text, and text that looks like
 //	       them, are written in hexadecimal; 1 and "1" are two values when read.
+//	EDN-5  Input is read as a stream. Memory grows with the operations, not with the file, and the
+//	       size of each operation is bounded.
 package jepsen

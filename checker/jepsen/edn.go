@@ -32,7 +32,13 @@ type (
 // maxDepth bounds how deep forms are nested, and so the stack.
 const maxDepth = 200
 
-var errEnd = errors.New("the input ends in the middle of a form: the file was cut off")
+// maxForms bounds the forms in one operation, each of which takes more memory than its text.
+const maxForms = 4_000_000
+
+var (
+	errEnd   = errors.New("the input ends in the middle of a form: the file was cut off")
+	errForms = fmt.Errorf("an operation has more than %d elements, or a bracket is never closed", maxForms)
+)
 
 type parser struct {
 	text string
@@ -40,6 +46,8 @@ type parser struct {
 	// line is the line of the next form, after a call of space.
 	line  int
 	depth int
+	// forms counts the forms of the current operation.
+	forms int
 	// json: operations are JSON objects. Then a colon separates, and null is nil.
 	json bool
 }
@@ -75,6 +83,9 @@ func (p *parser) form() (any, error) {
 		return nil, fmt.Errorf("forms are nested deeper than %d", maxDepth)
 	}
 	defer func() { p.depth-- }()
+	if p.forms++; p.forms > maxForms {
+		return nil, errForms
+	}
 	if more, err := p.space(); err != nil || !more {
 		return nil, errors.Join(err, errEnd)
 	}
@@ -196,7 +207,7 @@ func (p *parser) unreadable() (any, error) {
 		case '>':
 			if open--; open == 0 {
 				p.at++
-				return tagged{tag: p.text[begin:p.at]}, nil
+				return tagged{tag: strings.Clone(p.text[begin:p.at])}, nil
 			}
 		}
 	}
@@ -228,7 +239,7 @@ func (p *parser) token() atom {
 		}
 		p.at++
 	}
-	return atom(p.text[begin:p.at])
+	return atom(strings.Clone(p.text[begin:p.at])) // A substring would keep all of p.text in memory.
 }
 
 func (p *parser) string() (any, error) {

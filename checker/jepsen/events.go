@@ -3,10 +3,12 @@ package jepsen
 import (
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 // event is one line of a Jepsen history: what a client did.
@@ -43,62 +45,115 @@ func (p pending) end(process string) (operation int, err error) {
 // at adds the line to an error.
 func at(line int, err error) error { return fmt.Errorf("jepsen: line %d: %w", line, err) }
 
-// readEvents returns the clients' events, without the nemesis.
-func readEvents(text string) ([]event, error) {
-	if !utf8.ValidString(text) {
-		valid := strings.ToValidUTF8(text, "\x00")
-		return nil, at(1+strings.Count(valid[:strings.IndexByte(valid, 0)], "\n"), errors.New("not valid UTF-8: convert the file, for example with iconv -t UTF-8"))
-	}
-	if !strings.Contains(text, "\n") {
-		text = strings.ReplaceAll(text, "\r", "\n") // old Macs
-	}
-	p := &parser{text: text, line: 1}
-	if more, err := p.space(); err != nil || !more {
-		return nil, wrap(p.line, err)
-	}
-	if !strings.ContainsRune("[({#^", rune(text[p.at])) || strings.HasPrefix(text[p.at:], "# ") {
-		return readLines(text)
-	}
-	p.json = strings.HasPrefix(strings.TrimLeft(text[p.at:], "[{ \t\r\n"), `"`)
-	return p.events()
+// eventList collects events. It checks at once that calls and returns alternate, so that a file
+// that repeats one event is rejected before it fills the memory.
+type eventList struct {
+	events bounded.List[event]
+	open   pending
+	calls  int
 }
 
-// events reads operations, single or in one vector.
-func (p *parser) events() (events []event, err error) {
+func (l *eventList) add(e event) (err error) {
+	if e.kind == "invoke" {
+		err = l.open.begin(e.process, l.calls)
+		l.calls++
+	} else {
+		_, err = l.open.end(e.process)
+	}
+	l.events.Add(e)
+	return wrap(e.line, err)
+}
+
+// readEvents returns the clients' events, without the nemesis.
+func readEvents(in io.Reader) ([]event, error) {
+	s := &source{parser: parser{line: 1}, in: in}
+	return s.events()
+}
+
+// events recognizes the format of the input, and reads it.
+func (s *source) events() ([]event, error) {
+	var more, lines bool
+	err := s.step(func() (err error) {
+		if more, err = s.space(); err != nil || !more {
+			return wrap(s.line, err)
+		}
+		lines = !strings.ContainsRune("[({#^", rune(s.text[s.at])) || strings.HasPrefix(s.text[s.at:], "# ")
+		return nil
+	})
+	switch {
+	case err != nil || !more:
+		return nil, err
+	case lines:
+		return s.logLines()
+	}
+	s.json = strings.HasPrefix(strings.TrimLeft(s.text[s.at:], "[{ \t\r\n"), `"`)
+	return s.operations()
+}
+
+// operations reads operations, single or in one vector.
+func (s *source) operations() ([]event, error) {
 	var end byte
-	if open := p.text[p.at]; open == '[' || open == '(' {
-		p.at++
+	if open := s.text[s.at]; open == '[' || open == '(' {
+		s.at++
 		end = closing(open)
 	}
+	list := eventList{open: pending{}}
 	for {
-		more, err := p.space()
-		line := p.line
+		var next element
+		err := s.step(func() (err error) {
+			next, err = s.element(end)
+			return wrap(next.line, err)
+		})
 		switch {
 		case err != nil:
-			return nil, at(line, err)
-		case !more && end != 0:
-			return nil, at(line, errEnd)
-		case !more:
-			return events, nil
-		case p.text[p.at] == end:
-			p.at, end = p.at+1, 0
+			return nil, err
+		case next.last:
+			return list.events.Slice(), nil
+		case next.closes:
+			end = 0
 			continue
 		}
-		form, err := p.form()
-		if err != nil {
-			return nil, at(line, err)
-		}
-		m, ok := form.(fields)
+		m, ok := next.form.(fields)
 		if !ok {
-			return nil, at(line, fmt.Errorf("%s is not an operation: a map like {:process 0, :type :invoke, :f :read, :value nil} is expected", show(form)))
+			return nil, at(next.line, fmt.Errorf("%.200s is not an operation: a map like {:process 0, :type :invoke, :f :read, :value nil} is expected", show(next.form)))
 		}
-		if e, client, err := toEvent(m); err != nil {
-			return nil, at(line, err)
-		} else if client {
-			e.line = line
-			events = append(events, e)
+		e, client, err := toEvent(m)
+		if err != nil {
+			return nil, at(next.line, err)
+		}
+		if e.line = next.line; client {
+			if err := list.add(e); err != nil {
+				return nil, err
+			}
 		}
 	}
+}
+
+// element is a form at the top level of a history, the bracket that closes the history, or the end
+// of the input.
+type element struct {
+	line         int
+	form         any
+	closes, last bool
+}
+
+// element reads the next element. end is the bracket that closes the history, or 0.
+func (p *parser) element(end byte) (e element, err error) {
+	p.forms = 0
+	more, err := p.space()
+	switch e.line = p.line; {
+	case err != nil:
+	case !more && end != 0:
+		err = errEnd
+	case !more:
+		e.last = true
+	case p.text[p.at] == end:
+		p.at++
+		e.closes = true
+	default:
+		e.form, err = p.form()
+	}
+	return e, err
 }
 
 func wrap(line int, err error) error {
@@ -147,19 +202,42 @@ func isClient(process any, kind string) bool {
 // error, between tabs.
 var logged = regexp.MustCompile(`(?:^|\s)(\d+|:nemesis)\s+:(invoke|ok|fail|info)\s+:(\S+)(?:\s+(.*))?$`)
 
-// readLines reads history.txt or jepsen.log. Other lines are messages of the log, or errors of
+const (
+	// maxLogStart bounds the messages before the first operation of a log, and maxLogGap those after
+	// any other operation, which include the results of Jepsen's own analysis.
+	maxLogStart = 32 << 20
+	maxLogGap   = 1 << 30
+)
+
+var errNoHistory = errors.New("this is no history: operations in EDN ({:process 0, :type :invoke, ...}), " +
+	"lines of Jepsen's history.txt, or JSON lines with a header are expected")
+
+// logLines reads history.txt or jepsen.log. Other lines are messages of the log, or errors of
 // several lines.
-func readLines(text string) ([]event, error) {
-	var events []event
-	n, found := 0, false
-	for line := range strings.Lines(text) {
-		n++
-		parts := logged.FindStringSubmatch(strings.TrimRight(line, "\r\n"))
+func (s *source) logLines() ([]event, error) {
+	list := eventList{open: pending{}}
+	for found, skipped := false, 0; ; {
+		n := s.line
+		line, err := s.nextLine()
+		skipped += len(line)
+		switch {
+		case err != nil:
+			return nil, err
+		case !found && (line == "" || skipped > maxLogStart):
+			return nil, at(1, errNoHistory)
+		case line == "":
+			return list.events.Slice(), nil
+		case skipped > maxLogGap:
+			return nil, at(n, fmt.Errorf("there was no operation in the last %d MiB", maxLogGap>>20))
+		case !mentionsType(line):
+			continue
+		}
+		// The copy keeps the event from holding on to the whole window.
+		parts := logged.FindStringSubmatch(strings.Clone(strings.TrimRight(line, "\r\n")))
 		if parts == nil {
 			continue
 		}
-		found = true
-		if parts[1] == ":nemesis" {
+		if found, skipped = true, 0; parts[1] == ":nemesis" {
 			continue
 		}
 		e := event{line: n, process: parts[1], kind: parts[2], function: parts[3]}
@@ -172,13 +250,15 @@ func readLines(text string) ([]event, error) {
 			}
 			e.message = strings.TrimSpace(p.text[p.at:])
 		}
-		events = append(events, e)
+		if err := list.add(e); err != nil {
+			return nil, err
+		}
 	}
-	if !found {
-		return nil, at(1, errors.New("this is no history: operations in EDN ({:process 0, :type :invoke, ...}), "+
-			"lines of Jepsen's history.txt, or JSON lines with a header are expected"))
-	}
-	return events, nil
+}
+
+// mentionsType reports whether a line can match logged, much faster than the regular expression.
+func mentionsType(line string) bool {
+	return strings.Contains(line, ":invoke") || strings.Contains(line, ":ok") || strings.Contains(line, ":fail") || strings.Contains(line, ":info")
 }
 
 // show prints a form for people.

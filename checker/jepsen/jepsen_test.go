@@ -109,7 +109,7 @@ func TestWhatIsLinearizableStaysSo(t *testing.T) {
 
 // checkProcesses checks EDN-3.
 func checkProcesses(t *testing.T, text string) {
-	events, err := readEvents(text)
+	events, err := readEvents(strings.NewReader(text))
 	require.NoError(t, err)
 	busy := map[string]bool{}
 	for _, e := range events {

@@ -31,11 +31,7 @@ func ReadObjects(from io.Reader, m objects.Model) ([]objects.Operation, error) {
 	if functions == nil {
 		return nil, fmt.Errorf("jepsen: %q is no model; known are %v", m, objects.Models)
 	}
-	input, err := io.ReadAll(from)
-	if err != nil {
-		return nil, fmt.Errorf("jepsen: %w", err)
-	}
-	events, err := readEvents(string(input))
+	events, err := readEvents(from)
 	if err != nil {
 		return nil, err
 	}

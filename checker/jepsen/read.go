@@ -32,11 +32,7 @@ func Read(from io.Reader) (*history.History, error) {
 
 // ReadWith reads a history. The notes describe what was ambiguous.
 func ReadWith(from io.Reader, o Options) (h *history.History, notes []string, err error) {
-	text, err := io.ReadAll(from)
-	if err != nil {
-		return nil, nil, fmt.Errorf("jepsen: %w", err)
-	}
-	events, err := readEvents(string(text))
+	events, err := readEvents(from)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,9 +1,12 @@
 package verdict
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
+
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 // file is the layout of verdict.json.
@@ -16,6 +19,8 @@ type file struct {
 const (
 	fileFormat  = "holdfast-verdict"
 	fileVersion = 1
+	// maxFileBytes bounds what Decode reads. A typical verdict has a few kilobytes.
+	maxFileBytes = 64 << 20
 )
 
 // Encode writes the verdict as JSON, the same bytes for the same verdict.
@@ -37,8 +42,12 @@ func (v Verdict) Encode(w io.Writer) error {
 
 // Decode reads what Encode wrote.
 func Decode(r io.Reader) (Verdict, error) {
+	data, err := bounded.ReadJSON(r, maxFileBytes)
+	if err != nil {
+		return Verdict{}, fmt.Errorf("verdict: %w", err)
+	}
 	var f file
-	dec := json.NewDecoder(r)
+	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&f); err != nil {
 		return Verdict{}, fmt.Errorf("verdict: not a verdict file: %w", err)

@@ -48,7 +48,7 @@ func readFile(streams *style.Streams, path string, decode func(b *bufio.Reader, 
 	}
 	b, head, err := plainText(in)
 	if err == nil {
-		err = decode(b, head)
+		err = decode(bufio.NewReaderSize(&memoryGuard{in: b, available: availableMemory()}, peeked), head)
 	}
 	if err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/history-format.md describes the format")

@@ -1,0 +1,59 @@
+package jepsen
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The result does not depend on where the window ends. Method: pad a history so that the first
+// window ends at each of its bytes.
+func TestOperationsMaySpanWindows(t *testing.T) {
+	const text = `[{:process 10, :type :invoke, :f :write, :value "ü\ud83d\ude00"} #_ {:a 1} ; comment` + "\n" +
+		`#op{:process 10, :type :info, :f :write, :value 12345, :error #<Object a>}]`
+	parse := func(cut int) []event {
+		s := &source{parser: parser{text: text[:cut], line: 1}, in: strings.NewReader(text[cut:]), started: true}
+		events, err := s.events()
+		require.NoError(t, err, cut)
+		return events
+	}
+	want := parse(len(text))
+	require.Len(t, want, 2)
+	for cut := range len(text) {
+		require.Equal(t, want, parse(cut), cut)
+	}
+}
+
+// repeated is an endless input.
+type repeated struct {
+	text string
+	at   int
+}
+
+// Read implements io.Reader.
+func (r *repeated) Read(p []byte) (int, error) {
+	n := copy(p, r.text[r.at:])
+	r.at = (r.at + n) % len(r.text)
+	return n, nil
+}
+
+// EDN-5.
+func TestEndlessInputIsRejected(t *testing.T) {
+	const invoke = "{:process 0, :type :invoke, :f :read}\n"
+	for _, c := range []struct{ begin, repeated, want string }{
+		{"", "a", "longer than 32 MiB"},
+		{"", strings.Repeat("log ", 30) + "\n", "this is no history"},
+		{"", "[", "nested deeper"},
+		{invoke, " ", "longer than 32 MiB"},
+		{"", invoke, "line 2: process 0 begins an operation before"},
+		{"", "0\t:ok\t:read\t1\n", "line 1: process 0 ends an operation that it never began"},
+	} {
+		_, err := Read(io.MultiReader(strings.NewReader(c.begin), &repeated{text: strings.Repeat(c.repeated, 1000)}))
+		require.ErrorContains(t, err, c.want)
+	}
+	p := &parser{text: "[1 2 3]", forms: maxForms - 3}
+	_, err := p.form()
+	require.ErrorIs(t, err, errForms)
+}
