@@ -87,7 +87,7 @@ type identityJSON struct {
 // ReadIdentity tells whose directory it is. Errors: ErrBadIdentity, ErrNewerFormat, those of the
 // file system, among them fs.ErrNotExist for a directory that is nobody's.
 func ReadIdentity(files env.FS, dir string) (o Owner, err error) {
-	data, err := env.ReadFile(files, files.PathJoin(dir, IdentityFile))
+	data, err := readSmallFile(files, files.PathJoin(dir, IdentityFile))
 	if err != nil {
 		return o, err
 	}

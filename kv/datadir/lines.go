@@ -57,7 +57,7 @@ func unseal(name string, data []byte) ([]string, error) {
 // readLines returns the lines of a file of the directory; found is false if there is none. Errors:
 // ErrDamaged, ErrNewerFormat, those of the file system.
 func readLines(files env.FS, dir, name string) (lines []string, found bool, err error) {
-	data, err := env.ReadFile(files, files.PathJoin(dir, name))
+	data, err := readSmallFile(files, files.PathJoin(dir, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, false, nil
 	}
@@ -76,7 +76,7 @@ func writeLines(files env.FS, dir, name string, lines []string) error {
 
 // updateLines leaves a file alone that says the same already, though it may not be durable.
 func updateLines(files env.FS, dir, name string, lines []string) error {
-	if old, err := env.ReadFile(files, files.PathJoin(dir, name)); err == nil && bytes.Equal(old, seal(name, lines)) {
+	if old, err := readSmallFile(files, files.PathJoin(dir, name)); err == nil && bytes.Equal(old, seal(name, lines)) {
 		return nil
 	}
 	return writeLines(files, dir, name, lines)

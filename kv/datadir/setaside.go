@@ -108,7 +108,7 @@ func DamagedPath(files env.FS, dir string, number uint64) string {
 
 // DamagedReason says why the data in a damaged directory was set aside.
 func DamagedReason(files env.FS, damaged string) (string, error) {
-	reason, err := env.ReadFile(files, files.PathJoin(damaged, reasonFile))
+	reason, err := readSmallFile(files, files.PathJoin(damaged, reasonFile))
 	return strings.TrimSpace(string(reason)), err
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -21,6 +22,12 @@ const campaignVersion = 2
 
 // maxFindings bounds the different findings that a campaign remembers; all runs are counted.
 const maxFindings = 1000
+
+// The bounds of the file of a campaign leave room for maxFindings plans, and for log lines.
+const (
+	maxCampaignBytes    = 128 << 20
+	maxCampaignElements = 1000 * maxFindings
+)
 
 // Campaign is a long hunt, perhaps one shard of several. It is kept in a file, so that it can be
 // continued after an interruption.
@@ -182,13 +189,13 @@ func (c *Campaign) Resume(path string) (*Campaign, error) {
 // ReadCampaign reads the file of a campaign, or the JSON output of a hunt, even with log lines in
 // between.
 func ReadCampaign(path string) (*Campaign, error) {
-	b, err := os.ReadFile(path)
+	b, err := bounded.ReadFile(path, maxCampaignBytes)
 	if err != nil {
 		return nil, fmt.Errorf("hunt: %w", err)
 	}
 	var c Campaign
-	if err := json.Unmarshal(b, &c); err != nil {
-		if c = (Campaign{}); json.Unmarshal(withoutLog(b), &c) != nil {
+	if err := decodeCampaign(b, &c); err != nil {
+		if c = (Campaign{}); decodeCampaign(withoutLog(b), &c) != nil {
 			return nil, fmt.Errorf("hunt: %s is no campaign: %w", path, err)
 		}
 	}
@@ -199,6 +206,13 @@ func ReadCampaign(path string) (*Campaign, error) {
 		return nil, fmt.Errorf("hunt: %s: %w", path, err)
 	}
 	return &c, nil
+}
+
+func decodeCampaign(b []byte, c *Campaign) error {
+	if err := bounded.CheckJSON(b, maxCampaignElements); err != nil {
+		return err
+	}
+	return json.Unmarshal(b, c)
 }
 
 // withoutLog returns the last indented JSON object among the lines of a log, which begin with

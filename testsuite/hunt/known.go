@@ -2,6 +2,7 @@ package hunt
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 // Known are fingerprints of known violations, each with its source. A run that ends in nothing else
@@ -62,13 +64,15 @@ func (k Known) addVerdict(name string) error {
 	return nil
 }
 
+// maxListBytes bounds a list of fingerprints.
+const maxListBytes = 8 << 20
+
 func (k Known) addList(name string) error {
-	f, err := os.Open(name)
+	text, err := bounded.ReadFile(name, maxListBytes)
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	return k.readList(f, name)
+	return k.readList(bytes.NewReader(text), name)
 }
 
 func (k Known) readList(r io.Reader, name string) error {
@@ -83,7 +87,10 @@ func (k Known) readList(r io.Reader, name string) error {
 		}
 		k[text] = fmt.Sprintf("%s, line %d", name, n)
 	}
-	return lines.Err()
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("%s is not a list of fingerprints: %w", name, err)
+	}
+	return nil
 }
 
 // covers reports whether all violations of a run are known.

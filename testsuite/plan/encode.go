@@ -1,12 +1,14 @@
 package plan
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 )
@@ -20,7 +22,11 @@ func (p *Plan) Encode(w io.Writer) error {
 
 // Decode reads and validates a plan.
 func Decode(r io.Reader) (*Plan, error) {
-	d := json.NewDecoder(r)
+	data, err := bounded.ReadJSON(r, maxFileBytes)
+	if err != nil {
+		return nil, fmt.Errorf("reading a plan: %w", err)
+	}
+	d := json.NewDecoder(bytes.NewReader(data))
 	d.DisallowUnknownFields()
 	p := new(Plan)
 	if err := d.Decode(p); err != nil {
@@ -38,6 +44,8 @@ const (
 	MaxNodes   = 9
 	MaxSpares  = 4
 	MaxClients = 64
+	// maxFileBytes bounds what Decode reads. A typical plan has less than 100 KiB.
+	maxFileBytes = 32 << 20
 	// maxPartitions keeps a run small.
 	maxPartitions = 64
 )

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -163,14 +164,17 @@ func ReadPlan(path string) (p *plan.Plan, hash string, err error) {
 	return p, hash, nil
 }
 
+// maxSummaryBytes bounds run.json and live.json.
+const maxSummaryBytes = 4 << 20
+
 // courseOf is the trace hash of a directory's run, "" for a live run.
 func courseOf(dir string) (hash string, err error) {
 	name, format := filepath.Join(dir, "run.json"), summaryFormat
-	b, err := os.ReadFile(name)
+	b, err := bounded.ReadFile(name, maxSummaryBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		live := filepath.Join(dir, LiveFile)
-		if of, err := os.ReadFile(live); err == nil {
-			name, format, b = live, LiveFormat, of
+		if of, liveErr := bounded.ReadFile(live, maxSummaryBytes); !errors.Is(liveErr, fs.ErrNotExist) {
+			name, format, b, err = live, LiveFormat, of, liveErr
 		}
 	}
 	if b == nil && err != nil {

@@ -113,9 +113,16 @@ type Observer interface {
 
 // Tail is the end of a log, for error messages.
 func Tail(file string) string {
-	data, err := os.ReadFile(file)
+	f, err := os.Open(file)
 	if err != nil {
 		return err.Error()
 	}
-	return string(data[max(len(data)-3000, 0):])
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err.Error()
+	}
+	tail := make([]byte, min(info.Size(), 3000))
+	n, _ := f.ReadAt(tail, info.Size()-int64(len(tail))) // A part is better than nothing.
+	return string(tail[:n])
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -38,14 +41,15 @@ func (a *App) txnCommand() *cobra.Command {
 		if a.format == style.Raw {
 			return exit.Usagef("use -o json", "-o raw prints one value, and a transaction has several")
 		}
+		lines := slices.Values(args)
 		if len(args) == 1 && args[0] == "-" {
-			text, err := readValue(a.Streams.In, "standard input")
+			text, err := bounded.ReadAll(textfile.Decode(a.Streams.In, 4<<10), maxRead)
 			if err != nil {
-				return err
+				return exit.With(exit.Denied, fmt.Errorf("cannot read the transaction from standard input: %w", err), "use `holdfast import` to write many keys")
 			}
-			args = strings.Split(string(text), "\n")
+			lines = strings.SplitSeq(string(text), "\n")
 		}
-		items, err := transaction(args)
+		items, err := transaction(lines)
 		if err != nil {
 			return err
 		}
@@ -106,13 +110,16 @@ func requirement(it *client.Item, args []string) error {
 	return nil
 }
 
+// maxOperations bounds the memory for a script. The limit of the cluster is much lower.
+const maxOperations = 10_000
+
 // transaction reads the operations. Lines may be empty or comments.
-func transaction(lines []string) ([]client.Item, error) {
+func transaction(lines iter.Seq[string]) ([]client.Item, error) {
 	var items []client.Item
-	for _, line := range lines {
+	for line := range lines {
 		words, err := shell.Words(line)
 		if err != nil {
-			return nil, exit.Usagef("quote arguments that contain spaces", "%s: %w", line, err)
+			return nil, exit.Usagef("quote arguments that contain spaces", "%.80s: %w", line, err)
 		}
 		if len(words) == 0 {
 			continue
@@ -121,7 +128,10 @@ func transaction(lines []string) ([]client.Item, error) {
 		if err != nil {
 			return nil, err
 		}
-		items = append(items, it)
+		if items = append(items, it); len(items) > maxOperations {
+			return nil, exit.With(exit.Denied, fmt.Errorf("the transaction has more than %d operations (nothing was written)", maxOperations),
+				"split the transaction, or use `holdfast import` to write many keys")
+		}
 	}
 	if len(items) == 0 {
 		return nil, exit.Usagef("`holdfast txn --help` has examples", "the transaction is empty")
@@ -142,7 +152,7 @@ func operation(name string, args []string) (it client.Item, err error) {
 		return it, err
 	}
 	return it, exit.Usagef("operations are put, get, delete, incr and if; each is one argument: holdfast txn 'put KEY VALUE' 'get KEY'",
-		"unknown operation %q", name)
+		"unknown operation %.40q", name)
 }
 
 func (a *App) printTxn(done *store.Done) error {

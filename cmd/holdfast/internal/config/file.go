@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
 // Known are the names a file may use.
@@ -60,8 +60,11 @@ func (f *file) find(command, name string) (entry, bool) {
 	return e, ok
 }
 
+// maxFileBytes bounds a configuration file.
+const maxFileBytes = 1 << 20
+
 func readFile(path string, known Known) (*file, error) {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, maxFileBytes)
 	if err != nil {
 		return nil, exit.With(exit.Usage, fmt.Errorf("cannot read the configuration file: %w", err),
 			"check the path given with --config or HOLDFAST_CONFIG")

@@ -10,10 +10,14 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-const markerFile = "dev.json"
+const (
+	markerFile     = "dev.json"
+	maxMarkerBytes = 1 << 20
+)
 
 // marker says what a directory of a dev cluster holds.
 type marker struct {
@@ -76,7 +80,7 @@ func divided(partitions int) string {
 func readMarker(dir string) (marker, error) {
 	var m marker
 	path := filepath.Join(dir, markerFile)
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path, maxMarkerBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return m, nil
 	}

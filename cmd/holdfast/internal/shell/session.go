@@ -60,7 +60,9 @@ func (s *Session) script(ctx context.Context) error {
 			return s.end()
 		case line, ok := <-lines:
 			if !ok {
-				if err := <-failed; err != nil {
+				if err := <-failed; errors.Is(err, bufio.ErrTooLong) {
+					return fmt.Errorf("cannot read the commands: a line is longer than %d MiB", maxLine>>20)
+				} else if err != nil {
 					return fmt.Errorf("cannot read the commands: %w", err)
 				}
 				return s.end()
@@ -174,6 +176,7 @@ func (s *Session) find(name string) *Command {
 }
 
 func (s *Session) unknown(name string) error {
+	name = name[:min(len(name), 100)] // A wrong file may be one huge word.
 	var names []string
 	for _, c := range s.commands {
 		names = append(append(names, c.Name), c.Aliases...)

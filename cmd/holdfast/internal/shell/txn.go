@@ -16,6 +16,26 @@ type txn struct {
 	core.Tx
 	// failed: a command failed.
 	failed bool
+	// writes and bytes measure what has been queued.
+	writes, bytes int
+}
+
+// The bounds of the memory for a transaction. The limits of the cluster are much lower.
+const (
+	maxQueuedWrites = 10_000
+	maxQueuedBytes  = 64 << 20
+)
+
+// reserve accounts for a write, unless the transaction is too large for it.
+func (t *txn) reserve(args []string) error {
+	t.writes++
+	for _, arg := range args {
+		t.bytes += len(arg)
+	}
+	if t.writes > maxQueuedWrites || t.bytes > maxQueuedBytes {
+		return exit.With(exit.Denied, errors.New("the transaction is too large"), "ROLLBACK ends it; split it, or use `holdfast import` to write many keys")
+	}
+	return nil
 }
 
 func begin(_ context.Context, s *Session, _ []string) error {
@@ -42,11 +62,17 @@ func (s *Session) queued(key string) error {
 }
 
 func txnPut(_ context.Context, s *Session, args []string) error {
+	if err := s.txn.reserve(args); err != nil {
+		return err
+	}
 	s.txn.Put([]byte(args[0]), []byte(args[1]), 0)
 	return s.queued(args[0])
 }
 
 func txnRemove(_ context.Context, s *Session, args []string) error {
+	if err := s.txn.reserve(args); err != nil {
+		return err
+	}
 	s.txn.Erase([]byte(args[0]))
 	return s.queued(args[0])
 }
@@ -54,6 +80,9 @@ func txnRemove(_ context.Context, s *Session, args []string) error {
 func txnIncrement(_ context.Context, s *Session, args []string) error {
 	delta, err := store.Delta(args[1:])
 	if err != nil {
+		return err
+	}
+	if err := s.txn.reserve(args); err != nil {
 		return err
 	}
 	s.txn.Increment([]byte(args[0]), delta)

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// maxWords bounds the words of a line, each of which takes more memory than its text.
+const maxWords = 100_000
+
 // Words splits a line into words at white space. Words may be quoted: single quotes take everything
 // literally, double quotes allow Go's escapes (\n, \", \\, \xff, \u00fc). Elsewhere only white
 // space, and a quote at the beginning of a word, are special, so that most URLs and JSON need no
@@ -23,7 +26,9 @@ func Words(line string) ([]string, error) {
 		if after != "" && !strings.ContainsRune(" \t\r\n", rune(after[0])) {
 			return nil, fmt.Errorf("expected a space after the quoted argument %.40s", rest[:len(rest)-len(after)])
 		}
-		words, rest = append(words, word), after
+		if words, rest = append(words, word), after; len(words) > maxWords {
+			return nil, fmt.Errorf("the line has more than %d arguments", maxWords)
+		}
 	}
 	return words, nil
 }
