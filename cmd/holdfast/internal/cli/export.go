@@ -10,8 +10,10 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
 func (a *App) exportCommand() *cobra.Command {
@@ -19,8 +21,9 @@ func (a *App) exportCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export",
 		Short: "Write all keys as lines of JSON",
-		Long: "Write all keys, in order and as they are at one moment, as lines of JSON with key, value and version. What is not\n" +
-			"UTF-8 is written as {\"base64\":\"...\"}. `holdfast import` reads them.",
+		Long: "Write a consistent snapshot of all keys, in order, as lines of JSON with key, value and version. A key that expires\n" +
+			"also has ttl_ms, and leased if it belongs to a lease. Data that is not UTF-8 is written as {\"base64\":\"...\"}. The keys\n" +
+			"of lock holders and waiters are left out. `holdfast import` reads the output.",
 		Example: "  holdfast export > all.jsonl\n" +
 			"  holdfast export --prefix user | jq -r .key",
 		Args: exit.Args(0, 0),
@@ -41,7 +44,7 @@ func (a *App) exportCommand() *cobra.Command {
 
 func (a *App) export(ctx context.Context, s store.Store, prefix string) error {
 	out := bufio.NewWriterSize(a.Streams.Out, 64<<10)
-	keys := 0
+	keys, locks, ttlUnknown := 0, 0, false
 	progress := a.counted("exported")
 	defer progress.End()
 	for p, err := range s.Sorted(ctx, []byte(prefix), false) {
@@ -52,7 +55,12 @@ func (a *App) export(ctx context.Context, s store.Store, prefix string) error {
 			}
 			return store.Explain(err, what)
 		}
-		line, err := style.Marshal(p.JSON())
+		if core.IsLockKey(p.Key) {
+			locks++
+			continue
+		}
+		ttlUnknown = ttlUnknown || p.TTLUnknown
+		line, err := style.Marshal(pairfile.Exported{Key: p.Key, Value: p.Value, Version: p.Version, TTLMS: p.TTL.Milliseconds(), Leased: p.Leased})
 		if err == nil {
 			_, err = out.Write(append(line, '\n'))
 		}
@@ -63,6 +71,11 @@ func (a *App) export(ctx context.Context, s store.Store, prefix string) error {
 		if !a.Streams.OutTerminal {
 			progress.show(keys)
 		}
+	}
+	progress.End()
+	reportLockKeys(a.Streams, locks)
+	if ttlUnknown {
+		a.Streams.Talk("warning: some nodes are too old to report TTLs, so keys that expire may be exported as permanent; update all nodes and export again")
 	}
 	return out.Flush()
 }

@@ -1,139 +1,165 @@
 package pairfile
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
-	"encoding/csv"
-	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
+	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 )
 
-// readCSV reads lines with a key and a value.
-func readCSV(in *bufio.Reader, lines *lineReader, o Options, yield func(Pair, error) bool) {
-	if o.Escapes == EscapesRedis {
-		readQuoted(in, lines, o, yield)
-		return
+// csvFile turns the records of a CSV file into pairs.
+type csvFile struct {
+	options Options
+	layout  *Layout
+	syntax  syntax
+	columns columns
+	header  bool
+	// checkRepeats reports whether a later row that looks like a header is suspicious.
+	checkRepeats bool
+}
+
+// readCSV reads a CSV file, which begins with head.
+func readCSV(in io.Reader, head []byte, o Options, layout *Layout, emit func(Pair) error) error {
+	layout.Format = FormatCSV
+	before, err := readPreamble(head, o.SkipLines)
+	if err != nil {
+		return err
 	}
-	watched := &quotes{r: in}
-	r := csv.NewReader(watched)
-	r.Comma, r.FieldsPerRecord, r.ReuseRecord = cmp.Or(o.Separator, ','), -1, true
+	f := &csvFile{options: o, layout: layout, checkRepeats: o.Header == Infer && o.Escapes != EscapesRedis}
+	if err := f.infer(before, sample{text: head[before.bytes:], line: before.lines + 1, truncated: len(head) == sampleBytes}); err != nil {
+		return err
+	}
+	if _, err := io.CopyN(io.Discard, in, int64(before.bytes)); err != nil {
+		return err
+	}
+	records := newScanner(in, f.syntax)
+	records.line += before.lines
 	for first := true; ; first = false {
-		record, err := r.Read()
+		r, err := records.next()
 		if err == io.EOF {
-			return
+			return nil
 		}
 		if err != nil {
-			yield(Pair{}, csvError(err, lines))
-			return
+			return err
 		}
-		line, _ := r.FieldPos(0)
-		lines.reset()
-		lines.breaks = lines.breaks[:0] // the reader counts them itself
-		if len(record) != 2 {
-			yield(Pair{}, columnError(line, len(record)))
-			return
+		if first && f.header {
+			for _, name := range r.fields[:r.width()] {
+				layout.Header = append(layout.Header, string(name.text))
+			}
+			continue
 		}
-		if first && record[0] == "key" && record[1] == "value" {
-			continue // the names of the columns
+		p, err := f.pair(r)
+		if err == nil {
+			err = emit(p)
 		}
-		if o.Escapes == EscapesUnknown && watched.escaped && strings.Contains(record[0]+record[1], `\`) {
-			yield(Pair{}, fmt.Errorf(`line %d: a backslash between quotes may be an escape or stand for itself: say --escapes redis if redis-cli wrote the file, else --escapes none`, line))
-			return
-		}
-		if !yield(Pair{Key: []byte(record[0]), Value: []byte(record[1]), Line: line}, nil) {
-			return
+		if err != nil {
+			return err
 		}
 	}
 }
 
-func columnError(line, columns int) error {
-	return fmt.Errorf("line %d: it has %s instead of 2, key and value; --separator sets what is between them",
-		line, style.Plural(columns, "column", "columns"))
-}
-
-func csvError(err error, lines *lineReader) error {
-	if parse, is := errors.AsType[*csv.ParseError](err); is {
-		return fmt.Errorf("line %d: %w; if redis-cli wrote the file, say --escapes redis", parse.StartLine, parse.Err)
+// infer determines everything that the options leave open.
+func (f *csvFile) infer(before preamble, s sample) (err error) {
+	o := &f.options
+	if before.powerShell && o.Header == Infer {
+		o.Header = Yes
 	}
-	if errors.Is(err, errLarge) {
-		return fmt.Errorf("before line %d: %w", lines.at(lines.read)+1, err)
+	if before.powerShell || before.separator != 0 {
+		o.Escapes = cmp.Or(o.Escapes, EscapesNone) // redis-cli writes neither line
 	}
-	return err
-}
-
-// quotes tells whether a text has had a quote and a backslash.
-type quotes struct {
-	r              io.Reader
-	quote, escaped bool
-}
-
-// Read implements io.Reader.
-func (q *quotes) Read(p []byte) (int, error) {
-	n, err := q.r.Read(p)
-	text := string(p[:n])
-	q.quote = q.quote || strings.Contains(text, `"`)
-	q.escaped = q.escaped || q.quote && strings.Contains(text, `\`)
-	return n, err
-}
-
-// readQuoted reads lines of two fields that redis-cli has quoted.
-func readQuoted(in *bufio.Reader, lines *lineReader, o Options, yield func(Pair, error) bool) {
-	separator := string(cmp.Or(o.Separator, ','))
-	for line := 1; ; line++ {
-		text, err := in.ReadString('\n')
-		if err != nil && err != io.EOF {
-			yield(Pair{}, fmt.Errorf("line %d: %w", line, err))
-			return
-		}
-		lines.reset()
-		lines.breaks = lines.breaks[:0] // they are counted here
-		if text = strings.TrimRight(text, "\r\n"); text != "" {
-			fields, wrong := unquote(text, separator)
-			if wrong == nil && len(fields) != 2 {
-				wrong = columnError(line, len(fields))
-			} else if wrong != nil {
-				wrong = fmt.Errorf("line %d: %w", line, wrong)
-			}
-			if wrong != nil {
-				yield(Pair{}, wrong)
-				return
-			}
-			if !yield(Pair{Key: []byte(fields[0]), Value: []byte(fields[1]), Line: line}, nil) {
-				return
-			}
-		}
-		if err == io.EOF {
-			return
+	f.syntax = syntax{separator: cmp.Or(o.Separator, before.separator), redis: o.Escapes == EscapesRedis, trim: o.TrimSpaces == Yes}
+	if f.syntax.separator == 0 {
+		if f.syntax.separator, err = inferSeparator(s, *o); err != nil {
+			return err
 		}
 	}
-}
-
-// unquote splits a line into its fields.
-func unquote(text, separator string) (fields []string, err error) {
-	for more := true; more; {
-		var field string
-		if strings.HasPrefix(text, `"`) {
-			quoted, err := strconv.QuotedPrefix(text)
-			if err != nil {
-				return nil, errors.New("a field is not quoted as redis-cli does it")
-			}
-			if field, err = strconv.Unquote(quoted); err != nil {
-				return nil, err
-			}
-			text = text[len(quoted):]
-			if text != "" && !strings.HasPrefix(text, separator) {
-				return nil, errors.New("there is something behind a quoted field")
-			}
-			_, text, more = strings.Cut(text, separator)
+	rows, _ := s.rows(f.syntax)
+	if f.header, f.columns, err = inferHeader(rows, *o, f.layout); err != nil {
+		return err
+	}
+	if o.TrimSpaces == Infer && allIndented(rows) {
+		// Only a padded header shows that the spaces are layout rather than data.
+		if f.syntax.trim = f.header; f.syntax.trim {
+			f.layout.note("the header and the rows have a space after the separator, so spaces around fields are removed; --trim-spaces=false keeps them")
 		} else {
-			field, text, more = strings.Cut(text, separator)
+			f.layout.note("the values begin with a space, which is kept; --trim-spaces removes it")
 		}
-		fields = append(fields, field)
 	}
-	return fields, nil
+	f.layout.Separator = string(f.syntax.separator)
+	f.layout.KeyColumn, f.layout.ValueColumn = f.columns.key+1, f.columns.value+1
+	return nil
+}
+
+func (f *csvFile) pair(r record) (p Pair, err error) {
+	if err := f.checkColumns(r); err != nil {
+		return p, err
+	}
+	key, value := r.fields[f.columns.key], r.fields[f.columns.value]
+	ambiguous := func(problem, fix string) error { return &AmbiguityError{Line: r.line, Problem: problem, Fix: fix} }
+	switch {
+	case hasBareQuote(key):
+		return p, ambiguous("the key contains a quote, but is not in quotes", `check --separator, or put the key in quotes and write the quote as ""`)
+	case key.quoted && !value.quoted && f.options.Escapes != EscapesNone && (string(value.text) == "NULL" || string(value.text) == "NIL"):
+		return p, ambiguous(string(value.text)+" without quotes may stand for a missing value", "remove the line, or use --escapes none to import the word")
+	case f.checkRepeats && isHeader(r) && f.header:
+		return p, ambiguous("the header is repeated, as if two files had been joined", "remove the line, or use --header to import it as a key")
+	case f.checkRepeats && isHeader(r):
+		f.layout.note("line %d looks like a header, but is read as a key and its value; --skip-lines ignores the lines above a header", r.line)
+	case bytes.HasPrefix(key.text, []byte("\ufeff")) && f.layout.Encoding != textfile.Binary:
+		return p, ambiguous("the key begins with a byte-order mark, as if two files had been joined", "import the files one by one, or use --encoding binary to keep the mark")
+	}
+	p.Line = r.line
+	if p.Key, err = f.content(r.line, key); err == nil {
+		p.Value, err = f.content(r.line, value)
+	}
+	return p, err
+}
+
+// checkColumns rejects a row that lacks the key or the value, or whose other columns would be lost.
+func (f *csvFile) checkColumns(r record) error {
+	c, separator := f.columns, flagValue(f.syntax.separator)
+	if needed := max(c.key, c.value) + 1; len(r.fields) < needed {
+		return &AmbiguityError{
+			Line: r.line, Problem: fmt.Sprintf("it has %s instead of %d, with the separator %s", style.Plural(len(r.fields), "column", "columns"), needed, separator),
+			Fix: "put values with line breaks in quotes, set another --separator, or skip a title with --skip-lines",
+		}
+	}
+	for i := range r.fields {
+		if c.exclusive && i != c.key && i != c.value && len(r.fields[i].text) > 0 {
+			return &AmbiguityError{
+				Line: r.line, Problem: fmt.Sprintf("it has %d columns instead of 2, with the separator %s", max(r.width(), 3), separator),
+				Fix: "put values that contain the separator in quotes, set another --separator, or select the key and the value with --columns, such as --columns 1,2",
+			}
+		}
+	}
+	return nil
+}
+
+// content returns the bytes that a field stands for.
+func (f *csvFile) content(line int, x field) ([]byte, error) {
+	if e := f.layout.Encoding; e != textfile.Binary && !utf8.Valid(x.text) {
+		return nil, &AmbiguityError{
+			Line: line, Problem: fmt.Sprintf("%s is not valid %s", excerpt(x.text), e),
+			Fix: "name the file's encoding, such as --encoding windows-1252 for Excel in Western Europe and the Americas, " +
+				"or use --encoding binary to import the bytes as they are",
+		}
+	}
+	if !x.quoted || f.options.Escapes == EscapesNone || bytes.IndexByte(x.text, '\\') < 0 {
+		return x.text, nil
+	}
+	if f.options.Escapes != EscapesRedis {
+		return nil, &AmbiguityError{
+			Line: line, Problem: "a backslash between quotes may be an escape or stand for itself",
+			Fix: "use --escapes redis if redis-cli wrote the file, and otherwise --escapes none",
+		}
+	}
+	text, err := unescape(x.text)
+	if err != nil {
+		return nil, &AmbiguityError{Line: line, Problem: err.Error(), Fix: "if redis-cli did not write the file, use --escapes none"}
+	}
+	return text, nil
 }

@@ -6,36 +6,34 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
-
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
+
+// maxFields bounds the fields of one JSON object.
+const maxFields = 1000
+
+// object is a JSON object whose values are not yet decoded.
+type object map[string]json.RawMessage
 
 // jsonFile reads pairs from JSON.
 type jsonFile struct {
-	dec   *json.Decoder
-	lines *lineReader
-	yield func(Pair, error) bool
-	pairs int
-	// count is the number of keys that etcd found, of which it may have printed a part.
-	count int
+	dec    *json.Decoder
+	lines  *lineReader
+	layout *Layout
+	emit   func(Pair) error
+	pairs  int
+	etcd   etcdDump
 }
 
-var errStopped = errors.New("stopped")
-
-func readJSON(in io.Reader, lines *lineReader, yield func(Pair, error) bool) {
-	f := &jsonFile{dec: json.NewDecoder(in), lines: lines, yield: yield}
+func readJSON(in io.Reader, layout *Layout, emit func(Pair) error) error {
+	layout.Format = FormatJSON
+	lines := &lineReader{r: in, left: maxPair}
+	f := &jsonFile{dec: json.NewDecoder(lines), lines: lines, layout: layout, emit: emit}
 	for {
-		err := f.value()
-		switch {
-		case err == io.EOF && f.count > f.pairs:
-			err = fmt.Errorf("the file has only %d of the %d keys that etcdctl found: run it without --limit", f.pairs, f.count)
-		case err == io.EOF || errors.Is(err, errStopped):
-			return
-		}
-		if err != nil {
-			yield(Pair{}, err)
-			return
+		switch err := f.value(); {
+		case err == io.EOF:
+			return f.etcd.finish(f.pairs, layout)
+		case err != nil:
+			return err
 		}
 	}
 }
@@ -47,7 +45,7 @@ func (f *jsonFile) wrong(err error) error {
 		offset = max(offset, syntax.Offset-1)
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		offset, err = f.lines.read, errors.New("the file ends in the middle")
+		offset, err = f.lines.end(), errors.New("the file ends in the middle")
 	}
 	return fmt.Errorf("line %d: %w", f.lines.at(offset), err)
 }
@@ -63,26 +61,29 @@ func (f *jsonFile) value() error {
 	}
 	switch start {
 	case json.Delim('['):
-		return f.list()
+		return f.list(false)
 	case json.Delim('{'):
-		return f.object()
+		return f.topObject()
 	}
-	return f.wrong(fmt.Errorf("%v is no pair: write {\"key\":\"...\",\"value\":\"...\"}", start))
+	return f.wrong(errNoPair)
 }
 
-// list reads the pairs of a list that has begun.
-func (f *jsonFile) list() error {
+// list reads the pairs of a list that has begun. etcd is set for etcd's list "kvs".
+func (f *jsonFile) list(etcd bool) error {
 	for f.dec.More() {
-		var raw json.RawMessage
-		if err := f.dec.Decode(&raw); err != nil {
+		start, err := f.dec.Token()
+		if err != nil {
 			return f.wrong(err)
 		}
-		fields := map[string]json.RawMessage{}
-		begin := f.dec.InputOffset() - int64(len(raw))
-		if err := json.Unmarshal(raw, &fields); err != nil {
-			return fmt.Errorf("line %d: not a pair", f.lines.at(begin))
+		if start != json.Delim('{') {
+			return f.wrong(errNoPair)
 		}
-		if err := f.pair(begin, fields); err != nil {
+		line := f.lines.at(f.dec.InputOffset() - 1)
+		fields, _, err := f.object(false)
+		if err == nil {
+			err = f.pair(line, fields, etcd)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -92,78 +93,124 @@ func (f *jsonFile) list() error {
 	return nil
 }
 
-// object reads an object that has begun: a pair, or what contains pairs.
-func (f *jsonFile) object() error {
-	begin := f.dec.InputOffset() - 1
-	fields := map[string]json.RawMessage{}
-	listed := false
+// object reads an object that has begun. At the top level, it also reads the pairs of a list in
+// the object, and reports whether there was such a list.
+func (f *jsonFile) object(top bool) (fields object, listed bool, err error) {
+	fields = object{}
 	for f.dec.More() {
-		name, err := f.dec.Token()
+		token, err := f.dec.Token()
 		if err != nil {
-			return f.wrong(err)
+			return nil, false, f.wrong(err)
 		}
-		if name == "kvs" || name == "pairs" {
+		name, _ := token.(string) // The names in an object are strings.
+		switch {
+		case top && (name == "kvs" || name == "pairs"):
 			if start, err := f.dec.Token(); err != nil || start != json.Delim('[') {
-				return f.wrong(fmt.Errorf("%s is no list", name))
+				return nil, false, f.wrong(fmt.Errorf("%s is not a list", name))
 			}
-			if err := f.list(); err != nil {
-				return err
+			if err := f.list(name == "kvs"); err != nil {
+				return nil, false, err
 			}
 			listed = true
 			continue
+		case fields[name] != nil:
+			return nil, false, f.wrong(fmt.Errorf("the object has the field %s twice", excerpt([]byte(name))))
+		case len(fields) == maxFields:
+			return nil, false, f.wrong(errNoPair)
 		}
 		var raw json.RawMessage
 		if err := f.dec.Decode(&raw); err != nil {
-			return f.wrong(err)
+			return nil, false, f.wrong(err)
 		}
-		fields[name.(string)] = raw // the names in an object are strings
+		fields[name] = raw
 	}
 	if _, err := f.dec.Token(); err != nil {
-		return f.wrong(err)
+		return nil, false, f.wrong(err)
 	}
-	if _, keyed := fields["key"]; !keyed && (listed || fields["header"] != nil) {
-		if fields["next"] != nil {
-			return errors.New("the file has only a part of the keys: use `holdfast export`, or `holdfast scan --limit 0 -o json`")
-		}
-		_ = json.Unmarshal(fields["count"], &f.count) // without a count nothing is compared
-		return nil
-	}
-	return f.pair(begin, fields)
+	return fields, listed, nil
 }
 
-// pair passes a pair on. One with a revision is etcd's, whose keys and values are base64.
-func (f *jsonFile) pair(begin int64, fields map[string]json.RawMessage) error {
-	p := Pair{Line: f.lines.at(begin)}
-	f.lines.reset()
-	wrong := func(format string, args ...any) error {
-		return fmt.Errorf("line %d: "+format, append([]any{p.Line}, args...)...)
+// topObject reads an object that has begun: a pair, a container of pairs, or a lease of etcd.
+func (f *jsonFile) topObject() error {
+	line := f.lines.at(f.dec.InputOffset() - 1)
+	before := f.pairs
+	fields, listed, err := f.object(true)
+	switch {
+	case err != nil:
+		return err
+	case fields["key"] != nil:
+	case fields["granted-ttl"] != nil:
+		return atLine(line, f.etcd.addLease(fields))
+	case fields["next"] != nil && listed:
+		return errors.New("the file has only a part of the keys: use `holdfast export`, or `holdfast scan --limit 0 -o json`")
+	case listed || fields["header"] != nil:
+		f.etcd.addResponse(fields, before)
+		return nil
 	}
-	key, value := fields["key"], fields["value"]
-	if !utf8.Valid(key) || !utf8.Valid(value) {
-		return wrong("not UTF-8: write binary data as {\"base64\":\"...\"}")
-	}
-	if fields["mod_revision"] != nil {
-		if value == nil {
-			value = json.RawMessage(`""`) // etcd leaves out what is empty
-		}
-		p.Expires = fields["lease"] != nil && !bytes.Equal(fields["lease"], []byte("0"))
-		if json.Unmarshal(key, &p.Key) != nil || json.Unmarshal(value, &p.Value) != nil {
-			return wrong("key and value of etcd must be base64")
-		}
+	return f.pair(line, fields, false)
+}
+
+// pair decodes a pair and passes it on.
+func (f *jsonFile) pair(line int, fields object, etcd bool) error {
+	f.lines.left = maxPair
+	var p Pair
+	var err error
+	if etcd || fields["mod_revision"] != nil {
+		f.layout.Format = FormatEtcd
+		p, err = f.etcd.pair(fields)
 	} else {
-		if key == nil || value == nil {
-			return wrong("no pair: write {\"key\":\"...\",\"value\":\"...\"}")
-		}
-		if err := (*style.Blob)(&p.Key).UnmarshalJSON(key); err != nil {
-			return wrong("key: %w", err)
-		}
-		if err := (*style.Blob)(&p.Value).UnmarshalJSON(value); err != nil {
-			return wrong("value: %w", err)
-		}
+		p, err = exportedPair(fields, f.layout)
 	}
+	if err != nil {
+		return atLine(line, err)
+	}
+	p.Line = line
 	f.pairs++
-	if !f.yield(p, nil) {
-		return errStopped
+	return f.emit(p)
+}
+
+func atLine(line int, err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("line %d: %w", line, err)
+}
+
+// lineReader maps offsets to line numbers, and bounds the bytes that are read for one pair.
+type lineReader struct {
+	r io.Reader
+	// left is the number of bytes that may still be read for the current pair.
+	left int
+	// breaks is the number of line breaks before offset, and ahead is the text read after offset.
+	breaks int
+	offset int64
+	ahead  bytes.Buffer
+}
+
+// Read implements io.Reader. It fills p if it can, because json.Decoder scans pending white space
+// again after each read, which takes quadratic time if reads are short.
+func (l *lineReader) Read(p []byte) (n int, err error) {
+	if l.left <= 0 {
+		return 0, errLarge
+	}
+	p = p[:min(len(p), l.left)]
+	for n < len(p) && err == nil {
+		var more int
+		more, err = l.r.Read(p[n:])
+		n += more
+	}
+	l.ahead.Write(p[:n])
+	l.left -= n
+	return n, err
+}
+
+// end returns the number of bytes read.
+func (l *lineReader) end() int64 { return l.offset + int64(l.ahead.Len()) }
+
+// at returns the line of an offset. Offsets must not decrease from call to call.
+func (l *lineReader) at(offset int64) int {
+	passed := l.ahead.Next(int(max(offset-l.offset, 0)))
+	l.breaks += bytes.Count(passed, []byte("\n"))
+	l.offset += int64(len(passed))
+	return l.breaks + 1
 }

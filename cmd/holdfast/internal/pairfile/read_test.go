@@ -16,13 +16,16 @@ import (
 
 // read returns the pairs in a text as "line key=value", and the error after them.
 func read(text string, o Options) (pairs []string, err error) {
-	for p, err := range Read(strings.NewReader(text), o) {
+	for p, err := range NewReader(strings.NewReader(text), o).Pairs() {
 		if err != nil {
 			return pairs, err
 		}
 		line := fmt.Sprintf("%d %s=%s", p.Line, p.Key, p.Value)
-		if p.Expires {
-			line += " expires"
+		if p.Lease != NoLease {
+			line += " leased"
+		}
+		if p.TTL != 0 {
+			line += " for " + p.TTL.String()
 		}
 		pairs = append(pairs, line)
 	}
@@ -42,7 +45,11 @@ func TestFormsAreRead(t *testing.T) {
 		{"{\n  \"pairs\": [\n    {\"key\":\"a\",\"value\":\"1\",\"version\":7},\n    {\"key\":\"b\",\"value\":\"2\",\"version\":8}\n  ]\n}\n", Options{}, []string{"3 a=1", "4 b=2"}},
 		{`[{"key":"a","value":"1"}]`, Options{}, []string{"1 a=1"}},
 		{`{"header":{"cluster_id":1,"revision":5},"kvs":[{"key":"Zm9v","create_revision":2,"mod_revision":2,"version":1,"value":"YmFy"},` +
-			`{"key":"Zg==","create_revision":3,"mod_revision":3,"version":1,"lease":77}],"count":2}` + "\n", Options{}, []string{"1 foo=bar", "1 f= expires"}},
+			`{"key":"Zg==","create_revision":3,"mod_revision":3,"version":1,"lease":77}],"count":2}` + "\n", Options{}, []string{"1 foo=bar", "1 f= leased"}},
+		{`{"cluster_id":1,"id":7587863094121533705,"ttl":42,"granted-ttl":60,"keys":null}` + "\n" + `{"id":5,"ttl":-1,"granted-ttl":0}` + "\n" +
+			`{"kvs":[{"key":"YQ==","lease":"7587863094121533705"},{"key":"Yg==","lease":5},{"key":"Yw==","lease":"0"}]}`, Options{}, []string{"3 a= leased for 42s", "3 b= leased", "3 c="}},
+		{`{"key":"a","value":"1","version":7,"ttl_ms":1500}{"key":"b","value":"2","ttl_ms":1,"leased":true}`, Options{}, []string{"1 a=1 for 1.5s", "1 b=2 leased for 1ms"}},
+		{strings.Repeat("\n", 5000) + `{"key":"a","value":"1"}`, Options{}, []string{"5001 a=1"}},
 		{`{"key":"Zm9v","create_revision":2,"mod_revision":2,"version":1,"value":"YmFy"}`, Options{}, []string{"1 foo=bar"}},
 		{`{"header":{"cluster_id":1,"revision":1}}`, Options{}, nil},
 		{"a,1\r\nb,\"x,\"\"y\"\"\nz\"\r\nc,3\r\n", Options{}, []string{"1 a=1", "2 b=x,\"y\"\nz", "4 c=3"}},
@@ -74,6 +81,15 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{`{"key":"a","value":{"base64":"?"}}`, "line 1: value: binary data"},
 		{`{"kvs":[{"key":"YQ==","mod_revision":2,"value":"YQ=="}],"more":true,"count":9}`, "only 1 of the 9 keys"},
 		{`{"pairs":[{"key":"a","value":"1"}],"next":"abc"}`, "only a part of the keys"},
+		{`{"kvs":[{"key":"YQ=="}],"count":3}{"kvs":[{"key":"Yg=="},{"key":"Yw=="}],"count":2}{"kvs":[],"count":1}`, "only 3 of the 4 keys"},
+		{`{"key":"a","value":"1","value":"2"}`, `line 1: the object has the field "value" twice`},
+		{`{"key":"a","value":"1","ttl_ms":-1}`, "line 1: ttl_ms must be"},
+		{`{"key":"a","value":"1","ttl_ms":9223372036854775807}`, "line 1: ttl_ms must be"},
+		{`[{"key":"a","flags":0,"value":"MQ=="}]`, "export of Consul"},
+		{`["a","1"]`, "line 1: no pair"},
+		{`[1,2]`, "line 1: no pair"},
+		{`{'key': 'a', 'value': '1'}`, "line 1: invalid character"},
+		{"PK\x03\x04\x00", "save the sheet as CSV"},
 		{"a,1\nb\n", "line 2: it has 1 column instead of 2"},
 		{"\"a\",\"1\"\n\"b\\n\",2", "line 2: a backslash between quotes"},
 		{"\"a\\\"\",1", "line 1: extraneous or missing"},
@@ -85,7 +101,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		require.ErrorContains(t, err, c.want, "%.60s", c.text)
 	}
 	_, err = read("\"a\"x,1", Options{Escapes: EscapesRedis})
-	require.ErrorContains(t, err, "line 1: there is something behind")
+	require.ErrorContains(t, err, "line 1: extraneous or missing")
 }
 
 // Files from Windows and packed ones are read.
@@ -135,7 +151,7 @@ func TestMemoryIsBounded(t *testing.T) {
 		{"", "a," + value + "\n"},
 	} {
 		n := 0
-		for _, err := range Read(io.MultiReader(strings.NewReader(c.begin), &lines{line: c.line, left: 20_000}), Options{}) {
+		for _, err := range NewReader(io.MultiReader(strings.NewReader(c.begin), &lines{line: c.line, left: 20_000}), Options{}).Pairs() {
 			if err != nil { // the list has no end
 				require.NotEmpty(t, c.begin, err)
 				break
@@ -151,15 +167,38 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 }
 
+// PAIRS-3: endless input without pairs ends in an error.
+func TestEndlessInputIsRejected(t *testing.T) {
+	for _, c := range []struct{ begin, repeated, want string }{
+		{"", "\x00", "not text"},
+		{"", "\n", "only white space"},
+		{"a,1\n", ",", "line 2: it has more than 16384 columns"},
+		{"a,1\n", strings.Repeat(" ", 1000) + "\n", "line 2: more than 32 MiB of empty rows"},
+		{`{"key":"a","value":"1"}`, "\n", "more than 16 MiB"},
+		{`{"key":`, "[", "exceeded max depth"},
+	} {
+		endless := &lines{line: strings.Repeat(c.repeated, 1000), left: -1}
+		var err error
+		for _, err = range NewReader(io.MultiReader(strings.NewReader(c.begin), endless), Options{}).Pairs() {
+		}
+		require.ErrorContains(t, err, c.want)
+	}
+}
+
 // No input makes it panic, and pairs have lines.
 func FuzzRead(f *testing.F) {
 	f.Add(`{"key":"a","value":"1"}`+"\n", "", int32(','))
 	f.Add(`{"kvs":[{"key":"YQ==","mod_revision":2}]}`, "", int32(0))
 	f.Add("a,1\n\"b\",2", "none", int32(';'))
 	f.Add(`"a\n","1"`, "redis", int32(','))
+	f.Add("#TYPE T\r\nsep=;\r\n\"Name\";Key; Value;\r\na;a; \"1\r\n\";\r;;\r", "", int32(0))
+	f.Add("\xff\xfea\x00\t\x00\x00\xd8", "", int32(0))
 	f.Fuzz(func(t *testing.T, text, escapes string, separator int32) {
-		for p, err := range Read(strings.NewReader(text), Options{Escapes: Escapes(escapes), Separator: separator}) {
-			require.True(t, err != nil || p.Line > 0)
+		for _, o := range []Options{{}, {KeyColumn: "key", ValueColumn: "3", TrimSpaces: Yes, SkipLines: 1, Encoding: "shift_jis"}} {
+			o.Escapes, o.Separator = Escapes(escapes), separator
+			for p, err := range NewReader(strings.NewReader(text), o).Pairs() {
+				require.True(t, err != nil || p.Line > 0)
+			}
 		}
 	})
 }

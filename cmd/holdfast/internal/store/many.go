@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -36,6 +37,11 @@ type Pair struct {
 	Key, Value []byte
 	// Version of the value, where it was read.
 	Version uint64
+	// TTL is the time until the key expires, or 0. PutMany applies it, and Sorted reports it.
+	TTL time.Duration
+	// Leased and TTLUnknown are set by Sorted: the key belongs to a lease, or a node is too old to
+	// report TTLs.
+	Leased, TTLUnknown bool
 }
 
 // ReadOne is how the read of one of many keys ended.
@@ -73,7 +79,7 @@ func (r *remote) GetMany(ctx context.Context, keys [][]byte, mode Mode) ([]ReadO
 func (r *remote) PutMany(ctx context.Context, pairs []Pair) ([]WrittenOne, error) {
 	puts := make([]client.Item, len(pairs))
 	for i, p := range pairs {
-		puts[i] = client.Item{Kind: client.KindPut, Key: p.Key, Value: p.Value}
+		puts[i] = client.Item{Kind: client.KindPut, Key: p.Key, Value: p.Value, TTL: p.TTL}
 	}
 	items, err := r.client.MultiPut(ctx, puts)
 	out := make([]WrittenOne, len(items))
@@ -111,11 +117,16 @@ func (r *remote) Sorted(ctx context.Context, prefix []byte, backward bool) iter.
 					err = &Error{Ending: NotApplied, Err: errors.Unwrap(err)} // it only reads
 				}
 			}
-			if !yield(Pair{Key: p.Key, Value: p.Value, Version: p.Version}, err) {
+			if !yield(Pair{Key: p.Key, Value: p.Value, Version: p.Version, TTL: p.TTL, Leased: p.Leased, TTLUnknown: !s.HasTTLs()}, err) {
 				return
 			}
 		}
 	}
+}
+
+// RaiseVersions implements Store.
+func (r *remote) RaiseVersions(ctx context.Context, newest uint64) error {
+	return r.ended(r.client.RaiseVersions(ctx, newest))
 }
 
 func placeOf(it *client.ItemResult) Place {

@@ -37,6 +37,9 @@ type Store interface {
 	// Sorted returns all pairs whose keys begin with prefix in the order of their keys, descending if
 	// backward is set, as they are at one moment. It ends after an error.
 	Sorted(ctx context.Context, prefix []byte, backward bool) iter.Seq2[Pair, error]
+	// RaiseVersions makes the versions of all later writes exceed newest, and all versions that
+	// earlier clusters have assigned.
+	RaiseVersions(ctx context.Context, newest uint64) error
 	// Watch returns the changes of keys until the context ends or an error comes.
 	Watch(ctx context.Context, spec client.WatchSpec) iter.Seq2[*client.Changes, error]
 	// Status returns the status of all nodes that can be found.

@@ -17,6 +17,8 @@ import (
 type item struct {
 	value   []byte
 	version uint64
+	// ttl is only recorded: nothing expires.
+	ttl time.Duration
 }
 
 // Memory is a store.Store. Its zero value is not ready; use New.
@@ -55,9 +57,11 @@ func (m *Memory) enter() (func(), error) {
 	return m.mu.Unlock, m.fail
 }
 
-func (m *Memory) write(key, value []byte) store.Written {
+func (m *Memory) write(key, value []byte) store.Written { return m.writeFor(key, value, 0) }
+
+func (m *Memory) writeFor(key, value []byte, ttl time.Duration) store.Written {
 	m.version++
-	m.items[string(key)] = item{append([]byte(nil), value...), m.version}
+	m.items[string(key)] = item{append([]byte(nil), value...), m.version, ttl}
 	return store.Written{Version: m.version, Place: store.Place{Partition: 1, Index: m.version, Node: 1}}
 }
 
@@ -119,7 +123,7 @@ func (m *Memory) PutMany(_ context.Context, pairs []store.Pair) ([]store.Written
 			failed = out[i].Err
 			continue
 		}
-		out[i].Written = m.write(p.Key, p.Value)
+		out[i].Written = m.writeFor(p.Key, p.Value, p.TTL)
 		stored++
 	}
 	if failed != nil && stored > 0 {
@@ -192,11 +196,21 @@ func (m *Memory) Sorted(_ context.Context, prefix []byte, backward bool) iter.Se
 		}
 		for _, key := range keys {
 			it := items[key]
-			if strings.HasPrefix(key, string(prefix)) && !yield(store.Pair{Key: []byte(key), Value: it.value, Version: it.version}, nil) {
+			if strings.HasPrefix(key, string(prefix)) && !yield(store.Pair{Key: []byte(key), Value: it.value, Version: it.version, TTL: it.ttl}, nil) {
 				return
 			}
 		}
 	}
+}
+
+// RaiseVersions implements store.Store. FailAt with an empty key makes it fail.
+func (m *Memory) RaiseVersions(_ context.Context, newest uint64) error {
+	leave, err := m.enter()
+	defer leave()
+	if err = m.failure(nil, err); err == nil {
+		m.version = max(m.version, newest)
+	}
+	return err
 }
 
 // Watch implements store.Store. It ends after the present state.
@@ -310,7 +324,7 @@ func (m *Memory) Txn(_ context.Context, items []client.Item) (store.Done, error)
 			r.Value = strconv.AppendInt(nil, n+it.Delta, 10)
 			r.Version = m.write(it.Key, r.Value).Version
 		case it.Kind < client.KindRequireVersion:
-			r.Version = m.write(it.Key, it.Value).Version
+			r.Version = m.writeFor(it.Key, it.Value, it.TTL).Version
 		}
 	}
 	return done, nil
