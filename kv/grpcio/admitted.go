@@ -2,6 +2,7 @@ package grpcio
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -58,7 +59,20 @@ func (a *admitted) refuse(req *kvpb.Request) *kvpb.Response {
 	case req.Kind == kvpb.RequestKind_OPEN_SESSION && !a.guard.MayOpenSession(a.who, req.Partition, time.Now()):
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_OVERLOADED, Message: a.who.String() + " is opening sessions too quickly: reuse one client"}
 	}
+	a.nameUser(req)
 	return nil
+}
+
+// nameUser sets the user whose quota the new leases of a request count against. Only nodes, which
+// forward the requests of users, may name one themselves.
+func (a *admitted) nameUser(req *kvpb.Request) {
+	if a.who.Role == secure.Node {
+		return
+	}
+	req.User = ""
+	if a.who.Role == secure.User && slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.GetKind() == kvpb.OpKind_LEASE }) {
+		req.User = a.who.Name
+	}
 }
 
 func (a *admitted) denied(id uint64, why error) *kvpb.Response {

@@ -116,6 +116,8 @@
 //	        too large, so the lowest unacknowledged number always passes. Above the limit of the
 //	        group, the session with the largest results is evicted. A CmdPrepare that asks for values
 //	        gets StatusBlocked while the open promises have read too much.
+//	MACH-20 From LevelBounds on, no user can use up the leases of a group: a user who holds as many
+//	        leases as remain free gets no more.
 //
 // A leader whose wall clock is far ahead advances the log time and so expires sessions: their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -23,8 +22,6 @@ const (
 	MaxTTL = 10 * 365 * 24 * time.Hour
 	// LeaseBit is set in the id of every lease. The rest is random.
 	LeaseBit = 1 << 63
-	// maxLeases bounds the leases of a group, which are in memory.
-	maxLeases = 1 << 16
 	// expireBurst bounds the keys that one entry expires. The rest follows with the next ones.
 	expireBurst = 1000
 )
@@ -35,6 +32,8 @@ type leases struct {
 	// clock is the lease time in nanoseconds, from 1 on.
 	clock int64
 	byID  map[uint64]lease
+	// byUser counts the leases of each user who has some.
+	byUser map[string]int
 	// next is not after the first time at which a key expires by itself; MaxInt64 if there is none.
 	next int64
 	// overdue: something has ended, and is not deleted yet.
@@ -42,7 +41,11 @@ type leases struct {
 }
 
 // lease lasts until the lease time is ends.
-type lease struct{ ttl, ends int64 }
+type lease struct {
+	ttl, ends int64
+	// user is the user whose quota the lease counts against, or empty.
+	user string
+}
 
 // LeaseState says what the leader must do about leases.
 type LeaseState struct {
@@ -81,7 +84,7 @@ func (m *Machine) leaseHolds(before []Op, op *Op) bool {
 	switch op.Kind {
 	case OpLease:
 		// One that has ended still has keys to delete: it cannot begin again.
-		return there || l.ends == 0 && len(m.leases.byID) < maxLeases
+		return there || l.ends == 0 && m.hasRoomForLease(op.User)
 	case OpEndLease:
 		return true
 	default:
@@ -98,6 +101,11 @@ func (m *Machine) applyLease(op *Op) {
 		}
 		m.leases.overdue = true
 	}
+	if l.ends == 0 && op.hasUser() {
+		l.user = string(op.User)
+		m.leases.count(l.user, 1)
+		m.chain.data(op.User)
+	}
 	m.setLease(op.Lease, m.leaseAfter(l, op))
 }
 
@@ -107,10 +115,10 @@ func (m *Machine) leaseAfter(l lease, op *Op) lease {
 	case OpLease:
 		l.ttl = int64(op.TTL)
 	case OpEndLease:
-		return lease{ttl: l.ttl, ends: min(l.ends, m.leases.clock)}
+		return lease{ttl: l.ttl, ends: min(l.ends, m.leases.clock), user: l.user}
 	default:
 	}
-	return lease{ttl: l.ttl, ends: m.endOf(l.ttl)}
+	return lease{ttl: l.ttl, ends: m.endOf(l.ttl), user: l.user}
 }
 
 // endOf is the lease time at which something ends that begins now.
@@ -119,6 +127,9 @@ func (m *Machine) endOf(ttl int64) int64 { return m.leases.clock + ttl + int64(M
 func (m *Machine) setLease(id uint64, l lease) {
 	m.leases.byID[id] = l
 	value := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(l.ttl)), uint64(l.ends))
+	if l.user != "" {
+		value = canon.AppendString(value, []byte(l.user))
+	}
 	m.batch.Set(m.keys.lease(nil, id), value)
 	m.chain.note(effectLease, id, uint64(l.ends))
 }
@@ -154,10 +165,7 @@ func (m *Machine) advance(c *Command) error {
 	m.chain.note(effectLease, 0, uint64(m.leases.clock))
 	left, kept := expireBurst, false
 	defer func() { m.leases.overdue = left == 0 || kept }()
-	for _, id := range slices.Sorted(maps.Keys(m.leases.byID)) {
-		if m.leases.byID[id].ends > m.leases.clock {
-			continue
-		}
+	for _, id := range m.leases.sortedIDs(func(_ uint64, l lease) bool { return l.ends <= m.leases.clock }) {
 		locked, err := m.expire(id, id+1, &left)
 		if err != nil || left == 0 {
 			return err
@@ -166,6 +174,7 @@ func (m *Machine) advance(c *Command) error {
 			kept = true
 			continue
 		}
+		m.leases.count(m.leases.byID[id].user, -1)
 		delete(m.leases.byID, id)
 		m.batch.Delete(m.keys.lease(nil, id))
 	}
@@ -239,7 +248,7 @@ func firstExpiry(engine env.Reader, image layout, from uint64) (int64, error) {
 
 // loadLeases reads the leases of an image.
 func (m *Machine) loadLeases() error {
-	m.leases = leases{clock: 1, byID: map[uint64]lease{}}
+	m.leases = leases{clock: 1, byID: map[uint64]lease{}, byUser: map[string]int{}}
 	prefix := len(m.keys.key(nil, kindLease))
 	var damaged error
 	err := m.engine.Scan(m.keys.key(nil, kindLease), m.keys.key(nil, kindLease+1), func(key, value []byte) bool {
@@ -251,6 +260,7 @@ func (m *Machine) loadLeases() error {
 			m.leases.clock = l.ends
 		} else {
 			m.leases.byID[id] = l
+			m.leases.count(l.user, 1)
 			m.leases.overdue = m.leases.overdue || l.ends <= m.leases.clock // the time comes first
 		}
 		return true
@@ -270,6 +280,9 @@ func decodeLease(rest, value []byte) (id uint64, l lease, err error) {
 		id, l.ttl = binary.BigEndian.Uint64(rest), int64(r.Uvarint())
 	}
 	l.ends = int64(r.Uvarint())
+	if len(rest) == 8 && len(r.Rest()) > 0 {
+		l.user = string(text(&r))
+	}
 	if r.Done() != nil || l.ends < 0 || len(rest) != 0 && id < LeaseBit {
 		return 0, l, damagef("the record of a lease is damaged: % x = % x", rest, value)
 	}
@@ -306,7 +319,7 @@ func (op *Op) checkLease() error {
 		ok = timed || op.TTL == 0
 	default:
 	}
-	if !ok {
+	if !ok || len(op.User) > MaxLeaseUser {
 		return errLease
 	}
 	return nil

@@ -104,7 +104,7 @@ func impossible(req *kvpb.Request, res *machine.Result) string {
 		case opKinds[op.Kind] == machine.OpIncrement:
 			return machine.Uncounted(op.Key, is.Value)
 		case op.Kind == kvpb.OpKind_LEASE:
-			return "the lease has ended, or the partition has too many"
+			return noLeaseMessage
 		case op.Kind > kvpb.OpKind_INCREMENT:
 			return "the lease has ended"
 		}

@@ -64,6 +64,11 @@ func (n *Node) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 		n.watch(q)
 		return
 	}
+	if req.Kind == kvpb.RequestKind_LIST_LEASES {
+		n.use(q.replica).Read(&leaseList{request: q})
+		return
+	}
+	q.dropUserBelowQuotas()
 	if req.Kind == kvpb.RequestKind_TXN {
 		n.beginTxn(q)
 		return
@@ -122,7 +127,7 @@ func (n *Node) stopMessage() string {
 // checkRequest returns what is wrong with a request, or "".
 func checkRequest(req *kvpb.Request, limits *machine.Limits) string {
 	switch req.Kind {
-	case kvpb.RequestKind_OPEN_SESSION:
+	case kvpb.RequestKind_OPEN_SESSION, kvpb.RequestKind_LIST_LEASES:
 		return ""
 	case kvpb.RequestKind_SNAPSHOT_TAKE, kvpb.RequestKind_SNAPSHOT_CONFIRM:
 		if req.Snapshot == 0 {
@@ -161,6 +166,9 @@ func checkRequest(req *kvpb.Request, limits *machine.Limits) string {
 	}
 	if req.Kind == kvpb.RequestKind_WRITE && req.Session == 0 && req.Seq != 0 {
 		return "a sequence number needs a session: open one, or omit the number"
+	}
+	if len(req.User) > machine.MaxLeaseUser {
+		return fmt.Sprintf("the name of the user has %d bytes, the limit is %d", len(req.User), machine.MaxLeaseUser)
 	}
 	for _, op := range req.Ops {
 		if message := checkOp(op, req.Kind, limits); message != "" {
@@ -228,18 +236,21 @@ func command(req *kvpb.Request, wall int64) machine.Command {
 	if cmd.Kind != machine.CmdApply {
 		return cmd
 	}
-	cmd.Ops = machineOps(req.Ops)
+	cmd.Ops = machineOps(req)
 	return cmd
 }
 
-func machineOps(ops []*kvpb.Op) []machine.Op {
-	out := make([]machine.Op, len(ops))
-	for i, op := range ops {
+func machineOps(req *kvpb.Request) []machine.Op {
+	out := make([]machine.Op, len(req.Ops))
+	for i, op := range req.Ops {
 		out[i] = machine.Op{
 			Kind: opKinds[op.Kind], Key: op.Key, Value: op.Value, Delta: op.Delta,
 			Lease: op.Lease, TTL: time.Duration(op.TtlMs) * time.Millisecond,
 			Expiry: op.Kind >= kvpb.OpKind_PUT_KEEP_TTL && op.Kind <= kvpb.OpKind_GET_TTL, If: machine.ExpireIf(op.ExpireIf),
 			Cond: conditions[op.Cond], CondVersion: op.CondVersion, CondValue: op.CondValue,
+		}
+		if op.Kind == kvpb.OpKind_LEASE {
+			out[i].User = []byte(req.User)
 		}
 	}
 	return out

@@ -113,15 +113,20 @@ func (q *request) blocked(m *machine.Machine) bool {
 	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return m.ReadBlocked(op.Key) })
 }
 
-// ReadDone implements replica.Reader.
-func (q *request) ReadDone(index uint64) {
+// readFailed responds to a read that ended with an error, and reports whether it did.
+func (q *request) readFailed() bool {
 	if errors.Is(q.err, machine.ErrRestoring) {
 		q.refuse(kvpb.Code_UNAVAILABLE, restoringMessage)
-		return
-	}
-	if q.err != nil {
+	} else if q.err != nil {
 		q.refuse(kvpb.Code_UNAVAILABLE, fmt.Sprintf("node %d could not read its storage: %v", q.node.cfg.ID, q.err))
 		q.node.Fail(fmt.Errorf("reading the storage engine: %w", q.err))
+	}
+	return q.err != nil
+}
+
+// ReadDone implements replica.Reader.
+func (q *request) ReadDone(index uint64) {
+	if q.readFailed() {
 		return
 	}
 	if q.lowLevel != 0 {

@@ -51,7 +51,7 @@ func (n *Node) partsOf(q *request) (parts []txn.Part, order []int, message strin
 			groups[i] = raft.GroupID(n.agent.table.Cluster.Partition(op.Key))
 		}
 		if op.Kind > kvpb.OpKind_INCREMENT && op.Lease != 0 && groups[i] != home {
-			return nil, nil, fmt.Sprintf("key %q is to end with a lease, so it must be in the home of the transaction, partition %d, and it is in %d",
+			return nil, nil, fmt.Sprintf("key %q uses a lease, so it must be in the transaction's coordinator partition (%d), but it is in partition %d",
 				op.Key, home, groups[i])
 		}
 		order = append(order, i)
@@ -69,7 +69,7 @@ func (n *Node) partsOf(q *request) (parts []txn.Part, order []int, message strin
 	if size := writeBytes(q.req); size > raft.MaxEntryBytes/4 {
 		return nil, nil, fmt.Sprintf("the transaction has %d bytes, the limit is %d", size, raft.MaxEntryBytes/4)
 	}
-	ops := machineOps(q.req.Ops)
+	ops := machineOps(q.req)
 	for _, i := range order {
 		if len(parts) == 0 || parts[len(parts)-1].Group != groups[i] {
 			parts = append(parts, txn.Part{Group: groups[i]})
