@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/console"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/recovercmd"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
@@ -62,7 +63,8 @@ func (a *App) build(extra []*cobra.Command) {
 	)
 	page := dev.Console{Listen: console.DefaultListen, Serve: console.Serve}
 	a.add(groupRun, dev.Command(a.Streams, &a.format, page), serve.Command(a.Streams), a.statusCommand(), a.clusterCommand(),
-		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format), a.accessCommand())
+		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format), a.accessCommand(),
+		a.leaseCommand())
 	a.add(groupUse, a.putCommand(), a.getCommand(), a.deleteCommand(), a.casCommand(), a.incrCommand(), a.txnCommand(), a.scanCommand(), a.watchCommand(),
 		a.exportCommand(), a.importCommand(), a.lockCommand(), a.electCommand(), a.shellCommand())
 	a.add(groupTest, append([]*cobra.Command{a.benchCommand(), a.checkCommand()}, extra...)...)
@@ -85,6 +87,12 @@ func (a *App) clusterCommand() *cobra.Command {
 
 func (a *App) accessCommand() *cobra.Command {
 	c := cluster.AccessCommand(a.Streams, &a.format, dev.DefaultEndpoints())
+	c.Args = a.unknownCommand
+	return c
+}
+
+func (a *App) leaseCommand() *cobra.Command {
+	c := leases.Command(a.Streams, &a.format, dev.DefaultEndpoints())
 	c.Args = a.unknownCommand
 	return c
 }
