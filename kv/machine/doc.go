@@ -40,6 +40,10 @@
 // CmdEndRestore). Its indexes are lower than those versions, so later writes add the restore's base
 // to their index. Base is the highest Newest of the groups that the backup is from, or higher.
 //
+// From LevelBounds on, restored keys can have a TTL, and the base can be raised at any time
+// (CmdRaiseVersions). The group remembers its earlier bases while saved results or prepared
+// transactions need them.
+//
 // # Leases
 //
 // A key can end with a lease, or after a time. Both are measured in lease time, which passes only
@@ -74,9 +78,9 @@
 //	MACH-1  Entries are applied in order, each exactly once: a gap or repetition panics.
 //	MACH-2  Data, sessions, applied index, hash and log time change in one engine batch: after a
 //	        crash they are all of the same index.
-//	MACH-3  A key's version is the log index of its last write, plus the base of the group's restore
-//	        if there was one before. So writes always give a higher version than all that the key
-//	        had, also across an erase, and in the cluster of the backup.
+//	MACH-3  A key's version is the log index of its last write, plus the highest base that a restore
+//	        or a raise set before. So writes always give a higher version than all that the key had,
+//	        also across an erase, and in the cluster of the backup.
 //	MACH-4  A numbered request of a session is executed at most once, which is decided when the
 //	        entry is applied. A repetition gets the first result, or StatusSeqTooOld once the client
 //	        has acknowledged it, also when it is delayed and reordered.
@@ -98,8 +102,8 @@
 //	MACH-13 The feature level changes by a command alone, so at the same entry on all replicas, or
 //	        while there is only one (SetCluster). It never decreases. A version that does not
 //	        support it stops, and does not open the data.
-//	MACH-14 A group is restored at most once, before it has keys. Until the restore has ended,
-//	        nothing else is executed or read. Its commands may be repeated at any time.
+//	MACH-14 A restore begins only in a group without keys, and below LevelBounds only once. Until it
+//	        has ended, nothing else is executed or read. Its commands may be repeated at any time.
 //	MACH-15 Lease time never passes faster than the clocks of leaders. So a lease lasts at least its
 //	        TTL from its last renewal, and at most MaxAdvance longer while a leader advances the
 //	        time.

@@ -119,7 +119,7 @@
 //	        was a moment, after the last state and before the first confirmation, at which all
 //	        confirmed states were current.
 //	CORE-21 A Restorer ends in a partition only after all its pairs were written there. All its
-//	        requests may be repeated, also by another Restorer with the same id, base and pairs.
+//	        requests may be repeated, also by another Restorer with the same id and pairs.
 //	CORE-22 A Watcher returns each change of a watched key once, in the order of the log, or says
 //	        that it begins again with the present state (EventReset). A token continues exactly
 //	        there, and is reported as soon as the watch has begun, even without an event.
