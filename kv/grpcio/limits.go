@@ -27,16 +27,17 @@ func methodLimits() func(fullMethod string) *intake.Limits {
 		// plainCall is the memory of a call with one goroutine, mostly its stack.
 		plainCall = 12 * kib
 	)
-	data := &intake.Budget{Open: 256 * mib, Buffered: 96 * mib}
+	data := &intake.Budget{Open: 256 * mib, Buffered: 128 * mib}
 	public := &intake.Budget{Open: 32 * mib, Buffered: 4 * mib}
 	small := func(budget *intake.Budget, call, message, elements int) *intake.Limits {
 		return &intake.Limits{Budget: budget, Call: call, Message: message, Queued: message, Elements: elements}
 	}
 	var (
-		stream = &intake.Limits{Budget: data, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 48 * mib, End: withoutOutcome}
+		stream = &intake.Limits{Budget: data, Streaming: true, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 48 * mib, End: withoutOutcome}
 		do     = &intake.Limits{Budget: data, Call: plainCall, Message: dial.MaxRequestBytes, Elements: 8 * mib, Respond: asResponse}
 		peer   = &intake.Limits{
-			Budget: &intake.Budget{Open: 256 * mib, Buffered: 192 * mib}, Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 4 * mib,
+			Budget: &intake.Budget{Open: 256 * mib, Buffered: 192 * mib}, Streaming: true,
+			Call: 4 * plainCall, Message: dial.MaxRequestBytes, Elements: 4 * mib,
 		}
 		oneKey     = small(data, plainCall, 8*mib, 4*kib)
 		watch      = small(&intake.Budget{Open: 256 * mib, Buffered: 32 * mib}, 16*kib, 16*mib, 8*mib)

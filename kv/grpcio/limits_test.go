@@ -114,7 +114,7 @@ func TestUnreadResponsesAreBounded(t *testing.T) {
 // OVERLOADED. No stream is ended, and every request gets a response.
 func TestFullBuffersRejectRequestsInsteadOfEndingStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const streams, each = 30, 6
+		const streams, each = 40, 6
 		slow := &fakeNode{}
 		s, connect := startLimited(t, slow, KVConfig{MaxOutstanding: 1})
 		slow.answer = func(req *kvpb.Request, reply func(*kvpb.Response)) {

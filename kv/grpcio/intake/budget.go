@@ -23,20 +23,23 @@ const (
 type Budget struct {
 	// Open bounds the open calls (INTAKE-1). One connection may use three quarters of it.
 	Open int
-	// Buffered bounds the received bytes (INTAKE-2). It must exceed the largest message. Decoding
-	// may use a third more, so that buffered messages never keep each other from being decoded.
+	// Buffered bounds the received bytes (INTAKE-2). It must exceed the largest message. Small
+	// requests and the call that has waited longest may use a quarter more, so that incomplete
+	// messages do not block each other. Decoding may use a third more, so that complete ones do
+	// not.
 	Buffered int
 
 	// decoding lets one large message be decoded at a time, because that needs two more copies.
 	decoding sync.Mutex
 
-	// Intake.mu guards the remaining fields.
+	// Intake.mu guards the remaining fields. open and buffered leave out the allowances.
 	open, buffered int
-	// leaving is the part of buffered that belongs to calls which were told to end.
+	// leaving is the memory buffered by calls that were told to end.
 	leaving int
 	// holders are the other calls with buffered bytes, in the order of their last progress.
 	holders list.List
-	// room is closed when buffered falls to wakeAt. It is nil if nobody waits for that.
+	// room is closed when buffered falls to wakeAt, or the first holder changes. It is nil if
+	// nobody waits for that.
 	room   chan struct{}
 	wakeAt int
 	// pressure is closed as long as waiting is not 0.
@@ -47,6 +50,9 @@ type Budget struct {
 // Limits are the limits of one method, in bytes.
 type Limits struct {
 	Budget *Budget
+	// Streaming is set if the client sends many messages. Such a call waits if the Budget is full,
+	// whereas a single large request is rejected.
+	Streaming bool
 	// Call is the memory that an open call takes without its headers and its request.
 	Call int
 	// Message bounds the encoded size of a message. Elements bounds the memory that its nested
@@ -61,10 +67,21 @@ type Limits struct {
 	End func(error) error
 }
 
+// usage is the memory of a connection's calls in one Budget.
+type usage struct{ open, buffered int }
+
+// charge changes the usage, and returns the change of the part that exceeds the allowance.
+func charge(usage *int, change, allowance int) int {
+	before := max(0, *usage-allowance)
+	*usage += change
+	return max(0, *usage-allowance) - before
+}
+
 // call is one HTTP/2 stream.
 type call struct {
 	conn   *conn
 	limits *Limits
+	usage  *usage
 	// complete is set when the client has announced the end of its messages.
 	complete atomic.Bool
 	// ended is closed when the call must end; reason says why. closed is closed with the stream.
@@ -92,27 +109,22 @@ func (c *call) buffered() int { return c.frames + c.decoded }
 // holds Intake.mu.
 func (c *call) keep(size int) bool {
 	b := c.limits.Budget
-	before := c.conn.open[b]
-	more := beyondAllowance(before+size) - beyondAllowance(before)
-	if c.isClosed || more > 0 && (b.open+more > b.Open || beyondAllowance(before+size) > b.Open/4*3) {
+	beyond := c.usage.open + size - openAllowance
+	if c.isClosed || beyond > 0 && (b.open+min(size, beyond) > b.Open || beyond > b.Open/4*3) {
 		return false
 	}
 	c.open += size
-	c.conn.open[b] += size
-	b.open += more
+	b.open += charge(&c.usage.open, size, openAllowance)
 	return true
 }
-
-// beyondAllowance is the part of a connection's open calls that counts against the Budget.
-func beyondAllowance(open int) int { return max(0, open-openAllowance) }
 
 // hold changes the memory that the call has buffered. The caller holds Intake.mu.
 func (c *call) hold(frames, decoded int) {
 	b, change := c.limits.Budget, frames+decoded-c.buffered()
 	progressed := frames < c.frames || decoded < c.decoded
+	first := b.holders.Front()
 	c.frames, c.decoded = frames, decoded
-	c.conn.buffered += change
-	b.buffered += change
+	b.buffered += charge(&c.usage.buffered, change, bufferAllowance)
 	switch {
 	case c.reason != nil:
 		b.leaving += change
@@ -124,7 +136,7 @@ func (c *call) hold(frames, decoded int) {
 		b.holders.MoveToBack(c.place)
 		c.progress = time.Now()
 	}
-	if b.room != nil && b.buffered <= b.wakeAt {
+	if b.room != nil && (b.buffered <= b.wakeAt || b.holders.Front() != first) {
 		close(b.room)
 		b.room, b.wakeAt = nil, 0
 	}
@@ -154,10 +166,7 @@ func (c *call) end(reason error) {
 // close releases the memory of a stream that gRPC has closed. The caller holds Intake.mu.
 func (c *call) close() {
 	c.hold(0, 0)
-	b := c.limits.Budget
-	before := c.conn.open[b]
-	c.conn.open[b] -= c.open
-	b.open -= beyondAllowance(before) - beyondAllowance(before-c.open)
+	c.limits.Budget.open += charge(&c.usage.open, -c.open, openAllowance)
 	c.isClosed = true
 	if c.grace != nil {
 		c.grace.Stop()
@@ -165,37 +174,70 @@ func (c *call) close() {
 	close(c.closed)
 }
 
-// awaitRoom waits until the call may buffer size more bytes, because the Budget holds at most
-// limit. It returns false if the call has ended instead. The caller holds Intake.mu, which is
-// released while it waits.
-func (c *call) awaitRoom(size, limit int) bool {
+// awaitFrame waits until the call may buffer a frame of size bytes. It returns false if the call
+// has ended instead. The caller holds Intake.mu, which is released while it waits.
+func (c *call) awaitFrame(size int) bool {
 	in, b := c.conn.intake, c.limits.Budget
 	for c.reason == nil && !c.isClosed {
-		if b.buffered <= limit || c.conn.buffered+size <= bufferAllowance {
+		if c.fits(size, b.Buffered) {
 			return true
 		}
-		in.endStalled(b, limit)
-		if b.room == nil {
-			b.room = make(chan struct{})
-		}
-		room := b.room
-		b.wakeAt = max(b.wakeAt, limit)
-		if b.waiting++; b.waiting == 1 {
-			close(b.pressureSignal())
-		}
-		in.mu.Unlock()
-		select {
-		case <-room:
-		case <-c.ended:
-		case <-c.closed:
-		case <-time.After(recheckEvery):
-		}
-		in.mu.Lock()
-		if b.waiting--; b.waiting == 0 {
-			b.pressure = nil
+		in.endStalled(b, b.Buffered)
+		first := c.place != nil && c.place == b.holders.Front()
+		small := !c.limits.Streaming && c.buffered()+size <= bufferAllowance
+		switch {
+		case (first || small) && b.buffered <= b.Buffered/4*5:
+			return true
+		case !c.limits.Streaming && b.buffered-b.leaving > b.Buffered:
+			// Clients interleave the frames of their requests, so waiting would stop all of them
+			// halfway.
+			c.end(in.tooMuchData())
+		default:
+			c.awaitChange(b.Buffered)
 		}
 	}
 	return false
+}
+
+// awaitDecoding is like awaitFrame for the elements of a complete message.
+func (c *call) awaitDecoding(size int) bool {
+	b := c.limits.Budget
+	for limit := b.Buffered / 3 * 4; c.reason == nil && !c.isClosed; c.awaitChange(limit) {
+		if c.fits(size, limit) {
+			return true
+		}
+		c.conn.intake.endStalled(b, limit)
+	}
+	return false
+}
+
+func (c *call) fits(size, limit int) bool {
+	return c.limits.Budget.buffered <= limit || c.usage.buffered+size <= bufferAllowance
+}
+
+// awaitChange releases Intake.mu until the Budget holds at most limit, or the call has another
+// reason to look at it again.
+func (c *call) awaitChange(limit int) {
+	in, b := c.conn.intake, c.limits.Budget
+	if b.room == nil {
+		b.room = make(chan struct{})
+	}
+	room := b.room
+	b.wakeAt = max(b.wakeAt, limit)
+	if b.waiting++; b.waiting == 1 {
+		close(b.pressureSignal())
+	}
+	in.mu.Unlock()
+	select {
+	case <-room:
+	case <-c.ended:
+	case <-c.closed:
+	case <-time.After(recheckEvery):
+	}
+	in.mu.Lock()
+	if b.waiting--; b.waiting == 0 {
+		b.pressure = nil
+	}
 }
 
 func (b *Budget) pressureSignal() chan struct{} {
@@ -212,7 +254,7 @@ func (in *Intake) endStalled(b *Budget, limit int) {
 		if time.Since(oldest.progress) < in.cfg.Stalled {
 			return
 		}
-		oldest.end(in.overloaded("this node is receiving too much data at once: retry later"))
+		oldest.end(in.tooMuchData())
 	}
 }
 
@@ -226,6 +268,10 @@ func (in *Intake) invalid(format string, args ...any) error {
 
 func (in *Intake) tooManyCalls() error {
 	return in.overloaded("too many calls or too much data in flight on this node: retry later")
+}
+
+func (in *Intake) tooMuchData() error {
+	return in.overloaded("this node is receiving too much data at once: retry later")
 }
 
 func (in *Intake) tooLarge(limit int) error {

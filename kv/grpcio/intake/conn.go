@@ -68,9 +68,7 @@ type conn struct {
 	calls map[uint32]*call
 	// ending are the calls that were told to end and are not closed yet.
 	ending []*call
-	// open and buffered are the sums over the calls.
-	open     map[*Budget]int
-	buffered int
+	usage  map[*Budget]*usage
 }
 
 // localAddr is the local address of a conn. gRPC passes it to the tap, which finds the conn by it.
@@ -81,7 +79,7 @@ type localAddr struct {
 
 func (in *Intake) newConn(raw net.Conn) *conn {
 	n := &conn{
-		Conn: raw, intake: in, calls: map[uint32]*call{}, open: map[*Budget]int{},
+		Conn: raw, intake: in, calls: map[uint32]*call{}, usage: map[*Budget]*usage{},
 		reader: bufio.NewReaderSize(raw, in.cfg.ReadBuffer), toRead: len(http2.ClientPreface),
 	}
 	n.local = localAddr{Addr: raw.LocalAddr(), conn: n}
@@ -171,7 +169,7 @@ func (n *conn) receive(h *frameHeader, payload int) {
 	if payload > 0 {
 		memory = frameMemory(h.length())
 	}
-	if !c.awaitRoom(memory, c.limits.Budget.Buffered) {
+	if !c.awaitFrame(memory) {
 		in.mu.Unlock()
 		<-c.closed
 		return

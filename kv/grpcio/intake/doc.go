@@ -16,8 +16,8 @@
 //	          requests. A call is open until its HTTP/2 stream is closed, even if its handler has
 //	          returned.
 //	INTAKE-2  The received bytes that handlers have not finished with are bounded. At the limit,
-//	          connections are not read. If that lasts, the call that has made no progress for the
-//	          longest time is ended.
+//	          large unary requests are rejected and the connections of streams are not read. If
+//	          that lasts, the call that has made no progress for the longest time is ended.
 //	INTAKE-3  Each connection has a small allowance beyond these bounds, so that no client can
 //	          lock out the others.
 //	INTAKE-4  A message is not decoded if it exceeds the size limit of its method, or if its

@@ -99,6 +99,10 @@ func (in *Intake) open(ctx context.Context, info *tap.Info) (context.Context, er
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if c.usage = n.usage[c.limits.Budget]; c.usage == nil {
+		c.usage = &usage{}
+		n.usage[c.limits.Budget] = c.usage
+	}
 	switch {
 	case denied != nil:
 		c.end(denied)

@@ -51,7 +51,7 @@ func withRig(t *testing.T, test func(*rig)) {
 		r := &rig{t: t, budget: &Budget{Open: 2 << 20, Buffered: testBuffered}, listener: bufconn.Listen(64 << 10)}
 		limits := &Limits{Budget: r.budget, Call: testCall, Message: testMessage, Elements: 64 << 10}
 		single := *limits
-		single.Queued = testMessage
+		limits.Streaming, single.Queued = true, testMessage
 		srv := NewServer(Config{
 			Credentials: insecure.NewCredentials(), Untrusted: func(net.Conn) bool { return false }, ReadBuffer: 4 << 10,
 			Limits: func(method string) *Limits {
@@ -239,15 +239,16 @@ func TestIncompleteMessagesAreBounded(t *testing.T) {
 				conn, c := r.connect(), r.connectRaw()
 				require.NoError(r.t, r.put(conn, 1))
 				for range 10 {
-					stream := c.begin(kvpb.KV_Put_FullMethodName, testMessage)
+					stream := c.begin(kvpb.KV_Stream_FullMethodName, testMessage)
 					for sent := 0; sent < testMessage/2; sent += frameMemory(frame) {
 						require.NoError(r.t, c.WriteData(stream, false, make([]byte, frame)))
 					}
 					_, buffered := r.usage()
-					require.LessOrEqual(r.t, buffered, testBuffered+bufferAllowance)
+					require.LessOrEqual(r.t, buffered, testBuffered/4*5+bufferAllowance)
 				}
 				_, buffered := r.usage()
 				require.Greater(r.t, buffered, testBuffered/2)
+				time.Sleep(3 * time.Second)
 				require.NoError(r.t, r.put(conn, testMessage-10))
 			})
 		})
@@ -258,7 +259,7 @@ func TestIncompleteMessagesAreBounded(t *testing.T) {
 // handlers make progress.
 func TestBusyStreamsAreNotEnded(t *testing.T) {
 	withRig(t, func(r *rig) {
-		const clients, batches = 4, 30
+		const clients, batches = 20, 6
 		batch := &kvpb.RequestBatch{Requests: []*kvpb.Request{{ScanPrefix: make([]byte, 200<<10)}}}
 		var wg sync.WaitGroup
 		for range clients {
@@ -274,6 +275,27 @@ func TestBusyStreamsAreNotEnded(t *testing.T) {
 		_, buffered := r.usage()
 		require.Zero(r.t, buffered)
 		require.EqualValues(r.t, clients*batches, r.handled.Load())
+	})
+}
+
+// INTAKE-2: of more large requests than fit at once, some are executed and the others are rejected,
+// without a wait.
+func TestConcurrentLargeRequestsDoNotStall(t *testing.T) {
+	withRig(t, func(r *rig) {
+		conn, begin := r.connect(), time.Now()
+		var wg sync.WaitGroup
+		var rejected atomic.Int64
+		for range 10 {
+			wg.Go(func() {
+				if status.Code(r.put(conn, testMessage-10)) == codes.Aborted {
+					rejected.Add(1)
+				}
+			})
+		}
+		wg.Wait()
+		require.Positive(r.t, r.handled.Load())
+		require.EqualValues(r.t, 10, r.handled.Load()+rejected.Load())
+		require.Less(r.t, time.Since(begin), time.Second) // in virtual time
 	})
 }
 

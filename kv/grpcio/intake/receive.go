@@ -69,7 +69,7 @@ func (c *call) chargeDecoded(size, elements int) error {
 	in := c.conn.intake
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if !c.awaitRoom(elements, c.limits.Budget.Buffered/3*4) {
+	if !c.awaitDecoding(elements) {
 		return in.tooManyCalls()
 	}
 	// The frames of a call are not told apart, so the rest keeps a proportional share of their
