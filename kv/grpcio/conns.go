@@ -49,6 +49,8 @@ type Conns struct {
 	// dropped counts the connections closed or refused since the last warning.
 	dropped int
 	warned  time.Duration
+	// readersChecked is the time of the last check for slow readers.
+	readersChecked time.Time
 }
 
 // connKind says who is at the other end.
@@ -79,6 +81,7 @@ type conn struct {
 	used atomic.Int64
 	// unsent is roughly how many bytes of answers gRPC has taken but not written.
 	unsent atomic.Int64
+	out    outflow
 }
 
 // connAddr is the remote address. gRPC passes it to the services, which find the connection by it.
@@ -261,6 +264,7 @@ func (n *conn) Read(b []byte) (int, error) {
 // Write implements net.Conn.
 func (n *conn) Write(b []byte) (int, error) {
 	size, err := n.Conn.Write(b)
+	n.out.written.Add(int64(size))
 	n.written(size)
 	return size, err
 }

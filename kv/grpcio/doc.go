@@ -37,7 +37,8 @@
 //	        requests in flight and the answers not yet sent, with an estimate for answers to come.
 //	        Answers to reads that are larger than estimated may be replaced by OVERLOADED. So is
 //	        one to each watch of a client that does not read, and the next ones are dropped. Far
-//	        above the total, a write whose result has several values is answered OUTCOME_UNKNOWN.
+//	        above these bounds, a write with a large result is answered OUTCOME_UNKNOWN.
+//	        A client that does not read is disconnected while the node is full.
 //	GRPC-11 At most one process is accepted as a given peer. A process with an old copy of the
 //	        peer's data, as in a copied cluster, is refused on both sides with advice. Without
 //	        proof it is accepted.

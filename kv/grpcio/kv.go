@@ -203,7 +203,11 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 // refuses reports whether there is no memory for a request of size bytes. Small writes and requests
 // for the routing table are always accepted.
 func (k *KV) refuses(req *kvpb.Request, size int) bool {
-	return k.held.full() && (size >= largeBytes || reads(req) && req.Kind != kvpb.RequestKind_TABLE)
+	if !k.held.full() {
+		return false
+	}
+	k.cfg.Conns.closeSlowReaders(time.Now())
+	return size >= largeBytes || reads(req) && req.Kind != kvpb.RequestKind_TABLE
 }
 
 // local runs a request on this node.

@@ -346,7 +346,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 			n++
 		}
 		s.conn.hand(content)
-		if err := s.stream.Send(&kvpb.ResponseBatch{Responses: batch[:n]}); err != nil {
+		if err := s.conn.send(func() error { return s.stream.Send(&kvpb.ResponseBatch{Responses: batch[:n]}) }); err != nil {
 			return err
 		}
 		batch = batch[n:]
