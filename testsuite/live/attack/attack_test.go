@@ -69,7 +69,7 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 // Kinds that processes cannot have are skipped and listed, and weaker forms have a remark.
 func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	p := &plan.Plan{
-		HealAt: time.Second, Network: plan.Network{Loss: 0.1},
+		HealAt: time.Second, Network: plan.Network{Loss: 0.1}, Transactions: make([]plan.Transaction, 1),
 		Faults: []plan.Fault{{Kind: plan.Kill}, {Kind: plan.BitRot}, {Kind: plan.PowerLoss}, {Kind: plan.BitRot}, {Kind: plan.AddNode}, {Kind: plan.Wipe}},
 	}
 	tr := Translate(p, &still{})
@@ -79,6 +79,7 @@ func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	require.Equal(t, []string{
 		"add-node: 1 faults; it cannot be done to processes of this store", "bit-rot: 2 faults; it cannot be done to processes of this store",
 		"loss and duplication of single messages: TCP hides the one and cannot do the other",
+		"transactions: live clients only put, get, delete and compare-and-set",
 	}, tr.Skipped)
 }
 

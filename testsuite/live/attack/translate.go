@@ -58,8 +58,22 @@ func Translate(p *plan.Plan, store target.Store) *Translation {
 	if p.Sharded() && (len(p.Sharding.Weights) > 0 || len(p.Sharding.Zones) > 0) {
 		note(&t.Skipped, "weights and zones from the beginning: all nodes begin alike")
 	}
+	t.skipWorkloads(p)
 	slices.Sort(t.Skipped)
 	return t
+}
+
+// skipWorkloads lists what the clients of a plan do besides operations on single keys.
+func (t *Translation) skipWorkloads(p *plan.Plan) {
+	for name, planned := range map[string]bool{
+		"transactions": len(p.Transactions) > 0, "counters": len(p.Increments) > 0, "keys that expire": len(p.Expiring) > 0,
+		"watches": len(p.ClientWatches) > 0, "locks": len(p.ClientLocks) > 0, "snapshots": len(p.ClientSnapshots) > 0,
+		"the restore": p.Restored != nil,
+	} {
+		if planned {
+			note(&t.Skipped, name+": live clients only put, get, delete and compare-and-set")
+		}
+	}
 }
 
 func note(list *[]string, text string) {
