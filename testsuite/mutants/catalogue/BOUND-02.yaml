@@ -1,0 +1,10 @@
+id: BOUND-02
+title: a session waits for results with later numbers, which its client cannot acknowledge
+source: "MACH-19"
+directed:
+  package: ./kv/machine
+  run: TestLargeResultsWaitForAcknowledgements
+edits:
+  - file: kv/machine/largeresults.go
+    old: "range s.saved[:at] {"
+    new: "range s.saved[:max(at, len(s.saved))] {"
