@@ -32,8 +32,8 @@ func seeds(t *testing.T) uint64 {
 	return 240
 }
 
-// Goal: no oracle fires on the correct code, and no run is inconclusive (MUT-3, ORA-1). Method: a
-// range of seeds.
+// Goal: no oracle fires on the correct code, every history is decided, and at most half of the runs
+// are inconclusive (MUT-3, ORA-1). Method: a range of seeds.
 func TestSeedsAreClean(t *testing.T) {
 	n := seeds(t)
 	report := hunt.Run(hunt.Options{

@@ -32,8 +32,8 @@ type session struct {
 type saved struct {
 	seq   uint64
 	index uint64 // of the first execution
-	// separate: the result has an engine key of its own; enc is then only set until the end of the Apply
-	// that saved it.
+	// separate: the result has an engine key of its own; enc is then only set until the end of the
+	// Apply that saved it.
 	separate bool
 	enc      []byte
 	// large is the size of a result above inlineResult that was saved at LevelBounds or later, and 0

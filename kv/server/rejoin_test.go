@@ -154,7 +154,7 @@ func TestDamagedLogHealsByItself(t *testing.T) {
 	c.start(victim, false)
 	aside, err := os.ReadFile(filepath.Join(dir, "damaged-1", "wal", filepath.Base(path)))
 	require.NoError(t, err)
-	require.Equal(t, was, aside, "BOOT-2: the damaged file is kept as it was")
+	require.Equal(t, was, aside, "DDIR-1: the damaged file is kept as it was")
 	c.requireRejoined(victim, "the log is damaged")
 }
 

@@ -1,5 +1,6 @@
-// Package mutants shows that the testbed finds bugs: it plants known bugs of real systems into the
-// production code, one at a time, and hunts them.
+// Package mutants shows that the testbed finds bugs: it plants bugs into the production code, one
+// at a time, and hunts them. Most are known from other systems; the others are Holdfast's own
+// earlier bugs, or break one of its invariants.
 //
 // A mutant is a file in catalogue/: the source of the bug, a few small edits, and the oracles that
 // may find it. The edits are applied to copies of the files, which `go build -overlay` uses in

@@ -131,7 +131,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.Lookup("new").NoOptDefVal = freshYes
 	f.IntVar(&o.partitions, "partitions", DefaultPartitions, "number of partitions of a new cluster, 1 to 1024 (0 = unsharded); cannot be changed; same on all nodes")
 	f.IntVar(&o.replicas, "replicas", 3, "replicas of each partition of a new cluster; same on all nodes")
-	f.BoolVar(&o.keyTags, "key-tags", false, "in a new cluster, store all keys with the same {tag} in one partition, so that batches can span them; cannot be changed; same on all nodes; not supported by older clients")
+	f.BoolVar(&o.keyTags, "key-tags", false, "in a new cluster, store all keys with the same {tag} in one partition, which makes batches and transactions over them cheaper; cannot be changed; same on all nodes; not supported by older clients")
 	f.StringVar(&o.zone, "zone", "", "failure domain of this node, e.g. a rack or availability zone; applies when the node joins")
 	f.Uint32Var(&o.weight, "weight", hashing.DefaultWeight, "relative capacity of this node; applies when the node joins")
 	f.DurationVar(&o.deadAfter, "dead-after", placement.DefaultDriverConfig().DeadAfter, DeadAfterHelp+"; same on all nodes")

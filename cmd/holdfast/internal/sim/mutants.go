@@ -26,7 +26,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "mutants [ID...]",
 		Short: "Check that the simulator finds known bugs",
-		Long: "Insert bugs of real systems into the code, one at a time, and run seeds until an oracle detects them. Requires the source\n" +
+		Long: "Insert known bugs into the code, one at a time, and run seeds until an oracle detects them. Requires the source\n" +
 			"tree and the Go toolchain. It is a failure if a bug is not found, or found by an unexpected oracle.",
 		Example: "  holdfast sim mutants --quick\n  holdfast sim mutants COMM-01 --ranges 5",
 		Args:    exit.Args(0, -1),
