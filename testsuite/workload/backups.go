@@ -28,12 +28,14 @@ type backups struct {
 	complete map[string]backup.ID
 	// parts are those of each backup's snapshot.
 	parts map[backup.ID][]core.SnapshotPart
+	// scanned holds the entries of each backup's snapshot, from which its TTLs are checked.
+	scanned map[backup.ID][]backup.Entry
 }
 
 func newBackups(c *Clients) *backups {
 	b := &backups{
 		all: c, random: netsim.NewStream(c.plan.Seed, "backups"), disk: netsim.NewDisk(netsim.Derive(c.plan.Seed, "backups"), netsim.DefaultConfig().Disk),
-		complete: map[string]backup.ID{}, parts: map[backup.ID][]core.SnapshotPart{},
+		complete: map[string]backup.ID{}, parts: map[backup.ID][]core.SnapshotPart{}, scanned: map[backup.ID][]backup.Entry{},
 	}
 	b.disk.MkdirDurable(backupDir)
 	return b
@@ -53,7 +55,7 @@ func (b *backups) begin(s *snapshot) *pendingBackup {
 	t := s.table
 	p := &pendingBackup{backups: b, dir: b.read(), header: &backup.Header{
 		ID: backup.ID(b.random.Uint64() | 1), Time: time.Unix(0, int64(b.all.world.Now())).UTC(), Cluster: backup.ID(t.ClusterId),
-		Partitions: t.Partitions, Seed: backup.ID(t.Seed), KeyTags: t.KeyTags,
+		Partitions: t.Partitions, Seed: backup.ID(t.Seed), KeyTags: t.KeyTags, TTLs: true,
 	}}
 	for i := range s.parts {
 		x := &s.parts[i]
@@ -87,7 +89,9 @@ func (p *pendingBackup) add(part *core.SnapshotPart, pairs []*kvpb.Pair) {
 		return
 	}
 	for _, x := range pairs {
-		p.entries = append(p.entries, backup.Entry{Partition: part.Partition, Key: x.Key, Value: x.Value, Version: x.Version})
+		p.entries = append(p.entries, backup.Entry{
+			Partition: part.Partition, Key: x.Key, Value: x.Value, Version: x.Version, TTL: time.Duration(x.TtlMs) * time.Millisecond, Leased: x.Leased,
+		})
 	}
 }
 
@@ -102,6 +106,7 @@ func (p *pendingBackup) write() bool {
 	if p.random.IntN(3) == 0 {
 		p.disk.CrashAfterOps(p.random.IntN(maxOperations))
 	}
+	p.scanned[p.header.ID] = p.entries
 	path, err := p.save()
 	crashed := errors.Is(err, netsim.ErrCrashed)
 	switch {
@@ -196,6 +201,7 @@ func (c *Clients) Backup() *Backup {
 			return nil
 		}
 		c.Snapshots.BackupRead(b.parts[f.Header.ID], entries)
+		b.checkTTLs(f, entries)
 		if i != pick {
 			continue
 		}
@@ -205,6 +211,20 @@ func (c *Clients) Backup() *Backup {
 		}
 	}
 	return chosen
+}
+
+// checkTTLs requires that the entries of a backup have the TTLs of its snapshot (BAK-6).
+func (b *backups) checkTTLs(f *backup.File, entries []backup.Entry) {
+	scanned := b.scanned[f.Header.ID]
+	if len(scanned) != len(entries) { // BackupRead reports that
+		return
+	}
+	for i, want := range scanned {
+		if is := entries[i]; is.TTL < want.TTL || is.TTL > want.TTL+want.TTL/100 || is.Leased != want.Leased {
+			b.all.Snapshots.BackupWrong(fmt.Sprintf("%s has %q with a TTL of %v, not %v", f.Path, is.Key, is.TTL, want.TTL))
+			return
+		}
+	}
 }
 
 // entries reads a backup with those that it continues.
