@@ -175,8 +175,8 @@ func (x *inspection) restorable(f *backup.File) ([]*backup.File, error) {
 }
 
 func (x *inspection) summary() string {
-	return fmt.Sprintf("%s: %s, %s keys, %s", x.dir.Path, style.Plural(len(x.dir.Files), "backup", "backups"),
-		style.Count(int64(x.keys)), style.Size(x.bytes))
+	return fmt.Sprintf("%s: %s, %s, %s", x.dir.Path, style.Plural(len(x.dir.Files), "backup", "backups"),
+		countKeys(x.keys), style.Size(x.bytes))
 }
 
 // notes says what is not damage, but matters for a restore.

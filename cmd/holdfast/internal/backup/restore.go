@@ -184,9 +184,7 @@ func (r *restoration) write(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, client.ErrInvalid) {
-		if t, _ := r.target(ctx); t != nil && t.restoring && t.origin != h.ID {
-			return t.unfinished(r.from.dir)
-		}
+		return r.explainRefusal(ctx, err)
 	}
 	// The users are restored once the cluster has proved to be new, and before it has any key.
 	if err == nil {
@@ -197,6 +195,21 @@ func (r *restoration) write(ctx context.Context) error {
 	}
 	if err == nil {
 		err = to.Finish(ctx)
+	}
+	return err
+}
+
+// explainRefusal says what to do if the cluster rejects the restore because of an earlier one.
+func (r *restoration) explainRefusal(ctx context.Context, err error) error {
+	t, _ := r.target(ctx)
+	switch {
+	case t == nil || t.origin == r.result.ID:
+		return err
+	case t.restoring:
+		return t.unfinished(r.from.dir)
+	case (backup.Series{r.from.last()}).Produced(t.origin):
+		return exit.With(exit.Denied, fmt.Errorf("cannot restore the backup of %s: the cluster has keys from another backup of the same cluster (nothing was written)",
+			r.result.Time.Format(time.RFC3339)), "restore into a new cluster, or bring this one up to date with --update")
 	}
 	return err
 }
