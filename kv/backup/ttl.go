@@ -3,9 +3,10 @@ package backup
 import "time"
 
 // The remaining TTL of a key shrinks all the time while its version stays the same. If every
-// incremental backup stored it, each would repeat all expiring keys. Instead, a reader estimates the
-// TTL from the time between two backups, and a writer stores it only where that estimate is not good
-// enough, as after a lease was renewed. So a wrong clock costs space, but not accuracy (BAK-6).
+// incremental backup stored it, each would repeat all expiring keys. Instead, a reader estimates
+// the TTL from the time between two backups, and a writer stores it only where that estimate is not
+// good enough, as after a lease was renewed. So a wrong clock costs space, but not accuracy
+// (BAK-6).
 
 // ttlSlack is added to an estimate, because a cluster measures time in steps and pauses it during
 // elections.

@@ -39,8 +39,8 @@ func (u *User) Equal(other *User) bool {
 }
 
 // Merge combines the list of a cluster with the list of a backup, and returns the result without a
-// key. choose is called for each name in either list, with nil for a list that lacks it, and returns
-// the entry to keep, or nil for none.
+// key. choose is called for each name in either list, with nil for a list that lacks it, and
+// returns the entry to keep, or nil for none.
 //
 // Whatever choose returns, the result is restricted if either list is, and a name that the cluster
 // has revoked stays revoked unless a grant readmits it (USER-5).
@@ -66,8 +66,8 @@ func (l *List) Merge(backup *List, choose func(current, saved *User) *User) (*Li
 	return next, nil
 }
 
-// Restore returns the list with its users replaced by those of a backup, within the limits of Merge.
-// key is random, and becomes the key of the list if it has none yet.
+// Restore returns the list with its users replaced by those of a backup, within the limits of
+// Merge. key is random, and becomes the key of the list if it has none yet.
 func (l *List) Restore(backup *List, key string) (*List, error) {
 	next, err := l.Merge(backup, func(_, saved *User) *User { return saved })
 	if err != nil {

@@ -49,7 +49,8 @@ func TestEachClusterHasItsOwnSeries(t *testing.T) {
 	require.Contains(t, out.String(), "0000000000000002: can be restored")
 }
 
-// An incremental backup on a chain of an older version adds the TTLs and users that the chain lacks.
+// An incremental backup on a chain of an older version adds the TTLs and users that the chain
+// lacks.
 func TestAnOldChainIsContinuedWithTTLs(t *testing.T) {
 	b, m := newBench(t, t.TempDir()), newModel(1)
 	m.put("session", "s")

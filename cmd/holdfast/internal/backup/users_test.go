@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -30,81 +33,101 @@ func reader(name, prefix string) users.User {
 	return users.User{Role: users.RoleUser, Name: name, Grants: users.Grants{{Prefix: prefix, Rights: users.Read}}}
 }
 
+// keyring holds the certificates of secure clusters with the users app, backup and gone.
+type keyring struct {
+	t   *testing.T
+	dir string
+}
+
+func newKeyring(t *testing.T) keyring {
+	k := keyring{t, t.TempDir()}
+	_, _, err := certs.Create(certs.Options{
+		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Dir: k.dir, AuthorityDir: t.TempDir(),
+	}, time.Now())
+	require.NoError(t, err)
+	return k
+}
+
+func (k keyring) start(partitions int) []string {
+	return startClosed(k.t, 1, partitions, func(env.NodeID) string { return filepath.Join(k.dir, "node-1") })
+}
+
+func (k keyring) as(endpoints []string, name string) connection {
+	return connection{store.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(k.dir, name)}}
+}
+
+func (k keyring) dial(c connection) *client.Client {
+	cl, err := store.Client(c.Options)
+	require.NoError(k.t, err)
+	k.t.Cleanup(func() { _ = cl.Close() })
+	return cl
+}
+
+func (k keyring) context(c connection) context.Context {
+	ctx, err := store.WithTLS(k.t.Context(), c.TLSDir, "", false)
+	require.NoError(k.t, err)
+	return ctx
+}
+
+func (k keyring) setUsers(c connection, list *users.List) error {
+	_, err := cluster.RestoreUsers(k.context(c), &style.Streams{Err: io.Discard}, c.Options, list)
+	return err
+}
+
+func (k keyring) export(c connection) (*backup.Users, error) {
+	return c.exportUsers(k.context(c), c.Endpoints)
+}
+
 // Permissions, tokens, passwords and TTLs come back, and a user who makes a backup gets no password
 // hash.
 func TestARestoreGivesBackUsersAndTTLs(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	_, _, err := certs.Create(certs.Options{
-		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Dir: dir, AuthorityDir: t.TempDir(),
-	}, time.Now())
-	require.NoError(t, err)
-	node := func(env.NodeID) string { return filepath.Join(dir, "node-1") }
-	from, to, unsharded := startClosed(t, 1, 1, node), startClosed(t, 1, 2, node), startClosed(t, 1, 0, node)
-	as := func(endpoints []string, name string) connection {
-		return connection{store.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(dir, name)}}
-	}
-	dial := func(c connection) *client.Client {
-		cl, err := store.Client(c.Options)
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = cl.Close() })
-		return cl
-	}
-	b := newBench(t, t.TempDir())
-	setUsers := func(list *users.List) error {
-		ctx, err := store.WithTLS(t.Context(), filepath.Join(dir, "operator"), "", false)
-		require.NoError(t, err)
-		_, err = cluster.RestoreUsers(ctx, b.s.streams, as(from, "operator").Options, list)
-		return err
-	}
-	export := func(c connection) (*backup.Users, error) {
-		ctx, err := store.WithTLS(t.Context(), c.TLSDir, "", false)
-		require.NoError(t, err)
-		return c.exportUsers(ctx, c.Endpoints)
-	}
+	k, b := newKeyring(t), newBench(t, t.TempDir())
+	from, to, unsharded := k.start(1), k.start(2), k.start(0)
 	app := reader("app", "app/")
 	app.Tokens, app.Password = []string{secure.HashToken(secure.NewToken("test"))}, password
 	list := restricted(app, reader("backup", ""), reader("gone", "app/"))
-	require.NoError(t, setUsers(list))
-	require.ErrorContains(t, setUsers(restricted(users.User{Role: users.RoleOperator, Name: "operator", Revoked: true})), "cannot revoke itself")
-	_, err = export(as(from, "user-app"))
+	require.NoError(t, k.setUsers(k.as(from, "operator"), list))
+	require.ErrorContains(t, k.setUsers(k.as(from, "operator"), restricted(users.User{Role: users.RoleOperator, Name: "operator", Revoked: true})), "cannot revoke itself")
+	require.ErrorContains(t, k.setUsers(k.as(from, "user-backup"), restricted()), "use the certificate of an operator")
+	_, err := k.export(k.as(from, "user-app"))
 	require.ErrorContains(t, err, "permission to read all keys")
-	_, err = dial(as(from, "operator")).PutWithTTL(t.Context(), []byte("app/session"), nil, time.Hour)
+	_, err = k.dial(k.as(from, "operator")).PutWithTTL(t.Context(), []byte("app/session"), nil, time.Hour)
 	require.NoError(t, err)
 
-	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: as(from, "operator"), rate: "0"}, b.dir))
-	o := restoreOptions{connection: as(unsharded, "operator")}
+	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: k.as(from, "operator"), rate: "0"}, b.dir))
+	o := restoreOptions{connection: k.as(unsharded, "operator")}
 	require.Contains(t, exit.Text(b.s.restore(t.Context(), &o, b.dir)), "--skip-users")
 	o.skipUsers = true
 	require.NoError(t, b.s.restore(t.Context(), &o, b.dir))
 	require.Contains(t, b.talk.String(), "warning: --skip-users")
 
-	o = restoreOptions{connection: as(to, "operator")}
+	o = restoreOptions{connection: k.as(to, "operator")}
 	require.NoError(t, b.s.restore(t.Context(), &o, b.dir))
-	got, err := export(o.connection)
+	got, err := k.export(o.connection)
 	require.NoError(t, err)
 	require.Equal(t, list, got.List())
-	session, err := dial(as(to, "user-app")).TTL(t.Context(), []byte("app/session"))
+	session, err := k.dial(k.as(to, "user-app")).TTL(t.Context(), []byte("app/session"))
 	require.NoError(t, err)
 	require.InDelta(t, time.Hour, session.TTL, float64(hang))
-	_, err = dial(as(to, "user-app")).Get(t.Context(), []byte("secret"))
+	_, err = k.dial(k.as(to, "user-app")).Get(t.Context(), []byte("secret"))
 	require.ErrorIs(t, err, client.ErrAccessDenied)
 
 	// An update carries a revocation over, and keeps the password that its backup lacks.
 	app.Grants = reader("app", "other/").Grants
 	list = restricted(app, reader("backup", ""))
-	require.NoError(t, setUsers(list))
-	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: as(from, "user-backup"), rate: "0"}, b.dir))
+	require.NoError(t, k.setUsers(k.as(from, "operator"), list))
+	require.NoError(t, b.s.create(t.Context(), &createOptions{connection: k.as(from, "user-backup"), rate: "0"}, b.dir))
 	require.Contains(t, b.talk.String(), `the backup lacks the passwords of "app"`)
 	saved, err := b.s.open(t.Context(), b.dir, choice{})
 	require.NoError(t, err)
 	require.Equal(t, list.WithoutPasswords(), saved.header().Users.List())
 	o.update = true
 	require.NoError(t, b.s.restore(t.Context(), &o, b.dir))
-	got, err = export(o.connection)
+	got, err = k.export(o.connection)
 	require.NoError(t, err)
 	require.Equal(t, list, got.List())
-	_, err = dial(as(to, "user-gone")).Get(t.Context(), []byte("app/session"))
+	_, err = k.dial(k.as(to, "user-gone")).Get(t.Context(), []byte("app/session"))
 	require.ErrorIs(t, err, client.ErrAccessDenied)
 }
 

@@ -257,7 +257,8 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 }
 
 // awaitTable waits until all nodes that answer have a table, for --wait at most. It returns the
-// addresses of the members that may lack it. settled is false if one of those responds, or none does.
+// addresses of the members that may lack it. settled is false if one of those responds, or none
+// does.
 func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
 	for until := time.Now().Add(s.wait); ; {
 		members, answered := map[uint64]string{}, map[uint64]uint64{}

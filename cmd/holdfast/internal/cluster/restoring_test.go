@@ -11,7 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// An unfinished restore is a problem in the summary and the console, but only if a leader reports it.
+// An unfinished restore is a problem in the summary and the console, but only if a leader reports
+// it.
 func TestAnUnfinishedRestoreIsAProblem(t *testing.T) {
 	for role, want := range map[string]bool{"leader": true, "follower": false} {
 		reports := []store.NodeReport{{Status: &kvpb.NodeStatus{
