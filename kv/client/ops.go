@@ -196,6 +196,9 @@ func (c *Client) do(ctx context.Context, op *Op, opts []Option) (Result, error) 
 	}
 	k := c.calls.Get().(*call)
 	k.op = *op
+	if len(op.Items) > 0 && op.AdmitValues == nil {
+		k.op.AdmitValues = readLimitOf(ctx)
+	}
 	k.own()
 	k.op.Tag = k
 	if d, ok := ctx.Deadline(); ok {

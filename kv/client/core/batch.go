@@ -90,6 +90,7 @@ func (c *Core) compare(o *op) {
 		c.finish(o, Completion{Outcome: OK, Result: r})
 	default:
 		s.rounds++
+		s.valueBytes = 0
 		s.before, s.items, s.begun = s.items, make([]ItemResult, len(s.items)), 0
 		c.hold(o, splitting)
 	}

@@ -24,6 +24,8 @@ type split struct {
 	// result has what the parts have in common, sent counts their attempts.
 	result Result
 	sent   int
+	// valueBytes is the size of the values that this round has read, for Op.AdmitValues.
+	valueBytes int
 	// A batch of Gets is read in rounds. rounds counts those that ended; before has the results of
 	// the last one. erased is Result.erased by share.
 	rounds int
@@ -110,10 +112,24 @@ func (c *Core) partEnded(parent, o *op, done *Completion) {
 	s := parent.split
 	s.open = slices.DeleteFunc(s.open, func(p *op) bool { return p == o })
 	s.sent += o.attempts
+	if !s.admits(&parent.spec, done) {
+		done = &Completion{Outcome: Failed, Err: c.errorOf(parent, Failed, ReasonOverloaded, "the values exceed the caller's read limit")}
+	}
 	s.note(o.share, done)
 	if s.begun == len(s.shares) && len(s.open) == 0 {
 		c.gathered(parent)
 	}
+}
+
+// admits reports whether the values that a part has read may be kept.
+func (s *split) admits(spec *Op, done *Completion) bool {
+	if spec.AdmitValues == nil || done.Outcome != OK || !spec.isRead() {
+		return true
+	}
+	for i := range done.Result.Items {
+		s.valueBytes += len(done.Result.Items[i].Value)
+	}
+	return spec.AdmitValues(s.valueBytes)
 }
 
 func (s *split) note(share int, done *Completion) {
