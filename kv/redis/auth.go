@@ -35,6 +35,15 @@ type Caller struct {
 	Proof  *access.Proof
 }
 
+// identity is the user whom the caller has proven to be. All callers without a proof share the zero
+// identity.
+func (c Caller) identity() secure.Identity {
+	if c.Proof == nil {
+		return secure.Identity{}
+	}
+	return secure.Identity{Role: c.Proof.Role, Name: c.Proof.Name}
+}
+
 // become gives the connection the limits of its caller (REDIS-7).
 func (c *conn) become(caller Caller) {
 	c.caller = caller

@@ -121,8 +121,7 @@ func (c *command) keys(args [][]byte) [][]byte {
 
 // handle executes a command or begins to. It returns false if the connection shall end.
 func (c *conn) handle(in resp.Command) bool {
-	size := int64(in.Size)
-	c.hold(size)
+	size := c.commandArrived()
 	r := c.reply()
 	cmd, wrong := check(in.Args)
 	switch {
@@ -142,27 +141,37 @@ func (c *conn) handle(in resp.Command) bool {
 		c.exec(size)
 		return true
 	case cmd.plan == nil && cmd.local == nil:
-		size += c.control(cmd, &r)
-	case cmd.plan != nil && c.server.held.Load() > maxHeld:
-		c.txn.broken = true
-		r.fail(unavailable + "this node holds too many commands and replies")
+		c.control(cmd, &r)
 	case c.txn.open:
-		size = c.queue(cmd, in.Args, size, &r)
+		if c.queue(cmd, in, size, &r) {
+			size = 0
+		}
 	case cmd.local != nil:
 		cmd.local(c, in.Args, &r)
 	default:
-		p, wrong := cmd.plan(in.Args)
-		if wrong == "" {
-			wrong = c.forbidden(p.allowed)
-		}
-		if wrong == "" {
-			k := &call{reply: r, size: size}
-			c.work.plan(k, cmd.keys(in.Args), p)
-			c.add(k)
+		if wrong = c.submit(cmd, in.Args, size); wrong == "" {
 			return true
 		}
 		r.fail(wrong)
 	}
 	c.answer(r, size)
 	return true
+}
+
+// submit schedules a command on keys, or returns the error with which it is rejected.
+func (c *conn) submit(cmd *command, args [][]byte, size int64) (wrong string) {
+	p, wrong := cmd.plan(args)
+	if wrong != "" {
+		return wrong
+	}
+	if wrong = c.forbidden(p.allowed); wrong != "" {
+		return wrong
+	}
+	k := &call{reply: c.reply(), size: size}
+	if !c.work.admit(k, p.demand()) {
+		return unavailable + errNoMemory.Error()
+	}
+	c.work.plan(k, cmd.keys(args), p)
+	c.add(k)
+	return ""
 }

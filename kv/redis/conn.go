@@ -15,17 +15,17 @@ import (
 )
 
 const (
-	// maxWaiting and maxWaitingBytes bound the commands of a connection whose replies are not
-	// written.
-	maxWaiting      = 1024
-	maxWaitingBytes = 16 << 20
+	// maxWaiting bounds the commands of a connection whose replies are not written.
+	maxWaiting = 1024
+	// writeChunk is how much of a reply is written at once, so that a slow client shows progress.
+	writeChunk = 256 << 10
 	// writeTimeout is how long a client may take no replies.
 	writeTimeout = time.Minute
 	// lingerFor is how long a client has to hang up after the last reply. Closing earlier could
 	// discard replies on their way, if the client sends more at the same time.
 	lingerFor = time.Second
-	// quietFor is how long a client must send nothing before a stopping node hangs up. Then it is not
-	// in the middle of a pipeline, all of which it would repeat.
+	// quietFor is how long a client must send nothing before a stopping node hangs up. Then it is
+	// not in the middle of a pipeline, all of which it would repeat.
 	quietFor = 100 * time.Millisecond
 	// writeDelay is how long finished replies wait for the next one, to be sent in one packet.
 	writeDelay = time.Millisecond
@@ -57,16 +57,28 @@ type conn struct {
 
 	// replies has the calls in the order of their commands, for the goroutine that writes.
 	replies chan *call
-	// waiting is the memory of commands and replies. freed tells that it has shrunk.
-	waiting atomic.Int64
-	freed   chan struct{}
+	// unanswered counts those calls, including the one that is being written.
+	unanswered atomic.Int64
+	// progress signals that a call has been executed or answered.
+	progress chan struct{}
+
+	// held is the memory of the connection's commands and replies. Any goroutine may change it.
+	held     atomic.Int64
+	arriving arrival
+	// lastIO is the server's uptime when the client last sent or received something.
+	lastIO atomic.Int64
 }
 
 // call is a command whose reply is not written yet.
 type call struct {
 	reply reply
-	// size is the memory of the command, which is free when the reply is written.
-	size int64
+	// size is the memory that is released when the reply is written. working is the additional
+	// memory that the call holds until it has been executed.
+	size, working int64
+	// readOnly is set if the command has no effects, so that its reply may be replaced by an error.
+	readOnly bool
+	// weight is the call's share of maxReading.
+	weight int64
 	// done is closed when the reply is there; nil if it was there from the beginning.
 	done <-chan struct{}
 }
@@ -74,10 +86,13 @@ type call struct {
 func newConn(s *Server, raw net.Conn, id int64) *conn {
 	c := &conn{
 		server: s, raw: raw, stream: raw, id: id, version: resp.V2,
-		replies: make(chan *call, maxWaiting), freed: make(chan struct{}, 1),
+		replies: make(chan *call, maxWaiting), progress: make(chan struct{}, 1),
 	}
 	c.work = schedule{conn: c, last: map[string]*unit{}, slots: make(chan struct{}, maxWorking)}
+	c.work.expected.Store(maxValue)
 	c.in = resp.NewReader(eager{c}, limits)
+	c.in.SetAdmit(c.admitArg)
+	c.noteIO()
 	c.alive, c.cancel = context.WithCancel(context.Background())
 	if s.cfg.Admit == nil {
 		c.become(Caller{Anyone: true})
@@ -102,8 +117,13 @@ func (e eager) Read(p []byte) (int, error) {
 		}
 		_ = e.raw.SetReadDeadline(now.Add(quietFor))
 	}
-	return e.stream.Read(p)
+	n, err := e.stream.Read(p)
+	e.work.received = time.Now()
+	e.noteIO()
+	return n, err
 }
+
+func (c *conn) noteIO() { c.lastIO.Store(int64(c.server.uptime())) }
 
 // stop wakes the connection, which ends when its client is quiet. Any goroutine may call it.
 func (c *conn) stop() { _ = c.raw.SetReadDeadline(time.Now().Add(quietFor)) }
@@ -125,7 +145,7 @@ func (c *conn) serve() {
 	close(c.replies)
 	writing.Wait()
 	c.work.settle()
-	c.hold(-c.txn.size)
+	c.resetTxn()
 	c.hangUp()
 }
 
@@ -165,28 +185,37 @@ func (c *conn) read() {
 	for n := 0; n < strangerCommands || c.known.Load(); n++ {
 		command, err := c.in.Next()
 		if err != nil {
-			if _, skipped := errors.AsType[*resp.TooLargeError](err); skipped {
-				c.txn.broken = true
-				c.refuse("ERR " + err.Error())
-				continue
+			if !c.reject(err) {
+				return
 			}
-			if _, bad := errors.AsType[*resp.ProtocolError](err); bad {
-				c.refuse("ERR " + err.Error())
-			}
-			return
-		}
-		if !c.handle(command) {
+		} else if !c.handle(command) {
 			return
 		}
 	}
 }
 
+// reject replies to a command that could not be read. It reports whether the next one can be.
+func (c *conn) reject(err error) bool {
+	c.commandSkipped()
+	_, tooLarge := errors.AsType[*resp.TooLargeError](err)
+	_, malformed := errors.AsType[*resp.ProtocolError](err)
+	r := c.reply()
+	switch {
+	case errors.Is(err, resp.ErrNotAdmitted):
+		r.outcome(errNoMemory)
+	case tooLarge, malformed:
+		r.fail("ERR " + err.Error())
+	default:
+		return false
+	}
+	c.txn.broken = true
+	c.answer(r, c.commandArrived())
+	return !malformed
+}
+
 // add passes a call to the goroutine that writes. It waits while there are too many.
 func (c *conn) add(k *call) {
-	for c.waiting.Load() > maxWaitingBytes {
-		c.work.start()
-		<-c.freed
-	}
+	c.unanswered.Add(1)
 	select {
 	case c.replies <- k:
 	default:
@@ -195,29 +224,18 @@ func (c *conn) add(k *call) {
 	}
 }
 
-// answer replies at once to a command whose memory is counted.
+// answer replies at once. size is memory that is already counted, and released with the reply.
 func (c *conn) answer(r reply, size int64) {
-	c.hold(int64(len(r.data)))
-	c.add(&call{reply: r, size: size})
-}
-
-func (c *conn) refuse(text string) {
-	r := c.reply()
-	r.fail(text)
-	c.answer(r, 0)
-}
-
-// hold counts memory for commands and replies, or frees it. Any goroutine may call it.
-func (c *conn) hold(size int64) {
-	c.waiting.Add(size)
-	c.server.held.Add(size)
+	k := &call{reply: r, size: size}
+	c.executed(k)
+	c.add(k)
 }
 
 func (c *conn) reply() reply { return reply{version: c.version} }
 
 // write sends the replies in order. Once that fails it only waits for the rest.
 func (c *conn) write() {
-	out := bufio.NewWriter(stubborn{c.stream})
+	out := bufio.NewWriter(stubborn{c})
 	patience := time.NewTimer(writeDelay)
 	defer patience.Stop()
 	for k := range c.replies {
@@ -235,24 +253,27 @@ func (c *conn) write() {
 			err = out.Flush()
 		}
 		if err != nil {
-			_ = c.raw.Close() // so that nothing more is read
+			c.kill() // so that nothing more is read
 		}
-		c.hold(-k.size - int64(len(k.reply.data)))
-		select {
-		case c.freed <- struct{}{}:
-		default:
-		}
+		k.reply.data = nil
+		c.hold(-k.size)
+		c.unanswered.Add(-1)
+		c.signalProgress()
 	}
 	_ = out.Flush()
 }
 
 // stubborn is a connection whose client has writeTimeout for each piece of the replies.
-type stubborn struct{ net.Conn }
+type stubborn struct{ *conn }
 
 // Write implements io.Writer.
-func (s stubborn) Write(p []byte) (int, error) {
-	if err := s.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-		return 0, err
+func (s stubborn) Write(p []byte) (written int, err error) {
+	err = s.stream.SetWriteDeadline(time.Now().Add(writeTimeout))
+	for err == nil && written < len(p) {
+		var n int
+		n, err = s.stream.Write(p[written:min(written+writeChunk, len(p))])
+		written += n
+		s.noteIO()
 	}
-	return s.Conn.Write(p)
+	return written, err
 }

@@ -78,7 +78,7 @@ func planSet(a [][]byte) (*plan, string) {
 		return replace(it, o.get), ""
 	case o.nx:
 		return &plan{
-			items: []client.Item{{Kind: client.KindPutIfAbsent, Key: key, Value: value, TTL: o.ttl}},
+			items: []client.Item{{Kind: client.KindPutIfAbsent, Key: key, Value: value, TTL: o.ttl}}, returnsValue: o.get,
 			answer: func(r *reply, a *answer) {
 				switch {
 				case !a.refused && !o.get:

@@ -2,17 +2,14 @@ package redis
 
 import (
 	"context"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-const (
-	// maxAtomic is the number of operations in a transaction of the store.
-	maxAtomic = 128
-	// maxRead bounds the values that one command returns.
-	maxRead = 16 << 20
-)
+// maxAtomic is the number of operations in a transaction of the store.
+const maxAtomic = 128
 
 // plan is what a command does with the store: either items, or change.
 type plan struct {
@@ -24,12 +21,46 @@ type plan struct {
 	joins bool
 	// apart: the items are reads that need not be of the same moment.
 	apart bool
+	// returnsValue is set if the items write, and the reply may contain the key's previous value.
+	returnsValue bool
 
-	// change reads before it writes the reply and what is to change. It may be called several times.
-	// It only returns errors of the transaction.
+	// change reads before it writes the reply and what is to change. It may be called several
+	// times. It only returns errors of the transaction.
 	change func(*client.Tx, *reply) error
 	// reads are the keys that change reads. It writes no others.
 	reads [][]byte
+	// creates is the size of a value that change may create regardless of the size of its
+	// arguments.
+	creates int
+}
+
+// demand describes what the execution of a command needs.
+type demand struct {
+	// reads is the number of keys whose values it reads.
+	reads int
+	// writes is set if it may have effects.
+	writes bool
+	// reserve is the memory that must be reserved before it starts.
+	reserve int
+}
+
+// createdCopies is how often a value that a transaction creates is in memory: as the result of the
+// command, in the transaction, and in the request.
+const createdCopies = 3
+
+func (p *plan) demand() demand {
+	d := demand{reads: len(p.reads), writes: p.change != nil, reserve: createdCopies * p.creates}
+	for i := range p.items {
+		if p.items[i].Kind == client.KindGet {
+			d.reads++
+		} else {
+			d.writes = true
+		}
+	}
+	if p.returnsValue {
+		d.reserve += maxValue
+	}
+	return d
 }
 
 // answer has the results of the items of a plan.
@@ -40,22 +71,22 @@ type answer struct {
 }
 
 // run executes the plan of a single command.
-func (p *plan) run(ctx context.Context, store *client.Client, r *reply) {
+func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply) {
 	a, err := answer{}, error(nil)
 	switch {
 	case p.change != nil:
 		began := len(r.data)
-		err = store.Txn(ctx, func(tx *client.Tx) error {
+		err = store.Txn(m.limitTxn(ctx), func(tx *client.Tx) error {
 			r.data = r.data[:began]
 			return p.change(tx, r)
 		})
 		if err != nil {
 			r.data = r.data[:began]
-			r.outcome(err)
+			r.outcome(m.explain(err))
 		}
 		return
 	case p.apart:
-		a.items, err = readApart(ctx, store, p.items)
+		a.items, err = readApart(ctx, store, m, p.items)
 	case p.isSingle():
 		res, err := store.Do(ctx, p.single())
 		p.answerSingle(r, &res, err)
@@ -91,29 +122,37 @@ func (p *plan) answerSingle(r *reply, res *client.Result, err error) {
 	p.answer(r, &answer{items: []client.ItemResult{res.ItemResult}, refused: res.ConditionFailed})
 }
 
-// readApart reads keys, a part after the other, so that their values do not take too much memory.
-func readApart(ctx context.Context, store *client.Client, items []client.Item) ([]client.ItemResult, error) {
+// readApart reads keys in parts, and gives up as soon as their values exceed maxRead. The values
+// are charged twice, because the reply copies them.
+func readApart(ctx context.Context, store *client.Client, m *meter, items []client.Item) ([]client.ItemResult, error) {
 	var all []client.ItemResult
-	for size := 0; len(items) > 0; {
-		part := items[:min(len(items), maxAtomic)]
-		items = items[len(part):]
+	size := 0
+	ctx = m.limitReads(ctx, 2, func(bytes int) (int, error) {
+		if size+bytes > maxRead {
+			return 0, errReplyTooLarge
+		}
+		return size + bytes, nil
+	})
+	for part := range slices.Chunk(items, maxAtomic) {
 		keys := make([][]byte, len(part))
 		for i := range part {
 			keys[i] = part[i].Key
 		}
 		results, err := store.MultiGet(ctx, keys)
 		if err != nil {
-			return nil, err
+			return nil, m.explain(err)
 		}
-		for i := range results {
-			size += len(results[i].Value)
-		}
-		if size > maxRead {
-			return nil, errTooMuch
-		}
+		size += valueBytes(results)
 		all = append(all, results...)
 	}
 	return all, nil
+}
+
+func valueBytes(results []client.ItemResult) (size int) {
+	for i := range results {
+		size += len(results[i].Value)
+	}
+	return size
 }
 
 // needs are the keys whose values the plan needs in a transaction.

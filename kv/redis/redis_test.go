@@ -58,32 +58,6 @@ func FuzzPatterns(f *testing.F) {
 	})
 }
 
-// A page can be repeated, which clients do if its reply was lost. A cursor that was replaced is
-// not taken for another one.
-func TestCursorsLeadToTheirPage(t *testing.T) {
-	var c cursors
-	c.begin()
-	one := c.follow(0, []byte("a"))
-	two := c.follow(one, []byte("b"))
-	require.Equal(t, two, c.follow(one, []byte("b")))
-	for number, want := range map[uint64]string{one: "a", two: "b"} {
-		got, ok := c.find(number)
-		require.True(t, ok)
-		require.Equal(t, want, string(got))
-	}
-	three := c.follow(two, []byte("c"))
-	_, ok := c.find(one)
-	require.False(t, ok, "two pages ago")
-	require.Zero(t, c.follow(three, nil))
-	for range maxScans {
-		require.Less(t, c.follow(0, []byte("other")), uint64(1)<<53)
-	}
-	for _, number := range []uint64{two, three, 1, 1 << 63} {
-		_, ok = c.find(number)
-		require.False(t, ok)
-	}
-}
-
 // unreachable is a server whose cluster does not answer.
 func unreachable(t *testing.T, maxConns int) *Server {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

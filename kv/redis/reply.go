@@ -1,12 +1,16 @@
 package redis
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
+
+// bulkOverhead bounds the framing of a string in a reply.
+const bulkOverhead = 16
 
 // reply is the reply to one command, as it is sent.
 type reply struct {
@@ -23,10 +27,12 @@ func (r *reply) array(n int)      { r.data = resp.AppendArray(r.data, n) }
 
 func (r *reply) bulk(data []byte) {
 	if r.data == nil {
-		r.data = make([]byte, 0, len(data)+16)
+		r.data = make([]byte, 0, len(data)+bulkOverhead)
 	}
 	r.data = resp.AppendBulk(r.data, data)
 }
+
+func (r *reply) isUnavailable() bool { return bytes.HasPrefix(r.data, []byte("-"+unavailable)) }
 
 func (r *reply) truth(is bool) {
 	if is {
@@ -52,6 +58,8 @@ func (r *reply) outcome(err error) {
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		r.fail("UNKNOWN the write may be applied, now or later, or never: read the key")
+	case errors.Is(err, errNoMemory):
+		r.fail(unavailable + err.Error())
 	case e == nil:
 		r.fail("ERR " + err.Error())
 	case errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrWrongCluster), errors.Is(err, client.ErrAccessDenied):
@@ -63,9 +71,6 @@ func (r *reply) outcome(err error) {
 
 // reason leaves out what the Go client says to its own users.
 func reason(e *client.Error) string { return strings.TrimPrefix(e.Cause.Error(), "holdfast: ") }
-
-// errTooMuch: the values of one command are too large together.
-var errTooMuch = errors.New("the values have more than 16 MiB: read fewer keys at once")
 
 // unavailable begins the reply to a command that failed for a temporary reason.
 const unavailable = "UNAVAILABLE not applied: "

@@ -3,10 +3,8 @@ package redis
 import (
 	"bytes"
 	"context"
-	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/grpcio/access"
@@ -14,74 +12,12 @@ import (
 )
 
 const (
-	// maxScans bounds the scans that can be continued. Each new one takes the place of the oldest.
-	maxScans = 4096
-	// A cursor is the number of its scan, and below it pageBits for the number of its page: together
-	// less than 2^53, so that clients may read it as a floating-point number.
-	pageBits, scanBits = 22, 31
-	defaultCount       = 10
-	maxCount           = 10000
+	defaultCount, maxCount = 10, 10000
+	// maxPageBytes is the size of the keys at which a page ends, whatever COUNT says.
+	maxPageBytes = 1 << 20
 	// maxPattern bounds the time that matching takes.
 	maxPattern = 1024
 )
-
-// cursors has the positions of scans. The store's own cursors are long, and clients expect numbers.
-type cursors struct {
-	mu    sync.Mutex
-	next  uint64
-	scans [maxScans]position
-}
-
-// position is how far a scan is. The page before can be repeated, if its reply was lost.
-type position struct {
-	scan, page   uint64
-	before, here []byte
-}
-
-func (c *cursors) begin() { c.next = rand.Uint64N(1<<scanBits-1) + 1 }
-
-// find returns the store's cursor for a number, nil for 0.
-func (c *cursors) find(number uint64) (cursor []byte, ok bool) {
-	if number == 0 {
-		return nil, true
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	p := &c.scans[number>>pageBits%maxScans]
-	switch page := number % (1 << pageBits); {
-	case p.scan != number>>pageBits || page == 0:
-		return nil, false
-	case page == p.page:
-		return p.here, true
-	case page == p.page-1:
-		return p.before, true
-	}
-	return nil, false
-}
-
-// follow returns the number for the store's cursor after the page that began at a number.
-func (c *cursors) follow(number uint64, cursor []byte) uint64 {
-	if cursor == nil {
-		return 0
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	scan, page := number>>pageBits, number%(1<<pageBits)
-	p := &c.scans[scan%maxScans]
-	switch {
-	case number != 0 && p.scan == scan && p.page == page && page+1 < 1<<pageBits:
-		*p = position{scan: scan, page: page + 1, before: p.here, here: cursor}
-	case number != 0 && p.scan == scan && p.page == page+1: // the page was repeated
-		p.here = cursor
-	default:
-		p = &c.scans[c.next%maxScans]
-		*p = position{scan: c.next, page: 1, here: cursor}
-		if c.next++; c.next == 1<<scanBits {
-			c.next = 1
-		}
-	}
-	return p.scan<<pageBits | p.page
-}
 
 // scanOptions are those of SCAN.
 type scanOptions struct {
@@ -118,54 +54,72 @@ func readScanOptions(args [][]byte) (o scanOptions, wrong string) {
 	return o, ""
 }
 
-// scan returns a page of the keys. It looks at COUNT keys or more, in as many partitions as needed.
+// scan returns a page of the keys.
 func (c *conn) scan(a [][]byte, r *reply) {
 	number, err := strconv.ParseUint(string(a[1]), 10, 64)
-	cursor, known := c.server.cursors.find(number)
-	o, wrong := readScanOptions(a[2:])
-	if wrong == "" {
-		wrong = c.forbidden(func(p *access.Permit) error { return p.Prefix(literal(o.pattern)) })
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		r.fail("ERR invalid cursor")
 		return
-	case wrong != "":
+	}
+	o, wrong := readScanOptions(a[2:])
+	prefix, user := literal(o.pattern), c.caller.identity()
+	if wrong == "" {
+		wrong = c.forbidden(func(p *access.Permit) error { return p.Prefix(prefix) })
+	}
+	if wrong != "" {
 		r.fail(wrong)
 		return
-	case !known:
-		r.fail("ERR unknown cursor: continue a scan on the node that began it, or start again at 0")
+	}
+	cursor, err := c.server.cursors.find(user, number, prefix)
+	var page scanPage
+	if err == nil && !o.none {
+		page, err = c.readPage(&o, cursor)
+	}
+	if err != nil {
+		r.outcome(err)
 		return
 	}
+	r.array(2)
+	r.bulk(strconv.AppendUint(nil, c.server.cursors.follow(user, number, bytes.Clone(prefix), page.next), 10))
+	r.array(page.count)
+	r.data = append(r.data, page.keys.data...)
+}
+
+// scanPage has the keys of a page, encoded for the reply, and the store's cursor for the next page.
+type scanPage struct {
+	keys  reply
+	count int
+	next  []byte
+}
+
+// readPage looks at COUNT keys or more, in as many partitions as needed.
+func (c *conn) readPage(o *scanOptions, cursor []byte) (page scanPage, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
 	defer cancel()
 	c.work.settle()
-	var found [][]byte
-	for seen := 0; seen < o.count && !o.none; {
-		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literal(o.pattern), Limit: o.count - seen, Cursor: cursor})
+	m := &meter{conn: c, call: &call{}}
+	defer func() { c.hold(-m.call.working) }()
+	page.next = cursor
+	for seen := 0; seen < o.count && len(page.keys.data) < maxPageBytes; {
+		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literal(o.pattern), Limit: o.count - seen, Cursor: page.next})
 		if err != nil {
-			r.outcome(err)
-			return
+			return scanPage{}, err
 		}
 		for _, pair := range res.Pairs {
 			if o.pattern == nil || matches(o.pattern, pair.Key) {
-				found = append(found, pair.Key)
+				page.keys.bulk(pair.Key)
+				page.count++
 			}
 		}
+		if err := m.chargeReply(&page.keys); err != nil {
+			return scanPage{}, err
+		}
 		seen += len(res.Pairs)
-		if cursor = res.Cursor; cursor == nil {
+		if page.next = res.Cursor; page.next == nil {
 			break
 		}
 	}
-	if o.none {
-		cursor = nil
-	}
-	r.array(2)
-	r.bulk(strconv.AppendUint(nil, c.server.cursors.follow(number, cursor), 10))
-	r.array(len(found))
-	for _, key := range found {
-		r.bulk(key)
-	}
+	return page, nil
 }
 
 // literal is the part of a pattern before the first special character.

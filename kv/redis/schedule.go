@@ -2,6 +2,8 @@ package redis
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -12,8 +14,11 @@ const (
 	maxWorking = 64
 	// maxJoined bounds the operations of one unit, below the 128 of a batch.
 	maxJoined = 64
-	// maxIdle is the number of keys without work that a schedule may remember.
-	maxIdle = 4096
+	// maxReading bounds the weight of a connection's commands whose values have not arrived. A
+	// command weighs as much as the keys that it reads, up to maxWeight.
+	maxReading, maxWeight = 64, 8
+	// maxIdleKeys is the number of keys for which an idle schedule keeps its map.
+	maxIdleKeys = 128
 )
 
 // schedule orders the work of one connection: commands on the same key take effect one after the
@@ -21,8 +26,20 @@ const (
 // into one atomic batch, which has the same effect and takes as long as a single one.
 type schedule struct {
 	conn *conn
-	// last has the newest unit for each key.
-	last map[string]*unit
+	// mu guards last and grown.
+	mu sync.Mutex
+	// last has the newest unit for each key, until that unit ends. grown is set if it has had more
+	// than maxIdleKeys keys: maps do not shrink.
+	last  map[string]*unit
+	grown bool
+	// reading is the weight of the calls that have not been executed.
+	reading atomic.Int64
+	// expected is the memory that a read is expected to need, judging by the previous ones.
+	expected atomic.Int64
+	// failing is set if the cluster was unavailable for the most recent read.
+	failing atomic.Bool
+	// received is when commands last arrived.
+	received time.Time
 	// ready are the units that have not begun. Their commands have arrived, but more may follow.
 	ready []*unit
 	// slots has room for the units that are worked on.
@@ -34,7 +51,8 @@ type unit struct {
 	calls []*call
 	plans []*plan
 	// whole is the work if there are no plans.
-	whole func(context.Context, *reply)
+	whole func(context.Context, *meter, *reply)
+	keys  [][]byte
 	items int
 	// open: more commands may join. Only the reading goroutine looks at it and at items.
 	open     bool
@@ -43,11 +61,49 @@ type unit struct {
 	done     chan struct{}
 }
 
+// admit waits until the connection has room for the execution of a call, and reserves its working
+// memory. It returns false if the node has none left.
+func (s *schedule) admit(k *call, d demand) bool {
+	weight := int64(min(d.reads, maxWeight))
+	for s.reading.Load()+weight > maxReading {
+		s.conn.awaitProgress()
+	}
+	// The Go client copies the arguments.
+	working := workOverhead + k.size + int64(d.reserve)
+	// A pipelined read also waits for room for its expected values. Otherwise a pipeline would make
+	// the cluster read large values only for them to be dropped.
+	if expected := s.expected.Load(); weight > 0 && s.conn.holdPipelined(working+expected) {
+		working += expected
+	} else if !s.conn.reserve(working) {
+		return false
+	}
+	k.working, k.weight, k.readOnly = working, weight, !d.writes
+	s.reading.Add(weight)
+	return true
+}
+
+// executed learns from a call that has its reply and read the given size of values, and updates its
+// memory. The expectation rises at once and falls quickly, but not because of an outage.
+func (s *schedule) executed(k *call, values int) {
+	if k.weight > 0 {
+		expected := s.expected.Load()
+		failed := k.reply.isUnavailable()
+		if s.failing.Store(failed); !failed {
+			expected /= 4
+		}
+		s.expected.Store(min(max(expected, int64(values), int64(len(k.reply.data))), maxPipelined))
+	}
+	s.conn.executed(k)
+}
+
 // plan adds the work of a command on keys.
 func (s *schedule) plan(k *call, keys [][]byte, p *plan) {
 	joins := p.joins && len(keys) == 1
 	if joins {
-		if u := s.last[string(keys[0])]; u != nil && u.open && u.items+len(p.items) <= maxJoined {
+		s.mu.Lock()
+		u := s.last[string(keys[0])]
+		s.mu.Unlock()
+		if u != nil && u.open && u.items+len(p.items) <= maxJoined {
 			u.calls, u.plans, u.items = append(u.calls, k), append(u.plans, p), u.items+len(p.items)
 			k.done = u.done
 			return
@@ -57,23 +113,41 @@ func (s *schedule) plan(k *call, keys [][]byte, p *plan) {
 }
 
 func (s *schedule) add(k *call, keys [][]byte, u *unit) {
-	u.calls, u.deadline, u.done = []*call{k}, time.Now().Add(s.conn.server.cfg.Timeout), make(chan struct{})
-	k.done = u.done
+	u.calls, u.deadline, u.done = []*call{k}, s.deadline(), make(chan struct{})
+	u.keys, k.done = keys, u.done
+	s.ready = append(s.ready, u)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, key := range keys {
-		if before := s.last[string(key)]; before != nil && before != u && !before.ended() {
+		if before := s.last[string(key)]; before != nil && before != u {
 			u.after = append(u.after, before)
 		}
 		s.last[string(key)] = u
 	}
-	s.ready = append(s.ready, u)
+	s.grown = s.grown || len(s.last) > maxIdleKeys
 }
 
-func (u *unit) ended() bool {
-	select {
-	case <-u.done:
-		return true
-	default:
-		return false
+// deadline is when a command that was just admitted times out. Its wait for admission only counts
+// during an outage, so that a long pipeline then fails together instead of a few commands at a
+// time.
+func (s *schedule) deadline() time.Time {
+	if s.failing.Load() {
+		return s.received.Add(s.conn.server.cfg.Timeout)
+	}
+	return time.Now().Add(s.conn.server.cfg.Timeout)
+}
+
+// forget removes a unit that has ended from the order of its keys.
+func (s *schedule) forget(u *unit) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, key := range u.keys {
+		if s.last[string(key)] == u {
+			delete(s.last, string(key))
+		}
+	}
+	if s.grown && len(s.last) == 0 {
+		s.last, s.grown = map[string]*unit{}, false
 	}
 }
 
@@ -90,13 +164,6 @@ func (s *schedule) start() {
 		}
 	}
 	s.ready = s.ready[:0]
-	if len(s.last) > maxIdle {
-		for key, u := range s.last {
-			if u.ended() {
-				delete(s.last, key)
-			}
-		}
-	}
 }
 
 // settle begins all work and waits for its end.
@@ -116,6 +183,7 @@ func (s *schedule) send(u *unit) {
 	p, r := u.plans[0], &u.calls[0].reply
 	s.conn.server.store.Go(p.single(), max(time.Until(u.deadline), 1), func(res client.Result, err error) {
 		p.answerSingle(r, &res, err)
+		s.executed(u.calls[0], len(res.Value))
 		s.end(u)
 	})
 }
@@ -127,10 +195,15 @@ func (s *schedule) run(u *unit) {
 	ctx, cancel := context.WithDeadline(context.Background(), u.deadline)
 	defer cancel()
 	if u.whole != nil {
-		u.whole(ctx, &u.calls[0].reply)
+		k := u.calls[0]
+		m := &meter{conn: s.conn, call: k}
+		u.whole(ctx, m, &k.reply)
+		s.executed(k, int(m.values))
 	} else if len(u.plans) == 1 || !s.together(ctx, u) {
-		for i, p := range u.plans {
-			p.run(ctx, s.conn.server.store, &u.calls[i].reply)
+		for i, k := range u.calls {
+			m := &meter{conn: s.conn, call: k}
+			u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
+			s.executed(k, int(m.values))
 		}
 	}
 	s.end(u)
@@ -138,12 +211,14 @@ func (s *schedule) run(u *unit) {
 
 func (s *schedule) end(u *unit) {
 	for _, k := range u.calls {
-		s.conn.hold(int64(len(k.reply.data)))
+		s.reading.Add(-k.weight)
 	}
-	// Later units may know this one for long.
-	u.calls, u.plans, u.whole, u.after = nil, nil, nil, nil
+	s.forget(u)
+	// Later units still refer to this one while they wait.
+	u.calls, u.plans, u.whole, u.keys, u.after = nil, nil, nil, nil, nil
 	close(u.done)
 	<-s.slots
+	s.conn.signalProgress()
 }
 
 // together executes joined commands as one batch. It returns false, and has changed nothing, if one
@@ -158,12 +233,14 @@ func (s *schedule) together(ctx context.Context, u *unit) bool {
 		return false
 	}
 	for i, p := range u.plans {
+		var a answer
 		if err != nil {
 			u.calls[i].reply.outcome(err)
-			continue
+		} else {
+			a.items, res.Items = res.Items[:len(p.items)], res.Items[len(p.items):]
+			p.answer(&u.calls[i].reply, &a)
 		}
-		p.answer(&u.calls[i].reply, &answer{items: res.Items[:len(p.items)]})
-		res.Items = res.Items[len(p.items):]
+		s.executed(u.calls[i], valueBytes(a.items))
 	}
 	return true
 }

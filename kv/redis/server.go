@@ -18,8 +18,6 @@ const (
 	// defaultTimeout is less than the 2 s after which the first clients give up.
 	defaultTimeout  = 1500 * time.Millisecond
 	defaultMaxConns = 1024
-	// maxHeld bounds the commands and replies in memory.
-	maxHeld = 256 << 20
 	// admitWithin is the time for Config.Admit.
 	admitWithin = 5 * time.Second
 	// acceptPause follows a failed accept, such as for want of file descriptors.
@@ -30,8 +28,9 @@ const (
 type Config struct {
 	// Listener accepts the connections. The Server closes it.
 	Listener net.Listener
-	// Admit does what precedes the first command, such as a handshake. If it refuses the client, the
-	// error is the reply, on the connection that it returns with it, if any. nil admits everybody.
+	// Admit does what precedes the first command, such as a handshake. If it refuses the client,
+	// the error is the reply, on the connection that it returns with it, if any. nil admits
+	// everybody.
 	Admit func(net.Conn) (net.Conn, Caller, error)
 	// Guard judges the callers that Admit returns; nil without that.
 	Guard *access.Guard
@@ -52,7 +51,7 @@ type Server struct {
 	store   *client.Client
 	begun   time.Time
 	cursors cursors
-	// held is the size of the commands and replies in memory.
+	// held is the memory of all connections.
 	held atomic.Int64
 	// stopping: no more commands are executed.
 	stopping atomic.Bool
@@ -76,8 +75,8 @@ func Start(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("redis: %w", err)
 	}
 	s := &Server{cfg: cfg, store: store, begun: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
-	s.cursors.begin()
 	s.running.Go(s.accept)
+	s.running.Go(s.evictStalledClients)
 	return s, nil
 }
 

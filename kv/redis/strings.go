@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -85,6 +86,7 @@ func planMany(a [][]byte, tell func(*reply, *answer)) (*plan, string) {
 
 func planMGet(a [][]byte) (*plan, string) {
 	return planMany(a, func(r *reply, a *answer) {
+		r.data = slices.Grow(r.data, valueBytes(a.items)+bulkOverhead*(len(a.items)+1))
 		r.array(len(a.items))
 		for i := range a.items {
 			r.value(&a.items[i])
@@ -127,7 +129,7 @@ func put(it client.Item) (*plan, string) {
 // swap is a plan that returns the value and then changes the key.
 func swap(it client.Item) (*plan, string) {
 	return &plan{
-		items: []client.Item{{Kind: client.KindGet, Key: it.Key}, it}, joins: true,
+		items: []client.Item{{Kind: client.KindGet, Key: it.Key}, it}, joins: true, returnsValue: true,
 		answer: func(r *reply, a *answer) { r.value(&a.items[0]) },
 	}, ""
 }
@@ -210,7 +212,7 @@ func planSetRange(a [][]byte) (*plan, string) {
 	case offset < 0:
 		return nil, "ERR offset is out of range"
 	}
-	return edit(a[1], func(old []byte) ([]byte, string) {
+	p, wrong := edit(a[1], func(old []byte) ([]byte, string) {
 		end := offset + int64(len(a[3]))
 		switch {
 		case len(a[3]) == 0:
@@ -223,6 +225,10 @@ func planSetRange(a [][]byte) (*plan, string) {
 		copy(changed[offset:], a[3])
 		return changed, ""
 	})
+	if offset <= maxValue {
+		p.creates = int(offset)
+	}
+	return p, wrong
 }
 
 // edit is a plan that changes a value and replies with its new length. The function gets nil for a

@@ -2,16 +2,18 @@ package redis
 
 import (
 	"context"
-	"errors"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
 const (
 	// maxQueued and maxQueuedBytes bound the commands between MULTI and EXEC.
 	maxQueued      = 1024
 	maxQueuedBytes = 8 << 20
+	// maxQueuedMemory also counts their plans, and the replies that are known before EXEC.
+	maxQueuedMemory = 2 * maxQueuedBytes
 )
 
 // transaction is what a connection has watched, and the commands since MULTI.
@@ -20,8 +22,10 @@ type transaction struct {
 	// broken: a command was refused, so EXEC must be.
 	broken bool
 	queue  []queued
-	// size is the memory of the queue.
-	size int64
+	// bytes is the size of the queued commands. held is the memory of the queue and the watched
+	// keys.
+	bytes int
+	held  int64
 
 	// watched are the conditions of EXEC. unsure: a WATCH has failed.
 	watched []client.Item
@@ -35,9 +39,8 @@ type queued struct {
 	reply []byte
 }
 
-// control executes MULTI and DISCARD, and EXEC without MULTI. It returns the size of the
-// commands that are forgotten.
-func (c *conn) control(cmd *command, r *reply) (size int64) {
+// control executes MULTI and DISCARD, and EXEC without MULTI.
+func (c *conn) control(cmd *command, r *reply) {
 	switch {
 	case cmd == commands["exec"]:
 		r.fail("ERR EXEC without MULTI")
@@ -47,47 +50,62 @@ func (c *conn) control(cmd *command, r *reply) (size int64) {
 		c.txn.open, c.txn.broken = true, false
 		r.ok()
 	case c.txn.open: // DISCARD
-		size = c.txn.size
-		c.txn = transaction{}
+		c.resetTxn()
 		r.ok()
 	default:
 		r.fail("ERR DISCARD without MULTI")
 	}
-	return size
 }
 
-// queue keeps a command for EXEC. It returns the size that is not kept.
-func (c *conn) queue(cmd *command, args [][]byte, size int64, r *reply) int64 {
+// resetTxn forgets the queued commands and watched keys, and releases their memory.
+func (c *conn) resetTxn() {
+	c.hold(-c.txn.held)
+	c.txn = transaction{}
+}
+
+// queue keeps a command for EXEC. It reports whether the transaction took over the command's
+// memory, which is size.
+func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
+	t := &c.txn
+	reject := func(text string) bool {
+		t.broken = true
+		r.fail(text)
+		return false
+	}
 	switch {
 	case cmd.outside:
-		c.txn.broken = true
-		r.fail("ERR Command not allowed inside a transaction")
-		return size
-	case len(c.txn.queue) == maxQueued || c.txn.size+size > maxQueuedBytes:
-		c.txn.broken = true
-		r.fail("ERR the transaction is too large: the limits are 1024 commands and 8 MiB")
-		return size
+		return reject("ERR Command not allowed inside a transaction")
+	case len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory:
+		return reject("ERR the transaction is too large: the limits are 1024 commands and 8 MiB")
 	}
 	q := queued{}
 	own := c.reply()
 	if cmd.local != nil {
-		cmd.local(c, args, &own)
+		cmd.local(c, in.Args, &own)
 	} else {
 		var wrong string
-		if q.plan, wrong = cmd.plan(args); wrong != "" {
+		if q.plan, wrong = cmd.plan(in.Args); wrong != "" {
 			own.fail(wrong)
 		} else if wrong = c.forbidden(q.plan.allowed); wrong != "" {
-			c.txn.broken = true
-			r.fail(wrong)
-			return size
+			return reject(wrong)
 		}
-		q.keys = cmd.keys(args)
+		q.keys = cmd.keys(in.Args)
+	}
+	if t.broken { // EXEC will fail, so nothing has to be kept
+		c.resetTxn()
+		t.open, t.broken = true, true
+		r.text("QUEUED")
+		return false
 	}
 	q.reply = own.data
-	c.txn.queue = append(c.txn.queue, q)
-	c.txn.size += size
+	if !c.reserve(int64(cap(q.reply))) {
+		return reject(unavailable + errNoMemory.Error())
+	}
+	t.queue = append(t.queue, q)
+	t.bytes += in.Size
+	t.held += size + int64(cap(q.reply))
 	r.text("QUEUED")
-	return 0
+	return true
 }
 
 // watch notes the versions of keys.
@@ -103,10 +121,7 @@ func (c *conn) watch(args [][]byte, r *reply) {
 		r.fail(wrong)
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
-	defer cancel()
-	c.work.settle()
-	now, err := c.server.store.MultiGet(ctx, keys)
+	now, err := c.readWatched(keys)
 	if err != nil {
 		c.txn.unsure = true
 		r.outcome(err)
@@ -122,10 +137,33 @@ func (c *conn) watch(args [][]byte, r *reply) {
 	r.ok()
 }
 
+// readWatched reads keys for WATCH, and adds their memory to that of the transaction.
+func (c *conn) readWatched(keys [][]byte) ([]client.ItemResult, error) {
+	size := int64(0)
+	for _, key := range keys {
+		size += int64(len(key)) + argOverhead
+	}
+	if !c.reserve(size) {
+		return nil, errNoMemory
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
+	defer cancel()
+	c.work.settle()
+	m := &meter{conn: c, call: &call{}}
+	now, err := c.server.store.MultiGet(m.limitReads(ctx, 1, func(bytes int) (int, error) { return bytes, nil }), keys)
+	c.hold(-m.call.working)
+	if err != nil {
+		c.hold(-size)
+		return nil, m.explain(err)
+	}
+	c.txn.held += size
+	return now, nil
+}
+
 // unwatch forgets what was watched. After MULTI that has no effect, as in Redis.
 func (c *conn) unwatch(_ [][]byte, r *reply) {
 	if !c.txn.open {
-		c.txn = transaction{}
+		c.resetTxn()
 	}
 	r.ok()
 }
@@ -134,7 +172,7 @@ func (c *conn) unwatch(_ [][]byte, r *reply) {
 func (c *conn) exec(size int64) {
 	t := c.txn
 	c.txn = transaction{}
-	k := &call{reply: c.reply(), size: size + t.size}
+	k := &call{reply: c.reply(), size: size + t.held}
 	var why string
 	switch {
 	case t.broken:
@@ -143,6 +181,9 @@ func (c *conn) exec(size int64) {
 		why = "EXECABORT Transaction discarded because WATCH failed."
 	default:
 		why = c.forbidden(t.allowed)
+	}
+	if why == "" && !c.work.admit(k, t.demand()) {
+		why = unavailable + errNoMemory.Error()
 	}
 	if why != "" {
 		r := k.reply
@@ -158,104 +199,6 @@ func (c *conn) exec(size int64) {
 		keys = append(keys, t.queue[i].keys...)
 	}
 	store := c.server.store
-	c.work.add(k, keys, &unit{whole: func(ctx context.Context, r *reply) { t.run(ctx, store, r) }})
+	c.work.add(k, keys, &unit{whole: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
 	c.add(k)
-}
-
-// needs are the keys that the commands read, once each.
-func (t *transaction) needs() (keys [][]byte) {
-	seen := map[string]bool{}
-	for i := range t.queue {
-		if p := t.queue[i].plan; p != nil {
-			for _, key := range p.needs() {
-				if !seen[string(key)] {
-					seen[string(key)] = true
-					keys = append(keys, key)
-				}
-			}
-		}
-	}
-	return keys
-}
-
-// asBatch executes a transaction that needs to read nothing beforehand, so that no other client can
-// make it begin again. It returns false, and has changed nothing, if that is impossible.
-func (t *transaction) asBatch(ctx context.Context, store *client.Client, r *reply) bool {
-	var items []client.Item
-	for i := range t.queue {
-		if p := t.queue[i].plan; p != nil {
-			if !p.joins {
-				return false
-			}
-			items = append(items, p.items...)
-		}
-	}
-	if len(t.watched) > 0 || len(items) == 0 || len(items) > maxAtomic {
-		return false
-	}
-	res, err := store.Batch(ctx, items)
-	switch {
-	case err == nil && res.ConditionFailed, isInvalid(err):
-		return false
-	case err != nil:
-		r.outcome(err)
-		return true
-	}
-	r.array(len(t.queue))
-	for _, q := range t.queue {
-		if r.data = append(r.data, q.reply...); q.plan != nil {
-			q.plan.answer(r, &answer{items: res.Items[:len(q.plan.items)]})
-			res.Items = res.Items[len(q.plan.items):]
-		}
-	}
-	return true
-}
-
-// run executes the transaction, and writes all replies as one.
-func (t *transaction) run(ctx context.Context, store *client.Client, r *reply) {
-	if t.asBatch(ctx, store, r) {
-		return
-	}
-	needs := t.needs()
-	if len(needs) > maxAtomic {
-		r.fail("ERR the transaction has too many keys: at most 128 are possible")
-		return
-	}
-	var all reply
-	err := store.Txn(ctx, func(tx *client.Tx) error {
-		all = reply{version: r.version}
-		all.array(len(t.queue))
-		for _, it := range t.watched {
-			if err := tx.Require(it); err != nil {
-				return err
-			}
-		}
-		if len(needs) > 0 { // all in one round
-			if _, err := tx.MultiGet(needs); err != nil {
-				return err
-			}
-		}
-		for i := range t.queue {
-			q := &t.queue[i]
-			all.data = append(all.data, q.reply...)
-			if q.plan == nil {
-				continue
-			}
-			if err := q.plan.inside(tx, &all); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	switch {
-	case errors.Is(err, client.ErrConditionFailed):
-		r.data = r.version.AppendNullArray(r.data)
-	case isInvalid(err): // perhaps nobody asked for a transaction: redis-py sends pipelines as one
-		r.outcome(err)
-		r.data = append(r.data[:len(r.data)-2], "; what need not be atomic can be sent without MULTI, by redis-py with transaction=False\r\n"...)
-	case err != nil:
-		r.outcome(err)
-	default:
-		r.data = all.data
-	}
 }

@@ -17,8 +17,8 @@
 //
 //	RESP-1  Memory follows what has arrived, not what a length announces, and a command never takes
 //	        more than twice Limits.Bytes and one buffer of maxLine.
-//	RESP-2  After a TooLargeError the next command can be read: the command that was too large has
-//	        been skipped. After any other error the stream has ended.
+//	RESP-2  After a TooLargeError or ErrNotAdmitted the next command can be read: the rejected
+//	        command has been skipped. After any other error the stream has ended.
 //	RESP-3  The only commands without lengths are PING and QUIT. Any other such line is a
 //	        ProtocolError, so that no web page can send commands in the body of a request.
 //	RESP-4  Arguments belong to the caller, and are not changed by later reads.

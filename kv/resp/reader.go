@@ -46,10 +46,15 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the command is too large: the limits are %d arguments and %d bytes in all", e.Limits.Args, e.Limits.Bytes)
 }
 
+// ErrNotAdmitted says that the function of Reader.SetAdmit rejected an argument. The command has
+// been skipped.
+var ErrNotAdmitted = errors.New("there is no memory for the command")
+
 // Reader reads commands from a stream. It is not safe for concurrent use.
 type Reader struct {
 	buf    *bufio.Reader
 	limits Limits
+	admit  func(size int) bool
 }
 
 // NewReader returns a Reader with a buffer of its own.
@@ -60,11 +65,15 @@ func NewReader(r io.Reader, limits Limits) *Reader {
 // SetLimits changes the limits for the commands that follow.
 func (r *Reader) SetLimits(limits Limits) { r.limits = limits }
 
+// SetAdmit sets a function that is called with the size of each argument within the limits, before
+// the argument is read. It may block. If it returns false, the whole command is skipped.
+func (r *Reader) SetAdmit(admit func(size int) bool) { r.admit = admit }
+
 // Buffered is the number of bytes that have arrived and belong to later commands.
 func (r *Reader) Buffered() int { return r.buf.Buffered() }
 
-// Next returns the next command. Its errors are *TooLargeError, after which Next can be called
-// again, *ProtocolError, and those of the stream: io.EOF only between two commands.
+// Next returns the next command. Its errors are *TooLargeError and ErrNotAdmitted, after which Next
+// can be called again, *ProtocolError, and those of the stream: io.EOF only between two commands.
 func (r *Reader) Next() (Command, error) {
 	for {
 		line, err := readLine(r.buf)
@@ -94,7 +103,7 @@ func (r *Reader) Next() (Command, error) {
 // args reads the arguments of a command, and keeps them within the limits.
 func (r *Reader) args(count int) (Command, error) {
 	c := Command{}
-	keep, name := count <= r.limits.Args, ""
+	keep, admitted, name := count <= r.limits.Args, true, ""
 	if keep {
 		c.Args = make([][]byte, 0, min(count, 64))
 	}
@@ -112,7 +121,8 @@ func (r *Reader) args(count int) (Command, error) {
 		}
 		c.Size += size + argOverhead
 		keep = keep && c.Size <= r.limits.Bytes
-		if !keep && (i > 0 || size > firstChunk) {
+		admitted = admitted && (!keep || r.admit == nil || r.admit(size))
+		if !admitted || !keep && (i > 0 || size > firstChunk) {
 			c.Args = nil
 			if err := skip(r.buf, size); err != nil {
 				return Command{}, err
@@ -130,6 +140,9 @@ func (r *Reader) args(count int) (Command, error) {
 	}
 	if !keep {
 		return Command{}, &TooLargeError{Name: name, Limits: r.limits}
+	}
+	if !admitted {
+		return Command{}, ErrNotAdmitted
 	}
 	return c, nil
 }

@@ -1,0 +1,86 @@
+package redis
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/resp"
+)
+
+// ask sends a command and returns its reply.
+func ask(t *testing.T, conn net.Conn, words ...string) string {
+	t.Helper()
+	b := resp.AppendArray(nil, len(words))
+	for _, w := range words {
+		b = resp.AppendBulk(b, w)
+	}
+	_, err := conn.Write(b)
+	require.NoError(t, err)
+	reply, err := resp.ReadReply(bufio.NewReader(conn))
+	require.NoError(t, err)
+	return fmt.Sprintf("%.100s", reply)
+}
+
+// REDIS-8: when memory is used up, whatever would take more than the allowance is rejected, and the
+// connection stays usable for small commands.
+func TestOnlySmallCommandsAreServedWithoutMemory(t *testing.T) {
+	s := unreachable(t, 0)
+	s.held.Add(maxHeld)
+	conn, large := connect(t, s), strings.Repeat("x", 2*allowance)
+	for _, words := range [][]string{
+		{"ECHO", large},
+		{"SET", "k", large},
+		{"GETSET", "k", "v"},
+		{"GETDEL", "k"},
+		{"SET", "k", "v", "NX", "GET"},
+		{"SETRANGE", "k", "1000000", "v"},
+	} {
+		require.Equal(t, unavailable+errNoMemory.Error(), ask(t, conn, words...), words[0])
+	}
+	require.Equal(t, "PONG", ask(t, conn, "PING"))
+	require.NotContains(t, ask(t, conn, "GET", "k"), errNoMemory.Error())
+	require.Equal(t, "OK", ask(t, conn, "MULTI"))
+	require.Equal(t, "QUEUED", ask(t, conn, "COMMAND"))
+	require.Contains(t, ask(t, conn, "SET", "k", large), errNoMemory.Error())
+	require.Contains(t, ask(t, conn, "EXEC"), "EXECABORT")
+	require.Eventually(t, func() bool { return s.held.Load() == maxHeld }, 10*time.Minute, time.Millisecond)
+}
+
+// REDIS-8: a reply that does not fit is dropped if its command has no effects, and kept otherwise.
+func TestOnlyRepliesToReadsAreDropped(t *testing.T) {
+	c := &conn{server: &Server{}}
+	c.server.held.Store(maxHeld)
+	for _, readOnly := range []bool{true, false} {
+		k := &call{readOnly: readOnly}
+		k.reply.bulk(make([]byte, maxValue))
+		c.executed(k)
+		require.Equal(t, readOnly, strings.HasPrefix(string(k.reply.data), "-UNAVAILABLE"))
+		require.Equal(t, k.size, c.held.Load())
+		c.hold(-k.size)
+	}
+}
+
+// REDIS-8: a stalled client that holds memory is disconnected, but only while memory is short. Idle
+// clients that hold none are not.
+func TestStalledClientsAreEvictedWhenMemoryIsShort(t *testing.T) {
+	s := unreachable(t, 0)
+	idle, stalled := connect(t, s), connect(t, s)
+	require.Equal(t, "PONG", ask(t, idle, "PING"))
+	require.Equal(t, "OK", ask(t, stalled, "MULTI"))
+	require.Equal(t, "QUEUED", ask(t, stalled, "SET", "k", strings.Repeat("x", maxValue)))
+	s.evictStalled(s.uptime() + time.Hour)
+	require.Equal(t, "QUEUED", ask(t, stalled, "PING"))
+
+	s.held.Add(maxHeld)
+	_, err := io.Copy(io.Discard, stalled)
+	require.NoError(t, err)
+	require.Equal(t, "PONG", ask(t, idle, "PING"))
+	require.Eventually(t, func() bool { return s.held.Load() == maxHeld }, 10*time.Minute, time.Millisecond)
+}
