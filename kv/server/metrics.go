@@ -6,27 +6,36 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"net/netip"
+	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/net/netutil"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/server/httplimit"
 	"github.com/holdfastdb/holdfast/kv/server/recent"
 )
 
 const (
-	// maxMetricsConns bounds the connections to the metrics port. Further ones wait until one is
-	// closed.
-	maxMetricsConns = 16
-	// metricsIdle is how long such a connection may be idle.
-	metricsIdle = 2 * time.Minute
+	// The connections to the metrics port are bounded by a fraction of those of clients, between
+	// minMetricsConns and maxMetricsConns. A further one replaces the quietest.
+	minMetricsConns, maxMetricsConns, metricsShare = 16, 256, 8
+	// maxScrapes bounds the concurrent requests for metrics and profiles. Probes never wait for
+	// them.
+	maxScrapes = 8
+	// metricsIdle is how long a connection may be idle. metricsRead and metricsWrite bound a
+	// request and its response; pprof adds the duration of a profile.
+	metricsIdle, metricsRead, metricsWrite = 2 * time.Minute, 10 * time.Second, time.Minute
+	// maxMetricsHeader and maxMetricsBody bound a request.
+	maxMetricsHeader, maxMetricsBody = 32 << 10, 1 << 20
 )
 
 // metricsServer is the HTTP listener for /metrics, /livez, /readyz and /debug/pprof.
@@ -45,28 +54,66 @@ func newMetricsServer(cfg *Config, registry *prometheus.Registry, probes *probes
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	mux := http.NewServeMux()
-	mux.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	server := &http.Server{
+		Handler: http.MaxBytesHandler(mux, maxMetricsBody), MaxHeaderBytes: maxMetricsHeader,
+		ReadTimeout: metricsRead, WriteTimeout: metricsWrite, IdleTimeout: metricsIdle,
+	}
+	limiter := httplimit.New(server, l, min(max(cfg.files().clients/metricsShare, minMetricsConns), maxMetricsConns), maxScrapes)
+	mux.Handle("/metrics", limiter.Expensive(promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
 	mux.HandleFunc("/livez", probes.live)
 	mux.HandleFunc("/readyz", probes.ready)
 	for name, handler := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
 	} {
+		handler = onlyForHosts(ownHosts(cfg), limiter.Expensive(handler).ServeHTTP)
 		if cfg.TLSDir != "" {
 			handler = onlyFromHere(handler)
 		}
 		mux.HandleFunc("/debug/pprof/"+name, handler)
 	}
-	return &metricsServer{
-		listener: netutil.LimitListener(l, maxMetricsConns),
-		http:     &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: metricsIdle},
-	}, nil
+	return &metricsServer{listener: limiter, http: server}, nil
 }
 
-// onlyFromHere refuses callers on other machines. Profiles of a closed node show keys, values and
+// ownHosts returns the names and addresses by which this node is known, in lower case.
+func ownHosts(cfg *Config) []string {
+	machine, _ := os.Hostname() // without it the other names remain
+	hosts := []string{"localhost", hostOf(machine), hostOf(cfg.MetricsAddress), hostOf(cfg.Members[cfg.Node])}
+	return slices.DeleteFunc(hosts, func(host string) bool { return host == "" })
+}
+
+// hostOf returns the host of an address with or without a port, in lower case.
+func hostOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		address = host
+	}
+	return strings.ToLower(strings.Trim(address, "[]"))
+}
+
+// onlyForHosts rejects requests whose Host header has a foreign name. Otherwise a web page could
+// read profiles by letting its own name resolve to the node (DNS rebinding). That is impossible
+// with an IP address, so clients on other machines may use any, as they must behind NAT.
+func onlyForHosts(hosts []string, handler http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		host := hostOf(r.Host)
+		ip := net.ParseIP(host)
+		if !slices.Contains(hosts, host) && !ip.IsLoopback() && (ip == nil || isFromHere(r)) {
+			http.Error(w, "profiles are not served for this host name: use localhost, the node's IP address or its advertised name", http.StatusForbidden)
+			return
+		}
+		handler(w, r)
+	}
+}
+
+func isFromHere(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && from.Addr().Unmap().IsLoopback()
+}
+
+// onlyFromHere rejects clients on other machines. Profiles of a secure node show keys, values and
 // its private key.
 func onlyFromHere(handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if from, err := netip.ParseAddrPort(r.RemoteAddr); err != nil || !from.Addr().Unmap().IsLoopback() {
+		if !isFromHere(r) {
 			http.Error(w, "profiles of a node with certificates can only be read on its own machine", http.StatusForbidden)
 			return
 		}

@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/kv/server/httplimit"
 )
+
+// maxConns bounds the connections of a server. A further one replaces the quietest.
+const maxConns = 256
 
 // Serve answers requests until ctx ends, and then completes open ones for up to 5 s. Errors: the
 // listener's; nil if ctx ended it.
@@ -26,7 +30,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 		}
 		stopped <- err
 	})
-	err := server.Serve(listener)
+	err := server.Serve(httplimit.New(server, listener, maxConns, 0))
 	if stop() {
 		return err // it ended by itself
 	}
