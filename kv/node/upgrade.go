@@ -32,11 +32,13 @@ func (n *Node) Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeRespons
 	l := &n.levels
 	target := uint64(req.Level)
 	if target == 0 {
-		target = max(l.common(nodes), level)
+		target = max(l.highest(nodes), level)
 	}
 	resp.Level, resp.Target = uint32(level), uint32(target)
 	missing := l.unready(nodes, target)
 	switch {
+	case req.Level == 0 && target > l.supported():
+		resp.Message = waitingFor(missing, target)
 	case target > l.supported() || target < level:
 		resp.Code = kvpb.Code_INVALID
 		resp.Message = fmt.Sprintf("feature level %d is not possible: the cluster has level %d, and node %d supports levels up to %d",
@@ -61,7 +63,11 @@ func (n *Node) Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeRespons
 	default:
 		resp.Done, resp.Message = l.raised(nodes, target)
 	}
-	l.prepare(nodes, target)
+	if target > l.supported() {
+		l.ask(nodes, 0)
+	} else {
+		l.prepare(nodes, target)
+	}
 	resp.Code = kvpb.Code_OK
 	reply(resp)
 }
@@ -118,13 +124,14 @@ func (n *Node) firstLeader() (node uint64, address string) {
 	return node, address
 }
 
-// common is the highest level that all nodes support. A node that has not reported is assumed to
-// support what this one does.
-func (l *levels) common(nodes []placement.Replica) uint64 {
+// highest is the highest level that any node supports, as far as known. The lowest would not do as
+// a target: a report may date from before its node was upgraded, and the cluster would seem up to
+// date.
+func (l *levels) highest(nodes []placement.Replica) uint64 {
 	level := l.supported()
 	for _, x := range nodes {
 		if r, ok := l.of(env.NodeID(x.Node)); ok {
-			level = min(level, r.supported)
+			level = max(level, r.supported)
 		}
 	}
 	return level
