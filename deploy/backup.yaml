@@ -45,7 +45,10 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
+              # The image is built from deploy/Dockerfile. For the tag latest, Kubernetes would otherwise pull it from
+              # Docker Hub at every start. To upgrade, set a new tag.
               image: holdfast:latest
+              imagePullPolicy: IfNotPresent
               args:
                 - backup
                 - create

@@ -1,6 +1,7 @@
 # A cluster on Kubernetes 1.28 or newer: kubectl apply -f deploy/cluster.yaml
 #
-#   kubectl run -it --rm --image holdfast:latest --restart Never shell -- shell --endpoints holdfast-client:7001
+#   kubectl run -it --rm --image holdfast:latest --image-pull-policy IfNotPresent --restart Never shell -- \
+#     shell --endpoints holdfast-client:7001
 #
 # Grow it with `kubectl scale statefulset holdfast --replicas 5`: new nodes join, and partitions move to them.
 #
@@ -100,7 +101,10 @@ spec:
             matchLabels: {app: holdfast}
       containers:
         - name: node
+          # The image is built from deploy/Dockerfile. For the tag latest, Kubernetes would otherwise pull it from
+          # Docker Hub at every start. To upgrade, set a new tag.
           image: holdfast:latest
+          imagePullPolicy: IfNotPresent
           args:
             - server
             - --cluster=holdfast

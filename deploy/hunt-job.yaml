@@ -34,7 +34,10 @@ spec:
       restartPolicy: Never
       containers:
         - name: hunt
+          # The image is built from deploy/Dockerfile. For the tag latest, Kubernetes would otherwise pull it from
+          # Docker Hub at every start. To upgrade, set a new tag.
           image: holdfast:latest
+          imagePullPolicy: IfNotPresent
           args: ["sim", "hunt", "--for", "8h", "--sharded", "--shard", "$(JOB_COMPLETION_INDEX)/16", "--dir", "/hunt", "-o", "json"]
           resources:
             requests: {cpu: "4", memory: 4Gi}

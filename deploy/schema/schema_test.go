@@ -68,6 +68,32 @@ func TestManifestsFollowTheSchema(t *testing.T) {
 	}
 }
 
+// No container depends on a registry to start. Without a policy, Kubernetes pulls an image with the
+// tag latest at every start, and ignores the one that was built locally.
+func TestContainersUseTheLocalImage(t *testing.T) {
+	for name, text := range manifests(t) {
+		objects, err := decode(text)
+		require.NoError(t, err, name)
+		var containers []corev1.Container
+		for _, object := range objects {
+			var pod corev1.PodSpec
+			switch o := object.(type) {
+			case *appsv1.StatefulSet:
+				pod = o.Spec.Template.Spec
+			case *batchv1.Job:
+				pod = o.Spec.Template.Spec
+			case *batchv1.CronJob:
+				pod = o.Spec.JobTemplate.Spec.Template.Spec
+			}
+			containers = append(append(containers, pod.InitContainers...), pod.Containers...)
+		}
+		require.Len(t, containers, strings.Count(text, " image: "), name)
+		for _, c := range containers {
+			require.Equal(t, corev1.PullIfNotPresent, c.ImagePullPolicy, name)
+		}
+	}
+}
+
 // Services, budget, probes and mounts of the cluster name what its pods have.
 func TestPartsOfTheClusterFitTogether(t *testing.T) {
 	for name, text := range manifests(t) {
