@@ -69,7 +69,7 @@ live-etcd: ## attack etcd in the same way
 live-snapshot: ## send a snapshot of more than a gigabyte to a real process, and measure throughput meanwhile
 	HOLDFAST_LIVE_SNAPSHOT_MIB=$${HOLDFAST_LIVE_SNAPSHOT_MIB:-1100} go test -count=1 -v -timeout=30m -run Pace ./testsuite/live
 
-upgrade: ## upgrade clusters of the released program node by node; RELEASED is its path (default: built from the history)
+upgrade: ## upgrade clusters of the released programs node by node; RELEASED is COMMIT=PATH,… (default: built from the history)
 	HOLDFAST_RELEASED=$${RELEASED:-build} go test -count=1 -v -timeout=30m ./testsuite/live/released
 
 week: ## simulate a week of writes, and check that memory and disk usage do not grow

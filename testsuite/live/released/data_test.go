@@ -15,31 +15,49 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// The commits of the released versions.
+const firstRelease, secondRelease = "5506c95", "ec1f492"
+
+var releases = []string{firstRelease, secondRelease}
+
 // set is the data of one released cluster of three nodes.
 type set struct {
-	name       string
-	partitions int
-	flags      []string
+	// commit is the release that wrote it.
+	commit, name string
+	partitions   int
+	flags        []string
 	// erased are keys that once had a value.
 	erased []string
+	// killed is set if all nodes ended with SIGKILL instead of SIGTERM.
+	killed bool
+	// secure is set if the cluster has certificates and users.
+	secure bool
 }
-
-// commit is the released version that wrote the sets.
-const commit = "5506c95"
 
 // cluster is the name that the clusters of all sets were founded with.
 const cluster = "compat"
 
 var erased = []string{"probe", "user/140", "user/141", "user/142", "user/143", "user/144"}
 
-var sets = []set{
-	// All nodes ended with SIGKILL.
-	{name: "killed", partitions: 16, erased: erased},
-	// All nodes ended with SIGTERM, and the engine had written tables.
-	{name: "clean", partitions: 16, flags: []string{"--compact-size", "64KiB"}, erased: erased},
-	// Unsharded; SIGKILL.
-	{name: "onegroup", partitions: 0, erased: erased},
-}
+// compactSoon makes the engine write tables.
+var compactSoon = []string{"--compact-size", "64KiB"}
+
+var (
+	shardedSet = set{commit: secondRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased}
+	sets       = []set{
+		{commit: firstRelease, name: "killed", partitions: 16, erased: erased, killed: true},
+		{commit: firstRelease, name: "clean", partitions: 16, flags: compactSoon, erased: erased},
+		{commit: firstRelease, name: "onegroup", partitions: 0, erased: erased, killed: true},
+		shardedSet,
+		{commit: secondRelease, name: "onegroup", partitions: 0, erased: erased, killed: true},
+		{commit: secondRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
+	}
+)
+
+func (s set) String() string { return s.commit + "-" + s.name }
+
+// hasFeatures reports whether the set has TTLs, leases, counters, a watch position and backups.
+func (s set) hasFeatures() bool { return s.commit != firstRelease }
 
 // entry is what a key has.
 type entry struct {
@@ -47,10 +65,11 @@ type entry struct {
 	Version uint64
 }
 
-// unpack writes the data directory of node N to dir/nodeN, and returns what the keys must have.
+// unpack writes the data directory of node N to dir/nodeN and the other files of the set to dir,
+// and returns what the keys must have.
 func (s set) unpack(t *testing.T, dir string) map[string]entry {
 	t.Helper()
-	f, err := os.Open(filepath.Join("testdata", commit+".tar.zst"))
+	f, err := os.Open(filepath.Join("testdata", s.commit+".tar.zst"))
 	require.NoError(t, err)
 	defer f.Close()
 	plain, err := zstd.NewReader(f)
@@ -61,10 +80,14 @@ func (s set) unpack(t *testing.T, dir string) map[string]entry {
 		if name == s.name+".keys.json" {
 			keys = readKeys(t, content)
 		}
-		if inside, ours := strings.CutPrefix(name, s.name+"/"); ours && inside != "" {
+		switch inside, ours := strings.CutPrefix(name, s.name+"/"); {
+		case !ours || inside == "":
+			return ""
+		case inside[0] >= '1' && inside[0] <= '9':
 			return "node" + inside
+		default:
+			return inside
 		}
-		return ""
 	})
 	require.NotEmpty(t, keys, "the set %s is not in the archive", s.name)
 	return keys
@@ -92,7 +115,7 @@ func extract(t *testing.T, from io.Reader, dir string, place func(name string, c
 }
 
 func writeFile(path string, from io.Reader) error {
-	f, err := os.Create(path)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}

@@ -15,31 +15,35 @@ import (
 // what was erased stays so, and the cluster takes writes and restarts. Method: three processes on
 // copies of the released directories, at other addresses than those which the directories name. All
 // keys are read, some are written, erased and compared by their old versions, all nodes are killed,
-// and all is read again.
+// and all is read again. Newer releases also left TTLs, a lease, counters, users and a watch
+// position.
 func TestReleasedDataOpens(t *testing.T) {
 	binary := today(t)
 	for _, s := range sets {
-		t.Run(s.name, func(t *testing.T) {
+		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
 			ctx := patience(t, 5*time.Minute)
 			dir := t.TempDir()
 			want := s.unpack(t, dir)
-			c, err := live.NewCluster(live.ClusterConfig{
-				Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: s.partitions, Flags: s.flags,
-			})
-			require.NoError(t, err)
-			defer func() { require.NoError(t, c.Close()) }()
+			c := s.newSite(t, binary, dir, 3)
 			for _, id := range c.Ids() {
 				check, err := live.Exec(ctx, "", binary, "check", "data", c.Data(id))
 				require.NoError(t, err)
 				require.Zero(t, check.Code, check)
 			}
 			require.NoError(t, c.StartAll(ctx, c.Ids()...))
-			user, err := client.Dial(ctx, client.Config{Endpoints: c.Addresses(), RequestTimeout: time.Minute})
-			require.NoError(t, err)
-			defer func() { require.NoError(t, user.Close()) }()
+			user := c.dial(ctx, t, c.operator)
 
 			requireKeys(ctx, t, user, want, s.erased)
+			if s.hasFeatures() {
+				requireTTLs(ctx, t, user)
+				requireWatchResumes(ctx, t, c, user, want)
+				useFeatures(ctx, t, user, want)
+			}
+			if s.secure {
+				requireUsers(ctx, t, c)
+				delete(want, "user/4")
+			}
 			change(t, user, want)
 			requireKeys(ctx, t, user, want, s.erased)
 			require.NoError(t, c.Kill9(ctx, c.Ids()...))

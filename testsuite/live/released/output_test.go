@@ -23,12 +23,13 @@ import (
 
 const releasedOutput = "testdata/output.txt"
 
-var rewriteOutput = flag.Bool("rewrite-output", false, "write "+releasedOutput+" with today's output; only for a release")
+var rewriteOutput = flag.Bool("rewrite-output", false, "add the output of the newest release in "+programVariable+" to "+releasedOutput)
 
 // scripted are commands whose JSON scripts read; HISTORY stands for a file.
 var scripted = []string{
 	"status", "version", "get user/3", "get nothing", "put a 1", "put a 1 b 2", "cas a 2 --expect-value 1", "cas a 2 --expect-value 1",
 	"erase b", "scan --limit 3", "config show", "cluster status", "cluster nodes", "cluster partitions", "cluster ring",
+	"incr visits", "put t 1 --ttl 1h", "delete t",
 	"bench --duration 1s --clients 2 --ops all --keys 5 --record HISTORY", "check history HISTORY",
 }
 
@@ -86,11 +87,14 @@ func outputs(ctx context.Context, t *testing.T, c *live.Cluster, binary, metrics
 // were seen.
 func TestReleasedOutputStays(t *testing.T) {
 	binary := today(t)
+	if *rewriteOutput {
+		binary = releasedPrograms(t)[shardedSet.commit]
+	}
 	t.Parallel()
 	ctx := patience(t, 5*time.Minute)
 	dir := t.TempDir()
-	sets[1].unpack(t, dir)
-	c, err := live.NewCluster(live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: sets[1].partitions})
+	shardedSet.unpack(t, dir)
+	c, err := live.NewCluster(live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: shardedSet.partitions})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -102,14 +106,13 @@ func TestReleasedOutputStays(t *testing.T) {
 	require.NoError(t, c.AtRest(ctx, c.Ids()...))
 
 	seen := map[string]bool{}
-	if *rewriteOutput {
-		maps.Copy(seen, outputs(ctx, t, c, binary, metrics))
-		text := strings.Join(slices.Sorted(maps.Keys(seen)), "\n") + "\n"
-		require.NoError(t, os.WriteFile(releasedOutput, []byte(text), 0o644))
-	}
 	content, err := os.ReadFile(releasedOutput)
 	require.NoError(t, err)
 	lost := strings.Split(strings.TrimSpace(string(content)), "\n")
+	if *rewriteOutput {
+		lost = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(lost, maps.Keys(outputs(ctx, t, c, binary, metrics))))))
+		require.NoError(t, os.WriteFile(releasedOutput, []byte(strings.Join(lost, "\n")+"\n"), 0o644))
+	}
 	for range 10 {
 		maps.Copy(seen, outputs(ctx, t, c, binary, metrics))
 		lost = slices.DeleteFunc(lost, func(line string) bool { return seen[line] })

@@ -6,26 +6,41 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// programVariable asks for the tests with the released program: it is the program's path, or
-// "build".
+// programVariable asks for the tests with released programs. It is "build", or a list of the form
+// COMMIT=PATH,COMMIT=PATH.
 const programVariable = "HOLDFAST_RELEASED"
 
-// releasedProgram is the path of the released program. It is built from the repository's history,
-// which a shallow clone lacks.
-func releasedProgram(t *testing.T) string {
+// releasedPrograms returns the paths of the released programs by their commits.
+func releasedPrograms(t *testing.T) map[string]string {
 	t.Helper()
-	switch path := os.Getenv(programVariable); path {
+	programs := map[string]string{}
+	switch list := os.Getenv(programVariable); list {
 	case "":
-		t.Skipf("builds the released program, which takes a minute: run `make upgrade`, or set %s to the program's path", programVariable)
+		t.Skipf("builds the released programs, which takes a minute: run `make upgrade`, or set %s to COMMIT=PATH", programVariable)
 	case "build":
+		for _, commit := range releases {
+			programs[commit] = buildRelease(t, commit)
+		}
 	default:
-		return path
+		for item := range strings.SplitSeq(list, ",") {
+			commit, path, _ := strings.Cut(item, "=")
+			require.Contains(t, releases, commit, "%s must be build, or a list of COMMIT=PATH with released commits", programVariable)
+			programs[commit] = path
+		}
 	}
+	return programs
+}
+
+// buildRelease builds a released program from the repository's history, which a shallow clone
+// lacks.
+func buildRelease(t *testing.T, commit string) string {
+	t.Helper()
 	if err := exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		t.Skipf("the released commit %s is not in this repository (a shallow clone?): `git fetch --unshallow` brings it: %v", commit, err)
 	}

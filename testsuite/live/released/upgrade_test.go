@@ -2,6 +2,7 @@ package released
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
@@ -95,64 +97,70 @@ func (m *mixed) requireRefused(ctx context.Context, t *testing.T, id uint64, pro
 // level cannot be raised before all nodes run today's program; afterwards the released one refuses
 // the data.
 func TestClusterIsUpgradedNodeByNode(t *testing.T) {
-	old, binary := releasedProgram(t), today(t)
+	programs, binary := releasedPrograms(t), today(t)
 	for _, s := range sets {
-		if s.name == "killed" {
-			continue // as clean, once it runs
+		// Once it runs, a killed sharded cluster is like the one that was stopped.
+		if old := programs[s.commit]; old != "" && (!s.killed || s.partitions == 0) {
+			t.Run(s.String(), func(t *testing.T) {
+				t.Parallel()
+				upgrade(t, s, old, binary)
+			})
 		}
-		t.Run(s.name, func(t *testing.T) {
-			ctx := patience(t, 10*time.Minute)
-			dir := t.TempDir()
-			want := s.unpack(t, dir)
-			m := &mixed{set: s, programs: map[uint64]string{1: old, 2: old, 3: old}}
-			var err error
-			m.Cluster, err = live.NewCluster(live.ClusterConfig{
-				Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: s.partitions, Flags: []string{"--compact-size", "64KiB"},
-				Command: func(c *live.Cluster, id uint64) (string, []string) { return m.programs[id], c.Args(id) },
-			})
-			require.NoError(t, err)
-			defer func() {
-				require.NoError(t, m.Close())
-				if t.Failed() {
-					t.Log(m.Tails())
-				}
-			}()
-			require.NoError(t, m.StartAll(ctx, m.Ids()...))
-			m.load, err = live.NewLoad(ctx, live.LoadConfig{
-				Endpoints: m.Addresses(), Seed: 1, Prefix: "mixed/", Sessions: true, OpTimeout: time.Minute,
-			})
-			require.NoError(t, err)
-			defer func() { require.NoError(t, m.load.Close()) }()
-			watch := live.NewWatch(m.Cluster)
-			defer watch.Close()
-			m.load.Start()
-			releasedHistory := runReleasedClient(ctx, t, old, m.Addresses())
-			m.work(ctx, t)
-
-			m.restart(ctx, t, 1, binary, m.Stop)
-			m.restart(ctx, t, 2, binary, m.Kill9)
-			m.restart(ctx, t, 2, old, m.Stop)
-			early := m.raise(ctx, t, binary, "--level", "2", "--wait", "2s")
-			require.NotZero(t, early.Code, early)
-			m.restart(ctx, t, 3, binary, m.Stop)
-			m.restart(ctx, t, 1, old, m.Kill9)
-			m.restart(ctx, t, 1, binary, m.Stop)
-			m.restart(ctx, t, 2, binary, m.Stop)
-			raised := m.raise(ctx, t, binary)
-			require.Zero(t, raised.Code, raised)
-			m.requireRefused(ctx, t, 3, old)
-			m.settle(ctx, t)
-			m.work(ctx, t)
-
-			m.load.Stop()
-			_, err = m.load.FinalReads(ctx)
-			require.NoError(t, err)
-			requireLinearizable(t, m.load.History())
-			requireLinearizable(t, releasedHistory())
-			require.Empty(t, watch.Case().Violations)
-			requireReleasedKeys(ctx, t, m.Addresses(), want)
-		})
 	}
+}
+
+func upgrade(t *testing.T, s set, old, binary string) {
+	ctx := patience(t, 10*time.Minute)
+	dir := t.TempDir()
+	want := s.unpack(t, dir)
+	m := &mixed{set: s, programs: map[uint64]string{1: old, 2: old, 3: old}}
+	var err error
+	m.Cluster, err = live.NewCluster(live.ClusterConfig{
+		Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: s.partitions, Flags: compactSoon,
+		Command: func(c *live.Cluster, id uint64) (string, []string) { return m.programs[id], c.Args(id) },
+	})
+	require.NoError(t, err)
+	defer func() {
+		require.NoError(t, m.Close())
+		if t.Failed() {
+			t.Log(m.Tails())
+		}
+	}()
+	require.NoError(t, m.StartAll(ctx, m.Ids()...))
+	m.load, err = live.NewLoad(ctx, live.LoadConfig{
+		Endpoints: m.Addresses(), Seed: 1, Prefix: "mixed/", Sessions: true, OpTimeout: time.Minute,
+	})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, m.load.Close()) }()
+	watch := live.NewWatch(m.Cluster)
+	defer watch.Close()
+	m.load.Start()
+	releasedHistory := runReleasedClient(ctx, t, old, m.Addresses())
+	m.work(ctx, t)
+
+	m.restart(ctx, t, 1, binary, m.Stop)
+	m.restart(ctx, t, 2, binary, m.Kill9)
+	m.restart(ctx, t, 2, old, m.Stop)
+	early := m.raise(ctx, t, binary, "--wait", "2s")
+	require.NotZero(t, early.Code, early)
+	m.restart(ctx, t, 3, binary, m.Stop)
+	m.restart(ctx, t, 1, old, m.Kill9)
+	m.restart(ctx, t, 1, binary, m.Stop)
+	m.restart(ctx, t, 2, binary, m.Stop)
+	raised := m.raise(ctx, t, binary)
+	require.Zero(t, raised.Code, raised)
+	require.Contains(t, raised.Stdout, fmt.Sprintf("feature level %d.", machine.MaxLevel))
+	m.requireRefused(ctx, t, 3, old)
+	m.settle(ctx, t)
+	m.work(ctx, t)
+
+	m.load.Stop()
+	_, err = m.load.FinalReads(ctx)
+	require.NoError(t, err)
+	requireLinearizable(t, m.load.History())
+	requireLinearizable(t, releasedHistory())
+	require.Empty(t, watch.Case().Violations)
+	requireReleasedKeys(ctx, t, m.Addresses(), s, want)
 }
 
 func requireLinearizable(t *testing.T, h *history.History) {
@@ -197,7 +205,7 @@ func runReleasedClient(ctx context.Context, t *testing.T, program string, endpoi
 }
 
 // requireReleasedKeys compares the keys that nobody wrote during the upgrade.
-func requireReleasedKeys(ctx context.Context, t *testing.T, endpoints []string, want map[string]entry) {
+func requireReleasedKeys(ctx context.Context, t *testing.T, endpoints []string, s set, want map[string]entry) {
 	t.Helper()
 	c, err := client.Dial(ctx, client.Config{Endpoints: endpoints, RequestTimeout: time.Minute})
 	require.NoError(t, err)
@@ -211,4 +219,7 @@ func requireReleasedKeys(ctx context.Context, t *testing.T, endpoints []string, 
 		return strings.HasPrefix(key, "mixed/") || strings.HasPrefix(key, "bench-")
 	})
 	requireSame(t, want, got)
+	if s.hasFeatures() {
+		requireTTLs(ctx, t, c)
+	}
 }
