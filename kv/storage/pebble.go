@@ -37,6 +37,7 @@ type Pebble struct {
 	buffer    *writeBuffer
 	reclaimer *reclaimer
 	pacer     pacer
+	huge      hugeValues
 
 	// applied counts the applied batches, flushed those of them that are known durable.
 	applied, flushed atomic.Uint64
@@ -391,7 +392,10 @@ func (b *pebbleBatch) wrote(err error) {
 }
 
 // Set implements env.Batch.
-func (b *pebbleBatch) Set(key, value []byte) { b.wrote(b.b.Set(key, value, nil)) }
+func (b *pebbleBatch) Set(key, value []byte) {
+	b.engine.huge.note(key, value)
+	b.wrote(b.b.Set(key, value, nil))
+}
 
 // Delete implements env.Batch.
 func (b *pebbleBatch) Delete(key []byte) { b.wrote(b.b.Delete(key, nil)) }

@@ -110,6 +110,7 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 			},
 		},
 	}
+	o.Experimental.SpanPolicyFunc = p.huge.fileEnd
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		// Much of a compaction's work is for each block, and Pebble's have only 4 KiB.
