@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 )
@@ -96,8 +97,7 @@ func (m *Machine) raiseFloor(s *session, acked uint64) {
 		m.sessions.bytes -= r.memory()
 		m.sessions.addLarge(s, -r.large)
 		if r.separate {
-			m.keyBuf = m.keys.saved(m.keyBuf[:0], s.id, r.seq)
-			m.batch.Delete(m.keyBuf)
+			m.deleteSeparate(s.id, r)
 		}
 	}
 	m.sessions.results -= n
@@ -116,27 +116,33 @@ func (m *Machine) window() uint64 {
 
 // saveResult saves the first result of request seq, at its place in s.saved.
 func (m *Machine) saveResult(s *session, at int, seq uint64, res *Result) {
-	m.valBuf = appendSaved(m.valBuf[:0], res, m.restore.version(res.Index))
-	r := saved{seq: seq, index: res.Index}
-	if bytes.Equal(m.valBuf, plainPut) {
-		r.enc = plainPut
-	} else {
-		r.enc = slices.Clone(m.valBuf)
-	}
-	if len(r.enc) > inlineResult || m.sessions.bytes+len(r.enc) > m.limits.MaxSavedBytes {
-		r.separate = true
-		m.keyBuf = m.keys.saved(m.keyBuf[:0], s.id, seq)
-		m.batch.Set(m.keyBuf, r.enc)
-		m.separate = append(m.separate, separateResult{s, seq})
-	}
+	r := saved{seq: seq, index: res.Index, enc: m.encodeSaved(res)}
 	if len(r.enc) > inlineResult && m.feature.level >= LevelBounds {
 		r.large = len(r.enc)
 		m.sessions.addLarge(s, r.large)
+	}
+	if len(r.enc) > inlineResult || m.sessions.bytes+len(r.enc) > m.limits.MaxSavedBytes {
+		r.separate = true
+		m.writeSeparate(s.id, &r)
+		m.separate = append(m.separate, separateResult{s, seq})
 	}
 	m.produced += len(r.enc)
 	m.sessions.results++
 	m.sessions.bytes += r.memory()
 	s.saved = slices.Insert(s.saved, at, r)
+}
+
+// encodeSaved returns the encoding of a result in memory that is not scratch space.
+func (m *Machine) encodeSaved(res *Result) []byte {
+	own := m.restore.version(res.Index)
+	if size := valueBytes(res.Ops); size > maxScratch {
+		const perOp = 1 + 3*binary.MaxVarintLen64
+		return appendSaved(make([]byte, 0, size+perOp*(1+len(res.Ops))), res, own)
+	}
+	if m.valBuf = appendSaved(m.valBuf[:0], res, own); bytes.Equal(m.valBuf, plainPut) {
+		return plainPut
+	}
+	return slices.Clone(m.valBuf)
 }
 
 // savedResult returns the result of the first execution.
@@ -147,8 +153,7 @@ func (m *Machine) savedResult(s *session, at int, res *Result) error {
 	if enc == nil {
 		var found bool
 		var err error
-		m.keyBuf = m.keys.saved(m.keyBuf[:0], s.id, r.seq)
-		enc, found, err = m.engine.Get(m.keyBuf)
+		enc, found, err = m.readSeparate(s.id, r)
 		if err != nil {
 			return fmt.Errorf("read the saved result of request %d of session %d: %w", r.seq, s.id, err)
 		}

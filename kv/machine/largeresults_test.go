@@ -1,6 +1,8 @@
 package machine_test
 
 import (
+	"math"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -130,4 +132,37 @@ func TestPreparedReadsAreBounded(t *testing.T) {
 	require.Equal(t, machine.StatusOK, r.do(prepare(66, 1, opPut("k", "v"))).Status)
 	r.do(finish(first.Index))
 	require.Equal(t, machine.StatusOK, r.do(prepare(65, 1, opGet("big"))).Status)
+}
+
+// Goal: a very large saved result is stored in pieces, comes back whole, and leaves nothing behind
+// when it is acknowledged or its session is closed. Method: the highest sequence numbers.
+func TestVeryLargeResultsAreStoredInPieces(t *testing.T) {
+	r := newRig(t, machine.DefaultLimits())
+	r.do(raise(machine.LevelBounds, 5))
+	var gets []machine.Op
+	for _, key := range []string{"a", "b", "c", "d", "e"} {
+		r.do(put(0, 0, key, strings.Repeat(key, 1<<20)))
+		gets = append(gets, opGet(key))
+	}
+	empty := len(contents(t, r.engine))
+	session := r.openSession()
+	get := func(seq, acked uint64) machine.Result {
+		c := apply(session, seq, gets...)
+		c.Acked = acked
+		return r.do(c)
+	}
+	first := get(math.MaxUint64-1, math.MaxUint64-2)
+	for _, value := range contents(t, r.engine) {
+		require.LessOrEqual(t, len(value), 2<<20)
+	}
+	r.reopen(machine.DefaultLimits())
+	r.requireSound()
+	again := get(math.MaxUint64-1, 0)
+	require.True(t, again.Duplicate)
+	require.True(t, reflect.DeepEqual(first.Ops, again.Ops))
+
+	require.Equal(t, machine.StatusOK, get(math.MaxUint64, math.MaxUint64-1).Status)
+	require.Equal(t, empty+1+3, len(contents(t, r.engine)), "the session, and three pieces")
+	r.do(machine.Command{Kind: machine.CmdCloseSession, Session: session})
+	require.Equal(t, empty, len(contents(t, r.engine)))
 }

@@ -88,7 +88,7 @@ func (l layout) expiry(dst, key []byte) []byte {
 
 // savedBounds are the bounds [lo, hi) of a session's saved results.
 func (l layout) savedBounds(id uint64) (lo, hi []byte) {
-	return l.saved(nil, id, 0), append(l.saved(nil, id, math.MaxUint64), 0)
+	return l.saved(nil, id, 0), append(l.saved(nil, id, math.MaxUint64), 0xff)
 }
 
 func (l layout) data(dst, key []byte) []byte {

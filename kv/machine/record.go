@@ -94,13 +94,19 @@ func openedAt(id uint64) uint64 {
 	return id
 }
 
+// isPiece reports whether the record is a piece of a saved result, which cannot be decoded alone.
+func (r *record) isPiece() bool { return r.kind == kindSaved && len(r.rest) == 17 }
+
 func (r *record) checkSaved(index uint64) error {
-	if err := r.wantKey(16); err != nil {
+	if err := r.wantKey(16); err != nil && !r.isPiece() {
 		return err
 	}
 	id, seq := binary.BigEndian.Uint64(r.rest), binary.BigEndian.Uint64(r.rest[8:])
 	if openedAt(id) > index {
 		return fmt.Errorf("a saved result of session %d is impossible in a state at entry %d", id, index)
+	}
+	if r.isPiece() {
+		return nil
 	}
 	if err := decodeSaved(&Result{}, r.value, 0); err != nil {
 		return fmt.Errorf("the saved result of request %d of session %d is damaged: %w", seq, id, err)

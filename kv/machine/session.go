@@ -97,7 +97,7 @@ func decodeSession(id uint64, b []byte) (*session, error) {
 		e.index = r.Uvarint()
 		switch r.Byte() {
 		case savedLarge:
-			e.separate, e.large = true, int(r.Upto(math.MaxInt32))
+			e.separate, e.large = true, int(r.Upto(math.MaxUint8*pieceBytes))
 			s.large += e.large
 		case savedSeparate:
 			e.separate = true

@@ -87,7 +87,7 @@ type verifier struct {
 	apart map[savedID]bool
 }
 
-type savedID struct{ session, seq uint64 }
+type savedID struct{ session, seq, piece uint64 }
 
 func (v *verifier) run() error {
 	v.Group = v.keys.group
@@ -189,7 +189,9 @@ func (v *verifier) checkLive(r record) {
 	case kindSession:
 		v.Sessions++
 	case kindSaved:
-		v.SavedResults++
+		if !r.isPiece() || r.rest[16] == 0 {
+			v.SavedResults++
+		}
 	case kindData:
 		v.Keys++
 	}
@@ -202,14 +204,19 @@ func (v *verifier) checkLive(r record) {
 		id := binary.BigEndian.Uint64(r.rest)
 		s, _ := decodeSession(id, r.value)
 		for i := range s.saved {
-			if s.saved[i].separate {
-				v.apart[savedID{id, s.saved[i].seq}] = false
-			} else {
+			if !s.saved[i].separate {
 				v.SavedResults++
+				continue
+			}
+			for piece := range max(1, s.saved[i].pieces()) {
+				v.apart[savedID{id, s.saved[i].seq, uint64(piece)}] = false
 			}
 		}
 	case kindSaved:
-		id := savedID{binary.BigEndian.Uint64(r.rest), binary.BigEndian.Uint64(r.rest[8:])}
+		id := savedID{session: binary.BigEndian.Uint64(r.rest), seq: binary.BigEndian.Uint64(r.rest[8:])}
+		if r.isPiece() {
+			id.piece = uint64(r.rest[16])
+		}
 		if _, known := v.apart[id]; !known {
 			v.problem("the saved result of request %d of session %d belongs to no session", id.seq, id.session)
 		}
@@ -220,7 +227,7 @@ func (v *verifier) checkLive(r record) {
 // conclude checks what depends on all records.
 func (v *verifier) conclude(staged tally) {
 	ids := slices.SortedFunc(maps.Keys(v.apart), func(a, b savedID) int {
-		return slices.Compare([]uint64{a.session, a.seq}, []uint64{b.session, b.seq})
+		return slices.Compare([]uint64{a.session, a.seq, a.piece}, []uint64{b.session, b.seq, b.piece})
 	})
 	for _, id := range ids {
 		if !v.apart[id] {
