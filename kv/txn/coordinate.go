@@ -42,6 +42,8 @@ type coordination struct {
 	waiters     []replica.Writer
 	// held is the size of the values in sides.
 	held int
+	// admitted is set while the transaction counts in Manager.admitted.
+	admitted bool
 }
 
 type side struct {
@@ -93,6 +95,11 @@ func (c *coordination) try() {
 		c.decide(machine.StatusAborted, nil)
 		return
 	}
+	if !c.admit() {
+		c.phase = pausing
+		c.wait(c.manager.node.Now().Add(heavyPause))
+		return
+	}
 	c.prepare()
 }
 
@@ -101,7 +108,6 @@ func (c *coordination) prepare() {
 	m := c.manager
 	m.count++
 	c.attempt, c.phase, c.sent = machine.Attempt{Term: c.term, Count: m.count}, preparing, 0
-	c.releaseResults()
 	clear(c.sides)
 	c.sendPrepares()
 }
@@ -135,6 +141,9 @@ func (m *Manager) promised(msg *message) bool {
 	if err != nil {
 		return false
 	}
+	if len(msg.body) >= largeResult {
+		m.noteHeavy(msg.id)
+	}
 	c := m.running[msg.id]
 	if c == nil || c.phase != preparing || c.attempt != msg.attempt {
 		return true
@@ -146,13 +155,13 @@ func (m *Manager) promised(msg *message) bool {
 	switch res.Status {
 	case machine.StatusOK:
 		c.sides[i] = side{answered: true, ref: machine.PromiseRef{Group: msg.side, Index: msg.index}, results: res.Ops}
-		bytes := c.hold(res.Ops)
+		c.hold(res.Ops)
 		switch {
 		case c.held > machine.MaxTxnRead:
 			c.decide(machine.StatusInvalid, nil)
 		case !slices.ContainsFunc(c.sides, func(s side) bool { return !s.answered }):
 			c.decide(machine.StatusOK, nil)
-		case bytes >= largeResult && m.held > maxHeld:
+		case m.held > maxHeld && m.heavy[c.id] && !c.admitted:
 			c.again()
 		}
 	case machine.StatusConditionFailed, machine.StatusInvalid:
@@ -164,25 +173,6 @@ func (m *Manager) promised(msg *message) bool {
 		c.again()
 	}
 	return true
-}
-
-// hold counts the values that a participant has read, and returns their size.
-func (c *coordination) hold(results []machine.OpResult) (bytes int) {
-	for i := range results {
-		bytes += len(results[i].Value)
-	}
-	c.held += bytes
-	c.manager.held += bytes
-	return bytes
-}
-
-// releaseResults lets go of the values that the participants have read.
-func (c *coordination) releaseResults() {
-	for i := range c.sides {
-		c.sides[i].results = nil
-	}
-	c.manager.held -= c.held
-	c.held = 0
 }
 
 // decide proposes the entry that decides the transaction: a commit or, with another status, that it
@@ -231,6 +221,9 @@ func (d *decision) Written(res *machine.Result) {
 	default:
 		c.dropPromises()
 	}
+	if res.Status != machine.StatusWindowFull {
+		delete(c.manager.heavy, c.id)
+	}
 	for _, w := range c.end() {
 		w.Written(res)
 	}
@@ -264,7 +257,7 @@ func (c *coordination) again() {
 		return
 	}
 	c.dropPromises()
-	c.releaseResults()
+	c.endAttempt()
 	c.phase = pausing
 	most := min(minPause<<min(c.tries, 10), maxPause)
 	c.tries++
@@ -283,7 +276,7 @@ func (c *coordination) drop(why replica.Drop) {
 
 func (c *coordination) end() []replica.Writer {
 	c.phase = over
-	c.releaseResults()
+	c.endAttempt()
 	delete(c.manager.running, c.id)
 	waiters := c.waiters
 	c.waiters = nil

@@ -35,4 +35,6 @@
 //	TPC-6 A decision is kept until all promises that it names are finished.
 //	TPC-7 Time only decides when a partition asks. What becomes of a promise is always read from the
 //	      log of the home.
+//	TPC-8 The values that a coordinator holds are bounded, and transactions that read large values
+//	      still complete when there are more of them than fit.
 package txn

@@ -44,10 +44,6 @@ const (
 	// maxRunning bounds the transactions that a node coordinates, maxWaiters the requests for one.
 	maxRunning = 1 << 14
 	maxWaiters = 4
-	// maxHeld bounds the values that transactions have read while they wait for other participants.
-	// Above it, a transaction that receives a result of largeResult bytes or more starts over.
-	maxHeld     = 4 * machine.MaxTxnRead
-	largeResult = 1 << 10
 	// patience is how long a transaction is tried.
 	patience = 10 * time.Second
 	// resendAfter is when an unanswered message is repeated.
@@ -70,8 +66,11 @@ type Manager struct {
 	running map[machine.TxnID]*coordination
 	// order has them in the order of their beginning; ended ones are removed from time to time.
 	order []*coordination
-	// held is the sum of coordination.held.
-	held int
+	// heavy has the undecided transactions that read large values. It outlasts a coordination, which
+	// the client may repeat. admitted counts those that make an attempt, and held is the sum of
+	// coordination.held.
+	heavy          map[machine.TxnID]bool
+	admitted, held int
 	// next is when one of them is due.
 	next env.Instant
 	open unfinished
@@ -94,6 +93,7 @@ func New(node Node, self env.NodeID, seed uint64) *Manager {
 	m := &Manager{
 		node: node, self: self, rng: rand.New(rand.NewPCG(seed, 0x74786e)),
 		running: map[machine.TxnID]*coordination{}, next: env.Never, proposed: map[proposal]bool{},
+		heavy: map[machine.TxnID]bool{},
 	}
 	m.open.init(m)
 	return m

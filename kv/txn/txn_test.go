@@ -9,8 +9,7 @@ import (
 )
 
 // run runs some transactions in a world, and lets it come to rest.
-func run(t require.TestingT, seed uint64) {
-	w := newWorld(t, seed)
+func (w *world) run() {
 	seqs := [numPartitions]uint64{}
 	for range 1500 {
 		w.step()
@@ -35,7 +34,7 @@ func run(t require.TestingT, seed uint64) {
 // doubled.
 func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 	for seed := range uint64(150) {
-		run(t, seed)
+		newWorld(t, seed).run()
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
@@ -65,5 +64,19 @@ func TestARefusedRepetitionAsksForNoPromises(t *testing.T) {
 		}
 		require.Zero(t, w.refusals)
 		w.check()
+	}
+}
+
+// Goal: TPC-8, transactions that read large values all complete, although only a few are admitted
+// at a time. An admission that is not given back would make the others wait forever.
+func TestHeavyTransactionsComplete(t *testing.T) {
+	for seed := range uint64(10) {
+		w := newWorld(t, seed)
+		w.heavy = true
+		for _, p := range w.partitions {
+			w.propose(p, &machine.Command{Kind: machine.CmdApply, Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte("big"), Value: make([]byte, 32<<10)}}}, nil)
+			w.commit(p, 1)
+		}
+		w.run()
 	}
 }

@@ -32,6 +32,8 @@ type world struct {
 	clients    []*client
 	// refusals is how many of the next commits are refused.
 	refusals int
+	// heavy makes each transaction also read the key "big".
+	heavy bool
 }
 
 type letter struct {
@@ -268,6 +270,9 @@ func (c *client) step() {
 	t := txn.Txn{Session: home.session, Seq: c.seq}
 	for _, p := range c.over {
 		t.Parts = append(t.Parts, txn.Part{Group: raft.GroupID(p + 1), Ops: []machine.Op{{Kind: machine.OpIncrement, Key: []byte("n"), Delta: c.delta()}}})
+	}
+	if last := &t.Parts[len(t.Parts)-1]; c.w.heavy {
+		last.Ops = append(last.Ops, machine.Op{Kind: machine.OpGet, Key: []byte("big")})
 	}
 	c.w.nodes[home.leader].manager.Begin(t, c)
 }
