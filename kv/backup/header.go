@@ -91,7 +91,7 @@ func derivedID(cluster ID, millis uint64) ID {
 // TimeOf returns the time of another backup, if its ID was derived from the same cluster.
 func (h *Header) TimeOf(id ID) (at time.Time, sameCluster bool) {
 	millis := uint64(id) >> checkBits
-	return time.UnixMilli(int64(millis)).UTC(), h.Cluster != 0 && derivedID(h.Cluster, millis) == id
+	return time.Unix(int64(millis/1000), int64(millis%1000)*int64(time.Millisecond)).UTC(), h.Cluster != 0 && derivedID(h.Cluster, millis) == id
 }
 
 // Part is the state of one partition.
