@@ -12,6 +12,8 @@ type flight struct {
 	calls  map[*flightCall]bool
 	// taken are the results that take has returned.
 	taken []flightResult
+	// arrived, if set, sees each completion on the client's goroutine, and may replace it.
+	arrived func(core.Completion) core.Completion
 
 	mu sync.Mutex
 	// results wait to be taken, and came has a token if there are some.
@@ -44,8 +46,12 @@ func (f *flight) submit(ops []core.Op) {
 		k.op = op
 		k.op.Tag = &k.call
 		k.then = func(d *core.Completion) {
+			result := flightResult{k, *d}
+			if f.arrived != nil {
+				result.Completion = f.arrived(*d)
+			}
 			f.mu.Lock()
-			f.results = append(f.results, flightResult{k, *d})
+			f.results = append(f.results, result)
 			f.mu.Unlock()
 			select {
 			case f.came <- struct{}{}:

@@ -53,11 +53,24 @@ type Changes struct {
 //
 // Only a little is fetched before the loop asks for it (WatchSpec.Buffer), so a slow loop needs
 // little memory.
+//
 // Errors end the watch. They are those of the context, ErrClosed, ErrInvalid, ErrWrongCluster and
 // ErrAccessDenied.
 func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, error] {
+	return c.WatchWithin(ctx, spec, nil)
+}
+
+// WatchWithin is like Watch, but counts the keys and values that the watch holds against a budget,
+// which several watches may share. If the budget has no room for a result, the watch ends with
+// ErrOverloaded, and can be resumed from its last token. A nil budget has no limit.
+func (c *Client) WatchWithin(ctx context.Context, spec WatchSpec, budget WatchBudget) iter.Seq2[*Changes, error] {
 	return func(yield func(*Changes, error) bool) {
-		w := &watching{newFlight(c), core.NewWatcher(spec)}
+		w := &watching{flight: newFlight(c), watcher: core.NewWatcher(spec)}
+		if budget != nil {
+			w.account = &watchAccount{budget: budget}
+			w.arrived = w.account.charge
+			defer w.account.close()
+		}
 		defer w.cancel()
 		for {
 			changes, err := w.next(ctx)
@@ -72,11 +85,14 @@ func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, 
 type watching struct {
 	*flight
 	watcher *core.Watcher
+	// account is nil without a budget.
+	account *watchAccount
 }
 
 // next waits for events or a new token.
 func (w *watching) next(ctx context.Context) (*Changes, error) {
 	for {
+		w.account.settle(w.watcher.Buffered())
 		w.submit(w.watcher.Ops())
 		select {
 		case <-w.came:
@@ -106,6 +122,7 @@ func (w *watching) pass(r *flightResult) error {
 		}
 		return w.client.errorOf(err, nil)
 	}
+	w.account.pass(&r.Result)
 	if err := w.watcher.Done(r.tag, &r.Result); err != nil {
 		return &Error{Outcome: Failed, Op: "watch", Cause: err, reason: core.ReasonInvalid}
 	}

@@ -22,7 +22,7 @@ type KVConfig struct {
 	// Secure encrypts these connections; nil leaves them open.
 	Secure *dial.Secure
 	// Watch carries out calls of that name, until stopping is closed; nil refuses them.
-	Watch func(stopping <-chan struct{}, in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error
+	Watch func(stopping <-chan struct{}, in *kvpb.WatchRequest, call *WatchCall) error
 	// Metrics counts requests; nil means no metrics.
 	Metrics *Metrics
 	// UnaryTimeout bounds unary calls without a shorter deadline; 0 means 10 s.
@@ -136,7 +136,7 @@ func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
 		}
 		stream = guarded
 	}
-	return k.cfg.Watch(k.stopping, in, stream)
+	return k.cfg.Watch(k.stopping, in, &WatchCall{KV_WatchServer: stream, kv: k, conn: connOf(stream.Context())})
 }
 
 // Do implements the KV service. Unlike the other calls it reports every outcome in the response.

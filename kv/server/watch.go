@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -59,7 +60,7 @@ var eventKinds = map[client.EventKind]kvpb.WatchEventKind{
 }
 
 // serve carries out a watch. It takes the next changes when the last ones are sent.
-func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
+func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *grpcio.WatchCall) error {
 	c, err := w.open()
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
@@ -78,7 +79,7 @@ func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream 
 	if len(token) == 0 {
 		token = core.ResetToken(spec)
 	}
-	for changes, err := range c.Watch(ctx, spec) {
+	for changes, err := range c.WatchWithin(ctx, spec, stream) {
 		if err != nil {
 			return watchStatus(context.Cause(ctx), err)
 		}
@@ -122,6 +123,8 @@ func watchStatus(cause, err error) error {
 		return status.Error(codes.Unavailable, cause.Error())
 	case cause != nil:
 		return status.FromContextError(cause).Err()
+	case errors.Is(err, client.ErrOverloaded):
+		return status.Error(codes.Unavailable, "the node has no memory for the events of this watch: read them faster, and resume from the last token")
 	case errors.Is(err, client.ErrInvalid):
 		return status.Error(codes.InvalidArgument, err.Error())
 	}

@@ -70,6 +70,8 @@ type Watcher struct {
 	// idle is the number of parts without an operation in progress. So while all of them wait for
 	// changes, Ops has nothing to look for.
 	idle int
+	// reads is the number of operations in progress that read a state.
+	reads int
 	// filled are the parts with events, and size is the sum of their sizes.
 	filled []*watchedPart
 	size   int
@@ -139,6 +141,8 @@ const (
 	watchBatch = 100
 	// maxState is the size of events from which a state is returned in parts.
 	maxState = 4 << 20
+	// maxStateReads bounds the partitions whose state is being fetched at a time.
+	maxStateReads = 16
 )
 
 // NewWatcher begins a watch. It copies what it keeps.
@@ -163,7 +167,10 @@ func (w *Watcher) Ops() (ops []Op) {
 		return nil
 	}
 	for _, p := range w.parts {
-		if !p.busy && !w.due(p) {
+		if !p.busy && !w.due(p) && (!p.reading || w.reads < maxStateReads) {
+			if p.reading {
+				w.reads++
+			}
 			p.busy = true
 			w.idle--
 			op := p.next()
@@ -197,6 +204,9 @@ func (p *watchedPart) next() Op {
 	return Op{Kind: Watch, Watch: &op}
 }
 
+// Buffered returns the size of the keys and values in the events that wait to be taken.
+func (w *Watcher) Buffered() int { return w.size }
+
 // due tells whether the events of a partition are to be taken now. A small state is complete then.
 func (w *Watcher) due(p *watchedPart) bool {
 	return len(p.events) > 0 && (!p.reading || w.size > maxState)
@@ -210,6 +220,9 @@ func (w *Watcher) Done(tag any, r *Result) error {
 		return w.begin(r.Watched.Layout.table)
 	}
 	defer p.setMark()
+	if p.reading {
+		w.reads--
+	}
 	if r.Watched == nil || !r.Watched.More {
 		p.busy = false
 		w.idle++
