@@ -1,4 +1,4 @@
-id: BOUND-03
+id: SIZE-03
 title: a reused sequence number is answered with the results of another request
 source: "Holdfast ec1f492"
 directed:

@@ -1,4 +1,4 @@
-id: BOUND-02
+id: SIZE-02
 title: a session waits for results with later numbers, which its client cannot acknowledge
 source: "MACH-19"
 directed:

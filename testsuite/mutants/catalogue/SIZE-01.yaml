@@ -1,4 +1,4 @@
-id: BOUND-01
+id: SIZE-01
 title: an apply job is bounded by its entries, not by their results
 source: "Holdfast ec1f492; REP-22"
 directed:

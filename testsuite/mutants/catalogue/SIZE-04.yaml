@@ -1,4 +1,4 @@
-id: BOUND-04
+id: SIZE-04
 title: the leases of a user are not counted after a restart
 source: "MACH-20"
 directed:
