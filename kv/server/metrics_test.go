@@ -19,8 +19,8 @@ func TestMetricsOfFollowersAreWhatTheirLeaderHears(t *testing.T) {
 	}
 	status := &kvpb.NodeStatus{Groups: []*kvpb.GroupStatus{
 		{Role: "leader", LeaderNode: 1, Commit: 50, Peers: peers(5000, 20)},
-		{Role: "leader", LeaderNode: 1, Commit: 50, Peers: peers(5000, 40)},
-		{Role: "follower", Commit: 90, Peers: peers(1, 1)},
+		{Role: "leader", LeaderNode: 1, Commit: 50, Peers: peers(5000, 40), Restoring: true},
+		{Role: "follower", Commit: 90, Peers: peers(1, 1), Restoring: true},
 	}, Level: 2, MaxLevel: 3}
 	c := &followerCollector{status: func(context.Context) (*kvpb.NodeStatus, error) { return status, nil }}
 	gather := func() map[string]float64 {
@@ -41,7 +41,7 @@ func TestMetricsOfFollowersAreWhatTheirLeaderHears(t *testing.T) {
 		return got
 	}
 	require.Equal(t, map[string]float64{
-		"holdfast_groups_led": 2, "holdfast_groups_held": 3, "holdfast_groups_leaderless": 1,
+		"holdfast_groups_led": 2, "holdfast_groups_held": 3, "holdfast_groups_leaderless": 1, "holdfast_groups_restoring": 1,
 		"holdfast_feature_level": 2, "holdfast_feature_level_supported": 3, "holdfast_follower_lag_entries 2": 0, "holdfast_follower_lag_entries 3": 30,
 		"holdfast_follower_unreachable_replicas 2": 0, "holdfast_follower_unreachable_replicas 3": 2,
 	}, gather())
