@@ -25,8 +25,14 @@ type leases struct {
 	// echoes are the voters' newest echoes of a round, backings their promises: a voter supports no
 	// other candidate until some time, even if it restarts.
 	echoes, backings map[raft.ReplicaID]backing
-	// invited are the terms in which replicas campaigned because the leader asked them to.
-	invited map[raft.ReplicaID]uint64
+	// invited are the candidacies that a leader asked for. All are kept, because the vote request of
+	// an earlier one may still be on its way.
+	invited map[candidacy]bool
+}
+
+type candidacy struct {
+	replica raft.ReplicaID
+	term    uint64
 }
 
 type round struct {
@@ -43,7 +49,7 @@ type backing struct {
 const maxRounds = 1 << 10
 
 func newLeases() leases {
-	return leases{echoes: map[raft.ReplicaID]backing{}, backings: map[raft.ReplicaID]backing{}, invited: map[raft.ReplicaID]uint64{}}
+	return leases{echoes: map[raft.ReplicaID]backing{}, backings: map[raft.ReplicaID]backing{}, invited: map[candidacy]bool{}}
 }
 
 // began records the start of a round of the newest leader.
@@ -79,7 +85,7 @@ func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
 	least := s.ElectionTimeout * 1_000_000 / time.Duration(1_000_000+s.MaxClockDrift)
 	switch {
 	case msg.Type == raft.MsgVote && msg.Transfer:
-		l.invited[msg.From] = msg.Term
+		l.invited[candidacy{msg.From, msg.Term}] = true
 	case msg.Type == raft.MsgHeartbeat || msg.Type == raft.MsgAppend:
 		l.began(msg.Term, msg.Round, now)
 	case (msg.Type == raft.MsgHeartbeatResp || msg.Type == raft.MsgAppendResp) && msg.Round > 0:
@@ -91,7 +97,7 @@ func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
 		}
 	case (msg.Type == raft.MsgVoteResp || msg.Type == raft.MsgPreVoteResp) && !msg.Reject:
 		b := l.backings[msg.From]
-		if msg.Term > b.term && now < b.until && l.invited[msg.To] != msg.Term {
+		if msg.Term > b.term && now < b.until && !l.invited[candidacy{msg.To, msg.Term}] {
 			o.check(verdict.Violationf(Leadership, "vote-within-lease",
 				"replica %d supports replica %d in term %d, %v before the end of its promise to the leader of term %d",
 				msg.From, msg.To, msg.Term, time.Duration(b.until-now), b.term).On(o.id, r.Node))
