@@ -14,7 +14,8 @@ import (
 // only forwarded to the node that the Backend names as the leader.
 type Router interface {
 	// ReplicaNodes returns the nodes that should have a replica of a partition, or nil if there is
-	// no such partition. It is called on the loop.
+	// no such partition. The list is empty if the partition has no replicas yet. It is called on the
+	// loop.
 	ReplicaNodes(partition uint64) []*kvpb.RoutingNode
 }
 
@@ -44,7 +45,7 @@ func (k *KV) route(ctx context.Context, req *kvpb.Request, redirect *kvpb.Respon
 		if resp := s.run(ctx, redirect); resp != nil {
 			return resp
 		}
-		if len(s.replicas) == 0 {
+		if s.replicas == nil && ctx.Err() == nil {
 			return s.last
 		}
 		if time.Until(giveUp) < pause || !k.sleep(ctx, pause) {

@@ -108,3 +108,22 @@ func TestOnlyReadsAreRepeatedAfterALostResponse(t *testing.T) {
 	_, err = withoutReplica(t, time.Hour, dying(), next.address).Get(t.Context(), &kvpb.GetRequest{Key: []byte("k")})
 	require.NoError(t, err)
 }
+
+// GRPC-5: a call waits for a partition that a new cluster has not placed yet. It does not report
+// that the client has asked the wrong node.
+func TestUnaryCallWaitsForAPartitionToBePlaced(t *testing.T) {
+	asked := 0
+	node := routingNode{replicas: []*kvpb.RoutingNode{}, fakeNode: &fakeNode{answer: func(_ *kvpb.Request, reply func(*kvpb.Response)) {
+		resp := &kvpb.Response{Code: kvpb.Code_WRONG_PARTITION, Node: 1, Partition: 5}
+		if asked++; asked == 3 {
+			resp.Code = kvpb.Code_OK
+		}
+		reply(resp)
+	}}}
+	loop, _ := startLoop(t, nil)
+	kv := NewKV(KVConfig{Loop: loop, Backend: node, UnaryTimeout: time.Hour, RouteTimeout: time.Hour})
+	t.Cleanup(kv.Close)
+	resp, err := kv.Do(t.Context(), &kvpb.Request{Kind: kvpb.RequestKind_WRITE})
+	require.NoError(t, err)
+	require.Equal(t, kvpb.Code_OK, resp.Code)
+}

@@ -106,7 +106,8 @@ func (n *Node) elsewhere(q *request, g raft.GroupID) {
 }
 
 // ReplicaNodes returns the nodes that should have a replica of a partition, as far as this node
-// knows. It returns nil if there is no such partition.
+// knows. It returns nil if there is no such partition, and an empty list if a new cluster has not
+// placed the partition yet.
 func (n *Node) ReplicaNodes(partition uint64) (nodes []*kvpb.RoutingNode) {
 	switch t := n.agent.table; {
 	case !n.cfg.sharded() && raft.GroupID(partition) == TheGroup:
@@ -117,6 +118,8 @@ func (n *Node) ReplicaNodes(partition uint64) (nodes []*kvpb.RoutingNode) {
 		for _, id := range t.Partition(partition).Replicas {
 			nodes = append(nodes, &kvpb.RoutingNode{Node: id, Address: n.addressOf(env.NodeID(id))})
 		}
+	case n.cfg.sharded() && t != nil && partition >= 1 && partition <= uint64(t.Cluster.Partitions):
+		return []*kvpb.RoutingNode{}
 	}
 	return nodes
 }
