@@ -28,9 +28,9 @@ func (b *countingBudget) Reserve(bytes int) bool {
 
 func (b *countingBudget) Release(bytes int) { b.used.Add(-int64(bytes)) }
 
-// The events that a watch holds count against its budget, which is how KV.Watch bounds them. A watch
-// that keeps up gives them back, and one without room ends. Method: more partitions than are read
-// at a time.
+// The events that a watch holds count against its budget, which is how KV.Watch bounds them. A
+// watch that keeps up gives them back, and one without room ends. Method: more partitions than are
+// read at a time.
 func TestWatchesStayWithinTheirBudget(t *testing.T) {
 	const keys, valueBytes = 40, 32 << 10
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
