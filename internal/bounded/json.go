@@ -19,7 +19,7 @@ func ReadJSON(r io.Reader, limit int64) ([]byte, error) {
 
 // CheckJSON rejects a document with more than limit array elements. A limit on the size is
 // not enough, because each "0," in an array can become a struct of hundreds of bytes, even if the
-// decoder goes on to report a type error. CheckJSON does not validate the syntax.
+// decoder then reports a type error. CheckJSON does not validate the syntax.
 func CheckJSON(data []byte, limit int) error {
 	if len(data) <= limit {
 		return nil

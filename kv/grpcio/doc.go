@@ -42,7 +42,7 @@
 //	GRPC-11 At most one process is accepted as a given peer. A process with an old copy of the
 //	        peer's data, as in a copied cluster, is refused on both sides with advice. Without
 //	        proof it is accepted.
-//	GRPC-12 In a closed cluster a call is refused by its name and its caller's certificate or
+//	GRPC-12 In a secure cluster a call is refused by its name and its caller's certificate or
 //	        token, before its body is read, and the caller is told why. Each request is judged by
 //	        the rights of that moment, before it is forwarded. A node speaks only for itself.
 //	GRPC-13 A peer is reported as refusing connections (ENV-6) only if the address at which it

@@ -343,7 +343,7 @@ func (c *conversion) create(g raft.GroupID, epoch uint64, commands []machine.Com
 	return m, nil
 }
 
-// begin starts the log of a group after its state, which is that of the entry end. This node's
+// begin starts the log of a group after its state, whose last entry is end. This node's
 // replica is the only member of the configuration; the leader adds its address.
 func (c *conversion) begin(g raft.GroupID, id raft.ReplicaID, term uint64, end raft.Mark, config confchange.Config) {
 	self := &config.Members[0]

@@ -32,7 +32,7 @@ func (w *Watcher) token() []byte {
 	return binary.BigEndian.AppendUint32(b, w.checksum(b))
 }
 
-// checksum is that of a token's positions and what is watched.
+// checksum covers a token's positions and the watched keys.
 func (w *Watcher) checksum(b []byte) uint32 { return w.sum.after(crc32.ChecksumIEEE(b)) }
 
 // keysSum continues a CRC-32 with what is watched, without reading that again. Each bit of the sum

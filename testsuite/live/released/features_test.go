@@ -18,7 +18,7 @@ import (
 // What the sets of newer releases contain besides plain keys.
 const (
 	ttlKey, counterKey, lockName = "session", "counter", "nightly"
-	// watchedPrefix is that of the recorded watch. missedKey was written after the watch had ended.
+	// watchedPrefix belongs to the recorded watch. missedKey was written after the watch had ended.
 	watchedPrefix, missedKey = "watched/", "watched/missed"
 	// longTTL is the TTL of ttlKey and of the lock's lease. It only passes while a cluster runs.
 	longTTL = 10000 * time.Hour

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// A move goes on to its end through full backups and deleted files, with values, deletions and
+// A move completes through full backups and deleted files, with values, deletions and
 // TTLs.
 func TestAMoveSurvivesFullAndDeletedBackups(t *testing.T) {
 	t.Parallel()

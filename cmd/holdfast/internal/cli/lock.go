@@ -53,7 +53,7 @@ func (a *App) lockCommand() *cobra.Command {
 		Use:   "lock NAME -- COMMAND [ARGUMENT ...]",
 		Short: "Run a command while holding a lock",
 		Long: "Wait for a lock, run the command, and release the lock. The command finds its fencing token, a number that grows\n" +
-			"with each holder, in HOLDFAST_LOCK_TOKEN. The exit code is that of the command, or 1 if the lock was lost.\n\n" +
+			"with each holder, in HOLDFAST_LOCK_TOKEN. It exits with the command's exit code, or 1 if the lock was lost.\n\n" +
 			"If this process is told to end or is killed, or if the lock is lost or cannot be renewed, the command and all\n" +
 			"processes that it started are stopped: first with SIGTERM or the signal that was received, then with SIGKILL, at\n" +
 			"the latest before the lock can expire. Background processes keep running if the command exits with 0 by itself.",
