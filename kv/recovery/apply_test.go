@@ -315,8 +315,11 @@ func TestApplyRefusals(t *testing.T) {
 			p := planOfTwo(t, files)
 			spoil(t, files, p)
 			require.ErrorContains(t, Apply(t.Context(), p, paths(files)), because)
+			if info, err := files.Stat(newDir); err == nil && !info.IsDir() {
+				return // a file in the place of the directory cannot contain an identity
+			}
 			_, err := files.Stat(newDir + "/" + datadir.IdentityFile)
-			require.Error(t, err)
+			require.ErrorIs(t, err, fs.ErrNotExist)
 		})
 	}
 }
