@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -65,6 +68,25 @@ func TestOnlyRepliesToReadsAreDropped(t *testing.T) {
 		require.Equal(t, k.size, c.held.Load())
 		c.hold(-k.size)
 	}
+}
+
+// REDIS-8: a command in a transaction that names one large key many times does not take memory for
+// each repetition.
+func TestRepeatedKeysInATransactionAreCopiedOnce(t *testing.T) {
+	tx := &client.Tx{}
+	tx.Put([]byte("big"), make([]byte, maxValue))
+	args := slices.Repeat([][]byte{[]byte("big")}, 1+maxKeys)
+	mget, _ := planMGet(args)
+	exists, _ := planExists(args)
+
+	var r reply
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	require.ErrorIs(t, mget.inside(tx, &r), errReplyTooLarge)
+	require.NoError(t, exists.inside(tx, &r))
+	runtime.ReadMemStats(&after)
+	require.Equal(t, fmt.Sprintf(":%d\r\n", maxKeys), string(r.data))
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(maxRead))
 }
 
 // REDIS-8: a stalled client that holds memory is disconnected, but only while memory is short. Idle

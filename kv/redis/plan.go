@@ -23,6 +23,8 @@ type plan struct {
 	apart bool
 	// returnsValue is set if the items write, and the reply may contain the key's previous value.
 	returnsValue bool
+	// returnsAll is set if the items are gets, and the reply contains all their values.
+	returnsAll bool
 
 	// change reads before it writes the reply and what is to change. It may be called several
 	// times. It only returns errors of the transaction.
@@ -171,6 +173,9 @@ func (p *plan) inside(tx *client.Tx, r *reply) error {
 	if p.change != nil {
 		return p.change(tx, r)
 	}
+	if p.apart {
+		return p.readInside(tx, r)
+	}
 	a := answer{items: make([]client.ItemResult, len(p.items))}
 	for i := range p.items { // conditions are about the state before
 		it, now := &p.items[i], &a.items[i]
@@ -188,6 +193,30 @@ func (p *plan) inside(tx *client.Tx, r *reply) error {
 				return err
 			}
 		}
+	}
+	p.answer(r, &a)
+	return nil
+}
+
+// readInside executes a plan of gets as part of a transaction. A command may name the same large
+// key a thousand times, so each value is copied only once, and the size of the reply is checked
+// before the reply is built (REDIS-8).
+func (p *plan) readInside(tx *client.Tx, r *reply) error {
+	a := answer{items: make([]client.ItemResult, len(p.items))}
+	first := make(map[string]int, len(p.items))
+	for i := range p.items {
+		it := &p.items[i]
+		if earlier, seen := first[string(it.Key)]; seen {
+			a.items[i] = a.items[earlier]
+			continue
+		}
+		first[string(it.Key)] = i
+		if err := read(tx, it, &a.items[i]); err != nil {
+			return err
+		}
+	}
+	if p.returnsAll && len(r.data)+valueBytes(a.items) > maxReply {
+		return errReplyTooLarge
 	}
 	p.answer(r, &a)
 	return nil

@@ -85,13 +85,17 @@ func planMany(a [][]byte, tell func(*reply, *answer)) (*plan, string) {
 }
 
 func planMGet(a [][]byte) (*plan, string) {
-	return planMany(a, func(r *reply, a *answer) {
+	p, wrong := planMany(a, func(r *reply, a *answer) {
 		r.data = slices.Grow(r.data, valueBytes(a.items)+bulkOverhead*(len(a.items)+1))
 		r.array(len(a.items))
 		for i := range a.items {
 			r.value(&a.items[i])
 		}
 	})
+	if p != nil {
+		p.returnsAll = true
+	}
+	return p, wrong
 }
 
 func planExists(a [][]byte) (*plan, string) { return planMany(a, countFound) }
