@@ -123,11 +123,14 @@ func (tx *Tx) Get(key []byte) ([]byte, error) {
 
 // MultiGet returns the values of several keys, as Get does, in the time of one.
 func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
+	values := make([][]byte, len(keys))
 	var unknown [][]byte
-	for _, key := range keys {
-		if _, known, err := tx.state.Get(key); err != nil {
+	for i, key := range keys {
+		value, known, err := tx.state.Get(key)
+		if err != nil {
 			return nil, fmt.Errorf("client: %w", err)
-		} else if !known {
+		}
+		if values[i] = value; !known {
 			unknown = append(unknown, key)
 		}
 	}
@@ -143,9 +146,10 @@ func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
 			tx.state.Read(unknown[i], &results[i])
 		}
 	}
-	values := make([][]byte, len(keys))
 	for i, key := range keys {
-		values[i], _, _ = tx.state.Get(key)
+		if values[i] == nil {
+			values[i], _, _ = tx.state.Get(key)
+		}
 	}
 	return values, nil
 }
