@@ -36,7 +36,6 @@ type guarded struct {
 }
 
 func newGuarded(t *testing.T, nodes int) *guarded {
-	t.Parallel()
 	g := &guarded{cluster: newCluster(t, nodes), keys: newKeyring(t), log: &output.Buffer{}, operators: map[env.NodeID]kvpb.ClusterClient{}}
 	g.tune = func(cfg *Config) {
 		cfg.TLSDir, cfg.Logger = g.keys.of(secure.Node, fmt.Sprint(cfg.Node)), slog.New(slog.NewTextHandler(g.log, nil))
@@ -116,6 +115,7 @@ func errOf[T any](_ T, err error) error { return err }
 
 // ACCESS-2, ACCESS-3, ACCESS-6: all of the Go client works within the grants, and nothing outside.
 func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
+	t.Parallel()
 	g, ctx := newGuarded(t, 3), t.Context()
 	token, v := g.token(), []byte("secret value")
 	for _, c := range []*client.Client{g.withToken(), g.dial(g.keys.of(secure.User, "app"), "")} {
@@ -154,6 +154,7 @@ func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
 
 // ACCESS-4: open streams and watches lose their rights, and a node that starts alone knows that.
 func TestRevocationReachesOpenConnections(t *testing.T) {
+	t.Parallel()
 	g, ctx := newGuarded(t, 3), t.Context()
 	g.token()
 	c, operator := g.withToken(), g.dial(g.keys.of(secure.Operator, "o"), "")
@@ -218,6 +219,7 @@ func (g *guarded) do(role secure.Role, name string, req *kvpb.Request) (resp *kv
 // ACCESS-5: the session of another user, which has its saved results, is out of reach even with its
 // ticket. So are the hashes in the metadata group.
 func TestSessionsBelongToTheirUsers(t *testing.T) {
+	t.Parallel()
 	g := newGuarded(t, 1)
 	g.grant("other", "rw", "o/")
 	opened := g.do(secure.User, "app", &kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION, Partition: 1})
@@ -233,6 +235,7 @@ func TestSessionsBelongToTheirUsers(t *testing.T) {
 
 // The certificate of a node that is no member, as after its removal, reaches no key.
 func TestRemovedNodesReadNoKeys(t *testing.T) {
+	t.Parallel()
 	g := newGuarded(t, 1)
 	resp, err := kvpb.NewKVClient(g.conn(1, secure.Node, "9")).Do(t.Context(), &kvpb.Request{Kind: kvpb.RequestKind_SCAN, Partition: 1})
 	require.NoError(t, err)
@@ -242,6 +245,7 @@ func TestRemovedNodesReadNoKeys(t *testing.T) {
 
 // REDIS-7
 func TestRedisClientsLogIn(t *testing.T) {
+	t.Parallel()
 	g := newGuarded(t, 1)
 	token := g.token()
 	g.act(kvpb.AccessAction_ACCESS_SET_PASSWORD, "user", "app", access.HashPassword([]byte("sesame")))

@@ -53,9 +53,11 @@ func TestAddressBookFollowsTheMembers(t *testing.T) {
 // SRV-6: a node whose list is out of date finds its cluster through its saved addresses, and one
 // whose saved addresses are out of date through its list.
 func TestNodeFindsItsClusterThroughEither(t *testing.T) {
+	t.Parallel()
 	const dead = "127.0.0.1:1"
 	for name, test := range map[string]struct{ listed, written bool }{"written": {false, true}, "listed": {true, false}} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, 2)
 			c.start(1, true)
 			c.start(2, true)
@@ -81,6 +83,7 @@ func TestNodeFindsItsClusterThroughEither(t *testing.T) {
 
 // SRV-6: an unreadable PEERS is logged, and the node starts with its list.
 func TestDamagedAddressBookIsHarmless(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	c.stop(1)

@@ -89,6 +89,7 @@ func (p *plainClient) usePartition(partition uint64, value string) {
 // GRPC-5: with more nodes than replicas, each node serves all partitions to a user with a token and
 // a prefix grant, also while replicas move and after a node has died.
 func TestEveryNodeServesEveryKey(t *testing.T) {
+	t.Parallel()
 	g := newGuarded(t, 4)
 	ctx := metadata.AppendToOutgoingContext(t.Context(), dial.TokenKey, dial.TokenScheme+g.token())
 	useAll := func(phase string) {

@@ -21,6 +21,7 @@ import (
 // SEC-4 for each service: streams, watches, peers and Redis clients lose their open connections
 // with their CA. Expiry closes connections in the same way; kv/secure tests it on a virtual clock.
 func TestAllConnectionsEndWithTheirCA(t *testing.T) {
+	t.Parallel()
 	k, removed, c := newKeyring(t), newKeyring(t), newCluster(t, 1)
 	trust := func(dir string, cas ...[]byte) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, secure.AuthorityFile), slices.Concat(cas...), 0o600))

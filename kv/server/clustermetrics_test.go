@@ -43,60 +43,65 @@ func scrape(t *testing.T, s *Server) map[string]float64 {
 // Exactly one node reports the state of the cluster, and it shows a partition without a leader and
 // a silent node, in a cluster of either kind.
 func TestOneNodeReportsTheStateOfTheCluster(t *testing.T) {
+	t.Parallel()
 	for _, partitions := range []int{0, 3} {
-		c := newCluster(t, 3)
-		c.tune = func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0" }
-		for id := range c.members {
-			c.start(id, true)
-		}
-		c.awaitReady(1, 2, 3)
-		groups := float64(1)
-		if partitions > 0 {
-			groups = float64(partitions + 1)
-		}
-		// reports returns what the nodes report together, and who says how many nodes are up.
-		reports := func() (all map[string]float64, from []env.NodeID) {
-			all = map[string]float64{}
-			for id, s := range c.servers {
-				samples := scrape(t, s)
-				require.Equal(t, float64(1), samples[`holdfast_build_info{go="`+runtime.Version()+`",version="test"}`])
-				require.Less(t, samples["holdfast_disk_free_bytes"], samples["holdfast_disk_size_bytes"])
-				for name, value := range samples {
-					all[name] += value
-				}
-				if _, ok := samples[`holdfast_nodes{state="up"}`]; ok {
-					from = append(from, id)
-				}
+		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 3)
+			c.tune = func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0" }
+			for id := range c.members {
+				c.start(id, true)
 			}
-			return all, from
-		}
-		var driver env.NodeID
-		require.Eventually(t, func() bool {
-			all, from := reports()
-			if len(from) == 1 {
-				driver = from[0]
+			c.awaitReady(1, 2, 3)
+			groups := float64(1)
+			if partitions > 0 {
+				groups = float64(partitions + 1)
 			}
-			return len(from) == 1 && all[`holdfast_partitions{phase="ok"}`] == groups && all[`holdfast_nodes{state="up"}`] == 3 &&
-				all["holdfast_groups_leaderless"] == 0 && all["holdfast_groups_led"] == groups
-		}, hang, 10*time.Millisecond)
+			// reports returns what the nodes report together, and who says how many nodes are up.
+			reports := func() (all map[string]float64, from []env.NodeID) {
+				all = map[string]float64{}
+				for id, s := range c.servers {
+					samples := scrape(t, s)
+					require.Equal(t, float64(1), samples[`holdfast_build_info{go="`+runtime.Version()+`",version="test"}`])
+					require.Less(t, samples["holdfast_disk_free_bytes"], samples["holdfast_disk_size_bytes"])
+					for name, value := range samples {
+						all[name] += value
+					}
+					if _, ok := samples[`holdfast_nodes{state="up"}`]; ok {
+						from = append(from, id)
+					}
+				}
+				return all, from
+			}
+			var driver env.NodeID
+			require.Eventually(t, func() bool {
+				all, from := reports()
+				if len(from) == 1 {
+					driver = from[0]
+				}
+				return len(from) == 1 && all[`holdfast_partitions{phase="ok"}`] == groups && all[`holdfast_nodes{state="up"}`] == 3 &&
+					all["holdfast_groups_leaderless"] == 0 && all["holdfast_groups_led"] == groups
+			}, hang, 10*time.Millisecond)
 
-		other := driver%3 + 1
-		c.kill(other)
-		require.Eventually(t, func() bool {
-			all, _ := reports()
-			return all[`holdfast_nodes{state="up"}`] == 2 && all[`holdfast_nodes{state="silent"}`] == 1 && all[`holdfast_partitions{phase="under-replicated"}`] == groups
-		}, hang, 10*time.Millisecond)
-		c.kill(other%3 + 1)
-		require.Eventually(t, func() bool {
-			all, from := reports()
-			return len(from) == 0 && all["holdfast_groups_leaderless"] == groups
-		}, hang, 10*time.Millisecond)
+			other := driver%3 + 1
+			c.kill(other)
+			require.Eventually(t, func() bool {
+				all, _ := reports()
+				return all[`holdfast_nodes{state="up"}`] == 2 && all[`holdfast_nodes{state="silent"}`] == 1 && all[`holdfast_partitions{phase="under-replicated"}`] == groups
+			}, hang, 10*time.Millisecond)
+			c.kill(other%3 + 1)
+			require.Eventually(t, func() bool {
+				all, from := reports()
+				return len(from) == 0 && all["holdfast_groups_leaderless"] == groups
+			}, hang, 10*time.Millisecond)
+		})
 	}
 }
 
 // MON-3: alerts and dashboard name metrics, and values of their labels, that nodes have. A new name
 // in the code would silence them otherwise.
 func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
+	t.Parallel()
 	c, k := newCluster(t, 2), newKeyring(t)
 	c.tune = func(cfg *Config) {
 		cfg.Partitions, cfg.MetricsAddress, cfg.TLSDir = 2, "127.0.0.1:0", k.of(secure.Node, fmt.Sprint(cfg.Node))
@@ -134,6 +139,7 @@ func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 // A disk without an answer costs a scrape nothing but its own metrics, and gets one question at a
 // time.
 func TestADiskThatHangsHidesNoOtherMetrics(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	c := &diskCollector{space: func() (uint64, uint64, error) {
 		<-release

@@ -11,6 +11,7 @@ import (
 
 // Increments of several clients add up, and an impossible one is an error that says why.
 func TestIncrementsAddUp(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
 	for id := range c.members {

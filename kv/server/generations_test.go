@@ -21,6 +21,7 @@ func restoreInto(ctx context.Context, t *testing.T, c *client.Client, pairs []cl
 // expired. Fencing tokens grow from each cluster to the next, also if both start from the same
 // backup.
 func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	_, old := found(t, 1, 0, client.Config{})
@@ -63,6 +64,7 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 // Raising the versions of a cluster in use affects all partitions, and a watch that spans the raise
 // reports each write with the version that its writer got.
 func TestRaisingVersionsKeepsWatchesExact(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	_, c := found(t, 1, 2, client.Config{})

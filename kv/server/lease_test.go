@@ -22,6 +22,7 @@ func (c *cluster) gone(key string) {
 // Keys stay while their lease is renewed, in all partitions, and disappear after its end, and so do
 // keys with a time of their own.
 func TestKeysExpire(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
 	for id := range c.members {

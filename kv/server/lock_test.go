@@ -19,11 +19,13 @@ import (
 // One client at a time holds a lock, their tokens ascend, and Guard refuses writes of a former
 // holder. Method: clients that add to a value under the lock, in each kind of cluster.
 func TestLocksExclude(t *testing.T) {
+	t.Parallel()
 	for name, tune := range map[string]func(*Config){
 		"unsharded": func(*Config) {}, "partitions": func(cfg *Config) { cfg.Partitions = 8 },
 		"key tags": func(cfg *Config) { cfg.Partitions, cfg.KeyTags = 8, true },
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, 3)
 			c.tune = tune
 			for id := range c.members {
@@ -74,6 +76,7 @@ func TestLocksExclude(t *testing.T) {
 // A lock passes on when its holder dies, a client may give up waiting, and a key whose lease does
 // not exist, as after a restore, blocks nobody forever.
 func TestLocksOfTheDeadPassOn(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	dead, alive := c.connect(), c.connect()
@@ -129,6 +132,7 @@ func lockLater(t *testing.T, cl *client.Client, name string, o client.LockOption
 // Method: a TTL so long that only the watch can tell, and a user whose grant covers nothing but the
 // locks.
 func TestRemovedLockKeysAreNoticed(t *testing.T) {
+	t.Parallel()
 	ctx, o := t.Context(), client.LockOptions{TTL: 100 * hang}
 	g := newGuarded(t, 3)
 	cl := g.dial(g.keys.of(secure.User, "app"), "")
@@ -164,6 +168,7 @@ func TestRemovedLockKeysAreNoticed(t *testing.T) {
 }
 
 func TestTryLockDoesNotWait(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	ctx, cl, o := t.Context(), c.connect(), client.LockOptions{TTL: hang}
@@ -183,6 +188,7 @@ func TestTryLockDoesNotWait(t *testing.T) {
 
 // A waiter whose lease ends during an outage gets the lock afterwards.
 func TestWaitersOutliveAnOutage(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	cl := c.connect()

@@ -2,10 +2,13 @@ package server
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
+	"runtime"
+	"strconv"
 	"testing"
 	"time"
 
@@ -19,7 +22,17 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// parallelTests is the least default of -parallel. The tests mostly wait for elections, leases and
+// disks, so more of them than processors can run at once.
+const parallelTests = 8
+
+func TestMain(m *testing.M) {
+	// The command line is parsed later, and takes precedence.
+	if err := flag.Set("test.parallel", strconv.Itoa(max(parallelTests, runtime.GOMAXPROCS(0)))); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // hang is the time after which a wait is abandoned. It only ends tests that hang, and says nothing
 // about a busy machine.
@@ -44,8 +57,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		servers: map[env.NodeID]*Server{}, clients: map[env.NodeID]kvpb.KVClient{},
 	}
 	for id := env.NodeID(1); id <= env.NodeID(n); id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := reservePort(t)
 		address := l.Addr().String()
 		c.members[id], c.reserved[address] = address, l
 		conn, err := dial.Node(address, nil)
@@ -62,6 +74,25 @@ func newCluster(t testing.TB, n int) *cluster {
 		}
 	})
 	return c
+}
+
+// reservePort listens on a port that stays reserved until the test ends. The system does not hand
+// out a port that has an accepted connection, but lets a node listen on it again. Otherwise a node
+// of another test could get the port while its owner is down.
+func reservePort(t testing.TB) net.Listener {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	dialed, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = dialed.Close() })
+	for {
+		accepted, err := l.Accept()
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = accepted.Close() })
+		if accepted.RemoteAddr().String() == dialed.LocalAddr().String() {
+			return l
+		}
+	}
 }
 
 func (c *cluster) config(id env.NodeID, fresh bool) Config {

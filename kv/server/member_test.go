@@ -58,6 +58,7 @@ func (c *cluster) written(id env.NodeID) []env.NodeID {
 // Restarted with only its own address, it finds its cluster. When a founder is removed PEERS follow
 // again.
 func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	all := c.members
 	for id := env.NodeID(1); id <= 2; id++ {
@@ -107,6 +108,7 @@ func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 // over, and no client's request is refused or lost. Each leader in turn is stopped and restarted
 // under load. The long election timeout prevents elections on a busy machine.
 func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.ElectionTimeout = 2 * time.Second }
 	var endpoints []string
@@ -159,6 +161,7 @@ func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 // With LeaseReads the leader has a lease once the others answered, and still reads its own writes.
 // Without, it never has one.
 func TestLeaseReadsAreAnOption(t *testing.T) {
+	t.Parallel()
 	for _, on := range []bool{true, false} {
 		c := newCluster(t, 3)
 		c.tune = func(cfg *Config) { cfg.LeaseReads, cfg.MaxClockDrift = on, 10_000 }

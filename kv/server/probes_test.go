@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -54,48 +55,53 @@ func (c *cluster) awaitWhole(groups int) {
 // and those of an unsharded cluster. They stay ready when the majority is lost; a node that starts
 // then is not ready, and says why.
 func TestReadyMeansCaughtUpOnce(t *testing.T) {
+	t.Parallel()
 	for _, partitions := range []int{0, 3} {
-		c := newCluster(t, 4)
-		all := c.members
-		founders := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
-		c.tune = func(cfg *Config) {
-			cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
-			if cfg.Members = founders; cfg.Node == 4 {
-				cfg.Members, cfg.Join = all, true
+		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 4)
+			all := c.members
+			founders := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
+			c.tune = func(cfg *Config) {
+				cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
+				if cfg.Members = founders; cfg.Node == 4 {
+					cfg.Members, cfg.Join = all, true
+				}
 			}
-		}
-		for id := range founders {
-			c.start(id, true)
-		}
-		c.awaitReady(1, 2, 3)
-		c.start(4, true)
-		c.awaitReady(4)
+			for id := range founders {
+				c.start(id, true)
+			}
+			c.awaitReady(1, 2, 3)
+			c.start(4, true)
+			c.awaitReady(4)
 
-		c.kill(4)
-		c.stop(3)
-		c.stop(2)
-		ok, body := probe(t, c.servers[1], "/readyz")
-		require.True(t, ok, body)
-		require.Equal(t, "ready", body)
-		c.stop(1)
-		c.start(1, false)
-		require.Eventually(t, func() bool {
-			ok, body = probe(t, c.servers[1], "/readyz")
-			require.False(t, ok)
-			require.Contains(t, body, "not ready: ")
-			return strings.Contains(body, "no leader")
-		}, hang, 10*time.Millisecond)
-		ok, body = probe(t, c.servers[1], "/livez")
-		require.True(t, ok, body)
-		c.start(2, false)
-		c.start(3, false)
-		c.awaitReady(1, 2, 3)
+			c.kill(4)
+			c.stop(3)
+			c.stop(2)
+			ok, body := probe(t, c.servers[1], "/readyz")
+			require.True(t, ok, body)
+			require.Equal(t, "ready", body)
+			c.stop(1)
+			c.start(1, false)
+			require.Eventually(t, func() bool {
+				ok, body = probe(t, c.servers[1], "/readyz")
+				require.False(t, ok)
+				require.Contains(t, body, "not ready: ")
+				return strings.Contains(body, "no leader")
+			}, hang, 10*time.Millisecond)
+			ok, body = probe(t, c.servers[1], "/livez")
+			require.True(t, ok, body)
+			c.start(2, false)
+			c.start(3, false)
+			c.awaitReady(1, 2, 3)
+		})
 	}
 }
 
 // NODE-21: a restarted node is ready only when it has all that was committed before its start, also
 // if its partitions sleep. So a rollout that waits for it never has two nodes behind.
 func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.Partitions, cfg.MetricsAddress = 4, "127.0.0.1:0" }
 	for id := range c.members {
@@ -129,6 +135,7 @@ func TestARolloutHasOneNodeBehindAtATime(t *testing.T) {
 
 // NODE-21: a restarted node becomes ready though its partitions slept, and nobody uses them.
 func TestReadyWithSleepingPartitions(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
 	for id := range c.members {
@@ -180,6 +187,7 @@ func TestProbesThroughTheLifeOfANode(t *testing.T) {
 
 // SRV-10: a node whose event loop hangs is not alive, one that failed is not ready.
 func TestProbesOfANodeInTrouble(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.tune = func(cfg *Config) { cfg.MetricsAddress = "127.0.0.1:0" }
 	s := c.start(1, true)

@@ -41,6 +41,7 @@ func TestProfilesNeedAHostOfTheNode(t *testing.T) {
 // SRV-10: more idle connections than the node keeps do not delay its probes. Only profiles depend
 // on the Host header.
 func TestProbesAreAnsweredBesideIdleConnections(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.tune = func(cfg *Config) { cfg.MetricsAddress = "127.0.0.1:0" }
 	s := c.start(1, true)

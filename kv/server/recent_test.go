@@ -14,6 +14,7 @@ import (
 // Goal: a node reports its requests and log commits of the last hour. Method: write, and ask until
 // there is a sample with both.
 func TestNodesReportTheLastHour(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.awaitReady(1)

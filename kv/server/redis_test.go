@@ -105,6 +105,7 @@ func (r *redisClient) converse(lines string) {
 
 // REDIS-4: options that cannot be served exactly are refused.
 func TestRedisClientsReadAndWrite(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	c.redis(1).converse(`
 		SET a 1 => OK
@@ -171,6 +172,7 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 }
 
 func TestRedisClientsIntroduceThemselves(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	c.redis(1).converse(`
 		LPUSH q 1 => -ERR unknown command 'LPUSH'
@@ -188,6 +190,7 @@ func TestRedisClientsIntroduceThemselves(t *testing.T) {
 }
 
 func TestKeysOfRedisClientsExpire(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	r := c.redis(1)
 	r.converse(`
@@ -205,6 +208,7 @@ func TestKeysOfRedisClientsExpire(t *testing.T) {
 
 // The usual limit of calls: all clients count one key, and the first one gives it its time.
 func TestRedisClientsLimitCalls(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	const clients, times = 20, 20
 	var all sync.WaitGroup
@@ -228,6 +232,7 @@ func TestRedisClientsLimitCalls(t *testing.T) {
 
 // REDIS-3: commands of a pipeline on one key take effect in order, whatever is between them.
 func TestPipelinesKeepTheOrderOfEachKey(t *testing.T) {
+	t.Parallel()
 	r := forRedis(t, 1, hang).redis(1)
 	var commands, want []string
 	add := func(command, reply string) { commands, want = append(commands, command), append(want, reply) }
@@ -246,6 +251,7 @@ func TestPipelinesKeepTheOrderOfEachKey(t *testing.T) {
 }
 
 func TestRedisTransactionsSpanPartitions(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	r, other := c.redis(1), c.redis(1)
 	r.converse(`
@@ -303,6 +309,7 @@ func TestRedisTransactionsSpanPartitions(t *testing.T) {
 
 // REDIS-5: counters that are changed by WATCH and EXEC lose no change.
 func TestWatchedCountersAddUp(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	const clients, times = 3, 10
 	var all sync.WaitGroup
@@ -322,6 +329,7 @@ func TestWatchedCountersAddUp(t *testing.T) {
 }
 
 func TestScansOfRedisClientsFindEachKeyOnce(t *testing.T) {
+	t.Parallel()
 	r := forRedis(t, 1, hang).redis(1)
 	for i := range 60 {
 		r.do(fmt.Sprintf("SET key:%d v", i), fmt.Sprintf("SET other:%d v", i))
@@ -349,6 +357,7 @@ func TestScansOfRedisClientsFindEachKeyOnce(t *testing.T) {
 // REDIS-6: whatever takes effect while a node stops has been answered, and so has the rest of its
 // pipeline.
 func TestStoppingNodesAnswerRedisClients(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	const clients = 4
 	var counts [clients]int
@@ -394,6 +403,7 @@ func TestStoppingNodesAnswerRedisClients(t *testing.T) {
 
 // Increments are applied once each, though answers between the nodes are lost.
 func TestRedisCountersAddUpWhileANodeDies(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 3, hang)
 	const clients, times = 3, 40
 	var all sync.WaitGroup
@@ -420,6 +430,7 @@ func TestRedisCountersAddUpWhileANodeDies(t *testing.T) {
 // REDIS-1, REDIS-2: without a majority commands are answered, too, and what is said to be not
 // applied never will be.
 func TestRedisClientsLearnTheOutcome(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 3, 500*time.Millisecond)
 	r := c.redis(1)
 	require.Eventually(t, func() bool { return r.do("SET a 1")[0] == "OK" }, hang, 10*time.Millisecond)
@@ -449,6 +460,7 @@ func TestRedisClientsLearnTheOutcome(t *testing.T) {
 
 // SRV-11: without certificates only this machine is served.
 func TestRedisClientsAreServedOnlyWhereOthersCannotListen(t *testing.T) {
+	t.Parallel()
 	for _, x := range []struct {
 		address          string
 		closed, insecure bool
@@ -497,6 +509,7 @@ func (c *cluster) redisWith(k *keyring, dir string) *redisClient {
 // SRV-11: in a closed cluster Redis clients need TLS and a certificate that may read and write, and
 // others are told what they lack. While the cluster changes over, they may omit both.
 func TestRedisClientsOfClosedClustersNeedCertificates(t *testing.T) {
+	t.Parallel()
 	k, c := newKeyring(t), newCluster(t, 1)
 	optional := false
 	c.tune = func(cfg *Config) {
@@ -530,6 +543,7 @@ func TestRedisClientsOfClosedClustersNeedCertificates(t *testing.T) {
 
 // A web page that sends commands in the body of a request is disconnected before they are read.
 func TestWebPagesCannotSendRedisCommands(t *testing.T) {
+	t.Parallel()
 	c := forRedis(t, 1, hang)
 	r := c.redis(1)
 	_, err := r.conn.Write([]byte("POST / HTTP/1.1\r\nHost: x\r\n\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"))

@@ -14,6 +14,7 @@ import (
 // REDIS-8: small commands with large results are served up to the limits. Beyond them they are
 // rejected, and a rejected transaction has no effect.
 func TestRedisRepliesAreBounded(t *testing.T) {
+	t.Parallel()
 	r := forRedis(t, 1, hang).redis(1)
 	const mib = 1 << 20
 	r.converse(`SETRANGE big 1048575 x => 1048576`)

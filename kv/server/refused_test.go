@@ -14,6 +14,7 @@ import (
 // machine, so it has a long one, too. The heartbeat intervals of the others differ so much that
 // they do not campaign at the same time, and split the votes.
 func TestLeaderThatRefusesConnectionsIsReplacedWithoutATimeout(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) {
 		cfg.ElectionTimeout = 2 * time.Second

@@ -143,6 +143,7 @@ func one(t testing.TB, dir, pattern string) string {
 // SRV-7: a node with a damaged log starts, sets its data aside, and returns automatically as a
 // voter: with a snapshot and a new replica id.
 func TestDamagedLogHealsByItself(t *testing.T) {
+	t.Parallel()
 	c, victim := filled(t)
 	c.stop(victim)
 	dir := c.config(victim, false).Dir
@@ -161,6 +162,7 @@ func TestDamagedLogHealsByItself(t *testing.T) {
 // The same for the engine. The node finds the damage when it starts or while it runs. Then it
 // reports it and is repaired at the next start.
 func TestDamagedEngineHealsByItself(t *testing.T) {
+	t.Parallel()
 	const reason = "is damaged|checksum mismatch" // the engine tells of it, or the read fails first
 	c, victim := filled(t)
 	c.stop(victim)
@@ -185,6 +187,7 @@ func TestDamagedEngineHealsByItself(t *testing.T) {
 // A restored old copy of a log lacks what the node promised. The engine shows that in the middle of
 // the start, which is repeated with the same host and metrics.
 func TestOldCopyOfALogIsFoundOut(t *testing.T) {
+	t.Parallel()
 	c, victim := filled(t)
 	c.stop(victim)
 	dir := c.config(victim, false).Dir
@@ -217,6 +220,7 @@ func (c *cluster) meet(id env.NodeID) error {
 // A member that lost its disk returns with Rejoin, and not without. If the data is there, Rejoin
 // changes nothing.
 func TestLostDiskComesBackWithRejoin(t *testing.T) {
+	t.Parallel()
 	c, victim := filled(t)
 	c.stop(victim)
 	cfg := c.config(victim, false)
@@ -242,6 +246,7 @@ func TestLostDiskComesBackWithRejoin(t *testing.T) {
 // A cluster of one node with a damaged log cannot be repaired. It stays unavailable and says why,
 // also after restarts, and the damaged data is kept.
 func TestDamagedClusterOfOneStaysUnavailable(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	for i := range 20 {

@@ -77,6 +77,7 @@ func backupOf(ctx context.Context, t *testing.T, c *client.Client) (pairs []clie
 // A backup goes into a cluster with other partitions, also after an interruption and beside the
 // crash of a node; versions from before it stay valid.
 func TestRestoreKeepsVersions(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
 	_, old := found(t, 1, 2, client.Config{})

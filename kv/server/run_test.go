@@ -19,6 +19,7 @@ import (
 // each with its own writes. The copy has other addresses, and could find the original by those in
 // its data.
 func TestCopiedClusterStaysApart(t *testing.T) {
+	t.Parallel()
 	original, copied := newCluster(t, 3), newCluster(t, 3)
 	for id := range original.members {
 		original.start(id, true)
@@ -45,6 +46,7 @@ func TestCopiedClusterStaysApart(t *testing.T) {
 // SRV-8: a node with damaged RUNS and PEERRUNS starts and is accepted, like one of an older
 // version.
 func TestDamagedRunsAreHarmless(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2)
 	c.start(1, true)
 	c.start(2, true)
@@ -60,6 +62,7 @@ func TestDamagedRunsAreHarmless(t *testing.T) {
 // A name that is not valid UTF-8 is refused for a new node. A node with data from an earlier
 // version continues and can be asked.
 func TestTextsAreUTF8(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	for _, spoil := range []func(*Config){
 		func(cfg *Config) { cfg.ClusterName = "caf\xe9" },
@@ -85,6 +88,7 @@ func TestTextsAreUTF8(t *testing.T) {
 // A node whose --partitions or --replicas differ from those of its cluster logs that they have no
 // effect.
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.tune = func(cfg *Config) { cfg.Partitions, cfg.Replicas = 2, 1 }
 	c.start(1, true)

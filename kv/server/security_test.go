@@ -68,6 +68,7 @@ func closedNode(t *testing.T) (*cluster, *keyring) {
 // GRPC-12: who calls a closed node may do what the certificate says, and is told why if that is not
 // enough. Method: each role, and a caller without TLS, on each service.
 func TestClosedNodesAskWhoCalls(t *testing.T) {
+	t.Parallel()
 	c, k := closedNode(t)
 	for _, x := range []struct {
 		who                      string
@@ -130,6 +131,7 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 
 // A viewer may ask for the partition table where users read and write, and for nothing else.
 func TestViewersReadNoKeys(t *testing.T) {
+	t.Parallel()
 	c, k := closedNode(t)
 	conn, err := dial.Node(c.members[1], k.opener(secure.Viewer, "v"))
 	require.NoError(t, err)
@@ -159,6 +161,7 @@ func TestViewersReadNoKeys(t *testing.T) {
 
 // GRPC-12: a node speaks only for itself.
 func TestNodesCannotSpeakForOthers(t *testing.T) {
+	t.Parallel()
 	c, k := closedNode(t)
 	conn, err := dial.Node(c.members[1], k.opener(secure.Node, "2"))
 	require.NoError(t, err)
@@ -181,6 +184,7 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 
 // SRV-9: a forgotten flag does not open a closed node.
 func TestClosedNodesStayClosed(t *testing.T) {
+	t.Parallel()
 	c, k := closedNode(t)
 	tls := c.tune
 	c.stop(1)
@@ -209,6 +213,7 @@ func TestClosedNodesStayClosed(t *testing.T) {
 // Nodes with certificates form a cluster, and forward calls to the leader; one with the certificate
 // of another authority does not get in.
 func TestClosedClusterServesOnEachNode(t *testing.T) {
+	t.Parallel()
 	k, c := newKeyring(t), newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
 	for id := range c.members {

@@ -27,6 +27,7 @@ import (
 // Three nodes serve reads and writes on any node, continue when the leader is killed, and still
 // have everything after that node and then all nodes restarted.
 func TestClusterSurvivesKillsAndRestarts(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	for id := range c.members {
 		c.start(id, true)
@@ -65,6 +66,7 @@ func TestClusterSurvivesKillsAndRestarts(t *testing.T) {
 
 // SRV-3: every request in flight on a stream gets an answer when the node is stopped.
 func TestStopAnswersStreams(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.put(1, "a", "b")
@@ -103,6 +105,7 @@ func TestStopAnswersStreams(t *testing.T) {
 
 // SRV-1: each failure of Start has its own error, and leaves neither port nor lock behind.
 func TestStartFailures(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -140,6 +143,7 @@ func TestStartFailures(t *testing.T) {
 // A node that ran keeps the founders of its cluster, whatever list it is started with later: with
 // more nodes in the list it still leads alone, and without the others it still waits for them.
 func TestFoundersStay(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)
 	c.put(1, "k", "v")
@@ -193,6 +197,7 @@ func TestConfigurationMistakes(t *testing.T) {
 // An ephemeral node has an in-memory file system, and keeps its data after a kill if it gets the
 // same one.
 func TestEphemeralNode(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	fs := storage.Files(vfs.NewMem())
 	for round := range 2 {
@@ -211,6 +216,7 @@ func TestEphemeralNode(t *testing.T) {
 
 // SRV-4: a node whose engine failed reports it: in Failed, in Status and in its health.
 func TestFailureIsShown(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.put(1, "k", "v")
@@ -237,6 +243,7 @@ func TestFailureIsShown(t *testing.T) {
 
 // Tools can list the services without a .proto file: reflection is on.
 func TestReflection(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	conn, err := dial.Node(c.start(1, true).Addr(), nil)
 	require.NoError(t, err)
@@ -257,6 +264,7 @@ func TestReflection(t *testing.T) {
 
 // The HTTP listener serves the node's metrics, the log's commit times among them.
 func TestMetricsAreServed(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1)
 	cfg := c.config(1, true)
 	cfg.MetricsAddress = "127.0.0.1:0"

@@ -29,8 +29,10 @@ func (c *cluster) connect() *client.Client {
 // each writer writes rounds, key after key. At any moment the rounds of its keys descend, by one in
 // all: any other order is a state that never was.
 func TestSnapshotsAreOneMoment(t *testing.T) {
+	t.Parallel()
 	for _, partitions := range []int{0, 8} {
 		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t, 3)
 			c.tune = func(cfg *Config) { cfg.Partitions = partitions }
 			for id := range c.members {
@@ -88,6 +90,7 @@ func TestSnapshotsAreOneMoment(t *testing.T) {
 
 // A snapshot stays as it was, tells what has changed since another one, and says when it is gone.
 func TestSnapshotsStay(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.Partitions = 4 }
 	for id := range c.members {

@@ -15,6 +15,7 @@ import (
 // A client whose token is retired while its token file is empty waits for the new token. Its
 // watches, writes and unary calls then continue.
 func TestClientsOutliveTheReplacementOfTheirToken(t *testing.T) {
+	t.Parallel()
 	g, ctx := newGuarded(t, 1), t.Context()
 	g.grant("app", "r", "")
 	g.token()

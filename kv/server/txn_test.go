@@ -15,6 +15,7 @@ import (
 // Transfers between accounts in several partitions are applied once each, and every read of all
 // accounts has the same sum, while a node is killed and comes back.
 func TestTransfersKeepTheSum(t *testing.T) {
+	t.Parallel()
 	c, reader := found(t, 3, 8, client.Config{RequestTimeout: hang})
 	const accounts, clients, times, each = 6, 3, 12, 100
 	account := func(i int) []byte { return fmt.Appendf(nil, "account%d", i%accounts) }
@@ -82,6 +83,7 @@ func TestTransfersKeepTheSum(t *testing.T) {
 
 // The guard of a lock works in a transaction with keys of other partitions.
 func TestGuardedTransaction(t *testing.T) {
+	t.Parallel()
 	_, cl := found(t, 1, 8, client.Config{RequestTimeout: hang})
 	l, err := cl.Lock(t.Context(), "job", client.LockOptions{TTL: hang})
 	require.NoError(t, err)

@@ -32,6 +32,7 @@ func (b *countingBudget) Release(bytes int) { b.used.Add(-int64(bytes)) }
 // watch that keeps up gives them back, and one without room ends. Method: more partitions than are
 // read at a time.
 func TestWatchesStayWithinTheirBudget(t *testing.T) {
+	t.Parallel()
 	const keys, valueBytes = 40, 32 << 10
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
 	defer cancel()
