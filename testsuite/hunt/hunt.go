@@ -1,14 +1,13 @@
 package hunt
 
 import (
-	"os"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/gc"
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -222,13 +221,6 @@ func (r *Report) Outcome() verdict.Outcome {
 	return verdict.Pass
 }
 
-// garbage is how much may pile up before it is collected, in percent of what is alive.
-const garbage = 800
-
 // EaseGC collects garbage less often: simulations create much and keep little, and spent a third of
 // their time on it. GOGC in the environment takes precedence.
-func EaseGC() {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(garbage)
-	}
-}
+func EaseGC() { gc.Ease() }

@@ -1,0 +1,19 @@
+// Package gc tunes the garbage collector for simulations and randomized tests, which allocate much
+// and keep little. With the default setting they collect every few megabytes, and spend up to a
+// third of their time on it.
+package gc
+
+import (
+	"os"
+	"runtime/debug"
+)
+
+// garbage is how much may pile up before it is collected, in percent of what is alive.
+const garbage = 800
+
+// Ease collects garbage less often. GOGC in the environment takes precedence.
+func Ease() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(garbage)
+	}
+}

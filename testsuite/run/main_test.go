@@ -1,0 +1,12 @@
+package run
+
+import (
+	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/gc"
+)
+
+func TestMain(m *testing.M) {
+	gc.Ease()
+	m.Run()
+}
