@@ -47,7 +47,8 @@ func (p *Plan) drawIncrements(s *rand.Rand) {
 	slices.SortStableFunc(p.Increments, func(a, b Increment) int { return cmp.Compare(a.At, b.At) })
 }
 
-func (p *Plan) checkIncrements() error {
+// checkIncrements checks the increments, given the keys of the operations.
+func (p *Plan) checkIncrements(others []string) error {
 	type place struct {
 		key   string
 		digit int
@@ -61,7 +62,7 @@ func (p *Plan) checkIncrements() error {
 			return fmt.Errorf("plan: increment %d: client %d is not one of 1 to %d", i, is.Client, p.Clients)
 		case is.Digit < 0 || is.Digit >= MaxDigits || seen[at]:
 			return fmt.Errorf("plan: increment %d: digit %d is taken, or not one of 0 to %d", i, is.Digit, MaxDigits-1)
-		case is.Key == "" || slices.Contains(p.Keys(), is.Key):
+		case is.Key == "" || slices.Contains(others, is.Key):
 			return fmt.Errorf("plan: increment %d: key %q is empty, or other operations use it", i, is.Key)
 		case is.At < 0 || i > 0 && is.At < p.Increments[i-1].At:
 			return fmt.Errorf("plan: increment %d is out of order in time", i)

@@ -75,7 +75,7 @@ func (p *Plan) Validate() error {
 			return err
 		}
 	}
-	values := make(map[string]bool)
+	values := make(map[string]bool, len(p.Operations))
 	for i := range p.Operations {
 		op := &p.Operations[i]
 		switch {
@@ -93,7 +93,8 @@ func (p *Plan) Validate() error {
 			return fmt.Errorf("plan: operation %d: %w", i, err)
 		}
 	}
-	if err := errors.Join(p.checkIncrements(), p.checkExpiring(), p.checkTransactions(), p.checkSnapshots()); err != nil {
+	keys := p.Keys()
+	if err := errors.Join(p.checkIncrements(keys), p.checkExpiring(keys), p.checkTransactions(keys), p.checkSnapshots()); err != nil {
 		return err
 	}
 	for i := range p.Faults {
@@ -101,7 +102,7 @@ func (p *Plan) Validate() error {
 			return err
 		}
 	}
-	if err := errors.Join(p.checkWatches(), p.checkLocks()); err != nil {
+	if err := errors.Join(p.checkWatches(), p.checkLocks(keys)); err != nil {
 		return err
 	}
 	if err := p.checkRestored(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -186,8 +187,18 @@ func (f *Fault) Describe(target int) string {
 		second = f.Targets[1]
 	}
 	nodes := strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Hits(target)), " ", ", "), "[]")
-	return strings.NewReplacer(
-		"{node}", fmt.Sprintf("Node %d", target), "{nodes}", "Nodes "+nodes, "{client}", fmt.Sprintf("Client %d", f.Param),
-		"{target}", fmt.Sprint(target), "{second}", fmt.Sprint(second), "{param}", fmt.Sprint(f.Param), "{for}", f.For.String(),
-	).Replace(f.Kind.story)
+	first, param := strconv.Itoa(target), strconv.FormatInt(f.Param, 10)
+	story := f.Kind.story
+	for _, r := range [][2]string{
+		{"{node}", "Node " + first},
+		{"{nodes}", "Nodes " + nodes},
+		{"{client}", "Client " + param},
+		{"{target}", first},
+		{"{second}", strconv.Itoa(second)},
+		{"{param}", param},
+		{"{for}", f.For.String()},
+	} {
+		story = strings.ReplaceAll(story, r[0], r[1])
+	}
+	return story
 }

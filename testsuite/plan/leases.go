@@ -46,14 +46,15 @@ func (p *Plan) drawExpiring(s *rand.Rand) {
 	slices.SortStableFunc(p.Expiring, func(a, b Expiring) int { return cmp.Compare(a.At, b.At) })
 }
 
-func (p *Plan) checkExpiring() error {
+// checkExpiring checks the keys that expire, given the keys of the operations.
+func (p *Plan) checkExpiring(others []string) error {
 	seen := map[string]bool{}
 	for i := range p.Expiring {
 		e := &p.Expiring[i]
 		switch {
 		case e.Client < 1 || e.Client > p.Clients:
 			return fmt.Errorf("plan: expiring key %d: client %d is not one of 1 to %d", i, e.Client, p.Clients)
-		case e.Key == "" || seen[e.Key] || slices.Contains(p.Keys(), e.Key):
+		case e.Key == "" || seen[e.Key] || slices.Contains(others, e.Key):
 			return fmt.Errorf("plan: expiring key %d: %q is empty, or something else uses it", i, e.Key)
 		case e.TTL < time.Millisecond || e.TTL > maxExpiringTTL || e.Renewals < 0 || e.Renewals > maxExpiringRenewals:
 			return fmt.Errorf("plan: expiring key %d: ttl is 1ms to %v, renewals 0 to %d", i, maxExpiringTTL, maxExpiringRenewals)

@@ -136,7 +136,8 @@ func DrawWithLocks(seed uint64, sharded bool) *Plan {
 	return p
 }
 
-func (p *Plan) checkLocks() error {
+// checkLocks checks the clients of locks, given the keys of the operations.
+func (p *Plan) checkLocks(others []string) error {
 	if len(p.ClientLocks) > maxLocks {
 		return fmt.Errorf("plan: %d clients of locks, allowed are %d", len(p.ClientLocks), maxLocks)
 	}
@@ -154,7 +155,7 @@ func (p *Plan) checkLocks() error {
 			return fmt.Errorf("plan: client %d of locks: its clock drifts by %d parts per million, allowed are up to %d", i, l.Drift, netsim.MaxDrift)
 		}
 	}
-	if slices.ContainsFunc(p.Keys(), OfLocks) {
+	if slices.ContainsFunc(others, OfLocks) {
 		return fmt.Errorf("plan: an operation uses the key of a lock")
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,9 +15,10 @@ import (
 // Keys are all keys of the operations, in the order of their first use.
 func (p *Plan) Keys() []string {
 	var keys []string
+	known := make(map[string]bool)
 	know := func(key string) {
-		if !slices.Contains(keys, key) {
-			keys = append(keys, key)
+		if !known[key] {
+			known[key], keys = true, append(keys, key)
 		}
 	}
 	for i := range p.Operations {
@@ -45,7 +47,7 @@ func (op *Operation) Input(seen history.Result) history.Input {
 
 func (p *Plan) drawOperations(s *rand.Rand) {
 	count := pick(s, 30, 100, 300, 500)
-	keys := 1 + s.IntN(5)
+	keys := []string{"k1", "k2", "k3", "k4", "k5"}[:1+s.IntN(5)]
 	// Each seed has its own weights.
 	kinds := []history.Kind{
 		history.Get, history.Put, history.Erase, history.CASVersion, history.CASValue, history.PutIfAbsent,
@@ -70,16 +72,17 @@ func (p *Plan) drawOperations(s *rand.Rand) {
 		}
 	}
 	slices.Sort(at)
+	p.Operations = slices.Grow(p.Operations, count)
 	for i, t := range at {
 		op := Operation{
 			At: min(t, p.HealAt).Round(time.Microsecond), Client: 1 + s.IntN(p.Clients), Kind: pick(s, bag...),
-			Key: fmt.Sprintf("k%d", 1+s.IntN(keys)), NoSession: s.Float64() < noSession,
+			Key: pick(s, keys...), NoSession: s.Float64() < noSession,
 		}
 		if op.Client <= readers {
 			op.Kind = history.Get
 		}
 		if op.Kind.CarriesValue() {
-			op.Value = fmt.Sprintf("v%d", i+1)
+			op.Value = "v" + strconv.Itoa(i+1)
 		}
 		if op.Kind == history.Get {
 			op.NoSession = false
@@ -148,7 +151,7 @@ func (p *Plan) DrawItems(s *rand.Rand) {
 				item.Kind = pick(s, history.Put, history.Put, history.Erase)
 			}
 			if item.Kind == history.Put {
-				item.Value = fmt.Sprintf("v%d-%s", i+1, item.Key)
+				item.Value = "v" + strconv.Itoa(i+1) + "-" + item.Key
 			}
 			op.Also = append(op.Also, item)
 		}
@@ -165,18 +168,18 @@ func (op *Operation) checkItems(values map[string]bool) error {
 	case len(op.Also) > maxAlso:
 		return fmt.Errorf("%d further keys, allowed are %d", len(op.Also), maxAlso)
 	}
-	keys := map[string]bool{op.Key: true}
-	for _, item := range op.Also {
+	for i, item := range op.Also {
 		writes := item.Kind == history.Put || item.Kind == history.Erase
+		sameKey := func(other Item) bool { return other.Key == item.Key }
 		switch {
-		case item.Key == "" || keys[item.Key]:
+		case item.Key == "" || item.Key == op.Key || slices.ContainsFunc(op.Also[:i], sameKey):
 			return fmt.Errorf("key %q is empty, or there twice", item.Key)
 		case op.Kind == history.Get && item.Kind != history.Get, op.Kind != history.Get && !writes, op.Kind.Conditional():
 			return fmt.Errorf("a %s cannot take a %s along", op.Kind, item.Kind)
 		case item.Kind == history.Put && values[item.Value]:
 			return fmt.Errorf("value %q is written twice: values must be unique", item.Value)
 		}
-		keys[item.Key], values[item.Value] = true, true
+		values[item.Value] = true
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ func TestEveryStrategyMakesSoundPlans(t *testing.T) {
 			require.NoError(t, p.Validate())
 			require.NoError(t, p.Fair())
 			require.Equal(t, sharded, p.Sharded())
-			require.True(t, encoded(t, p) == encoded(t, draw()))
+			require.True(t, reflect.DeepEqual(p, draw()))
 		}
 	})
 }

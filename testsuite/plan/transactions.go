@@ -76,9 +76,9 @@ func (p *Plan) drawTransactions(s *rand.Rand) {
 // maxTxnKeys bounds the keys of a transaction.
 const maxTxnKeys = 32
 
-func (p *Plan) checkTransactions() error {
-	values, others := map[string]bool{}, p.Keys()
-	lists := map[string]bool{}
+// checkTransactions checks the transactions, given the keys of the operations.
+func (p *Plan) checkTransactions(others []string) error {
+	values, lists := map[string]bool{}, map[string]bool{}
 	for i := range p.Transactions {
 		for _, key := range p.Transactions[i].Lists {
 			lists[key] = true
