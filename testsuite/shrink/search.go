@@ -1,8 +1,8 @@
 package shrink
 
 import (
-	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -96,14 +96,14 @@ func Minimize(p *plan.Plan, o Options) (*Report, error) {
 	if err := p.Validate(); err != nil {
 		return nil, err
 	}
-	s := &search{o: o, plan: p.Clone(), tried: make(map[[sha256.Size]byte]bool), unfair: p.Fair() != nil}
+	s := &search{o: o, plan: p.Clone(), tried: make(map[key]bool), unfair: p.Fair() != nil}
 	if o.Time > 0 {
 		s.until = begin.Add(o.Time)
 	}
 	if s.found = o.Probe(p); s.found.Fingerprint == "" {
 		return nil, ErrPasses
 	}
-	s.tried[key(p)] = true
+	s.tried[keyOf(p)] = true
 	r := &Report{Fingerprint: s.found.Fingerprint, Before: SizeOf(p)}
 	s.rounds()
 	r.Runs, r.Bound, r.Plan, r.After = s.runs, s.bound, s.plan, SizeOf(s.plan)
@@ -126,7 +126,7 @@ type search struct {
 	found Sighting
 	// unfair: the first plan was not fair, so the others need not be.
 	unfair bool
-	tried  map[[sha256.Size]byte]bool
+	tried  map[key]bool
 	runs   int
 	bound  string
 	rung   rung
@@ -215,6 +215,7 @@ func (s *search) sweep(ps *pass) (helped bool) {
 // candidate is an edited plan, and the first item of its edit.
 type candidate struct {
 	plan *plan.Plan
+	key  key
 	from int
 	seen Sighting
 }
@@ -227,7 +228,7 @@ func (s *search) first(ps *pass, from, chunk int) (next int, ok bool) {
 	for i := range window {
 		c := &window[i]
 		s.runs++
-		s.tried[key(c.plan)] = true
+		s.tried[c.key] = true
 		if c.seen.Fingerprint != s.found.Fingerprint {
 			continue
 		}
@@ -257,28 +258,34 @@ func (s *search) window(ps *pass, from, chunk int) (list []candidate, next int) 
 		s.bound = "time"
 		return nil, from
 	}
-	same := make(map[[sha256.Size]byte]bool)
+	same := make(map[key]bool)
 	for n := ps.items(s.plan); from < n && len(list) < max(s.o.Workers, 1); from += chunk {
 		p := s.plan.Clone()
 		ps.edit(p, from, min(from+chunk, n))
+		k := keyOf(p)
+		allowed := sync.OnceValue(func() bool { return s.allowed(p) })
 		for seed := 0; seed <= s.rung.seeds; seed++ {
+			if seed > 0 {
+				k.seed = uint64(seed)
+			}
+			if s.tried[k] || same[k] || !allowed() {
+				continue
+			}
 			q := p
 			if seed > 0 {
 				q = p.Clone()
-				q.Seed = uint64(seed)
+				q.Seed = k.seed
 			}
-			if name := key(q); s.worthTrying(q, name) && !same[name] {
-				same[name] = true
-				list = append(list, candidate{plan: q, from: from})
-			}
+			same[k] = true
+			list = append(list, candidate{plan: q, key: k, from: from})
 		}
 	}
 	return list[:min(left, len(list))], from
 }
 
-// worthTrying: a plan that is valid, fair, and new.
-func (s *search) worthTrying(p *plan.Plan, name [sha256.Size]byte) bool {
-	return !s.tried[name] && p.Validate() == nil && (s.unfair || p.Fair() == nil)
+// allowed reports whether a plan is valid and fair, which does not depend on its seed.
+func (s *search) allowed(p *plan.Plan) bool {
+	return p.Validate() == nil && (s.unfair || p.Fair() == nil)
 }
 
 // execute runs candidates concurrently.
@@ -304,11 +311,19 @@ func (s *search) execute(list []candidate) {
 	}
 }
 
-// key identifies a plan.
-func key(p *plan.Plan) [sha256.Size]byte {
-	var b bytes.Buffer
-	if err := p.Encode(&b); err != nil {
+// key identifies a plan. The seed is not part of the hash, so an edit is encoded once for all the
+// seeds that it is tried with.
+type key struct {
+	seed uint64
+	rest [sha256.Size]byte
+}
+
+func keyOf(p *plan.Plan) key {
+	rest := *p
+	rest.Seed = 0
+	hash := sha256.New()
+	if err := json.NewEncoder(hash).Encode(&rest); err != nil {
 		panic(fmt.Sprintf("shrink: encoding a plan: %v", err))
 	}
-	return sha256.Sum256(b.Bytes())
+	return key{p.Seed, [sha256.Size]byte(hash.Sum(nil))}
 }

@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,13 +103,15 @@ func TestGroupsHaveNames(t *testing.T) {
 
 // Goal: every kind of fault has its description. Method: all kinds that are drawn.
 func TestEachFaultHasWords(t *testing.T) {
-	seen := make(map[plan.FaultKind]bool)
+	seen, sentence := make(map[plan.FaultKind]bool), regexp.MustCompile(`^[A-Z][^{}]+\.$`)
 	for seed := range uint64(600) {
 		for _, p := range []*plan.Plan{plan.Draw(seed), plan.DrawSharded(seed)} {
 			for i := range p.Faults {
 				f := &p.Faults[i]
 				seen[f.Kind] = true
-				require.Regexp(t, `^[A-Z][^{}]+\.$`, f.Describe(1), "%s", f.Kind)
+				if text := f.Describe(1); !sentence.MatchString(text) {
+					t.Fatalf("the description of a fault of kind %s is not a sentence: %q", f.Kind, text)
+				}
 			}
 		}
 	}
