@@ -48,6 +48,8 @@ type Disk struct {
 	faults     []*Fault
 	misdirects []*Misdirection
 	lastSync   uint64 // syncs of files so far that wrote something
+
+	spare [][]byte // empty buffers of synced files, for the unsynced bytes of the next ones
 }
 
 var _ env.FS = (*Disk)(nil)
@@ -291,10 +293,16 @@ func clean(name string) string { return path.Clean("/" + name) }
 
 // lookup returns the node under a path in the visible or the durable tree, or nil.
 func (d *Disk) lookup(name string, durable bool) *inode {
+	if strings.Contains(name, "..") {
+		name = clean(name)
+	}
 	n := d.root
-	for rest := clean(name)[1:]; rest != ""; {
+	for rest := name; rest != ""; {
 		var part string
 		part, rest, _ = strings.Cut(rest, "/")
+		if part == "" || part == "." {
+			continue
+		}
 		if !n.dir {
 			return nil
 		}
@@ -367,7 +375,10 @@ func (n *inode) writeView(p []byte, off int) {
 }
 
 // write makes bytes visible and remembers them as not synced.
-func (n *inode) write(p []byte, off int) {
+func (n *inode) write(d *Disk, p []byte, off int) {
+	if last := len(d.spare) - 1; n.buf == nil && last >= 0 {
+		n.buf, d.spare = d.spare[last], d.spare[:last]
+	}
 	n.data = grow(n.data, off+len(p))
 	copy(n.data[off:], p)
 	n.pending = append(n.pending, pendingWrite{off: off, start: len(n.buf), n: len(p)})
@@ -391,6 +402,7 @@ func (n *inode) sync(d *Disk) {
 		copy(n.durable[lo*SectorSize:], n.data[lo*SectorSize:min(hi*SectorSize, len(n.data))])
 	}
 	n.settled()
+	n.buf, d.spare = nil, append(d.spare, n.buf)
 }
 
 // settled forgets the unsynced writes.

@@ -165,7 +165,7 @@ func (f *file) put(p []byte, off int64) {
 			d.w.emit(Event{Kind: KindDisk, To: d.owner, Size: len(p), Note: fmt.Sprintf("write %s @%d", f.name, off)})
 		}
 	}
-	f.n.write(p, int(off))
+	f.n.write(d, p, int(off))
 }
 
 // SyncData implements env.File. The size is synced too, for without it the data

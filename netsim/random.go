@@ -47,8 +47,16 @@ func Derive(seed uint64, purpose string, ids ...uint64) uint64 {
 // NewStream returns the stream of random numbers that belongs to the identity
 // (seed, purpose, ids...). It implements env.Rand.
 func NewStream(seed uint64, purpose string, ids ...uint64) *rand.Rand {
+	source := new(rand.PCG)
+	SeedStream(source, seed, purpose, ids...)
+	return rand.New(source)
+}
+
+// SeedStream sets source to the start of the stream that NewStream returns for the
+// same identity. It does not allocate, for callers that draw once from many streams.
+func SeedStream(source *rand.PCG, seed uint64, purpose string, ids ...uint64) {
 	s := Derive(seed, purpose, ids...)
-	return rand.New(rand.NewPCG(splitmix(&s), splitmix(&s)))
+	source.Seed(splitmix(&s), splitmix(&s))
 }
 
 // Dist is a distribution of durations: Base plus a uniform part of [0, Jitter],

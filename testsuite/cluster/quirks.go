@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -40,6 +41,8 @@ type quirks struct {
 	// now and draws number the draws of one instant.
 	now   env.Instant
 	draws uint64
+	// source is seeded again for each draw.
+	source rand.PCG
 	// full says until when the queue of a channel to a node is full.
 	full map[queue]env.Instant
 	// ended are the jobs of each lane whose completion the node was not told of yet, in order
@@ -67,7 +70,8 @@ func (q *quirks) happens(what Quirk, chance float64, most time.Duration) (time.D
 		q.now, q.draws = w.Now(), 0
 	}
 	q.draws++
-	s := netsim.NewStream(q.key, string(what), uint64(q.now), q.draws)
+	netsim.SeedStream(&q.source, q.key, string(what), uint64(q.now), q.draws)
+	s := rand.New(&q.source)
 	if s.Float64() >= chance {
 		return 0, false
 	}
