@@ -98,7 +98,8 @@ func filledNode() *simNode {
 // change each field in a copy, and compare the copy and the original.
 func TestExploreStateHasEveryField(t *testing.T) {
 	original := filledNode()
-	form := encode(original, nil)
+	forms := func(n *simNode) [2][]byte { return [2][]byte{encode(n, nil), encode(n, renaming{0})} }
+	form := forms(original)
 	places := map[string]bool{}
 	visit(reflect.ValueOf(original).Elem(), "", true, func(path string, kept bool, _ func()) { places[path] = kept })
 	require.Greater(t, len(places), 150)
@@ -110,10 +111,12 @@ func TestExploreStateHasEveryField(t *testing.T) {
 			}
 		})
 		if kept {
-			require.NotEqual(t, form, encode(changed, nil), "%s is no part of the state", path)
-			require.Equal(t, form, encode(original, nil), "copies share %s", path)
+			for i, other := range forms(changed) {
+				require.NotEqual(t, form[i], other, "%s is no part of the state", path)
+			}
+			require.Equal(t, form, forms(original), "copies share %s", path)
 		} else {
-			require.Equal(t, form, encode(changed, nil), "%s is forgotten, but part of the state", path)
+			require.Equal(t, form, forms(changed), "%s is forgotten, but part of the state", path)
 		}
 	}
 }

@@ -43,7 +43,8 @@ func forgets(owner reflect.Type, f reflect.StructField) bool {
 	return f.Type == reflect.TypeFor[time.Duration]() && owner != reflect.TypeFor[Config]()
 }
 
-// renaming gives each replica a new id; 0 stays nobody.
+// renaming gives each replica a new id; 0 stays nobody. The nil renaming leaves values as they are,
+// without decoding or sorting anything.
 type renaming []ReplicaID
 
 func (n renaming) of(id ReplicaID) ReplicaID {
@@ -55,6 +56,9 @@ func (n renaming) of(id ReplicaID) ReplicaID {
 
 // config renames the members of a configuration.
 func (n renaming) config(c confchange.Config) confchange.Config {
+	if n == nil {
+		return c
+	}
 	c.Members = slices.Clone(c.Members)
 	for i := range c.Members {
 		c.Members[i].ID = uint64(n.of(ReplicaID(c.Members[i].ID)))
@@ -65,6 +69,9 @@ func (n renaming) config(c confchange.Config) confchange.Config {
 
 // encoded renames the members of an encoded configuration; what is none stays as it is.
 func (n renaming) encoded(b []byte) []byte {
+	if n == nil {
+		return b
+	}
 	c, err := confchange.Decode(b)
 	if err != nil {
 		return b
@@ -265,10 +272,11 @@ func (s *shape) elements() {
 	at := func(p unsafe.Pointer, i int) unsafe.Pointer {
 		return unsafe.Add((*sliceHeader)(p).data, uintptr(i)*size)
 	}
+	ranked := isRanked(s.t)
 	s.encode = func(dst []byte, p unsafe.Pointer, n renaming) []byte {
 		count := (*sliceHeader)(p).len
 		dst = binary.AppendUvarint(dst, uint64(count))
-		if isRanked(s.t) {
+		if ranked && n != nil {
 			return encodeRanked(dst, p, n, elem, at)
 		}
 		for i := range count {
@@ -277,11 +285,11 @@ func (s *shape) elements() {
 		return dst
 	}
 	s.unshare = func(p unsafe.Pointer) {
-		old := reflect.NewAt(s.t, p).Elem()
-		if old.Len() == 0 {
-			old.SetZero()
+		if header := (*sliceHeader)(p); header.len == 0 {
+			*header = sliceHeader{}
 			return
 		}
+		old := reflect.NewAt(s.t, p).Elem()
 		own := reflect.MakeSlice(s.t, old.Len(), old.Len())
 		reflect.Copy(own, old)
 		old.Set(own)
@@ -348,9 +356,14 @@ func (s *shape) pointee() {
 
 // queue writes the ring of package progress down by what is in it, wherever that lies.
 func (s *shape) queue() {
+	field := func(name string) int {
+		f, _ := s.t.FieldByName(name)
+		return f.Index[0]
+	}
+	ringAt, startAt, countAt, bytesAt := field("ring"), field("start"), field("count"), field("bytes")
 	s.encode = func(dst []byte, p unsafe.Pointer, _ renaming) []byte {
 		v := reflect.NewAt(s.t, p).Elem()
-		ring, start, count := v.FieldByName("ring"), v.FieldByName("start").Int(), v.FieldByName("count").Int()
+		ring, start, count := v.Field(ringAt), v.Field(startAt).Int(), v.Field(countAt).Int()
 		dst = binary.AppendUvarint(dst, uint64(count))
 		for i := range count {
 			flight := ring.Index(int(start+i) % ring.Len())
@@ -358,7 +371,7 @@ func (s *shape) queue() {
 				dst = shapeOf(flight.Field(f).Type()).encode(dst, flight.Field(f).Addr().UnsafePointer(), nil)
 			}
 		}
-		return binary.AppendUvarint(dst, uint64(v.FieldByName("bytes").Int()))
+		return binary.AppendUvarint(dst, uint64(v.Field(bytesAt).Int()))
 	}
 	s.unshare = unshareRing(s.t)
 }
@@ -398,5 +411,6 @@ func forget[T any](v *T) {
 
 // encode writes a value down under a renaming of the replicas.
 func encode[T any](v *T, n renaming) []byte {
-	return shapeOf(reflect.TypeFor[T]()).encode(nil, unsafe.Pointer(v), n)
+	const usualSize = 512
+	return shapeOf(reflect.TypeFor[T]()).encode(make([]byte, 0, usualSize), unsafe.Pointer(v), n)
 }

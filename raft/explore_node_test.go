@@ -48,8 +48,6 @@ type reaction struct {
 	handed uint64
 	// err is an invariant that the core or its durability broke on the way.
 	err error
-	// idle: nothing changed and nothing was sent.
-	idle bool
 }
 
 // outcome is what came of an event: the replica's next state, and what left it.

@@ -95,6 +95,8 @@ type search struct {
 	*explorer
 	known  [shards]map[hash128]struct{}
 	levels [][]step
+	// workers keep what they have looked up from one level to the next.
+	workers []*worker
 	// alive: a letter was taken for dead that is not.
 	alive  bool
 	result Result
@@ -122,13 +124,16 @@ func explore(b Bounds) *search {
 	for i := range s.known {
 		s.known[i] = map[hash128]struct{}{}
 	}
+	for range s.bounds.Workers {
+		s.workers = append(s.workers, &worker{search: s, rests: map[restKey]hash128{}})
+	}
 	s.result.Bounds = s.bounds
 	first, err := s.start()
 	if err != nil {
 		s.result.Err = err
 		return s.sum(false)
 	}
-	name, named := s.newWorker().name(&first)
+	name, named := s.workers[0].name(&first)
 	s.known[name[0]%shards][name] = struct{}{}
 	s.levels = [][]step{{{}}}
 	s.result.States, s.result.Named, s.result.Levels = 1, named, []int{1}
@@ -199,9 +204,8 @@ type harvest struct {
 func (s *search) parallel(n int, task func(w *worker, i int)) {
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	for range min(s.bounds.Workers, n) {
+	for _, w := range s.workers[:min(len(s.workers), n)] {
 		wg.Go(func() {
-			w := s.newWorker()
 			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
 				task(w, i)
 			}
@@ -260,8 +264,11 @@ func (s *search) sortIn(frontier []state, h *harvest) ([]state, []step, *violati
 			}
 		}
 	})
-	var states []state
-	var steps []step
+	total := 0
+	for i := range results {
+		total += len(results[i].states)
+	}
+	states, steps := make([]state, 0, total), make([]step, 0, total)
 	var broken *violation
 	for i := range results {
 		r := &results[i]
@@ -277,16 +284,22 @@ func (s *search) sortIn(frontier []state, h *harvest) ([]state, []step, *violati
 // worker is one goroutine's part of a search, with its own memory of what all share.
 type worker struct {
 	*search
-	reactionOf map[uint64]*reaction
-	letterOf   []*simLetter
-	localOf    []*local
-	nodes      [maxExploreNodes]*local
-	found      *[shards][]candidate
-	broken     *violation
-	steps      int
+	reactionsOf []reactions // by the number of a replica's state
+	rests       map[restKey]hash128
+	letterOf    []*simLetter
+	localOf     []*local
+	nodes       [maxExploreNodes]*local
+	found       *[shards][]candidate
+	broken      *violation
+	steps       int
 }
 
-func (s *search) newWorker() *worker { return &worker{search: s, reactionOf: map[uint64]*reaction{}} }
+// reactions are those of one state of a replica, to the events with the same positions in codes.
+// There are a few dozen, so a linear search is faster than a map of all.
+type reactions struct {
+	codes []uint32
+	to    []*reaction
+}
 
 func (w *worker) refresh() {
 	w.mu.Lock()
@@ -309,30 +322,52 @@ func (w *worker) local(id uint32) *local {
 }
 
 func (w *worker) reaction(node, code uint32) *reaction {
-	key := uint64(node)<<32 | uint64(code)
-	r, ok := w.reactionOf[key]
-	if !ok {
-		r = w.react(node, code)
-		w.reactionOf[key] = r
+	for int(node) >= len(w.reactionsOf) {
+		w.reactionsOf = append(w.reactionsOf, reactions{})
 	}
+	of := &w.reactionsOf[node]
+	if i := slices.Index(of.codes, code); i >= 0 {
+		return of.to[i]
+	}
+	r := w.react(node, code)
+	of.codes, of.to = append(of.codes, code), append(of.to, r)
 	return r
 }
 
 // sums returns the state's hash under each renaming, without history and budget.
 func (w *worker) sums(st *state) (sums [maxRenamings]hash128) {
-	for p := range w.renamings {
-		for i := range w.bounds.Nodes {
-			sums[p] = sums[p].plus(w.local(st.nodes[i]).hash[p])
+	add := func(hashes *[maxRenamings]hash128) {
+		for p, hash := range hashes[:len(w.renamings)] {
+			sums[p] = sums[p].plus(hash)
 		}
-		for _, id := range st.sent {
-			sums[p] = sums[p].plus(w.letter(id).hash[p])
-		}
+	}
+	for i := range w.bounds.Nodes {
+		add(&w.local(st.nodes[i]).hash)
+	}
+	for _, id := range st.sent {
+		add(&w.letter(id).hash)
 	}
 	return sums
 }
 
-// rest hashes what does not change with the names.
-func rest(past *history, used *budget) hash128 {
+// restKey is the part of a state that does not change with the names.
+type restKey struct {
+	past history
+	used budget
+}
+
+// rest returns the hash of that part, which has few different values.
+func (w *worker) rest(past *history, used *budget) hash128 {
+	key := restKey{*past, *used}
+	hash, ok := w.rests[key]
+	if !ok {
+		hash = hashRest(past, used)
+		w.rests[key] = hash
+	}
+	return hash
+}
+
+func hashRest(past *history, used *budget) hash128 {
 	var b [2 + 3*maxLogLength + 6]byte
 	b[0], b[1] = 'p', past.n
 	for i := range maxLogLength {
@@ -355,7 +390,7 @@ func (w *worker) name(st *state) (hash128, int) {
 			different++
 		}
 	}
-	return least.plus(rest(&st.past, &st.used)), different
+	return least.plus(w.rest(&st.past, &st.used)), different
 }
 
 // expand tries all events in a state.
@@ -409,8 +444,8 @@ func (w *worker) try(st *state, sums *[maxRenamings]hash128, used budget, from s
 		}
 		return
 	}
-	if r.idle && used == st.used {
-		return
+	if r.node == st.nodes[from.node] && used == st.used && !w.anyNew(st, r) {
+		return // it is the same state
 	}
 	after := w.local(r.node)
 	past := st.past
@@ -444,7 +479,7 @@ func (w *worker) try(st *state, sums *[maxRenamings]hash128, used budget, from s
 			least = sum
 		}
 	}
-	name := least.plus(rest(&past, &used))
+	name := least.plus(w.rest(&past, &used))
 	shard := name[0] % shards
 	if _, ok := w.known[shard][name]; !ok {
 		w.found[shard] = append(w.found[shard], candidate{name, from, past, used, r})
@@ -459,6 +494,11 @@ func (w *worker) unsent(dst []uint16, st *state, r *reaction) []uint16 {
 		}
 	}
 	return dst
+}
+
+// anyNew reports whether unsent would return any letter.
+func (w *worker) anyNew(st *state, r *reaction) bool {
+	return slices.ContainsFunc(r.letters, func(id uint16) bool { return !slices.Contains(st.sent, id) && !w.isDead(id) })
 }
 
 // died returns which letters a replica's change killed.
@@ -489,7 +529,8 @@ func (w *worker) successor(st *state, c *candidate) state {
 		w.nodes[j] = w.local(next.nodes[j])
 	}
 	before := w.local(st.nodes[i])
-	news, dead := w.unsent(nil, st, c.reaction), w.died(nil, st, int(i), before)
+	var fresh, gone [64]uint16
+	news, dead := w.unsent(fresh[:0], st, c.reaction), w.died(gone[:0], st, int(i), before)
 	if len(news)+len(dead) > 0 {
 		next.sent = make([]uint16, 0, len(st.sent)+len(news)-len(dead))
 		for _, id := range st.sent {

@@ -239,7 +239,7 @@ func (x *explorer) put(decoded Message, text string) uint16 {
 // keep returns the number of a replica's state.
 func (x *explorer) keep(n *simNode) uint32 {
 	forget(n)
-	form := encode(n, x.renamings[0])
+	form := encode(n, nil)
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if id, ok := x.byForm[string(form)]; ok {
@@ -291,7 +291,6 @@ func (x *explorer) react(node uint32, code uint32) *reaction {
 		if c := o.Core; c.role == Leader && (n.Core.role != Leader || n.Core.term != c.term) {
 			r.letters = append(slices.Clone(r.sent), x.led(c.id, c.term))
 		}
-		r.idle = r.node == node && len(r.sent) == 0
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -328,7 +327,7 @@ func (x *explorer) enabled(l *local, ev exploreEvent, used budget) (budget, bool
 	switch ev {
 	case evTimeout:
 		used.timeouts++
-		return used, l.role != Leader && l.sim.Core.promotable() && l.term < b.MaxTerm && int(used.timeouts) <= b.Timeouts
+		return used, int(used.timeouts) <= b.Timeouts && l.term < b.MaxTerm && l.role != Leader && l.sim.Core.promotable()
 	case evPropose:
 		used.proposals++
 		return used, l.role == Leader && int(used.proposals) <= b.Proposals

@@ -30,6 +30,11 @@ func testConfig(id ReplicaID, n int) Config {
 	return c
 }
 
+// withoutHelper hides the Helper method of a test. Each assertion calls it if it is there, and it
+// walks the stack, which takes longer than the step that the assertion checks. Failures still
+// print their whole trace.
+type withoutHelper struct{ require.TestingT }
+
 type letter struct {
 	message Message
 	at      time.Duration
@@ -79,7 +84,7 @@ type cluster struct {
 
 func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *cluster {
 	c := &cluster{
-		t: t, rng: rand.New(rand.NewPCG(seed, 1)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
+		t: withoutHelper{t}, rng: rand.New(rand.NewPCG(seed, 1)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
 		disks: map[ReplicaID]*disk{}, cut: map[[2]ReplicaID]bool{}, delay: time.Millisecond, syncDisk: true,
 		leaders: map[uint64]ReplicaID{}, applied: map[ReplicaID]uint64{}, readFloor: map[uint64]uint64{},
 		snapshots: snapshots{installed: map[ReplicaID]Mark{}, known: map[ReplicaID]confchange.Config{}},
@@ -161,7 +166,11 @@ func (c *cluster) post(m Message) {
 	if c.cut[[2]ReplicaID{m.From, m.To}] || c.rng.IntN(100) < c.lose || (c.filter != nil && !c.filter(m)) {
 		return
 	}
-	for range 1 + map[bool]int{true: 1}[c.rng.IntN(100) < c.double] {
+	copies := 1
+	if c.rng.IntN(100) < c.double {
+		copies = 2
+	}
+	for range copies {
 		// Through the codec, as in production.
 		copied, err := DecodeMessage(AppendMessage(nil, &m))
 		require.NoError(c.t, err)
@@ -199,7 +208,9 @@ func (c *cluster) observe(id ReplicaID) {
 // commit nothing.
 func (c *cluster) observeLeader(r *Raft) {
 	if l, ok := c.leaders[r.Term()]; ok {
-		require.Equal(c.t, l, r.ID(), "two leaders in term %d", r.Term())
+		if l != r.ID() {
+			require.Failf(c.t, "two leaders", "%d and %d lead term %d", l, r.ID(), r.Term())
+		}
 		return
 	}
 	c.leaders[r.Term()] = r.ID()

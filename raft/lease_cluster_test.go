@@ -45,7 +45,7 @@ type drifting struct {
 
 func newDrifting(t require.TestingT, n int, seed uint64, change func(*Config)) *drifting {
 	d := &drifting{
-		t: t, rng: rand.New(rand.NewPCG(seed, 2)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
+		t: withoutHelper{t}, rng: rand.New(rand.NewPCG(seed, 2)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
 		disks: map[ReplicaID]*disk{}, rate: map[ReplicaID]int64{}, base: map[ReplicaID]time.Duration{}, cut: map[[2]ReplicaID]bool{},
 		leaders: map[uint64]ReplicaID{}, floor: map[uint64]uint64{}, newest: map[ReplicaID]ReadGrant{},
 		settled: map[ReplicaID]uint64{}, asked: map[ReplicaID][]uint64{},
@@ -115,7 +115,9 @@ func (d *drifting) after(id ReplicaID) {
 }
 
 func (d *drifting) post(m Message) {
-	d.handed += map[bool]int{true: 1}[m.Type == MsgTimeoutNow]
+	if m.Type == MsgTimeoutNow {
+		d.handed++
+	}
 	if d.cut[[2]ReplicaID{m.From, m.To}] || d.rng.IntN(100) < 3 {
 		return
 	}
@@ -172,7 +174,9 @@ func (d *drifting) observe(r *Raft) {
 		if next > uint64(len(d.commits)) {
 			d.commits = append(d.commits, term)
 		}
-		require.Equal(d.t, d.commits[next-1], term, "entry %d is committed twice", next)
+		if was := d.commits[next-1]; was != term {
+			require.Failf(d.t, "an entry is committed twice", "entry %d, of terms %d and %d", next, was, term)
+		}
 	}
 	r.SetApplied(r.Applicable())
 }
