@@ -128,7 +128,7 @@ func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
 		want := plain(h.Operations)
 		got, decided := linear.Lazily(h.Operations)
 		require.True(t, decided)
-		require.Equal(t, want, got, "seed %d\n%s", seed, show(h))
+		require.Equal(t, want, got, "seed %d\n%s", seed, listing{h})
 		if want {
 			legal++
 		} else {
@@ -165,7 +165,7 @@ func TestLazySearchAgreesWithZones(t *testing.T) {
 		if want == zone.Undecided {
 			continue
 		}
-		require.Equal(t, want == zone.Accept, got, "seed %d\n%s", seed, show(h))
+		require.Equal(t, want == zone.Accept, got, "seed %d\n%s", seed, listing{h})
 		if got {
 			legal++
 		} else {

@@ -24,7 +24,7 @@ func TestHistoriesOfACorrectRegisterPass(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := draw(t, rapid.IntRange(1, 5).Draw(t, "clients"), rapid.SampledFrom([]float64{0, 0.1, 0.4}).Draw(t, "lossy"))
 		res := linear.Check(h, linear.Options{})
-		require.Empty(t, res.Findings, show(h))
+		require.Empty(t, res.Findings, listing{h})
 		require.Empty(t, res.Undecided)
 	})
 }
@@ -91,7 +91,7 @@ func TestChangedAnswersOfASequentialHistoryAreRejected(t *testing.T) {
 				}
 			}
 		}
-		require.Len(t, linear.Check(h, linear.Options{}).Findings, 1, show(h))
+		require.Len(t, linear.Check(h, linear.Options{}).Findings, 1, listing{h})
 	})
 	require.Positive(t, changed)
 }

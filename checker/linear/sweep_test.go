@@ -97,8 +97,8 @@ func TestSweepAgreesWithTryingAllOrders(t *testing.T) {
 		require.NoError(t, h.Validate())
 		want := exhaustive(h.Operations)
 		got, decided := linear.ByStates(h.Operations)
-		require.True(t, decided, "seed %d\n%s", seed, show(h))
-		require.Equal(t, want, got, "seed %d\n%s", seed, show(h))
+		require.True(t, decided, "seed %d\n%s", seed, listing{h})
+		require.Equal(t, want, got, "seed %d\n%s", seed, listing{h})
 		if want {
 			legal++
 		} else {
@@ -124,7 +124,7 @@ func TestSweepWithVersionsOnlyRefutes(t *testing.T) {
 		if !decided {
 			continue
 		}
-		require.Equal(t, exhaustive(h.Operations), legal, "seed %d\n%s", seed, show(h))
+		require.Equal(t, exhaustive(h.Operations), legal, "seed %d\n%s", seed, listing{h})
 		if !legal {
 			refuted++
 		}

@@ -177,9 +177,9 @@ func TestWitnessAcceptsOnlyWhatTryingAllOrdersAccepts(t *testing.T) {
 		}
 		legal := exhaustive(h.Operations)
 		if accepted && !legal {
-			t.Fatalf("seed %d: accepted by its witness, but no order explains it\n%s", seed, showPlaces(h))
+			t.Fatalf("seed %d: accepted by its witness, but no order explains it\n%s", seed, listing{h})
 		}
-		require.True(t, legal || corrupted, "the store of this test is wrong: seed %d\n%s", seed, showPlaces(h))
+		require.True(t, legal || corrupted, "the store of this test is wrong: seed %d\n%s", seed, listing{h})
 		illegal += count(!legal)
 		valid += count(!corrupted)
 		acceptedValid += count(accepted && !corrupted)
@@ -196,15 +196,6 @@ func count(yes bool) int {
 		return 1
 	}
 	return 0
-}
-
-func showPlaces(h *history.History) string {
-	text := ""
-	for i := range h.Operations {
-		op := &h.Operations[i]
-		text += fmt.Sprintf("%d: [%d,%d] at %d: %s\n", op.ID, op.Call, op.Return, op.Result.Index, linear.Describe(op))
-	}
-	return text
 }
 
 // restore gives a history the versions of a store that was restored from a backup.
@@ -228,9 +219,9 @@ func TestWitnessAcceptsEveryAnsweredHistory(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := runLogStore(rng, 1+rng.IntN(400), 1+rng.IntN(8), 0)
 		require.NoError(t, h.Validate())
-		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, showPlaces(h))
+		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, listing{h})
 		restore(h, 1000)
-		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, showPlaces(h))
+		require.True(t, linear.Witnessed(h.Operations), "seed %d\n%s", seed, listing{h})
 	}
 }
 

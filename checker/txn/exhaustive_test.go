@@ -164,8 +164,8 @@ func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
 		}
 		want := explained(live, 0, map[string]cell{}, map[string]uint64{})
 		res := txn.Check(h, txn.Options{})
-		require.Empty(t, res.Undecided, "seed %d\n%s", seed, show(h))
-		require.Equal(t, want, len(res.Findings) == 0, "seed %d: %+v\n%s", seed, res.Findings, show(h))
+		require.Empty(t, res.Undecided, "seed %d\n%s", seed, listing{h})
+		require.Equal(t, want, len(res.Findings) == 0, "seed %d: %+v\n%s", seed, res.Findings, listing{h})
 		if want {
 			passed++
 		} else {
@@ -176,8 +176,10 @@ func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
 	require.Greater(t, refused, histories/10)
 }
 
-// show prints a history for people.
-func show(h *history.History) string {
+// listing prints a history, but only if an assertion fails and formats its message.
+type listing struct{ *history.History }
+
+func (h listing) String() string {
 	var b strings.Builder
 	for _, x := range h.Transactions {
 		fmt.Fprintf(&b, "%d [%d %d] %s:", x.ID, x.Call, x.Return, x.Outcome)

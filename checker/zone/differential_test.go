@@ -76,7 +76,7 @@ func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid boo
 	res := linear.Check(h, linear.Options{PorcupineOnly: true})
 	require.Empty(t, res.Undecided)
 	legal := len(res.Findings) == 0
-	require.True(t, legal || !valid, "the register of this test is wrong: seed %d\n%s", seed, show(h))
+	require.True(t, legal || !valid, "the register of this test is wrong: seed %d\n%s", seed, listing{h})
 	c.compared++
 	clean := unique(h) || versioned(h)
 	if clean {
@@ -84,14 +84,14 @@ func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid boo
 	}
 	switch {
 	case j.Answer == zone.Undecided:
-		require.NotContains(t, j.Reason, "not a linear order", "seed %d\n%s", seed, show(h))
+		require.NotContains(t, j.Reason, "not a linear order", "seed %d\n%s", seed, listing{h})
 		c.undecided++
 		c.reasons[j.Reason]++
 		if clean {
 			c.undecidedClean++
 		}
 	case (j.Answer == zone.Accept) != legal:
-		t.Fatalf("seed %d: the zones say %v (%s: %s, %v), porcupine says %v\n%s", seed, j.Answer, j.Rule, j.Reason, j.Set, legal, show(h))
+		t.Fatalf("seed %d: the zones say %v (%s: %s, %v), porcupine says %v\n%s", seed, j.Answer, j.Rule, j.Reason, j.Set, legal, listing{h})
 	case legal:
 		c.accepted++
 	default:
@@ -124,7 +124,10 @@ func TestZonesAgreeWithPorcupine(t *testing.T) {
 	require.Less(t, c.undecidedClean, c.clean/100+1)
 }
 
-func show(h *history.History) string {
+// listing prints a history, but only if an assertion fails and formats its message.
+type listing struct{ *history.History }
+
+func (h listing) String() string {
 	text := ""
 	for i := range h.Operations {
 		op := &h.Operations[i]

@@ -23,7 +23,7 @@ func TestForgettingAnswersContradictsNothing(t *testing.T) {
 		h := simulate(rng, of)
 		share := rng.Float64()
 		j := zone.CheckWithout(pointers(h), func(int) bool { return rng.Float64() < share })
-		require.NotEqual(t, zone.Reject, j.Answer, "seed %d: %s %v\n%s", seed, j.Rule, j.Set, show(h))
+		require.NotEqual(t, zone.Reject, j.Answer, "seed %d: %s %v\n%s", seed, j.Rule, j.Set, listing{h})
 		if j.Answer == zone.Accept {
 			accepted++
 		}
@@ -55,12 +55,12 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 			part.Operations = append(part.Operations, h.Operations[at])
 		}
 		res := linear.Check(part, linear.Options{PorcupineOnly: true})
-		require.Len(t, res.Findings, 1, "seed %d: %v\n%s", seed, j.Set, show(h))
+		require.Len(t, res.Findings, 1, "seed %d: %v\n%s", seed, j.Set, listing{h})
 		matter := zone.Kept(pointers(h))
 		for _, left := range matter {
 			require.Contains(t, j.Set, left)
 			less := zone.CheckWithout(pointers(h), func(i int) bool { return i != left && slices.Contains(matter, i) })
-			require.NotEqual(t, zone.Reject, less.Answer, "seed %d: %d of %v\n%s", seed, left, j.Set, show(h))
+			require.NotEqual(t, zone.Reject, less.Answer, "seed %d: %d of %v\n%s", seed, left, j.Set, listing{h})
 		}
 	}
 	require.Positive(t, searched)
