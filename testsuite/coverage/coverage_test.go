@@ -111,7 +111,7 @@ func TestMapsAddUp(t *testing.T) {
 func TestStatesAreEstimated(t *testing.T) {
 	var m coverage.Map
 	const n = 1 << 22
-	s := make(coverage.Seen)
+	s := make(coverage.Seen, n)
 	for i := range uint64(n) {
 		s[i*0x9e3779b97f4a7c15^i*i*0xbf58476d1ce4e5b9>>7] = struct{}{}
 	}

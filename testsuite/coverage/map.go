@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/flate"
 	"encoding/base64"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
@@ -60,14 +61,8 @@ func (m *Map) MarshalText() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var raw [8]byte
-	for _, word := range m.cells {
-		for i := range raw {
-			raw[i] = byte(word >> (8 * i))
-		}
-		if _, err := w.Write(raw[:]); err != nil {
-			return nil, err
-		}
+	if err := binary.Write(w, binary.LittleEndian, m.cells[:]); err != nil {
+		return nil, err
 	}
 	if err := w.Close(); err != nil {
 		return nil, err
@@ -90,9 +85,7 @@ func (m *Map) UnmarshalText(text []byte) error {
 	}
 	*m = Map{}
 	for i := range m.cells {
-		for j := range 8 {
-			m.cells[i] |= uint64(raw[8*i+j]) << (8 * j)
-		}
+		m.cells[i] = binary.LittleEndian.Uint64(raw[8*i:])
 		m.used += bits.OnesCount64(m.cells[i])
 	}
 	return nil

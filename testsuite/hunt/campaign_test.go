@@ -22,27 +22,28 @@ func begin(t *testing.T, o Scope) *Campaign {
 }
 
 // Goal: shards, interruptions and merging do not change the findings of a hunt (SIMCMD-3). Method:
-// twelve seeds at once, and in three shards, one of which is interrupted and resumed from its file.
+// a few seeds at once, and in three shards, one of which is interrupted and resumed from its file.
 func TestShardsAddUpToTheWhole(t *testing.T) {
-	whole := Run(Options{From: 1, Seeds: 12, Workers: 2, KeepGoing: true})
+	t.Parallel()
+	whole, each := withOneWorker(), fewSeeds/3
 	dir := t.TempDir()
 	var shards []*Campaign
 	for shard := range uint64(3) {
 		path := filepath.Join(dir, string(rune('a'+shard)), "campaign.json")
-		for _, seeds := range []uint64{1, 3} {
+		for _, n := range []uint64{1, each - 1} {
 			c, err := begin(t, Scope{From: 1, Shard: shard, Shards: 3, Strategy: explore.Swarm}).Resume(path)
 			require.NoError(t, err)
-			require.True(t, c.Hunt(seeds, Hunter{Workers: 1}))
+			require.True(t, c.Hunt(n, Hunter{Workers: 2}))
 			require.NoError(t, c.Save(path))
 		}
 		c, err := ReadCampaign(path)
 		require.NoError(t, err)
-		require.EqualValues(t, 4, c.Done)
+		require.Equal(t, each, c.Done)
 		shards = append(shards, c)
 	}
 	all, err := Merge(shards)
 	require.NoError(t, err)
-	require.EqualValues(t, 12, all.Done)
+	require.Equal(t, fewSeeds, all.Done)
 	require.Equal(t, whole, &all.Report)
 	require.GreaterOrEqual(t, all.Explorer.Map.States(), shards[0].Explorer.Map.States())
 }
@@ -51,21 +52,22 @@ func TestShardsAddUpToTheWhole(t *testing.T) {
 // Method: two batches of the portfolio with one worker, and with three and two interruptions, one
 // of them within a batch, which is dropped.
 func TestCampaignsAreDeterministic(t *testing.T) {
-	scope := Scope{From: 1, Shards: 1, Strategy: explore.All}
+	t.Parallel()
+	scope, batch := Scope{From: 1, Shards: 1, Strategy: explore.All}, seeds(Batch, 4)
 	a := begin(t, scope)
 	for range 2 {
-		require.True(t, a.Hunt(Batch, Hunter{Workers: 1}))
+		require.True(t, a.Hunt(batch, Hunter{Workers: 1}))
 	}
 	path := filepath.Join(t.TempDir(), "campaign.json")
 	b := begin(t, scope)
-	require.True(t, b.Hunt(Batch, Hunter{Workers: 3}))
+	require.True(t, b.Hunt(batch, Hunter{Workers: 3}))
 	require.NoError(t, b.Save(path))
 	stop := make(chan struct{})
 	close(stop)
-	require.False(t, b.Hunt(Batch, Hunter{Workers: 3, Stop: stop}))
+	require.False(t, b.Hunt(batch, Hunter{Workers: 3, Stop: stop}))
 	b, err := begin(t, scope).Resume(path)
 	require.NoError(t, err)
-	require.True(t, b.Hunt(Batch, Hunter{Workers: 3}))
+	require.True(t, b.Hunt(batch, Hunter{Workers: 3}))
 	a.Took, b.Took = 0, 0
 	require.Equal(t, a.Report, b.Report)
 	require.True(t, *a.Explorer.Map == *b.Explorer.Map)

@@ -1,12 +1,31 @@
 package hunt
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/race"
 )
+
+// seeds returns the usual number of seeds, or the smaller one under the race detector, where a run
+// takes about a second. The smaller one still has more seeds than any test has workers.
+func seeds(usual, withRace uint64) uint64 {
+	if race.Enabled {
+		return withRace
+	}
+	return usual
+}
+
+// fewSeeds is the number of seeds that withOneWorker runs, a multiple of 3.
+var fewSeeds = seeds(12, 6)
+
+// withOneWorker is the report that other ways of running the same seeds are compared with.
+var withOneWorker = sync.OnceValue(func() *Report {
+	return Run(Options{From: 1, Seeds: fewSeeds, Workers: 1, KeepGoing: true})
+})
 
 // passed is the report of so many runs, one of which was vacuous, with a counter for each of two
 // kinds of faults.
@@ -53,7 +72,7 @@ func TestTheWorstRunIsTheHunts(t *testing.T) {
 
 // Goal: the number of workers changes nothing. Method: the same seeds with one and with three.
 func TestWorkersChangeNothing(t *testing.T) {
-	one := Run(Options{From: 1, Seeds: 12, Workers: 1, KeepGoing: true})
-	require.EqualValues(t, 12, one.Runs)
-	require.Equal(t, one, Run(Options{From: 1, Seeds: 12, Workers: 3, KeepGoing: true}))
+	t.Parallel()
+	require.Equal(t, fewSeeds, withOneWorker().Runs)
+	require.Equal(t, withOneWorker(), Run(Options{From: 1, Seeds: fewSeeds, Workers: 3, KeepGoing: true}))
 }
