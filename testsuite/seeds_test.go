@@ -35,6 +35,7 @@ func seeds(t *testing.T) uint64 {
 // Goal: no oracle fires on the correct code, every history is decided, and at most half of the runs
 // are inconclusive (MUT-3, ORA-1). Method: a range of seeds.
 func TestSeedsAreClean(t *testing.T) {
+	t.Parallel()
 	n := seeds(t)
 	report := hunt.Run(hunt.Options{
 		From: 1, Seeds: n, Workers: runtime.GOMAXPROCS(0),
@@ -55,6 +56,7 @@ func TestSeedsAreClean(t *testing.T) {
 // Goal: the same for sharded clusters, whose nodes join, drain, leave and die under all other
 // faults. Method: a range of seeds.
 func TestShardedSeedsAreClean(t *testing.T) {
+	t.Parallel()
 	n := max(seeds(t)/3, 80) // fewer do not have everything
 	report := hunt.Run(hunt.Options{
 		From: 1, Seeds: n, Workers: runtime.GOMAXPROCS(0), Sharded: true,
@@ -102,13 +104,13 @@ func TestKeptPlansAreClean(t *testing.T) {
 
 // Goal: a plan survives its file (PLAN-3). Method: encode and decode the plans of some seeds.
 func TestPlanSurvivesItsFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "plan.json")
 	for seed := range uint64(400) {
 		p := plan.Draw(seed / 2)
 		if seed%2 == 1 {
 			p = plan.DrawSharded(seed / 2)
 		}
 		require.NoError(t, p.Validate(), "seed %d", seed)
-		file := filepath.Join(t.TempDir(), "plan.json")
 		f, err := os.Create(file)
 		require.NoError(t, err)
 		require.NoError(t, p.Encode(f))
