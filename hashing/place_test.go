@@ -68,8 +68,9 @@ func requirePlaced(t require.TestingT, cfg Config, nodes []Node, p Placement) {
 		require.Len(t, list, replicas, "RING-2: partition %d", i+1)
 		counts, distinct := make([]int, len(sizes)), make(map[int]bool)
 		for k, id := range list {
-			require.Contains(t, at, id, "RING-2: partition %d", i+1)
-			require.NotContains(t, list[:k], id, "RING-2: partition %d", i+1)
+			if _, known := at[id]; !known || slices.Contains(list[:k], id) {
+				require.Failf(t, "RING-2", "partition %d has node %d twice, or there is no such node", i+1, id)
+			}
 			held[at[id]]++
 			counts[zoneOf[id]]++
 			distinct[zoneOf[id]] = true

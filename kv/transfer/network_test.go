@@ -83,13 +83,16 @@ func requireThrottled(t require.TestingT, w *world) {
 	if w.limits.BytesPerSecond == 0 {
 		return
 	}
+	largest := w.largest()
 	for _, p := range w.peers {
 		for i := range p.sends {
 			sum := 0
 			for _, s := range p.sends[i:] {
 				sum += s.bytes
 				earned := s.at.Sub(p.sends[i].at).Seconds() * float64(w.limits.BytesPerSecond)
-				require.LessOrEqual(t, float64(sum), earned+float64(w.largest())+1)
+				if allowed := earned + float64(largest) + 1; float64(sum) > allowed {
+					require.Failf(t, "the throttle is exceeded", "%d bytes were sent, %.0f are allowed", sum, allowed)
+				}
 			}
 		}
 	}
