@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
@@ -47,6 +48,15 @@ func readState(mk maker, fs vfs.FS) (map[string]string, error) {
 	return state, err
 }
 
+// flipStep is the distance between flipped bytes that gives a file about n flips. Each flip opens
+// an engine and involves the same goroutines, so the race detector gets only a tenth of them.
+func flipStep(size, n int) int {
+	if race.Enabled {
+		n /= 10
+	}
+	return max(1, size/n)
+}
+
 // Goal: a flipped byte anywhere in the files never makes up a state (STO-4): in
 // files with data it is an error or without effect, in Pebble's manifest at worst
 // the loss of a suffix of the batches. Method: flip bytes all over all files, one at a time.
@@ -64,7 +74,7 @@ func TestAFlippedByteNeverMakesUpAState(t *testing.T) {
 		for _, name := range names {
 			path := fs.PathJoin(dataDir, name)
 			original := readAll(t, fs, path)
-			step := max(1, len(original)/200)
+			step := flipStep(len(original), 200)
 			for at := 0; at < len(original); at += step {
 				copied := crash(fs, 0)
 				flipped := append([]byte(nil), original...)

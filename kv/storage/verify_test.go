@@ -114,7 +114,7 @@ func TestVerifyingFindsDamage(t *testing.T) {
 				continue
 			}
 			path := fs.PathJoin(dataDir, name)
-			for at := 0; at < len(content); at += max(1, len(content)/150) {
+			for at := 0; at < len(content); at += flipStep(len(content), 150) {
 				copied := crash(fs, 0)
 				flipped := []byte(content)
 				flipped[at] ^= 0x04
