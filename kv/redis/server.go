@@ -42,7 +42,10 @@ type Config struct {
 	MaxConns int
 	// Timeout is the time in which each command is answered (1.5 s).
 	Timeout time.Duration
-	Logger  *slog.Logger
+	// AttemptTimeout is how long a request to a node may stay unanswered before it is repeated (a
+	// third of Timeout, at most 1 s).
+	AttemptTimeout time.Duration
+	Logger         *slog.Logger
 }
 
 // Server serves Redis clients.
@@ -69,7 +72,8 @@ type Server struct {
 func Start(cfg Config) (*Server, error) {
 	cfg.Timeout, cfg.MaxConns = cmp.Or(cfg.Timeout, defaultTimeout), cmp.Or(cfg.MaxConns, defaultMaxConns)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	cfg.Client.RequestTimeout, cfg.Client.AttemptTimeout = cfg.Timeout, min(cfg.Timeout/3, time.Second)
+	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, min(cfg.Timeout/3, time.Second))
+	cfg.Client.RequestTimeout, cfg.Client.AttemptTimeout = cfg.Timeout, cfg.AttemptTimeout
 	store, err := client.Dial(context.Background(), cfg.Client)
 	if err != nil {
 		return nil, fmt.Errorf("redis: %w", err)

@@ -124,6 +124,9 @@ type Config struct {
 
 	// Logger gets messages for operators; nil means slog.Default.
 	Logger *slog.Logger
+
+	// redisAttemptTimeout is redis.Config.AttemptTimeout; only tests set it.
+	redisAttemptTimeout time.Duration
 }
 
 // ClusterID returns the id of the cluster with a name.

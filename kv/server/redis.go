@@ -62,8 +62,8 @@ func (s *Server) serveRedis() (err error) {
 	}
 	s.redis, err = redis.Start(redis.Config{
 		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
-		MaxConns: s.cfg.files().redis,
-		Client:   client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
+		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis,
+		Client: client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
 	})
 	if err == nil {
 		s.log.Info("serving Redis clients", "address", s.redis.Addr())

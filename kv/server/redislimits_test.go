@@ -12,10 +12,18 @@ import (
 )
 
 // REDIS-8: small commands with large results are served up to the limits. Beyond them they are
-// rejected, and a rejected transaction has no effect.
+// rejected, and a rejected transaction has no effect. The test is not parallel: it copies so much
+// memory that the requests of other tests would time out.
 func TestRedisRepliesAreBounded(t *testing.T) {
-	t.Parallel()
-	r := forRedis(t, 1, hang).redis(1)
+	c := newCluster(t, 1)
+	c.tune = func(cfg *Config) {
+		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, "127.0.0.1:0", hang
+		// On a busy machine, each attempt at a large read would time out before its response arrives.
+		cfg.redisAttemptTimeout = hang / 10
+	}
+	c.start(1, true)
+	c.awaitReady(1)
+	r := c.redis(1)
 	const mib = 1 << 20
 	r.converse(`SETRANGE big 1048575 x => 1048576`)
 	times := func(n int, command string) []string { return slices.Repeat([]string{command}, n) }
