@@ -18,7 +18,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/access"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -52,10 +51,7 @@ func newGuarded(t *testing.T, nodes int) *guarded {
 }
 
 func (g *guarded) conn(id env.NodeID, role secure.Role, name string) *grpc.ClientConn {
-	conn, err := dial.Node(g.members[id], g.keys.opener(role, name), grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
-	require.NoError(g.t, err)
-	g.t.Cleanup(func() { _ = conn.Close() })
-	return conn
+	return dialNode(g.t, g.members[id], g.keys.opener(role, name))
 }
 
 // change returns when all running nodes know a change.

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
@@ -36,11 +35,11 @@ func TestAddressBookFollowsTheMembers(t *testing.T) {
 	go func() { book.run(); close(ended) }()
 
 	book.changed(map[env.NodeID]string{1: "127.0.0.1:1", 2: "127.0.0.1:2"})
-	require.Eventually(t, func() bool {
+	eventually(t, func() bool {
 		written, err := datadir.ReadPeers(fs, "/data")
 		require.NoError(t, err)
 		return written[2] == "127.0.0.1:2"
-	}, hang, time.Millisecond)
+	})
 	book.changed(map[env.NodeID]string{1: "127.0.0.1:1", 2: "", 3: "127.0.0.1:3", 4: ""})
 	require.Equal(t, map[env.NodeID]string{2: "127.0.0.1:2", 3: "127.0.0.1:3"}, peers.Known())
 	book.end()
@@ -75,7 +74,7 @@ func TestNodeFindsItsClusterThroughEither(t *testing.T) {
 			s, err := Start(cfg)
 			require.NoError(t, err)
 			c.servers[1] = s
-			require.Eventually(t, func() bool { return s.peers.Stats(2, env.ChannelControl).Connected }, hang, time.Millisecond)
+			eventually(t, func() bool { return s.peers.Stats(2, env.ChannelControl).Connected })
 			c.put(2, "both", "are needed")
 		})
 	}

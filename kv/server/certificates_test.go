@@ -5,14 +5,13 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -36,9 +35,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	staying.converse(`SET a 1 => OK`)
 	leaving.converse(`GET a => "1"`)
 
-	user, err := dial.Node(c.members[1], removed.opener(secure.User, "u"))
-	require.NoError(t, err)
-	defer user.Close()
+	user := dialNode(t, c.members[1], removed.opener(secure.User, "u"))
 	stream, err := kvpb.NewKVClient(user).Stream(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(&kvpb.RequestBatch{Requests: []*kvpb.Request{{Id: 1, Kind: kvpb.RequestKind_TABLE}}}))
@@ -49,9 +46,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	_, err = watch.Recv()
 	require.NoError(t, err)
 
-	node, err := dial.Node(c.members[1], removed.opener(secure.Node, "2"))
-	require.NoError(t, err)
-	defer node.Close()
+	node := dialNode(t, c.members[1], removed.opener(secure.Node, "2"))
 	peer, err := kvpb.NewPeerClient(node).Connect(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, peer.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{Protocol: grpcio.Protocol, Cluster: ClusterID("test"), From: 2, To: 1}}))
@@ -71,9 +66,9 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	require.Equal(t, codes.Unavailable, status.Code(err), err)
 	_, err = resp.ReadReply(leaving.in)
 	require.Error(t, err)
-	require.Eventually(t, func() bool {
-		_, err := kvpb.NewKVClient(user).Get(t.Context(), &kvpb.GetRequest{Key: []byte("a")})
+	eventually(t, func() bool {
+		_, err := kvpb.NewKVClient(user).Get(t.Context(), &kvpb.GetRequest{Key: []byte("a")}, grpc.WaitForReady(false))
 		return status.Code(err) == codes.Unauthenticated
-	}, hang, 5*time.Millisecond)
+	})
 	staying.converse(`GET a => "1"`)
 }

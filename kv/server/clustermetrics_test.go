@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
@@ -74,26 +73,26 @@ func TestOneNodeReportsTheStateOfTheCluster(t *testing.T) {
 				return all, from
 			}
 			var driver env.NodeID
-			require.Eventually(t, func() bool {
+			eventually(t, func() bool {
 				all, from := reports()
 				if len(from) == 1 {
 					driver = from[0]
 				}
 				return len(from) == 1 && all[`holdfast_partitions{phase="ok"}`] == groups && all[`holdfast_nodes{state="up"}`] == 3 &&
 					all["holdfast_groups_leaderless"] == 0 && all["holdfast_groups_led"] == groups
-			}, hang, 10*time.Millisecond)
+			})
 
 			other := driver%3 + 1
 			c.kill(other)
-			require.Eventually(t, func() bool {
+			eventually(t, func() bool {
 				all, _ := reports()
 				return all[`holdfast_nodes{state="up"}`] == 2 && all[`holdfast_nodes{state="silent"}`] == 1 && all[`holdfast_partitions{phase="under-replicated"}`] == groups
-			}, hang, 10*time.Millisecond)
+			})
 			c.kill(other%3 + 1)
-			require.Eventually(t, func() bool {
+			eventually(t, func() bool {
 				all, from := reports()
 				return len(from) == 0 && all["holdfast_groups_leaderless"] == groups
-			}, hang, 10*time.Millisecond)
+			})
 		})
 	}
 }
@@ -110,14 +109,14 @@ func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 	c.start(2, true)
 	c.awaitReady(1, 2)
 	series := ""
-	require.Eventually(t, func() bool { // a busy node leaves out what takes too long
+	eventually(t, func() bool { // a busy node leaves out what takes too long
 		for _, s := range c.servers {
 			for name := range scrape(t, s) {
 				series += name + "\n"
 			}
 		}
 		return strings.Contains(series, "holdfast_groups_led") && strings.Contains(series, "holdfast_partitions{") && strings.Contains(series, "holdfast_disk_free_bytes")
-	}, hang, 10*time.Millisecond)
+	})
 	metric := regexp.MustCompile(`\b((?:holdfast|process)_[a-z_]+)(?:\{([^}]*)\})?`)
 	label := regexp.MustCompile(`(\w+)=~?"([^"$]+)"`)
 	for _, file := range []string{"rules.yml", "dashboard.json"} {
@@ -155,8 +154,8 @@ func TestADiskThatHangsHidesNoOtherMetrics(t *testing.T) {
 	require.Zero(t, gather())
 	require.Zero(t, gather())
 	close(release)
-	require.Eventually(t, func() bool { return gather() == 2 }, hang, 10*time.Millisecond)
+	eventually(t, func() bool { return gather() == 2 })
 	c.space = func() (uint64, uint64, error) { return 0, 0, errors.New("no disk") }
-	require.Eventually(t, func() bool { return !c.busy.Load() }, hang, 10*time.Millisecond)
+	eventually(t, func() bool { return !c.busy.Load() })
 	require.Zero(t, gather())
 }

@@ -13,10 +13,10 @@ import (
 // gone waits until a key is deleted.
 func (c *cluster) gone(key string) {
 	cl := c.connect()
-	require.Eventually(c.t, func() bool {
+	eventually(c.t, func() bool {
 		res, err := cl.Get(c.t.Context(), []byte(key))
 		return err == nil && !res.Found
-	}, hang, 20*time.Millisecond, "%s does not expire", key)
+	}, "%s does not expire", key)
 }
 
 // Keys stay while their lease is renewed, in all partitions, and disappear after its end, and so do

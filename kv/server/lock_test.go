@@ -100,7 +100,7 @@ func TestLocksOfTheDeadPassOn(t *testing.T) {
 
 // queued waits until a lock's queue has n keys, and returns the newest one.
 func queued(t *testing.T, cl *client.Client, name string, n int) (newest client.Pair) {
-	for ; ; time.Sleep(5 * time.Millisecond) {
+	eventually(t, func() bool {
 		count := 0
 		newest = client.Pair{}
 		for p, err := range cl.Scan(t.Context(), core.QueueOf(name)) {
@@ -109,10 +109,9 @@ func queued(t *testing.T, cl *client.Client, name string, n int) (newest client.
 				newest = p
 			}
 		}
-		if count == n {
-			return newest
-		}
-	}
+		return count == n
+	})
+	return newest
 }
 
 // lockLater waits for a lock in the background. The channel has nil if that fails.

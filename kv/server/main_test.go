@@ -14,21 +14,25 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// parallelTests is the least default of -parallel. The tests mostly wait for elections, leases and
-// disks, so more of them than processors can run at once.
-const parallelTests = 8
-
+// TestMain raises the default of -parallel. The tests mostly wait for elections, leases and disks,
+// so more of them than processors can run at once.
 func TestMain(m *testing.M) {
+	parallel := 6
+	if race.Enabled {
+		parallel = 4
+	}
 	// The command line is parsed later, and takes precedence.
-	if err := flag.Set("test.parallel", strconv.Itoa(max(parallelTests, runtime.GOMAXPROCS(0)))); err != nil {
+	if err := flag.Set("test.parallel", strconv.Itoa(max(parallel, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
 	goleak.VerifyTestMain(m)
@@ -37,6 +41,28 @@ func TestMain(m *testing.M) {
 // hang is the time after which a wait is abandoned. It only ends tests that hang, and says nothing
 // about a busy machine.
 const hang = 10 * time.Minute
+
+// eventually waits until a condition holds. The pauses grow with the wait, so that polling does not
+// slow down the nodes on a busy machine.
+func eventually(t testing.TB, holds func() bool, msgAndArgs ...any) {
+	t.Helper()
+	for began := time.Now(); !holds(); {
+		waited := time.Since(began)
+		if waited > hang {
+			require.FailNow(t, "the condition never held", msgAndArgs...)
+		}
+		time.Sleep(min(2*time.Millisecond+waited/8, 250*time.Millisecond))
+	}
+}
+
+// dialNode connects to a node until the test ends. Calls wait for the connection, since the first
+// attempt to connect may time out on a busy machine.
+func dialNode(t testing.TB, address string, open dial.Func) *grpc.ClientConn {
+	conn, err := dial.Node(address, open, grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
 
 // cluster is n nodes on loopback ports with real files.
 type cluster struct {
@@ -60,10 +86,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		l := reservePort(t)
 		address := l.Addr().String()
 		c.members[id], c.reserved[address] = address, l
-		conn, err := dial.Node(address, nil)
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = conn.Close() })
-		c.clients[id] = kvpb.NewKVClient(conn)
+		c.clients[id] = kvpb.NewKVClient(dialNode(t, address, nil))
 	}
 	t.Cleanup(func() {
 		for _, s := range c.servers {
@@ -111,6 +134,11 @@ func (c *cluster) config(id env.NodeID, fresh bool) Config {
 	if c.tune != nil {
 		c.tune(&cfg)
 	}
+	// With the race detector on a busy machine, a round trip often takes longer than the default
+	// election timeout, and no leader would last.
+	if race.Enabled && cfg.ElectionTimeout == 0 {
+		cfg.HeartbeatInterval, cfg.ElectionTimeout = 200*time.Millisecond, time.Second
+	}
 	return cfg
 }
 
@@ -138,7 +166,7 @@ func (c *cluster) kill(id env.NodeID) {
 // leader waits until the running nodes agree on a running leader.
 func (c *cluster) leader() (leader env.NodeID) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool {
+	eventually(c.t, func() bool {
 		leader = 0
 		for _, s := range c.servers {
 			st, err := s.Status(c.t.Context())
@@ -150,7 +178,7 @@ func (c *cluster) leader() (leader env.NodeID) {
 			leader = l
 		}
 		return true
-	}, hang, 5*time.Millisecond)
+	})
 	return leader
 }
 
@@ -181,8 +209,9 @@ func (c *cluster) retry(call func(context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), hang)
 	defer cancel()
-	for err := call(ctx); err != nil; err = call(ctx) {
-		require.Contains(c.t, []codes.Code{codes.Unavailable, codes.Unknown, codes.ResourceExhausted}, status.Code(err), "%v", err)
-		time.Sleep(5 * time.Millisecond)
-	}
+	eventually(c.t, func() bool {
+		err := call(ctx)
+		require.Contains(c.t, []codes.Code{codes.OK, codes.Unavailable, codes.Unknown, codes.ResourceExhausted}, status.Code(err), "%v", err)
+		return err == nil
+	})
 }

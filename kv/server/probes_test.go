@@ -33,7 +33,7 @@ func probe(t *testing.T, s *Server, path string) (ok bool, body string) {
 func (c *cluster) awaitReady(ids ...env.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
-		require.Eventually(c.t, func() bool { return c.servers[id].probes.unready() == "" }, hang, 10*time.Millisecond)
+		eventually(c.t, func() bool { return c.servers[id].probes.unready() == "" })
 	}
 }
 
@@ -41,14 +41,14 @@ func (c *cluster) awaitReady(ids ...env.NodeID) {
 // busy machine, they begin with fewer.
 func (c *cluster) awaitWhole(groups int) {
 	c.t.Helper()
-	require.Eventually(c.t, func() bool {
+	eventually(c.t, func() bool {
 		for _, s := range c.servers {
 			if counts, known := s.counts(c.t.Context()); known {
 				return counts.Groups[placement.PhaseOK] == groups
 			}
 		}
 		return false
-	}, hang, 10*time.Millisecond)
+	})
 }
 
 // SRV-10: nodes of a new cluster become ready, also those without replicas, one that joins later,
@@ -83,12 +83,12 @@ func TestReadyMeansCaughtUpOnce(t *testing.T) {
 			require.Equal(t, "ready", body)
 			c.stop(1)
 			c.start(1, false)
-			require.Eventually(t, func() bool {
+			eventually(t, func() bool {
 				ok, body = probe(t, c.servers[1], "/readyz")
 				require.False(t, ok)
 				require.Contains(t, body, "not ready: ")
 				return strings.Contains(body, "no leader")
-			}, hang, 10*time.Millisecond)
+			})
 			ok, body = probe(t, c.servers[1], "/livez")
 			require.True(t, ok, body)
 			c.start(2, false)
@@ -145,7 +145,7 @@ func TestReadyWithSleepingPartitions(t *testing.T) {
 	c.awaitWhole(5)
 	for id := range c.members {
 		s := c.servers[id]
-		require.Eventually(t, func() bool {
+		eventually(t, func() bool {
 			asleep := 0
 			require.NoError(t, s.loop.Call(t.Context(), func() {
 				for r := range s.node.Replicas() {
@@ -155,7 +155,7 @@ func TestReadyWithSleepingPartitions(t *testing.T) {
 				}
 			}))
 			return asleep >= 4
-		}, hang, 10*time.Millisecond)
+		})
 		c.kill(id)
 		c.start(id, false)
 		c.awaitReady(id)
@@ -192,8 +192,9 @@ func TestProbesOfANodeInTrouble(t *testing.T) {
 	c.tune = func(cfg *Config) { cfg.MetricsAddress = "127.0.0.1:0" }
 	s := c.start(1, true)
 	c.awaitReady(1)
-	release := make(chan struct{})
-	s.loop.Post(func() { <-release })
+	blocked, release := make(chan struct{}), make(chan struct{})
+	s.loop.Post(func() { close(blocked); <-release })
+	<-blocked
 	s.probes.mu.Lock()
 	s.probes.beat = time.Now().Add(-hungAfter)
 	s.probes.mu.Unlock()
@@ -203,10 +204,10 @@ func TestProbesOfANodeInTrouble(t *testing.T) {
 	ok, _ = probe(t, s, "/readyz")
 	require.True(t, ok)
 	close(release)
-	require.Eventually(t, func() bool { return s.probes.hung() == "" }, hang, time.Millisecond)
+	eventually(t, func() bool { return s.probes.hung() == "" })
 	s.loop.Post(func() { s.node.Fail(errors.New("disk on fire")) })
 	<-s.Failed()
-	require.Eventually(t, func() bool { return s.probes.unready() != "" }, hang, time.Millisecond)
+	eventually(t, func() bool { return s.probes.unready() != "" })
 	_, body = probe(t, s, "/readyz")
 	require.Equal(t, "not ready: the node has failed: its log says why", body)
 }

@@ -3,11 +3,9 @@ package server
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -18,11 +16,9 @@ func TestNodesReportTheLastHour(t *testing.T) {
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.awaitReady(1)
-	conn, err := dial.Node(s.Addr(), nil)
-	require.NoError(t, err)
-	defer conn.Close()
+	conn := dialNode(t, s.Addr(), nil)
 	c.put(1, "k", "v")
-	require.Eventually(t, func() bool {
+	eventually(t, func() bool {
 		r, err := kvpb.NewClusterClient(conn).Recent(t.Context(), &kvpb.RecentRequest{})
 		require.NoError(t, err)
 		require.Equal(t, uint64(1), r.Node)
@@ -31,5 +27,5 @@ func TestNodesReportTheLastHour(t *testing.T) {
 		return slices.ContainsFunc(r.Samples, func(x *kvpb.Sample) bool {
 			return len(x.Responses) > int(kvpb.Code_OK) && len(x.Latencies) > 0 && len(x.Commits) > 0
 		})
-	}, hang, 100*time.Millisecond)
+	})
 }

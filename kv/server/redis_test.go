@@ -433,7 +433,7 @@ func TestRedisClientsLearnTheOutcome(t *testing.T) {
 	t.Parallel()
 	c := forRedis(t, 3, 500*time.Millisecond)
 	r := c.redis(1)
-	require.Eventually(t, func() bool { return r.do("SET a 1")[0] == "OK" }, hang, 10*time.Millisecond)
+	eventually(t, func() bool { return r.do("SET a 1")[0] == "OK" })
 	c.kill(2)
 	c.kill(3)
 	var refused []string
@@ -450,11 +450,11 @@ func TestRedisClientsLearnTheOutcome(t *testing.T) {
 	c.start(2, false)
 	c.start(3, false)
 	for _, key := range refused {
-		require.Eventually(t, func() bool {
+		eventually(t, func() bool {
 			reply := r.do("GET " + key)[0]
 			require.NotEqual(t, `"v"`, reply)
 			return reply == "(nil)"
-		}, hang, 10*time.Millisecond)
+		})
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -38,7 +37,7 @@ func (c *cluster) group(id env.NodeID) *kvpb.GroupStatus {
 // await waits for a visible state of running nodes.
 func (c *cluster) await(what string, is func() bool) {
 	c.t.Helper()
-	require.Eventually(c.t, is, hang, 5*time.Millisecond, what)
+	eventually(c.t, is, what)
 }
 
 // member is a node's entry in the configuration known to another one, nil if it is not a member.

@@ -82,16 +82,14 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 		{"node", k.opener(secure.Node, "1"), codes.OK, codes.OK, codes.OK, codes.OK},
 		{"a node that is no member", k.opener(secure.Node, "9"), codes.PermissionDenied, codes.OK, codes.PermissionDenied, codes.OK},
 	} {
-		conn, err := dial.Node(c.members[1], x.open)
-		require.NoError(t, err)
-		defer conn.Close()
+		conn := dialNode(t, c.members[1], x.open)
 		check := func(want codes.Code, call func() error) {
 			t.Helper()
 			var err error
-			require.Eventually(t, func() bool { // until there is a leader
+			eventually(t, func() bool { // until there is a leader
 				err = call()
 				return status.Code(err) != codes.Unavailable
-			}, hang, 5*time.Millisecond)
+			})
 			require.Equal(t, want, status.Code(err), "%s: %v", x.who, err)
 			if want == codes.Unauthenticated {
 				require.ErrorContains(t, err, "--tls-dir")
@@ -133,9 +131,7 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 func TestViewersReadNoKeys(t *testing.T) {
 	t.Parallel()
 	c, k := closedNode(t)
-	conn, err := dial.Node(c.members[1], k.opener(secure.Viewer, "v"))
-	require.NoError(t, err)
-	defer conn.Close()
+	conn := dialNode(t, c.members[1], k.opener(secure.Viewer, "v"))
 	for kind, allowed := range map[kvpb.RequestKind]bool{
 		kvpb.RequestKind_TABLE: true, kvpb.RequestKind_READ: false, kvpb.RequestKind_SCAN: false, kvpb.RequestKind_WRITE: false, kvpb.RequestKind_OPEN_SESSION: false,
 	} {
@@ -163,9 +159,7 @@ func TestViewersReadNoKeys(t *testing.T) {
 func TestNodesCannotSpeakForOthers(t *testing.T) {
 	t.Parallel()
 	c, k := closedNode(t)
-	conn, err := dial.Node(c.members[1], k.opener(secure.Node, "2"))
-	require.NoError(t, err)
-	defer conn.Close()
+	conn := dialNode(t, c.members[1], k.opener(secure.Node, "2"))
 	for from, refused := range map[uint64]string{2: "", 3: "your certificate is that of node 2, and you say that you are node 3"} {
 		stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
 		require.NoError(t, err)
@@ -218,9 +212,7 @@ func TestClosedClusterServesOnEachNode(t *testing.T) {
 	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
 	for id := range c.members {
 		c.start(id, true)
-		conn, err := dial.Node(c.members[id], k.opener(secure.User, "u"))
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = conn.Close() })
+		conn := dialNode(t, c.members[id], k.opener(secure.User, "u"))
 		c.clients[id] = kvpb.NewKVClient(conn)
 	}
 	for id := range c.members {

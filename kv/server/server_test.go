@@ -19,7 +19,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
@@ -220,9 +219,7 @@ func TestFailureIsShown(t *testing.T) {
 	c := newCluster(t, 1)
 	s := c.start(1, true)
 	c.put(1, "k", "v")
-	conn, err := dial.Node(s.Addr(), nil)
-	require.NoError(t, err)
-	defer conn.Close()
+	conn := dialNode(t, s.Addr(), nil)
 	health := healthpb.NewHealthClient(conn)
 	check := func() healthpb.HealthCheckResponse_ServingStatus {
 		resp, err := health.Check(t.Context(), &healthpb.HealthCheckRequest{})
@@ -245,9 +242,7 @@ func TestFailureIsShown(t *testing.T) {
 func TestReflection(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
-	conn, err := dial.Node(c.start(1, true).Addr(), nil)
-	require.NoError(t, err)
-	defer conn.Close()
+	conn := dialNode(t, c.start(1, true).Addr(), nil)
 	stream, err := reflectionpb.NewServerReflectionClient(conn).ServerReflectionInfo(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(&reflectionpb.ServerReflectionRequest{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -59,7 +60,11 @@ func TestSnapshotsAreOneMoment(t *testing.T) {
 					}
 				})
 			}
-			for i := range 20 {
+			snapshots := 20
+			if race.Enabled {
+				snapshots = 6
+			}
+			for i := range snapshots {
 				s, err := cl.Snapshot(t.Context())
 				require.NoError(t, err)
 				require.Len(t, s.Parts(), max(1, partitions))

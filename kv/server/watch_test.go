@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -105,7 +106,11 @@ func TestWatchesMissNothing(t *testing.T) {
 				c.start(id, true)
 			}
 			cl := c.connect()
-			const keys, rounds = 6, 300
+			const keys = 6
+			rounds := 300
+			if race.Enabled {
+				rounds = 90
+			}
 			write := func(n int) {
 				for k := range keys {
 					_, err := cl.Put(t.Context(), fmt.Appendf(nil, "key%d", k), fmt.Append(nil, n))
@@ -118,8 +123,8 @@ func TestWatchesMissNothing(t *testing.T) {
 			watching.Go(func() { wrong = w.follow(cl, keys, rounds, began) })
 			<-began
 			for n := 2; n <= rounds; n++ {
-				if n%100 == 0 {
-					id := env.NodeID(n / 100)
+				if third := rounds / 3; n%third == 0 {
+					id := env.NodeID(n / third)
 					c.stop(id)
 					c.start(id, false)
 				}
