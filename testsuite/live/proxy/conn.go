@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -87,11 +88,11 @@ func (n *Net) pump(ctx context.Context, link Link, from, to net.Conn, hold Hold)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n.wg.Go(func() {
+		buf := make([]byte, chunkBytes)
 		for {
-			buf := make([]byte, chunkBytes)
 			size, err := from.Read(buf)
 			select {
-			case queue <- chunk{buf[:size], time.Now(), err}:
+			case queue <- chunk{bytes.Clone(buf[:size]), time.Now(), err}:
 			case <-ctx.Done():
 				return
 			}

@@ -38,6 +38,16 @@ func Owners(processes func() map[int]uint64) func(ours net.Conn) uint64 {
 // socketOf is the name, as in /proc/PID/fd, of the socket of a connection between two IPv4
 // addresses; "" if there is none.
 func socketOf(local, remote netip.AddrPort) string {
+	if socket, err := querySocket(local, remote); err == nil {
+		return socket
+	}
+	return scanForSocket(local, remote)
+}
+
+// scanForSocket is socketOf for kernels without sock_diag. Its cost grows with the number of
+// sockets on the machine, including closed ones. If it exceeds the timeout of the dialling side,
+// each retry leaves another closed socket, and the proxy never catches up.
+func scanForSocket(local, remote netip.AddrPort) string {
 	f, err := os.Open("/proc/net/tcp")
 	if err != nil {
 		return ""
