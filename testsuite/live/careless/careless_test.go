@@ -42,8 +42,10 @@ func busy(faults ...plan.Fault) *plan.Plan {
 	return p
 }
 
+// attacked plays a plan in which clients always reach the nodes, and need no short timeouts.
 func attacked(t *testing.T, p *plan.Plan, set func(*Store)) *attack.Result {
 	t.Helper()
+	p.Settings.AttemptTimeout, p.Settings.OperationTimeout = time.Minute, time.Minute
 	res, err := play(t, p, 1, set)
 	require.NoError(t, err)
 	return res
@@ -99,6 +101,7 @@ func atPrimary(s *Store) { s.PrimaryOnly = true }
 // Goal: the attack finds a store that is not linearizable, without knowing its code. Method:
 // lagging replicas answer reads; no fault is needed.
 func TestStaleReplicasAreCaught(t *testing.T) {
+	t.Parallel()
 	caught(t, func(*Store) {})
 }
 
@@ -106,8 +109,10 @@ func TestStaleReplicasAreCaught(t *testing.T) {
 // primary (TARGET-3). Method: the primary is killed with writes that no replica has; it is stalled,
 // so that there are two.
 func TestTwoPrimariesAndLostWritesAreCaught(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []plan.FaultKind{plan.Kill, plan.Pause, plan.Isolate} {
 		t.Run(kind.Name, func(t *testing.T) {
+			t.Parallel()
 			caught(t, atPrimary, plan.Fault{At: 600 * time.Millisecond, For: 700 * time.Millisecond, Kind: kind, Targets: []int{1}, Param: 1})
 		})
 	}
@@ -116,6 +121,7 @@ func TestTwoPrimariesAndLostWritesAreCaught(t *testing.T) {
 // Goal: no other reason makes the store fail (CARELESS-1, TARGET-1). Method: without faults, and
 // without nodes that seem dead because the machine is busy, reads at the primary pass.
 func TestPrimaryAloneIsLinearizable(t *testing.T) {
+	t.Parallel()
 	v := attacked(t, busy(), func(s *Store) { s.PrimaryOnly, s.Patience = true, time.Minute }).Verdict
 	require.Equal(t, verdict.Pass, v.Outcome, v.Reasons)
 }
@@ -123,6 +129,7 @@ func TestPrimaryAloneIsLinearizable(t *testing.T) {
 // Goal: a fault without effect makes the run inconclusive (ATTACK-1, TARGET-2). Method: a node is
 // cut off from the others where there are no others.
 func TestFaultWithoutEffectIsVacuous(t *testing.T) {
+	t.Parallel()
 	p := busy(plan.Fault{At: 600 * time.Millisecond, For: 700 * time.Millisecond, Kind: plan.Isolate, Targets: []int{1}, Param: 1})
 	p.Nodes = 1
 	v := attacked(t, p, atPrimary).Verdict
@@ -132,16 +139,23 @@ func TestFaultWithoutEffectIsVacuous(t *testing.T) {
 // Goal: ATTACK-2: a timeout is no violation, and the reason has the number of attempts. Method: the
 // only node stays dead, which no valid plan asks for.
 func TestSilenceAfterHealingLeavesTheVerdictUnknown(t *testing.T) {
+	t.Parallel()
 	p := busy()
 	p.Nodes, p.StayDead, p.HealAt, p.Operations = 1, []int{1}, time.Second, p.Operations[:100]
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	s, err := New(os.Args[0], t.TempDir(), 1)
-	require.NoError(t, err)
-	defer func() { require.NoError(t, s.Close()) }()
-	res, err := (&attack.Run{Store: s, Plan: p, Scale: 1, Patience: 5 * time.Second, Log: t.Logf}).Play(t.Context())
-	require.NoError(t, err)
+	// The same timeout bounds the start of the node, which takes longer on a busy machine.
+	var failedStart error
+	res := attack.AtAnyPace(func(scale float64) (res *attack.Result) {
+		s, err := New(os.Args[0], t.TempDir(), 1)
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Close()) }()
+		patience := time.Duration(scale) * 2 * time.Second
+		res, failedStart = (&attack.Run{Store: s, Plan: p, Scale: 1, Patience: patience, Log: t.Logf}).Play(t.Context())
+		return res
+	}, func(res *attack.Result) bool { return res != nil })
+	require.NoError(t, failedStart)
 	require.Equal(t, verdict.Unknown, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.Regexp(t, `client \d did not get through with a get of "k0" within the bound \(attempts: [1-9]\d*\), at last: `, res.Verdict.Reasons[0])
 }

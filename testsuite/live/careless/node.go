@@ -74,7 +74,10 @@ func Serve(args []string) error {
 	if err != nil {
 		return fmt.Errorf("careless: the patience: %w", err)
 	}
-	n := &node{id: id, patience: patience, peers: map[uint64]string{}, data: map[string]entry{}, alive: map[uint64]bool{}, queues: map[uint64]chan entry{}}
+	n := &node{
+		id: id, http: newHTTPClient(), patience: patience,
+		peers: map[uint64]string{}, data: map[string]entry{}, alive: map[uint64]bool{}, queues: map[uint64]chan entry{},
+	}
 	for i, address := range args[4:] {
 		if peer := uint64(i + 1); peer != id {
 			n.peers[peer] = address
@@ -89,7 +92,7 @@ func Serve(args []string) error {
 	mux.HandleFunc("/do", n.do)
 	mux.HandleFunc("/take", n.take)
 	fmt.Fprintf(os.Stderr, "careless node %d listens on %s\n", id, args[3])
-	server := http.Server{Addr: args[3], Handler: mux, ReadHeaderTimeout: time.Minute}
+	server := http.Server{Addr: args[3], Handler: mux, Protocols: protocols(), ReadHeaderTimeout: time.Minute}
 	return server.ListenAndServe()
 }
 

@@ -29,7 +29,7 @@ var _ target.Store = (*Store)(nil)
 // New is a cluster that does not run yet. binary is a program that calls Serve with its arguments
 // if the first is Word.
 func New(binary, dir string, nodes int) (*Store, error) {
-	s := &Store{http: http.Client{Transport: &http.Transport{}}, Patience: sendTime}
+	s := &Store{http: newHTTPClient(), Patience: sendTime}
 	fleet, err := live.NewFleet(live.ClusterConfig{
 		Dir: dir, Name: "careless", Nodes: nodes,
 		Command: func(c *live.Cluster, id uint64) (string, []string) {
@@ -95,7 +95,7 @@ func (s *Store) Close() error {
 
 // Client implements target.Store.
 func (s *Store) Client(_ context.Context, number int, patience target.Patience) (target.Client, error) {
-	c := &client{addresses: s.Addresses(), patience: patience, primaryOnly: s.PrimaryOnly, http: http.Client{Transport: &http.Transport{}}}
+	c := &client{addresses: s.Addresses(), patience: patience, primaryOnly: s.PrimaryOnly, http: newHTTPClient()}
 	c.turn.Store(uint64(number))
 	return c, nil
 }

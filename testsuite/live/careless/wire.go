@@ -9,6 +9,18 @@ import (
 	"net/http"
 )
 
+// protocols selects HTTP/2 without TLS. With HTTP/1 each timeout closes a connection, and on a busy
+// machine opening new ones causes further timeouts.
+func protocols() *http.Protocols {
+	var p http.Protocols
+	p.SetUnencryptedHTTP2(true)
+	return &p
+}
+
+func newHTTPClient() http.Client {
+	return http.Client{Transport: &http.Transport{Protocols: protocols(), MaxConnsPerHost: 1}}
+}
+
 // post asks a node; in and out may be nil.
 func post(ctx context.Context, c *http.Client, address, path string, in, out any) error {
 	body, err := json.Marshal(in)
