@@ -132,8 +132,14 @@ func Exec(ctx context.Context, stdin, binary string, args ...string) (Exit, erro
 // must be inside the module.
 func Build(ctx context.Context, dir string) (string, error) {
 	binary := filepath.Join(dir, "holdfast")
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary, "github.com/holdfastdb/holdfast/cmd/holdfast")
-	if out, err := cmd.CombinedOutput(); err != nil {
+	const program = "github.com/holdfastdb/holdfast/cmd/holdfast"
+	// Unlike `go build`, `go run` keeps the executable in the build cache, so the tests of all
+	// packages share one link. With -exec it runs `cp EXECUTABLE binary`.
+	args := []string{"run", "-buildvcs=false", "-exec", "cp", program, binary}
+	if runtime.GOOS == "windows" {
+		args = []string{"build", "-buildvcs=false", "-o", binary, program}
+	}
+	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("live: building holdfast: %w\n%s", err, out)
 	}
 	return binary, nil
