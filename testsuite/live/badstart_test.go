@@ -169,7 +169,7 @@ func TestDamageInTheMiddleOfTheLogHealsAndLosesNothing(t *testing.T) {
 		}
 		c.mustReplace(victim)
 		require.NoError(t, c.CaughtUp(ctx))
-		s, err := c.Status(ctx, victim)
+		s, err := c.awaitStatus(ctx, victim)
 		require.NoError(t, err)
 		require.Positive(t, theGroup(s).GetReplica()>>32, "a replica of a later generation")
 	}
@@ -248,7 +248,7 @@ func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
 		return bytes.Contains([]byte(ours), []byte("refused a peer")) && bytes.Contains([]byte(theirs), []byte("peer refuses this node")),
 			fmt.Errorf("theirs:\n%s\nours:\n%s", theirs, ours)
 	}))
-	s, err := c.Status(ctx, 3)
+	s, err := c.awaitStatus(ctx, 3)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, theGroup(s).GetCommit(), "the entry that its own cluster begins with: %v", s)
 	require.Zero(t, theGroup(s).GetLeaderNode(), s)

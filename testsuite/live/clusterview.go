@@ -87,7 +87,7 @@ func (c *Cluster) CaughtUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := c.Status(ctx, leader)
+	s, err := c.awaitStatus(ctx, leader)
 	if err != nil {
 		return err
 	}
@@ -106,6 +106,15 @@ func (c *Cluster) CaughtUp(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitStatus is Status, repeated if the node does not respond within askTime.
+func (c *Cluster) awaitStatus(ctx context.Context, id uint64) (s *kvpb.NodeStatus, err error) {
+	err = await(ctx, fmt.Sprintf("the status of node %d", id), func() (bool, error) {
+		s, err = c.Status(ctx, id)
+		return err == nil, err
+	})
+	return s, err
 }
 
 const roleLeader = "leader"

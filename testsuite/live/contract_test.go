@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,7 +42,7 @@ func TestNodesDoNotOutliveTheProcessThatStartedThem(t *testing.T) {
 		require.NoError(t, c.StartAll(t.Context(), 1, 2))
 		require.NoError(t, c.Pause(t.Context(), 2))
 		fmt.Println(strings.Join(c.Addresses(), "\n"))
-		os.Exit(0)
+		syscall.Exit(0) // os.Exit sleeps for a second under the race detector
 	}
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux ends the children of a process that died")

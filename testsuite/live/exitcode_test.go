@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
@@ -34,15 +36,20 @@ func runCommands(ctx context.Context, t *testing.T, binary string, endpoints []s
 		}
 		exit, err := Exec(ctx, k.stdin, binary, args...)
 		require.NoError(t, err)
-		shown := k.args[:min(len(k.args), 60)]
-		require.Equal(t, k.code, exit.Code, "%s: %s", shown, exit)
-		require.Contains(t, exit.Stdout, k.out, shown)
-		require.Contains(t, exit.Stderr, k.talk, shown)
-		// Some commands have something to show although they fail.
-		shows := slices.Contains([]string{"status", "bench", "check"}, strings.Fields(k.args)[0])
-		if k.code != 0 && !shows {
-			require.Empty(t, exit.Stdout, "%s: errors belong to standard error", shown)
-		}
+		k.requireExit(t, exit)
+	}
+}
+
+func (k command) requireExit(t *testing.T, exit Exit) {
+	t.Helper()
+	shown := k.args[:min(len(k.args), 60)]
+	require.Equal(t, k.code, exit.Code, "%s: %s", shown, exit)
+	require.Contains(t, exit.Stdout, k.out, shown)
+	require.Contains(t, exit.Stderr, k.talk, shown)
+	// Some commands have something to show although they fail.
+	shows := slices.Contains([]string{"status", "bench", "check"}, strings.Fields(k.args)[0])
+	if k.code != 0 && !shows {
+		require.Empty(t, exit.Stdout, "%s: errors belong to standard error", shown)
 	}
 }
 
@@ -145,9 +152,11 @@ func TestExitCodesOfMistakesAndVerdicts(t *testing.T) {
 // silentNode grants sessions, tells that it has no partitions, and answers nothing else.
 type silentNode struct {
 	kvpb.UnimplementedKVServer
+	// ignored is set when a read or a write has arrived.
+	ignored atomic.Bool
 }
 
-func (silentNode) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, kvpb.ResponseBatch]) error {
+func (n *silentNode) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, kvpb.ResponseBatch]) error {
 	for {
 		batch, err := stream.Recv()
 		if err != nil {
@@ -160,6 +169,9 @@ func (silentNode) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, kvpb
 				answer.Session, answer.Index, answer.Partition = 7, 7, 1
 			case kvpb.RequestKind_TABLE:
 				answer.Table = &kvpb.RoutingTable{} // it has no partitions
+			case kvpb.RequestKind_READ, kvpb.RequestKind_WRITE:
+				n.ignored.Store(true)
+				continue
 			default:
 				continue
 			}
@@ -176,18 +188,30 @@ func TestExitCodeOfAnUnansweredWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
 	t.Parallel()
 	ctx := patience(t)
 	binary := program(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	server := grpc.NewServer()
-	kvpb.RegisterKVServer(server, silentNode{})
-	served := make(chan error, 1)
-	go func() { served <- server.Serve(l) }()
-	runCommands(ctx, t, binary, []string{l.Addr().String()}, []command{
-		{args: "put a 1 --timeout 500ms", code: 5, talk: "outcome unknown"},
-		{args: "erase a --timeout 500ms", code: 5, talk: "read the key before you retry"},
-		{args: "cas a 1 --expect-absent --timeout 500ms", code: 5},
-		{args: "get a --timeout 500ms", code: 4, talk: "cannot get a"},
-	})
-	server.Stop()
-	require.NoError(t, <-served)
+	// try reports whether the request was sent before the timeout, which a busy machine can prevent.
+	try := func(k command, timeout time.Duration) (exit Exit, sent bool) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		server, node := grpc.NewServer(), &silentNode{}
+		kvpb.RegisterKVServer(server, node)
+		served := make(chan error, 1)
+		go func() { served <- server.Serve(l) }()
+		defer func() { server.Stop(); <-served }()
+		exit, err = Exec(ctx, "", binary, append(strings.Fields(k.args), "--timeout", timeout.String(), "--endpoints", l.Addr().String())...)
+		require.NoError(t, err)
+		return exit, node.ignored.Load()
+	}
+	for _, k := range []command{
+		{args: "put a 1", code: 5, talk: "outcome unknown"},
+		{args: "erase a", code: 5, talk: "read the key before you retry"},
+		{args: "cas a 1 --expect-absent", code: 5},
+		{args: "get a", code: 4, talk: "cannot get a"},
+	} {
+		exit, sent := try(k, 200*time.Millisecond)
+		for timeout := time.Second; !sent && timeout < time.Minute; timeout *= 4 {
+			exit, sent = try(k, timeout)
+		}
+		require.True(t, sent, exit)
+		k.requireExit(t, exit)
+	}
 }

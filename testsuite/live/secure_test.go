@@ -15,6 +15,7 @@ import (
 // no operation fails, and the history is linearizable. Afterwards nobody gets in without a
 // certificate.
 func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
+	t.Parallel()
 	ctx, dir, binary := patience(t), t.TempDir(), program(t)
 	certs := func(name string) string { return filepath.Join(dir, "certs", name) }
 	make := exec.CommandContext(ctx, binary, "certs", "create", "--cluster", "live", "--nodes", "1=127.0.0.1,2=127.0.0.1,3=127.0.0.1", "--users", "app1")
