@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
@@ -47,6 +48,14 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 	for seed := range uint64(80) {
 		for _, sharded := range []bool{false, true} {
 			p := Draw(seed, sharded)
+			for _, f := range p.Faults {
+				_, ok := played[f.Kind]
+				require.True(t, ok || h.Changes(f.Kind), f.Kind)
+				kinds[f.Kind] = true
+			}
+			if race.Enabled && seed >= 4 {
+				continue // JSON is slow under the race detector, and nothing here is concurrent
+			}
 			var first, again bytes.Buffer
 			require.NoError(t, p.Encode(&first))
 			require.NoError(t, Draw(seed, sharded).Encode(&again))
@@ -54,11 +63,6 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 			back, err := plan.Decode(&first)
 			require.NoError(t, err)
 			require.Equal(t, sharded, back.Sharded())
-			for _, f := range p.Faults {
-				_, ok := played[f.Kind]
-				require.True(t, ok || h.Changes(f.Kind), f.Kind)
-				kinds[f.Kind] = true
-			}
 		}
 	}
 	for _, k := range append(append(append([]plan.FaultKind{}, anyCluster...), oneGroup...), partitions...) {
@@ -188,6 +192,7 @@ func playReal(t *testing.T, binary string, p *plan.Plan) *Result {
 // and removed, under gets, writes, multi-key operations and scans. Each operation must succeed; the
 // directory is read back.
 func TestMembersChangeUnderAttack(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -65,6 +66,10 @@ func (s *acted) Change(context.Context, *plan.Fault, uint64) (func(context.Conte
 // Goal: the course has each fault with its targets and the number of its effects, and each change
 // with its success. Method: a nemesis over a store that only says yes, or no.
 func TestCourseHasFaultsAndWhatTheyDid(t *testing.T) {
+	synctest.Test(t, testCourseHasFaults)
+}
+
+func testCourseHasFaults(t *testing.T) {
 	for _, refuse := range []error{nil, errors.New("not now")} {
 		s := &acted{still: still{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}}, net: proxy.New(nil), course: target.NewCourse(), refuse: refuse}
 		defer s.net.Close()

@@ -65,6 +65,7 @@ func TestWhatIsFoundAtRestIsJudged(t *testing.T) {
 // Goal: a sharded cluster whose nodes join, leave and are killed ends as its table says. Method: a
 // short run of real servers; the placement at rest is compared, and so are the tables before.
 func TestPartitionsAreWhereTheyAreToBe(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
