@@ -27,6 +27,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/holdfastdb/holdfast/hashing"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -35,13 +36,21 @@ import (
 )
 
 const (
-	steps = 600
 	// hang only ends a test in which the node does not serve any more.
 	hang = 5 * time.Minute
 	// abandonAfter is how long the test waits for the end of a generated call. The result of such a
 	// call is not checked, so this does not affect the verdict.
 	abandonAfter = 300 * time.Millisecond
 )
+
+// repetitions returns a lower count under the race detector, which makes copying large values
+// many times slower.
+func repetitions(full, withRace int) int {
+	if race.Enabled {
+		return withRace
+	}
+	return full
+}
 
 // seeds returns the range of seeds to run, and whether this is a long run.
 func seeds(t *testing.T) (first, last uint64, long bool) {
@@ -64,9 +73,15 @@ func TestNoRequestTakesANodeDown(t *testing.T) {
 	}
 	first, last, long := seeds(t)
 	for seed := first; seed <= last; seed++ {
-		t.Run(fmt.Sprint("sharded/", seed), func(t *testing.T) { newRun(t, seed, 4, false).play(floods(long)) })
-		t.Run(fmt.Sprint("secure/", seed), func(t *testing.T) { newRun(t, seed, 4, true).play(unprivilegedFloods) })
-		t.Run(fmt.Sprint("unsharded/", seed), func(t *testing.T) { newRun(t, seed, 0, false).play(nil) })
+		play := func(name string, partitions int, tls bool, floods []flood) {
+			t.Run(fmt.Sprint(name, "/", seed), func(t *testing.T) {
+				t.Parallel()
+				newRun(t, seed, partitions, tls).play(floods)
+			})
+		}
+		play("sharded", 4, false, floods(long))
+		play("secure", 4, true, unprivilegedFloods)
+		play("unsharded", 0, false, nil)
 	}
 }
 
@@ -156,7 +171,7 @@ func (r *run) play(floods []flood) {
 		r.checkServes("the flood of " + f.name)
 		cancel()
 	}
-	for step := range steps {
+	for step := range repetitions(600, 300) {
 		r.checkRuns(fmt.Sprint("step ", step))
 		r.step()
 	}

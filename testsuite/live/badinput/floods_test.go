@@ -92,7 +92,8 @@ func floods(long bool) []flood {
 		{"small writes with large results", func(ctx context.Context, r *run) {
 			p := r.partitions[0]
 			ops := append(getsOfBig(p, 30), &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: p.keys[0]})
-			drain(send(ctx, r.clients[secure.User], kvpb.KV_Stream_FullMethodName, repeated(40, &kvpb.Request{Kind: kvpb.RequestKind_WRITE, Ops: ops})))
+			batch := repeated(repetitions(40, 4), &kvpb.Request{Kind: kvpb.RequestKind_WRITE, Ops: ops})
+			drain(send(ctx, r.clients[secure.User], kvpb.KV_Stream_FullMethodName, batch))
 		}},
 	}
 	if !long {

@@ -43,10 +43,13 @@ func (g *generator) number() uint64 {
 	return g.Uint64N(6)
 }
 
+// zeros backs the largest values, which nothing modifies.
+var zeros = make([]byte, 1<<20+1)
+
 func (g *generator) bytes() []byte {
 	switch g.IntN(40) {
 	case 0:
-		return make([]byte, 1<<20+g.IntN(2))
+		return slices.Clip(zeros[:1<<20+g.IntN(2)])
 	case 1, 2, 3:
 		return bytes.Repeat([]byte{pick[byte](g, 0, 0xff, 'a')}, 4<<10+g.IntN(3)-1)
 	case 4, 5, 6, 7, 8, 9:

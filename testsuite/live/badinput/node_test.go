@@ -144,7 +144,9 @@ func (n *node) start() {
 	require.NoError(n.t, err)
 	process := exec.Command(program)
 	n.log, n.New = &output.Buffer{}, false
-	process.Env, process.ExtraFiles, process.Stderr = append(os.Environ(), nodeVariable+"="+string(settings)), n.ports, n.log
+	// The node is killed in the end, so it must report a data race by exiting at once.
+	process.Env = append(os.Environ(), nodeVariable+"="+string(settings), "GORACE=halt_on_error=1")
+	process.ExtraFiles, process.Stderr = n.ports, n.log
 	_, err = process.StdinPipe()
 	require.NoError(n.t, err)
 	require.NoError(n.t, process.Start())
