@@ -48,10 +48,14 @@ func startClosed(t testing.TB, nodes, partitions int, tlsDir func(env.NodeID) st
 		require.NoError(t, err)
 		members[env.NodeID(id+1)], listeners[l.Addr().String()] = l.Addr().String(), l
 	}
+	var electionTimeout time.Duration
+	if nodes > 1 {
+		electionTimeout = time.Second // a busy machine must not keep deposing the leaders
+	}
 	for id := range members {
 		s, err := server.Start(server.Config{
 			Node: id, ClusterName: "test", Version: "test", Members: members, Partitions: partitions, New: true,
-			Dir: filepath.Join(dir, fmt.Sprint(id)), Logger: slog.New(slog.DiscardHandler), TLSDir: tlsDir(id),
+			Dir: filepath.Join(dir, fmt.Sprint(id)), Logger: slog.New(slog.DiscardHandler), TLSDir: tlsDir(id), ElectionTimeout: electionTimeout,
 			Listen: func(_, address string) (net.Listener, error) { return listeners[address], nil },
 		})
 		require.NoError(t, err)
@@ -116,6 +120,7 @@ func keepWriting(t testing.TB, cl *client.Client) (stop func()) {
 // Goal: backups of a cluster in use have exactly the state of their moment, and so have clusters
 // into which they are restored. Method: compare each with what the same snapshot shows to clients.
 func TestBackupsOfAClusterInUse(t *testing.T) {
+	t.Parallel()
 	endpoints := startCluster(t, 3, 5)
 	cl := connect(t, endpoints)
 	for i := range 3000 {
@@ -166,6 +171,7 @@ func TestBackupsOfAClusterInUse(t *testing.T) {
 // Goal: a cluster that was restored can follow the old one. Method: update it twice, once after an
 // interruption, and compare the values.
 func TestUpdatesBringARestoredClusterUpToDate(t *testing.T) {
+	t.Parallel()
 	b, m := newBench(t, t.TempDir()), newModel(1)
 	for i := range 3000 {
 		m.put(fmt.Sprint(i), "old")
@@ -219,6 +225,7 @@ func values(state map[string]string) map[string]string {
 // Goal: BAK-4; an interrupted restore is continued by the same command, a finished one changes
 // nothing, and what cannot be restored is refused before anything is written.
 func TestRestoresContinue(t *testing.T) {
+	t.Parallel()
 	b, m := newBench(t, t.TempDir()), newModel(1)
 	for i := range 3000 {
 		m.put(strings.Repeat("k", i%3)+fmt.Sprint(i), fmt.Sprint(i))
@@ -280,6 +287,7 @@ func TestRestoresContinue(t *testing.T) {
 // A closed cluster is backed up with the certificate of a user, and restored with that of an
 // operator.
 func TestBackupsOfAClosedCluster(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	_, _, err := certs.Create(certs.Options{
 		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"backup"}, Viewers: []string{"v"}, Dir: dir, AuthorityDir: t.TempDir(),

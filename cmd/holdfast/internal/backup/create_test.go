@@ -76,15 +76,16 @@ func (m *model) take(context.Context) (snapshot, *backup.Header, error) {
 	s := &modelSnapshot{lost: m.lose > 0}
 	m.lose--
 	for i := range m.keys {
-		s.keys[i] = maps.Clone(m.keys[i])
+		s.pairs[i] = slices.SortedFunc(maps.Values(m.keys[i]), func(a, b client.Pair) int { return bytes.Compare(a.Key, b.Key) })
 		h.Parts = append(h.Parts, backup.Part{Partition: uint64(i + 1), Index: m.version, Newest: m.version})
 	}
 	return s, h, nil
 }
 
 type modelSnapshot struct {
-	keys [3]map[string]client.Pair
-	lost bool
+	// pairs are sorted by key.
+	pairs [3][]client.Pair
+	lost  bool
 }
 
 func (s *modelSnapshot) Close() error { return nil }
@@ -95,18 +96,18 @@ func (s *modelSnapshot) Parts() []client.SnapshotPart {
 
 // Page has two pairs at most.
 func (s *modelSnapshot) Page(_ context.Context, p client.SnapshotPage) (pairs []client.Pair, more bool, err error) {
-	keys := s.keys[p.Partition-1]
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		if p.From != nil && key <= string(p.From) {
-			continue
-		}
+	all := s.pairs[p.Partition-1]
+	from, found := slices.BinarySearchFunc(all, p.From, func(x client.Pair, key []byte) int { return bytes.Compare(x.Key, key) })
+	if found && p.From != nil {
+		from++
+	}
+	for _, x := range all[from:] {
 		if len(pairs) == 2 {
 			if s.lost {
 				return nil, false, client.ErrSnapshotGone
 			}
 			return pairs, true, nil
 		}
-		x := keys[key]
 		if x.Version <= p.Since {
 			x.Value = nil
 		}
@@ -162,6 +163,7 @@ func (b *bench) read(file string) map[string]string {
 // Goal: each backup of a chain has exactly the state of its moment. Method: random writes between
 // random backups, compared with a model.
 func TestEachBackupHasTheStateOfItsMoment(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "backup")
 		require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -43,7 +44,10 @@ func (e *endless) Page(context.Context, client.SnapshotPage) (pairs []client.Pai
 // BAK-2: memory does not grow with the data. Method: write and read 100 MB, and look at the
 // memory in use after each tenth.
 func TestMemoryIsBounded(t *testing.T) {
-	const pages = 100
+	pages := 100
+	if race.Enabled {
+		pages = 10
+	}
 	n := 0
 	look := func() {
 		if n++; n%(pages/10) != 0 {

@@ -23,7 +23,7 @@ const asProgram = "CLI_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
-		os.Exit(cli.Main(os.Args[1:]))
+		syscall.Exit(cli.Main(os.Args[1:])) // os.Exit sleeps for a second under the race detector
 	}
 	os.Exit(m.Run())
 }

@@ -3,7 +3,6 @@ package pairfile
 import (
 	"bytes"
 	"compress/gzip"
-	"encoding/json"
 	"fmt"
 	"io"
 	"runtime"
@@ -12,7 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/holdfastdb/holdfast/internal/race"
 )
+
+// largeInputs enables the cases that parse megabytes. The race detector makes parsing about 20
+// times slower, and has nothing to find in it: a Reader starts no goroutine.
+const largeInputs = !race.Enabled
 
 // read returns the pairs in a text as "line key=value", and the error after them.
 func read(text string, o Options) (pairs []string, err error) {
@@ -68,9 +73,8 @@ func TestFormsAreRead(t *testing.T) {
 
 // PAIRS-1, PAIRS-2: errors name the line and what to do.
 func TestErrorsNameTheLine(t *testing.T) {
-	large, err := json.Marshal(map[string]string{"key": "a", "value": strings.Repeat("x", maxPair+1<<20)})
-	require.NoError(t, err)
-	for _, c := range []struct{ text, want string }{
+	type mistake struct{ text, want string }
+	mistakes := []mistake{
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\"}", "line 2: no pair"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":2}", "line 2: value: not a string"},
 		{"{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"2", "line 2: the file ends in the middle"},
@@ -94,13 +98,18 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{"\"a\",\"1\"\n\"b\\n\",2", "line 2: a backslash between quotes"},
 		{"\"a\\\"\",1", "line 1: extraneous or missing"},
 		{"a\x00b", "this is not text"},
-		{"\"a,1\n" + strings.Repeat("x", maxPair+1<<20), "more than 16 MiB"},
-		{string(large), "line 1: a pair of more than 16 MiB"},
-	} {
+	}
+	if largeInputs {
+		large := strings.Repeat("x", maxPair+1<<20)
+		mistakes = append(mistakes,
+			mistake{"\"a,1\n" + large, "more than 16 MiB"},
+			mistake{`{"key":"a","value":"` + large + `"}`, "line 1: a pair of more than 16 MiB"})
+	}
+	for _, c := range mistakes {
 		_, err := read(c.text, Options{})
 		require.ErrorContains(t, err, c.want, "%.60s", c.text)
 	}
-	_, err = read("\"a\"x,1", Options{Escapes: EscapesRedis})
+	_, err := read("\"a\"x,1", Options{Escapes: EscapesRedis})
 	require.ErrorContains(t, err, "line 1: extraneous or missing")
 }
 
@@ -144,39 +153,47 @@ func (l *lines) Read(b []byte) (int, error) {
 
 // PAIRS-3: memory does not grow with the input. Method: 20 MB in each form.
 func TestMemoryIsBounded(t *testing.T) {
-	value := strings.Repeat("x", 1000)
+	value, pairs := strings.Repeat("x", 1000), 20_000
+	if !largeInputs {
+		pairs = 200
+	}
 	for _, c := range []struct{ begin, line string }{
 		{"", `{"key":"a","value":"` + value + `"}` + "\n"},
 		{`{"kvs":[{"key":"YQ==","value":""}`, `,{"key":"YQ==","value":"` + value + `"}`},
 		{"", "a," + value + "\n"},
 	} {
 		n := 0
-		for _, err := range NewReader(io.MultiReader(strings.NewReader(c.begin), &lines{line: c.line, left: 20_000}), Options{}).Pairs() {
+		for _, err := range NewReader(io.MultiReader(strings.NewReader(c.begin), &lines{line: c.line, left: pairs}), Options{}).Pairs() {
 			if err != nil { // the list has no end
 				require.NotEmpty(t, c.begin, err)
 				break
 			}
-			if n++; n%5_000 == 0 {
+			if n++; n%(pairs/4) == 0 {
 				runtime.GC()
 				var m runtime.MemStats
 				runtime.ReadMemStats(&m)
 				require.Less(t, m.HeapAlloc, uint64(16<<20))
 			}
 		}
-		require.GreaterOrEqual(t, n, 20_000)
+		require.GreaterOrEqual(t, n, pairs)
 	}
 }
 
 // PAIRS-3: endless input without pairs ends in an error.
 func TestEndlessInputIsRejected(t *testing.T) {
-	for _, c := range []struct{ begin, repeated, want string }{
+	type input struct{ begin, repeated, want string }
+	inputs := []input{
 		{"", "\x00", "not text"},
-		{"", "\n", "only white space"},
-		{"a,1\n", ",", "line 2: it has more than 16384 columns"},
-		{"a,1\n", strings.Repeat(" ", 1000) + "\n", "line 2: more than 32 MiB of empty rows"},
-		{`{"key":"a","value":"1"}`, "\n", "more than 16 MiB"},
 		{`{"key":`, "[", "exceeded max depth"},
-	} {
+	}
+	if largeInputs {
+		inputs = append(inputs,
+			input{"", "\n", "only white space"},
+			input{"a,1\n", ",", "line 2: it has more than 16384 columns"},
+			input{"a,1\n", strings.Repeat(" ", 1000) + "\n", "line 2: more than 32 MiB of empty rows"},
+			input{`{"key":"a","value":"1"}`, "\n", "more than 16 MiB"})
+	}
+	for _, c := range inputs {
 		endless := &lines{line: strings.Repeat(c.repeated, 1000), left: -1}
 		var err error
 		for _, err = range NewReader(io.MultiReader(strings.NewReader(c.begin), endless), Options{}).Pairs() {
