@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -44,8 +45,7 @@ func newNodes(t *testing.T, n, founders, partitions int) *testNodes {
 		reserved: map[string]net.Listener{}, running: map[env.NodeID]*server.Server{}, journals: map[env.NodeID]*output.Buffer{},
 	}
 	for id := range env.NodeID(n) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := reservePort(t)
 		c.members[id+1], c.reserved[l.Addr().String()] = l.Addr().String(), l
 	}
 	t.Cleanup(func() {
@@ -57,6 +57,19 @@ func newNodes(t *testing.T, n, founders, partitions int) *testNodes {
 		}
 	})
 	return c
+}
+
+// reservePort listens on a port that no other test gets while its node is down: the system does not
+// hand out a port that has an accepted connection, but lets the node listen on it again.
+func reservePort(t *testing.T) net.Listener {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	dialed, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
+	accepted, err := l.Accept()
+	require.NoError(t, err)
+	t.Cleanup(func() { _, _ = dialed.Close(), accepted.Close() })
+	return l
 }
 
 func (c *testNodes) data(name string, id env.NodeID) string {
@@ -113,6 +126,31 @@ func (c *testNodes) end() {
 func (c *testNodes) await(what string, is func() bool) {
 	c.t.Helper()
 	require.Eventually(c.t, is, hang, 20*time.Millisecond, what)
+}
+
+// awaitReplicas waits until each partition has count replicas that hold all acknowledged writes.
+// A write is acknowledged once a majority has it, which need not include the nodes that survive.
+func (c *testNodes) awaitReplicas(count int, keys map[string]uint64) {
+	c.t.Helper()
+	c.await("all replicas have all writes", func() bool {
+		replicas, commit := map[uint64][]*kvpb.GroupStatus{}, map[uint64]uint64{}
+		for _, s := range c.running {
+			st, err := s.Status(c.t.Context())
+			if err != nil {
+				return false
+			}
+			for _, g := range st.Groups {
+				replicas[g.Group], commit[g.Group] = append(replicas[g.Group], g), max(commit[g.Group], g.Commit)
+			}
+		}
+		for _, partition := range keys {
+			lags := func(g *kvpb.GroupStatus) bool { return min(g.Applied, g.Durable) < commit[partition] }
+			if len(replicas[partition]) < count || slices.ContainsFunc(replicas[partition], lags) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 // client connects to some of the nodes.

@@ -45,6 +45,7 @@ func requireReadable(t *testing.T, cl *client.Client, keys map[string]uint64, lo
 // outside, and are told why. Method: five nodes with 8 partitions, of which three are lost; the
 // last steps are those of the manual.
 func TestFiveNodesLoseThree(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t, 6, 5, 8)
 	c.found("old")
 	admin := c.operators(1)
@@ -59,6 +60,7 @@ func TestFiveNodesLoseThree(t *testing.T) {
 	c.await("partitions are created", placed(3))
 	outdated := c.client(1, 2, 3, 4, 5)
 	keys := put(t, outdated, 100)
+	c.awaitReplicas(3, keys)
 	c.end()
 
 	dir := t.TempDir()
@@ -144,6 +146,7 @@ func (c *testNodes) requireOldNodeRefused(id env.NodeID) {
 
 // Goal: an unsharded cluster continues with a single node, by one command, and others can be added.
 func TestThreeNodesLoseTwo(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t, 3, 3, 0)
 	c.found("old")
 	keys := put(t, c.client(1, 2, 3), 50)
@@ -153,6 +156,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	})
 	outdated := c.client(1, 2, 3)
 	requireReadable(t, outdated, keys, func(uint64) bool { return false })
+	c.awaitReplicas(3, keys)
 	c.end()
 	_, talk := succeed(t, "apply", "--cluster", "new", "--accept-data-loss", c.data("old", 1), c.data("new", 1))
 	require.Contains(t, talk, "It gives up nodes 2 and 3.")
@@ -181,6 +185,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 // Goal: what cannot be recovered from is refused with a reason and a next step, and changes
 // nothing.
 func TestBadInput(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t, 1, 1, 0)
 	c.found("old")
 	put(t, c.client(1), 5)
@@ -224,6 +229,7 @@ func TestBadInput(t *testing.T) {
 // Goal: RECO-7, versions grow from one recovered cluster to the next although both start from the
 // same data, also in partitions that lost all replicas.
 func TestVersionsGrowAcrossRecoveries(t *testing.T) {
+	t.Parallel()
 	c := newNodes(t, 3, 3, 4)
 	for id := range env.NodeID(3) {
 		c.start("old", id+1, func(cfg *server.Config) { cfg.New, cfg.Replicas = true, 1 })
