@@ -59,7 +59,7 @@ func pause(ctx context.Context) error {
 // statusOf combines the reports. It returns nil if no node responded. ready is false until a new
 // cluster has reached its feature level.
 func statusOf(reports []store.NodeReport) (t *targetStatus, ready bool) {
-	hasTable := false
+	hasTable, fromLeader := false, false
 	for _, r := range reports {
 		s := r.Status
 		if s == nil {
@@ -72,9 +72,17 @@ func statusOf(reports []store.NodeReport) (t *targetStatus, ready bool) {
 		t.level, t.supported = max(t.level, s.Level), min(t.supported, s.MaxLevel)
 		for _, g := range s.Groups {
 			// A follower may be behind, so its report only counts if no leader has one.
-			if leads := g.Role == "leader"; g.RestoreId != 0 && (leads || t.origin == 0) {
-				t.origin, t.restoring = backup.ID(g.RestoreId), t.restoring || leads && g.Restoring
+			leads := g.Role == "leader"
+			if g.RestoreId == 0 || fromLeader && !leads {
+				continue
 			}
+			if leads && !fromLeader {
+				fromLeader, t.restoring = true, false
+			}
+			if leads || t.origin == 0 {
+				t.origin = backup.ID(g.RestoreId)
+			}
+			t.restoring = t.restoring || g.Restoring
 		}
 		hasTable = hasTable || s.TableVersion != 0
 	}
