@@ -4,6 +4,9 @@ go 1.26.0
 
 replace github.com/holdfastdb/holdfast => ../..
 
+// With the version of the main module, gRPC and Pebble need not be compiled a second time.
+replace golang.org/x/sys => golang.org/x/sys v0.48.0
+
 require (
 	github.com/holdfastdb/holdfast v0.0.0
 	github.com/redis/go-redis/v9 v9.24.1

@@ -14,7 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// install runs a command that installs something. If that fails, the test is skipped.
+// install runs a command that installs the package in its last argument. If that fails, the test is
+// skipped.
 func install(t *testing.T, command ...string) {
 	t.Helper()
 	if _, err := exec.LookPath(command[0]); err != nil {
@@ -25,8 +26,16 @@ func install(t *testing.T, command ...string) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.WaitDelay = time.Second // for processes of its own that hold its output
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Skipf("%s: %v\n%s", strings.Join(command, " "), err, out)
+		t.Skipf("%s is not installed, because %s failed: %v\n%s", command[len(command)-1], command[0], err, out)
 	}
+}
+
+// fromCondaForge installs a package with micromamba, and returns the directory of its programs.
+func fromCondaForge(t *testing.T, name string) string {
+	t.Helper()
+	dir := t.TempDir()
+	install(t, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--override-channels", "--channel", "conda-forge", name)
+	return filepath.Join(dir, "bin")
 }
 
 // run returns what a program prints. The program must succeed.
@@ -55,9 +64,21 @@ func redisTool(t *testing.T, name string) string {
 	if _, err := exec.LookPath("micromamba"); err != nil {
 		t.Skipf("there is no %s here: install Debian's package redis-server, or micromamba", name)
 	}
+	return filepath.Join(fromCondaForge(t, "redis-server"), name)
+}
+
+// pythonWithRedis returns the command for a Python that has redis-py, which it installs if
+// necessary. Versions before 5, such as that of Debian 12, do not speak RESP3.
+func pythonWithRedis(t *testing.T) []string {
+	if exec.CommandContext(t.Context(), "python3", "-c", "import redis; assert redis.VERSION[0] >= 5").Run() == nil {
+		return []string{"python3"}
+	}
+	if _, err := exec.LookPath("micromamba"); err == nil {
+		return []string{filepath.Join(fromCondaForge(t, "redis-py>=5,<9"), "python3")}
+	}
 	dir := t.TempDir()
-	install(t, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge", "redis-server")
-	return filepath.Join(dir, "bin", name)
+	install(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries=1", "--target="+dir, "redis<9")
+	return []string{"env", "PYTHONPATH=" + dir, "python3"}
 }
 
 // RCLI-2: redis-cli prints what it prints with Redis, also with --scan and --pipe.
@@ -106,9 +127,7 @@ func TestRedisBenchmarkWorks(t *testing.T) {
 // RCLI-2: redis-py works.
 func TestRedisPyWorks(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	install(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries=1", "--target="+dir, "redis<9")
-	run(t, "", "env", "PYTHONPATH="+dir, "python3", "testdata/redis-py.py", newPort(t))
+	run(t, "", append(pythonWithRedis(t), "testdata/redis-py.py", newPort(t))...)
 }
 
 // RCLI-2: ioredis works.

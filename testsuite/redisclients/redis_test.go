@@ -36,7 +36,7 @@ func startRedis(t *testing.T) *redis.Client {
 	t.Cleanup(func() { _ = c.Close() })
 	require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, hang, 100*time.Millisecond)
 	if c.ExpireNX(t.Context(), "none", time.Hour).Err() != nil {
-		t.Skip("this Redis is older than version 7")
+		t.Skip("there is no redis-server of version 7 or newer here")
 	}
 	return c
 }
