@@ -1,7 +1,7 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long check lint race fuzz fmt generate tidy sim mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot upgrade week
+.PHONY: help build test test-long check nightly lint race fuzz fmt generate tidy sim mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -15,14 +15,17 @@ test: ## run all tests except the long ones
 test-long: ## run all tests, with more seeds and longer scripts
 	HOLDFAST_LONG=1 go test -timeout=60m ./...
 
-check: ## run everything CI runs
+check: ## run the gate: everything that CI runs for each change
 	.ci/run
 
-lint: ## run the formatter's check, vet, staticcheck and the tidiness checks
-	.ci/run format vet staticcheck generated tidy
+nightly: ## run the long checks, or only those in STEPS; the results are in runs/
+	.ci/nightly $(STEPS)
+
+lint: ## run the formatter's check, vet, staticcheck, the tidiness checks and the linters of scripts
+	.ci/run format vet staticcheck generated tidy scripts
 
 race: ## run the tests of the packages with goroutines under the race detector
-	RACE_SKIP= .ci/run race
+	.ci/run race
 
 fuzz: ## run each fuzz target for FUZZTIME (25000x inputs, or a time)
 	.ci/run fuzz
@@ -33,8 +36,8 @@ fmt: ## format all Go files
 generate: ## generate kv/kvpb from its .proto files
 	go run -modfile=tools.mod ./internal/tools/_protogen
 
-tidy: ## tidy go.mod and tools.mod
-	go mod tidy
+tidy: ## tidy tools.mod and the go.mod of each module
+	for mod in $$(git ls-files go.mod '*/go.mod'); do go -C "$$(dirname "$$mod")" mod tidy || exit; done
 	.ci/in-tools-module go mod tidy
 
 sim: ## simulate SIM_SEEDS (200) seeds
@@ -55,7 +58,7 @@ explore: ## search all schedules of small Raft groups within larger bounds, for 
 	HOLDFAST_EXPLORE=large go test -count=1 -v -timeout=24h -run 'TestExplore' ./raft
 
 zones: ## compare the linearizability checkers on ZONE_HISTORIES (1200000) histories
-	HOLDFAST_ZONE_HISTORIES=$${ZONE_HISTORIES:-1200000} go test -count=1 -v -timeout=60m -run Porcupine ./checker/zone
+	.ci/nightly zones
 
 bench: ## measure the cluster on the default ports of this machine
 	go run ./cmd/holdfast bench
@@ -64,13 +67,13 @@ live: ## attack real processes for HOLDFAST_LIVE_SOAK (10m) on this machine
 	go run ./cmd/holdfast live run --for $${HOLDFAST_LIVE_SOAK:-10m} --seed $${HOLDFAST_LIVE_SEED:-1}
 
 live-etcd: ## attack etcd in the same way
-	cd testsuite/live/etcd && go test -count=1 -v -timeout=10m ./...
+	.ci/nightly etcd
 
 live-snapshot: ## send a snapshot of more than a gigabyte to a real process, and measure throughput meanwhile
-	HOLDFAST_LIVE_SNAPSHOT_MIB=$${HOLDFAST_LIVE_SNAPSHOT_MIB:-1100} go test -count=1 -v -timeout=30m -run Pace ./testsuite/live
+	.ci/nightly snapshot
 
 upgrade: ## upgrade clusters of the released programs node by node; RELEASED is COMMIT=PATH,… (default: built from the history)
 	HOLDFAST_RELEASED=$${RELEASED:-build} go test -count=1 -v -timeout=30m ./testsuite/live/released
 
 week: ## simulate a week of writes, and check that memory and disk usage do not grow
-	HOLDFAST_WEEK=$${HOLDFAST_WEEK:-168h} go test -count=1 -v -timeout=60m -run Flat ./testsuite/week
+	.ci/nightly week

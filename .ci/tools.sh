@@ -1,0 +1,110 @@
+# shellcheck shell=bash
+# What the steps of .ci/run and .ci/nightly share: Go's flags, installation, tests and fuzzing.
+
+# Much of the time here is compilation. It is quicker without information for debuggers, and with
+# fewer garbage collections in the compiler, the linker and vet. Go also records the state of the
+# repository in a build, and fails where git does not trust the checkout. Steps inherit the flags.
+if [[ ${1-} != --step ]]; then
+	GOFLAGS="$(go env GOFLAGS) -buildvcs=false -gcflags=all=-dwarf=false -ldflags=-w '-toolexec=env GOGC=400'"
+	GOFLAGS+=' -vet=off' # the step `vet` checks more than `go test` does
+	# The cache of test results does not know the sources of the programs that tests build.
+	if in_ci; then GOFLAGS+=' -count=1'; fi
+	export GOFLAGS
+	# By default each process with the race detector sleeps for a second before it exits.
+	export GORACE="atexit_sleep_ms=0 ${GORACE-}"
+fi
+
+# Each package from conda-forge is installed in a directory of its own below this one.
+readonly PROGRAMS=${XDG_CACHE_HOME:-${HOME:-$PWD/runs}/.cache}/holdfast-ci
+
+have() { command -v "$1" >/dev/null; }
+
+# provide puts a program on PATH, or fails: provide PROGRAM DEBIAN_PACKAGE [CONDA_FORGE_PACKAGE].
+# The package from conda-forge comes first, since it changes nothing outside PROGRAMS. Debian's is
+# installed only with CI=true.
+provide() {
+	local program=$1 debian=$2 conda=${3-}
+	have "$program" && return
+	if [[ -n $conda ]]; then
+		PATH=$PATH:$PROGRAMS/$conda/bin
+		if ! have "$program" && have micromamba; then
+			echo "installing $conda from conda-forge"
+			micromamba create --yes --quiet --prefix "$PROGRAMS/$conda" --override-channels --channel conda-forge "$conda" || true
+		fi
+	fi
+	if ! have "$program" && [[ -n $debian ]] && in_ci && have apt-get; then
+		echo "installing Debian's package $debian"
+		apt_install "$debian" >"$STEP_DIR/apt.log" 2>&1 || cat "$STEP_DIR/apt.log"
+	fi
+	have "$program"
+}
+
+# apt_install takes a lock, because steps run side by side and `apt-get update` does not wait.
+apt_install() {
+	local as_root=(env DEBIAN_FRONTEND=noninteractive)
+	((EUID == 0)) || as_root=(sudo -n "${as_root[@]}")
+	mkdir -p "$PROGRAMS"
+	(
+		flock 9
+		"${as_root[@]}" apt-get update
+		"${as_root[@]}" apt-get install --yes --no-install-recommends -o DPkg::Lock::Timeout=300 "$@"
+	) 9>"$PROGRAMS/apt.lock"
+}
+
+# The functions provide_for_* never fail: a test that lacks its program skips itself and says so.
+
+provide_for_tests() {
+	[[ $OSTYPE == linux* ]] || return 0
+	[[ -n ${HOLDFAST_CHROMIUM-} ]] || have chromium-browser || have google-chrome || provide chromium chromium || true
+	provide systemd-analyze systemd || true
+}
+
+provide_for_redis() {
+	provide redis-server redis-server redis-server || true
+	provide npm npm nodejs || true
+}
+
+# provide_for_race fails if the race detector cannot work here.
+provide_for_race() {
+	local cc
+	cc=$(go env CC)
+	export CGO_ENABLED=1
+	have "${cc%% *}" && return
+	in_ci && have apt-get && apt_install gcc libc6-dev && have "${cc%% *}" && return
+	missing "the race detector needs a C compiler, and there is no '$cc' here"
+	return 1
+}
+
+# go_test is `go test`, and records the tests that skip themselves. It works in any module. With -v
+# as the first argument it prints the output of all tests.
+go_test() {
+	local verbose=false
+	[[ $1 != -v ]] || verbose=true
+	[[ -x $STEP_DIR/testlog ]] || go build -C "$ROOT" -o "$STEP_DIR/testlog" ./internal/tools/_testlog
+	go test -json "$@" | "$STEP_DIR/testlog" -v=$verbose -skips "$STEP_NOTES"
+}
+
+# fuzz_all runs each fuzz target with the given function, which gets a directory and a name.
+fuzz_all() {
+	local found line dir name start failed=()
+	found=$(find . \( -name '.?*' -o -name testdata -o -path ./runs \) -prune -o -name '*_test.go' -type f \
+		-exec grep -Ho '^func Fuzz[A-Za-z0-9_]*(' {} + | sort | grep -E "${FUZZ_TARGETS:-.}") || true
+	if [[ -z $found ]]; then
+		echo "no fuzz target found; there should be some, at least for the codecs"
+		return 1
+	fi
+	for line in ${found//func /}; do
+		dir=${line%/*} name=${line#*:} start=$SECONDS
+		name=${name%(}
+		if "$1" "$dir" "$name" >"$STEP_DIR/fuzz.log" 2>&1; then
+			echo "ok   $dir $name $((SECONDS - start)) s: $(sed -n 's/^fuzz: .*execs/execs/p' "$STEP_DIR/fuzz.log" | tail -n 1)"
+		else
+			cat "$STEP_DIR/fuzz.log"
+			failed+=("$dir $name")
+		fi
+	done
+	((${#failed[@]} == 0)) && return
+	printf 'failed: %s\n' "${failed[@]}"
+	echo "the inputs are kept under testdata/fuzz: commit them with the fix"
+	return 1
+}
