@@ -1,0 +1,18 @@
+name: Set up
+description: Installs Go and micromamba, with which the steps install their programs.
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@v6
+      with:
+        go-version-file: go.mod
+        cache-dependency-path: |
+          **/go.sum
+          tools.sum
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    # Ubuntu allows the sandbox of the packaged Chrome, but not that of the runner's Chromium.
+    - run: echo "HOLDFAST_CHROMIUM=$(command -v google-chrome)" >>"$GITHUB_ENV"
+      shell: bash
