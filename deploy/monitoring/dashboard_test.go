@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 dashboard.json has the classic schema, which all versions of Grafana read.
+
 package monitoring
 
 import (
@@ -7,16 +9,28 @@ import (
 	"testing"
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog"
-	"github.com/grafana/grafana-foundation-sdk/go/cog/plugins"
 	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 	"github.com/grafana/grafana-foundation-sdk/go/prometheus"
+	"github.com/grafana/grafana-foundation-sdk/go/stat"
+	"github.com/grafana/grafana-foundation-sdk/go/table"
+	"github.com/grafana/grafana-foundation-sdk/go/timeseries"
 	"github.com/stretchr/testify/require"
 )
+
+// registerPlugins registers the plugins that the dashboard uses. The SDK's list of all plugins
+// would more than double the code to compile.
+func registerPlugins() {
+	runtime := cog.NewRuntime()
+	runtime.RegisterPanelcfgVariant(stat.VariantConfig())
+	runtime.RegisterPanelcfgVariant(table.VariantConfig())
+	runtime.RegisterPanelcfgVariant(timeseries.VariantConfig())
+	runtime.RegisterDataqueryVariant(prometheus.VariantConfig())
+}
 
 // MON-2: the types are generated from Grafana's schemas, and refuse unknown fields. Grafana
 // replaces its variables before Prometheus gets a query.
 func TestTheDashboardIsValid(t *testing.T) {
-	plugins.RegisterDefaultPlugins()
+	registerPlugins()
 	content, err := os.ReadFile("dashboard.json")
 	require.NoError(t, err)
 	err = new(dashboard.Dashboard).UnmarshalJSONStrict(content)
@@ -33,6 +47,8 @@ func TestTheDashboardIsValid(t *testing.T) {
 		if p.Panel == nil {
 			continue
 		}
+		_, checked := cog.ConfigForPanelcfgVariant(p.Panel.Type)
+		require.True(t, checked, "add the panel type %q to registerPlugins, or its options are not checked", p.Panel.Type)
 		require.False(t, ids[*p.Panel.Id], "two panels have the id %d", *p.Panel.Id)
 		ids[*p.Panel.Id] = true
 		for _, target := range p.Panel.Targets {
