@@ -4,6 +4,13 @@ go 1.26.0
 
 replace github.com/holdfastdb/holdfast => ../
 
+// With the versions of the main module, gRPC and etcd need not be compiled a second time.
+replace (
+	golang.org/x/crypto => golang.org/x/crypto v0.57.0
+	golang.org/x/sys => golang.org/x/sys v0.48.0
+	golang.org/x/text => golang.org/x/text v0.42.0
+)
+
 require (
 	github.com/holdfastdb/holdfast v0.0.0-00010101000000-000000000000
 	github.com/nats-io/nats-server/v2 v2.15.2
