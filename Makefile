@@ -36,8 +36,8 @@ fmt: ## format all Go files
 generate: ## generate kv/kvpb from its .proto files
 	go run -modfile=tools.mod ./internal/tools/_protogen
 
-tidy: ## tidy tools.mod and the go.mod of each module
-	for mod in $$(git ls-files go.mod '*/go.mod'); do go -C "$$(dirname "$$mod")" mod tidy || exit; done
+tidy: ## tidy go.mod and tools.mod
+	go mod tidy
 	.ci/in-tools-module go mod tidy
 
 sim: ## simulate SIM_SEEDS (200) seeds
