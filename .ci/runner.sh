@@ -117,6 +117,7 @@ reap() {
 		if kill -0 "${job#*:}" 2>/dev/null; then
 			running="$running $job"
 		else
+			kill -TERM -- "-${job#*:}" 2>/dev/null || true # a test that timed out leaves its children
 			finish "${job%:*}"
 		fi
 	done
@@ -144,20 +145,26 @@ schedule() {
 	done
 }
 
-# stop ends the running steps with all their processes, and then this script by the given signal.
-stop() {
-	local signal=$1 job deadline=$((SECONDS + 5))
+# clean_up ends the running steps with all their processes. It asks the shell for them, because a
+# signal can arrive while the list in `running` is incomplete.
+clean_up() {
+	local group groups deadline=$((SECONDS + 5))
 	trap '' INT TERM HUP PIPE
-	set +e
-	for job in $running; do kill -TERM -- "-${job#*:}" 2>/dev/null; done
-	for job in $running; do
-		while kill -0 -- "-${job#*:}" 2>/dev/null && ((SECONDS < deadline)); do sleep 0.1; done
-		kill -KILL -- "-${job#*:}" 2>/dev/null
-		echo "=== ${job%:*}: stopped by SIG$signal, see $LOGS/${job%:*}.log"
+	groups=$(jobs -p)
+	for group in $groups; do kill -TERM -- "-$group" 2>/dev/null || true; done
+	for group in $groups; do
+		while kill -0 -- "-$group" 2>/dev/null && ((SECONDS < deadline)); do sleep 0.1; done
+		kill -KILL -- "-$group" 2>/dev/null || true
 	done
 	rm -rf "$state"
-	trap - "$signal" EXIT
-	kill "-$signal" $$
+}
+
+# stop ends the steps, and then this script by the given signal.
+stop() {
+	clean_up
+	echo "=== stopped by SIG$1; the output so far is in $LOGS" || true
+	trap - "$1" EXIT
+	kill "-$1" $$
 }
 
 summary() {
@@ -197,7 +204,7 @@ main() {
 
 	mkdir -p "$LOGS"
 	state=$(mktemp -d)
-	trap 'rm -rf "$state"' EXIT
+	trap clean_up EXIT
 	for signal in INT TERM HUP PIPE; do
 		# shellcheck disable=SC2064 # The signal's name is meant to be expanded here.
 		trap "stop $signal" $signal
