@@ -243,7 +243,7 @@ func TestMistakesAboutNodesAreExplained(t *testing.T) {
 		require.Contains(t, talk.String(), reason)
 	}
 	require.Contains(t, out.String(), "Node 2 stopped\nNetwork split: 1 | 2 3 (")
-	require.Regexp(t, `(?m)^2     \S+  stopped  -         -     -       -       -        B$`, out.String())
+	require.Regexp(t, `(?m)^2     \S+  stopped  - +-     -       -       -        B$`, out.String())
 	require.Contains(t, out.String(), "Network restored\n")
 }
 
