@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -237,7 +238,11 @@ func applyWithCrashes(t *testing.T, sign string, mounted bool) {
 		s.crashes = s.crashes[len(s.crashes)-10:]
 	}
 	done := 0
-	for _, left := range s.crashes {
+	for i, left := range s.crashes {
+		// Each round involves the same goroutines, so the race detector gets only every eighth.
+		if race.Enabled && (len(s.crashes)-1-i)%8 != 0 {
+			continue
+		}
 		files := storage.Files(left)
 		_, err := files.Stat(sign)
 		exists := !errors.Is(err, fs.ErrNotExist)
