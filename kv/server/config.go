@@ -125,8 +125,9 @@ type Config struct {
 	// Logger gets messages for operators; nil means slog.Default.
 	Logger *slog.Logger
 
-	// redisAttemptTimeout is redis.Config.AttemptTimeout; only tests set it.
-	redisAttemptTimeout time.Duration
+	// Only tests set these. redisAttemptTimeout is redis.Config.AttemptTimeout, and handOverTimeout
+	// replaces maxHandOver.
+	redisAttemptTimeout, handOverTimeout time.Duration
 }
 
 // ClusterID returns the id of the cluster with a name.

@@ -3,11 +3,11 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -104,24 +104,50 @@ func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 	c.put(2, "without", "node 1")
 }
 
+// startWithoutTimeouts starts three nodes that do not time out in hand-overs or elections. Node 1
+// has a normal election timeout until the cluster has a leader.
+func (c *cluster) startWithoutTimeouts() (leader env.NodeID) {
+	c.start(1, true)
+	c.tune = func(cfg *Config) { cfg.ElectionTimeout, cfg.handOverTimeout = hang, hang }
+	c.start(2, true)
+	c.start(3, true)
+	// Before the first write, a new leader waits several election timeouts for a node that is down.
+	c.put(1, "k", "v")
+	first := kvpb.NewClusterClient(dialNode(c.t, c.members[1], nil))
+	c.await("node 2 has taken over", func() bool {
+		_, _ = first.TransferLeader(c.t.Context(), &kvpb.TransferLeaderRequest{ToNode: 2})
+		return c.leader() == 2
+	})
+	c.kill(1)
+	c.start(1, false)
+	c.await("all nodes are connected", c.connected)
+	return c.leader()
+}
+
+// connected reports whether each running node can send votes to all the others.
+func (c *cluster) connected() bool {
+	for from, s := range c.servers {
+		for to := range c.servers {
+			if from != to && !s.peers.Stats(to, env.ChannelControl).Connected {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // SRV-5: a graceful stop of the leader costs one election in one term, won by the node that takes
 // over, and no client's request is refused or lost. Each leader in turn is stopped and restarted
-// under load. The long election timeout prevents elections on a busy machine.
+// under load.
 func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
-	c.tune = func(cfg *Config) { cfg.ElectionTimeout = 2 * time.Second }
-	var endpoints []string
-	for id, address := range c.members {
-		endpoints = append(endpoints, address)
-		c.start(id, true)
-	}
-	leader := c.leader()
+	leader, endpoints := c.startWithoutTimeouts(), slices.Collect(maps.Values(c.members))
 	var working sync.WaitGroup
 	var done atomic.Bool
 	var acknowledged atomic.Int64
 	for i := range 4 {
-		cl, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: time.Minute, Seed: uint64(i + 1)})
+		cl, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang, Seed: uint64(i + 1)})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, cl.Close()) }()
 		working.Go(func() {
@@ -149,7 +175,7 @@ func TestStoppingTheLeaderHandsOverFirst(t *testing.T) {
 		c.await("work goes on", func() bool { return acknowledged.Load() > before+20 })
 		c.start(leader, false)
 		c.await("the node is back", func() bool {
-			return c.group(leader).Applied >= c.group(next).SnapIndex && c.group(leader).LeaderNode == uint64(next)
+			return c.group(leader).Applied >= c.group(next).SnapIndex && c.group(leader).LeaderNode == uint64(next) && c.connected()
 		})
 		require.Equal(t, term+1, c.group(next).Term)
 		leader = next

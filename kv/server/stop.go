@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func (s *Server) shutDown(ctx context.Context) error {
 	s.health.Shutdown()
 	s.probes.end("the node is stopping")
 	s.endRedis(false) // its clients still need this node
-	handOver(ctx, s.loop, s.node)
+	handOver(ctx, s.loop, s.node, cmp.Or(s.cfg.handOverTimeout, maxHandOver))
 	var failure error
 	// An error means that ctx has ended. What follows then ends the rest abruptly.
 	_ = s.loop.Call(ctx, func() {
@@ -83,8 +84,8 @@ func (s *Server) shutDown(ctx context.Context) error {
 }
 
 // handOver waits until the node has transferred its leadership, within limits.
-func handOver(ctx context.Context, loop grpcio.Loop, node handOverer) {
-	ctx, cancel := context.WithTimeout(ctx, maxHandOver)
+func handOver(ctx context.Context, loop grpcio.Loop, node handOverer, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan struct{})
 	if !loop.Post(func() { node.HandOver(sync.OnceFunc(func() { close(done) })) }) {

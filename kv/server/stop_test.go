@@ -37,17 +37,17 @@ func TestStopWaitsForTheHandOver(t *testing.T) {
 		require.NoError(t, loop.Call(t.Context(), func() { a, f = asked, finished }))
 		return a, f
 	}
-	handOver(t.Context(), loop, n)
+	handOver(t.Context(), loop, n, hang)
 	a, f := counts()
 	require.Equal(t, 1, a)
 	require.Equal(t, 1, f)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	require.NoError(t, loop.Call(t.Context(), func() { n.handOver = func(func()) { cancel() } }))
-	handOver(ctx, loop, n)
+	handOver(ctx, loop, n, hang)
 	require.Error(t, ctx.Err(), "it waited until the context ended")
 
 	loop.Close()
 	<-ended
-	handOver(t.Context(), loop, n)
+	handOver(t.Context(), loop, n, hang)
 }
