@@ -69,7 +69,7 @@ func TestRaisingVersionsKeepsWatchesExact(t *testing.T) {
 	defer cancel()
 	_, c := found(t, 1, 2, client.Config{})
 	var token []byte
-	for changes, err := range c.Watch(ctx, client.WatchSpec{State: true}) {
+	for changes, err := range c.Watch(ctx, client.WatchSpec{}) {
 		require.NoError(t, err)
 		if token = changes.Token; changes.Synced {
 			break
