@@ -31,6 +31,7 @@ func TestLocksExclude(t *testing.T) {
 			for id := range c.members {
 				c.start(id, true)
 			}
+			c.awaitLevel()
 			const clients, times = 3, 4
 			var all sync.WaitGroup
 			var last uint64 // only the holder uses it

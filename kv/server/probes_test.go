@@ -37,6 +37,18 @@ func (c *cluster) awaitReady(ids ...env.NodeID) {
 	}
 }
 
+// awaitLevel waits until all nodes are at their highest feature level. If a founder is late, as on
+// a busy machine, an unsharded cluster begins at the first level.
+func (c *cluster) awaitLevel() {
+	c.t.Helper()
+	for id := range c.servers {
+		c.await("the feature level is raised", func() bool {
+			st := c.status(id)
+			return st.Level == st.MaxLevel
+		})
+	}
+}
+
 // awaitWhole waits until each of these groups has all its replicas. If a founder is late, as on a
 // busy machine, they begin with fewer.
 func (c *cluster) awaitWhole(groups int) {

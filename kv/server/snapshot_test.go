@@ -39,6 +39,7 @@ func TestSnapshotsAreOneMoment(t *testing.T) {
 			for id := range c.members {
 				c.start(id, true)
 			}
+			c.awaitLevel()
 			cl := c.connect()
 			const writers, keys = 4, 12
 			ctx, stop := context.WithCancel(t.Context())

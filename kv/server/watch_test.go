@@ -105,6 +105,7 @@ func TestWatchesMissNothing(t *testing.T) {
 			for id := range c.members {
 				c.start(id, true)
 			}
+			c.awaitLevel()
 			cl := c.connect()
 			const keys = 6
 			rounds := 300
