@@ -70,7 +70,7 @@ func TestGoRedisWorks(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 100, many[199].(*redis.IntCmd).Val())
 	found := 0
-	for keys := c.Scan(ctx, 0, "key*", 10).Iterator(); keys.Next(ctx); {
+	for range c.Scan(ctx, 0, "key*", 10).Iterator().Vals(ctx) {
 		found++
 	}
 	require.Equal(t, 100, found)
