@@ -159,7 +159,7 @@ func (n *Node) raiseCluster(level uint64, done func(error)) {
 		n.agent.drive.enqueue(w)
 		return
 	}
-	n.use(n.Replica(TheGroup)).RaiseLevel(level, max(n.deps.Seed, 1))
+	n.use(n.Replica(TheGroup)).RaiseLevelOfMembers(level, max(n.deps.Seed, 1))
 	w.finish(nil)
 }
 

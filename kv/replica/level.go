@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
 // machineState is the state machine's position, with what the event loop needs of it.
@@ -42,6 +43,17 @@ type raiseTo struct {
 	level, cluster uint64
 	// proposed is the term in which this replica proposed it, 0 if it did not.
 	proposed uint64
+	// ready, if not nil, are the only members that are known to support the level. checked is the
+	// last term in which this replica became leader and found no others.
+	ready   []confchange.Member
+	checked uint64
+}
+
+// covers reports whether all of these members support the level.
+func (to *raiseTo) covers(members []confchange.Member) bool {
+	return to.ready == nil || !slices.ContainsFunc(members, func(m confchange.Member) bool {
+		return !slices.ContainsFunc(to.ready, func(x confchange.Member) bool { return x.ID == m.ID && x.Store == m.Store })
+	})
 }
 
 // Level returns the group's feature level at the applied index, and the id of its cluster, 0 if the
@@ -66,6 +78,15 @@ func (r *Replica) RaiseLevel(level, cluster uint64) {
 	}
 }
 
+// RaiseLevelOfMembers is RaiseLevel for a leader that only knows that the current members support
+// the level. Other leaders do not know of the request until its entry reaches them, and may add a
+// member with an older program. The request is void if this replica leads again after that.
+func (r *Replica) RaiseLevelOfMembers(level, cluster uint64) {
+	if level > r.raise.level {
+		r.raise = raiseTo{level: level, cluster: cluster, ready: slices.Clone(r.raft.Configuration().Members), checked: r.raft.Term()}
+	}
+}
+
 // LevelOfMembers returns the feature level that a new member must support. A leader only knows it
 // once it has applied an entry of its term, and so everything that earlier leaders proposed.
 func (r *Replica) LevelOfMembers() (level uint64, known bool) {
@@ -79,7 +100,12 @@ func (r *Replica) proposeLevel() {
 	if r.raft.Role() != raft.Leader || r.raise.level <= r.level || r.raise.proposed == term {
 		return
 	}
-	r.raise.proposed = term
+	// Members that this replica adds itself must support the level (LevelOfMembers).
+	if r.raise.checked != term && !r.raise.covers(r.raft.Configuration().Members) {
+		r.raise = raiseTo{}
+		return
+	}
+	r.raise.proposed, r.raise.checked = term, term
 	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdRaiseLevel, Seq: r.raise.level, Session: r.raise.cluster})
 	r.writeBytes += len(cmd)
 	r.proposals = slices.Insert(r.proposals, 0, cmd)

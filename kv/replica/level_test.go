@@ -1,0 +1,49 @@
+package replica
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Goal: NODE-17, a leader whose request for a level was lost repeats it when it leads again, unless
+// another leader has meanwhile added a member, which may run an older program.
+func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
+	for _, added := range []bool{false, true} {
+		g, first := settled(t, 3, nil)
+		g.alone[1] = true
+		first.r.RaiseLevelOfMembers(machine.MaxLevel, 7)
+		first.turn()
+		g.settle()
+
+		second := g.elect(2)
+		g.alone[1] = false
+		if added {
+			require.NoError(t, g.add(raft.MakeReplicaID(4, 1)).start())
+			g.change(second, Change{Kind: AddNode, Node: 4, Address: "here", Store: 44, Learner: true})
+		}
+		g.beat(2)
+		g.beat(2)
+		require.False(t, first.leads())
+		level, _ := first.r.Level()
+		require.EqualValues(t, machine.LevelFirst, level)
+
+		g.elect(1)
+		want := uint64(machine.MaxLevel)
+		if added {
+			want = machine.LevelFirst
+		}
+		level, _ = first.r.Level()
+		require.Equal(t, want, level)
+
+		// A new request, which covers the new member, is carried out.
+		first.r.RaiseLevelOfMembers(machine.MaxLevel, 7)
+		first.turn()
+		g.settle()
+		level, _ = first.r.Level()
+		require.EqualValues(t, machine.MaxLevel, level)
+	}
+}
