@@ -183,6 +183,23 @@ func TestOldAnswersConfirmNoReads(t *testing.T) {
 	requireCodes(t, kvpb.Code_CODE_UNSPECIFIED, calls)
 }
 
+// Goal: NODE-24, an answer confirms only the groups that it names: a node leaves out those in which
+// it has seen a newer term.
+func TestAnswersConfirmOnlyTheGroupsThatTheyName(t *testing.T) {
+	c := newTrio(t).warm()
+	calls := c.read(1, 2)
+	question := c.leader.sent[0]
+	d, err := decode(question.payload)
+	require.NoError(t, err)
+	require.Equal(t, byte(kindReadQuestion), d.kind)
+	require.Len(t, d.rounds, 2)
+	first := slices.DeleteFunc(d.rounds, func(x roundQuestion) bool { return uint64(x.group) != c.led[0] })
+	c.leader.n.Receive(question.to, appendRounds(nil, kindReadAnswer, first))
+	c.leader.settle()
+	requireCodes(t, kvpb.Code_OK, calls[:1])
+	requireCodes(t, kvpb.Code_CODE_UNSPECIFIED, calls[1:])
+}
+
 // Goal: NODE-24, a lost question delays other partitions for maxHold, its own until a heartbeat.
 func TestReadsGoOnAfterALostQuestion(t *testing.T) {
 	c := newTrio(t).warm()
