@@ -8,7 +8,7 @@
 // An Overlay holds copies of the affected files for `go build -overlay`. Each bug gets its own
 // edited copy of a function, and the original begins with a call of that copy:
 //
-//	func (r *Raft) commit(index uint64) { if planted_COMM_01 { r.commit_planted_COMM_01(index); return };
+//	func (r *Raft) f(x int) { if planted_COMM_01 { r.f_planted_COMM_01(x); return };
 //
 // A switch is on if the environment variable SwitchVariable holds the ID of its bug when the
 // program starts. The original code keeps its line numbers. Compile errors and stack traces show
