@@ -1,131 +1,122 @@
 package mutants
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
+	"sync"
 
-	"github.com/holdfastdb/holdfast/testsuite/explore"
-	"github.com/holdfastdb/holdfast/testsuite/hunt"
-	"github.com/holdfastdb/holdfast/testsuite/shrink"
+	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 )
 
-// Report is the output of a hunter.
-type Report struct {
-	hunt.Report
-	CPU time.Duration `json:"cpu_ns"`
-	// Ablation is nil if it was not requested.
-	Ablation *Ablation `json:"ablation,omitempty"`
-	// Shrunk is the result of shrinking, nil if that was not requested; ShrinkCPU is its CPU time.
-	Shrunk    *shrink.Report `json:"shrunk,omitempty"`
-	ShrinkCPU time.Duration  `json:"shrink_cpu_ns,omitempty"`
+const hunterPackage = "./testsuite/mutants/hunter"
+
+// Builder builds programs that contain the whole catalogue, with each bug behind a switch. All
+// selections of bugs share one overlay, so the go command compiles it once. It is safe for
+// concurrent use.
+type Builder struct {
+	// root is the source tree; dir holds the overlay and the programs.
+	root, dir string
+	// overlay is the argument of the go command's -overlay flag.
+	overlay string
+	// broken has the error of each mutant that was left out because its edits do not apply.
+	broken map[string]error
+
+	mu     sync.Mutex
+	builds map[string]func() (string, error)
 }
 
-// Overlay writes the mutated files to dir and returns the list that `go build -overlay` takes, for
-// a source tree at root.
-func (m *Mutant) Overlay(root, dir string) (string, error) {
-	files, err := m.Apply(root)
-	if err != nil {
-		return "", err
+// NewBuilder applies the edits of mutants to copies of the files in the source tree at root. The
+// caller must close the Builder.
+func NewBuilder(root string, all []Mutant) (*Builder, error) {
+	if _, err := os.Stat(filepath.Join(root, hunterPackage)); err != nil {
+		return nil, fmt.Errorf("planting bugs requires the source tree; run this in a clone of the repository, or set --root: %w", err)
 	}
-	overlay := struct{ Replace map[string]string }{make(map[string]string)}
-	for path, text := range files {
-		copied := filepath.Join(dir, fmt.Sprintf("%s-%d.go", m.ID, len(overlay.Replace)))
-		if err := os.WriteFile(copied, text, 0o644); err != nil {
-			return "", err
+	o, err := overlay.New(root)
+	if err != nil {
+		return nil, err
+	}
+	b := &Builder{root: o.Root(), broken: make(map[string]error), builds: make(map[string]func() (string, error))}
+	for i := range all {
+		if err := o.Add(all[i].ID, all[i].Edits); err != nil {
+			b.broken[all[i].ID] = fmt.Errorf("mutant %s: %w", all[i].ID, err)
 		}
-		overlay.Replace[path] = copied
 	}
-	b, err := json.Marshal(overlay)
-	if err != nil {
-		return "", err
+	if b.dir, err = os.MkdirTemp("", "holdfast-mutants-"); err != nil {
+		return nil, err
 	}
-	list := filepath.Join(dir, m.ID+"-overlay.json")
-	return list, os.WriteFile(list, b, 0o644)
+	if b.overlay, err = o.Write(b.dir); err != nil {
+		b.Close()
+		return nil, err
+	}
+	return b, nil
 }
 
-// Build compiles the hunter with the mutant in place to a file in dir.
-func (m *Mutant) Build(ctx context.Context, root, dir string) (string, error) {
-	list, err := m.Overlay(root, dir)
-	if err != nil {
-		return "", err
+// Close removes the overlay and the programs.
+func (b *Builder) Close() { _ = os.RemoveAll(b.dir) }
+
+// Check returns an error if a mutant is missing from the programs because its edits do not apply
+// (MUT-1).
+func (b *Builder) Check(m *Mutant) error { return b.broken[m.ID] }
+
+// Environ returns the environment in which a program runs with the mutant switched on, or with no
+// mutant if m is nil.
+func Environ(m *Mutant) []string {
+	id := ""
+	if m != nil {
+		id = m.ID
 	}
-	binary := filepath.Join(dir, "hunter-"+m.ID)
-	if err := buildHunter(ctx, root, binary, "-overlay", list); err != nil {
-		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
-	}
-	return binary, nil
+	return append(os.Environ(), overlay.SwitchVariable+"="+id)
 }
 
-// RunDirected runs the mutant's directed test and reports whether it found the mutant: whether it
-// ran, and failed.
-func (m *Mutant) RunDirected(ctx context.Context, root, dir string) (found bool, err error) {
-	list, err := m.Overlay(root, dir)
-	if err != nil {
-		return false, err
+// Build builds the command in pkg with all bugs. If the file at program is up to date, the go
+// command leaves it alone.
+func (b *Builder) Build(ctx context.Context, pkg, program string) error {
+	return b.goCommand(ctx, program, pkg, "build", "-overlay", b.overlay)
+}
+
+// hunter returns the hunter with all bugs.
+func (b *Builder) hunter(ctx context.Context) (string, error) {
+	return b.once("hunter", func(program string) error { return b.Build(ctx, hunterPackage, program) })
+}
+
+// cleanHunter returns the hunter that is built from the unchanged source.
+func (b *Builder) cleanHunter(ctx context.Context) (string, error) {
+	return b.once("clean hunter", func(program string) error { return b.goCommand(ctx, program, hunterPackage, "build") })
+}
+
+// tests returns the test binary of a package with all bugs.
+func (b *Builder) tests(ctx context.Context, pkg string) (string, error) {
+	return b.once(pkg, func(program string) error {
+		return b.goCommand(ctx, program, pkg, "test", "-c", "-vet=off", "-overlay", b.overlay)
+	})
+}
+
+// once builds a program when it is first asked for, and returns its path.
+func (b *Builder) once(name string, build func(program string) error) (string, error) {
+	b.mu.Lock()
+	result := b.builds[name]
+	if result == nil {
+		program := filepath.Join(b.dir, fmt.Sprintf("program-%d.exe", len(b.builds))) // Windows needs the suffix
+		result = sync.OnceValues(func() (string, error) { return program, build(program) })
+		b.builds[name] = result
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-overlay", list, "-run", m.Directed.Run, m.Directed.Package)
-	cmd.Dir = root
+	b.mu.Unlock()
+	return result()
+}
+
+func (b *Builder) goCommand(ctx context.Context, program, pkg string, args ...string) error {
+	// Linking is much faster without debug information.
+	cmd := exec.CommandContext(ctx, "go", append(args, "-ldflags=-s -w", "-o", program, pkg)...)
+	cmd.Dir = b.root
 	out, err := cmd.CombinedOutput()
-	if !bytes.Contains(out, []byte("=== RUN")) {
-		return false, fmt.Errorf("mutant %s: its directed test did not run: %v\n%s", m.ID, err, out)
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
-	return bytes.Contains(out, []byte("--- FAIL")), nil
-}
-
-func buildHunter(ctx context.Context, root, binary string, flags ...string) error {
-	// Without debug information, linking is most of the work saved.
-	args := append([]string{"build", "-ldflags=-s -w", "-o", binary}, flags...)
-	cmd := exec.CommandContext(ctx, "go", append(args, "./testsuite/mutants/hunter")...)
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("the hunter does not build: %w\n%s", err, out)
+	if err != nil {
+		return fmt.Errorf("cannot build %s (an error in file.go[ID] is in the edits of that mutant): %w\n%s", pkg, err, out)
 	}
 	return nil
-}
-
-// sameFile reports whether two files have the same bytes.
-func sameFile(a, b string) (bool, error) {
-	x, err := os.ReadFile(a)
-	if err != nil {
-		return false, err
-	}
-	y, err := os.ReadFile(b)
-	return bytes.Equal(x, y), err
-}
-
-// Hunt runs a hunter over seeds until it finds something or the mutant's budget is used up. Each
-// question of an Ablation may take up to ablate; 0 asks none.
-func (m *Mutant) Hunt(ctx context.Context, binary string, from uint64, strategy explore.Strategy, ablate time.Duration) (*Report, error) {
-	return m.order(ctx, binary, append([]string{"-strategy=" + string(strategy), "-ablate=" + ablate.String()}, m.task(from)...))
-}
-
-// order runs a hunter with arguments.
-func (m *Mutant) order(ctx context.Context, binary string, args []string) (*Report, error) {
-	cmd := exec.CommandContext(ctx, binary, args...)
-	var out, complaint bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &complaint
-	if err := cmd.Run(); err != nil {
-		var exit *exec.ExitError
-		if !errors.As(err, &exit) {
-			return nil, err
-		}
-		return nil, fmt.Errorf("mutant %s: its hunter failed: %w\n%s", m.ID, err, complaint.Bytes())
-	}
-	r := new(Report)
-	if err := json.Unmarshal(out.Bytes(), r); err != nil {
-		return nil, fmt.Errorf("mutant %s: its hunter printed no report: %w", m.ID, err)
-	}
-	return r, nil
-}
-
-// task has the arguments for a range of seeds.
-func (m *Mutant) task(from uint64) []string {
-	return []string{fmt.Sprintf("-sharded=%t", m.Sharded), fmt.Sprint(from), fmt.Sprint(m.Seeds)}
 }

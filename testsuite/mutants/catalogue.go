@@ -2,13 +2,16 @@ package mutants
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
+	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 )
 
 //go:embed catalogue/*.yaml
@@ -17,22 +20,34 @@ var catalogue embed.FS
 // Mutant is one planted bug.
 type Mutant struct {
 	// ID is the id of the bug, such as "ELEC-01".
-	ID    string `yaml:"id"`
-	Title string `yaml:"title"`
-	// Source is the system that had the bug.
+	ID     string `yaml:"id"`
+	Title  string `yaml:"title"`
+	Origin Origin `yaml:"origin"`
+	// Source is where the bug was reported, or the rule that it breaks.
 	Source string `yaml:"source"`
 	// Oracles are the fingerprints, or prefixes of them, that count as finding it.
 	Oracles []string `yaml:"oracles"`
-	// Quick mutants are hunted by CI.
+	// Quick mutants are found within a few seeds, so they are always hunted and have no kept plan.
 	Quick bool `yaml:"quick"`
 	// Seeds is the maximum number of seeds; 0 means DefaultSeeds.
 	Seeds uint64 `yaml:"seeds"`
 	// Sharded mutants are hunted in clusters with partitions.
 	Sharded bool `yaml:"sharded"`
 	// Directed, if set, is the test that finds the mutant, because random search takes too long.
-	Directed Directed `yaml:"directed"`
-	Edits    []Edit   `yaml:"edits"`
+	Directed Directed       `yaml:"directed"`
+	Edits    []overlay.Edit `yaml:"edits"`
 }
+
+// Origin says where a bug comes from.
+type Origin string
+
+const (
+	// External bugs were reported in another system, which their source names.
+	External Origin = "external"
+	// Own bugs were in Holdfast once, or were written to break one of its invariants or a rule from
+	// the literature.
+	Own Origin = "own"
+)
 
 // Directed names one test: `go test -run Run Package`.
 type Directed struct {
@@ -43,13 +58,6 @@ type Directed struct {
 // DefaultSeeds is the budget of a mutant that names none.
 const DefaultSeeds = 2000
 
-// Edit replaces Old, which must occur exactly once, by New in File.
-type Edit struct {
-	File string `yaml:"file"`
-	Old  string `yaml:"old"`
-	New  string `yaml:"new"`
-}
-
 // All returns the catalogue, sorted by file name.
 func All() ([]Mutant, error) {
 	files, err := catalogue.ReadDir("catalogue")
@@ -58,56 +66,61 @@ func All() ([]Mutant, error) {
 	}
 	var all []Mutant
 	for _, f := range files {
-		b, err := catalogue.ReadFile("catalogue/" + f.Name())
+		text, err := catalogue.ReadFile("catalogue/" + f.Name())
 		if err != nil {
 			return nil, err
 		}
-		d := yaml.NewDecoder(bytes.NewReader(b))
-		d.KnownFields(true)
-		var m Mutant
-		if err := d.Decode(&m); err != nil {
+		m, err := parse(f.Name(), text)
+		if err != nil {
 			return nil, fmt.Errorf("catalogue/%s: %w", f.Name(), err)
-		}
-		if m.ID+".yaml" != f.Name() {
-			return nil, fmt.Errorf("catalogue/%s: its id is %q", f.Name(), m.ID)
-		}
-		if (len(m.Oracles) == 0) == (m.Directed.Run == "") {
-			return nil, fmt.Errorf("catalogue/%s: either oracles or a directed test find it", f.Name())
-		}
-		if m.Sharded && m.Directed.Run != "" {
-			return nil, fmt.Errorf("catalogue/%s: a directed test has no seeds, with partitions or without", f.Name())
-		}
-		if len(m.Edits) == 0 || m.Title == "" || m.Source == "" {
-			return nil, fmt.Errorf("catalogue/%s: title, source and edits are needed", f.Name())
-		}
-		if m.Seeds == 0 {
-			m.Seeds = DefaultSeeds
 		}
 		all = append(all, m)
 	}
 	return all, nil
 }
 
-// Apply returns the mutated files by their path, for a source tree at root (MUT-1).
-func (m *Mutant) Apply(root string) (map[string][]byte, error) {
-	out := make(map[string][]byte)
-	for i, e := range m.Edits {
-		path := filepath.Join(root, filepath.FromSlash(e.File))
-		text, ok := out[path]
-		if !ok {
-			var err error
-			if text, err = os.ReadFile(path); err != nil {
-				return nil, fmt.Errorf("mutant %s, edit %d: %w", m.ID, i+1, err)
-			}
-		}
-		if n := strings.Count(string(text), e.Old); n != 1 {
-			return nil, fmt.Errorf("mutant %s, edit %d: its old text occurs %d times in %s, it must occur once: "+
-				"the code has changed, so change the mutant with it", m.ID, i+1, n, e.File)
-		}
-		out[path] = bytes.Replace(text, []byte(e.Old), []byte(e.New), 1)
+func parse(name string, text []byte) (Mutant, error) {
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	var m Mutant
+	if err := d.Decode(&m); err != nil {
+		return m, err
 	}
-	return out, nil
+	switch {
+	case m.ID+".yaml" != name:
+		return m, fmt.Errorf("its id is %q", m.ID)
+	case len(m.Edits) == 0 || m.Title == "" || m.Source == "":
+		return m, errors.New("title, source and edits are needed")
+	case m.Origin != External && m.Origin != Own:
+		return m, fmt.Errorf("origin must be %s (the source is a bug report of another system) or %s", External, Own)
+	case (len(m.Oracles) == 0) != m.IsDirected():
+		return m, errors.New("either oracles or a directed test find it")
+	case m.Sharded && m.IsDirected():
+		return m, errors.New("a directed test has no seeds, with partitions or without")
+	}
+	m.Seeds = cmp.Or(m.Seeds, DefaultSeeds)
+	return m, nil
 }
+
+// pick returns the mutants with the given IDs in the order of the catalogue, or all of them if
+// there are no IDs.
+func pick(all []Mutant, ids []string) ([]*Mutant, error) {
+	for _, id := range ids {
+		if !slices.ContainsFunc(all, func(m Mutant) bool { return m.named(id) }) {
+			return nil, fmt.Errorf("there is no mutant %q: see `holdfast sim mutants --list`", id)
+		}
+	}
+	var picked []*Mutant
+	for i := range all {
+		if m := &all[i]; len(ids) == 0 || slices.ContainsFunc(ids, m.named) {
+			picked = append(picked, m)
+		}
+	}
+	return picked, nil
+}
+
+// IsDirected reports whether a test finds the mutant, rather than seeds.
+func (m *Mutant) IsDirected() bool { return m.Directed.Run != "" }
 
 // named reports whether an id is the mutant's. Ids with DISK had WAL before.
 func (m *Mutant) named(id string) bool {

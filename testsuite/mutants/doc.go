@@ -1,17 +1,18 @@
-// Package mutants shows that the testbed finds bugs: it plants bugs into the production code, one
-// at a time, and hunts them. Most are known from other systems; the others are Holdfast's own
-// earlier bugs, or break one of its invariants.
+// Package mutants shows that the testbed finds bugs: it plants bugs into the production code, and
+// hunts them one at a time. Some were reported in other systems; the others are Holdfast's own.
 //
-// A mutant is a file in catalogue/: the source of the bug, a few small edits, and the oracles that
-// may find it. The edits are applied to copies of the files, which `go build -overlay` uses in
-// place of the originals; the source tree is not changed. The mutated simulation (hunter/) then
-// runs seeds until an oracle fires, of sharded clusters if the mutant says so.
+// A mutant is a file in catalogue/: the source of the bug, a few small edits, and the oracles or
+// the test that must find it. Package overlay compiles all mutants into one simulation (hunter/),
+// each behind a switch; the source tree is not changed. With one switch on, the hunter runs seeds
+// until an oracle fires. A mutant that takes many seeds also has a shrunk plan in plans/, which
+// exposes it at once. docs/planted-bugs.md describes the files.
 //
 // Contract:
 //
-//	MUT-1  Each edit's old text occurs exactly once in its file: a mutant that no longer applies
-//	       is an error, not a pass.
+//	MUT-1  The old code of each edit occurs exactly once in its function: a mutant that no longer
+//	       applies is an error, not a pass.
 //	MUT-2  A mutant counts as found only if an oracle that it names fired; a crash or a timeout
 //	       that it does not name is "found otherwise" and fails the scoreboard.
-//	MUT-3  The same seeds are clean without the mutant (testsuite's own tests).
+//	MUT-3  The plan or test that finds a mutant passes without it.
+//	MUT-4  With all switches off, that plan has the same trace hash as in the clean program.
 package mutants

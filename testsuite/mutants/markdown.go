@@ -15,34 +15,36 @@ var unplanted string
 
 // WriteMarkdown writes the scoreboard.
 func WriteMarkdown(w io.Writer, scores []*Score) error {
-	found := 0
-	for _, s := range scores {
-		if s.Found() {
-			found++
-		}
-	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Scoreboard of planted bugs\n\n"+
-		"Each bug of a real system is planted into the production code, and "+
+		"Each bug is planted into the production code, and "+
 		"simulation seeds are run until an oracle fires. Seeds, simulated time and CPU time are those needed until then, "+
 		"median / worst over independent ranges of seeds, on one core. \"Needs\" are the classes of faults without which the bug was not found, \"from outside\" "+
 		"is what found it when the oracles that look into nodes were mute. Bugs marked (sharded) are hunted in clusters with partitions.\n\n"+
-		"%d of %d found by an oracle that they name.\n\n", found, len(scores))
-	b.WriteString("| mutant | bug | result | oracle that fired | seeds | simulated | CPU | needs | from outside |\n")
-	b.WriteString("|---|---|---|---|---|---|---|---|---|\n")
+		"The expected oracles and tests %s.\n\n", Summary(scores))
+	b.WriteString("| mutant | bug | origin | result | oracle that fired | seeds | simulated | CPU | needs | from outside |\n")
+	b.WriteString("|---|---|---|---|---|---|---|---|---|---|\n")
 	for _, s := range scores {
-		sm, sw := s.Seeds()
-		vm, vw := s.Virtual()
-		cm, cw := s.CPU()
 		needs, outside := s.takes()
-		fmt.Fprintf(&b, "| %s | %s (%s) | %s | %s | %.0f / %.0f | %s / %s | %s / %s | %s | %s |\n",
-			s.Mutant.ID+mark(s.Mutant), s.Mutant.Title, s.Mutant.Source, s.Status(), strings.Join(s.Fired(), ", "),
-			sm, sw, short(vm), short(vw), short(cm), short(cw), needs, outside)
+		fmt.Fprintf(&b, "| %s | %s (%s) | %s | %s | %s | %s | %s | %s |\n",
+			s.Mutant.ID+mark(s.Mutant), s.Mutant.Title, s.Mutant.Source, s.Mutant.Origin, s.Status(), strings.Join(s.Fired(), ", "),
+			s.effort(), needs, outside)
 	}
 	writeAblation(&b, scores)
 	b.WriteString(unplanted)
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// effort returns the columns that say how long a search from nothing took.
+func (s *Score) effort() string {
+	if len(s.Hunts) == 0 {
+		return "– | – | –"
+	}
+	sm, sw := s.Seeds()
+	vm, vw := s.Virtual()
+	cm, cw := s.CPU()
+	return fmt.Sprintf("%.0f / %.0f | %s / %s | %s / %s", sm, sw, short(vm), short(vw), short(cm), short(cw))
 }
 
 // takes returns the needed classes of faults, and what finds the mutant from outside.
@@ -72,6 +74,9 @@ func mark(m *Mutant) string {
 func (s *Score) Fired() []string {
 	if s.Directed {
 		return []string{"`" + s.Mutant.Directed.Run + "` in " + s.Mutant.Directed.Package}
+	}
+	if s.Replayed != nil {
+		return []string{"`" + s.Replayed.Found.Fingerprint + "`"}
 	}
 	var list []string
 	for _, h := range s.Hunts {

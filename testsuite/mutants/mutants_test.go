@@ -2,33 +2,107 @@ package mutants
 
 import (
 	"fmt"
-	"go/parser"
-	"go/token"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// Goal: every mutant of the catalogue still applies (MUT-1) and is still Go. Method: apply each to
-// the source tree, parse the result.
+// Goal: every mutant of the catalogue still applies (MUT-1) and is still Go. Method: plant them all
+// in the source tree. `holdfast sim mutants` compiles the result.
 func TestEveryMutantApplies(t *testing.T) {
 	all, err := All()
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(all), 100)
-	for _, m := range all {
-		t.Run(m.ID, func(t *testing.T) {
-			files, err := m.Apply("../..")
-			require.NoError(t, err)
-			for path, text := range files {
-				_, err := parser.ParseFile(token.NewFileSet(), path, text, parser.AllErrors)
-				require.NoError(t, err)
-			}
-		})
+	b, err := NewBuilder("../..", all)
+	require.NoError(t, err)
+	defer b.Close()
+	for i := range all {
+		assert.NoError(t, b.Check(&all[i]))
 	}
+}
+
+// Goal: each mutant that CI replays has a valid plan, and there are no other plans. Method: compare
+// the directory with the catalogue.
+func TestSlowMutantsHaveKeptPlans(t *testing.T) {
+	all, err := All()
+	require.NoError(t, err)
+	dir := filepath.Join("../..", plansDir)
+	var want []string
+	for _, m := range all {
+		if m.needsPlan() {
+			want = append(want, filepath.Join(dir, m.planFile()))
+			_, _, err := run.ReadPlan(want[len(want)-1])
+			assert.NoError(t, err, "run `holdfast sim mutants --record %s`, or mark the mutant as quick", m.ID)
+		}
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "*.json"))
+	require.NoError(t, err)
+	require.Subset(t, want, files, "delete the plans of mutants that are quick, directed or gone")
+}
+
+// Goal: the manual states the true numbers of bugs. Method: count the catalogue.
+func TestTheManualCountsTheCatalogue(t *testing.T) {
+	all, err := All()
+	require.NoError(t, err)
+	var external, directed, replayed int
+	for _, m := range all {
+		if m.Origin == External {
+			external++
+		}
+		if m.IsDirected() {
+			directed++
+		} else if m.needsPlan() {
+			replayed++
+		}
+	}
+	manual, err := os.ReadFile("../../docs/planted-bugs.md")
+	require.NoError(t, err)
+	for _, text := range []string{
+		fmt.Sprintf("| `external` | %d |", external), fmt.Sprintf("| `own` | %d |", len(all)-external),
+		fmt.Sprintf("| `quick: true` | %d |", len(all)-directed-replayed), fmt.Sprintf("| `directed` | %d |", directed),
+		fmt.Sprintf("| neither | %d |", replayed),
+	} {
+		assert.True(t, strings.Contains(string(manual), text), "docs/planted-bugs.md must say %q", text)
+	}
+}
+
+// Goal: a mistake in a file of the catalogue is an error. Method: change a valid file.
+func TestInvalidMutantsAreRejected(t *testing.T) {
+	const valid = "id: X-1\ntitle: t\norigin: own\nsource: s\noracles: [crash]\nedits: [{package: p, func: f, old: a, new: b}]\n"
+	m, err := parse("X-1.yaml", []byte(valid))
+	require.NoError(t, err)
+	require.EqualValues(t, DefaultSeeds, m.Seeds)
+	for _, c := range []struct{ old, replacement, want string }{
+		{"X-1", "X-2", "its id is"},
+		{"origin: own\n", "", "origin must be"},
+		{"origin: own", "origin: etcd", "origin must be"},
+		{"source: s\n", "", "source and edits are needed"},
+		{"oracles: [crash]\n", "", "either oracles or a directed test"},
+		{"oracles: [crash]", "sharded: true\ndirected: {package: ./p, run: T}", "has no seeds"},
+		{"package: p", "file: p/a.go", "field file not found"},
+	} {
+		_, err := parse("X-1.yaml", []byte(strings.Replace(valid, c.old, c.replacement, 1)))
+		require.ErrorContains(t, err, c.want)
+	}
+}
+
+// Goal: the scoreboard counts the origins separately. Method: made-up scores.
+func TestOriginsAreCountedSeparately(t *testing.T) {
+	external, own := &Mutant{Origin: External}, &Mutant{Origin: Own}
+	var b strings.Builder
+	require.NoError(t, WriteMarkdown(&b, []*Score{
+		{Mutant: external, Directed: true}, {Mutant: external, Directed: true}, {Mutant: external}, {Mutant: own, Directed: true},
+	}))
+	require.Contains(t, b.String(), "found 2 of 3 bugs that were reported in other systems, and 1 of 1 of Holdfast's own")
 }
 
 // Goal: bugs listed as impossible are not planted, nor listed twice. Method: the ids in the first
@@ -57,14 +131,10 @@ func TestOldIdsAreAccepted(t *testing.T) {
 	}
 }
 
-// Goal: an edit that does not apply is an error, never a clean result (MUT-1). Method: old texts
-// that do not occur, or several times.
-func TestEditThatDoesNotApplyIsAnError(t *testing.T) {
-	for _, old := range []string{"no such text", "\n"} {
-		m := Mutant{ID: "X", Edits: []Edit{{File: "raft/commit.go", Old: old, New: "y"}}}
-		_, err := m.Apply("../..")
-		require.ErrorContains(t, err, "must occur once")
-	}
+// Goal: a mistyped ID is not ignored because others are right. Method: one of each.
+func TestUnknownIDsAreRejected(t *testing.T) {
+	_, err := Run(t.Context(), &Options{Root: "../..", Only: []string{"COMM-01", "COMM-1"}})
+	require.ErrorContains(t, err, `there is no mutant "COMM-1"`)
 }
 
 // Goal: only oracles that a mutant names count (MUT-2). Method: made-up scores.
@@ -87,11 +157,11 @@ func TestOnlyNamedOraclesCount(t *testing.T) {
 }
 
 // Goal: a sharded mutant is hunted in sharded clusters only, and marked on the scoreboard. Method:
-// the arguments of its hunter, and its row.
+// the task of its hunter, and its row.
 func TestShardedMutantsAreHuntedInShardedClusters(t *testing.T) {
 	for _, sharded := range []bool{false, true} {
 		m := &Mutant{ID: "X-1", Title: "t", Source: "s", Seeds: 5, Sharded: sharded}
-		require.Equal(t, []string{fmt.Sprintf("-sharded=%t", sharded), "7", "5"}, m.task(7))
+		require.Equal(t, Task{From: 7, Seeds: 5, Strategy: explore.All, Sharded: sharded}, m.search(7, explore.All))
 		var b strings.Builder
 		require.NoError(t, WriteMarkdown(&b, []*Score{{Mutant: m}}))
 		require.Equal(t, sharded, strings.Contains(b.String(), "| X-1 (sharded) | t (s) |"))

@@ -1,17 +1,9 @@
 package mutants
 
 import (
-	"cmp"
-	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/holdfastdb/holdfast/testsuite/explore"
 )
 
 // Score is the result of the hunts for one mutant.
@@ -21,16 +13,20 @@ type Score struct {
 	Hunts []*Report
 	// Directed is set if the mutant's directed test found it.
 	Directed bool
-	Err      error
+	// Replayed is the run in which the mutant's kept plan exposed it; there are no Hunts then.
+	Replayed *Report
+	// StalePlan is set if the mutant had to be hunted because its kept plan did not expose it.
+	StalePlan bool
+	Err       error
 }
 
 // Found reports whether every hunt found the mutant by an oracle that it names.
 func (s *Score) Found() bool {
 	if s.Err != nil || len(s.Hunts) == 0 {
-		return s.Err == nil && s.Directed
+		return s.Err == nil && (s.Directed || s.Replayed != nil)
 	}
 	for _, h := range s.Hunts {
-		if h.Found == nil || !s.Mutant.Names(h.Found.Fingerprint) {
+		if !h.finds(s.Mutant) {
 			return false
 		}
 	}
@@ -44,6 +40,8 @@ func (s *Score) Status() string {
 		return "error"
 	case s.Directed:
 		return "found (directed)"
+	case s.Replayed != nil:
+		return "found (replayed)"
 	case s.Found():
 		return "found"
 	case len(s.Hunts) == 0:
@@ -70,151 +68,6 @@ func (s *Score) quantiles(figure func(*Report) float64) (median, worst float64) 
 	return all[(len(all)-1)/2], all[len(all)-1]
 }
 
-// Options configure a scoreboard.
-type Options struct {
-	// Root is the source tree.
-	Root string
-	// Only restricts the mutants to these ids; Quick to the quick ones.
-	Only  []string
-	Quick bool
-	// Ranges is the number of independent ranges of seeds for each mutant.
-	Ranges int
-	// Strategy selects plans; the default is all of them together.
-	Strategy explore.Strategy
-	// Ablate is the time limit for each question of an Ablation, asked in the first range; 0 asks
-	// none.
-	Ablate time.Duration
-	// For limits the total time: mutants get fewer ranges if it gets short, and those without any
-	// count as not found. 0 is no limit.
-	For time.Duration
-	// Workers is the number of concurrent hunts.
-	Workers int
-	// Progress is called for each finished score, one at a time.
-	Progress func(*Score)
-
-	begin time.Time
-	// done is the finished share in 1/1000.
-	done atomic.Int64
-}
-
-// short reports whether the time passes faster than the work.
-func (o *Options) short() bool {
-	return o.For > 0 && time.Since(o.begin)*1000 > o.For*time.Duration(o.done.Load())
-}
-
-// cleanHunter is the hunter without a mutant, for comparison (MUT-1).
-const cleanHunter = "hunter"
-
-// rangeStart separates the ranges of seeds.
-func rangeStart(i int) uint64 { return 1 + uint64(i)*1_000_000 }
-
-// Run hunts mutants and returns their scores in the order of the catalogue.
-func Run(ctx context.Context, o *Options) ([]*Score, error) {
-	all, err := All()
-	if err != nil {
-		return nil, err
-	}
-	var scores []*Score
-	for i := range all {
-		m := &all[i]
-		if len(o.Only) > 0 && !slices.ContainsFunc(o.Only, m.named) || o.Quick && !m.Quick {
-			continue
-		}
-		scores = append(scores, &Score{Mutant: m})
-	}
-	if len(scores) == 0 {
-		return nil, fmt.Errorf("no planted bug has these ids: see `holdfast sim mutants --list`")
-	}
-	dir, err := os.MkdirTemp("", "holdfast-mutants-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	if o.Root, err = filepath.Abs(o.Root); err != nil {
-		return nil, err
-	}
-	if err := buildHunter(ctx, o.Root, filepath.Join(dir, cleanHunter)); err != nil {
-		return nil, err
-	}
-	if o.begin = time.Now(); o.For > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, o.For)
-		defer cancel()
-	}
-	o.all(ctx, scores, dir)
-	return scores, nil
-}
-
-func (o *Options) all(ctx context.Context, scores []*Score, dir string) {
-	var (
-		wg       sync.WaitGroup
-		mu       sync.Mutex
-		finished int
-	)
-	work := make(chan *Score)
-	for range max(o.Workers, 1) {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			for s := range work {
-				s.hunt(ctx, o, dir)
-				mu.Lock()
-				finished++
-				o.done.Store(int64(1000 * finished / len(scores)))
-				if o.Progress != nil {
-					o.Progress(s)
-				}
-				mu.Unlock()
-			}
-		}()
-	}
-	for _, s := range scores {
-		work <- s
-	}
-	close(work)
-	wg.Wait()
-}
-
-func (s *Score) hunt(ctx context.Context, o *Options, dir string) {
-	if ctx.Err() != nil {
-		s.Err = fmt.Errorf("mutant %s was not tried: %w", s.Mutant.ID, ctx.Err())
-		return
-	}
-	if s.Mutant.Directed.Run != "" {
-		s.Directed, s.Err = s.Mutant.RunDirected(ctx, o.Root, dir)
-		return
-	}
-	binary, err := s.Mutant.Build(ctx, o.Root, dir)
-	if err != nil {
-		s.Err = err
-		return
-	}
-	defer os.Remove(binary)
-	same, err := sameFile(binary, filepath.Join(dir, cleanHunter))
-	if err != nil || same {
-		s.Err = fmt.Errorf("mutant %s: its program is the same as the one without it (%v): the overlay did not take effect", s.Mutant.ID, err)
-		return
-	}
-	for i := range max(o.Ranges, 1) {
-		if i > 0 && o.short() {
-			return
-		}
-		ablate := o.Ablate
-		if i > 0 {
-			ablate = 0
-		}
-		r, err := s.Mutant.Hunt(ctx, binary, rangeStart(i), cmp.Or(o.Strategy, explore.All), ablate)
-		if err != nil && ctx.Err() != nil && i > 0 {
-			return // the time is up; what other ranges found counts
-		}
-		if err != nil {
-			s.Err = err
-			return
-		}
-		s.Hunts = append(s.Hunts, r)
-	}
-}
-
 // Seeds is the number of seeds needed: median and maximum over the ranges.
 func (s *Score) Seeds() (median, worst float64) {
 	return s.quantiles(func(r *Report) float64 { return float64(r.Runs) })
@@ -230,4 +83,17 @@ func (s *Score) CPU() (median, worst time.Duration) {
 func (s *Score) Virtual() (median, worst time.Duration) {
 	m, w := s.quantiles(func(r *Report) float64 { return float64(r.Report.Virtual) })
 	return time.Duration(m), time.Duration(w)
+}
+
+// Summary says how many mutants were found, separately for each origin.
+func Summary(scores []*Score) string {
+	found, all := make(map[Origin]int), make(map[Origin]int)
+	for _, s := range scores {
+		all[s.Mutant.Origin]++
+		if s.Found() {
+			found[s.Mutant.Origin]++
+		}
+	}
+	return fmt.Sprintf("found %d of %d bugs that were reported in other systems, and %d of %d of Holdfast's own",
+		found[External], all[External], found[Own], all[Own])
 }

@@ -2,17 +2,17 @@ package mutants
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/shrink"
 )
 
 // ShrinkOptions select mutants, and limit the shrinking of each.
@@ -52,27 +52,26 @@ func ShrinkAll(ctx context.Context, o ShrinkOptions) ([]*Shrinking, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range o.Only {
-		if !slices.ContainsFunc(all, func(m Mutant) bool { return m.named(id) }) {
-			return nil, fmt.Errorf("there is no mutant %q: see `holdfast sim mutants --list`", id)
-		}
-	}
-	if o.Root, err = filepath.Abs(o.Root); err != nil {
-		return nil, err
-	}
-	dir, err := os.MkdirTemp("", "holdfast-shrink-")
+	picked, err := pick(all, o.Only)
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
+	b, err := NewBuilder(o.Root, all)
+	if err != nil {
+		return nil, err
+	}
+	defer b.Close()
 	var list []*Shrinking
-	for i := range all {
-		m := &all[i]
-		if len(o.Only) > 0 && !slices.ContainsFunc(o.Only, m.named) || len(o.Only) == 0 && m.Directed.Run != "" {
+	for _, m := range picked {
+		if len(o.Only) == 0 && m.IsDirected() {
 			continue
 		}
 		s := &Shrinking{Mutant: m, Dir: filepath.Join(o.Dir, m.ID)}
-		s.shrink(ctx, &o, dir)
+		if s.Err = b.Check(m); s.Err == nil {
+			if err := s.shrink(ctx, b, &o); err != nil {
+				s.Err = fmt.Errorf("mutant %s: %w", m.ID, err)
+			}
+		}
 		list = append(list, s)
 		if o.Progress != nil {
 			o.Progress(s)
@@ -84,36 +83,34 @@ func ShrinkAll(ctx context.Context, o ShrinkOptions) ([]*Shrinking, error) {
 	return list, nil
 }
 
-func (s *Shrinking) shrink(ctx context.Context, o *ShrinkOptions, dir string) {
+func (s *Shrinking) shrink(ctx context.Context, b *Builder, o *ShrinkOptions) (err error) {
 	m := s.Mutant
-	if m.Directed.Run != "" {
-		s.Err = fmt.Errorf("mutant %s is found by a test (%s in %s), not by seeds: there is no plan to shrink", m.ID, m.Directed.Run, m.Directed.Package)
-		return
+	if m.IsDirected() {
+		return fmt.Errorf("it is found by a test (%s in %s), not by seeds: there is no plan to shrink", m.Directed.Run, m.Directed.Package)
 	}
-	binary, err := m.Build(ctx, o.Root, dir)
+	t := m.search(o.From, explore.Swarm)
+	if o.Of != "" {
+		p, _, err := run.ReadPlan(o.Of)
+		if err != nil {
+			return err
+		}
+		t = replay(p, 1)
+	}
+	t.Shrink = &ShrinkTask{Runs: o.Runs, Time: o.Time, Workers: o.Workers, Dir: s.Dir}
+	switch s.Report, err = b.hunt(ctx, m, t); {
+	case err != nil:
+		return err
+	case s.Report.Shrunk == nil && o.Of != "":
+		return fmt.Errorf("%s: %w", o.Of, shrink.ErrPasses)
+	case s.Report.Shrunk == nil:
+		return fmt.Errorf("no violation in %d seeds from %d on", m.Seeds, o.From)
+	}
+	clean, err := b.control(ctx, m, s.Report.ShrunkPlan)
 	if err != nil {
-		s.Err = err
-		return
+		return err
 	}
-	defer os.Remove(binary)
-	args := []string{
-		"-shrink", s.Dir, "-mutant", m.ID, "-of", o.Of, "-runs", fmt.Sprint(o.Runs), "-time", o.Time.String(), "-workers", fmt.Sprint(o.Workers),
-	}
-	if s.Report, s.Err = m.order(ctx, binary, append(args, m.task(o.From)...)); s.Err != nil {
-		return
-	}
-	if s.Report.Shrunk == nil {
-		s.Err = fmt.Errorf("mutant %s: no violation in %d seeds from %d on", m.ID, m.Seeds, o.From)
-		return
-	}
-	p, _, err := run.ReadPlan(s.Dir)
-	if err != nil {
-		s.Err = err
-		return
-	}
-	if s.Clean = run.Execute(p, run.Options{}).Verdict.Outcome; s.Clean != verdict.Pass && s.Clean != verdict.Vacuous {
-		s.Err = errors.New("mutant " + m.ID + ": the shrunk plan fails without the bug too, in " + string(s.Clean) + ": it no longer shows the bug")
-	}
+	s.Clean = clean.Outcome()
+	return nil
 }
 
 // WriteShrinkTable writes the results of shrinking.

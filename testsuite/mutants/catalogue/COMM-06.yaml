@@ -1,10 +1,11 @@
 id: COMM-06
 title: the leader counts its own entry before its disk has it
+origin: external
 source: openraft a9f696a9, d-engine#446
+quick: true
 oracles: [core-invariant, leader-completeness, state-machine-safety, durability]
 edits:
-  - file: raft/commit.go
-    old: |2
-      		return r.log.durable
-    new: |2
-      		return r.log.last
+  - package: raft
+    func: Raft.matchOf
+    old: 'return r.log.durable'
+    new: 'return r.log.last'

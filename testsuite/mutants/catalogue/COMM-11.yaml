@@ -1,11 +1,11 @@
 id: COMM-11
 title: writes that were appended when leadership was lost are reported as certainly not applied
+origin: external
 source: Jepsen Redis-Raft 1b3fbf6
 quick: true
 oracles: [linearizability, read-index]
 edits:
-  - file: kv/replica/replica.go
-    old: |2
-      		r.appended.pop().writer.WriteDropped(Unknown)
-    new: |2
-      		r.appended.pop().writer.WriteDropped(NotLeader)
+  - package: kv/replica
+    func: Replica.abandonAppended
+    old: 'r.appended.pop().writer.WriteDropped(Unknown)'
+    new: 'r.appended.pop().writer.WriteDropped(NotLeader)'

@@ -1,11 +1,11 @@
 id: COMM-15
 title: a follower applies entries that are not yet on its own disk
+origin: external
 source: "camunda/camunda PR#30354; tikv/tikv#10078, #7353"
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, "crash/machine: partition : entry"]
 edits:
-  - file: raft/raft.go
-    old: |2
-      func (r *Raft) Applicable() uint64 { return max(r.log.snapIndex, min(r.commit, r.log.durable)) }
-    new: |2
-      func (r *Raft) Applicable() uint64 { return max(r.log.snapIndex, r.commit) }
+  - package: raft
+    func: Raft.Applicable
+    old: 'return max(r.log.snapIndex, min(r.commit, r.log.durable)) }'
+    new: 'return max(r.log.snapIndex, r.commit) }'

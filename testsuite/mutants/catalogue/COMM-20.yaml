@@ -1,10 +1,11 @@
 id: COMM-20
 title: the state machine is applied before the commit
+origin: external
 source: "elastic/elasticsearch#20031 (dirty reads); aphyr RethinkDB 2.2.3 report (dirty reads)"
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/raft.go
-    old: |2
-      func (r *Raft) Applicable() uint64 { return max(r.log.snapIndex, min(r.commit, r.log.durable)) }
-    new: |2
-      func (r *Raft) Applicable() uint64 { return max(r.log.snapIndex, r.log.durable) }
+  - package: raft
+    func: Raft.Applicable
+    old: 'return max(r.log.snapIndex, min(r.commit, r.log.durable)) }'
+    new: 'return max(r.log.snapIndex, r.log.durable) }'

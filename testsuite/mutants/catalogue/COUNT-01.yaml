@@ -1,9 +1,11 @@
 id: COUNT-01
 title: an increment that is sent again adds again
+origin: own
 source: Holdfast, sessions
 oracles: [counters, liveness]
 quick: true
 edits:
-  - file: kv/machine/apply.go
-    old: "	if done {"
-    new: "	if done && c.Level() < LevelLeases {"
+  - package: kv/machine
+    func: Machine.runOnce
+    old: 'if done {'
+    new: 'if done && c.Level() < LevelLeases {'

@@ -1,15 +1,15 @@
 id: DISK-05
 title: checksums of the log are not verified
+origin: external
 source: "FAST'17; nats#7549; tikv/raft-engine e55641f (tail block corruption undetected)"
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 edits:
-  - file: kv/wal/scan.go
-    old: |2
-      	if end > int64(len(data)) || checksum(data[off+frameHdrSize:end]) != h.payload {
-    new: |2
-      	if end > int64(len(data)) {
-  - file: kv/wal/section.go
-    old: |2
-      	if checksum(b[8:s.length]) != s.sum {
-    new: |2
-      	if s.sum == 0 && s.length == 0 {
+  - package: kv/wal
+    func: frameAt
+    old: 'if end > int64(len(data)) || checksum(data[off+frameHdrSize:end]) != h.payload {'
+    new: 'if end > int64(len(data)) {'
+  - package: kv/wal
+    func: decodeSection
+    old: 'if checksum(b[8:s.length]) != s.sum {'
+    new: 'if s.sum == 0 && s.length == 0 {'

@@ -1,38 +1,38 @@
 id: DISK-07
 title: segments are deleted before the record that nobody needs them is durable
+origin: external
 source: "baidu/braft PR#119, 10cd9e3"
 directed:
   package: ./kv/wal
   run: TestPowerLossAtEveryOperation
 edits:
-  - file: kv/wal/prune.go
-    old: |2
-      	if err := l.raiseFloor(floor); err != nil {
-      		return l.fail(err)
-      	}
-      	l.mu.Lock()
-      	l.oldest = floor // readers that find a segment gone look again (ReadEntries)
-      	l.mu.Unlock()
-      	var gone []uint64
-      	for n := oldest; n < floor; n++ {
-      		gone = append(gone, n)
-      	}
-      	if err := unlink(&l.options, gone); err != nil {
-      		return l.fail(err)
-      	}
-      	return nil
-    new: |2
-      	l.mu.Lock()
-      	l.oldest = floor // readers that find a segment gone look again (ReadEntries)
-      	l.mu.Unlock()
-      	var gone []uint64
-      	for n := oldest; n < floor; n++ {
-      		gone = append(gone, n)
-      	}
-      	if err := unlink(&l.options, gone); err != nil {
-      		return l.fail(err)
-      	}
-      	if err := l.raiseFloor(floor); err != nil {
-      		return l.fail(err)
-      	}
-      	return nil
+  - package: kv/wal
+    func: Log.Prune
+    old: |
+      if err := l.raiseFloor(floor); err != nil {
+      	return l.fail(err)
+      }
+      l.mu.Lock()
+      l.oldest = floor // readers that find a segment gone look again (ReadEntries)
+      l.mu.Unlock()
+      var gone []uint64
+      for n := oldest; n < floor; n++ {
+      	gone = append(gone, n)
+      }
+      if err := unlink(&l.options, gone); err != nil {
+      	return l.fail(err)
+      }
+    new: |
+      l.mu.Lock()
+      l.oldest = floor // readers that find a segment gone look again (ReadEntries)
+      l.mu.Unlock()
+      var gone []uint64
+      for n := oldest; n < floor; n++ {
+      	gone = append(gone, n)
+      }
+      if err := unlink(&l.options, gone); err != nil {
+      	return l.fail(err)
+      }
+      if err := l.raiseFloor(floor); err != nil {
+      	return l.fail(err)
+      }

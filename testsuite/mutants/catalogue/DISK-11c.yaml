@@ -1,12 +1,12 @@
 id: DISK-11c
 title: the vote of an idle group is lost when its old segments are purged
+origin: external
 source: "tikv/raft-engine 2c76690 (#314), 3353011 (#288), 2bac95b (#142, effect in tikv PR#11885)"
 directed:
   package: ./kv/wal
   run: TestTheStateOfIdleGroupsSurvivesPruning
 edits:
-  - file: kv/wal/checkpoint.go
-    old: |2-
-      uint64(id), uint64(st.replica), st.hard.Term, uint64(st.hard.Vote), st.hard.Commit,
-    new: |2-
-      uint64(id), uint64(st.replica), st.hard.Term, 0, st.hard.Commit,
+  - package: kv/wal
+    func: appendCheckpoint
+    old: 'uint64(id), uint64(st.replica), st.hard.Term, uint64(st.hard.Vote), st.hard.Commit,'
+    new: 'uint64(id), uint64(st.replica), st.hard.Term, 0, st.hard.Commit,'

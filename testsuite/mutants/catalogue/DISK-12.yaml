@@ -1,30 +1,30 @@
 id: DISK-12
 title: a batch is written as independent records
+origin: external
 source: "tikv/raft-engine 3353011; cockroachdb/cockroach PR#20939"
 directed:
   package: ./kv/wal
   run: TestCrashesLoseNothingAcknowledged
 edits:
-  - file: kv/wal/log.go
-    old: |2
-      	offset, err := l.write(b.buf, frameBatch)
+  - package: kv/wal
+    func: Log.Commit
+    old: |
+      offset, err := l.write(b.buf, frameBatch)
+      if err != nil {
+      	return l.fail(err)
+      }
+      l.publish(b, offset)
+    new: |
+      for i := range b.sections {
+      	s := &b.sections[i]
+      	one := append(make([]byte, frameHdrSize), b.buf[s.offset:s.offset+s.length]...)
+      	offset, err := l.write(one, frameBatch)
       	if err != nil {
       		return l.fail(err)
       	}
-      	l.publish(b, offset)
-      	return nil
-    new: |2
-      	for i := range b.sections {
-      		s := &b.sections[i]
-      		one := append(make([]byte, frameHdrSize), b.buf[s.offset:s.offset+s.length]...)
-      		offset, err := l.write(one, frameBatch)
-      		if err != nil {
-      			return l.fail(err)
-      		}
-      		s.offset = frameHdrSize
-      		l.mu.Lock()
-      		l.groups[s.group].index.apply(s, l.active.number, offset)
-      		l.settled = false
-      		l.mu.Unlock()
-      	}
-      	return nil
+      	s.offset = frameHdrSize
+      	l.mu.Lock()
+      	l.groups[s.group].index.apply(s, l.active.number, offset)
+      	l.settled = false
+      	l.mu.Unlock()
+      }

@@ -1,11 +1,11 @@
 id: DISK-13
 title: a leader whose disk hangs keeps sending heartbeats, so that nothing commits and there is no election
+origin: own
 source: etcd-class; Holdfast, seed 1730
 quick: true
 oracles: [liveness]
 edits:
-  - file: raft/persist.go
-    old: |2
-      	return r.unfit || len(h) > 0 && r.now-h[0].at > diskPatience*r.cfg.ElectionTimeout
-    new: |2
-      	return r.unfit || len(h) < 0
+  - package: raft
+    func: Raft.diskHangs
+    old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > diskPatience*r.cfg.ElectionTimeout'
+    new: 'return r.unfit || len(h) < 0'

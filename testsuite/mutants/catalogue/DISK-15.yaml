@@ -1,11 +1,11 @@
 id: DISK-15
 title: a node that lost its disk restarts with the same replica id
+origin: external
 source: "nats-io/nats-server#6888, #2792; cockroachdb/cockroach#756"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: kv/node/life.go
-    old: |2
-      	if len(n.groups.all) > 0 || n.cfg.Start != StartBootstrap {
-    new: |2
-      	if len(n.groups.all) > 0 {
+  - package: kv/node
+    func: Node.recoverReplicas
+    old: 'if len(n.groups.all) > 0 || n.cfg.Start != StartBootstrap {'
+    new: 'if len(n.groups.all) > 0 {'

@@ -1,12 +1,14 @@
 id: DISK-16
 title: a log that lost its newest segment is accepted as a shorter one
+origin: own
 source: Holdfast, found in real use
-quick: true
+seeds: 10000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: kv/wal/replay.go
-    old: |2
-      	if err := r.checkNewest(); err != nil {
-      		return err
-      	}
-    new: ""
+  - package: kv/wal
+    func: replay.run
+    old: |
+      if err := r.checkNewest(); err != nil {
+      	return err
+      }
+    new: ''

@@ -1,14 +1,15 @@
 id: DISK-16b
 title: batches are written to a new segment before it is recorded that it exists
+origin: own
 source: Holdfast, found in real use
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, crash]
 seeds: 10000
 edits:
-  - file: kv/wal/log.go
-    old: |2
-      	if err := l.checkpoint(); err != nil {
-      		return err
-      	}
-      	return l.record()
-    new: |2
-      	return l.checkpoint()
+  - package: kv/wal
+    func: Log.rotate
+    old: |
+      if err := l.checkpoint(); err != nil {
+      	return err
+      }
+      return l.record()
+    new: 'return l.checkpoint()'

@@ -1,12 +1,15 @@
 id: ELEC-04
 title: a candidate asks for votes before its own term and vote are durable
+origin: external
 source: sofa-jraft 5222f3ff
+quick: true
 oracles: [recovery, core-invariant, election-safety, leadership]
 edits:
-  - file: raft/election.go
-    old: |2
-      	r.election.votesRequested = false
-      	r.resetElectionTimer()
-    new: |2
-      	r.resetElectionTimer()
-      	r.requestVotes()
+  - package: raft
+    func: Raft.becomeCandidate
+    old: |
+      r.election.votesRequested = false
+      r.resetElectionTimer()
+    new: |
+      r.resetElectionTimer()
+      r.requestVotes()

@@ -1,14 +1,15 @@
 id: ELEC-07
 title: a longer log always wins, whatever its last term
+origin: external
 source: "hashicorp/raft 441bd09 (issue #94)"
-seeds: 20000
+seeds: 50000
 oracles: [liveness]
 edits:
-  - file: raft/log.go
-    old: |2
-      	if term != l.lastTerm() {
-      		return term > l.lastTerm()
-      	}
-      	return index >= l.last
-    new: |2
-      	return term >= l.lastTerm() && index >= l.last
+  - package: raft
+    func: raftLog.upToDate
+    old: |
+      if term != l.lastTerm() {
+      	return term > l.lastTerm()
+      }
+      return index >= l.last
+    new: 'return term >= l.lastTerm() && index >= l.last'

@@ -1,17 +1,15 @@
 id: ELEC-11
 title: the last voter that remains leads by default, without a new term
+origin: external
 source: "RedisLabs/raft 004c63e / PR#11"
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/follower.go
-    old: |2
-      	if r.pushConfigs(entries) || changed {
-      		r.configure()
-      	}
-    new: |2
-      	if r.pushConfigs(entries) || changed {
-      		r.configure()
-      		if r.config.IsSole(uint64(r.id)) && r.role == Follower {
-      			r.becomeLeader()
-      		}
-      	}
+  - package: raft
+    func: Raft.merge
+    old: 'r.configure()'
+    new: |
+      r.configure()
+      if r.config.IsSole(uint64(r.id)) && r.role == Follower {
+      	r.becomeLeader()
+      }

@@ -1,13 +1,13 @@
 id: ELEC-12b
 title: a granted pre-vote counts as contact with a leader
+origin: external
 source: "hashicorp/raft 42d3446 / #609; rabbitmq/ra bbd00102"
+quick: true
 oracles: [liveness]
 edits:
-  - file: raft/election.go
-    old: |2
-      	if grant {
-      		term = m.Term
-    new: |2
-      	if grant {
-      		term = m.Term
-      		r.election.lastContact = r.now
+  - package: raft
+    func: Raft.onPreVote
+    old: 'term = m.Term'
+    new: |
+      term = m.Term
+      r.election.lastContact = r.now

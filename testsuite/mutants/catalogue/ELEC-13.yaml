@@ -1,11 +1,16 @@
 id: ELEC-13
 title: late answers to the pre-vote count as votes
+origin: external
 source: "databendlabs/openraft 511f33c7 (PR#1839); the variant is inferred"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/table.go
-    old: |2
-      		MsgPreVoteResp:   ignore, // late responses to the attempt that led here
-    new: |2
-      		MsgPreVoteResp:   (*Raft).onVoteResp,
+  - package: raft
+    func: Raft.dispatch
+    old: 'handlers[r.role][m.Type](r, m)'
+    new: |
+      if r.role == Candidate && m.Type == MsgPreVoteResp {
+      	r.onVoteResp(m)
+      	return
+      }
+      handlers[r.role][m.Type](r, m)

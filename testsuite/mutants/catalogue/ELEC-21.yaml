@@ -1,12 +1,12 @@
 id: ELEC-21
 title: a replica without a vote campaigns after TimeoutNow
+origin: external
 source: "etcd-io/raft 816fc51 (cockroachdb/cockroach#8535)"
 directed:
   package: ./raft
   run: TestTimeoutNowIsIgnoredByWhoMayNotLead
 edits:
-  - file: raft/transfer.go
-    old: |2
-      	if m.From != r.leader || !r.promotable() || !r.config.Contains(uint64(r.id)) || r.diskHangs() {
-    new: |2
-      	if m.From != r.leader || r.diskHangs() {
+  - package: raft
+    func: Raft.onTimeoutNow
+    old: 'if m.From != r.leader || !r.promotable() || !r.config.Contains(uint64(r.id)) || r.diskHangs() {'
+    new: 'if m.From != r.leader || r.diskHangs() {'

@@ -1,14 +1,15 @@
 id: EXPL-01
 title: the explorer finds that votes go to any candidate, whether or not its log is up-to-date
+origin: own
 source: Raft §5.4.1; issue of the explorer
 quick: true
 directed:
   package: ./raft
   run: TestExploreThreeNodesTwoTermsOneEntryOneCrash
 edits:
-  - file: raft/election.go
-    old: |2
-      	return free && r.log.upToDate(lastIndex, lastTerm)
-    new: |2
-      	_, _ = lastIndex, lastTerm
-      	return free
+  - package: raft
+    func: Raft.mayVote
+    old: 'return free && r.log.upToDate(lastIndex, lastTerm)'
+    new: |
+      _, _ = lastIndex, lastTerm
+      return free

@@ -1,10 +1,11 @@
 id: HF-04
 title: voters reject the target of a transfer while they hear from their leader
+origin: own
 source: Holdfast, found by mutating the code; dissertation §3.10
+quick: true
 oracles: [liveness/no-handover]
 edits:
-  - file: raft/table.go
-    old: |2-
-       && !m.Transfer && r.leaderActive()
-    new: |2-
-       && r.leaderActive()
+  - package: raft
+    func: Raft.checkTerm
+    old: '&& !m.Transfer && r.leaderActive()'
+    new: '&& r.leaderActive()'

@@ -1,14 +1,12 @@
 id: HF-06
 title: a restarted node has the partition table, but does not send it to others
+origin: own
 source: Holdfast, seed 251 with partitions
 sharded: true
+seeds: 10000
 oracles: [liveness]
 edits:
-  - file: kv/node/agent.go
-    old: |2
-      		a.encoded = placement.AppendTable(nil, a.table)
-      	}
-      	return err
-    new: |2
-      	}
-      	return err
+  - package: kv/node
+    func: agent.init
+    old: 'a.encoded = placement.AppendTable(nil, a.table)'
+    new: ''

@@ -1,9 +1,12 @@
 id: HF-15
 title: a node takes the data directory of another one
+origin: own
 source: Holdfast, a likely mistake of operators
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 edits:
-  - file: kv/datadir/identity.go
-    old: "	case found.Node != id.Node:"
-    new: "	case found.Node != id.Node && level > known:"
+  - package: kv/datadir
+    func: Identity.refusal
+    old: 'case found.Node != id.Node:'
+    new: 'case found.Node != id.Node && level > known:'

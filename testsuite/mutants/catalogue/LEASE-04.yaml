@@ -1,11 +1,11 @@
 id: LEASE-04
 title: the lease returns after an aborted transfer, although TimeoutNow may still arrive
+origin: external
 source: "tikv/raft-rs#234; etcd-io/raft#99"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/transfer.go
-    old: |2
-      func (r *Raft) endTransfer() { r.leading.transfer = transfer{} }
-    new: |2
-      func (r *Raft) endTransfer() { r.leading.transfer, r.leading.sentTimeoutNow = transfer{}, false }
+  - package: raft
+    func: Raft.endTransfer
+    old: 'r.leading.transfer = transfer{} }'
+    new: 'r.leading.transfer, r.leading.sentTimeoutNow = transfer{}, false }'

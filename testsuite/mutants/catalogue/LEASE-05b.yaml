@@ -1,15 +1,14 @@
 id: LEASE-05b
 title: with leases, voters ignore that they hear from a leader
+origin: external
 source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
 oracles: [leadership, core-invariant, election-safety, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/election.go
-    old: |2
-      	return r.role == Leader || r.now-r.election.lastContact < r.cfg.ElectionTimeout
-    new: |2
-      	return r.role == Leader || (!r.cfg.LeaseReads && r.now-r.election.lastContact < r.cfg.ElectionTimeout)
-  - file: raft/lease.go
-    old: |2
-      	return r.cfg.LeaseReads && r.now-r.election.lastContact < r.cfg.ElectionTimeout
-    new: |2
-      	return false
+  - package: raft
+    func: Raft.leaderActive
+    old: 'return r.role == Leader || r.now-r.election.lastContact < r.cfg.ElectionTimeout'
+    new: 'return r.role == Leader || (!r.cfg.LeaseReads && r.now-r.election.lastContact < r.cfg.ElectionTimeout)'
+  - package: raft
+    func: Raft.mayBackLease
+    old: 'return r.cfg.LeaseReads && r.now-r.election.lastContact < r.cfg.ElectionTimeout'
+    new: 'return false'

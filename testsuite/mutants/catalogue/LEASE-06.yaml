@@ -1,23 +1,16 @@
 id: LEASE-06
 title: the lease counts any single answer instead of those of a quorum of voters
+origin: external
 source: bootjp/elastickv 9adc6b46, 50d3aa45, 2b86cdc5
+quick: true
 oracles: [leadership, read-index, linearizability]
 edits:
-  - file: raft/lease.go
-    old: |2
-      r.config.CommittedIndex(r.roundOf))
-    new: |2
-      r.newestEcho())
-  - file: raft/lease.go
-    old: |2-
-      // mayBackLease reports
-    new: |2-
-      func (r *Raft) newestEcho() uint64 {
-      	var n uint64
-      	for i := range r.peers {
-      		n = max(n, r.peers[i].round)
-      	}
-      	return n
+  - package: raft
+    func: Raft.LeaseEnd
+    old: 'at, ok := r.leading.starts.of(r.config.CommittedIndex(r.roundOf))'
+    new: |
+      var newest uint64
+      for i := range r.peers {
+      	newest = max(newest, r.peers[i].round)
       }
-
-      // mayBackLease reports
+      at, ok := r.leading.starts.of(newest)

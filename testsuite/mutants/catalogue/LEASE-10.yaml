@@ -1,12 +1,15 @@
 id: LEASE-10
 title: "the lease is as long as the election timeout: no margin for clocks that drift"
+origin: own
 source: Raft thesis 6.4.1
+quick: true
 oracles: [leadership, read-index, linearizability]
 edits:
-  - file: raft/lease.go
-    old: |2
-      	hi, lo := bits.Mul64(uint64(c.ElectionTimeout), uint64(million-c.MaxClockDrift))
-      	length, _ := bits.Div64(hi, lo, uint64(million+c.MaxClockDrift))
-    new: |2
-      	hi, lo := bits.Mul64(uint64(c.ElectionTimeout), uint64(million))
-      	length, _ := bits.Div64(hi, lo, uint64(million))
+  - package: raft
+    func: Config.leaseLength
+    old: |
+      hi, lo := bits.Mul64(uint64(c.ElectionTimeout), uint64(million-c.MaxClockDrift))
+      length, _ := bits.Div64(hi, lo, uint64(million+c.MaxClockDrift))
+    new: |
+      hi, lo := bits.Mul64(uint64(c.ElectionTimeout), uint64(million))
+      length, _ := bits.Div64(hi, lo, uint64(million))

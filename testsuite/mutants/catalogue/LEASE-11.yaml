@@ -1,13 +1,15 @@
 id: LEASE-11
 title: a replica votes during a lease because the leader's process seems to have ended
-source: a class of its own; see the catalogue
+origin: own
+source: no system in particular
+seeds: 10000
 oracles: [leadership, read-index, linearizability]
 edits:
-  - file: raft/election.go
-    old: |2
-      	if !r.cfg.CheckQuorum || r.leader == 0 || r.leaderGone() {
-    new: |2
-      	if r.leaderGone() {
-      		return false
-      	}
-      	if !r.cfg.CheckQuorum || r.leader == 0 {
+  - package: raft
+    func: Raft.leaderActive
+    old: 'if !r.cfg.CheckQuorum || r.leader == 0 || r.leaderGone() {'
+    new: |
+      if r.leaderGone() {
+      	return false
+      }
+      if !r.cfg.CheckQuorum || r.leader == 0 {

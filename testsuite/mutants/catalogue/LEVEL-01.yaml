@@ -1,9 +1,11 @@
 id: LEVEL-01
 title: the feature level is raised while a node still runs a program that does not support it
+origin: external
 source: "etcd-io/etcd#13514"
 oracles: [state-hash, crash, recovery, linearizability, read-index]
 quick: true
 edits:
-  - file: kv/node/level.go
-    old: "	return ok && (store == 0 || r.store == store) && min(r.supported, r.accepted) >= level"
-    new: "	return ok || r.store != store || level > 0"
+  - package: kv/node
+    func: levels.isReady
+    old: 'return ok && (store == 0 || r.store == store) && min(r.supported, r.accepted) >= level'
+    new: 'return ok || r.store != store || level > 0'

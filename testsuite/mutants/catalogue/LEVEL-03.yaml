@@ -1,8 +1,11 @@
 id: LEVEL-03
 title: a node says that it keeps its data from older programs before that is durable
+origin: own
 source: Holdfast, the guard of data directories against older programs
+seeds: 10000
 oracles: [state-hash, recovery]
 edits:
-  - file: kv/node/level.go
-    old: "func (j *acceptLevel) Run() { j.err = j.node.deps.Gate.Accept(j.level) }"
-    new: "func (j *acceptLevel) Run() {}"
+  - package: kv/node
+    func: acceptLevel.Run
+    old: 'j.err = j.node.deps.Gate.Accept(j.level) }'
+    new: '}'

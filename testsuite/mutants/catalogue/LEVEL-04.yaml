@@ -1,10 +1,12 @@
 id: LEVEL-04
 title: the metadata group is raised though one of its members has not confirmed that it supports the feature level
+origin: own
 source: Holdfast, testsuite/testdata/kept/founder-with-an-older-program.json
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 sharded: true
 edits:
-  - file: kv/node/level.go
-    old: "(g.id != placement.MetaGroup || n.levels.foundersReady(g.replica, t.Cluster.Level))"
-    new: "(g.id != placement.MetaGroup || t.Cluster.Level > 0)"
+  - package: kv/node
+    func: Node.raiseGroup
+    old: '(g.id != placement.MetaGroup || n.levels.foundersReady(g.replica, t.Cluster.Level))'
+    new: '(g.id != placement.MetaGroup || t.Cluster.Level > 0)'

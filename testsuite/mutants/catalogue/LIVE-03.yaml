@@ -1,11 +1,11 @@
 id: LIVE-03
 title: pipelined replication stays wedged after an append or its answer was lost
+origin: external
 source: hashicorp/raft#612
 quick: true
 oracles: [liveness]
 edits:
-  - file: raft/leader.go
-    old: |2
-      		r.probe(p)
-    new: |2
-      		_ = p
+  - package: raft
+    func: Raft.onHeartbeatResp
+    old: 'r.probe(p)'
+    new: '_ = p'

@@ -1,12 +1,12 @@
 id: LIVE-05
 title: the same candidate is not granted its vote again after the answer was lost
+origin: external
 source: "ktoso/akka-raft#29; vesoft-inc/nebula#2419"
 directed:
   package: ./raft
   run: TestGrantWaitsForDiskAndIsRepeated
 edits:
-  - file: raft/election.go
-    old: |2
-      	free := term > r.term || r.vote == candidate || (r.vote == 0 && r.leader == 0)
-    new: |2
-      	free := term > r.term || (r.vote == 0 && r.leader == 0)
+  - package: raft
+    func: Raft.mayVote
+    old: 'free := term > r.term || r.vote == candidate || (r.vote == 0 && r.leader == 0)'
+    new: 'free := term > r.term || (r.vote == 0 && r.leader == 0)'

@@ -1,8 +1,11 @@
 id: LOCK-08
 title: a client waits for a place that was given up before its watch began
+origin: own
 source: "lost wake-ups: recipes that read, and then watch from now on"
+seeds: 10000
 oracles: [liveness]
 edits:
-  - file: kv/client/core/lockwatch.go
-    old: "Keys: keys, State: true}"
-    new: "Keys: keys}"
+  - package: kv/client/core
+    func: newLockWatch
+    old: 'Keys: keys, State: true}'
+    new: 'Keys: keys}'

@@ -1,10 +1,12 @@
 id: LOCK-10
 title: a waiter gives up when its lease ends during an outage
+origin: own
 source: "Holdfast: no standby took over after a restart of the cluster"
 directed:
   package: ./kv/client/core
   run: TestWaitersRequeueUnlessTheFailureIsPermanent
 edits:
-  - file: kv/client/core/lock.go
-    old: "	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLockKeyLost)"
-    new: "	return errors.Is(err, ErrLockKeyLost)"
+  - package: kv/client/core
+    func: CanRequeue
+    old: 'return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLockKeyLost)'
+    new: 'return errors.Is(err, ErrLockKeyLost)'

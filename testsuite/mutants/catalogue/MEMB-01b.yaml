@@ -1,10 +1,11 @@
 id: MEMB-01b
 title: a leader changes the members before it has committed an entry of its own term
+origin: own
 source: Ongaro raft-dev 2015
+quick: true
 oracles: [configuration/too-early]
 edits:
-  - file: raft/membership.go
-    old: |2
-      	case !r.committedInTerm() || r.ConfigIndex() > r.commit || r.latest().config.Joint():
-    new: |2
-      	case r.ConfigIndex() > r.commit || r.latest().config.Joint():
+  - package: raft
+    func: Raft.ProposeChange
+    old: 'case !r.committedInTerm() || r.ConfigIndex() > r.commit || r.latest().config.Joint():'
+    new: 'case r.ConfigIndex() > r.commit || r.latest().config.Joint():'

@@ -1,13 +1,15 @@
 id: MEMB-08
 title: a new leader leaves an inherited joint configuration before that is committed
+origin: external
 source: "camunda/camunda#60086"
+quick: true
 oracles: [configuration/overlapping, core-invariant]
 edits:
-  - file: raft/leader.go
-    old: |2
-      	r.appendOwn([]Entry{{Index: r.log.last + 1, Term: r.term, Kind: EntryNoOp}})
-    new: |2
-      	r.appendOwn([]Entry{{Index: r.log.last + 1, Term: r.term, Kind: EntryNoOp}})
-      	if c := r.latest(); c.config.Joint() {
-      		r.appendConfig(c.config.Leave())
-      	}
+  - package: raft
+    func: Raft.becomeLeader
+    old: 'r.appendOwn([]Entry{{Index: r.log.last + 1, Term: r.term, Kind: EntryNoOp}})'
+    new: |
+      r.appendOwn([]Entry{{Index: r.log.last + 1, Term: r.term, Kind: EntryNoOp}})
+      if c := r.latest(); c.config.Joint() {
+      	r.appendConfig(c.config.Leave())
+      }

@@ -1,12 +1,13 @@
 id: MEMB-14
 title: a new replica takes over the old one's term and entries
+origin: external
 source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 edits:
-  - file: kv/wal/state.go
-    old: |2
-      		*st = state{replica: s.replica}
-      		s.reset = true
-    new: |2
-      		st.replica = s.replica
+  - package: kv/wal
+    func: state.apply
+    old: |
+      *st = state{replica: s.replica}
+      s.reset = true
+    new: 'st.replica = s.replica'

@@ -1,11 +1,12 @@
 id: MEMB-14b
 title: a destroyed replica leaves no tombstone
+origin: external
 source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 sharded: true
 quick: true
 oracles: [placement/zombie, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 edits:
-  - file: kv/node/destroy.go
-    old: |2
-      	n.commit.gathering.records = append(n.commit.gathering.records, record{group: g.id, replica: g.pendingDestroy, destroyed: true})
-    new: ""
+  - package: kv/node
+    func: Node.continueDestroy
+    old: 'n.commit.gathering.records = append(n.commit.gathering.records, record{group: g.id, replica: g.pendingDestroy, destroyed: true})'
+    new: ''

@@ -1,10 +1,10 @@
 id: MEMB-15b
 title: a replica is removed because of an uncommitted configuration
+origin: external
 source: "logcabin 4f74c25 (#56); hashicorp/raft 99125f5"
 oracles: [configuration/excluded-member, liveness]
 edits:
-  - file: raft/membership.go
-    old: |2
-      r.configAt(r.commit)
-    new: |2
-      r.latest()
+  - package: raft
+    func: Raft.excludes
+    old: 'r.configAt(r.commit)'
+    new: 'r.latest()'

@@ -1,11 +1,11 @@
 id: MEMB-15c
 title: a replica is removed by one that does not know it yet
+origin: external
 source: "logcabin 4f74c25 (#56); hashicorp/raft 99125f5"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 edits:
-  - file: raft/membership.go
-    old: |2-
-       || id.Generation() > c.config.Generation ||
-    new: |2-
-       ||
+  - package: raft
+    func: Raft.excludes
+    old: '|| id.Generation() > c.config.Generation ||'
+    new: '||'

@@ -1,10 +1,12 @@
 id: QUIE-03
 title: a leader keeps its lease while it is quiescent
-source: a class of its own; see the catalogue
+origin: own
+source: no system in particular
 sharded: true
+quick: true
 oracles: [core-invariant/RAFT-18]
 edits:
-  - file: raft/quiesce.go
-    old: |2
-      	r.leading.starts = roundStarts{}
-    new: ""
+  - package: raft
+    func: Raft.quiesceLeader
+    old: 'r.leading.starts = roundStarts{}'
+    new: ''

@@ -1,14 +1,11 @@
 id: QUIE-04
 title: groups of a silent node stay quiescent
-source: a class of its own; see the catalogue
+origin: own
+source: no system in particular
 sharded: true
 oracles: [liveness]
 edits:
-  - file: kv/node/liveness.go
-    old: |2-
-      			n.wake(now, w)
-      		}
-      		n.host
-    new: |2-
-      		}
-      		n.host
+  - package: kv/node
+    func: Node.checkLiveness
+    old: 'n.wake(now, w)'
+    new: ''

@@ -1,11 +1,11 @@
 id: READ-01
 title: the leader answers reads without confirming its leadership
+origin: external
 source: "consul#54, Xline#870"
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/read.go
-    old: |2
-      	if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.confirmedBy) < s.round {
-    new: |2
-      	if len(s.confirming)+len(s.confirmingRemote) == 0 {
+  - package: raft
+    func: Raft.confirmReads
+    old: 'if len(s.confirming)+len(s.confirmingRemote) == 0 || r.config.CommittedIndex(r.confirmedBy) < s.round {'
+    new: 'if len(s.confirming)+len(s.confirmingRemote) == 0 {'

@@ -1,10 +1,10 @@
 id: READ-04b
 title: followers are told the commit index that was last handed to the disk
+origin: external
 source: "tikv/tikv PR#9239 (#9208), #9351"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/read.go
-    old: |2
-      LogIndex: s.index, Round: a.nonce})
-    new: |2
-      LogIndex: max(1, r.durableState.Commit), Round: a.nonce})
+  - package: raft
+    func: Raft.grantReads
+    old: 'LogIndex: s.index, Round: a.nonce})'
+    new: 'LogIndex: max(1, r.durableState.Commit), Round: a.nonce})'

@@ -1,22 +1,21 @@
 id: READ-11
 title: the old state is removed before the snapshot takes its place
+origin: external
 source: "RedisLabs/redisraft#18, #30"
 directed:
   package: ./kv/machine
   run: TestACrashWithinInstallLeavesOneWholeState|TestReadsSeeTheOldOrTheNewState
 edits:
-  - file: kv/machine/install.go
-    old: |2-
-      	b := m.engine.NewBatch()
-      	b.Set(m.keys.own(kindLive)
-    new: |2-
-      	clearing := m.engine.NewBatch()
-      	clearing.DeleteRange(m.keys.bounds())
-      	if err := m.engine.Apply(clearing); err != nil {
-      		return err
-      	}
-      	if err := m.engine.Flush(); err != nil {
-      		return err
-      	}
-      	b := m.engine.NewBatch()
-      	b.Set(m.keys.own(kindLive)
+  - package: kv/machine
+    func: Machine.swap
+    old: 'b := m.engine.NewBatch()'
+    new: |
+      clearing := m.engine.NewBatch()
+      clearing.DeleteRange(m.keys.bounds())
+      if err := m.engine.Apply(clearing); err != nil {
+      	return err
+      }
+      if err := m.engine.Flush(); err != nil {
+      	return err
+      }
+      b := m.engine.NewBatch()

@@ -1,15 +1,16 @@
 id: READ-21
 title: the answer to an earlier question confirms later reads
+origin: own
 source: "package node, NODE-24"
 sharded: true
-seeds: 10000
+seeds: 50000
 oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
 edits:
-  - file: kv/node/confirm.go
-    old: |2
-      		if g == nil || g.replica == nil || g.confirming != x.readRound {
-    new: |2
-      		if g != nil {
-      			x.readRound = g.confirming
-      		}
-      		if g == nil || g.replica == nil {
+  - package: kv/node
+    func: readRounds.deliverAnswer
+    old: 'if g == nil || g.replica == nil || g.confirming != x.readRound {'
+    new: |
+      if g != nil {
+      	x.readRound = g.confirming
+      }
+      if g == nil || g.replica == nil {

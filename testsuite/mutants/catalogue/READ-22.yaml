@@ -1,15 +1,16 @@
 id: READ-22
 title: an answer also confirms the groups that it leaves out
+origin: own
 source: "package node, NODE-24"
-sharded: true
-seeds: 3000
-oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
+directed:
+  package: ./kv/node
+  run: TestAnswersConfirmOnlyTheGroupsThatTheyName
 edits:
-  - file: kv/node/confirm.go
-    old: |2
-      		p.silentFrom = env.Never
-    new: |2
-      		p.silentFrom = env.Never
-      		for _, g := range c.node.groups.all {
-      			about = append(about, roundQuestion{g.id, 0, g.confirming})
-      		}
+  - package: kv/node
+    func: readRounds.deliverAnswer
+    old: 'p.silentFrom = env.Never'
+    new: |
+      p.silentFrom = env.Never
+      for _, g := range c.node.groups.all {
+      	about = append(about, roundQuestion{g.id, 0, g.confirming})
+      }

@@ -1,13 +1,11 @@
 id: REPL-05
 title: an entry that exists with another term is kept instead of replaced
+origin: own
 source: Raft paper §5.3, a common mistake
 quick: true
 oracles: [liveness, log-matching, state-machine-safety, crash, core-invariant, leader-completeness, recovery, node-failure]
 edits:
-  - file: raft/log.go
-    old: |2
-      		if !l.matches(entries[i].Index, entries[i].Term) {
-      			return i
-    new: |2
-      		if entries[i].Index > l.last {
-      			return i
+  - package: raft
+    func: raftLog.knownPrefix
+    old: 'if !l.matches(entries[i].Index, entries[i].Term) {'
+    new: 'if entries[i].Index > l.last {'

@@ -1,17 +1,19 @@
 id: REPL-08
 title: an older response lowers the match index
+origin: external
 source: "zhebrak/raftos#25; bakwc/PySyncObj#167 (SandTable)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/progress/progress.go
-    old: |2
-      	if index < p.match || (index == p.match && p.state != Probe) {
-      		return false
-      	}
-      	p.match = max(p.match, index)
-    new: |2
-      	if index == p.match && p.state != Probe {
-      		return false
-      	}
-      	p.match = index
+  - package: raft/progress
+    func: Progress.Ack
+    old: |
+      if index < p.match || (index == p.match && p.state != Probe) {
+      	return false
+      }
+      p.match = max(p.match, index)
+    new: |
+      if index == p.match && p.state != Probe {
+      	return false
+      }
+      p.match = index

@@ -1,12 +1,12 @@
 id: REPL-13
 title: a leader ignores the last index in heartbeat responses
+origin: external
 source: "baidu/braft#292; databendlabs/openraft 54ffb00d"
 directed:
   package: ./raft
   run: TestRestartedFollowerIsNudged
 edits:
-  - file: raft/leader.go
-    old: |2
-      	behind := p.progress.Match() < known || m.LogIndex < known
-    new: |2
-      	behind := p.progress.Match() < known
+  - package: raft
+    func: Raft.onHeartbeatResp
+    old: 'behind := p.progress.Match() < known || m.LogIndex < known'
+    new: 'behind := p.progress.Match() < known'

@@ -1,10 +1,11 @@
 id: REPL-14
 title: a follower commits up to the leader's commit index without knowing that its log matches
+origin: external
 source: MIT 6.824 student guide, KAFKA-14704
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/follower.go
-    old: |2
-      	r.commit = max(r.commit, min(leaderCommit, r.following.matched))
-    new: |2
-      	r.commit = max(r.commit, min(leaderCommit, r.log.last))
+  - package: raft
+    func: Raft.advanceCommit
+    old: 'r.commit = max(r.commit, min(leaderCommit, r.following.matched))'
+    new: 'r.commit = max(r.commit, min(leaderCommit, r.log.last))'

@@ -1,10 +1,11 @@
 id: REPL-15
 title: the commit index of a follower decreases
+origin: external
 source: "bakwc/PySyncObj#166 (SandTable)"
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/follower.go
-    old: |2
-      	r.commit = max(r.commit, min(leaderCommit, r.following.matched))
-    new: |2
-      	r.commit = min(leaderCommit, r.following.matched)
+  - package: raft
+    func: Raft.advanceCommit
+    old: 'r.commit = max(r.commit, min(leaderCommit, r.following.matched))'
+    new: 'r.commit = min(leaderCommit, r.following.matched)'

@@ -1,11 +1,11 @@
 id: REPL-17
 title: a completed write of entries that were replaced meanwhile marks the new ones as durable
+origin: external
 source: etcd#1690
 seeds: 20000
 oracles: [core-invariant, recovery, crash, durability, state-hash]
 edits:
-  - file: raft/log.go
-    old: |2
-      		l.writes[i].last = min(l.writes[i].last, l.last)
-    new: |2
-      		_ = i
+  - package: raft
+    func: raftLog.truncateFrom
+    old: 'l.writes[i].last = min(l.writes[i].last, l.last)'
+    new: '_ = i'

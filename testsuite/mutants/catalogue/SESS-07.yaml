@@ -1,19 +1,20 @@
 id: SESS-07
 title: only equality with the newest sequence number is checked, so an older reordered duplicate is applied again
+origin: own
 source: MIT 6.824 student guide
+quick: true
 oracles: [linearizability, read-index]
 edits:
-  - file: kv/machine/apply.go
-    old: |2
-      	if c.Seq <= s.floor {
-      		res.Status = StatusSeqTooOld
-      		return nil
-      	}
-      	at, done := s.find(c.Seq)
-      	if done {
-    new: |2
-      	at, done := s.find(c.Seq)
-      	if done && at != len(s.saved)-1 {
-      		return m.execute(c, res)
-      	}
-      	if done {
+  - package: kv/machine
+    func: Machine.runOnce
+    old: |
+      if c.Seq <= s.floor {
+      	res.Status = StatusSeqTooOld
+      	return nil
+      }
+      at, done := s.find(c.Seq)
+    new: |
+      at, done := s.find(c.Seq)
+      if done && at != len(s.saved)-1 {
+      	return m.execute(c, res)
+      }

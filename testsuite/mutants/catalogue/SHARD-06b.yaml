@@ -1,22 +1,22 @@
 id: SHARD-06b
 title: a group follows its leader's table, even if it is older than the one before
+origin: external
 source: "tikv/tikv#6460"
 sharded: true
 oracles: [placement/configuration-goes-back]
 edits:
-  - file: kv/replica/reach.go
-    old: |2
-      	if target.Epoch < config.Epoch {
-      		return false
-      	}
-    new: ""
-  - file: kv/replica/reach.go
-    old: |2
-      	if target.Epoch > config.Epoch {
-    new: |2
-      	if target.Epoch != config.Epoch {
-  - file: raft/confchange/apply.go
-    old: |2
-      	if epoch <= c.Epoch {
-    new: |2
-      	if epoch == c.Epoch {
+  - package: kv/replica
+    func: Replica.Reach
+    old: |
+      if target.Epoch < config.Epoch {
+      	return false
+      }
+    new: ''
+  - package: kv/replica
+    func: Replica.Reach
+    old: 'if target.Epoch > config.Epoch {'
+    new: 'if target.Epoch != config.Epoch {'
+  - package: raft/confchange
+    func: Config.advance
+    old: 'if epoch <= c.Epoch {'
+    new: 'if epoch == c.Epoch {'

@@ -1,13 +1,15 @@
 id: SHARD-06c
 title: a group does not record the epoch of its configuration
+origin: external
 source: "tikv/tikv#6460"
 sharded: true
 quick: true
 oracles: [liveness]
 edits:
-  - file: kv/replica/reach.go
-    old: |2
-      	if target.Epoch > config.Epoch {
-      		changes = append(changes, confchange.Change{Kind: confchange.Advance, Epoch: target.Epoch})
-      	}
-    new: ""
+  - package: kv/replica
+    func: Replica.Reach
+    old: |
+      if target.Epoch > config.Epoch {
+      	changes = append(changes, confchange.Change{Kind: confchange.Advance, Epoch: target.Epoch})
+      }
+    new: ''

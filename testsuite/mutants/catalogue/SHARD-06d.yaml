@@ -1,11 +1,12 @@
 id: SHARD-06d
 title: the epoch of a partition does not change with its nodes
+origin: external
 source: "tikv/tikv#6460"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, placement, liveness]
 seeds: 10000
 sharded: true
 edits:
-  - file: kv/placement/txn.go
-    old: |2
-      	next.Epoch++
-    new: ""
+  - package: kv/placement
+    func: Partition.with
+    old: 'next.Epoch++'
+    new: ''

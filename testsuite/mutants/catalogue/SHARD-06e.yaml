@@ -1,13 +1,15 @@
 id: SHARD-06e
 title: the leader of a group follows an older table than the group did before
+origin: external
 source: "tikv/tikv#6460"
 directed:
   package: ./kv/replica
   run: TestAGroupReachesWhatIsWanted
 edits:
-  - file: kv/replica/reach.go
-    old: |2
-      	if target.Epoch < config.Epoch {
-      		return false
-      	}
-    new: ""
+  - package: kv/replica
+    func: Replica.Reach
+    old: |
+      if target.Epoch < config.Epoch {
+      	return false
+      }
+    new: ''

@@ -1,11 +1,12 @@
 id: SHARD-10b
 title: a driver decides on what its own replica has applied
-source: "scylladb/scylladb PR#29446; a class of its own"
+origin: external
+source: "scylladb/scylladb PR#29446"
 sharded: true
+seeds: 50000
 oracles: [liveness]
 edits:
-  - file: kv/node/drive.go
-    old: |2-
-      use(meta).Read(
-    new: |2-
-      use(meta).ReadStale(
+  - package: kv/node
+    func: agent.turnDriver
+    old: 'use(meta).Read('
+    new: 'use(meta).ReadStale('

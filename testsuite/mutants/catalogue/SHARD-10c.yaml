@@ -1,12 +1,12 @@
 id: SHARD-10c
 title: a node accepts any table, even an older one
-source: "scylladb/scylladb PR#29446; a class of its own"
+origin: external
+source: "scylladb/scylladb PR#29446"
 sharded: true
 quick: true
 oracles: [placement/table-goes-back]
 edits:
-  - file: kv/node/agent.go
-    old: |2
-      t.Version <= a.table.Version {
-    new: |2
-      t.Version == a.table.Version {
+  - package: kv/node
+    func: agent.adopt
+    old: 't.Version <= a.table.Version {'
+    new: 't.Version == a.table.Version {'

@@ -1,11 +1,12 @@
 id: SHARD-13
 title: clients and nodes hash different bytes of a key
+origin: external
 source: "bootjp/elastickv a2022834 (#930)"
 sharded: true
+quick: true
 oracles: [liveness]
 edits:
-  - file: kv/client/core/route.go
-    old: |2-
-      r.partitionOf(key))
-    new: |2-
-      r.partitionOf(append([]byte("/"), key...)))
+  - package: kv/client/core
+    func: Core.groupOf
+    old: 'r.partitionOf(key))'
+    new: 'r.partitionOf(append([]byte("/"), key...)))'

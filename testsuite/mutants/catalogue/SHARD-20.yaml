@@ -1,10 +1,11 @@
 id: SHARD-20
 title: a drained node loses replicas that no other node can have
+origin: own
 source: "Holdfast, three nodes with three replicas, one of them drained"
 sharded: true
-quick: true
 oracles: [placement/drained-too-far]
 edits:
-  - file: kv/placement/contacts.go
-    old: "x.State == Draining && !x.Forced }"
-    new: "x.State == Draining && x.Forced }"
+  - package: kv/placement
+    func: nodeStatus.lingers
+    old: 'x.State == Draining && !x.Forced }'
+    new: 'x.State == Draining && x.Forced }'

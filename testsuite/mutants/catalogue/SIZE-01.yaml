@@ -1,10 +1,12 @@
 id: SIZE-01
 title: an apply job is bounded by its entries, not by their results
+origin: own
 source: "Holdfast ec1f492; REP-22"
 directed:
   package: ./kv/node
   run: TestLargeResultsAreAppliedAFewAtATime
 edits:
-  - file: kv/machine/apply.go
-    old: "m.produced >= maxBytes {"
-    new: "m.produced < 0 && maxBytes > 0 {"
+  - package: kv/machine
+    func: Machine.ApplyUpTo
+    old: 'm.produced >= maxBytes {'
+    new: 'm.produced < 0 && maxBytes > 0 {'

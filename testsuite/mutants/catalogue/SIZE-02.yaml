@@ -1,10 +1,12 @@
 id: SIZE-02
 title: a session waits for results with later numbers, which its client cannot acknowledge
+origin: own
 source: "MACH-19"
 directed:
   package: ./kv/machine
   run: TestLargeResultsWaitForAcknowledgements
 edits:
-  - file: kv/machine/largeresults.go
-    old: "range s.saved[:at] {"
-    new: "range s.saved[:max(at, len(s.saved))] {"
+  - package: kv/machine
+    func: Machine.mustAcknowledge
+    old: 'range s.saved[:at] {'
+    new: 'range s.saved[:max(at, len(s.saved))] {'

@@ -1,17 +1,16 @@
 id: SNAP-03
 title: an older snapshot replaces a newer state
+origin: external
 source: bootjp/elastickv 282304e9 ; databendlabs/openraft ac3e5a89
 directed:
   package: ./kv/machine
   run: TestAStaleSnapshotIsRefused
 edits:
-  - file: kv/machine/install.go
-    old: |2
-      	case mark.Index <= m.meta.index:
-    new: |2
-      	case mark.Index == 0:
-  - file: kv/machine/install.go
-    old: |2
-      	case mark.Term < m.meta.term:
-    new: |2
-      	case mark.Term == 0:
+  - package: kv/machine
+    func: Machine.checkStaged
+    old: 'case mark.Index <= m.meta.index:'
+    new: 'case mark.Index == 0:'
+  - package: kv/machine
+    func: Machine.checkStaged
+    old: 'case mark.Term < m.meta.term:'
+    new: 'case mark.Term == 0:'

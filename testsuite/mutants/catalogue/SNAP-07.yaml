@@ -1,25 +1,19 @@
 id: SNAP-07
 title: a snapshot reads the engine while it changes, not a frozen view
+origin: external
 source: "vesoft-inc/nebula#3710"
 directed:
   package: ./kv/machine
   run: TestAnInstalledSnapshotIsTheStateItWasTakenOf
 edits:
-  - file: kv/machine/export.go
-    old: |2
-      	s, err := m.engine.Snapshot()
-    new: |2
-      	s, err := m.engine.Snapshot()
-      	s = notFrozen{s, m.engine}
-  - file: kv/machine/export.go
-    old: |2-
-      var errNothingApplied
-    new: |2-
-      type notFrozen struct {
-      	env.Snapshot
-      	engine env.Reader
-      }
-
-      func (s notFrozen) Scan(lo, hi []byte, fn func(key, value []byte) bool) error { return s.engine.Scan(lo, hi, fn) }
-
-      var errNothingApplied
+  - package: kv/machine
+    func: Machine.Export
+    old: 's, err := m.engine.Snapshot()'
+    new: |
+      s, err := m.engine.Snapshot()
+      // The methods of the engine hide those of the snapshot, which are embedded more deeply.
+      type frozen struct{ env.Snapshot }
+      s = struct {
+      	env.Reader
+      	frozen
+      }{m.engine, frozen{s}}

@@ -1,11 +1,11 @@
 id: SNAP-09
 title: a snapshot carries the newest configuration of the log, though it is not committed
+origin: external
 source: "canonical/raft#250, #323, PR#329/#354"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: raft/compact.go
-    old: |2
-      	data := r.configAt(index).data
-    new: |2
-      	data := r.latest().data
+  - package: raft
+    func: Raft.MarkAt
+    old: 'data := r.configAt(index).data'
+    new: 'data := r.latest().data'

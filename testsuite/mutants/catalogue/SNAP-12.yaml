@@ -1,20 +1,22 @@
 id: SNAP-12
 title: an installed snapshot is not flushed before the log is told
+origin: own
 source: ALICE (OSDI'14) class
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 edits:
-  - file: kv/machine/install.go
-    old: |2
-      	if err := m.engine.Apply(b); err != nil {
-      		return err
-      	}
-      	return m.engine.Flush()
-    new: |2
-      	return m.engine.Apply(b)
-  - file: kv/machine/install.go
-    old: |2
-      	if err := m.engine.Flush(); err != nil {
-      		return err
-      	}
-    new: ""
+  - package: kv/machine
+    func: Machine.swap
+    old: |
+      if err := m.engine.Apply(b); err != nil {
+      	return err
+      }
+      return m.engine.Flush()
+    new: 'return m.engine.Apply(b)'
+  - package: kv/machine
+    func: Machine.swap
+    old: |
+      if err := m.engine.Flush(); err != nil {
+      	return err
+      }
+    new: ''

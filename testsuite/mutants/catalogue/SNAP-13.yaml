@@ -1,14 +1,14 @@
 id: SNAP-13
 title: the first index after a compaction is only in memory
+origin: external
 source: "ROCm/spur#368 / PR#373; databendlabs/openraft cc8af8cd"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: kv/wal/prune.go
-    old: |2-
-      	if _, err := l.write(l.buf, frameFloor); err != nil {
-      		return err
-      	}
-      	l.floor = floor
-    new: |2-
-      	l.floor = floor
+  - package: kv/wal
+    func: Log.raiseFloor
+    old: |
+      if _, err := l.write(l.buf, frameFloor); err != nil {
+      	return err
+      }
+    new: ''

@@ -1,16 +1,18 @@
 id: SNAP-18
 title: the response to a snapshot goes to the first leader that sent it, not to the current one
+origin: external
 source: "canonical/raft 2a38d3d, #356; tikv/raft-rs 7e7322b (#417)"
 directed:
   package: ./kv/transfer
   run: TestTheAnswerAfterAnInstallGoesToWhomItBelongs
 edits:
-  - file: kv/transfer/receiver.go
-    old: |2
-      	if from.term < c.peer.term {
-      		return
-      	}
-    new: |2
-      	if c.peer.to != 0 && from.term != c.peer.term {
-      		return
-      	}
+  - package: kv/transfer
+    func: reception.hear
+    old: |
+      if from.term < c.peer.term {
+      	return
+      }
+    new: |
+      if c.peer.to != 0 && from.term != c.peer.term {
+      	return
+      }

@@ -1,15 +1,15 @@
 id: SNAP-19
 title: the log is compacted up to the commit index instead of the applied index
+origin: external
 source: tikv/raft-rs a76fb6e (applied upper bound)
+quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
-  - file: kv/replica/compact.go
-    old: |2
-      	r.raft.Compact(min(index, r.raft.Applied()))
-    new: |2
-      	r.raft.Compact(r.raft.Commit())
-  - file: raft/compact.go
-    old: |2
-      	if index > r.applied {
-    new: |2
-      	if index > r.commit {
+  - package: kv/replica
+    func: Replica.compactTo
+    old: 'r.raft.Compact(min(index, r.raft.Applied()))'
+    new: 'r.raft.Compact(r.raft.Commit())'
+  - package: raft
+    func: Raft.Compact
+    old: 'if index > r.applied {'
+    new: 'if index > r.commit {'

@@ -1,8 +1,11 @@
 id: TTL-02
 title: after an election leases live forever
+origin: external
 source: "etcd-io/etcd#9888"
+quick: true
 oracles: [liveness]
 edits:
-  - file: kv/replica/leases.go
-    old: "		*m = measured{term: term, until: now}"
-    new: "		*m = measured{term: term, until: now, proposed: m.term != 0}"
+  - package: kv/replica
+    func: Replica.proposeAdvance
+    old: '*m = measured{term: term, until: now}'
+    new: '*m = measured{term: term, until: now, proposed: m.term != 0}'

@@ -1,8 +1,11 @@
 id: TTL-06
 title: a key that is written twice in one command ends as the first write says
+origin: own
 source: "Holdfast: pipelines of Redis clients"
+quick: true
 oracles: [leases]
 edits:
-  - file: kv/machine/expiry.go
-    old: "slices.ContainsFunc(ops[i+1:], "
-    new: "slices.ContainsFunc(ops[:0], "
+  - package: kv/machine
+    func: Machine.attachAll
+    old: 'slices.ContainsFunc(ops[i+1:],'
+    new: 'slices.ContainsFunc(ops[:0],'

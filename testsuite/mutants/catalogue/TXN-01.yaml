@@ -1,9 +1,11 @@
 id: TXN-01
 title: the answers to an earlier attempt of a transaction count for the next one
+origin: external
 source: "cockroach#46596"
 sharded: true
 oracles: [serializability]
 edits:
-  - file: kv/txn/coordinate.go
-    old: "c.phase != preparing || c.attempt != msg.attempt {"
-    new: "c.phase != preparing {"
+  - package: kv/txn
+    func: Manager.promised
+    old: 'c.phase != preparing || c.attempt != msg.attempt {'
+    new: 'c.phase != preparing {'

@@ -1,9 +1,12 @@
 id: TXN-02
 title: a coordinator that does not know whether its commit was executed drops the promises
+origin: external
 source: "cockroach#48301"
 sharded: true
+seeds: 20000
 oracles: [serializability]
 edits:
-  - file: kv/txn/coordinate.go
-    old: "\tif why != replica.Unknown {"
-    new: "\tif true {"
+  - package: kv/txn
+    func: coordination.drop
+    old: 'if why != replica.Unknown {'
+    new: 'if true {'

@@ -1,9 +1,12 @@
 id: TXN-08
 title: reads of followers do not look at locks
+origin: external
 source: "tikv#12109"
 sharded: true
+seeds: 10000
 oracles: [serializability]
 edits:
-  - file: kv/node/respond.go
-    old: "\tif !q.req.Stale && q.blocked(m) {"
-    new: "\tif !q.req.Stale && !q.req.Follower && q.blocked(m) {"
+  - package: kv/node
+    func: request.Read
+    old: 'if !q.req.Stale && q.blocked(m) {'
+    new: 'if !q.req.Stale && !q.req.Follower && q.blocked(m) {'

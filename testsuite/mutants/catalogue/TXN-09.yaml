@@ -1,11 +1,12 @@
 id: TXN-09
 title: a transaction does not lock what it only reads
+origin: external
 source: "write skew; cockroach#10030"
 sharded: true
+seeds: 10000
 oracles: [serializability]
 edits:
-  - file: kv/machine/locks.go
-    old: |2
-      			l.read++
-    new: |2
-      			l.read += 0
+  - package: kv/machine
+    func: txns.lock
+    old: 'l.read++'
+    new: 'l.read += 0'

@@ -1,10 +1,20 @@
 id: TXN-10
 title: a client that met a conflict writes again without reading again
+origin: external
 source: "TiDB 2.1.7, by Jepsen"
 directed:
   package: ./kv/client
   run: TestTransfersKeepTheSum
 edits:
-  - file: kv/client/txn.go
-    old: "\t\tcase !tx.required:\n\t\t\treturn true, nil"
-    new: "\t\tcase !tx.required:\n\t\t\tfor i := range items {\n\t\t\t\titems[i].Kind, items[i].ExpectVersion = KindPut, 0\n\t\t\t}\n\t\t\t_, err := c.Batch(ctx, items)\n\t\t\treturn false, err"
+  - package: kv/client
+    func: Client.tryTxn
+    old: |
+      case !tx.required:
+      	return true, nil
+    new: |
+      case !tx.required:
+      	for i := range items {
+      		items[i].Kind, items[i].ExpectVersion = KindPut, 0
+      	}
+      	_, err := c.Batch(ctx, items)
+      	return false, err

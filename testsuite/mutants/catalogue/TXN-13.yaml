@@ -1,9 +1,12 @@
 id: TXN-13
 title: a snapshot of all partitions is taken while transactions are half done
+origin: own
 source: "the gate of kv/replica: the view waits until no promise is left"
 sharded: true
+seeds: 10000
 oracles: [serializability, snapshot]
 edits:
-  - file: kv/replica/gate.go
-    old: "r.txns.Promises > 0 || "
-    new: ""
+  - package: kv/replica
+    func: Replica.takeView
+    old: 'r.txns.Promises > 0 ||'
+    new: ''

@@ -1,9 +1,16 @@
 id: TXN-14
 title: a new attempt gets the promise of the earlier one, which a late message drops
+origin: own
 source: "package txn, TPC-4"
-sharded: true
-oracles: [serializability]
+directed:
+  package: ./kv/machine
+  run: TestOnlyTheNewestAttemptCounts
 edits:
-  - file: kv/machine/txn.go
-    old: "\tif old != nil && !old.attempt.Before(c.Txn.Attempt) {\n\t\tif old.attempt != c.Txn.Attempt {"
-    new: "\tif old != nil {\n\t\tif c.Txn.Attempt.Before(old.attempt) {"
+  - package: kv/machine
+    func: Machine.prepareTxn
+    old: |
+      if old != nil && !old.attempt.Before(c.Txn.Attempt) {
+      	if old.attempt != c.Txn.Attempt {
+    new: |
+      if old != nil {
+      	if c.Txn.Attempt.Before(old.attempt) {

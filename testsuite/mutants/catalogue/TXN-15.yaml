@@ -1,16 +1,18 @@
 id: TXN-15
 title: reads of several partitions are not read a second time
+origin: external
 source: "VoltDB 6.3"
 sharded: true
 quick: true
 oracles: [serializability]
 edits:
-  - file: kv/client/core/batch.go
-    old: |2
-      	if s.before == nil {
-      		return false
-      	}
-    new: |2
-      	if s.before == nil {
-      		return true
-      	}
+  - package: kv/client/core
+    func: split.unchanged
+    old: |
+      if s.before == nil {
+      	return false
+      }
+    new: |
+      if s.before == nil {
+      	return true
+      }

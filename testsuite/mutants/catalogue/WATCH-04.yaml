@@ -1,10 +1,11 @@
 id: WATCH-04
 title: a node that was restarted claims to know what older entries changed
+origin: own
 source: "REP-19: what entries changed is only kept in memory"
+quick: true
 oracles: [watch]
 edits:
-  - file: kv/replica/history.go
-    old: |2
-      func (h *history) restart(index uint64) { *h = history{since: index + 1} }
-    new: |2
-      func (h *history) restart(uint64) { *h = history{} }
+  - package: kv/replica
+    func: history.restart
+    old: 'history{since: index + 1}'
+    new: 'history{}'

@@ -1,10 +1,10 @@
 id: WATCH-10
 title: a watch gets every write of a batch that writes one key twice
+origin: own
 source: Holdfast
 oracles: [watch]
 edits:
-  - file: kv/machine/changes.go
-    old: |2
-      	if len(changes) < 2 {
-    new: |2
-      	if len(changes) >= 0 {
+  - package: kv/machine
+    func: lastOfEachKey
+    old: 'if len(changes) < 2 {'
+    new: 'if len(changes) >= 0 {'

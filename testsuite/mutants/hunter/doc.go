@@ -1,5 +1,4 @@
-// Command hunter runs simulation seeds until the first failure, shrinks it if asked to, and prints
-// a mutants.Report. Package mutants builds it with one bug planted.
-//
-//	hunter [-sharded] [-strategy NAME] [-ablate TIME] [-shrink DIR [-of RUN]] FROM SEEDS
+// Command hunter reads a mutants.Task from its standard input, runs simulation seeds until the
+// first failure, and prints a mutants.Report. Package mutants builds it with all bugs planted, and
+// switches one of them on.
 package main

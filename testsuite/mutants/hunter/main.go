@@ -2,87 +2,102 @@ package main
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
-	"runtime"
-	"strconv"
-	"time"
 
 	"github.com/holdfastdb/holdfast/testsuite/bench"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
+	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/shrink"
 )
 
 func main() {
-	sharded := flag.Bool("sharded", false, "clusters with partitions")
-	strategy := flag.String("strategy", string(explore.Swarm), "how plans are chosen")
-	ablate := flag.Duration("ablate", 0, "ask what it takes to find what is found, for so long each; 0: do not")
-	var s shrinking
-	flag.StringVar(&s.into, "shrink", "", "directory: shrink what is found, and keep it there")
-	flag.StringVar(&s.of, "of", "", "shrink this run directory or plan, do not hunt")
-	flag.StringVar(&s.mutant, "mutant", "", "the bug that is planted")
-	flag.IntVar(&s.bound.Runs, "runs", 0, "executions that shrinking may need")
-	flag.DurationVar(&s.bound.Time, "time", time.Minute, "how long shrinking may take")
-	flag.IntVar(&s.bound.Workers, "workers", runtime.GOMAXPROCS(0), "executions at the same time while shrinking")
-	flag.Parse()
 	hunt.EaseGC()
-	if err := hunter(*sharded, *strategy, *ablate, &s, flag.Args()); err != nil {
+	if err := serve(); err != nil {
 		fmt.Fprintln(os.Stderr, "hunter:", err)
 		os.Exit(1)
 	}
 }
 
-func hunter(sharded bool, strategy string, ablate time.Duration, s *shrinking, args []string) error {
-	if len(args) != 2 {
-		return fmt.Errorf("usage: hunter [-sharded] [-strategy NAME] [-ablate TIME] [-shrink DIR [-of RUN]] FROM SEEDS")
+func serve() error {
+	var t mutants.Task
+	if err := json.NewDecoder(os.Stdin).Decode(&t); err != nil {
+		return fmt.Errorf("reading the task: %w", err)
 	}
-	from, err := strconv.ParseUint(args[0], 10, 64)
+	r, err := search(&t)
 	if err != nil {
 		return err
 	}
-	seeds, err := strconv.ParseUint(args[1], 10, 64)
-	if err != nil {
-		return err
+	r.CPU = bench.CPU()
+	if r.Found != nil && t.Ablate > 0 {
+		r.Ablation = mutants.Ablate(&r.Report, t.From, t.Sharded, t.Ablate)
 	}
-	var report mutants.Report
-	switch {
-	case s.of != "":
-	case strategy == string(explore.Swarm):
-		report.Report = *hunt.Run(hunt.Options{From: from, Seeds: seeds, Workers: 1, Sharded: sharded})
-	default:
-		found, err := explored(explore.Strategy(strategy), sharded, from, seeds)
-		if err != nil {
-			return err
-		}
-		report.Report = *found
-	}
-	report.CPU = bench.CPU()
-	if ablate > 0 && report.Found != nil {
-		report.Ablation = mutants.Ablate(&report.Report, from, sharded, ablate)
-	}
-	if s.into != "" {
-		if err := s.shrinkFound(&report, sharded); err != nil {
-			return err
+	if r.Found != nil && t.Shrink != nil {
+		if err := shrinkFound(r, t.Shrink); err != nil {
+			return fmt.Errorf("shrinking seed %d: %w", r.Found.Seed, err)
 		}
 	}
-	return json.NewEncoder(os.Stdout).Encode(&report)
+	return json.NewEncoder(os.Stdout).Encode(r)
 }
 
-// explored hunts by a strategy that learns, run by run, until something is found.
-func explored(strategy explore.Strategy, sharded bool, from, seeds uint64) (*hunt.Report, error) {
-	c, err := hunt.NewCampaign(hunt.Scope{From: from, Shards: 1, Sharded: sharded, Strategy: strategy})
+// search runs the seeds of a task until one fails.
+func search(t *mutants.Task) (*mutants.Report, error) {
+	if t.Plan == nil && t.Strategy != explore.Swarm {
+		return campaign(t)
+	}
+	draw := func(seed uint64) *plan.Plan {
+		if t.Plan == nil {
+			return plan.Swarm(seed, t.Sharded)
+		}
+		p := t.Plan.Clone()
+		p.Seed = seed
+		return p
+	}
+	r := new(mutants.Report)
+	note := func(res *run.Result) { r.TraceHash = res.TraceHash }
+	r.Report = *hunt.Run(hunt.Options{From: t.From, Seeds: t.Seeds, Workers: 1, Plan: draw, Sound: note, Failed: note})
+	if r.Found != nil {
+		r.Found.Plan = draw(r.Found.Seed)
+	}
+	return r, nil
+}
+
+// campaign searches by a strategy that learns from each run.
+func campaign(t *mutants.Task) (*mutants.Report, error) {
+	c, err := hunt.NewCampaign(hunt.Scope{From: t.From, Shards: 1, Sharded: t.Sharded, Strategy: t.Strategy})
 	if err != nil {
 		return nil, err
 	}
-	for c.Done < seeds && len(c.Findings) == 0 {
+	for c.Done < t.Seeds && len(c.Findings) == 0 {
 		c.Hunt(1, hunt.Hunter{Workers: 1})
 	}
+	r := &mutants.Report{Report: c.Report}
 	for i := range c.Findings {
-		if f := &c.Findings[i].Lowest; c.Report.Found == nil || f.Seed < c.Report.Found.Seed {
-			c.Report.Found = f
+		if f := &c.Findings[i].Lowest; r.Found == nil || f.Seed < r.Found.Seed {
+			r.Found = f
 		}
 	}
-	return &c.Report, nil
+	if r.Found != nil && r.Found.Plan == nil {
+		r.Found.Plan = plan.Swarm(r.Found.Seed, t.Sharded)
+	}
+	return r, nil
+}
+
+// shrinkFound shrinks the plan that failed, and adds the result to the report.
+func shrinkFound(r *mutants.Report, t *mutants.ShrinkTask) (err error) {
+	before := bench.CPU()
+	p := r.Found.Plan
+	r.Shrunk, err = shrink.Minimize(p, shrink.Options{Probe: shrink.Simulation(p), Runs: t.Runs, Time: t.Time, Workers: t.Workers})
+	if err != nil {
+		return err
+	}
+	r.ShrunkPlan, r.ShrinkCPU = r.Shrunk.Plan, bench.CPU()-before
+	if t.Dir == "" {
+		return nil
+	}
+	return r.Shrunk.Write(t.Dir, os.Getenv(overlay.SwitchVariable))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 )
 
-// Bug is the bug that the program was built with.
+// Bug is the bug that is switched on in the program.
 type Bug struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
@@ -34,7 +34,7 @@ func find(id string) (*mutants.Mutant, error) {
 	}
 	for i := range all {
 		if m := &all[i]; strings.EqualFold(m.ID, id) {
-			if m.Directed.Run != "" {
+			if m.IsDirected() {
 				return nil, exit.Usagef("use another one, such as ELEC-01", "seeds take too long to find %s, its own test %s does", m.ID, m.Directed.Run)
 			}
 			return m, nil
@@ -43,17 +43,13 @@ func find(id string) (*mutants.Mutant, error) {
 	return nil, exit.Usagef(listBugs, "--bug: the bug %q is not known", id)
 }
 
-// plant builds this program with a bug, and runs it until ctx ends.
+// plant builds this program with all bugs, and runs it with one of them until ctx ends.
 func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 	m, err := find(o.bug)
 	if err != nil {
 		return err
 	}
-	root, err := filepath.Abs(o.root)
-	if err != nil {
-		return err
-	}
-	if _, err := os.Stat(filepath.Join(root, "testsuite", "mutants")); err != nil {
+	if _, err := os.Stat(filepath.Join(o.root, "testsuite", "mutants")); err != nil {
 		return exit.Usagef("run this in a clone of the repository, or set --root", "--bug requires the source tree: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "holdfast-play-")
@@ -61,28 +57,45 @@ func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	streams.Talk("building the program with the bug %s: %s", m.ID, m.Title)
-	overlay, err := m.Overlay(root, dir)
+	program := filepath.Join(dir, programName)
+	streams.Talk("starting the program with the bug %s: %s", m.ID, m.Title)
+	err = withCache(program, func(cached bool) error {
+		if !cached {
+			streams.Talk("compiling all bugs; later starts reuse the result")
+		}
+		return build(ctx, o.root, m, program)
+	})
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return exit.With(exit.Failure, fmt.Errorf("cannot build the program with %s: %w", m.ID, err), "check that `go build ./cmd/holdfast` works")
+	}
+	return o.run(ctx, streams, program, m)
+}
+
+// build builds this program with all bugs, of which m must be one.
+func build(ctx context.Context, root string, m *mutants.Mutant, program string) error {
+	all, err := mutants.All()
 	if err != nil {
 		return err
 	}
-	program := filepath.Join(dir, "holdfast.exe") // the suffix matters on Windows only
-	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", program, "./cmd/holdfast")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
-		return exit.With(exit.Failure, fmt.Errorf("cannot build the program with %s: %w\n%s", m.ID, err, out), "check that `go build ./cmd/holdfast` works")
+	b, err := mutants.NewBuilder(root, all)
+	if err != nil {
+		return err
 	}
-	return o.run(ctx, streams, program, m.ID)
+	defer b.Close()
+	if err := b.Check(m); err != nil {
+		return err
+	}
+	return b.Build(ctx, "./cmd/holdfast", program)
 }
 
 // run runs the program with the bug. It ends when its input does, so also if this program is
 // killed.
-func (o *options) run(ctx context.Context, streams *style.Streams, program, bug string) error {
-	cmd := exec.Command(program, "play", "--listen", o.listen, "--planted", bug)
-	cmd.Stdout, cmd.Stderr = streams.Out, streams.Err
+func (o *options) run(ctx context.Context, streams *style.Streams, program string, m *mutants.Mutant) error {
+	cmd := exec.Command(program, "play", "--listen", o.listen, "--planted", m.ID)
+	cmd.Env, cmd.Stdout, cmd.Stderr = mutants.Environ(m), streams.Out, streams.Err
 	input, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 
 type options struct {
 	listen, bug, root string
-	// planted is the bug that this program was built with. The program ends with its input then,
+	// planted is the bug that is switched on in this program. The program ends with its input then,
 	// which the program that built it holds open.
 	planted string
 }
@@ -31,7 +31,7 @@ func Command(streams *style.Streams) *cobra.Command {
 		Long: "Serve a page with a simulated cluster of real nodes: watch elections and writes in slow motion, cut nodes off or kill them,\n" +
 			"and let the checker judge the result. The page is only reachable from this machine, and runs until it is interrupted.\n" +
 			"\n" +
-			"--bug builds the program with a known bug, which the page can then hunt. It requires the source tree and the Go toolchain.",
+			"--bug switches on a known bug, which the page can then hunt. It requires the source tree and the Go toolchain.",
 		Example: "  holdfast play\n  holdfast play --bug ELEC-01    # `holdfast sim mutants --list` lists the bugs",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -47,7 +47,7 @@ func Command(streams *style.Streams) *cobra.Command {
 	c.Flags().StringVar(&o.listen, "listen", defaultListen, "loopback address to listen on (port 0 = any free port)")
 	c.Flags().StringVar(&o.bug, "bug", "", "insert this known bug")
 	c.Flags().StringVar(&o.root, "root", ".", "source tree, for --bug")
-	c.Flags().StringVar(&o.planted, "planted", "", "the bug that this program was built with")
+	c.Flags().StringVar(&o.planted, "planted", "", "the bug that is switched on in this program")
 	if err := c.Flags().MarkHidden("planted"); err != nil {
 		panic(err)
 	}

@@ -26,9 +26,11 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "mutants [ID...]",
 		Short: "Check that the simulator finds known bugs",
-		Long: "Insert known bugs into the code, one at a time, and run seeds until an oracle detects them. Requires the source\n" +
-			"tree and the Go toolchain. It is a failure if a bug is not found, or found by an unexpected oracle.",
-		Example: "  holdfast sim mutants --quick\n  holdfast sim mutants COMM-01 --ranges 5",
+		Long: "Build the simulator with all known bugs, switch them on one at a time, and run seeds until an oracle detects them.\n" +
+			"Requires the source tree and the Go toolchain. It is a failure if a bug is not found, or found by an unexpected oracle.\n\n" +
+			"A bug that takes many seeds has a kept plan that exposes it. --replay runs that plan instead of searching, and\n" +
+			"--record replaces it. Together they replace only the plans that no longer work.",
+		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record",
 		Args:    exit.Args(0, -1),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.Only = args
@@ -46,6 +48,8 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&o.Quick, "quick", false, "only bugs that are found quickly")
+	c.Flags().BoolVar(&o.Replay, "replay", false, "run the kept plan of a bug instead of searching, where there is one")
+	c.Flags().BoolVar(&o.Record, "record", false, "shrink the plans that the search finds, and keep them in the source tree")
 	c.Flags().BoolVar(&o.list, "list", false, "list the bugs")
 	c.Flags().IntVar(&o.Ranges, "ranges", 1, "number of independent seed ranges for each bug")
 	c.Flags().StringVar(&o.Root, "root", ".", "source tree")
@@ -62,10 +66,31 @@ func listMutants(streams *style.Streams) error {
 	if err != nil {
 		return err
 	}
+	origins := make(map[mutants.Origin]int)
 	for _, m := range all {
+		origins[m.Origin]++
 		streams.Data("%-10s %s (%s)", m.ID, m.Title, m.Source)
 	}
+	streams.Talk("%d bugs were reported in other systems, and %d are Holdfast's own", origins[mutants.External], origins[mutants.Own])
 	return nil
+}
+
+func printScore(streams *style.Streams, s *mutants.Score) {
+	seeds, _ := s.Seeds()
+	cpu, _ := s.CPU()
+	if r := s.Replayed; r != nil {
+		seeds, cpu = float64(r.Runs), r.CPU
+	}
+	streams.Data("%-10s %-16s %6.0f seeds %10s CPU  %s", s.Mutant.ID, s.Status(), seeds, style.Duration(cpu), s.Mutant.Title)
+	if fired := s.Fired(); !s.Found() && len(fired) > 0 {
+		streams.Talk("  fired: %s", strings.Join(fired, ", "))
+	}
+	if s.StalePlan {
+		streams.Talk("  no kept plan exposes it, so it was searched for: run `holdfast sim mutants --record %s`", s.Mutant.ID)
+	}
+	if s.Err != nil {
+		streams.Talk("%v", s.Err)
+	}
 }
 
 func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
@@ -74,20 +99,13 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 		if !s.Found() {
 			missed++
 		}
-		seeds, _ := s.Seeds()
-		cpu, _ := s.CPU()
-		streams.Data("%-10s %-16s %6.0f seeds %10s CPU  %s", s.Mutant.ID, s.Status(), seeds, style.Duration(cpu), s.Mutant.Title)
-		if !s.Found() {
-			streams.Talk("  fired: %s", strings.Join(s.Fired(), ", "))
-		}
-		if s.Err != nil {
-			streams.Talk("%v", s.Err)
-		}
+		printScore(streams, s)
 	}
 	scores, err := mutants.Run(c.Context(), &o.Options)
 	if err != nil {
 		return err
 	}
+	streams.Talk("%s", mutants.Summary(scores))
 	if o.out != "" {
 		f, err := os.Create(o.out)
 		if err != nil {

@@ -1,0 +1,48 @@
+package mutants
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+)
+
+// testTimeout is the default of `go test`, which a test binary does not have by itself.
+const testTimeout = "10m"
+
+// testFails runs a directed test with a mutant switched on, or with none if m is nil, and reports
+// whether the test failed. A test that did not run, or did not finish, is an error.
+func (b *Builder) testFails(ctx context.Context, test Directed, m *Mutant) (bool, error) {
+	program, err := b.tests(ctx, test.Package)
+	if err != nil {
+		return false, err
+	}
+	cmd := exec.CommandContext(ctx, program, "-test.v", "-test.failfast", "-test.timeout", testTimeout, "-test.run", test.Run)
+	cmd.Dir = filepath.Join(b.root, test.Package)
+	// Property tests try the same cases each time, and neither shrink nor save the failing one.
+	cmd.Env = append(Environ(m), "RAPID_SEED=1", "RAPID_SHRINKTIME=0s", "RAPID_NOFAILFILE=true")
+	out, err := cmd.CombinedOutput()
+	switch {
+	case ctx.Err() != nil:
+		return false, ctx.Err()
+	case bytes.Contains(out, []byte("--- FAIL")):
+		return true, nil
+	case err == nil && bytes.Contains(out, []byte("--- PASS")):
+		return false, nil
+	}
+	return false, fmt.Errorf("the test %s in %s neither passed nor failed (%v):\n%s", test.Run, test.Package, cmd.ProcessState, out)
+}
+
+// runDirected reports whether the mutant's test finds it. With control, it also checks that the
+// test passes when the mutant is switched off (MUT-3).
+func (b *Builder) runDirected(ctx context.Context, m *Mutant, control bool) (found bool, err error) {
+	if found, err = b.testFails(ctx, m.Directed, m); err != nil || !found || !control {
+		return found, err
+	}
+	failsAnyway, err := b.testFails(ctx, m.Directed, nil)
+	if failsAnyway {
+		err = fmt.Errorf("the test %s in %s fails without the planted bug too", m.Directed.Run, m.Directed.Package)
+	}
+	return err == nil, err
+}

@@ -1,0 +1,74 @@
+package mutants
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
+)
+
+// plansDir is the directory of the kept plans in the source tree.
+const plansDir = "testsuite/mutants/plans"
+
+// replaySeeds is the number of seeds that a kept plan is tried with. A change of the code changes
+// the course of most runs, but the plan usually still exposes its bug with another seed.
+const replaySeeds = 500
+
+// recordRuns bounds the shrinking of a plan that is to be kept. There is no time limit, so that the
+// result does not depend on the machine.
+const recordRuns = 400
+
+// needsPlan reports whether the mutant is replayed from a kept plan where a hunt takes too long.
+func (m *Mutant) needsPlan() bool { return !m.Quick && !m.IsDirected() }
+
+func (m *Mutant) planFile() string { return m.ID + ".json" }
+
+// replayKept runs the kept plan of a mutant. It returns nil if there is no plan, or if the plan no
+// longer exposes the mutant.
+func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
+	p, _, err := run.ReadPlan(filepath.Join(b.root, plansDir, m.planFile()))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	r, err := b.hunt(ctx, m, replay(p, replaySeeds))
+	if err != nil || !r.finds(m) {
+		return nil, err
+	}
+	_, err = b.control(ctx, m, r.Found.Plan)
+	return r, err
+}
+
+// record shrinks a plan that exposes a mutant, and keeps the result.
+func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) error {
+	t := replay(p, 1)
+	t.Shrink = &ShrinkTask{Runs: recordRuns, Workers: 1}
+	r, err := b.hunt(ctx, m, t)
+	if err != nil {
+		return err
+	}
+	if r.ShrunkPlan == nil {
+		return errors.New("the plan that exposed the bug passed when it was run again")
+	}
+	if _, err := b.control(ctx, m, r.ShrunkPlan); err != nil {
+		return err
+	}
+	return b.keep(m, r.ShrunkPlan)
+}
+
+// keep writes the kept plan of a mutant.
+func (b *Builder) keep(m *Mutant, p *plan.Plan) error {
+	return savePlan(filepath.Join(b.root, plansDir), m.planFile(), p)
+}
+
+func savePlan(dir, name string, p *plan.Plan) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return run.WriteFiles(dir, run.File{Name: name, Write: p.Encode})
+}
