@@ -47,7 +47,7 @@ mutants: ## plant every known bug and write runs/mutants.md; MUTANTS_FOR (such a
 	mkdir -p runs
 	go run ./cmd/holdfast sim mutants --ranges 5 --ablate $(if $(MUTANTS_FOR),--for $(MUTANTS_FOR)) --out runs/mutants.md
 
-mutants-quick: ## plant only the bugs that are found quickly
+mutants-quick: ## search only for the planted bugs that are found quickly
 	go run ./cmd/holdfast sim mutants --quick
 
 shrink-mutants: ## plant the bugs SHRINK_MUTANTS (default: all that seeds find), shrink failing runs, and write runs/shrinking.md
