@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
@@ -71,10 +72,18 @@ func Environ(m *Mutant) []string {
 	return append(os.Environ(), overlay.SwitchVariable+"="+id)
 }
 
-// Build builds the command in pkg with all bugs. If the file at program is up to date, the go
-// command leaves it alone.
+// Build builds the command in pkg with all bugs, and writes it to the file at program.
 func (b *Builder) Build(ctx context.Context, pkg, program string) error {
-	return b.goCommand(ctx, program, pkg, "build", "-overlay", b.overlay)
+	return b.build(ctx, pkg, program, "-overlay="+b.overlay)
+}
+
+// build builds a command. Unlike `go build`, `go run` keeps the linked program in the build cache,
+// so a second build is immediate. With -exec=cp it copies the program instead of running it.
+func (b *Builder) build(ctx context.Context, pkg, program string, flags ...string) error {
+	if runtime.GOOS == "windows" {
+		return b.goCommand(ctx, pkg, "build", append(flags, "-o", program, pkg)...)
+	}
+	return b.goCommand(ctx, pkg, "run", append(flags, "-exec=cp", pkg, program)...)
 }
 
 // hunter returns the hunter with all bugs.
@@ -84,13 +93,13 @@ func (b *Builder) hunter(ctx context.Context) (string, error) {
 
 // cleanHunter returns the hunter that is built from the unchanged source.
 func (b *Builder) cleanHunter(ctx context.Context) (string, error) {
-	return b.once("clean hunter", func(program string) error { return b.goCommand(ctx, program, hunterPackage, "build") })
+	return b.once("clean hunter", func(program string) error { return b.build(ctx, hunterPackage, program) })
 }
 
 // tests returns the test binary of a package with all bugs.
 func (b *Builder) tests(ctx context.Context, pkg string) (string, error) {
 	return b.once(pkg, func(program string) error {
-		return b.goCommand(ctx, program, pkg, "test", "-c", "-vet=off", "-overlay", b.overlay)
+		return b.goCommand(ctx, pkg, "test", "-c", "-vet=off", "-overlay="+b.overlay, "-o", program, pkg)
 	})
 }
 
@@ -107,9 +116,9 @@ func (b *Builder) once(name string, build func(program string) error) (string, e
 	return result()
 }
 
-func (b *Builder) goCommand(ctx context.Context, program, pkg string, args ...string) error {
+func (b *Builder) goCommand(ctx context.Context, pkg, verb string, args ...string) error {
 	// Linking is much faster without debug information.
-	cmd := exec.CommandContext(ctx, "go", append(args, "-ldflags=-s -w", "-o", program, pkg)...)
+	cmd := exec.CommandContext(ctx, "go", append([]string{verb, "-ldflags=-s -w"}, args...)...)
 	cmd.Dir = b.root
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {

@@ -57,14 +57,10 @@ func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program := filepath.Join(dir, programName)
+	program := filepath.Join(dir, "holdfast.exe") // the suffix matters on Windows only
 	streams.Talk("starting the program with the bug %s: %s", m.ID, m.Title)
-	err = withCache(program, func(cached bool) error {
-		if !cached {
-			streams.Talk("compiling all bugs; later starts reuse the result")
-		}
-		return build(ctx, o.root, m, program)
-	})
+	streams.Talk("the first start compiles all bugs; later ones reuse the result")
+	err = build(ctx, o.root, m, program)
 	if ctx.Err() != nil {
 		return nil
 	}
