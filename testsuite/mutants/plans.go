@@ -15,8 +15,9 @@ import (
 const plansDir = "testsuite/mutants/plans"
 
 // replaySeeds is the number of seeds that a kept plan is tried with. A change of the code changes
-// the course of most runs, but the plan usually still exposes its bug with another seed.
-const replaySeeds = 500
+// the course of most runs, but the plan usually still exposes its bug with another seed, and a
+// shrunk plan runs much faster than a drawn one.
+const replaySeeds = 2000
 
 // recordRuns bounds the shrinking of a plan that is to be kept. There is no time limit, so that the
 // result does not depend on the machine.
