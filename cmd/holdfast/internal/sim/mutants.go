@@ -94,8 +94,12 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 }
 
 func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
-	missed := 0
+	missed, interrupted := 0, 0
 	o.Progress = func(s *mutants.Score) {
+		if !s.Found() && c.Context().Err() != nil {
+			interrupted++
+			return
+		}
 		if !s.Found() {
 			missed++
 		}
@@ -122,6 +126,9 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 	if missed > 0 {
 		return exit.With(exit.Violation, fmt.Errorf("%d of %d bugs were not found by an expected oracle", missed, len(scores)),
 			"either the simulator no longer detects them, or they no longer are bugs")
+	}
+	if interrupted > 0 {
+		return fmt.Errorf("interrupted before %d of %d bugs had a result", interrupted, len(scores))
 	}
 	return nil
 }
