@@ -71,5 +71,5 @@ func savePlan(dir, name string, p *plan.Plan) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return run.WriteFiles(dir, run.File{Name: name, Write: p.Encode})
+	return run.Replace(filepath.Join(dir, name), p.Encode)
 }

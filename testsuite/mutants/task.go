@@ -45,7 +45,7 @@ type ShrinkTask struct {
 type Report struct {
 	hunt.Report
 	CPU time.Duration `json:"cpu_ns"`
-	// TraceHash is that of the last run of a Task's Plan.
+	// TraceHash is the trace hash of the last run of a Task's Plan.
 	TraceHash uint64 `json:"trace_hash,omitempty"`
 	// Ablation is nil if it was not requested.
 	Ablation *Ablation `json:"ablation,omitempty"`
