@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/internal/race"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -83,7 +84,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		servers: map[env.NodeID]*Server{}, clients: map[env.NodeID]kvpb.KVClient{},
 	}
 	for id := env.NodeID(1); id <= env.NodeID(n); id++ {
-		l := reservePort(t)
+		l := testport.Reserve(t)
 		address := l.Addr().String()
 		c.members[id], c.reserved[address] = address, l
 		c.clients[id] = kvpb.NewKVClient(dialNode(t, address, nil))
@@ -97,25 +98,6 @@ func newCluster(t testing.TB, n int) *cluster {
 		}
 	})
 	return c
-}
-
-// reservePort listens on a port that stays reserved until the test ends. The system does not hand
-// out a port that has an accepted connection, but lets a node listen on it again. Otherwise a node
-// of another test could get the port while its owner is down.
-func reservePort(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	dialed, err := net.Dial("tcp", l.Addr().String())
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = dialed.Close() })
-	for {
-		accepted, err := l.Accept()
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = accepted.Close() })
-		if accepted.RemoteAddr().String() == dialed.LocalAddr().String() {
-			return l
-		}
-	}
 }
 
 func (c *cluster) config(id env.NodeID, fresh bool) Config {

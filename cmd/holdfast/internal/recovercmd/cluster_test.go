@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
@@ -45,7 +46,7 @@ func newNodes(t *testing.T, n, founders, partitions int) *testNodes {
 		reserved: map[string]net.Listener{}, running: map[env.NodeID]*server.Server{}, journals: map[env.NodeID]*output.Buffer{},
 	}
 	for id := range env.NodeID(n) {
-		l := reservePort(t)
+		l := testport.Reserve(t)
 		c.members[id+1], c.reserved[l.Addr().String()] = l.Addr().String(), l
 	}
 	t.Cleanup(func() {
@@ -57,19 +58,6 @@ func newNodes(t *testing.T, n, founders, partitions int) *testNodes {
 		}
 	})
 	return c
-}
-
-// reservePort listens on a port that no other test gets while its node is down: the system does not
-// hand out a port that has an accepted connection, but lets the node listen on it again.
-func reservePort(t *testing.T) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	dialed, err := net.Dial("tcp", l.Addr().String())
-	require.NoError(t, err)
-	accepted, err := l.Accept()
-	require.NoError(t, err)
-	t.Cleanup(func() { _, _ = dialed.Close(), accepted.Close() })
-	return l
 }
 
 func (c *testNodes) data(name string, id env.NodeID) string {
