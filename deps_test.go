@@ -22,7 +22,8 @@ type role struct {
 
 // roles holds each package to the first row that covers it.
 var roles = []role{
-	{"raft/rafttest", "pure github.com/cockroachdb/datadriven", "kv/... tests", true, "the golden scripts are in datadriven's format"},
+	{"raft/rafttest", "pure spec/... github.com/cockroachdb/datadriven", "kv/... harness", true, "the golden scripts are in datadriven's format, and are checked against the specification"},
+	{"spec/...", "pure spec/... embed", "shells harness spec/solver", true, "the simulation executes the specification, and a run must be repeatable: take what you need as an argument"},
 	{"raft/... hashing/...", "pure", "kv/... tests", true, "consensus and hashing are deterministic, and can be used without the store: take what you need as an argument"},
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
 	{"kv/node", "pure kv/wal messages", "shells tests", true, "requests and answers are kvpb, whose encoding is a pure function"},
@@ -47,8 +48,9 @@ var sets = map[string]string{
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
 	"decisions": "kv/machine/... kv/env/... kv/replica/... kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/users/... kv/client/core/...",
 	"shells":    "kv/client kv/grpcio/... kv/osio/... kv/server/... kv/storage/...",
-	"ours":      "checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... testsuite/...",
-	"tests": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
+	"ours":      "checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
+	"tests":     "spec/... harness",
+	"harness": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
 		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",
 	"kept":     "grpc protobuf pebble",
 	"grpc":     "google.golang.org/grpc/...",
@@ -153,6 +155,8 @@ func TestImportRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"hashing/a.go math/rand", "kv/machine/a.go context", "kv/machine/a.go kv/wal", "kv/node/a.go net/http",
 		"kv/node/a.go kv/osio", "kv/placement/a.go github.com/prometheus/client_golang/prometheus",
 		"kv/client/core/a.go kv/client", "kv/wal/a.go kv/osio",
+		"raft/a.go spec", "kv/txn/a.go spec/interp", "kv/server/a.go spec/lang", "spec/lang/a.go os", "spec/proof/a.go spec/solver",
+		"spec/a.go sync", "spec/raftcheck/a.go testsuite/oracle",
 		"netsim/a.go raft", "netsim/a_test.go kv/replica", "netsim/disk/a.go testsuite", "netsim/a.go github.com/spf13/cobra",
 		"kv/osio/a.go netsim", "kv/storage/a.go testing", "kv/wal/a.go checker/history", "kv/grpcio/a.go testsuite",
 		"kv/storage/a.go pgregory.net/rapid", "kv/client/a.go kv/storage",
@@ -169,7 +173,8 @@ func TestImportRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"hashing/a.go github.com/cespare/xxhash/v2", "kv/osio/a.go github.com/cockroachdb/pebble/v2/vfs", "kv/node/a.go kv/kvpb",
 		"kv/wal/a_test.go github.com/cockroachdb/pebble/v2/vfs", "kv/client/a.go google.golang.org/grpc/status",
 		"kv/storage/a.go github.com/cockroachdb/pebble/v2", "kv/replica/a_test.go netsim", "netsim/a_test.go pgregory.net/rapid",
-		"cmd/holdfast/a.go testsuite",
+		"cmd/holdfast/a.go testsuite", "raft/rafttest/a.go spec/raftcheck", "raft/a_test.go spec", "spec/a.go embed",
+		"spec/raftcheck/a.go raft", "spec/commitcheck/a.go kv/txn",
 	} {
 		require.Zero(t, objections(good), good)
 	}

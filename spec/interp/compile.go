@@ -1,0 +1,175 @@
+package interp
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/spec/lang"
+)
+
+// code evaluates a term in the state of a machine.
+type code func(m *Machine) Value
+
+// arguments evaluates the arguments of a var or a background function. A nil code yields 0.
+type arguments [lang.MaxArity]code
+
+func (a *arguments) evaluate(m *Machine) (at key) {
+	for i, arg := range a {
+		if arg != nil {
+			at[i] = arg(m)
+		}
+	}
+	return at
+}
+
+// compiler builds a Program. It expands each use of a define, and gives each local of the expansion
+// a slot of its own, so that the code needs no stack frames.
+type compiler struct {
+	program   *Program
+	variables map[*lang.Function]*Variable
+	locals    map[*lang.Local]int // the slot of each local in the current expansion
+	nextSlot  int
+	// If useDomains is set, quantifiers range over the domains of their sorts and need no bounds.
+	useDomains bool
+	domains    map[string][]Value
+	err        error // the first error
+}
+
+func newCompiler(s *lang.Spec) *compiler {
+	return &compiler{
+		program:   &Program{name: s.Name, constants: map[string]Value{}},
+		variables: map[*lang.Function]*Variable{},
+		locals:    map[*lang.Local]int{},
+	}
+}
+
+func (c *compiler) fail(t *lang.Term, format string, args ...any) {
+	if c.err == nil {
+		c.err = &lang.Error{File: c.program.name, Line: t.Line, Message: fmt.Sprintf(format, args...)}
+	}
+}
+
+// evaluate compiles and runs a closed term that does not read the state.
+func (c *compiler) evaluate(t *lang.Term, b Background) (Value, error) {
+	run := c.term(t)
+	if c.err != nil {
+		return 0, c.err
+	}
+	m, err := c.program.start(b)
+	if err != nil {
+		return 0, err
+	}
+	return run(m), nil
+}
+
+// allocate gives the locals consecutive slots and returns the first slot.
+func (c *compiler) allocate(locals ...*lang.Local) int {
+	first := c.nextSlot
+	for _, l := range locals {
+		c.locals[l] = c.nextSlot
+		c.nextSlot++
+	}
+	c.program.slots = max(c.program.slots, c.nextSlot)
+	return first
+}
+
+func (c *compiler) variable(f *lang.Function) {
+	v := &Variable{name: f.Name, id: len(c.program.variables), params: len(f.Params)}
+	if f.Body.Op == lang.OpLiteral {
+		value := f.Body.Value
+		v.initial = func(*Machine, key) Value { return value }
+	} else {
+		first := c.allocate(f.Params...)
+		body := c.term(f.Body)
+		v.initial = func(m *Machine, at key) Value {
+			copy(m.slots[first:], at[:v.params])
+			return body(m)
+		}
+	}
+	c.variables[f] = v
+	c.program.variables = append(c.program.variables, v)
+}
+
+func (c *compiler) step(s *lang.Step) {
+	step := &Step{name: s.Name, firstSlot: c.allocate(s.Params...), params: len(s.Params)}
+	for _, g := range s.Guards {
+		step.guards = append(step.guards, guard{g.Name, c.term(g.Body)})
+	}
+	for _, a := range s.Assignments {
+		if a.Variable.Kind == lang.Var {
+			step.assignments = append(step.assignments, assignment{c.variables[a.Variable], c.arguments(a.Args), c.term(a.Value)})
+		}
+	}
+	c.program.writes = max(c.program.writes, len(step.assignments))
+	c.program.steps = append(c.program.steps, step)
+}
+
+func (c *compiler) term(t *lang.Term) code {
+	switch t.Op {
+	case lang.OpLiteral:
+		return constant(t.Value)
+	case lang.OpLocal:
+		slot := c.locals[t.Local]
+		return func(m *Machine) Value { return m.slots[slot] }
+	case lang.OpApply:
+		return c.application(t.Function, t.Args)
+	case lang.OpLet:
+		return c.let(t.Bound, t.Args, t.Body)
+	case lang.OpForall, lang.OpExists:
+		return c.quantifier(t)
+	}
+	return operation(t.Op, c.terms(t.Args))
+}
+
+func (c *compiler) terms(terms []*lang.Term) []code {
+	codes := make([]code, len(terms))
+	for i, t := range terms {
+		codes[i] = c.term(t)
+	}
+	return codes
+}
+
+func (c *compiler) arguments(terms []*lang.Term) (a arguments) {
+	copy(a[:], c.terms(terms))
+	return a
+}
+
+func (c *compiler) application(f *lang.Function, args []*lang.Term) code {
+	if f.Kind == lang.Define {
+		return c.let(f.Params, args, f.Body)
+	}
+	a := c.arguments(args)
+	if v := c.variables[f]; v != nil {
+		return func(m *Machine) Value { return m.get(v, a.evaluate(m)) }
+	}
+	id := intern(&c.program.functions, f)
+	return func(m *Machine) Value {
+		at := a.evaluate(m)
+		return m.functions[id](at[0], at[1], at[2])
+	}
+}
+
+// let binds locals to values in a body. The values are compiled first, because they may expand the
+// same define as the body, with other slots.
+func (c *compiler) let(locals []*lang.Local, values []*lang.Term, body *lang.Term) code {
+	codes := c.terms(values)
+	first := c.allocate(locals...)
+	run := c.term(body)
+	if len(codes) == 0 {
+		return run
+	}
+	return func(m *Machine) Value {
+		for i, value := range codes {
+			m.slots[first+i] = value(m)
+		}
+		return run(m)
+	}
+}
+
+// intern returns the position of an element in a list, to which it is added if necessary.
+func intern[T comparable](list *[]T, element T) int {
+	if !slices.Contains(*list, element) {
+		*list = append(*list, element)
+	}
+	return slices.Index(*list, element)
+}

@@ -1,0 +1,199 @@
+package interp
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/spec/lang"
+)
+
+// Value is a value of any sort. False is 0 and true is 1.
+type Value = int64
+
+// Bool returns the Value of b.
+func Bool(b bool) Value {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Function implements a background function. Unused arguments are 0.
+type Function func(a, b, c Value) Value
+
+// Range returns the values of the bound argument for which a background function is true. That
+// argument is passed as 0. The machine does not modify the result, and reads it while it makes
+// further calls to the Background.
+type Range func(a, b, c Value) []Value
+
+// Background implements the background functions of a specification, by name. A function that
+// bounds a quantifier also needs a Range.
+type Background struct {
+	Functions map[string]Function
+	Ranges    map[string]Range
+}
+
+// key has the arguments of a var or a background function. Unused arguments are 0.
+type key [lang.MaxArity]Value
+
+// Machine is one state of a specification. It is not safe for concurrent use, except that Clone
+// only reads it.
+type Machine struct {
+	functions []Function
+	ranges    []Range
+	// entries has a map for each var, and indexes a map for each index. Empty maps may be nil.
+	entries []map[key]Value
+	indexes []map[key][]Value
+	// slots and writes are scratch space.
+	slots  []Value
+	writes []write
+}
+
+type write struct {
+	at    key
+	value Value
+}
+
+// Start returns a machine in the initial state. It panics if b lacks a function or a range that a
+// step or an initial value needs.
+func (p *Program) Start(b Background) *Machine {
+	m, err := p.start(b)
+	if err != nil {
+		panic("interp: " + err.Error())
+	}
+	return m
+}
+
+func (p *Program) start(b Background) (*Machine, error) {
+	m := &Machine{
+		functions: make([]Function, len(p.functions)),
+		ranges:    make([]Range, len(p.ranges)),
+		entries:   make([]map[key]Value, len(p.variables)),
+		indexes:   make([]map[key][]Value, p.indexes),
+		slots:     make([]Value, p.slots),
+		writes:    make([]write, p.writes),
+	}
+	for i, f := range p.functions {
+		if m.functions[i] = b.Functions[f.Name]; m.functions[i] == nil {
+			return nil, fmt.Errorf("the background of %s lacks the function %s", p.name, f.Name)
+		}
+	}
+	for i, r := range p.ranges {
+		if m.ranges[i] = b.Ranges[r.function.Name]; m.ranges[i] == nil {
+			return nil, fmt.Errorf("the background of %s lacks a range for %s", p.name, r.function.Name)
+		}
+	}
+	return m, nil
+}
+
+// Take takes a step and returns "". If the step is not possible, Take changes nothing and returns
+// the name of the first false guard. It panics if the number of arguments is wrong.
+func (m *Machine) Take(s *Step, args ...Value) (guard string) {
+	checkArguments(s.name, s.params, len(args))
+	copy(m.slots[s.firstSlot:], args)
+	for _, g := range s.guards {
+		if g.holds(m) == 0 {
+			return g.name
+		}
+	}
+	for i := range s.assignments {
+		a := &s.assignments[i]
+		m.writes[i] = write{a.at.evaluate(m), a.value(m)}
+	}
+	for i := range s.assignments {
+		m.set(s.assignments[i].variable, m.writes[i].at, m.writes[i].value)
+	}
+	return ""
+}
+
+// Get returns an entry of a var. It panics if the number of arguments is wrong.
+func (m *Machine) Get(v *Variable, args ...Value) Value { return m.get(v, v.key(args)) }
+
+// Forget resets an entry of a var to its initial value, which frees its memory. This is not a step
+// of the specification: the caller must know that no later step is accepted because of it.
+func (m *Machine) Forget(v *Variable, args ...Value) {
+	at := v.key(args)
+	m.set(v, at, v.initial(m, at))
+}
+
+// Clone returns an independent copy of the state, which shares the Background.
+func (m *Machine) Clone() *Machine {
+	c := &Machine{
+		functions: m.functions,
+		ranges:    m.ranges,
+		entries:   make([]map[key]Value, len(m.entries)),
+		indexes:   make([]map[key][]Value, len(m.indexes)),
+		slots:     make([]Value, len(m.slots)),
+		writes:    make([]write, len(m.writes)),
+	}
+	for i, entries := range m.entries {
+		if len(entries) > 0 {
+			c.entries[i] = maps.Clone(entries)
+		}
+	}
+	for i, lists := range m.indexes {
+		if len(lists) > 0 {
+			c.indexes[i] = make(map[key][]Value, len(lists))
+		}
+		for at, list := range lists {
+			c.indexes[i][at] = slices.Clone(list)
+		}
+	}
+	return c
+}
+
+func checkArguments(name string, want, got int) {
+	if got != want {
+		panic(fmt.Sprintf("interp: %s takes %d arguments, but got %d", name, want, got))
+	}
+}
+
+func (v *Variable) key(args []Value) (at key) {
+	checkArguments(v.name, v.params, len(args))
+	copy(at[:], args)
+	return at
+}
+
+func (m *Machine) get(v *Variable, at key) Value {
+	if value, ok := m.entries[v.id][at]; ok {
+		return value
+	}
+	return v.initial(m, at)
+}
+
+// set stores an entry, or deletes it if it has its initial value (INTERP-3).
+func (m *Machine) set(v *Variable, at key, value Value) {
+	before := len(m.entries[v.id])
+	switch {
+	case value == v.initial(m, at):
+		delete(m.entries[v.id], at)
+	case m.entries[v.id] == nil:
+		m.entries[v.id] = map[key]Value{at: value}
+	default:
+		m.entries[v.id][at] = value
+	}
+	if after := len(m.entries[v.id]); after != before {
+		for _, x := range v.indexes {
+			m.updateIndex(x, at, after > before)
+		}
+	}
+}
+
+// updateIndex adds an entry to an index or removes it. Each list is in the order of insertion.
+func (m *Machine) updateIndex(x index, at key, add bool) {
+	if m.indexes[x.id] == nil {
+		m.indexes[x.id] = map[key][]Value{}
+	}
+	lists, value := m.indexes[x.id], at[x.position]
+	at[x.position] = 0
+	switch list := lists[at]; {
+	case add:
+		lists[at] = append(list, value)
+	case len(list) == 1:
+		delete(lists, at)
+	default:
+		i := slices.Index(list, value)
+		lists[at] = slices.Delete(list, i, i+1)
+	}
+}
