@@ -23,6 +23,7 @@ type role struct {
 // roles holds each package to the first row that covers it.
 var roles = []role{
 	{"raft/rafttest", "pure spec/... github.com/cockroachdb/datadriven", "kv/... harness", true, "the golden scripts are in datadriven's format, and are checked against the specification"},
+	{"spec/prove spec/solver", "*", "", false, "the prover runs solvers as processes"},
 	{"spec/...", "pure spec/... embed", "shells harness spec/solver", true, "the simulation executes the specification, and a run must be repeatable: take what you need as an argument"},
 	{"raft/... hashing/...", "pure", "kv/... tests", true, "consensus and hashing are deterministic, and can be used without the store: take what you need as an argument"},
 	{"kv/replica", "pure kv/wal", "shells tests", true, "the log reaches the world through kv/env only, as the replica does"},
@@ -174,7 +175,7 @@ func TestImportRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"kv/wal/a_test.go github.com/cockroachdb/pebble/v2/vfs", "kv/client/a.go google.golang.org/grpc/status",
 		"kv/storage/a.go github.com/cockroachdb/pebble/v2", "kv/replica/a_test.go netsim", "netsim/a_test.go pgregory.net/rapid",
 		"cmd/holdfast/a.go testsuite", "raft/rafttest/a.go spec/raftcheck", "raft/a_test.go spec", "spec/a.go embed",
-		"spec/raftcheck/a.go raft", "spec/commitcheck/a.go kv/txn",
+		"spec/raftcheck/a.go raft", "spec/commitcheck/a.go kv/txn", "spec/solver/a.go os/exec",
 	} {
 		require.Zero(t, objections(good), good)
 	}

@@ -1,0 +1,15 @@
+// Command prove proves specifications with z3 and cvc5. `make prove` runs it.
+//
+//	go run ./spec/prove [flags] [FILE ...]
+//
+// Without files it proves spec/*.spec. A specification must pass three phases, each of which runs
+// only if the earlier ones passed:
+//
+//	PROVE-1 goals: each solver answers unsat for each goal.
+//	PROVE-2 vacuity: z3 can prove false neither from the axioms, nor from the invariants and the
+//	        guards of any step.
+//	PROVE-3 guards: without any one guard, z3 fails to prove some goal of that guard's step.
+//
+// An error or a crash of a solver fails every phase: it never counts as an unprovable goal. The
+// exit status is 0 if all passed, 1 if something failed, and 64 for wrong usage.
+package main
