@@ -1,0 +1,22 @@
+package spec
+
+import (
+	_ "embed" // for the specification
+
+	"github.com/holdfastdb/holdfast/spec/lang"
+)
+
+//go:embed raft.spec
+var raftText string
+
+// Raft returns the specification of one Raft group.
+func Raft() *lang.Spec { return mustParse("raft.spec", raftText) }
+
+// mustParse parses a text of this package. Tests make sure that they are all valid.
+func mustParse(name, text string) *lang.Spec {
+	s, err := lang.Parse(name, text)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}
