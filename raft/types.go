@@ -283,6 +283,8 @@ type Config struct {
 	// uses the member's id, or lost its state. If nil, the core panics, so that tests find bugs of
 	// the core itself.
 	OnViolation func(what string)
+	// Observer is told each step of the replica. It is nil except in tests.
+	Observer Observer
 
 	// PreVote and CheckQuorum should be on (dissertation §9.6, §6.2). Tests of the paper's claims
 	// need both settings.

@@ -1,0 +1,166 @@
+package raft
+
+import (
+	"github.com/holdfastdb/holdfast/raft/confchange"
+	"github.com/holdfastdb/holdfast/raft/quorum"
+)
+
+// Observer is told each step of a replica at the moment when it is taken. Tests use it to check the
+// core against its specification (docs/verification.md); production has none.
+type Observer interface {
+	// Observe must neither call the replica, nor modify or keep what the event refers to.
+	Observe(Event)
+}
+
+// EventKind is the type of an Event. Observers must ignore kinds that they do not know.
+type EventKind uint8
+
+const (
+	// EventStart: New has created the replica from Config and Restored.
+	EventStart EventKind = iota + 1
+	// EventFollow: the replica has become a follower, possibly in a newer term.
+	EventFollow
+	// EventCampaign: the replica has become a candidate.
+	EventCampaign
+	// EventVote: the replica grants its vote to Peer.
+	EventVote
+	// EventLead: the replica becomes leader with the votes of Quorum.
+	EventLead
+	// EventPropose: the leader has appended Entries of its own.
+	EventPropose
+	// EventAppend: the follower has appended Entries, which replace all from their first index on.
+	EventAppend
+	// EventRestore: the replica has taken a snapshot that ends at Index, with LogTerm.
+	EventRestore
+	// EventCommit: the leader has committed up to Index, which it believes Quorum to have.
+	EventCommit
+	// EventSend: the replica has queued Message. For a MsgReadIndexResp, Quorum has confirmed the
+	// read.
+	EventSend
+	// EventRead: the shell has requested a grant for the read ReadID.
+	EventRead
+	// EventGrant: the leader grants Index to its own reads ReadIDs, which Quorum has confirmed.
+	EventGrant
+	// EventOutput: the replica is in State, and returns Grants, the dropped reads ReadIDs and, if
+	// Seq is not 0, a write.
+	EventOutput
+)
+
+// Event is a step of a replica. Fields that its kind does not mention are zero.
+type Event struct {
+	Kind EventKind
+	// Term is the term of the replica after the step.
+	Term uint64
+
+	Config   *Config
+	Restored *Restored
+	Message  *Message
+	Entries  []Entry
+	Peer     ReplicaID
+	// Quorum has the voters that the replica counts, which may include itself.
+	Quorum         []ReplicaID
+	Index, LogTerm uint64
+
+	ReadID  uint64
+	ReadIDs []uint64
+	Grants  []ReadGrant
+	Seq     uint64
+	State   ObservedState
+}
+
+// ObservedState is the part of a replica's state that its events determine.
+type ObservedState struct {
+	Role                        Role
+	Vote                        ReplicaID
+	LastIndex, LastTerm, Commit uint64
+	// Members are those of the configuration in effect.
+	Members []confchange.Member
+}
+
+// observe reports an event. It copies the event, so frequent ones check for an observer first.
+func (r *Raft) observe(e Event) {
+	if r.cfg.Observer != nil {
+		e.Term = r.term
+		r.cfg.Observer.Observe(e)
+	}
+}
+
+func (r *Raft) observeStart(restored *Restored) {
+	if r.cfg.Observer != nil {
+		onHeap := *restored
+		r.observe(Event{Kind: EventStart, Config: &r.cfg, Restored: &onHeap})
+	}
+}
+
+func (r *Raft) observeLead() {
+	if r.cfg.Observer != nil {
+		granted := r.votersWith(func(id uint64) bool { return r.voteOf(id) == quorum.Granted })
+		r.observe(Event{Kind: EventLead, Quorum: granted})
+	}
+}
+
+func (r *Raft) observeEntries(kind EventKind, entries []Entry) {
+	if r.cfg.Observer != nil {
+		r.observe(Event{Kind: kind, Entries: entries})
+	}
+}
+
+func (r *Raft) observeCommit() {
+	if r.cfg.Observer != nil {
+		holders := r.votersWith(func(id uint64) bool { return r.matchOf(id) >= r.commit })
+		r.observe(Event{Kind: EventCommit, Index: r.commit, Quorum: holders})
+	}
+}
+
+// observeSend reports the message that was queued last.
+func (r *Raft) observeSend() {
+	if r.cfg.Observer == nil {
+		return
+	}
+	e := Event{Kind: EventSend, Message: &r.messages[len(r.messages)-1]}
+	if e.Message.Type == MsgReadIndexResp {
+		e.Quorum = r.readQuorum()
+	}
+	r.observe(e)
+}
+
+func (r *Raft) observeRead(id uint64) {
+	if r.cfg.Observer != nil {
+		r.observe(Event{Kind: EventRead, ReadID: id})
+	}
+}
+
+func (r *Raft) observeGrant() {
+	if r.cfg.Observer != nil && len(r.reads.confirming) > 0 {
+		r.observe(Event{Kind: EventGrant, Index: r.reads.index, ReadIDs: r.reads.confirming, Quorum: r.readQuorum()})
+	}
+}
+
+func (r *Raft) observeOutput(out *Output) {
+	if r.cfg.Observer == nil {
+		return
+	}
+	r.observe(Event{
+		Kind: EventOutput, Grants: out.Reads, ReadIDs: out.DroppedReads, Seq: out.Persist.Seq,
+		State: ObservedState{
+			Role: r.role, Vote: r.vote, LastIndex: r.log.last, LastTerm: r.log.lastTerm(), Commit: r.commit,
+			Members: r.latest().config.Members,
+		},
+	})
+}
+
+// readQuorum returns the voters that have confirmed the current batch of reads.
+func (r *Raft) readQuorum() []ReplicaID {
+	return r.votersWith(func(id uint64) bool { return r.confirmedBy(id) >= r.reads.round })
+}
+
+// votersWith returns the voters that satisfy a condition, in ascending order.
+func (r *Raft) votersWith(counts func(id uint64) bool) []ReplicaID {
+	voters := make([]ReplicaID, 0, len(r.config.Voters()))
+	for _, id := range r.config.Voters() {
+		if counts(id) {
+			voters = append(voters, ReplicaID(id))
+		}
+	}
+	return voters
+}
