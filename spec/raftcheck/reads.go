@@ -1,0 +1,185 @@
+package raftcheck
+
+import (
+	"slices"
+
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/interp"
+)
+
+// reads has the reads of a replica that have begun and not ended, oldest first.
+type reads struct {
+	core []coreRead
+	// clients are the numbers of clients' reads. The first granted of them have a read index.
+	clients []interp.Value
+	granted int
+}
+
+// coreRead is a call of Raft.Read.
+type coreRead struct {
+	id     uint64
+	number interp.Value
+	// nonce identifies the request by which a follower has passed the read to its leader, or is 0.
+	nonce uint64
+}
+
+// forward records a follower's request for all reads since the last one.
+func (s *reads) forward(nonce uint64) {
+	for i := len(s.core) - 1; i >= 0 && s.core[i].nonce == 0; i-- {
+		s.core[i].nonce = nonce
+	}
+}
+
+// forwardedUpTo returns the reads that the answer to a request is for: its own and all earlier
+// ones.
+func (s *reads) forwardedUpTo(nonce uint64) []coreRead {
+	n := len(s.core)
+	for n > 0 && s.core[n-1].nonce != nonce {
+		n--
+	}
+	return s.core[:n]
+}
+
+func (s *reads) find(id uint64) int {
+	return slices.IndexFunc(s.core, func(c coreRead) bool { return c.id == id })
+}
+
+// checksReads reports whether the reads of the replica take steps.
+func (r *Replica) checksReads() bool { return r.active() && !r.group.leaseReads }
+
+// begin takes the step BeginRead, and returns the number of the read.
+func (r *Replica) begin() interp.Value {
+	r.take(stepBeginRead, r.value)
+	return r.group.machine.Get(varLastRead)
+}
+
+func (r *Replica) beginCoreRead(id uint64) {
+	if r.checksReads() {
+		r.reads.core = append(r.reads.core, coreRead{id: id, number: r.begin()})
+	}
+}
+
+// ConfirmLeader reports that the replica tells the leader of a term that it knows no newer one. The
+// shell calls it where it does so without the core (raft.Config.HostConfirmsReads).
+func (r *Replica) ConfirmLeader(term uint64) {
+	if !r.checksReads() {
+		return
+	}
+	// Most heartbeats confirm no new read.
+	if m, t := r.group.machine, interp.Value(term); m.Get(varConfirmed, r.value, t) != m.Get(varLastRead) {
+		r.take(stepConfirmLeader, r.value, t)
+	}
+}
+
+func (r *Replica) grantOwnReads(ids []uint64, index uint64, quorum []raft.ReplicaID) {
+	for _, id := range ids {
+		if at := r.reads.find(id); at >= 0 {
+			r.grant(r.reads.core[at:at+1], index, quorum)
+		}
+	}
+}
+
+// grant gives reads of any replica an index. A read keeps its first grant, which has the lowest
+// one.
+func (r *Replica) grant(reads []coreRead, index uint64, quorum []raft.ReplicaID) {
+	g := r.group
+	for _, read := range reads {
+		if g.machine.Get(varGrantedIndex, read.number) != 0 {
+			continue
+		}
+		if slices.Contains(quorum, r.id) {
+			r.ConfirmLeader(uint64(r.get(varCurrentTerm)))
+		}
+		r.take(stepGrantReadIndex, r.value, read.number, g.upTo(r.get(varLog), index), g.voterSet(quorum))
+	}
+}
+
+// endCoreReads takes the steps for the reads that the core returns to its shell. A grant also
+// serves the reads of clients that began before it was requested.
+func (r *Replica) endCoreReads(grants []raft.ReadGrant, dropped []uint64) {
+	if !r.checksReads() {
+		return
+	}
+	s := &r.reads
+	for _, grant := range grants {
+		// A read that never began has the number 0, which has no grant.
+		number, index := interp.Value(0), interp.Value(grant.Index)
+		if at := s.find(grant.ID); at >= 0 {
+			number = s.core[at].number
+		}
+		r.take(stepAcceptReadIndex, number, number, index)
+		for ; s.granted < len(s.clients) && s.clients[s.granted] < number; s.granted++ {
+			r.take(stepAcceptReadIndex, s.clients[s.granted], number, index)
+		}
+		r.endCoreRead(grant.ID)
+	}
+	for _, id := range dropped {
+		r.endCoreRead(id)
+	}
+}
+
+func (r *Replica) endCoreRead(id uint64) {
+	if at := r.reads.find(id); at >= 0 {
+		r.forgetRead(r.reads.core[at].number)
+		r.reads.core = slices.Delete(r.reads.core, at, at+1)
+	}
+}
+
+// Read is a linearizable read of a client, from its request to its response. The zero value is a
+// read that is not checked.
+type Read struct {
+	replica *Replica
+	number  interp.Value
+}
+
+// BeginRead reports that a client's read has reached the node of the replica. Serve or Refuse must
+// follow, unless the node crashes.
+func (r *Replica) BeginRead() Read {
+	if !r.checksReads() {
+		return Read{}
+	}
+	number := r.begin()
+	r.reads.clients = append(r.reads.clients, number)
+	return Read{r, number}
+}
+
+// Serve reports that the client gets an answer from the state at an index.
+func (read Read) Serve(index uint64) {
+	if r := read.replica; r != nil {
+		r.take(stepServeRead, read.number, interp.Value(index))
+		read.Refuse()
+	}
+}
+
+// Refuse reports that the client gets an error.
+func (read Read) Refuse() {
+	if read.replica == nil {
+		return
+	}
+	s := &read.replica.reads
+	if at := slices.Index(s.clients, read.number); at >= 0 {
+		s.clients = slices.Delete(s.clients, at, at+1)
+		if at < s.granted {
+			s.granted--
+		}
+	}
+	read.replica.forgetRead(read.number)
+}
+
+// forgetReads ends the reads that were lost in a crash.
+func (r *Replica) forgetReads() {
+	for _, read := range r.reads.core {
+		r.forgetRead(read.number)
+	}
+	for _, number := range r.reads.clients {
+		r.forgetRead(number)
+	}
+	r.reads = reads{}
+}
+
+// forgetRead frees the memory of a read that has ended. No guard accepts the read afterwards.
+func (r *Replica) forgetRead(number interp.Value) {
+	for _, v := range [...]*interp.Variable{varReadTerm, varReadFloor, varGrantedIndex, varReadIndex} {
+		r.group.machine.Forget(v, number)
+	}
+}

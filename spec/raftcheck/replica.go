@@ -1,0 +1,170 @@
+package raftcheck
+
+import (
+	"slices"
+
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/interp"
+)
+
+// Replica translates the events of one replica into steps. It implements raft.Observer.
+type Replica struct {
+	group *Group
+	id    raft.ReplicaID
+	value replicaValue
+	// starts counts the starts of the replica.
+	starts int
+	// wasVoter is set once the replica has occurred in a set of voters.
+	wasVoter bool
+	// learned is the commit index that was checked last.
+	learned uint64
+	disk    disk
+	reads   reads
+}
+
+var _ raft.Observer = (*Replica)(nil)
+
+// Observe implements raft.Observer.
+func (r *Replica) Observe(e raft.Event) {
+	g := r.group
+	if g.rejection != nil {
+		return
+	}
+	switch e.Kind {
+	case raft.EventStart:
+		r.start(e.Config, e.Restored)
+	case raft.EventFollow:
+		r.follow(interp.Value(e.Term))
+	case raft.EventCampaign:
+		r.take(stepBecomeCandidate, r.value)
+	case raft.EventVote:
+		r.take(stepGrantVote, r.value, g.valueOf(e.Peer))
+	case raft.EventLead:
+		r.lead(e.Quorum)
+	case raft.EventPropose:
+		for i := range e.Entries {
+			r.take(stepLeaderAppend, r.value, g.withEntry(r.get(varLog), &e.Entries[i]))
+		}
+	case raft.EventAppend:
+		r.appendEntries(e.Entries)
+	case raft.EventRestore:
+		r.restore(g.endingAt(e.Index, e.LogTerm))
+	case raft.EventCommit:
+		r.commit(e.Index, e.Quorum)
+	case raft.EventSend:
+		r.send(e.Message, e.Quorum)
+	case raft.EventRead:
+		r.beginCoreRead(e.ReadID)
+	case raft.EventGrant:
+		r.grantOwnReads(e.ReadIDs, e.Index, e.Quorum)
+	case raft.EventOutput:
+		r.compare(e.Term, &e.State)
+		r.learn(e.State.Commit)
+		r.submit(e.Seq)
+		r.endCoreReads(e.Grants, e.ReadIDs)
+	}
+}
+
+// take takes a step on behalf of the replica.
+func (r *Replica) take(s step, args ...interp.Value) {
+	g := r.group
+	if g.rejection != nil {
+		return
+	}
+	if guard := g.machine.Take(s.Step, args...); guard != "" {
+		r.rejectStep(s, guard, slices.Clone(args))
+		return
+	}
+	g.taken[s.number]++
+}
+
+// get reads a variable of the replica.
+func (r *Replica) get(v *interp.Variable) interp.Value { return r.group.machine.Get(v, r.value) }
+
+// active reports whether the replica has started and nothing was rejected.
+func (r *Replica) active() bool { return r.starts > 0 && r.group.rejection == nil }
+
+func (r *Replica) follow(term interp.Value) {
+	switch {
+	case term != r.get(varCurrentTerm):
+		r.take(stepUpdateTerm, r.value, term)
+	case r.get(varRole) != roleFollower:
+		r.take(stepStepDown, r.value)
+	}
+}
+
+// lead takes the steps of an election that is won. A candidate that counts its own vote has
+// requested, granted and sent it like any other.
+func (r *Replica) lead(quorum []raft.ReplicaID) {
+	if slices.Contains(quorum, r.id) {
+		r.take(stepRequestVote, r.value)
+		r.take(stepGrantVote, r.value, r.value)
+		r.take(stepSendVote, r.value, r.value)
+	}
+	r.take(stepBecomeLeader, r.value, r.group.voterSet(quorum))
+}
+
+func (r *Replica) appendEntries(entries []raft.Entry) {
+	g := r.group
+	log := g.withEntries(r.get(varLog), entries)
+	if log == emptyLog && r.get(varLog) == emptyLog {
+		return // A new replica has received the founding entry.
+	}
+	r.take(stepAppendEntries, r.value, log)
+	r.disk.truncate(g.logs, log)
+}
+
+// restore takes a snapshot. If the log has its entries already, only the commit index changes.
+func (r *Replica) restore(snapshot logValue) {
+	g := r.group
+	if !g.logs.isPrefix(snapshot, r.get(varLog)) {
+		r.take(stepInstallSnapshot, r.value, snapshot, g.commitTerm)
+		r.disk.truncate(g.logs, snapshot)
+	}
+}
+
+// commit advances the commit index of a leader. If it counts itself, it has acknowledged the
+// entries like any follower.
+func (r *Replica) commit(index uint64, quorum []raft.ReplicaID) {
+	g := r.group
+	log := g.upTo(r.get(varLog), index)
+	if slices.Contains(quorum, r.id) {
+		r.take(stepAcknowledge, r.value, log)
+	}
+	r.take(stepAdvanceCommitIndex, r.value, log, g.voterSet(quorum))
+	if index > g.logs.length(g.machine.Get(varLeaderCommit, g.commitTerm)) {
+		g.commitTerm = r.get(varCurrentTerm)
+	}
+}
+
+func (r *Replica) learn(commit uint64) {
+	if g := r.group; commit > r.learned {
+		r.learned = commit
+		r.take(stepLearnCommitIndex, g.upTo(r.get(varLog), commit), g.commitTerm)
+	}
+}
+
+// send takes the steps for what a message states. The messages of a leader need none: they are
+// checked when a follower acts on them.
+func (r *Replica) send(m *raft.Message, quorum []raft.ReplicaID) {
+	g := r.group
+	if (m.Type == raft.MsgAppendResp || m.Type == raft.MsgHeartbeatResp) && m.Round > 0 {
+		r.ConfirmLeader(m.Term)
+	}
+	if m.Reject {
+		return
+	}
+	switch m.Type {
+	case raft.MsgVote:
+		r.take(stepRequestVote, r.value)
+	case raft.MsgVoteResp:
+		r.take(stepSendVote, r.value, g.valueOf(m.To))
+	case raft.MsgAppendResp:
+		r.take(stepAcknowledge, r.value, g.upTo(r.get(varLog), m.LogIndex))
+	case raft.MsgReadIndex:
+		r.reads.forward(m.Round)
+	case raft.MsgReadIndexResp:
+		r.grant(g.Replica(m.To).reads.forwardedUpTo(m.Round), m.LogIndex, quorum)
+	default:
+	}
+}
