@@ -50,8 +50,14 @@ func (b *commitBatch) encode() {
 			b.wal.Add(r.group, r.replica, &r.persist)
 		}
 	}
+}
+
+// reset empties a batch that was written.
+func (b *commitBatch) reset() {
 	clear(b.records)
-	b.records = b.records[:0]
+	clear(b.waiters)
+	b.records, b.waiters = b.records[:0], b.waiters[:0]
+	b.wal.Reset()
 }
 
 // waiter is a replica that waits for Persist.Seq, or a function to call.
@@ -116,6 +122,7 @@ func (c *groupCommit) Done() {
 	if c.node.stopped {
 		return
 	}
+	c.node.observeWritten(&c.written)
 	for _, h := range c.written.waiters {
 		if h.do != nil {
 			h.do()
@@ -123,9 +130,7 @@ func (c *groupCommit) Done() {
 		}
 		c.node.use(h.replica).Persisted(h.seq)
 	}
-	clear(c.written.waiters)
-	c.written.waiters = c.written.waiters[:0]
-	c.written.wal.Reset()
+	c.written.reset()
 	if c.node.stopped {
 		return
 	}

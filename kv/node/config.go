@@ -257,4 +257,6 @@ type Deps struct {
 	Load func() int
 	// Seed starts the node's random streams. It should differ between nodes and between restarts.
 	Seed uint64
+	// Observer is nil except in the simulation.
+	Observer Observer
 }

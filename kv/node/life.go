@@ -93,6 +93,9 @@ func (n *Node) open(g *group, id raft.ReplicaID, restored raft.Restored) error {
 	seed := n.deps.Seed ^ (uint64(g.id)-1)*0x9e3779b97f4a7c15
 	cfg := n.cfg.replicaConfig(g.id, id, seed)
 	cfg.Pace = &n.watchPace
+	if n.deps.Observer != nil {
+		cfg.Raft.Observer = n.deps.Observer.Raft(g.id, id)
+	}
 	r, err := replica.New(cfg, restored, m, n.deps.Log, n, n.host.Now())
 	if err != nil {
 		return err
