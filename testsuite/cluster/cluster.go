@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -32,9 +33,11 @@ type Watcher interface {
 	Answering(m *Member, group raft.GroupID, index uint64)
 	// Sending is called before a node's message leaves it.
 	Sending(m *Member, to env.NodeID, channel env.Channel, payload []byte)
-	// Reading is called when a linearizable read of a group reaches a node; served is called when
-	// the node answers it.
-	Reading(m *Member, group raft.GroupID) (served func())
+	// Reading is called when a linearizable read or scan of a group reaches a node; answered is called
+	// with the node's response.
+	Reading(m *Member, group raft.GroupID) (answered func(*kvpb.Response))
+	// Observer returns the observer for a node that starts, or nil.
+	Observer() node.Observer
 }
 
 // Cluster is the nodes of one world.

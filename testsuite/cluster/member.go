@@ -30,17 +30,15 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 		panic("cluster: a client sent bytes that do not decode")
 	}
 	for _, req := range batch.Requests {
-		served := func() {}
-		if req.Kind == kvpb.RequestKind_READ && !req.Stale {
-			served = m.cluster.watcher.Reading(m, raft.GroupID(req.Partition))
+		answered := func(*kvpb.Response) {}
+		if (req.Kind == kvpb.RequestKind_READ || req.Kind == kvpb.RequestKind_SCAN) && !req.Stale {
+			answered = m.cluster.watcher.Reading(m, raft.GroupID(req.Partition))
 		}
 		m.Request(req, func(resp *kvpb.Response) {
 			if req.Kind == kvpb.RequestKind_WRITE && resp.Code == kvpb.Code_OK {
 				m.cluster.watcher.Answering(m, raft.GroupID(resp.Partition), resp.Index)
 			}
-			if resp.Code == kvpb.Code_OK {
-				served()
-			}
+			answered(resp)
 			m.answer(from, resp)
 		})
 	}

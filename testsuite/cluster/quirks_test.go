@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -15,11 +17,12 @@ import (
 // blind is a watcher that sees nothing.
 type blind struct{}
 
-func (blind) Recovered(*Member)                                {}
-func (blind) AfterTurn(*Member)                                {}
-func (blind) Answering(*Member, raft.GroupID, uint64)          {}
-func (blind) Sending(*Member, env.NodeID, env.Channel, []byte) {}
-func (blind) Reading(*Member, raft.GroupID) func()             { return func() {} }
+func (blind) Recovered(*Member)                                  {}
+func (blind) AfterTurn(*Member)                                  {}
+func (blind) Answering(*Member, raft.GroupID, uint64)            {}
+func (blind) Sending(*Member, env.NodeID, env.Channel, []byte)   {}
+func (blind) Reading(*Member, raft.GroupID) func(*kvpb.Response) { return func(*kvpb.Response) {} }
+func (blind) Observer() node.Observer                            { return nil }
 
 // start starts one node with quirks, which lasts for ten seconds.
 func start(t *testing.T, q plan.Quirks) (*netsim.World, *Cluster, *host) {

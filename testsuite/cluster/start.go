@@ -49,6 +49,7 @@ func (c *Cluster) boot(number int, h env.Host, disk *netsim.Disk) (env.Program, 
 			return node.New(cfg, node.Deps{
 				Host: &host{Host: h, member: m, quirks: m.quirks}, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine,
 				Rows: rowcache.New(make([]byte, rowBytes)), Gate: dir, Seed: seed, Load: c.load(number),
+				Observer: c.watcher.Observer(),
 			})
 		},
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/gc"
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
@@ -207,15 +208,30 @@ func (r *Report) Idle() []string {
 	return idle
 }
 
-// Outcome is the worst of all runs. A hunt in which no run passed, or in which a kind of fault
-// never took effect, is vacuous.
+// UnusedSteps are the steps of the specification that never occurred in so many runs: nothing
+// checks the code that takes them.
+func (r *Report) UnusedSteps() []string {
+	if r.Runs < idleAfter {
+		return nil
+	}
+	var unused []string
+	for _, c := range r.Evidence.Counters() {
+		if step, ok := oracle.StepOf(c.Name); ok && c.Count == 0 {
+			unused = append(unused, step)
+		}
+	}
+	return unused
+}
+
+// Outcome is the worst of all runs. A hunt is vacuous if no run passed, a kind of fault never took
+// effect, or a step of the specification never occurred.
 func (r *Report) Outcome() verdict.Outcome {
 	for _, o := range []verdict.Outcome{verdict.Violated, verdict.Stalled, verdict.Unknown} {
 		if r.Outcomes[o] > 0 {
 			return o
 		}
 	}
-	if r.Outcomes[verdict.Pass] == 0 || len(r.Idle()) > 0 {
+	if r.Outcomes[verdict.Pass] == 0 || len(r.Idle()) > 0 || len(r.UnusedSteps()) > 0 {
 		return verdict.Vacuous
 	}
 	return verdict.Pass

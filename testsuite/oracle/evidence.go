@@ -24,19 +24,6 @@ func newEvidence() (e verdict.Evidence) {
 // Count adds to a counter.
 func (o *Oracle) Count(name string, n int64) { o.Evidence.Add(name, n) }
 
-// Reading implements cluster.Watcher.
-func (o *Oracle) Reading(m *cluster.Member, group raft.GroupID) (served func()) {
-	rep := m.Replica(group)
-	switch {
-	case rep == nil:
-	case rep.Raft().Role() != raft.Leader:
-		return func() { o.Count("follower reads served", 1) }
-	case o.leases && rep.Raft().Status().Lease:
-		return func() { o.Count("lease reads served", 1) }
-	}
-	return func() {}
-}
-
 // arrival counts replicas that were added later.
 func (o *groupWatch) arrival(m *cluster.Member, id raft.ReplicaID) {
 	if o.arrived[id] {

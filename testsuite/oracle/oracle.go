@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
@@ -50,6 +51,8 @@ type Oracle struct {
 	// watches are those of clients.
 	watches []*clientWatch
 	locks   locks
+	// specification is nil if that oracle is muted.
+	specification *specification
 	// leases: leaders may have leases.
 	leases bool
 	// acks is the number of acknowledged writes, nextAudit that of the next audit.
@@ -70,6 +73,7 @@ func New(auditEvery uint64) *Oracle {
 // Watch sets the cluster.
 func (o *Oracle) Watch(c *cluster.Cluster) {
 	o.cluster, o.sharded, o.leases, o.all = c, c.Plan().Sharded(), c.Plan().Settings.LeaseReads, c.Groups()
+	o.specification = newSpecification(o)
 	o.locks.plan, o.locks.tokens = c.Plan(), map[string]uint64{}
 	o.turns, o.tables.seen = make([]uint64, c.Size()+1), make([]seenTable, c.Size()+1)
 	if o.sharded {
@@ -174,6 +178,9 @@ func (o *Oracle) toLookAt(m *cluster.Member) []raft.GroupID {
 // Sending implements cluster.Watcher: it records the promises of messages.
 func (o *Oracle) Sending(m *cluster.Member, to env.NodeID, channel env.Channel, payload []byte) {
 	o.carried(channel, payload)
+	if to < netsim.FirstClient && channel == env.ChannelControl {
+		o.specification.sending(m, payload)
+	}
 	if !o.leases && len(o.tables.dead) == 0 && node.IsHeartbeat(payload) {
 		return // most messages; without leases they promise nothing
 	}

@@ -2,13 +2,42 @@ package oracle
 
 import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
 // ReadIndex requires that a read sees all that was committed when its client asked for it.
 // Linearizability requires that only of what was acknowledged, and finds it out only if another
 // client wrote the same key in that moment.
 const ReadIndex = "read-index"
+
+// Reading implements cluster.Watcher: it follows a read from its request to its response.
+func (o *Oracle) Reading(m *cluster.Member, group raft.GroupID) (answered func(*kvpb.Response)) {
+	rep := m.Replica(group)
+	if rep == nil {
+		return func(*kvpb.Response) {}
+	}
+	counter := ""
+	switch {
+	case rep.Raft().Role() != raft.Leader:
+		counter = "follower reads served"
+	case o.leases && rep.Raft().Status().Lease:
+		counter = "lease reads served"
+	}
+	read := o.specification.beginRead(rep.Group(), rep.ID())
+	return func(resp *kvpb.Response) {
+		if resp.Code != kvpb.Code_OK {
+			read.Refuse()
+			return
+		}
+		read.Serve(resp.Index)
+		if counter != "" {
+			o.Count(counter, 1)
+		}
+	}
+}
 
 // Committed returns the newest committed index of each partition, by number; that of an unsharded
 // cluster is 1.

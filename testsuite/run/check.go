@@ -88,6 +88,7 @@ func (r *runner) collect(h *history.History) {
 			e.Add("operations unknown", 1)
 		}
 	}
+	r.oracle.CountSteps()
 	e.Merge(&r.oracle.Evidence)
 	for _, q := range cluster.AllQuirks() {
 		e.Add(q.Counter(), r.cluster.Quirked(q))

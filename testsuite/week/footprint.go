@@ -8,7 +8,7 @@ import (
 
 // outside are packages whose objects do not count: the simulated world with its disk, and what
 // generated code shares between messages.
-var outside = []string{"/netsim/", "/testsuite/", "/checker/", "google.golang.org/protobuf/"}
+var outside = []string{"/netsim/", "/testsuite/", "/spec/", "/checker/", "google.golang.org/protobuf/"}
 
 // Footprint is the number of bytes reachable from a value, with the whole capacity of slices,
 // without what functions capture and types of packages outside.

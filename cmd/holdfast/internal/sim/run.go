@@ -145,13 +145,16 @@ func tally(r *hunt.Report) string {
 		r.Outcomes[verdict.Stalled], r.Outcomes[verdict.Unknown], r.Outcomes[verdict.Vacuous])
 }
 
-// showEvidence prints what the runs exercised, and faults that never took effect.
+// showEvidence prints what the runs exercised, and warns of the faults and steps that they did not.
 func showEvidence(streams *style.Streams, r *hunt.Report) {
 	for _, c := range r.Evidence.Counters() {
 		streams.Talk("  %-45s %d", c.Name, c.Count)
 	}
 	for _, name := range r.Idle() {
 		streams.Data("warning: %s never took effect in %d runs", strings.TrimSuffix(name, " took effect"), r.Runs)
+	}
+	for _, step := range r.UnusedSteps() {
+		streams.Data("warning: the step %s of the specification never occurred in %d runs", step, r.Runs)
 	}
 }
 
