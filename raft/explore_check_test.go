@@ -40,6 +40,7 @@ func fill(v reflect.Value, next *uint64) {
 	case reflect.String:
 		v.SetString("text")
 	case reflect.Func: // of the configuration, which nothing changes
+	case reflect.Interface: // shapeOf panics unless the field is forgotten
 	default:
 		*next++
 		if v.CanInt() {
@@ -72,7 +73,7 @@ func visit(v reflect.Value, path string, kept bool, f func(path string, kept boo
 		f(path, kept, func() { v.SetString(v.String() + "s") })
 	case reflect.Bool:
 		f(path, kept, func() { v.SetBool(!v.Bool()) })
-	case reflect.Func:
+	case reflect.Func, reflect.Interface:
 	default:
 		if v.CanInt() {
 			f(path, kept, func() { v.SetInt(v.Int() + 1) })

@@ -31,6 +31,7 @@ var forgotten = map[string]string{
 	"readState.dropped":       "is empty after Output",
 	"quiescence.notifyLeader": "is false after Output",
 	"quiescence.count":        "belongs to CheckInvariants, which compares it with the checkpoint only",
+	"Config.Observer":         "only listens, and is set again before each step",
 	"leaderState.batch":       "lends its array to the next Propose",
 }
 
