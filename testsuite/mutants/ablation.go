@@ -37,13 +37,13 @@ const (
 // AblationTime is the time limit for each question on a scoreboard.
 const AblationTime = 5 * time.Second
 
-// Ablate asks the questions in the current program, which must have the mutant and have found it.
-func Ablate(found *hunt.Report, from uint64, sharded bool, limit time.Duration) *Ablation {
+// Ablate asks the questions in the current program, which must have found its mutant in task t.
+func Ablate(found *hunt.Report, t *Task) *Ablation {
 	first := found.Found.Plan
 	if first == nil {
-		first = plan.Swarm(found.Found.Seed, sharded)
+		first = plan.Swarm(found.Found.Seed, t.Sharded)
 	}
-	a := &ablator{from: from, first: first, sharded: sharded, seeds: patience*found.Runs + enough, limit: limit}
+	a := &ablator{task: t, first: first, seeds: patience*found.Runs + enough}
 	out := &Ablation{Seeds: a.seeds}
 	for _, class := range append(plan.Classes(), plan.ClassQuirk) {
 		if a.find(func(p *plan.Plan) *plan.Plan { return p.Without(class) }, nil) == "" {
@@ -57,27 +57,27 @@ func Ablate(found *hunt.Report, from uint64, sharded bool, limit time.Duration) 
 
 // ablator hunts without a part of the testbed.
 type ablator struct {
-	from, seeds uint64
+	task  *Task
+	seeds uint64
 	// first is the plan that found the mutant first.
-	first   *plan.Plan
-	sharded bool
-	limit   time.Duration
+	first *plan.Plan
 }
 
 // find returns the fingerprint by which the mutant is found, or "". It tries the first run, then
 // others, which seeds alone make.
-func (a *ablator) find(edit func(*plan.Plan) *plan.Plan, mute func(oracle string) bool) string {
+func (a *ablator) find(edit func(*plan.Plan) *plan.Plan, without func(oracle string) bool) string {
 	if edit == nil {
 		edit = func(p *plan.Plan) *plan.Plan { return p }
 	}
-	draw := func(seed uint64) *plan.Plan { return edit(plan.Swarm(seed, a.sharded)) }
+	mute := func(oracle string) bool { return a.task.Oracles.Mutes(oracle) || without != nil && without(oracle) }
+	draw := func(seed uint64) *plan.Plan { return edit(plan.Swarm(seed, a.task.Sharded)) }
 	if res := run.Execute(edit(a.first), run.Options{Mute: mute}); len(res.Verdict.Violations) > 0 {
 		return res.Verdict.Violations[0].Fingerprint
 	}
 	stop := make(chan struct{})
-	timer := time.AfterFunc(a.limit, func() { close(stop) })
+	timer := time.AfterFunc(a.task.Ablate, func() { close(stop) })
 	defer timer.Stop()
-	r := hunt.Run(hunt.Options{From: a.from, Seeds: a.seeds, Workers: 1, Plan: draw, Mute: mute, Stop: stop})
+	r := hunt.Run(hunt.Options{From: a.task.From, Seeds: a.seeds, Workers: 1, Plan: draw, Mute: mute, Stop: stop})
 	if r.Found == nil {
 		return ""
 	}

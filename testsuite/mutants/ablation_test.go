@@ -16,7 +16,7 @@ import (
 func TestAblationOfNothingFindsNothing(t *testing.T) {
 	found := &hunt.Report{Runs: 1, Found: &hunt.Found{Seed: 3, Oracle: "liveness"}}
 	for _, sharded := range []bool{false, true} {
-		a := Ablate(found, 1, sharded, time.Nanosecond)
+		a := Ablate(found, &Task{From: 1, Sharded: sharded, Ablate: time.Nanosecond})
 		require.Equal(t, append(plan.Classes(), plan.ClassQuirk), a.Needs)
 		require.Empty(t, a.Others)
 		require.Empty(t, a.Outside)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
@@ -161,10 +162,25 @@ func TestOnlyNamedOraclesCount(t *testing.T) {
 func TestShardedMutantsAreHuntedInShardedClusters(t *testing.T) {
 	for _, sharded := range []bool{false, true} {
 		m := &Mutant{ID: "X-1", Title: "t", Source: "s", Seeds: 5, Sharded: sharded}
-		require.Equal(t, Task{From: 7, Seeds: 5, Strategy: explore.All, Sharded: sharded}, m.search(7, explore.All))
+		require.Equal(t, Task{From: 7, Seeds: 5, Strategy: explore.All, Sharded: sharded, Oracles: WithoutSpecification}, m.search(7, explore.All))
 		var b strings.Builder
 		require.NoError(t, WriteMarkdown(&b, []*Score{{Mutant: m}}))
 		require.Equal(t, sharded, strings.Contains(b.String(), "| X-1 (sharded) | t (s) |"))
 		require.Equal(t, !sharded, strings.Contains(b.String(), "| X-1 | t (s) |"))
+	}
+}
+
+// Goal: the specification hunts only the mutants that name it (MUT-5). Method: the oracles that the
+// task of a search mutes.
+func TestTheSpecificationIsOffUnlessItIsNamed(t *testing.T) {
+	for named, muted := range map[string]bool{"liveness": true, "specification": false, "specification/Restart": false} {
+		m := &Mutant{Oracles: []string{"crash", named}}
+		on := m.search(1, explore.All).Oracles
+		require.Equal(t, muted, on.Mutes(oracle.Specification), named)
+		require.False(t, on.Mutes(run.OracleCrash), named)
+	}
+	for _, name := range oracles {
+		require.False(t, AllOracles.Mutes(name), name)
+		require.Equal(t, name != oracle.Specification, OnlySpecification.Mutes(name), name)
 	}
 }

@@ -37,7 +37,7 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	r, err := b.hunt(ctx, m, replay(p, replaySeeds))
+	r, err := b.hunt(ctx, m, replay(p, replaySeeds, m.oracleSet()))
 	if err != nil || !r.finds(m) {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 
 // record shrinks a plan that exposes a mutant, and keeps the result.
 func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) error {
-	t := replay(p, 1)
+	t := replay(p, 1, m.oracleSet())
 	t.Shrink = &ShrinkTask{Runs: recordRuns, Workers: 1}
 	r, err := b.hunt(ctx, m, t)
 	if err != nil {

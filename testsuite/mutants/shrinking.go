@@ -88,13 +88,15 @@ func (s *Shrinking) shrink(ctx context.Context, b *Builder, o *ShrinkOptions) (e
 	if m.IsDirected() {
 		return fmt.Errorf("it is found by a test (%s in %s), not by seeds: there is no plan to shrink", m.Directed.Run, m.Directed.Package)
 	}
+	// The result explains the bug, and the earliest violation makes the shortest explanation.
 	t := m.search(o.From, explore.Swarm)
+	t.Oracles = AllOracles
 	if o.Of != "" {
 		p, _, err := run.ReadPlan(o.Of)
 		if err != nil {
 			return err
 		}
-		t = replay(p, 1)
+		t = replay(p, 1, AllOracles)
 	}
 	t.Shrink = &ShrinkTask{Runs: o.Runs, Time: o.Time, Workers: o.Workers, Dir: s.Dir}
 	switch s.Report, err = b.hunt(ctx, m, t); {

@@ -26,6 +26,8 @@ type Task struct {
 	Plan     *plan.Plan       `json:"plan,omitempty"`
 	Strategy explore.Strategy `json:"strategy,omitempty"`
 	Sharded  bool             `json:"sharded,omitempty"`
+	// Oracles are the oracles that are on.
+	Oracles OracleSet `json:"oracles,omitempty"`
 	// Ablate is the time limit for each question of an Ablation; 0 asks none.
 	Ablate time.Duration `json:"ablate_ns,omitempty"`
 	// Shrink, if not nil, shrinks the plan that failed.
@@ -37,7 +39,7 @@ type ShrinkTask struct {
 	Runs    int           `json:"runs"`
 	Time    time.Duration `json:"time_ns"`
 	Workers int           `json:"workers"`
-	// Dir, if not empty, gets the shrunk run with its explanation.
+	// Dir, if not empty, gets the shrunk run with its explanation. That requires AllOracles.
 	Dir string `json:"dir,omitempty"`
 }
 
@@ -58,11 +60,13 @@ type Report struct {
 
 // search returns the task of hunting the mutant in the range of seeds that begins with from.
 func (m *Mutant) search(from uint64, strategy explore.Strategy) Task {
-	return Task{From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded}
+	return Task{From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet()}
 }
 
 // replay returns the task of running a plan with its own seed, and then with the following ones.
-func replay(p *plan.Plan, seeds uint64) Task { return Task{From: p.Seed, Seeds: seeds, Plan: p} }
+func replay(p *plan.Plan, seeds uint64, oracles OracleSet) Task {
+	return Task{From: p.Seed, Seeds: seeds, Plan: p, Oracles: oracles}
+}
 
 // finds reports whether a hunter found the mutant by an oracle that the mutant names (MUT-2).
 func (r *Report) finds(m *Mutant) bool { return r.Found != nil && m.Names(r.Found.Fingerprint) }
@@ -105,11 +109,11 @@ func (b *Builder) control(ctx context.Context, m *Mutant, p *plan.Plan) (*Report
 	if err != nil {
 		return nil, err
 	}
-	clean, err := runHunter(ctx, program, nil, replay(p, 1))
+	clean, err := runHunter(ctx, program, nil, replay(p, 1, AllOracles))
 	if err != nil {
 		return nil, err
 	}
-	off, err := b.hunt(ctx, nil, replay(p, 1))
+	off, err := b.hunt(ctx, nil, replay(p, 1, AllOracles))
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 // oracles are the names of all oracles.
 var oracles = append(
 	slices.Clone(outside),
+	oracle.Specification,
 	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex, oracle.Snapshot, oracle.Watch, oracle.Locks, workload.Counters, workload.Leases,
 	invariant.OracleElectionSafety, invariant.OracleLeaderAppendOnly, invariant.OracleLogMatching, invariant.OracleLeaderCompleteness,
 	invariant.OracleStateMachineSafety, invariant.OracleProgress, invariant.OracleStateHash, invariant.OracleDurability,
@@ -62,7 +63,7 @@ func writeAblation(b *strings.Builder, scores []*Score) {
 	fmt.Fprintf(b, "\n## What finds what\n\n"+
 		"Of the %d mutants that seeds find, each was hunted again without one class of faults, then with the oracle mute that had found it, "+
 		"then by what can be seen from outside alone (linearizability, liveness, routing, dead processes). \"Only\" means: not found "+
-		"within %d times the seeds that it took before and %d more, or %s of one core.\n\n"+
+		"within %d times the seeds that it took before and %d more, or %s of one core. The oracle `specification` was on only for mutants that name it.\n\n"+
 		"%d are found from outside.\n\n", len(scores), patience, enough, fmt.Sprintf("%.0f s", AblationTime.Seconds()), outsiders)
 	b.WriteString("| class of faults | only found with it |\n|---|---|\n")
 	for _, class := range append(plan.Classes(), plan.ClassQuirk) {
