@@ -1,0 +1,129 @@
+package raftcheck_test
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/raftcheck"
+)
+
+func taken(g *raftcheck.Group) map[string]int64 { return maps.Collect(g.Taken()) }
+
+func requireRejected(t *testing.T, rule string, g *raftcheck.Group) {
+	t.Helper()
+	require.NotNil(t, g.Rejection())
+	require.Equal(t, rule, g.Rejection().Rule, g.Rejection().Message)
+}
+
+// Goal: a write is durable only as far as its record has the entries (RCHK-2).
+func TestAWriteThatLacksEntriesDoesNotMakeThemDurable(t *testing.T) {
+	s := newLedCast()
+	s.a.propose("x")
+	s.b.appendEntries(s.a.log[1])
+	s.b.syncAs(func(p *raft.Persist) { p.Entries = nil })
+	s.b.acknowledge(1)
+	require.Nil(t, s.Rejection())
+	s.b.acknowledge(2)
+	requireRejected(t, "Acknowledge/entries-durable", s.Group)
+}
+
+// Goal: a write that completes after its entries were replaced makes neither the old nor the new
+// entries durable (RCHK-2).
+func TestAWriteOfReplacedEntriesCountsForNothing(t *testing.T) {
+	s := newLedCast()
+	s.a.propose("lost")
+	s.a.follow(2)
+	late := s.a.submit()
+	s.b.win(s.c)
+	s.b.propose("kept")
+	s.a.appendEntries(s.b.log[1])
+	s.a.Written(late)
+	s.a.acknowledge(1)
+	require.Nil(t, s.Rejection())
+	s.a.acknowledge(2)
+	requireRejected(t, "Acknowledge/entries-durable", s.Group)
+}
+
+// Goal: a crash may keep any part of a write that had not completed.
+func TestARestartMayFindAnyPartOfAnIncompleteWrite(t *testing.T) {
+	for kept := 1; kept <= 3; kept++ {
+		s := newLedCast()
+		s.a.propose("x")
+		s.a.propose("y")
+		s.b.appendEntries(s.a.log[1:]...)
+		s.b.submit()
+		s.b.restart(1, 1, s.a.log[:kept])
+		s.b.acknowledge(uint64(kept))
+		require.Nil(t, s.Rejection())
+	}
+}
+
+// Goal: only the ID of a replica that has never been a voter may return with an empty disk.
+func TestOnlyALearnerMayLoseItsDisk(t *testing.T) {
+	for _, promoted := range []bool{false, true} {
+		s := newLedCast()
+		d := &actor{Replica: s.Replica(4), id: 4}
+		d.restart(0, 0, nil)
+		s.a.replicate(d)
+		if promoted {
+			s.a.configure(ids(1, 2, 3, 4), ids(1, 2, 3))
+		}
+		d.restart(0, 0, nil)
+		if promoted {
+			requireRejected(t, "Restart/keeps-term", s.Group)
+		} else {
+			require.Nil(t, s.Rejection())
+		}
+	}
+}
+
+// Goal: the answer to a follower's request serves its earlier reads too, and no later ones.
+func TestTheGrantOfAFollowerCoversItsEarlierReads(t *testing.T) {
+	s := newLedCast()
+	client := s.b.BeginRead()
+	for id := uint64(1); id <= 3; id++ {
+		s.b.read(id)
+		s.b.send(raft.Message{Type: raft.MsgReadIndex, Round: 100 + id})
+	}
+	s.c.answerHeartbeat()
+	s.a.tell(raft.Event{Kind: raft.EventSend, Quorum: ids(1, 3), Message: &raft.Message{Type: raft.MsgReadIndexResp, To: 2, Round: 102, LogIndex: 1}})
+	s.b.returnGrant(1, 1)
+	s.b.returnGrant(2, 1)
+	client.Serve(1)
+	require.Nil(t, s.Rejection())
+	require.EqualValues(t, 1, taken(s.Group)["ServeRead"])
+	s.b.returnGrant(3, 1)
+	requireRejected(t, "AcceptReadIndex/was-granted", s.Group)
+}
+
+// Goal: a client's read that is refused does not disturb the others.
+func TestReadsOfClientsEndInAnyOrder(t *testing.T) {
+	s := newLedCast()
+	first, second := s.a.BeginRead(), s.a.BeginRead()
+	s.a.confirmedRead(1, s.b)
+	third, fourth := s.a.BeginRead(), s.a.BeginRead()
+	first.Refuse()
+	third.Refuse()
+	s.a.confirmedRead(2, s.b)
+	fourth.Serve(1)
+	second.Serve(1)
+	require.Nil(t, s.Rejection())
+	require.EqualValues(t, 2, taken(s.Group)["ServeRead"])
+}
+
+// Goal: with leases, reads take no steps.
+func TestReadsWithLeasesAreOutside(t *testing.T) {
+	g := raftcheck.NewGroup()
+	x := &actor{Replica: g.Replica(1), id: 1}
+	x.tell(raft.Event{Kind: raft.EventStart, Config: &raft.Config{Voters: ids(1), LeaseReads: true}, Restored: &raft.Restored{}})
+	read := x.BeginRead()
+	x.read(1)
+	x.grantRead(1, 0)
+	x.returnGrant(1, 0)
+	read.Serve(0)
+	require.Nil(t, g.Rejection())
+	require.Zero(t, taken(g)["BeginRead"])
+}
