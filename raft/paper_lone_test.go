@@ -194,8 +194,10 @@ func group(t *testing.T, n int, change ...func(*raft.Config)) *rafttest.Cluster 
 	return c
 }
 
-// reset gives a replica a log of these terms.
+// reset gives a replica a log of these terms. No leader has appended those entries, so the
+// specification cannot follow the cluster from then on.
 func reset(t *testing.T, c *rafttest.Cluster, id raft.ReplicaID, term uint64, log ...uint64) {
+	c.SkipSpecification()
 	require.NoError(t, c.Reset(id, rafttest.Disk{State: raft.HardState{Term: term}, Entries: rafttest.LogOfTerms(log...)}))
 }
 

@@ -89,6 +89,7 @@ func TestEachAuditFindsItsViolation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := led(t)
+			c.SkipSpecification()
 			breaks(t, c)
 			require.ErrorContains(t, c.Err(), name)
 			require.Contains(t, c.Trace(), violation)

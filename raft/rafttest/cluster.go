@@ -21,6 +21,7 @@ type Cluster struct {
 	mail     []raft.Message
 	trace    strings.Builder
 	audit    audit
+	spec     specification
 	err      error
 }
 
@@ -63,9 +64,10 @@ func DefaultConfig(n int) raft.Config {
 }
 
 // New starts a replica with an empty disk for each voter of the configuration, with an ID and a
-// Seed of its own.
+// Seed of its own. The Cluster is the Observer of each replica.
 func New(cfg raft.Config) (*Cluster, error) {
 	c := &Cluster{}
+	c.attachSpecification()
 	for _, id := range cfg.Voters {
 		own := cfg
 		own.ID, own.Seed = id, cfg.Seed*1000+uint64(id)
@@ -82,6 +84,7 @@ func New(cfg raft.Config) (*Cluster, error) {
 // start creates a core from the replica's disk.
 func (c *Cluster) start(p *replica, tail int) error {
 	p.disk.repair()
+	p.cfg.Observer = observer{&c.spec, p.id}
 	core, err := raft.New(p.cfg, p.disk.Restored(tail), c.now)
 	if err != nil {
 		return err
@@ -195,6 +198,7 @@ func (c *Cluster) take(p *replica, out raft.Output) {
 func (c *Cluster) complete(p *replica, seq uint64) {
 	for len(p.pending) > 0 && p.pending[0].Seq <= seq {
 		p.disk.Write(p.pending[0])
+		c.spec.written(p.id, &p.pending[0])
 		p.pending = p.pending[1:]
 	}
 	p.core.Persisted(seq)

@@ -39,6 +39,9 @@ func addReplicas(s *Script, a *args) error {
 		return err
 	}
 	c.SetDisk(manual)
+	if !a.bool("specification", true) {
+		c.SkipSpecification()
+	}
 	s.cluster = c
 	return nil
 }

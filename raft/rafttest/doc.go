@@ -10,9 +10,10 @@
 //
 //	add-replicas 3 [prevote=false] [checkquorum=false] [election=100ms] [heartbeat=20ms]
 //	               [disk=manual] [lease=true] [drift=ppm] [quiesce-after=100ms] [seed=1]
-//	               [append-bytes=n] [cache-bytes=n] [inflight=n]
+//	               [append-bytes=n] [cache-bytes=n] [inflight=n] [specification=false]
 //	reset r1 log=(1,1,2) [term=2] [vote=r2] [commit=1] [applied=1]
-//	                                 start with this disk; entries by their terms
+//	                                 start with this disk; entries by their terms; only with
+//	                                 specification=false
 //	tick [r1 ...] [to=1s | by=20ms]  advance the time; these tick when due, the others later; one
 //	                                 replica alone without a time: to its deadline
 //	run [r1 ...] to=1s | by=20ms | until=r3
@@ -57,4 +58,12 @@
 //	TEST-4 A leader commits only what a majority has on disk, in a joint configuration of each half.
 //	TEST-5 A read is granted at no index below the commit index at its arrival.
 //	TEST-6 A leader is quiescent only while all members have its whole log on disk.
+//	TEST-7 Each step of a replica is a step of spec/raft.spec (package raftcheck). A violation
+//	       begins with the rule, such as specification/AdvanceCommitIndex/current-term.
+//
+// The specification follows a group from its empty disks on, and learns what is durable from the
+// writes that complete here. It cannot follow a script that invents a disk, so reset is an error
+// unless the script has given up TEST-7 with specification=false (Cluster.SkipSpecification).
+// TestScriptsTakeEveryKindOfStep lists those scripts. A forged message needs no such declaration as
+// long as it leads to no step that the specification forbids.
 package rafttest

@@ -137,8 +137,11 @@ func (c *Cluster) Restart(id raft.ReplicaID, tail int) error {
 }
 
 // Reset replaces the replica's disk and restarts it, for scripts that start in the middle. Its
-// earlier votes and acknowledgements are void.
+// earlier votes and acknowledgements are void, so SkipSpecification must come first.
 func (c *Cluster) Reset(id raft.ReplicaID, d Disk) error {
+	if c.Checked() {
+		return errChecked
+	}
 	p := c.replica(id)
 	p.disk = d
 	return c.start(p, math.MaxInt)

@@ -13,6 +13,9 @@ type Script struct {
 	cluster *Cluster
 }
 
+// Cluster returns the cluster of the script, which is nil before add-replicas.
+func (s *Script) Cluster() *Cluster { return s.cluster }
+
 // commands is the whole language.
 var commands = map[string]func(*Script, *args) error{
 	"add-replicas": addReplicas,
