@@ -167,6 +167,7 @@ func TestOldRequestsLearnTheTerm(t *testing.T) {
 // both.
 func TestTermsCannotFreeze(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
+	c.skipSpecification()
 	c.crash(3)
 	for id, d := range map[ReplicaID]*disk{
 		1: {state: HardState{Term: 2}, entries: []Entry{{Index: 1, Term: 1}, {Index: 2, Term: 2}}},

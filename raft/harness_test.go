@@ -49,7 +49,7 @@ type pendingFetch struct {
 type commitment struct{ term, in uint64 }
 
 // cluster runs replicas over a random faulty network and disks. All invariants are checked after
-// each input.
+// each input, and each step is checked against the specification.
 type cluster struct {
 	t     require.TestingT
 	rng   *rand.Rand
@@ -70,6 +70,8 @@ type cluster struct {
 	syncDisk bool
 	// each, if set, follows each step.
 	each func()
+	// checker is nil after skipSpecification.
+	checker Checker
 
 	leaders   map[uint64]ReplicaID
 	applied   map[ReplicaID]uint64
@@ -88,6 +90,7 @@ func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *c
 		disks: map[ReplicaID]*disk{}, cut: map[[2]ReplicaID]bool{}, delay: time.Millisecond, syncDisk: true,
 		leaders: map[uint64]ReplicaID{}, applied: map[ReplicaID]uint64{}, readFloor: map[uint64]uint64{},
 		snapshots: snapshots{installed: map[ReplicaID]Mark{}, known: map[ReplicaID]confchange.Config{}},
+		checker:   NewChecker(),
 	}
 	for i := range n {
 		id := ReplicaID(i + 1)
@@ -104,7 +107,9 @@ func newCluster(t require.TestingT, n int, seed uint64, change func(*Config)) *c
 
 func (c *cluster) start(id ReplicaID) {
 	c.disks[id].repair(c.installed[id])
-	r, err := New(c.cfgs[id], c.disks[id].restored(c.applied[id]), c.now)
+	cfg := c.cfgs[id]
+	cfg.Observer = clusterObserver{c, id}
+	r, err := New(cfg, c.disks[id].restored(c.applied[id]), c.now)
 	require.NoError(c.t, err)
 	c.nodes[id], c.known[id] = r, r.Configuration()
 	c.after(id)
@@ -114,7 +119,7 @@ func (c *cluster) start(id ReplicaID) {
 func (c *cluster) crash(id ReplicaID) {
 	d := c.disks[id]
 	for _, p := range d.pending[:c.rng.IntN(len(d.pending)+1)] {
-		d.write(p)
+		c.write(id, p)
 	}
 	d.pending = nil
 	delete(c.nodes, id)
@@ -131,6 +136,9 @@ func (c *cluster) after(id ReplicaID) {
 		r := c.nodes[id]
 		require.NoError(c.t, r.CheckInvariants())
 		out := r.Output()
+		if c.checker != nil {
+			require.NoError(c.t, c.checker.Err())
+		}
 		require.NoError(c.t, r.CheckInvariants())
 		c.collect(id, out)
 		d := c.disks[id]
@@ -236,7 +244,7 @@ func (c *cluster) persist(id ReplicaID, n int) {
 		return
 	}
 	for _, p := range d.pending[:n] {
-		d.write(p)
+		c.write(id, p)
 	}
 	seq := d.pending[n-1].Seq
 	d.pending = d.pending[n:]

@@ -145,6 +145,7 @@ func TestAnswersOfOldTermsDoNotCount(t *testing.T) {
 // terms.
 func TestBacktrackingSkipsTerms(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
+	c.skipSpecification()
 	for _, id := range c.ids {
 		c.crash(id)
 	}

@@ -29,6 +29,8 @@ type drifting struct {
 	base  map[ReplicaID]time.Duration
 	mail  []letter
 	cut   map[[2]ReplicaID]bool
+	// checker checks all steps but those of reads: the specification has no leases.
+	checker Checker
 
 	commits []uint64 // terms of committed entries
 	leaders map[uint64]ReplicaID
@@ -48,7 +50,7 @@ func newDrifting(t require.TestingT, n int, seed uint64, change func(*Config)) *
 		t: withoutHelper{t}, rng: rand.New(rand.NewPCG(seed, 2)), cfgs: map[ReplicaID]Config{}, nodes: map[ReplicaID]*Raft{},
 		disks: map[ReplicaID]*disk{}, rate: map[ReplicaID]int64{}, base: map[ReplicaID]time.Duration{}, cut: map[[2]ReplicaID]bool{},
 		leaders: map[uint64]ReplicaID{}, floor: map[uint64]uint64{}, newest: map[ReplicaID]ReadGrant{},
-		settled: map[ReplicaID]uint64{}, asked: map[ReplicaID][]uint64{},
+		settled: map[ReplicaID]uint64{}, asked: map[ReplicaID][]uint64{}, checker: NewChecker(),
 	}
 	for i := range n {
 		id := ReplicaID(i + 1)
@@ -79,7 +81,7 @@ func (d *drifting) due(id ReplicaID) time.Duration {
 func (d *drifting) start(id ReplicaID) {
 	d.base[id] = time.Duration(d.rng.Int64N(int64(time.Hour)))
 	cfg := d.cfgs[id]
-	cfg.Seed = d.rng.Uint64()
+	cfg.Seed, cfg.Observer = d.rng.Uint64(), d.checker.Replica(id)
 	r, err := New(cfg, d.disks[id].restored(0), d.clock(id))
 	require.NoError(d.t, err)
 	d.nodes[id] = r
@@ -93,6 +95,7 @@ func (d *drifting) after(id ReplicaID) {
 	for range 100 {
 		require.NoError(d.t, r.CheckInvariants())
 		out := r.Output()
+		require.NoError(d.t, d.checker.Err())
 		require.NoError(d.t, r.CheckInvariants())
 		for _, m := range out.Messages {
 			d.post(m)
@@ -106,6 +109,7 @@ func (d *drifting) after(id ReplicaID) {
 		}
 		if out.HasPersist {
 			d.disks[id].write(out.Persist)
+			d.checker.Replica(id).Written(&out.Persist)
 			r.Persisted(out.Persist.Seq)
 		} else if len(out.Fetches) == 0 {
 			return

@@ -174,6 +174,7 @@ func TestOldDiskLosesWhatWasCommitted(t *testing.T) {
 	index := c.propose(l, "acknowledged")
 	c.runUntil("two of three commit", func() bool { return l.Commit() == index && c.nodes[forgets].Commit() == index })
 	c.crash(forgets)
+	c.skipSpecification()
 	c.disks[forgets], c.applied[forgets] = &old, applied
 	c.start(forgets)
 	c.isolate(lacks, false)

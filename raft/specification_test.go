@@ -1,0 +1,24 @@
+package raft_test
+
+import (
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/raftcheck"
+)
+
+func init() {
+	raft.NewChecker = func() raft.Checker { return checker{raftcheck.NewGroup()} }
+}
+
+// checker implements raft.Checker.
+type checker struct{ group *raftcheck.Group }
+
+func (c checker) Replica(id raft.ReplicaID) raft.ReplicaChecker { return c.group.Replica(id) }
+
+func (c checker) Err() error {
+	if r := c.group.Rejection(); r != nil {
+		return fmt.Errorf("specification/%s: %w", r.Rule, r)
+	}
+	return nil
+}
