@@ -144,6 +144,14 @@ func (r *Replica) learn(commit uint64) {
 	}
 }
 
+// AnswerWrite reports that the node of the replica tells a client that the entry at an index has
+// taken effect.
+func (r *Replica) AnswerWrite(index uint64) {
+	if g := r.group; r.active() {
+		r.take(stepLearnCommitIndex, g.upTo(r.get(varLog), index), g.commitTerm)
+	}
+}
+
 // send takes the steps for what a message states. The messages of a leader need none: they are
 // checked when a follower acts on them.
 func (r *Replica) send(m *raft.Message, quorum []raft.ReplicaID) {

@@ -114,6 +114,17 @@ func TestReadsOfClientsEndInAnyOrder(t *testing.T) {
 	require.EqualValues(t, 2, taken(s.Group)["ServeRead"])
 }
 
+// Goal: a client learns of the success of a write only when it is committed.
+func TestAWriteIsAnsweredAfterItsCommit(t *testing.T) {
+	s := newLedCast()
+	s.a.propose("x")
+	s.a.replicate(s.b)
+	s.a.AnswerWrite(1)
+	require.Nil(t, s.Rejection())
+	s.a.AnswerWrite(2)
+	requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
+}
+
 // Goal: with leases, reads take no steps.
 func TestReadsWithLeasesAreOutside(t *testing.T) {
 	g := raftcheck.NewGroup()

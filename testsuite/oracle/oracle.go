@@ -203,6 +203,7 @@ func (o *Oracle) Answering(m *cluster.Member, group raft.GroupID, index uint64) 
 	if o.done {
 		return
 	}
+	o.specification.answering(m, group, index)
 	o.acks++
 	due := o.acks >= o.nextAudit
 	if due {

@@ -75,6 +75,13 @@ func (s *specification) sending(m *cluster.Member, payload []byte) {
 	})
 }
 
+// answering takes the step for a write that a node reports as successful.
+func (s *specification) answering(m *cluster.Member, group raft.GroupID, index uint64) {
+	if rep := m.Replica(group); s != nil && rep != nil {
+		s.replica(rep.Group(), rep.ID()).AnswerWrite(index)
+	}
+}
+
 // beginRead takes the step for a client's read that reaches a replica.
 func (s *specification) beginRead(group raft.GroupID, id raft.ReplicaID) raftcheck.Read {
 	if s == nil {
