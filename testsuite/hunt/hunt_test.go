@@ -57,6 +57,27 @@ func TestKindsThatNeverWorkMakeAHuntVacuous(t *testing.T) {
 	}
 }
 
+// Goal: a long hunt is inconclusive if a step of the specification never occurred. Method: reports
+// just below the number of runs and at it.
+func TestStepsThatNeverOccurMakeAHuntVacuous(t *testing.T) {
+	for _, c := range []struct {
+		runs     uint64
+		installs int64
+		unused   []string
+		outcome  verdict.Outcome
+	}{
+		{idleAfter, 1, nil, verdict.Pass},
+		{idleAfter - 1, 0, nil, verdict.Pass},
+		{idleAfter, 0, []string{"InstallSnapshot"}, verdict.Vacuous},
+	} {
+		r := passed(c.runs, 1, 1)
+		r.Evidence.Add("specification step Restart", 1)
+		r.Evidence.Add("specification step InstallSnapshot", c.installs)
+		require.Equal(t, c.unused, r.UnusedSteps())
+		require.Equal(t, c.outcome, r.Outcome())
+	}
+}
+
 // Goal: a violation takes precedence over missing effects. Method: the worst outcome of a run in a
 // report with an idle kind.
 func TestTheWorstRunIsTheHunts(t *testing.T) {
