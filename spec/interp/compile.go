@@ -37,7 +37,7 @@ type compiler struct {
 
 func newCompiler(s *lang.Spec) *compiler {
 	return &compiler{
-		program:   &Program{name: s.Name, constants: map[string]Value{}},
+		program:   &Program{spec: s},
 		variables: map[*lang.Function]*Variable{},
 		locals:    map[*lang.Local]int{},
 	}
@@ -45,7 +45,7 @@ func newCompiler(s *lang.Spec) *compiler {
 
 func (c *compiler) fail(t *lang.Term, format string, args ...any) {
 	if c.err == nil {
-		c.err = &lang.Error{File: c.program.name, Line: t.Line, Message: fmt.Sprintf(format, args...)}
+		c.err = &lang.Error{File: c.program.spec.Name, Line: t.Line, Message: fmt.Sprintf(format, args...)}
 	}
 }
 

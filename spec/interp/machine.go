@@ -76,12 +76,12 @@ func (p *Program) start(b Background) (*Machine, error) {
 	}
 	for i, f := range p.functions {
 		if m.functions[i] = b.Functions[f.Name]; m.functions[i] == nil {
-			return nil, fmt.Errorf("the background of %s lacks the function %s", p.name, f.Name)
+			return nil, fmt.Errorf("the background of %s lacks the function %s", p.spec.Name, f.Name)
 		}
 	}
 	for i, r := range p.ranges {
 		if m.ranges[i] = b.Ranges[r.function.Name]; m.ranges[i] == nil {
-			return nil, fmt.Errorf("the background of %s lacks a range for %s", p.name, r.function.Name)
+			return nil, fmt.Errorf("the background of %s lacks a range for %s", p.spec.Name, r.function.Name)
 		}
 	}
 	return m, nil

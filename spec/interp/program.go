@@ -9,10 +9,9 @@ import (
 
 // Program is a compiled specification. It is immutable, so goroutines may share it.
 type Program struct {
-	name      string
+	spec      *lang.Spec
 	steps     []*Step
 	variables []*Variable
-	constants map[string]Value
 	// functions and ranges have the parts of the Background that the code calls, by their position.
 	functions []*lang.Function
 	ranges    []boundArgument
@@ -75,14 +74,6 @@ func Compile(s *lang.Spec) (*Program, error) {
 		c.nextSlot = firstSlot
 		c.step(step)
 	}
-	for _, f := range s.Functions {
-		if f.Kind == lang.Define && len(f.Params) == 0 && len(f.Body.Dependencies()) == 0 {
-			// The body can only fail to compile if it has an unbounded quantifier.
-			if value, err := newCompiler(s).evaluate(f.Body, Background{}); err == nil {
-				c.program.constants[f.Name] = value
-			}
-		}
-	}
 	if c.err != nil {
 		return nil, c.err
 	}
@@ -96,7 +87,7 @@ func (p *Program) Steps() []*Step { return slices.Clone(p.steps) }
 func (p *Program) Step(name string) *Step {
 	i := slices.IndexFunc(p.steps, func(s *Step) bool { return s.name == name })
 	if i < 0 {
-		panic(fmt.Sprintf("interp: %s has no step %s", p.name, name))
+		panic(fmt.Sprintf("interp: %s has no step %s", p.spec.Name, name))
 	}
 	return p.steps[i]
 }
@@ -105,19 +96,23 @@ func (p *Program) Step(name string) *Step {
 func (p *Program) Variable(name string) *Variable {
 	i := slices.IndexFunc(p.variables, func(v *Variable) bool { return v.name == name })
 	if i < 0 {
-		panic(fmt.Sprintf("interp: %s has no var %s", p.name, name))
+		panic(fmt.Sprintf("interp: %s has no var %s", p.spec.Name, name))
 	}
 	return p.variables[i]
 }
 
 // Constant returns the value of a define that has no parameters and uses neither the state nor the
-// background. It panics if there is no such define.
+// background. It panics if there is no such define. Like Step and Variable, it searches by name, so
+// callers should keep the result.
 func (p *Program) Constant(name string) Value {
-	value, ok := p.constants[name]
-	if !ok {
-		panic(fmt.Sprintf("interp: %s has no constant %s", p.name, name))
+	for _, f := range p.spec.Functions {
+		if f.Name == name && f.Kind == lang.Define && len(f.Params) == 0 && len(f.Body.Dependencies()) == 0 {
+			if value, err := newCompiler(p.spec).evaluate(f.Body, Background{}); err == nil {
+				return value
+			}
+		}
 	}
-	return value
+	panic(fmt.Sprintf("interp: %s has no constant %s", p.spec.Name, name))
 }
 
 // Holds evaluates the named axiom, with each quantified variable ranging over domains[sort]. It is
