@@ -10,6 +10,8 @@
 //	        guards of any step.
 //	PROVE-3 guards: without any one guard, z3 fails to prove some goal of that guard's step.
 //
+// With -solver cvc5, cvc5 takes the place of z3.
+//
 // An error or a crash of a solver fails every phase: it never counts as an unprovable goal. The
 // exit status is 0 if all passed, 1 if something failed, and 64 for wrong usage.
 package main
