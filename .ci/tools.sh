@@ -55,9 +55,16 @@ apt_install() {
 # The functions provide_for_* never fail: a test that lacks its program skips itself and says so.
 
 provide_for_tests() {
+	provide_for_proofs
 	[[ $OSTYPE == linux* ]] || return 0
 	[[ -n ${HOLDFAST_CHROMIUM-} ]] || have chromium-browser || have google-chrome || provide chromium chromium || true
 	provide systemd-analyze systemd || true
+}
+
+# The solvers come from Debian only: what they prove within their limits depends on their versions.
+provide_for_proofs() {
+	provide z3 z3 || true
+	provide cvc5 cvc5 || true
 }
 
 provide_for_redis() {
@@ -74,6 +81,21 @@ provide_for_race() {
 	in_ci && have apt-get && apt_install gcc libc6-dev && have "${cc%% *}" && return
 	missing "the race detector needs a C compiler, and there is no '$cc' here"
 	return 1
+}
+
+# require_solvers fails if z3 or cvc5 is missing, and otherwise prints their versions.
+require_solvers() {
+	local solver status=0
+	provide_for_proofs
+	for solver in z3 cvc5; do
+		if have $solver; then
+			$solver --version | sed -n 1p
+		else
+			missing "$solver is not installed"
+			status=1
+		fi
+	done
+	return $status
 }
 
 # go_test is `go test`, and records the tests that skip themselves. It works in any module. With -v
