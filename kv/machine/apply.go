@@ -150,6 +150,9 @@ func (m *Machine) applyEntry(e *raft.Entry) (Result, error) {
 	}
 	m.chain.result(&res)
 	m.meta.index, m.meta.term, m.meta.hash = e.Index, e.Term, m.chain.sum()
+	if m.observer != nil {
+		m.reportApplied(e, &res)
+	}
 	return res, nil
 }
 

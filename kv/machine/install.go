@@ -45,6 +45,9 @@ func (m *Machine) Install(s *Stage, mark raft.Mark) error {
 	m.meta, m.feature, m.restore, m.sessions = next.meta, next.feature, next.restore, next.sessions
 	next.txns.ended = m.txns.ended + 1
 	m.leases, m.txns, m.erased = next.leases, next.txns, next.erased
+	if m.observer != nil {
+		m.observer.Loaded(m)
+	}
 	return nil
 }
 

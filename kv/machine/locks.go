@@ -84,4 +84,26 @@ func (m *Machine) ScanBlocked(prefix []byte) bool {
 	return false
 }
 
+// KeyLock describes the locks on a key.
+type KeyLock struct {
+	Key string
+	// Written is set if a prepared transaction will write the key. Readers counts the prepared
+	// transactions that only read it.
+	Written bool
+	Readers int
+}
+
+// Locks returns the locked keys in ascending order.
+func (m *Machine) Locks() []KeyLock {
+	if len(m.txns.locks) == 0 {
+		return nil
+	}
+	locks := make([]KeyLock, 0, len(m.txns.locks))
+	for key, l := range m.txns.locks {
+		locks = append(locks, KeyLock{key, l.written, int(l.read)})
+	}
+	slices.SortFunc(locks, func(a, b KeyLock) int { return cmp.Compare(a.Key, b.Key) })
+	return locks
+}
+
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

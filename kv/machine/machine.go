@@ -38,6 +38,8 @@ type Machine struct {
 	erased uint64
 	// keepWritten: see KeepWritten.
 	keepWritten bool
+	// observer is nil in production.
+	observer *observation
 
 	// The rest is scratch space of Apply.
 	batch    env.Batch

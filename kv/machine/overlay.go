@@ -13,6 +13,8 @@ type overlay struct {
 	writes []write
 	// newest has, by hash of the key, the number of the newest write plus one.
 	newest map[uint64]int32
+	// reported is the number of writes that the observer knows of.
+	reported int
 }
 
 // write is one write; its slices share memory with the log entry.
@@ -24,7 +26,7 @@ type write struct {
 
 func (o *overlay) reset() {
 	clear(o.writes) // let go of the entries' memory
-	o.writes = o.writes[:0]
+	o.writes, o.reported = o.writes[:0], 0
 	clear(o.newest)
 }
 

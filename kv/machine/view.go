@@ -26,6 +26,9 @@ func (m *Machine) View() (*View, error) {
 	if err != nil {
 		return nil, fmt.Errorf("machine: partition %d: take a snapshot of the engine: %w", m.keys.group, err)
 	}
+	if m.observer != nil {
+		m.observer.Viewed(m)
+	}
 	return &View{clock: m.leases.clock, expires: m.Leases().Any, machine: Machine{keys: m.keys, meta: m.meta, feature: m.feature, restore: m.restore}, snapshot: s}, nil
 }
 

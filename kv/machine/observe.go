@@ -1,0 +1,58 @@
+package machine
+
+import "github.com/holdfastdb/holdfast/raft"
+
+// Observer is notified of what a machine does, so that a test can check each step. It is called on
+// the machine's lane, and may use the machine's Group, Applied, Txns, Open, Locks and Unused. It
+// must change nothing and keep none of its arguments.
+type Observer interface {
+	// Loaded reports a state that the machine did not reach by applying entries: its state when the
+	// observer was set, or that of an installed snapshot.
+	Loaded(m *Machine)
+	// Applied reports an entry, directly after it was applied.
+	Applied(m *Machine, e *AppliedEntry)
+	// Viewed reports that a View was taken.
+	Viewed(m *Machine)
+}
+
+// AppliedEntry is a log entry and its effect.
+type AppliedEntry struct {
+	// Command is nil if the entry has no valid command. An OpExpire that changes its key appears as
+	// a put.
+	Command *Command
+	Result  Result
+	// Written has the keys that the entry has put or deleted, in order, possibly with repetitions.
+	Written [][]byte
+}
+
+// observation is an Observer and its scratch space.
+type observation struct {
+	Observer
+	entry AppliedEntry
+}
+
+// Observe sets the machine's observer. Production has none.
+func (m *Machine) Observe(o Observer) {
+	m.observer = &observation{Observer: o}
+	o.Loaded(m)
+}
+
+// Group returns the machine's partition.
+func (m *Machine) Group() raft.GroupID { return m.keys.group }
+
+// reportApplied notifies the observer of the entry that was just applied. The written keys come
+// from the overlay, which every change of a key passes through.
+func (m *Machine) reportApplied(e *raft.Entry, res *Result) {
+	applied := &m.observer.entry
+	applied.Result = *res
+	if e.Kind == raft.EntryNormal && res.Status != StatusInvalid {
+		applied.Command = &m.command
+	}
+	for _, w := range m.overlay.writes[m.overlay.reported:] {
+		applied.Written = append(applied.Written, w.key)
+	}
+	m.overlay.reported = len(m.overlay.writes)
+	m.observer.Applied(m, applied)
+	clear(applied.Written) // release the entry's memory
+	*applied = AppliedEntry{Written: applied.Written[:0]}
+}
