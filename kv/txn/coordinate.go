@@ -75,6 +75,9 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 	}
 	m.running[id] = c
 	m.order = append(m.order, c)
+	if m.observer != nil {
+		m.observer.Began(id, t.Parts[1:])
+	}
 	unused := false
 	m.node.Read(id.Home, func(machine *machine.Machine) { unused = machine.Unused(t.Session, t.Seq) }, func(ok bool) {
 		switch {

@@ -77,6 +77,8 @@ type Manager struct {
 	// proposed are the commands for other nodes that have no result yet. A repeated message does
 	// not propose them again: a slow partition would only get slower.
 	proposed map[proposal]bool
+	// observer is nil in production.
+	observer Observer
 }
 
 // proposal identifies a command: what a message asks for.
