@@ -31,13 +31,22 @@ func (w *world) run() {
 // Goal: TPC-1, TPC-2, TPC-3, TPC-4, TPC-5, TPC-6 and TPC-7, each transaction is executed once in
 // all its partitions or in none, in one order everywhere, its client learns which, and nothing is
 // left of it. Method: random transactions while leaders change and messages are lost, late and
-// doubled.
+// doubled. The specification checks each step, and every step of the protocol must occur.
 func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
+	steps := map[string]int64{}
 	for seed := range uint64(150) {
-		newWorld(t, seed).run()
-		if t.Failed() {
+		w := newWorld(t, seed)
+		w.slowClients = seed%10 == 9
+		if w.run(); t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
+		for step, n := range w.checker.Taken() {
+			steps[step] += n
+		}
+	}
+	delete(steps, "ReadPartition") // the world takes no cluster snapshots
+	for step, n := range steps {
+		require.Positive(t, n, "step %s never occurred", step)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/txn"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/commitcheck"
 )
 
 // world has the logs of some partitions, which nodes lead in turn, and a bad network between the
@@ -34,7 +35,13 @@ type world struct {
 	refusals int
 	// heavy makes each transaction also read the key "big".
 	heavy bool
+	// slowClients repeat a request so late that its participants have asked for the decision.
+	slowClients bool
+	// checker holds each step to the specification.
+	checker *commitcheck.Checker
 }
+
+var specification = commitcheck.Compile()
 
 type letter struct {
 	to      int
@@ -71,9 +78,13 @@ const (
 
 func newWorld(t require.TestingT, seed uint64) *world {
 	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 1))}
+	w.checker = commitcheck.New(specification, func(v commitcheck.Rejection) {
+		require.Fail(t, "the specification rejects a step", "seed %d: %s", seed, v.Message)
+	})
 	for i := range numNodes {
 		n := &node{world: w, id: i}
 		n.manager = txn.New(n, env.NodeID(i+1), seed+uint64(i))
+		n.manager.Observe(w.checker)
 		w.nodes = append(w.nodes, n)
 	}
 	for i := range numPartitions {
@@ -81,6 +92,7 @@ func newWorld(t require.TestingT, seed uint64) *world {
 		require.NoError(t, err)
 		m, err := machine.Open(raft.GroupID(i+1), 1, e, machine.DefaultLimits())
 		require.NoError(t, err)
+		m.Observe(w.checker)
 		p := &partition{id: raft.GroupID(i + 1), machine: m}
 		w.partitions = append(w.partitions, p)
 		w.elect(p)
@@ -266,6 +278,9 @@ func (c *client) step() {
 	}
 	// Some repetitions come before the sides have heard of the commit.
 	c.next = c.w.now.Add(5 * time.Millisecond << c.w.rng.IntN(7))
+	if c.w.slowClients {
+		c.next = c.next.Add(2 * time.Second)
+	}
 	home := c.w.partitions[c.home]
 	t := txn.Txn{Session: home.session, Seq: c.seq}
 	for _, p := range c.over {

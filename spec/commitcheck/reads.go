@@ -1,0 +1,46 @@
+package commitcheck
+
+import (
+	"strings"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/spec/interp"
+)
+
+// aboutRead returns the subject of a read from a state machine. current reports whether the
+// specification still has the locks of the machine's applied index.
+func (c *Checker) aboutRead(m *machine.Machine) (about subject, current bool) {
+	about.partition = m.Group()
+	about.index, _ = m.Applied()
+	return about, about.index >= c.partition(about.partition).locksChanged
+}
+
+// KeyRead reports that a linearizable read has read a key from a state machine.
+func (c *Checker) KeyRead(m *machine.Machine, key []byte) {
+	if about, current := c.aboutRead(m); current {
+		about.key = key
+		c.take(readKey, about, keyValue(about.partition, key))
+	}
+}
+
+// PrefixRead reports that a linearizable scan has read the keys with a prefix, including the absent
+// ones. Only keys that a prepared part uses can fail the guard, so only those take a step.
+func (c *Checker) PrefixRead(m *machine.Machine, prefix []byte) {
+	for _, p := range c.partition(m.Group()).prepared {
+		for _, name := range p.names {
+			if strings.HasPrefix(name, string(prefix)) {
+				c.KeyRead(m, []byte(name))
+			}
+		}
+	}
+}
+
+// Viewed implements machine.Observer.
+func (c *Checker) Viewed(m *machine.Machine) {
+	if about, current := c.aboutRead(m); current {
+		if prepared := c.partition(about.partition).prepared; len(prepared) > 0 {
+			about.part = prepared[0].entry
+		}
+		c.take(readPartition, about, interp.Value(about.partition))
+	}
+}

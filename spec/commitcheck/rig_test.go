@@ -1,0 +1,182 @@
+package commitcheck
+
+import (
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/storage"
+	"github.com/holdfastdb/holdfast/kv/storage/memory"
+	"github.com/holdfastdb/holdfast/kv/txn"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+const (
+	home raft.GroupID = 1
+	side raft.GroupID = 2
+)
+
+var (
+	program = Compile()
+	first   = machine.Attempt{Term: 1, Count: 1}
+	second  = machine.Attempt{Term: 1, Count: 2}
+	// newTerm is the first attempt of the next leader.
+	newTerm = machine.Attempt{Term: 2, Count: 1}
+)
+
+// rig has real state machines for a coordinator partition and a participant, and one transaction
+// that has begun. A test plays the coordinator.
+type rig struct {
+	*Checker
+	t          *testing.T
+	id         machine.TxnID
+	machines   map[raft.GroupID]*machine.Machine
+	logs       map[raft.GroupID][]raft.Entry
+	term       uint64
+	rejections []Rejection
+	// tamper changes what the checker is told of the next entry, as a faulty machine would.
+	tamper func(*machine.AppliedEntry)
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{t: t, machines: map[raft.GroupID]*machine.Machine{}, logs: map[raft.GroupID][]raft.Entry{}, term: 1}
+	r.Checker = New(program, func(v Rejection) { r.rejections = append(r.rejections, v) })
+	for _, g := range []raft.GroupID{home, side} {
+		r.machines[g] = r.newReplica(g)
+		r.machines[g].Observe(r)
+		r.apply(g, machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5})
+	}
+	r.id = machine.TxnID{Home: home, Session: r.apply(home, machine.Command{Kind: machine.CmdOpenSession}).Session, Seq: 1}
+	r.Began(r.id, []txn.Part{{Group: side}})
+	return r
+}
+
+// newReplica returns an empty state machine without an observer.
+func (r *rig) newReplica(g raft.GroupID) *machine.Machine {
+	engine, err := memory.Open(storage.Files(vfs.NewMem()), "engine", memory.Options{})
+	require.NoError(r.t, err)
+	m, err := machine.Open(g, 1, engine, machine.DefaultLimits())
+	require.NoError(r.t, err)
+	return m
+}
+
+// replay applies entries to a replica in one batch.
+func (r *rig) replay(m *machine.Machine, entries ...raft.Entry) []machine.Result {
+	results, err := m.Apply(entries, nil)
+	require.NoError(r.t, err)
+	return results
+}
+
+// Applied implements machine.Observer.
+func (r *rig) Applied(m *machine.Machine, e *machine.AppliedEntry) {
+	if tamper := r.tamper; tamper != nil {
+		r.tamper = nil
+		tamper(e)
+	}
+	r.Checker.Applied(m, e)
+}
+
+// succeed is a tamper function: the machine has executed a command that it should have refused.
+func succeed(e *machine.AppliedEntry) { e.Result.Status, e.Result.Duplicate = machine.StatusOK, false }
+
+// alsoWrite returns a tamper function for an entry that writes one more key.
+func alsoWrite(key string) func(*machine.AppliedEntry) {
+	return func(e *machine.AppliedEntry) { e.Written = append(e.Written, []byte(key)) }
+}
+
+func (r *rig) apply(g raft.GroupID, c machine.Command) machine.Result {
+	e := raft.Entry{Index: uint64(len(r.logs[g]) + 1), Term: r.term, Data: machine.AppendCommand(nil, &c)}
+	r.logs[g] = append(r.logs[g], e)
+	return r.replay(r.machines[g], e)[0]
+}
+
+func put(key string) machine.Op {
+	return machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte("v")}
+}
+func get(key string) machine.Op { return machine.Op{Kind: machine.OpGet, Key: []byte(key)} }
+
+func plain(ops ...machine.Op) machine.Command {
+	return machine.Command{Kind: machine.CmdApply, Ops: ops}
+}
+
+// elect gives the coordinator partition a leader of the next term.
+func (r *rig) elect() {
+	r.term++
+	r.apply(home, plain(get("x")))
+}
+
+// deliverPrepare applies a prepare request of the transaction with the sequence number seq.
+func (r *rig) deliverPrepare(seq uint64, a machine.Attempt, ops ...machine.Op) machine.PromiseRef {
+	res := r.apply(side, machine.Command{
+		Kind: machine.CmdPrepare, Session: r.id.Session, Seq: seq, Ops: ops, Txn: &machine.TxnPart{Home: home, Attempt: a},
+	})
+	return machine.PromiseRef{Group: side, Index: res.ResultIndex}
+}
+
+// prepare starts an attempt, whose part reads the key "r" and writes the key "w".
+func (r *rig) prepare(a machine.Attempt) machine.PromiseRef {
+	r.PrepareSent(r.id, a)
+	return r.deliverPrepare(r.id.Seq, a, get("r"), put("w"))
+}
+
+// propose prepares an attempt and proposes its commit.
+func (r *rig) propose(a machine.Attempt) machine.PromiseRef {
+	part := r.prepare(a)
+	r.CommitProposed(r.id, a, []machine.PromiseRef{part})
+	return part
+}
+
+// decide applies CmdCommit.
+func (r *rig) decide(a machine.Attempt, status machine.Status, votes ...machine.PromiseRef) machine.Result {
+	return r.apply(home, machine.Command{
+		Kind: machine.CmdCommit, Session: r.id.Session, Seq: r.id.Seq, Ops: []machine.Op{put("h")},
+		Txn: &machine.TxnPart{Attempt: a, Status: status, Refs: votes},
+	})
+}
+
+// commit takes an attempt to its commit point.
+func (r *rig) commit(a machine.Attempt) machine.PromiseRef {
+	part := r.propose(a)
+	res := r.decide(a, machine.StatusOK, part)
+	r.CommitApplied(r.id, a, &res)
+	part.Decision = res.Index
+	return part
+}
+
+func (r *rig) finish(part machine.PromiseRef) {
+	r.apply(side, machine.Command{Kind: machine.CmdFinish, Txn: &machine.TxnPart{Index: part.Index}})
+}
+
+func (r *rig) forget(part machine.PromiseRef) {
+	r.apply(home, machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{part}}})
+}
+
+// complete runs the second phase for a committed part.
+func (r *rig) complete(part machine.PromiseRef) {
+	r.CommitSent(part)
+	r.finish(part)
+	r.CommitAcknowledged(part)
+	r.forget(part)
+}
+
+// drop applies CmdDrop for the attempts up to a or, if index is not 0, for that part.
+func (r *rig) drop(a machine.Attempt, index uint64) {
+	r.apply(side, machine.Command{
+		Kind: machine.CmdDrop, Session: r.id.Session, Seq: r.id.Seq, Txn: &machine.TxnPart{Home: home, Attempt: a, Index: index},
+	})
+}
+
+// query applies CmdSettle for a part of the transaction with the sequence number seq.
+func (r *rig) query(seq uint64, part machine.PromiseRef) machine.Status {
+	return r.apply(home, machine.Command{
+		Kind: machine.CmdSettle, Session: r.id.Session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{part}},
+	}).Status
+}
+
+func (r *rig) view(g raft.GroupID) {
+	v, err := r.machines[g].View()
+	require.NoError(r.t, err)
+	require.NoError(r.t, v.Close())
+}

@@ -1,0 +1,135 @@
+package commitcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/interp"
+)
+
+// An Entry of the specification is its partition followed by indexBits of its log index. An attempt
+// is its term followed by countBits of its counter, which keeps the order of Attempt.Before.
+const (
+	indexBits = 40
+	countBits = 32
+	none      = interp.Value(0)
+)
+
+func entryValue(g raft.GroupID, index uint64) interp.Value {
+	return interp.Value(uint64(g)<<indexBits | index)
+}
+
+func partitionOf(entry interp.Value) raft.GroupID { return raft.GroupID(entry >> indexBits) }
+
+func indexOf(entry interp.Value) uint64 { return uint64(entry) & (1<<indexBits - 1) }
+
+func attemptValue(a machine.Attempt) interp.Value { return interp.Value(a.Term<<countBits | a.Count) }
+
+// keyValue is a 64-bit hash of a key and its partition. A collision could only make the
+// specification see a conflict that does not exist.
+func keyValue(g raft.GroupID, key []byte) interp.Value {
+	return interp.Value(xxhash.Sum64(key) + uint64(g))
+}
+
+// transaction is a Txn of the specification.
+type transaction struct {
+	id    machine.TxnID
+	value interp.Value
+	// participants are those of the first request, ascending.
+	participants []interp.Value
+	// latest is the greatest attempt that was started.
+	latest interp.Value
+}
+
+// String formats the transaction's id.
+func (t *transaction) String() string {
+	return fmt.Sprintf("transaction %d of session %d in partition %d", t.id.Seq, t.id.Session, t.id.Home)
+}
+
+func (c *Checker) transaction(id machine.TxnID) *transaction {
+	t := c.byID[id]
+	if t == nil {
+		t = &transaction{id: id, value: interp.Value(len(c.transactions))}
+		c.transactions, c.byID[id] = append(c.transactions, t), t
+	}
+	return t
+}
+
+// part is the content of an entry that has prepared a part.
+type part struct {
+	machine.OpenPromise
+	entry interp.Value
+	txn   *transaction
+	// names are the keys that the part uses, each once, and keys their values in the same order.
+	// written has the values of the keys that it writes.
+	names         []string
+	keys, written []interp.Value
+}
+
+func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command) *part {
+	id := machine.TxnID{Home: command.Txn.Home, Session: command.Session, Seq: command.Seq}
+	p := &part{
+		OpenPromise: machine.OpenPromise{Index: index, ID: id, Attempt: command.Txn.Attempt},
+		entry:       entryValue(g, index), txn: c.transaction(id),
+	}
+	for i := range command.Ops {
+		op := &command.Ops[i]
+		key := keyValue(g, op.Key)
+		if !p.uses(key) {
+			p.names, p.keys = append(p.names, string(op.Key)), append(p.keys, key)
+		}
+		if changesKey(op) && !p.writes(key) {
+			p.written = append(p.written, key)
+		}
+	}
+	c.parts[p.entry] = p
+	return p
+}
+
+func (p *part) uses(key interp.Value) bool   { return slices.Contains(p.keys, key) }
+func (p *part) writes(key interp.Value) bool { return slices.Contains(p.written, key) }
+
+func changesKey(op *machine.Op) bool {
+	return op.Kind == machine.OpPut || op.Kind == machine.OpLeasedPut || op.Kind == machine.OpErase || op.Kind == machine.OpIncrement
+}
+
+// readsKey reports whether the result of an operation depends on the value of its key.
+func readsKey(op *machine.Op) bool {
+	return op.Cond != machine.CondNone ||
+		op.Kind == machine.OpGet || op.Kind == machine.OpExpire || op.Kind == machine.OpErase || op.Kind == machine.OpIncrement
+}
+
+// background implements the functions of the specification. An entry that has prepared no part
+// belongs to a transaction without events, and uses no keys.
+func (c *Checker) background() interp.Background {
+	unknown := &part{txn: c.transaction(machine.TxnID{})}
+	content := func(entry interp.Value) *part {
+		if p := c.parts[entry]; p != nil {
+			return p
+		}
+		return unknown
+	}
+	return interp.Background{
+		Functions: map[string]interp.Function{
+			"coordinatorPartition": func(x, _, _ interp.Value) interp.Value { return interp.Value(c.transactions[x].id.Home) },
+			"participant": func(x, p, _ interp.Value) interp.Value {
+				return interp.Bool(slices.Contains(c.transactions[x].participants, p))
+			},
+			"none":        func(_, _, _ interp.Value) interp.Value { return none },
+			"partitionOf": func(e, _, _ interp.Value) interp.Value { return interp.Value(partitionOf(e)) },
+			"txnOf":       func(e, _, _ interp.Value) interp.Value { return content(e).txn.value },
+			"attemptOf":   func(e, _, _ interp.Value) interp.Value { return attemptValue(content(e).Attempt) },
+			"uses":        func(e, k, _ interp.Value) interp.Value { return interp.Bool(content(e).uses(k)) },
+			"writes":      func(e, k, _ interp.Value) interp.Value { return interp.Bool(content(e).writes(k)) },
+			"termOf":      func(a, _, _ interp.Value) interp.Value { return a >> countBits },
+		},
+		Ranges: map[string]interp.Range{
+			"participant": func(x, _, _ interp.Value) []interp.Value { return c.transactions[x].participants },
+			"uses":        func(e, _, _ interp.Value) []interp.Value { return content(e).keys },
+		},
+	}
+}
