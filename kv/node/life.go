@@ -95,6 +95,7 @@ func (n *Node) open(g *group, id raft.ReplicaID, restored raft.Restored) error {
 	cfg.Pace = &n.watchPace
 	if n.deps.Observer != nil {
 		cfg.Raft.Observer = n.deps.Observer.Raft(g.id, id)
+		m.Observe(n.deps.Observer.Transactions())
 	}
 	r, err := replica.New(cfg, restored, m, n.deps.Log, n, n.host.Now())
 	if err != nil {

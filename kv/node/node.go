@@ -67,6 +67,9 @@ func New(cfg Config, deps Deps) (*Node, error) {
 	n := &Node{cfg: cfg, host: deps.Host, deps: deps, groups: newGroups(), liveness: liveness{next: env.Never}, armed: env.Never, started: deps.Host.Now()}
 	n.commit.init(n)
 	n.txns = txn.New(txnNode{n}, cfg.ID, deps.Seed)
+	if deps.Observer != nil {
+		n.txns.Observe(deps.Observer.Transactions())
+	}
 	n.flush.node, n.large.node, n.snapshots.node = n, n, n
 	n.applies.init(n)
 	n.rounds.init(n)

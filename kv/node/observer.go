@@ -14,6 +14,8 @@ type Observer interface {
 	// Written is called for each record of a replica that the log has made durable, in order, and
 	// before the replica learns of it.
 	Written(group raft.GroupID, id raft.ReplicaID, p *raft.Persist)
+	// Transactions returns the observer for two-phase commit.
+	Transactions() TxnObserver
 }
 
 // observeWritten reports the records of a batch that is durable.

@@ -76,6 +76,7 @@ func (q *request) Read(m *machine.Machine) (size int) {
 	if !q.req.Stale && q.blocked(m) {
 		return replica.Blocked
 	}
+	q.observeRead(m)
 	q.erased = max(m.Erased(), 1) // 0 is that of versions that do not tell
 	if q.req.Kind == kvpb.RequestKind_SCAN {
 		q.pairs, q.more, q.err = m.Scan(q.req.ScanPrefix, q.req.ScanAfter, pageLimit(q.req), maxPageBytes)

@@ -29,7 +29,7 @@ type wrongLock struct{ aspect, message string }
 
 // Restored tells the oracle that a cluster is restored from a backup, whose versions are below
 // base.
-func (o *Oracle) Restored(base uint64) { o.locks.least = base }
+func (o *Oracle) Restored(base uint64) { o.restored, o.locks.least = true, base }
 
 func (o *Oracle) checkLock(client int, w wrongLock) {
 	if w.aspect != "" {

@@ -36,6 +36,8 @@ type Oracle struct {
 
 	cluster *cluster.Cluster
 	sharded bool
+	// restored is set if the cluster is restored from a backup.
+	restored bool
 	// groups are ascending.
 	groups []*groupWatch
 	tables tables

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/spec/commitcheck"
 	"github.com/holdfastdb/holdfast/spec/raftcheck"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
@@ -25,6 +26,7 @@ func StepOf(counter string) (step string, ok bool) { return strings.CutPrefix(co
 type specification struct {
 	oracle *Oracle
 	groups map[raft.GroupID]*raftcheck.Group
+	commit *commitcheck.Checker
 }
 
 // newSpecification returns nil if the oracle is muted, so that it then costs nothing.
@@ -32,7 +34,7 @@ func newSpecification(o *Oracle) *specification {
 	if o.Mute != nil && o.Mute(Specification) {
 		return nil
 	}
-	return &specification{oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}}
+	return &specification{oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, commit: newCommitChecker(o)}
 }
 
 // Observer implements cluster.Watcher.
@@ -101,4 +103,5 @@ func (o *Oracle) CountSteps() {
 			o.Count(stepPrefix+step, n)
 		}
 	}
+	o.countCommitSteps()
 }
