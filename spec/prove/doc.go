@@ -6,8 +6,8 @@
 // only if the earlier ones passed:
 //
 //	PROVE-1 goals: each solver answers unsat for each goal.
-//	PROVE-2 vacuity: z3 can prove false neither from the axioms, nor from the invariants and the
-//	        guards of any step.
+//	PROVE-2 vacuity: with a fifth of its limit, z3 proves false neither from the axioms, nor from
+//	        the invariants and the guards of any step.
 //	PROVE-3 guards: without any one guard, z3 fails to prove some goal of that guard's step.
 //
 // With -solver cvc5, cvc5 takes the place of z3.

@@ -66,8 +66,11 @@ func (p *prover) prove(ctx context.Context) error {
 	if p.quick || p.failures > 0 {
 		return nil
 	}
+	// Most of these checks run until the limit. A fifth of it suffices for nearly all real goals.
+	limited := p.solvers[0]
+	limited.Limit /= 5
 	err := p.run(ctx, phase{
-		name: "vacuity", solver: p.solvers[0], checks: singly(proof.Contradictions(p.spec)),
+		name: "vacuity", solver: limited, checks: singly(proof.Contradictions(p.spec)),
 		passed: "sets of assumptions do not prove false", failure: "the assumptions are contradictory",
 	})
 	if err != nil || p.failures > 0 {

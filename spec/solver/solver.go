@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -23,21 +25,22 @@ type Solver struct {
 	Name    string // for reports
 	Program string
 	Args    []string
+	// Limit is the solver's resource limit, in its own units. It is appended to the last of Args.
+	Limit int
 }
 
 // Z3 returns z3 with a random seed. Its default seed is 0.
 func Z3(seed int) Solver {
-	s := Solver{Name: "z3", Program: "z3", Args: []string{"-in", "rlimit=1500000"}}
+	s := Solver{Name: "z3", Program: "z3", Args: []string{"-in", fmt.Sprintf("smt.random_seed=%d", seed), "rlimit="}, Limit: 1_500_000}
 	if seed != 0 {
 		s.Name = fmt.Sprintf("z3 with seed %d", seed)
-		s.Args = append(s.Args, fmt.Sprintf("smt.random_seed=%d", seed))
 	}
 	return s
 }
 
 // CVC5 returns cvc5.
 func CVC5() Solver {
-	return Solver{Name: "cvc5", Program: "cvc5", Args: []string{"--lang", "smt2", "--enum-inst", "--rlimit=300000"}}
+	return Solver{Name: "cvc5", Program: "cvc5", Args: []string{"--lang", "smt2", "--enum-inst", "--rlimit="}, Limit: 300_000}
 }
 
 // Installed returns an error if the program is not on the PATH.
@@ -50,7 +53,9 @@ func (s Solver) Installed() error {
 
 // Check runs the solver on a script with one check-sat command, and also returns its CPU time.
 func (s Solver) Check(ctx context.Context, script string) (Answer, time.Duration, error) {
-	cmd := exec.CommandContext(ctx, s.Program, s.Args...)
+	args := slices.Clone(s.Args)
+	args[len(args)-1] += strconv.Itoa(s.Limit)
+	cmd := exec.CommandContext(ctx, s.Program, args...)
 	cmd.Stdin = strings.NewReader(script)
 	out, err := cmd.CombinedOutput()
 	var cpu time.Duration

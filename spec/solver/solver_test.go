@@ -16,7 +16,7 @@ import (
 // TestMain lets the test binary act as a solver that prints its input. Its second argument says
 // what it does then.
 func TestMain(m *testing.M) {
-	if len(os.Args) != 3 || os.Args[1] != "fake-solver" {
+	if len(os.Args) != 4 || os.Args[1] != "fake-solver" {
 		os.Exit(m.Run())
 	}
 	_, _ = io.Copy(os.Stdout, os.Stdin)
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 func fake(then string) solver.Solver {
-	return solver.Solver{Program: os.Args[0], Args: []string{"fake-solver", then}}
+	return solver.Solver{Program: os.Args[0], Args: []string{"fake-solver", then, "limit="}}
 }
 
 // Goal: only an exact answer of a solver that exits normally counts (SOLVER-1). Method: a fake
@@ -82,9 +82,8 @@ func TestRealSolversAnswerWithinTheirLimits(t *testing.T) {
 		(assert (forall ((x S)) (and (less x (next x)) (not (less x x)))))
 		(assert (forall ((x S) (y S) (z S)) (=> (and (less x y) (less y z)) (less x z))))
 		(check-sat)`
-	cvc5 := solver.CVC5()
-	cvc5.Args = append(cvc5.Args, "--rlimit=10000") // its usual limit takes seconds to reach
-	for _, s := range []solver.Solver{solver.Z3(1), cvc5} {
+	for _, s := range []solver.Solver{solver.Z3(1), solver.CVC5()} {
+		s.Limit /= 20 // the usual limit takes seconds to reach
 		if err := s.Installed(); err != nil {
 			t.Skip(err)
 		}
