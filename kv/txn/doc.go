@@ -22,6 +22,9 @@
 // A transaction that meets the lock of another one lets go of its own locks, and begins again after
 // a random pause. So nothing waits that holds a lock, and there is no deadlock.
 //
+// spec/commit.spec specifies this protocol and has the proof of its safety. Through an Observer,
+// tests check each message and proposal against that specification.
+//
 // Invariants:
 //
 //	TPC-1 One entry of the home decides a transaction, once (MACH-16).
