@@ -34,8 +34,10 @@ type Mutant struct {
 	// Sharded mutants are hunted in clusters with partitions.
 	Sharded bool `yaml:"sharded"`
 	// Directed, if set, is the test that finds the mutant, because random search takes too long.
-	Directed Directed       `yaml:"directed"`
-	Edits    []overlay.Edit `yaml:"edits"`
+	Directed Directed `yaml:"directed"`
+	// Specification is required for bugs in Raft, in its shell and in transactions.
+	Specification Classification `yaml:"specification"`
+	Edits         []overlay.Edit `yaml:"edits"`
 }
 
 // Origin says where a bug comes from.
@@ -95,11 +97,11 @@ func parse(name string, text []byte) (Mutant, error) {
 		return m, fmt.Errorf("origin must be %s (the source is a bug report of another system) or %s", External, Own)
 	case (len(m.Oracles) == 0) != m.IsDirected():
 		return m, errors.New("either oracles or a directed test find it")
-	case m.Sharded && m.IsDirected():
+	case m.Sharded && m.IsDirected() && !m.Specification.IsSafetyBug():
 		return m, errors.New("a directed test has no seeds, with partitions or without")
 	}
 	m.Seeds = cmp.Or(m.Seeds, DefaultSeeds)
-	return m, nil
+	return m, m.Specification.validate()
 }
 
 // pick returns the mutants with the given IDs in the order of the catalogue, or all of them if

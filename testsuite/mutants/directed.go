@@ -11,12 +11,12 @@ import (
 // testTimeout is the default of `go test`, which a test binary does not have by itself.
 const testTimeout = "10m"
 
-// testFails runs a directed test with a mutant switched on, or with none if m is nil, and reports
+// runTest runs a directed test with a mutant switched on, or with none if m is nil, and reports
 // whether the test failed. A test that did not run, or did not finish, is an error.
-func (b *Builder) testFails(ctx context.Context, test Directed, m *Mutant) (bool, error) {
+func (b *Builder) runTest(ctx context.Context, test Directed, m *Mutant) (failed bool, output []byte, err error) {
 	program, err := b.tests(ctx, test.Package)
 	if err != nil {
-		return false, err
+		return false, nil, err
 	}
 	cmd := exec.CommandContext(ctx, program, "-test.v", "-test.failfast", "-test.timeout", testTimeout, "-test.run", test.Run)
 	cmd.Dir = filepath.Join(b.root, test.Package)
@@ -25,22 +25,22 @@ func (b *Builder) testFails(ctx context.Context, test Directed, m *Mutant) (bool
 	out, err := cmd.CombinedOutput()
 	switch {
 	case ctx.Err() != nil:
-		return false, ctx.Err()
+		return false, nil, ctx.Err()
 	case bytes.Contains(out, []byte("--- FAIL")):
-		return true, nil
+		return true, out, nil
 	case err == nil && bytes.Contains(out, []byte("--- PASS")):
-		return false, nil
+		return false, out, nil
 	}
-	return false, fmt.Errorf("the test %s in %s neither passed nor failed (%v):\n%s", test.Run, test.Package, cmd.ProcessState, out)
+	return false, out, fmt.Errorf("the test %s in %s neither passed nor failed (%v):\n%s", test.Run, test.Package, cmd.ProcessState, out)
 }
 
 // runDirected reports whether the mutant's test finds it. With control, it also checks that the
 // test passes when the mutant is switched off (MUT-3).
 func (b *Builder) runDirected(ctx context.Context, m *Mutant, control bool) (found bool, err error) {
-	if found, err = b.testFails(ctx, m.Directed, m); err != nil || !found || !control {
+	if found, _, err = b.runTest(ctx, m.Directed, m); err != nil || !found || !control {
 		return found, err
 	}
-	failsAnyway, err := b.testFails(ctx, m.Directed, nil)
+	failsAnyway, _, err := b.runTest(ctx, m.Directed, nil)
 	if failsAnyway {
 		err = fmt.Errorf("the test %s in %s fails without the planted bug too", m.Directed.Run, m.Directed.Package)
 	}

@@ -17,4 +17,6 @@
 //	MUT-4  With all switches off, that plan has the same trace hash as in the clean program.
 //	MUT-5  The oracle `specification` is off while a mutant is hunted, unless the mutant names it.
 //	       It is on when a plan runs without the mutant.
+//	MUT-6  A mutant counts as rejected by the specification only if the rule that its file names
+//	       fired, with all other oracles off. A panic is not a rejection.
 package mutants

@@ -28,13 +28,22 @@ func (m *Mutant) needsPlan() bool { return !m.Quick && !m.IsDirected() }
 
 func (m *Mutant) planFile() string { return m.ID + ".json" }
 
-// replayKept runs the kept plan of a mutant. It returns nil if there is no plan, or if the plan no
-// longer exposes the mutant.
-func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
-	p, _, err := run.ReadPlan(filepath.Join(b.root, plansDir, m.planFile()))
+// readKept returns the mutant's plan in a directory of the source tree, or nil if there is none.
+func (b *Builder) readKept(dir string, m *Mutant) (*plan.Plan, error) {
+	p, _, err := run.ReadPlan(filepath.Join(b.root, dir, m.planFile()))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// replayKept runs the kept plan of a mutant. It returns nil if there is no plan, or if the plan no
+// longer exposes the mutant.
+func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
+	p, err := b.readKept(plansDir, m)
+	if p == nil {
 		return nil, err
 	}
 	r, err := b.hunt(ctx, m, replay(p, replaySeeds, m.oracleSet()))
@@ -47,19 +56,26 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 
 // record shrinks a plan that exposes a mutant, and keeps the result.
 func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) error {
-	t := replay(p, 1, m.oracleSet())
-	t.Shrink = &ShrinkTask{Runs: recordRuns, Workers: 1}
-	r, err := b.hunt(ctx, m, t)
+	p, err := b.shrunk(ctx, m, p, m.oracleSet())
 	if err != nil {
 		return err
 	}
+	return b.keep(m, p)
+}
+
+// shrunk shrinks a plan in which some oracles expose a mutant.
+func (b *Builder) shrunk(ctx context.Context, m *Mutant, p *plan.Plan, oracles OracleSet) (*plan.Plan, error) {
+	t := replay(p, 1, oracles)
+	t.Shrink = &ShrinkTask{Runs: recordRuns, Workers: 1}
+	r, err := b.hunt(ctx, m, t)
+	if err != nil {
+		return nil, err
+	}
 	if r.ShrunkPlan == nil {
-		return errors.New("the plan that exposed the bug passed when it was run again")
+		return nil, errors.New("the plan that exposed the bug passed when it was run again")
 	}
-	if _, err := b.control(ctx, m, r.ShrunkPlan); err != nil {
-		return err
-	}
-	return b.keep(m, r.ShrunkPlan)
+	_, err = b.control(ctx, m, r.ShrunkPlan)
+	return r.ShrunkPlan, err
 }
 
 // keep writes the kept plan of a mutant.

@@ -24,6 +24,9 @@ type Options struct {
 	Replay bool
 	// Record keeps a new plan for each mutant that needs one and was hunted.
 	Record bool
+	// Specification runs only the safety bugs of Raft and of transactions, and only against the
+	// specification. Otherwise that is done in addition, for the bugs that it is said to reject.
+	Specification bool
 	// Ranges is the number of independent ranges of seeds for each mutant.
 	Ranges int
 	// Strategy selects plans; the default is all of them together.
@@ -64,9 +67,12 @@ func Run(ctx context.Context, o *Options) ([]*Score, error) {
 	}
 	var scores []*Score
 	for _, m := range picked {
-		if m.Quick || !o.Quick {
+		if (m.Quick || !o.Quick) && (m.Specification.IsSafetyBug() || !o.Specification) {
 			scores = append(scores, &Score{Mutant: m})
 		}
+	}
+	if len(scores) == 0 && o.Specification {
+		return nil, errors.New("none of these mutants is a safety bug of Raft or of transactions: omit --specification")
 	}
 	if len(scores) == 0 {
 		return nil, errors.New("none of these mutants is a quick one: omit --quick")
@@ -126,6 +132,20 @@ func (o *Options) score(ctx context.Context, b *Builder, s *Score) (err error) {
 	if ctx.Err() != nil {
 		return fmt.Errorf("it was not tried: %w", ctx.Err())
 	}
+	if s.onlyRejection = o.Specification; !s.onlyRejection {
+		if err := o.expose(ctx, b, s); err != nil {
+			return err
+		}
+	}
+	if o.Specification || m.Specification.Rule != "" {
+		s.Rejection, err = o.reject(ctx, b, m)
+	}
+	return err
+}
+
+// expose finds a mutant by the oracles or the test that it names.
+func (o *Options) expose(ctx context.Context, b *Builder, s *Score) (err error) {
+	m := s.Mutant
 	if m.IsDirected() {
 		s.Directed, err = b.runDirected(ctx, m, !o.Replay)
 		return err

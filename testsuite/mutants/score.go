@@ -17,13 +17,28 @@ type Score struct {
 	Replayed *Report
 	// StalePlan is set if the mutant had to be hunted because its kept plan did not expose it.
 	StalePlan bool
+	// Rejection is nil unless the mutant was run against the specification alone.
+	Rejection *Rejection
 	Err       error
+
+	// onlyRejection is set if the oracles or the test that the mutant names were not tried.
+	onlyRejection bool
 }
 
-// Found reports whether every hunt found the mutant by an oracle that it names.
+// Found reports whether everything that was tried agrees with the catalogue.
 func (s *Score) Found() bool {
-	if s.Err != nil || len(s.Hunts) == 0 {
-		return s.Err == nil && (s.Directed || s.Replayed != nil)
+	return s.Err == nil && (s.onlyRejection || s.exposed()) && !s.rejectionFailed()
+}
+
+// rejectionFailed reports whether the rule that is said to reject the mutant did not.
+func (s *Score) rejectionFailed() bool {
+	return s.Rejection != nil && !s.Rejection.confirms(&s.Mutant.Specification)
+}
+
+// exposed reports whether the test, the kept plan or every hunt found the mutant as its file says.
+func (s *Score) exposed() bool {
+	if len(s.Hunts) == 0 {
+		return s.Directed || s.Replayed != nil
 	}
 	for _, h := range s.Hunts {
 		if !h.finds(s.Mutant) {
@@ -38,6 +53,10 @@ func (s *Score) Status() string {
 	switch {
 	case s.Err != nil:
 		return "error"
+	case s.rejectionFailed():
+		return "NOT REJECTED"
+	case s.onlyRejection:
+		return s.Rejection.status(s.Mutant.Specification.Class)
 	case s.Directed:
 		return "found (directed)"
 	case s.Replayed != nil:

@@ -28,6 +28,9 @@ type Task struct {
 	Sharded  bool             `json:"sharded,omitempty"`
 	// Oracles are the oracles that are on.
 	Oracles OracleSet `json:"oracles,omitempty"`
+	// Wanted, if set, is the fingerprint that ends the search. If no run has it, the first failure
+	// is reported.
+	Wanted string `json:"wanted,omitempty"`
 	// Ablate is the time limit for each question of an Ablation; 0 asks none.
 	Ablate time.Duration `json:"ablate_ns,omitempty"`
 	// Shrink, if not nil, shrinks the plan that failed.
@@ -49,6 +52,8 @@ type Report struct {
 	CPU time.Duration `json:"cpu_ns"`
 	// TraceHash is the trace hash of the last run of a Task's Plan.
 	TraceHash uint64 `json:"trace_hash,omitempty"`
+	// Panics counts the runs that a panic ended while that oracle was off.
+	Panics uint64 `json:"panics,omitempty"`
 	// Ablation is nil if it was not requested.
 	Ablation *Ablation `json:"ablation,omitempty"`
 	// Shrunk and ShrunkPlan are the result of shrinking, nil if that was not requested; ShrinkCPU is

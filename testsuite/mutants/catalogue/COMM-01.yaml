@@ -4,6 +4,8 @@ origin: external
 source: logcabin#44, PySyncObj#169
 quick: true
 oracles: [core-invariant, leader-completeness, crash, state-machine-safety]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.maybeCommit

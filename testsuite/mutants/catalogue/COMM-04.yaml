@@ -4,6 +4,8 @@ origin: external
 source: "zhebrak/raftos PR#30 (SandTable RaftOS#4)"
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.maybeCommit

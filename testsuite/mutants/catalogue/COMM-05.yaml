@@ -4,6 +4,8 @@ origin: external
 source: "KAFKA-16530 (apache/kafka PR#16079: high watermark must follow the voter set)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft/confchange
     func: Config.Quorum

@@ -4,6 +4,8 @@ origin: external
 source: openraft a9f696a9, d-engine#446
 quick: true
 oracles: [core-invariant, leader-completeness, state-machine-safety, durability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.matchOf

@@ -4,6 +4,9 @@ origin: external
 source: Jepsen Redis-Raft 1b3fbf6
 quick: true
 oracles: [linearizability, read-index]
+specification:
+  class: outside
+  reason: The specification does not include the responses to writes.
 edits:
   - package: kv/replica
     func: Replica.abandonAppended

@@ -4,6 +4,9 @@ origin: external
 source: "camunda/camunda PR#30354; tikv/tikv#10078, #7353"
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, "crash/machine: partition : entry"]
+specification:
+  class: not-safety
+  reason: The entries are committed, so applying them is safe. The replica may fail after a crash.
 edits:
   - package: raft
     func: Raft.Applicable

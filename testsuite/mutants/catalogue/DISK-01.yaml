@@ -4,6 +4,8 @@ origin: own
 source: no system in particular
 quick: true
 oracles: [durability, recovery, leader-completeness]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: Log.write

@@ -4,6 +4,8 @@ origin: external
 source: "CTRL / Protocol-Aware Recovery, FAST'18 (abstract + review read); nats-io/nats-server#7549"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: findLater

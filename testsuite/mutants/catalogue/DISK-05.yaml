@@ -4,6 +4,8 @@ origin: external
 source: "FAST'17; nats#7549; tikv/raft-engine e55641f (tail block corruption undetected)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: frameAt

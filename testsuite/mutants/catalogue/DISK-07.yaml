@@ -5,6 +5,9 @@ source: "baidu/braft PR#119, 10cd9e3"
 directed:
   package: ./kv/wal
   run: TestPowerLossAtEveryOperation
+specification:
+  class: outside
+  reason: The log cannot be opened after a crash, and a replica that does not start takes no step.
 edits:
   - package: kv/wal
     func: Log.Prune

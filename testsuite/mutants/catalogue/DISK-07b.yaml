@@ -5,6 +5,8 @@ source: "baidu/braft PR#119, 10cd9e3"
 directed:
   package: ./kv/wal
   run: TestSegmentsBelowTheFloorAreIgnoredAndDeleted
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: replay.findFloor

@@ -4,6 +4,8 @@ origin: own
 source: ALICE (OSDI'14) class
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: createSegment

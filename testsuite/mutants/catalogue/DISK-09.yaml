@@ -4,6 +4,8 @@ origin: external
 source: "etcd-io/raft 0675f3d, tikv/raft-rs 2f5d963 (#128), etcd-io/etcd#14143 (open hypothesis)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: Log.write

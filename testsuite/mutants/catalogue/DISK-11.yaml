@@ -5,6 +5,9 @@ source: "tikv/raft-engine 2c76690 (#314), 3353011 (#288), 2bac95b (#142, effect 
 quick: true
 oracles: [durability/unreadable, crash/wal, recovery, liveness/no-progress-after-healing]
 sharded: true
+specification:
+  class: outside
+  reason: The log cannot be opened after a crash, and a replica that does not start takes no step.
 edits:
   - package: kv/wal
     func: Log.plan

@@ -5,6 +5,8 @@ source: "tikv/raft-engine 2c76690 (#314), 3353011 (#288), 2bac95b (#142, effect 
 directed:
   package: ./kv/wal
   run: TestTheStateOfIdleGroupsSurvivesPruning
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: appendCheckpoint

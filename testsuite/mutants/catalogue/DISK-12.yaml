@@ -5,6 +5,9 @@ source: "tikv/raft-engine 3353011; cockroachdb/cockroach PR#20939"
 directed:
   package: ./kv/wal
   run: TestCrashesLoseNothingAcknowledged
+specification:
+  class: not-safety
+  reason: Each record is complete and they are written in order, as if they were separate batches.
 edits:
   - package: kv/wal
     func: Log.Commit

@@ -4,6 +4,8 @@ origin: own
 source: etcd-class; Holdfast, seed 1730
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.diskHangs

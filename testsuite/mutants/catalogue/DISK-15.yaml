@@ -4,6 +4,8 @@ origin: external
 source: "nats-io/nats-server#6888, #2792; cockroachdb/cockroach#756"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: Node.recoverReplicas

@@ -4,6 +4,8 @@ origin: own
 source: Holdfast, found in real use
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, crash]
 seeds: 10000
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: Log.rotate

@@ -4,6 +4,8 @@ origin: external
 source: akka-raft#62
 quick: true
 oracles: [recovery, election-safety, leadership]
+specification:
+  class: covered
 edits:
   - package: raft
     func: New

@@ -5,6 +5,8 @@ source: "hashicorp/raft#661"
 directed:
   package: ./kv/wal
   run: TestCrashesLoseNothingAcknowledged
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: Log.Commit

@@ -4,6 +4,8 @@ origin: external
 source: sofa-jraft#1241, openraft ee460f37
 quick: true
 oracles: [recovery, election-safety, leadership]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onVote

@@ -4,6 +4,8 @@ origin: external
 source: sofa-jraft 5222f3ff
 quick: true
 oracles: [recovery, core-invariant, election-safety, leadership]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.becomeCandidate

@@ -4,6 +4,8 @@ origin: external
 source: xraft#33, akka-raft#46
 seeds: 20000
 oracles: [election-safety, leadership, crash, core-invariant, leader-completeness, log-matching]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.checkTerm

@@ -4,6 +4,8 @@ origin: external
 source: akka-raft#45, coyote-samples#8 (votes++ instead of votes[from])
 seeds: 20000
 oracles: [election-safety, leadership, core-invariant, crash, leader-completeness, log-matching, state-machine-safety, linearizability, read-index]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onVoteResp

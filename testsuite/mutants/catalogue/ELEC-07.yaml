@@ -4,6 +4,8 @@ origin: external
 source: "hashicorp/raft 441bd09 (issue #94)"
 seeds: 50000
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: raftLog.upToDate

@@ -4,6 +4,8 @@ origin: own
 source: MIT 6.824 student guide
 seeds: 50000
 oracles: [leader-completeness, crash, state-machine-safety, liveness/no-progress-after-healing]
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.upToDate

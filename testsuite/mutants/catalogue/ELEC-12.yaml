@@ -4,6 +4,8 @@ origin: external
 source: "hashicorp/raft 42d3446 / #609; rabbitmq/ra bbd00102"
 quick: true
 oracles: [core-invariant/RAFT-19]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.onPreVote

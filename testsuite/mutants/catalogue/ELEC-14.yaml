@@ -5,6 +5,8 @@ source: "etcd-io/etcd#8501; databendlabs/openraft#1796, PR#1800; canonical/raft#
 seeds: 20000
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.checkTerm

@@ -5,6 +5,8 @@ source: etcd-io/raft abb533c
 directed:
   package: ./raft
   run: TestVoteOfAnUnawareVoterIsGranted
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.onVote

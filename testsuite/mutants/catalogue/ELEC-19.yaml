@@ -4,6 +4,8 @@ origin: own
 source: MIT 6.824 student guide (livelocks)
 quick: true
 oracles: [core-invariant/RAFT-19]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.onVote

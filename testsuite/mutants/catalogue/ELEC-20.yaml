@@ -4,6 +4,8 @@ origin: external
 source: "databendlabs/openraft#2080 (+ test #2078/#2079); class described by NEAT"
 quick: true
 oracles: [leadership/without-quorum, liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.tickLeader

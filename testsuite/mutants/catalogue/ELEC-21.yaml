@@ -5,6 +5,9 @@ source: "etcd-io/raft 816fc51 (cockroachdb/cockroach#8535)"
 directed:
   package: ./raft
   run: TestTimeoutNowIsIgnoredByWhoMayNotLead
+specification:
+  class: not-safety
+  reason: The candidate still needs the votes of a quorum of voters, which makes any replica a safe leader.
 edits:
   - package: raft
     func: Raft.onTimeoutNow

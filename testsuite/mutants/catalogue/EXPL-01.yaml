@@ -6,6 +6,8 @@ quick: true
 directed:
   package: ./raft
   run: TestExploreThreeNodesTwoTermsOneEntryOneCrash
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.mayVote

@@ -5,6 +5,8 @@ source: Holdfast, found by a rapid schedule; the class of openraft#1795
 directed:
   package: ./kv/replica
   run: TestUnreadableLogForAFollower
+specification:
+  class: covered
 edits:
   - package: kv/replica
     func: peerFetch.Done

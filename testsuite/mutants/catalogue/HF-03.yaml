@@ -4,6 +4,8 @@ origin: own
 source: Holdfast, found by review; the class of DISK-13
 oracles: [liveness]
 quick: true
+specification:
+  class: not-safety
 edits:
   - package: kv/replica
     func: Replica.Turn

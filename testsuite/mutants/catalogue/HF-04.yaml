@@ -4,6 +4,8 @@ origin: own
 source: Holdfast, found by mutating the code; dissertation §3.10
 quick: true
 oracles: [liveness/no-handover]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.checkTerm

@@ -5,6 +5,8 @@ source: Holdfast, seed 40686 with partitions
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
+specification:
+  class: not-safety
 edits:
   - package: kv/node
     func: prune.Done

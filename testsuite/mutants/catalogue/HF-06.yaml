@@ -5,6 +5,8 @@ source: Holdfast, seed 251 with partitions
 sharded: true
 seeds: 10000
 oracles: [liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.init

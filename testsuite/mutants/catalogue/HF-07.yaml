@@ -5,6 +5,8 @@ source: Holdfast, seed 5699 with partitions
 directed:
   package: ./kv/node
   run: TestReplicasThatTheTableNamesBeginAfterARestart
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: New

@@ -5,6 +5,8 @@ source: Holdfast, seed 133 with partitions
 directed:
   package: ./kv/node
   run: TestReportsGoToOthersIfTheKnownLeaderIsSilent
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.report

@@ -5,6 +5,8 @@ source: Holdfast, seed 5421 with partitions
 directed:
   package: ./kv/node
   run: TestTheTableSurvivesARestart
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.adopt

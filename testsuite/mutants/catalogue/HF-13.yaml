@@ -4,6 +4,8 @@ origin: own
 source: Holdfast, a cluster that was wiped and founded again while a client lived on
 oracles: [routing/stray-request]
 sharded: true
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: Node.Request

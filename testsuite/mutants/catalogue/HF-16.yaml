@@ -5,6 +5,8 @@ source: Holdfast, found by review
 sharded: true
 quick: true
 oracles: [placement]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.applyResponse

@@ -5,6 +5,8 @@ source: Holdfast, found by review
 directed:
   package: ./kv/node
   run: TestStrangersReplaceNoReplicas
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: Node.receiver

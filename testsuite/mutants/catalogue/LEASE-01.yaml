@@ -4,6 +4,9 @@ origin: external
 source: "rule described in apache/ratis PR#898/#928 and Raft thesis 6.4.1"
 quick: true
 oracles: [leadership, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.LeaseEnd

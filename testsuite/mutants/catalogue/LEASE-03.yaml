@@ -4,6 +4,9 @@ origin: external
 source: "tikv/tikv#1593, PR#1595; etcd-io/etcd#12704"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.LeaseEnd

@@ -5,6 +5,9 @@ source: "tikv/raft-rs#234; etcd-io/raft#99"
 directed:
   package: ./raft
   run: TestTargetCampaignsAtOnce
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.becomeCandidate

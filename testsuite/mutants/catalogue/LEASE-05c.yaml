@@ -4,6 +4,9 @@ origin: external
 source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
 seeds: 50000
 oracles: [leadership, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: New

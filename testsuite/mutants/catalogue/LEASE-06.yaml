@@ -4,6 +4,9 @@ origin: external
 source: bootjp/elastickv 9adc6b46, 50d3aa45, 2b86cdc5
 quick: true
 oracles: [leadership, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.LeaseEnd

@@ -4,6 +4,8 @@ origin: external
 source: bootjp/elastickv 9adc6b46, 50d3aa45, 2b86cdc5
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft/quorum
     func: Config.CommittedIndex

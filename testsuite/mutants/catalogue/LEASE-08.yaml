@@ -5,6 +5,9 @@ source: "yugabyte/yugabyte-db#16 (frozen machine scenario); rqlite PR#1930 discu
 directed:
   package: ./raft
   run: TestDissertation641_LeaseLastsFromTheSendingOfTheRound
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.Read

@@ -3,6 +3,9 @@ title: a new leader grants reads by its lease before it has committed an entry o
 origin: external
 source: "sofastack/sofa-jraft PR#26/#34"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, "crash/replica: read grants went back"]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.startReads

@@ -4,6 +4,9 @@ origin: own
 source: Raft thesis 6.4.1
 quick: true
 oracles: [leadership, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Config.leaseLength

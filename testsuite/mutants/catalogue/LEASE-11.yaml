@@ -4,6 +4,9 @@ origin: own
 source: no system in particular
 seeds: 10000
 oracles: [leadership, read-index, linearizability]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.leaderActive

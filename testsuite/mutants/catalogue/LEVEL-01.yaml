@@ -4,6 +4,8 @@ origin: external
 source: "etcd-io/etcd#13514"
 oracles: [state-hash, crash, recovery, linearizability, read-index]
 quick: true
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: levels.isReady

@@ -4,6 +4,8 @@ origin: own
 source: Holdfast, the guard of data directories against older programs
 seeds: 10000
 oracles: [state-hash, recovery]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: acceptLevel.Run

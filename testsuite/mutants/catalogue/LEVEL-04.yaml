@@ -5,6 +5,8 @@ source: Holdfast, testsuite/testdata/kept/founder-with-an-older-program.json
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
 sharded: true
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: Node.raiseGroup

@@ -5,6 +5,8 @@ source: Holdfast, testsuite/testdata/kept/level-raised-after-an-older-node-joine
 directed:
   package: ./kv/replica
   run: TestALostRaiseIsNotRepeatedForNewMembers
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.proposeLevel

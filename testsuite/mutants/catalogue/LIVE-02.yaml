@@ -5,6 +5,8 @@ source: "hashicorp/raft 62eaa1c (#581); rabbitmq/ra ed8b7c5c (#636)"
 directed:
   package: ./raft
   run: TestNoProposalsDuringTransfer
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.Propose

@@ -4,6 +4,8 @@ origin: external
 source: hashicorp/raft#612
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.onHeartbeatResp

@@ -5,6 +5,8 @@ source: "ktoso/akka-raft#29; vesoft-inc/nebula#2419"
 directed:
   package: ./raft
   run: TestGrantWaitsForDiskAndIsRepeated
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.mayVote

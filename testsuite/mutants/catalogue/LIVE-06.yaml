@@ -5,6 +5,8 @@ source: "hashicorp/raft#614"
 directed:
   package: ./raft
   run: TestReplicaWithHangingDiskDoesNotCampaign
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.campaign

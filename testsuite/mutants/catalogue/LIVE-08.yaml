@@ -5,6 +5,8 @@ source: no system in particular (config change side effect)
 directed:
   package: ./raft
   run: TestCommitIsLookedAtAgainWhenTheQuorumShrinks
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.appendConfig

@@ -4,6 +4,8 @@ origin: own
 source: Ongaro raft-dev 2015
 quick: true
 oracles: [configuration/too-early]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.ProposeChange

@@ -4,6 +4,8 @@ origin: external
 source: RedisLabs/raft da936a9 (removals were exempt)
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.ProposeChange

@@ -4,6 +4,8 @@ origin: external
 source: "etcd-io/etcd#11284 (hicqu's two-leader example), #2397, #7625; tbg in cockroach PR#36098"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.configure

@@ -5,6 +5,8 @@ source: "scylladb/scylladb PR#30936; camunda/camunda#57393; rabbitmq/ra 82e5ca2f
 directed:
   package: ./raft
   run: TestTruncationRollsBackConfigurations
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.popConfigs

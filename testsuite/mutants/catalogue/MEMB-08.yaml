@@ -4,6 +4,8 @@ origin: external
 source: "camunda/camunda#60086"
 quick: true
 oracles: [configuration/overlapping, core-invariant]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.becomeLeader

@@ -5,6 +5,8 @@ source: "canonical/raft 7b500ab; databendlabs/openraft 0023cff1; microsoft/CCF#5
 directed:
   package: ./raft
   run: TestRemovedLeaderLeadsOnWithoutCountingItself
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.appendConfig

@@ -4,6 +4,8 @@ origin: external
 source: "Raft thesis 4.2.2; apache/kafka PR#16079 (KAFKA-16530)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.configure

@@ -5,6 +5,8 @@ source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
 directed:
   package: ./kv/replica
   run: TestAReplicaInALostLogIsReplaced
+specification:
+  class: not-safety
 edits:
   - package: kv/replica
     func: TargetNode.is

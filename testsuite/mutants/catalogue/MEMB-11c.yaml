@@ -5,6 +5,8 @@ source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
 sharded: true
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: kv/replica
     func: Target.plan

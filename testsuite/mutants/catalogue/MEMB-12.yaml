@@ -4,6 +4,8 @@ origin: external
 source: "async-raft/async-raft#113"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.CaughtUp

@@ -4,6 +4,8 @@ origin: external
 source: "async-raft/async-raft#113"
 sharded: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: kv/replica
     func: targetPlan.swap

@@ -4,6 +4,8 @@ origin: external
 source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: state.apply

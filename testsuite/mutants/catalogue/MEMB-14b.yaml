@@ -5,6 +5,8 @@ source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 sharded: true
 quick: true
 oracles: [placement/zombie, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: Node.continueDestroy

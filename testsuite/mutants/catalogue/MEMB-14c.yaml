@@ -5,6 +5,8 @@ source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 sharded: true
 quick: true
 oracles: [crash/wal, placement/zombie]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: Node.continueDestroy

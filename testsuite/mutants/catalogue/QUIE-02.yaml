@@ -5,6 +5,8 @@ source: no system in particular
 sharded: true
 quick: true
 oracles: [core-invariant/RAFT-17, liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.quiesceFollower

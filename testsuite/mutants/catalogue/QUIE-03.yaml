@@ -5,6 +5,9 @@ source: no system in particular
 sharded: true
 quick: true
 oracles: [core-invariant/RAFT-18]
+specification:
+  class: outside
+  reason: Read leases depend on clocks, and the specification has no time.
 edits:
   - package: raft
     func: Raft.quiesceLeader

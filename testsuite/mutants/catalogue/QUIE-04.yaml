@@ -4,6 +4,8 @@ origin: own
 source: no system in particular
 sharded: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: kv/node
     func: Node.checkLiveness

@@ -5,6 +5,8 @@ source: no system in particular
 directed:
   package: ./kv/node
   run: TestGroupsAreQuiescentOnlyWhileTheirNodesAreAlive
+specification:
+  class: not-safety
 edits:
   - package: kv/node
     func: Node.deliverAlive

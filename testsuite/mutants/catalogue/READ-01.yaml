@@ -4,6 +4,8 @@ origin: external
 source: "consul#54, Xline#870"
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.confirmReads

@@ -4,6 +4,8 @@ origin: external
 source: etcd#7331, tikv#6340
 quick: true
 oracles: [linearizability, read-index, core-invariant, configuration]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.committedInTerm

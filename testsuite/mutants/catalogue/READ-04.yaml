@@ -4,6 +4,8 @@ origin: external
 source: "tikv/tikv PR#9239 (#9208), #9351"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.startReads

@@ -4,6 +4,8 @@ origin: external
 source: "etcd-io/etcd PR#10864 (maintainer comment on the ReadIndex bug); bootjp/elastickv 9adc6b46"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 seeds: 10000
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.confirmReads

@@ -4,6 +4,8 @@ origin: external
 source: consul#2644
 quick: true
 oracles: [linearizability, read-index]
+specification:
+  class: covered
 edits:
   - package: kv/replica
     func: readState.ready

@@ -4,6 +4,8 @@ origin: external
 source: "rqlite/rqlite 86f47090 , PR#1944/#1948, 90045b5c (ready gate)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.dropReads

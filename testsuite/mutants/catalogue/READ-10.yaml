@@ -4,6 +4,8 @@ origin: external
 source: "scylladb/scylladb PR#29216"
 seeds: 10000
 oracles: [core-invariant/RAFT-20, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onReadIndexResp

@@ -5,6 +5,8 @@ source: "scylladb/scylladb PR#29216"
 directed:
   package: ./raft
   run: TestForeignReadAnswersAreIgnored
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onReadIndexResp

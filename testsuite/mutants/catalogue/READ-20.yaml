@@ -5,6 +5,8 @@ source: "package node, NODE-24"
 sharded: true
 seeds: 10000
 oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: readRounds.deliverQuestion

@@ -5,6 +5,8 @@ source: "package node, NODE-24"
 sharded: true
 seeds: 50000
 oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: readRounds.deliverAnswer

@@ -2,9 +2,12 @@ id: READ-22
 title: an answer also confirms the groups that it leaves out
 origin: own
 source: "package node, NODE-24"
+sharded: true
 directed:
   package: ./kv/node
   run: TestAnswersConfirmOnlyTheGroupsThatTheyName
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: readRounds.deliverAnswer

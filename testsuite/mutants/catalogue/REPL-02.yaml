@@ -4,6 +4,8 @@ origin: external
 source: raftos#26, hashicorp/raft 0f31a01
 quick: true
 oracles: [recovery, core-invariant, crash, durability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.merge

@@ -4,6 +4,8 @@ origin: external
 source: "willemt/raft PR#118.1 (SandTable WRaft#1); fixed in RedisLabs/raft #148 (7be57f3)"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onAppend

@@ -4,6 +4,8 @@ origin: own
 source: Raft paper §5.3, a common mistake
 quick: true
 oracles: [liveness, log-matching, state-machine-safety, crash, core-invariant, leader-completeness, recovery, node-failure]
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.knownPrefix

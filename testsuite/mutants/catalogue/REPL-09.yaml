@@ -5,6 +5,8 @@ source: MIT 6.824 student guide (term confusion); databendlabs/openraft a80579ef
 directed:
   package: ./raft
   run: TestAnswersOfOldTermsDoNotCount
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.checkTerm

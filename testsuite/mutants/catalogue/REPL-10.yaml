@@ -4,6 +4,8 @@ origin: own
 source: MIT 6.824 student guide
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onAppendResp

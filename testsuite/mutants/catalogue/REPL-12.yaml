@@ -4,6 +4,8 @@ origin: external
 source: etcd-io/raft 1ee3589
 quick: true
 oracles: [liveness]
+specification:
+  class: not-safety
 edits:
   - package: raft/progress
     func: Progress.Resume

@@ -5,6 +5,8 @@ source: "baidu/braft#292; databendlabs/openraft 54ffb00d"
 directed:
   package: ./raft
   run: TestRestartedFollowerIsNudged
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.onHeartbeatResp

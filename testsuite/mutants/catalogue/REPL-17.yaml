@@ -4,6 +4,8 @@ origin: external
 source: etcd#1690
 seeds: 20000
 oracles: [core-invariant, recovery, crash, durability, state-hash]
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.truncateFrom

@@ -5,6 +5,8 @@ source: "etcd-io/etcd#1690"
 directed:
   package: ./raft
   run: TestRestoreReplacesTheLog
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.reset

@@ -4,6 +4,8 @@ origin: external
 source: MIT 6.824 student guide; rabbitmq/ra f68c255a (gaps silently accepted after WAL crash)
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.onAppend

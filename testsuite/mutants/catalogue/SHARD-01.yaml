@@ -4,6 +4,8 @@ origin: external
 source: "tikv/tikv#14699; dgraph-io/dgraph PR#4496"
 oracles: [routing/stray-request]
 sharded: true
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: Node.route

@@ -5,6 +5,8 @@ source: "tikv/tikv#14699; bootjp/elastickv a2022834 (#930)"
 sharded: true
 quick: true
 oracles: [routing/two-partitions, linearizability, read-index]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: Node.route

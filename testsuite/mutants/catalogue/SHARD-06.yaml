@@ -5,6 +5,8 @@ source: "tikv/tikv#6460"
 sharded: true
 quick: true
 oracles: [placement/member-destroyed, liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.applyResponse

@@ -4,6 +4,8 @@ origin: external
 source: "tikv/tikv#6460"
 sharded: true
 oracles: [placement/configuration-goes-back]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.Reach

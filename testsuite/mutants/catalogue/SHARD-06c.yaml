@@ -5,6 +5,8 @@ source: "tikv/tikv#6460"
 sharded: true
 quick: true
 oracles: [liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.Reach

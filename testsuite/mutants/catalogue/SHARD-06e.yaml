@@ -5,6 +5,8 @@ source: "tikv/tikv#6460"
 directed:
   package: ./kv/replica
   run: TestAGroupReachesWhatIsWanted
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.Reach

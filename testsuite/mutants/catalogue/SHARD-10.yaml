@@ -4,6 +4,8 @@ origin: external
 source: "scylladb/scylladb PR#29446"
 sharded: true
 oracles: [placement/epoch-goes-back, placement/keys-move, placement/two-tables, liveness, log-matching]
+specification:
+  class: other-layer
 edits:
   - package: kv/placement
     func: Txn.MachineOps

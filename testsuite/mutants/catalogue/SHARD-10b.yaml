@@ -5,6 +5,8 @@ source: "scylladb/scylladb PR#29446"
 sharded: true
 seeds: 50000
 oracles: [liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.turnDriver

@@ -5,6 +5,8 @@ source: "scylladb/scylladb PR#29446"
 sharded: true
 quick: true
 oracles: [placement/table-goes-back]
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: agent.adopt

@@ -5,6 +5,8 @@ source: "cockroachdb/cockroach PR#20939"
 sharded: true
 quick: true
 oracles: [recovery, durability]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: Node.begin

@@ -5,6 +5,8 @@ source: "Holdfast ec1f492"
 directed:
   package: ./kv/node
   run: TestAReusedSequenceNumberIsRejected
+specification:
+  class: other-layer
 edits:
   - package: kv/node
     func: request.Written

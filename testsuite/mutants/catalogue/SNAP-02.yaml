@@ -5,6 +5,8 @@ source: databendlabs/openraft 674e78aa
 directed:
   package: ./raft
   run: TestRestoreReplacesTheLog
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.startAfter

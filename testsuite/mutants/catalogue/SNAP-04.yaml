@@ -5,6 +5,8 @@ source: "willemt/raft PR#118.2 (SandTable, 22 min of model checking)"
 directed:
   package: ./raft
   run: TestFollowerBehindTheLogNeedsASnapshot
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.sendAppend

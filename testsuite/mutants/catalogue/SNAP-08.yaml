@@ -5,6 +5,8 @@ source: "matrixorigin/matrixone PR#23281 (dragonboat: latest change not in snaps
 directed:
   package: ./raft
   run: TestMarkCarriesTheConfigurationAtItsIndex
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.MarkAt

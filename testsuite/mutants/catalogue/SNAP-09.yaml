@@ -4,6 +4,8 @@ origin: external
 source: "canonical/raft#250, #323, PR#329/#354"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.MarkAt

@@ -5,6 +5,8 @@ source: "eBay/NuRaft f9c7462 / #566; databendlabs/openraft 01e813a5"
 directed:
   package: ./raft
   run: TestRestoreKeepsTheLogBehindTheMark
+specification:
+  class: covered
 edits:
   - package: raft
     func: Raft.Restore

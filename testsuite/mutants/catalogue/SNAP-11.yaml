@@ -4,6 +4,9 @@ origin: external
 source: "camunda/camunda#13093 (compaction vs snapshot reference order); ALICE class"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
+specification:
+  class: outside
+  reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/replica
     func: flushJob.Run

@@ -4,6 +4,8 @@ origin: external
 source: canonical/raft a3de078 (found by Jepsen)
 seeds: 10000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, crash]
+specification:
+  class: covered
 edits:
   - package: kv/wal
     func: groupIndex.apply

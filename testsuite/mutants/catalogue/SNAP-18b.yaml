@@ -5,6 +5,8 @@ source: "canonical/raft 2a38d3d, #356; tikv/raft-rs 7e7322b (#417)"
 directed:
   package: ./raft
   run: TestRestoreReplacesTheLog
+specification:
+  class: covered
 edits:
   - package: raft
     func: raftLog.reset

@@ -4,6 +4,9 @@ origin: external
 source: tikv/raft-rs a76fb6e (applied upper bound)
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
+specification:
+  class: outside
+  reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/replica
     func: Replica.compactTo

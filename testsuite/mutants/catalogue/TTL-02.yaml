@@ -4,6 +4,8 @@ origin: external
 source: "etcd-io/etcd#9888"
 quick: true
 oracles: [liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.proposeAdvance

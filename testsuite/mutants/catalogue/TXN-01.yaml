@@ -4,6 +4,8 @@ origin: external
 source: "cockroach#46596"
 sharded: true
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/txn
     func: Manager.promised

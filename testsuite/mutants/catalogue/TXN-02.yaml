@@ -5,6 +5,8 @@ source: "cockroach#48301"
 sharded: true
 seeds: 20000
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/txn
     func: coordination.drop

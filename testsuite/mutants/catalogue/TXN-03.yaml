@@ -2,9 +2,13 @@ id: TXN-03
 title: a transaction whose outcome is not known is sent again under another number
 origin: external
 source: "jetcd 0.8.2, MongoDB 4.2.6"
+sharded: true
 directed:
   package: ./kv/client/core
   run: TestDoubtfulTransactionEndsWithItsSession
+specification:
+  class: outside
+  reason: The specification does not include the client's retries and its validation of reads.
 edits:
   - package: kv/client/core
     func: Core.dispatch

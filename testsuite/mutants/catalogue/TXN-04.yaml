@@ -4,6 +4,8 @@ origin: external
 source: "Kafka, as reported for Bufstream 0.1.0; tikv#14557"
 sharded: true
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.finishTxn

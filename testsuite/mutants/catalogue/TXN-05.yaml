@@ -5,6 +5,8 @@ source: "tidb#22245"
 sharded: true
 seeds: 10000
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.forget

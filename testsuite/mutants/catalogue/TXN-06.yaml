@@ -4,6 +4,8 @@ origin: external
 source: "ydb#18234"
 sharded: true
 oracles: [serializability, state-hash/diverged]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.loadTxns

@@ -4,6 +4,8 @@ origin: external
 source: "cockroach#34548"
 sharded: true
 oracles: [serializability, state-hash/diverged, liveness]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.Install

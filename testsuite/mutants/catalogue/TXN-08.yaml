@@ -5,6 +5,8 @@ source: "tikv#12109"
 sharded: true
 seeds: 10000
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/node
     func: request.Read

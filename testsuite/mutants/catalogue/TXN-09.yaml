@@ -5,6 +5,8 @@ source: "write skew; cockroach#10030"
 sharded: true
 seeds: 10000
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: txns.lock

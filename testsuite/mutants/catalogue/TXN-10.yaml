@@ -2,9 +2,13 @@ id: TXN-10
 title: a client that met a conflict writes again without reading again
 origin: external
 source: "TiDB 2.1.7, by Jepsen"
+sharded: true
 directed:
   package: ./kv/client
   run: TestTransfersKeepTheSum
+specification:
+  class: outside
+  reason: The specification does not include the client's retries and its validation of reads.
 edits:
   - package: kv/client
     func: Client.tryTxn

@@ -4,6 +4,8 @@ origin: external
 source: "yugabyte-db#30555"
 sharded: true
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/txn
     func: unfinished.found

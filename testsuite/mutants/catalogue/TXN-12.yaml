@@ -5,6 +5,8 @@ source: "tikv#7364, #16620"
 sharded: true
 seeds: 50000
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.settleTxn

@@ -5,6 +5,9 @@ source: "the gate of kv/replica: the view waits until no promise is left"
 sharded: true
 seeds: 10000
 oracles: [serializability, snapshot]
+specification:
+  class: outside
+  reason: The specification does not include cluster snapshots.
 edits:
   - package: kv/replica
     func: Replica.takeView

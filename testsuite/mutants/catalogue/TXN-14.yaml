@@ -2,9 +2,12 @@ id: TXN-14
 title: a new attempt gets the promise of the earlier one, which a late message drops
 origin: own
 source: "package txn, TPC-4"
+sharded: true
 directed:
   package: ./kv/machine
   run: TestOnlyTheNewestAttemptCounts
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.prepareTxn

@@ -5,6 +5,9 @@ source: "VoltDB 6.3"
 sharded: true
 quick: true
 oracles: [serializability]
+specification:
+  class: outside
+  reason: The specification does not include the client's retries and its validation of reads.
 edits:
   - package: kv/client/core
     func: split.unchanged

@@ -2,9 +2,12 @@ id: TXN-16
 title: a commit of an earlier term is executed in a later one
 origin: own
 source: "package txn, TPC-3"
+sharded: true
 directed:
   package: ./kv/machine
   run: TestTheHomeDecidesOnce
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.commitTxn

@@ -2,9 +2,12 @@ id: TXN-17
 title: a coordinator asks for promises again without looking whether the transaction was committed
 origin: own
 source: "package txn, TPC-3"
+sharded: true
 directed:
   package: ./kv/txn
   run: TestTransactionsAreAtomicInABadNetwork
+specification:
+  class: covered
 edits:
   - package: kv/txn
     func: Manager.Begin

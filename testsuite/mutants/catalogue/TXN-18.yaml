@@ -5,6 +5,8 @@ source: "package machine: locks come before conditions"
 sharded: true
 quick: true
 oracles: [serializability]
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: txns.blocks

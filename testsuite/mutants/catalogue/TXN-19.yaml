@@ -2,9 +2,12 @@ id: TXN-19
 title: the home does not remember an abort if the window of the session is full
 origin: own
 source: "package machine, CmdSettle"
+sharded: true
 directed:
   package: ./kv/machine
   run: TestTheHomeDecidesOnce
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.settleTxn

@@ -2,9 +2,13 @@ id: TXN-21
 title: an absent key counts as unchanged, though it was written and erased between two reads
 origin: own
 source: "package core, CORE-26"
+sharded: true
 directed:
   package: ./kv/client/core
   run: TestBatchOfGetsEndsWhenNothingChanged
+specification:
+  class: outside
+  reason: The specification does not include the client's retries and its validation of reads.
 edits:
   - package: kv/client/core
     func: split.unchanged

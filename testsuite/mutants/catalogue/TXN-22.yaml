@@ -2,9 +2,12 @@ id: TXN-22
 title: a decision is looked for after the session of its transaction
 origin: own
 source: "package machine, CmdSettle"
+sharded: true
 directed:
   package: ./kv/machine
   run: TestTheHomeDecidesOnce
+specification:
+  class: covered
 edits:
   - package: kv/machine
     func: Machine.settleTxn

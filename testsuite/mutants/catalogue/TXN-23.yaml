@@ -2,9 +2,12 @@ id: TXN-23
 title: a repetition of a committed transaction that the home first refuses asks for promises again
 origin: own
 source: "package txn, TPC-3; a bug of Holdfast, which lost the writes in other partitions"
+sharded: true
 directed:
   package: ./kv/txn
   run: TestARefusedRepetitionAsksForNoPromises
+specification:
+  class: covered
 edits:
   - package: kv/txn
     func: Manager.turnRunning

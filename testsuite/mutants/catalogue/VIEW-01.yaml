@@ -4,6 +4,8 @@ origin: own
 source: "the gate of kv/replica: writes must wait until all partitions have kept theirs"
 sharded: true
 oracles: [snapshot/no-moment]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.holdsWrites

@@ -5,6 +5,8 @@ source: "stale reads of leaders, such as consul#54, in snapshots of all partitio
 directed:
   package: ./kv/replica
   run: TestOldLeadersConfirmNoSnapshot
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.Confirm

@@ -4,6 +4,8 @@ origin: own
 source: "the gate of kv/replica: entries before the gate closed may be committed later"
 quick: true
 oracles: [snapshot]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Replica.takeView

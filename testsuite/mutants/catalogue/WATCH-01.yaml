@@ -4,6 +4,8 @@ origin: external
 source: "etcd#18089: events around a compaction were lost"
 quick: true
 oracles: [watch, liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: watches.place

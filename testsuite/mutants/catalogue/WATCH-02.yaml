@@ -4,6 +4,8 @@ origin: own
 source: "REP-19: the log says what was to be changed, not what was"
 quick: true
 oracles: [watch]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: history.add

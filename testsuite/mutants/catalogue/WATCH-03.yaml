@@ -4,6 +4,8 @@ origin: external
 source: "etcd#15220: progress ran ahead of events"
 quick: true
 oracles: [watch, liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: liveWatches.hand

@@ -4,6 +4,8 @@ origin: own
 source: "REP-19: what entries changed is only kept in memory"
 quick: true
 oracles: [watch]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: history.restart

@@ -4,6 +4,8 @@ origin: own
 source: "REP-19; a request gets several answers, up to its credit"
 quick: true
 oracles: [watch, liveness]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: Watch.deliver

@@ -4,6 +4,8 @@ origin: own
 source: "REP-19; a watch moves to a new leader with its position"
 quick: true
 oracles: [watch]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: watchIndex.note

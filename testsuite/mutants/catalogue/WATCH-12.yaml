@@ -5,6 +5,8 @@ source: Holdfast
 directed:
   package: ./kv/node
   run: TestRequestsToAQuiescentGroupMakeNoFollowerSilent
+specification:
+  class: not-safety
 edits:
   - package: raft
     func: Raft.Status

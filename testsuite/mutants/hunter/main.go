@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/testsuite/bench"
-	"github.com/holdfastdb/holdfast/testsuite/coverage"
-	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
@@ -41,39 +39,6 @@ func serve() error {
 		}
 	}
 	return json.NewEncoder(os.Stdout).Encode(r)
-}
-
-// search runs the seeds of a task until one fails.
-func search(t *mutants.Task) *mutants.Report {
-	var (
-		r    mutants.Report
-		last *plan.Plan
-		by   explore.Strategy
-	)
-	explorer := explore.New(t.Strategy, t.Sharded)
-	note := func(res *run.Result) { r.TraceHash = res.TraceHash }
-	o := hunt.Options{From: t.From, Seeds: t.Seeds, Workers: 1, Mute: t.Oracles.Mutes, Sound: note, Failed: note}
-	o.Plan = func(seed uint64) *plan.Plan {
-		switch {
-		case t.Plan != nil:
-			last = t.Plan.Clone()
-			last.Seed = seed
-		case t.Strategy == explore.Swarm:
-			last = plan.Swarm(seed, t.Sharded)
-		default:
-			last, by = explorer.Choose(seed)
-		}
-		return last
-	}
-	if t.Plan == nil && t.Strategy != explore.Swarm {
-		o.Covered = func(seed uint64, seen coverage.Seen, res *run.Result, failed bool) {
-			explorer.Learn(last, by, seed, seen, res.Events, failed)
-		}
-	}
-	if r.Report = *hunt.Run(o); r.Found != nil {
-		r.Found.Seed, r.Found.Strategy, r.Found.Plan = t.From+r.Runs-1, by, last
-	}
-	return &r
 }
 
 // probe returns the shrink.Probe for a plan that fails under a set of oracles.

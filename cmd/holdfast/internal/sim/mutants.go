@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -29,13 +30,19 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 		Long: "Build the simulator with all known bugs, switch them on one at a time, and run seeds until an oracle detects them.\n" +
 			"Requires the source tree and the Go toolchain. It is a failure if a bug is not found, or found by an unexpected oracle.\n\n" +
 			"A bug that takes many seeds has a kept plan that exposes it. --replay runs that plan instead of searching, and\n" +
-			"--record replaces it. Together they replace only the plans that no longer work.",
-		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record",
-		Args:    exit.Args(0, -1),
+			"--record replaces it. Together they replace only the plans that no longer work.\n\n" +
+			"--specification runs the safety bugs of Raft and of transactions with the specification as the only oracle, and\n" +
+			"prints the rule that rejects each. Without the flag, only the rejections that the catalogue claims are checked.",
+		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record\n" +
+			"  holdfast sim mutants --specification",
+		Args: exit.Args(0, -1),
 		RunE: func(c *cobra.Command, args []string) error {
 			o.Only = args
 			if o.list {
 				return listMutants(streams)
+			}
+			if o.Specification && (o.ablate || o.out != "" || o.Ranges > 1) {
+				return exit.Usagef("omit them", "--specification cannot be combined with --ablate, --out or --ranges")
 			}
 			var err error
 			if o.Strategy, err = explore.Parse(o.strategy); err != nil {
@@ -50,6 +57,7 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	c.Flags().BoolVar(&o.Quick, "quick", false, "only bugs that are found quickly")
 	c.Flags().BoolVar(&o.Replay, "replay", false, "run the kept plan of a bug instead of searching, where there is one")
 	c.Flags().BoolVar(&o.Record, "record", false, "shrink the plans that the search finds, and keep them in the source tree")
+	c.Flags().BoolVar(&o.Specification, "specification", false, "count the safety bugs that the specification alone rejects")
 	c.Flags().BoolVar(&o.list, "list", false, "list the bugs")
 	c.Flags().IntVar(&o.Ranges, "ranges", 1, "number of independent seed ranges for each bug")
 	c.Flags().StringVar(&o.Root, "root", ".", "source tree")
@@ -88,12 +96,41 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 	if s.StalePlan {
 		streams.Talk("  no kept plan exposes it, so it was searched for: run `holdfast sim mutants --record %s`", s.Mutant.ID)
 	}
+	printProblems(streams, s)
+}
+
+// printRejection prints the result of running a bug against the specification alone.
+func printRejection(streams *style.Streams, s *mutants.Score) {
+	r, claim := cmp.Or(s.Rejection, &mutants.Rejection{}), &s.Mutant.Specification
+	streams.Data("%-10s %-16s %6d seeds %10s CPU  %s", s.Mutant.ID, s.Status(), r.Runs, style.Duration(r.CPU), cmp.Or(r.Rule, claim.Reason))
+	if r.Rule == "" && r.Panics > 0 {
+		streams.Talk("  %d runs ended in a panic, which is not a rejection", r.Panics)
+	}
+	if r.Rule != "" && claim.Rule == "" {
+		streams.Talk("  the catalogue does not count this rejection yet: add `rule: %s` to the bug's file", r.Rule)
+	}
+	printProblems(streams, s)
+}
+
+func printProblems(streams *style.Streams, s *mutants.Score) {
+	if r, want := s.Rejection, s.Mutant.Specification.Rule; r != nil {
+		if want != "" && r.Rule != want {
+			streams.Talk("  the rule %s should reject it, but %s did", want, cmp.Or(r.Rule, "none"))
+		}
+		if r.StalePlan {
+			streams.Talk("  its plan for the specification no longer works: run `holdfast sim mutants --specification --record %s`", s.Mutant.ID)
+		}
+	}
 	if s.Err != nil {
 		streams.Talk("%v", s.Err)
 	}
 }
 
 func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
+	show, summary := printScore, mutants.Summary
+	if o.Specification {
+		show, summary = printRejection, mutants.RejectionSummary
+	}
 	missed, interrupted := 0, 0
 	o.Progress = func(s *mutants.Score) {
 		if !s.Found() && c.Context().Err() != nil {
@@ -103,13 +140,13 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 		if !s.Found() {
 			missed++
 		}
-		printScore(streams, s)
+		show(streams, s)
 	}
 	scores, err := mutants.Run(c.Context(), &o.Options)
 	if err != nil {
 		return err
 	}
-	streams.Talk("%s", mutants.Summary(scores))
+	streams.Talk("%s", summary(scores))
 	if o.out != "" {
 		f, err := os.Create(o.out)
 		if err != nil {
