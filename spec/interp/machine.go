@@ -40,6 +40,7 @@ type key [lang.MaxArity]Value
 // Machine is one state of a specification. It is not safe for concurrent use, except that Clone
 // only reads it.
 type Machine struct {
+	variables []*Variable
 	functions []Function
 	ranges    []Range
 	// entries has a map for each var, and indexes a map for each index. Empty maps may be nil.
@@ -67,6 +68,7 @@ func (p *Program) Start(b Background) *Machine {
 
 func (p *Program) start(b Background) (*Machine, error) {
 	m := &Machine{
+		variables: p.variables,
 		functions: make([]Function, len(p.functions)),
 		ranges:    make([]Range, len(p.ranges)),
 		entries:   make([]map[key]Value, len(p.variables)),
@@ -120,6 +122,7 @@ func (m *Machine) Forget(v *Variable, args ...Value) {
 // Clone returns an independent copy of the state, which shares the Background.
 func (m *Machine) Clone() *Machine {
 	c := &Machine{
+		variables: m.variables,
 		functions: m.functions,
 		ranges:    m.ranges,
 		entries:   make([]map[key]Value, len(m.entries)),
