@@ -12,6 +12,8 @@
 // The rules are all in the specification. This package only finds the arguments of steps, so if it
 // gets one wrong, the step is rejected or the comparison of the states fails.
 //
+// A search that branches copies the state of a group with Save and Load.
+//
 // Contract:
 //
 //	RCHK-1  After each Output, the term, vote, role, end of the log and voters of a replica equal

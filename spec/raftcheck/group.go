@@ -34,6 +34,8 @@ type Group struct {
 	taken     []int64
 	rejection *Rejection
 	scratch   []replicaValue
+	// values is the scratch space of Save and Load.
+	values []interp.Value
 }
 
 // NewGroup returns a group in the initial state.
