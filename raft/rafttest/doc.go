@@ -29,7 +29,8 @@
 //	                                 r4.1 is the replica of generation 1 on node 4; the first
 //	                                 message to it creates it
 //	compact r1 [to=5]                compact the log up to what is applied, or to this index
-//	snapshot r1 to=r3 [fail]         send r1's state machine, as it is now, to r3, which needs it
+//	snapshot r1 to=r3 [at=5] [fail]  send r1's state machine to r3, which needs it: as it is now, or
+//	                                 as it was at this index
 //	deliver | drop | mail  [from=1] [to=2] [type=append] [term=2] [skip=1] [count=1] [dup]
 //	                                 messages in flight, oldest first; dup leaves a copy
 //	isolate r1 ... ; heal            drop all messages from and to these, from now on

@@ -60,6 +60,7 @@ func TestMistakesInScriptsAreErrors(t *testing.T) {
 		"add-replicas 3\ncrash r1\nwake r1":                                      "is down",
 		"add-replicas 3\ncompact r1":                                             "nothing to do",
 		"add-replicas 3\nsnapshot r1":                                            "to whom",
+		"add-replicas 3\nsnapshot r1 to=r3 at=1":                                 "must end between",
 		"add-replicas 3\nsnapshot r1 to=r3":                                      "nothing to do",
 		"add-replicas 3\nsnapshot r1 to=r4.1":                                    "to whom",
 	} {

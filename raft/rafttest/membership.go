@@ -46,12 +46,17 @@ func (c *Cluster) Compact(id raft.ReplicaID, index uint64) {
 // Snapshot sends the state machine of one replica to another one that waits for it, or fails to. It
 // reports whether there was one to send.
 func (c *Cluster) Snapshot(from, to raft.ReplicaID, fail bool) bool {
+	return c.snapshotAt(from, to, c.running(from).core.Applied(), fail)
+}
+
+// snapshotAt is Snapshot for a state machine that was read when it had applied up to index.
+func (c *Cluster) snapshotAt(from, to raft.ReplicaID, index uint64, fail bool) bool {
 	p, q := c.running(from), c.find(to)
 	if !slices.Contains(p.sendings, to) {
 		return false
 	}
 	p.sendings = slices.DeleteFunc(p.sendings, func(id raft.ReplicaID) bool { return id == to })
-	m, known := p.core.MarkAt(p.core.Applied())
+	m, known := p.core.MarkAt(index)
 	ok := known && !fail && q != nil && q.core != nil && !p.cut && !q.cut && q.core.Role() != raft.Leader
 	if ok {
 		c.say("%v sends %v a snapshot at %d@%d", name(from), name(to), m.Index, m.Term)
@@ -136,7 +141,12 @@ func snapshot(s *Script, a *args) error {
 	if s.cluster.find(to) == nil {
 		return errors.New("to whom? name the target, such as to=r3")
 	}
-	if !s.cluster.Snapshot(from, to, a.flag("fail")) {
+	r := s.cluster.Raft(from)
+	index := a.number("at", r.Applied())
+	if index > r.Applied() || index+1 < r.FirstIndex() {
+		return errors.New("a snapshot must end between the start of the log and what is applied")
+	}
+	if !s.cluster.snapshotAt(from, to, index, a.flag("fail")) {
 		return errNothing
 	}
 	return nil

@@ -28,9 +28,7 @@ func TestScriptsTakeEveryKindOfStep(t *testing.T) {
 		}
 	})
 	t.Logf("%d of %d scripts are checked, and take %d steps: %v", scripts-len(unchecked), scripts, steps, taken)
-	require.Equal(t, []string{
-		"fast_backtracking.txt", "heartbeat_does_not_commit_divergent_tail.txt", "read_index.txt", "up_to_date_check.txt",
-	}, unchecked)
+	require.Equal(t, []string{"fast_backtracking.txt"}, unchecked)
 
 	// The core only grants reads. Its shell serves them.
 	require.Contains(t, taken, "ServeRead")
