@@ -180,7 +180,7 @@ func TestExploreDeadLettersAreDead(t *testing.T) {
 		{Timeouts: 1, Changes: 1, Removals: true},
 		{Timeouts: 1, Proposals: 1, Crashes: 1, Compactions: 1},
 	} {
-		b.Nodes, b.MaxTerm, b.Workers = 3, 2, 2
+		b.Nodes, b.MaxTerm, b.Workers, b.NoSpecification = 3, 2, 2, true
 		few := explore(b)
 		b.NoDead = true
 		all := explore(b)
@@ -200,7 +200,7 @@ func TestExploreRenamingLosesNothing(t *testing.T) {
 		{Timeouts: 1, PreVote: true, Heartbeats: 1},
 		{Timeouts: 1, Proposals: 1, Crashes: 1, Compactions: 1},
 	} {
-		b.Nodes, b.MaxTerm, b.Workers = 3, 2, 2
+		b.Nodes, b.MaxTerm, b.Workers, b.NoSpecification = 3, 2, 2, true
 		few := Explore(b)
 		b.NoSymmetry = true
 		all := Explore(b)
@@ -245,10 +245,45 @@ func TestExploreFindsWhatBadDisksLead(t *testing.T) {
 			*entries = (*entries)[:max(0, len(*entries)-1)]
 		},
 	} {
-		r := Explore(Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Proposals: 1, Crashes: 1, Workers: 2, BadDisk: bad})
+		r := Explore(Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Proposals: 1, Crashes: 1, Workers: 2, BadDisk: bad, NoSpecification: true})
 		require.ErrorContains(t, r.Err, want)
 		require.False(t, r.Complete)
 		require.NotEmpty(t, r.Script)
 		t.Log(r, len(r.Trace), r.Err)
 	}
+}
+
+// Goal: the specification rejects a sabotaged run, and does so before it does any harm. Method:
+// disks that lose something in a crash, within bounds in which only the specification notices.
+func TestExploreFindsWhatTheSpecificationForbids(t *testing.T) {
+	for rule, bad := range map[string]func(*HardState, *[]Entry){
+		"Restart/keeps-vote": func(hs *HardState, _ *[]Entry) { hs.Vote = 0 },
+		"Restart/keeps-term": func(hs *HardState, entries *[]Entry) {
+			if len(*entries) == 0 {
+				*hs = HardState{}
+			}
+		},
+	} {
+		b := Bounds{Nodes: 3, MaxTerm: 1, Timeouts: 1, Crashes: 1, Workers: 2, BadDisk: bad, NoDead: true}
+		r := Explore(b)
+		require.ErrorContains(t, r.Err, "specification/"+rule)
+		require.False(t, r.Complete)
+		require.Contains(t, r.Script, "restart")
+		b.NoSpecification = true
+		require.NoError(t, Explore(b).Err)
+	}
+}
+
+// Goal: the state of the specification does not tell states apart. Method: search with and without
+// it.
+func TestExploreKeepsTheSpecificationOutOfItsKey(t *testing.T) {
+	b := Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Crashes: 1, Workers: 2}
+	with := Explore(b)
+	b.NoSpecification = true
+	without := Explore(b)
+	require.NoError(t, with.Err)
+	require.Equal(t, without.Levels, with.Levels)
+	require.Equal(t, without.Steps, with.Steps)
+	require.Greater(t, with.Executions, with.SpecStates)
+	require.Zero(t, without.Executions)
 }

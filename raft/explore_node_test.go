@@ -46,6 +46,8 @@ type reaction struct {
 	letters []uint16
 	// handed counts the writes made.
 	handed uint64
+	// recording is what the specification has to accept.
+	recording *recording
 	// err is an invariant that the core or its durability broke on the way.
 	err error
 }
@@ -53,13 +55,18 @@ type reaction struct {
 // outcome is what came of an event: the replica's next state, and what left it.
 type outcome struct {
 	*simNode
-	sent   []Message
-	handed uint64
+	sent      []Message
+	handed    uint64
+	recording *recording
 }
 
 // play lets the event happen to a copy of the replica.
 func (x *explorer) play(n *simNode, ev exploreEvent, m *Message, arg uint16) (o outcome, err error) {
 	o.simNode = copyOf(n)
+	if x.records {
+		o.recording = &recording{Replica: n.Core.id}
+		o.Core.cfg.Observer = o.recording
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
@@ -107,13 +114,14 @@ func (n *simNode) restart(applied uint64, bad func(*HardState, *[]Entry)) (err e
 }
 
 // complete makes the oldest writes durable and reports it.
-func (n *simNode) complete(count int) {
-	for _, p := range n.Pending[:count] {
-		n.Disk.write(p)
+func (o *outcome) complete(count int) {
+	for _, p := range o.Pending[:count] {
+		o.Disk.write(p)
+		o.recording.written(p)
 	}
-	seq := n.Pending[count-1].Seq
-	n.Pending = slices.Clone(n.Pending[count:])
-	n.Core.Persisted(seq)
+	seq := o.Pending[count-1].Seq
+	o.Pending = slices.Clone(o.Pending[count:])
+	o.Core.Persisted(seq)
 }
 
 // settle does all that the last input led to, and checks it.

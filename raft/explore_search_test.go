@@ -32,6 +32,7 @@ type candidate struct {
 	past     history
 	used     budget
 	reaction *reaction
+	spec     *specState
 }
 
 // Result is what a search found.
@@ -44,6 +45,9 @@ type Result struct {
 	States, Named, Depth int
 	// Steps counts the events tried, Locals the states of single replicas, Letters the messages.
 	Steps, Locals, Letters int
+	// SpecStates counts the states of the specification, and Executions the different recordings in
+	// each of them. The specification has accepted all Steps unless Err says otherwise.
+	SpecStates, Executions int
 	// Seen says what the replicas got to.
 	Seen Seen
 	// Levels counts the new states at each depth.
@@ -125,7 +129,7 @@ func explore(b Bounds) *search {
 		s.known[i] = map[hash128]struct{}{}
 	}
 	for range s.bounds.Workers {
-		s.workers = append(s.workers, &worker{search: s, rests: map[restKey]hash128{}})
+		s.workers = append(s.workers, &worker{search: s, rests: map[restKey]hash128{}, checker: NewChecker()})
 	}
 	s.result.Bounds = s.bounds
 	first, err := s.start()
@@ -145,6 +149,7 @@ func explore(b Bounds) *search {
 		frontier = s.level(frontier)
 	}
 	if s.result.Err == nil && !b.NoDead {
+		s.records = false
 		s.result.Err = s.justify()
 		s.alive = s.result.Err != nil
 	}
@@ -155,6 +160,7 @@ func (s *search) sum(complete bool) *search {
 	s.result.Complete = complete
 	s.result.Depth = len(s.result.Levels) - 1
 	s.result.Locals, s.result.Letters, s.result.Seen = len(s.locals), len(s.letters), s.seen()
+	s.result.SpecStates, s.result.Executions = len(s.spec.states), s.spec.executions()
 	if s.result.Trace != nil {
 		s.result.Script, s.result.Final = s.script(s.result.Trace)
 	}
@@ -292,6 +298,9 @@ type worker struct {
 	found       *[shards][]candidate
 	broken      *violation
 	steps       int
+	// checker is in the state loaded, unless that is nil.
+	checker Checker
+	loaded  *specState
 }
 
 // reactions are those of one state of a replica, to the events with the same positions in codes.
@@ -439,9 +448,12 @@ func (w *worker) try(st *state, sums *[maxRenamings]hash128, used budget, from s
 	before := w.nodes[from.node]
 	r := w.reaction(st.nodes[from.node], from.code)
 	if r.err != nil {
-		if w.broken == nil {
-			w.broken = &violation{from, r.err}
-		}
+		w.violate(from, r.err)
+		return
+	}
+	spec, err := w.specAfter(st.spec, r.recording)
+	if err != nil {
+		w.violate(from, err)
 		return
 	}
 	if r.node == st.nodes[from.node] && used == st.used && !w.anyNew(st, r) {
@@ -456,9 +468,7 @@ func (w *worker) try(st *state, sums *[maxRenamings]hash128, used budget, from s
 		past = view.state.past
 		w.nodes[from.node] = before
 		if err != nil {
-			if w.broken == nil {
-				w.broken = &violation{from, err}
-			}
+			w.violate(from, err)
 			return
 		}
 	}
@@ -482,7 +492,14 @@ func (w *worker) try(st *state, sums *[maxRenamings]hash128, used budget, from s
 	name := least.plus(w.rest(&past, &used))
 	shard := name[0] % shards
 	if _, ok := w.known[shard][name]; !ok {
-		w.found[shard] = append(w.found[shard], candidate{name, from, past, used, r})
+		w.found[shard] = append(w.found[shard], candidate{name, from, past, used, r, spec})
+	}
+}
+
+// violate keeps the first violation of a chunk.
+func (w *worker) violate(from step, err error) {
+	if w.broken == nil {
+		w.broken = &violation{from, err}
 	}
 }
 
@@ -524,7 +541,7 @@ func (w *worker) successor(st *state, c *candidate) state {
 	next := *st
 	i := c.from.node
 	next.nodes[i] = c.reaction.node
-	next.past, next.used = c.past, c.used
+	next.past, next.used, next.spec = c.past, c.used, c.spec
 	for j := range w.bounds.Nodes {
 		w.nodes[j] = w.local(next.nodes[j])
 	}
@@ -558,6 +575,7 @@ func (w *worker) check(st *state, i int) error {
 
 // String sums up a search in a line.
 func (r Result) String() string {
-	return fmt.Sprintf("%d states (%d named), depth %d, %d steps, %d replica states, %d messages, complete=%t, %+v",
-		r.States, r.Named, r.Depth, r.Steps, r.Locals, r.Letters, r.Complete, r.Seen)
+	return fmt.Sprintf("%d states (%d named), depth %d, %d steps, %d replica states, %d messages, "+
+		"%d states and %d executions of the specification, complete=%t, %+v",
+		r.States, r.Named, r.Depth, r.Steps, r.Locals, r.Letters, r.SpecStates, r.Executions, r.Complete, r.Seen)
 }

@@ -46,6 +46,7 @@ func requireClean(t *testing.T, b raft.Bounds, atLeast int) raft.Result {
 	}
 	require.True(t, r.Complete, "the search ended before it saw all states")
 	require.GreaterOrEqual(t, r.States, atLeast)
+	require.NotZero(t, r.Executions, "the specification has checked nothing")
 	require.NotZero(t, r.Seen.Leaders)
 	require.NotZero(t, r.Seen.Committed)
 	return r

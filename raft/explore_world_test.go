@@ -30,6 +30,8 @@ type Bounds struct {
 	NoSymmetry bool
 	// NoDead keeps and delivers letters that can do nothing any more.
 	NoDead bool
+	// NoSpecification does not check the transitions against spec/raft.spec.
+	NoSpecification bool
 	// BadDisk, if set, is what a disk does to its contents in a crash.
 	BadDisk func(*HardState, *[]Entry)
 	// Workers is the number of goroutines; it changes nothing but the time.
@@ -84,6 +86,9 @@ type state struct {
 	sent []uint16
 	past history
 	used budget
+	// spec is the state of the specification after the first path that has led here. It does not
+	// tell states apart, and is nil with NoSpecification.
+	spec *specState
 }
 
 // simLetter is a message that was sent in some state.
@@ -126,6 +131,9 @@ type explorer struct {
 	ids       []ReplicaID
 	renamings []renaming
 	changes   []confchange.Change
+	spec      *specTable
+	// records is set while new reactions need a recording.
+	records bool
 
 	mu        sync.Mutex
 	letters   []*simLetter
@@ -142,7 +150,7 @@ func newExplorer(b Bounds) *explorer {
 	b.Workers = max(b.Workers, 1)
 	x := &explorer{
 		bounds: b, renamings: renamings(b.Nodes - b.Added), byText: map[string]uint16{}, byForm: map[string]uint32{},
-		reactions: map[uint64]*reaction{},
+		reactions: map[uint64]*reaction{}, spec: newSpecTable(), records: !b.NoSpecification,
 	}
 	for i := range b.Nodes {
 		id := ReplicaID(i + 1)
@@ -287,6 +295,9 @@ func (x *explorer) react(node uint32, code uint32) *reaction {
 			r.sent = append(r.sent, x.post(&o.sent[i]))
 		}
 		r.node = x.keep(o.simNode)
+		if x.records {
+			r.recording = x.spec.recording(o.recording)
+		}
 		r.letters = r.sent
 		if c := o.Core; c.role == Leader && (n.Core.role != Leader || n.Core.term != c.term) {
 			r.letters = append(slices.Clone(r.sent), x.led(c.id, c.term))
@@ -306,18 +317,29 @@ func decodeEvent(code uint32) (exploreEvent, uint16) { return exploreEvent(code 
 // start is the state in which nothing has happened.
 func (x *explorer) start() (state, error) {
 	var s state
+	checker := NewChecker()
 	for i := range x.bounds.Nodes {
 		cfg := exploreConfig(&x.bounds, x.ids[i])
+		started := &recording{Replica: cfg.ID}
+		cfg.Observer = started
 		core, err := New(cfg, Restored{}, 0)
 		if err != nil {
 			return s, err
 		}
-		o := outcome{simNode: &simNode{Core: core}}
+		o := outcome{simNode: &simNode{Core: core}, recording: started}
 		if err := o.settle(x.bounds.AsyncDisks); err != nil {
 			return s, err
 		}
 		s.nodes[i] = x.keep(o.simNode)
+		x.spec.recording(started).replay(checker)
 	}
+	if x.bounds.NoSpecification {
+		return s, nil
+	}
+	if err := checker.Err(); err != nil {
+		return s, err
+	}
+	s.spec = x.spec.state(checker)
 	return s, nil
 }
 

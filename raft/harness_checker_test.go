@@ -12,6 +12,8 @@ type Checker interface {
 	Replica(ReplicaID) ReplicaChecker
 	// Err returns the first step that the specification has rejected.
 	Err() error
+	Save() string
+	Load(string)
 }
 
 // ReplicaChecker stands for a raftcheck.Replica.

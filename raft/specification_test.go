@@ -16,6 +16,10 @@ type checker struct{ group *raftcheck.Group }
 
 func (c checker) Replica(id raft.ReplicaID) raft.ReplicaChecker { return c.group.Replica(id) }
 
+func (c checker) Save() string { return string(c.group.Save()) }
+
+func (c checker) Load(state string) { c.group.Load(raftcheck.State(state)) }
+
 func (c checker) Err() error {
 	if r := c.group.Rejection(); r != nil {
 		return fmt.Errorf("specification/%s: %w", r.Rule, r)
