@@ -39,4 +39,11 @@ func TestLoadStateReplacesTheState(t *testing.T) {
 	require.EqualValues(t, 1, m.Get(p.Variable("edges")))
 	require.Empty(t, m.Take(p.Step("Leave"), 1))
 	require.Equal(t, "has-edge", m.Take(p.Step("Leave"), 3))
+
+	// A step after loading changes what is appended, and loading again takes it back.
+	m.Take(p.Step("Add"), 3, 4)
+	require.NotEqual(t, saved.AppendState(nil), m.AppendState(nil))
+	m.Take(p.Step("Add"), 3, 5)
+	m.LoadState(saved.AppendState(nil))
+	require.Equal(t, "has-edge", m.Take(p.Step("Leave"), 3))
 }

@@ -46,6 +46,8 @@ type Machine struct {
 	// entries has a map for each var, and indexes a map for each index. Empty maps may be nil.
 	entries []map[key]Value
 	indexes []map[key][]Value
+	// listings has the part of AppendState for each var. It is empty if the var may have changed.
+	listings [][]Value
 	// slots and writes are scratch space.
 	slots  []Value
 	writes []write
@@ -69,6 +71,7 @@ func (p *Program) Start(b Background) *Machine {
 func (p *Program) start(b Background) (*Machine, error) {
 	m := &Machine{
 		variables: p.variables,
+		listings:  make([][]Value, len(p.variables)),
 		functions: make([]Function, len(p.functions)),
 		ranges:    make([]Range, len(p.ranges)),
 		entries:   make([]map[key]Value, len(p.variables)),
@@ -123,6 +126,7 @@ func (m *Machine) Forget(v *Variable, args ...Value) {
 func (m *Machine) Clone() *Machine {
 	c := &Machine{
 		variables: m.variables,
+		listings:  make([][]Value, len(m.variables)),
 		functions: m.functions,
 		ranges:    m.ranges,
 		entries:   make([]map[key]Value, len(m.entries)),
@@ -167,6 +171,7 @@ func (m *Machine) get(v *Variable, at key) Value {
 
 // set stores an entry, or deletes it if it has its initial value (INTERP-3).
 func (m *Machine) set(v *Variable, at key, value Value) {
+	m.listings[v.id] = m.listings[v.id][:0]
 	before := len(m.entries[v.id])
 	switch {
 	case value == v.initial(m, at):
