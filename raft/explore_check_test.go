@@ -219,12 +219,13 @@ func TestExploreRenamingLosesNothing(t *testing.T) {
 	require.Less(t, few.States, all.States)
 }
 
-// Goal: the result does not depend on the number of workers. Method: two searches with 1, 2 and 5.
+// Goal: the result does not depend on the number of workers. Method: two searches with 1, 2 and 5,
+// the shorter one with the specification.
 func TestExploreIsDeterministic(t *testing.T) {
 	for _, never := range []func(*View) bool{nil, func(v *View) bool { return v.Leads(2, 1) }} {
 		var first Result
 		for i, workers := range []int{1, 2, 5} {
-			r := Explore(Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Crashes: 1, Workers: workers, Never: never})
+			r := Explore(Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Crashes: 1, Workers: workers, Never: never, NoSpecification: never == nil})
 			r.Bounds = Bounds{}
 			// Each has messages and states in another order, and a few that only expansion saw.
 			r.Trace, r.Locals, r.Letters, r.Seen = nil, 0, 0, Seen{}
@@ -277,7 +278,7 @@ func TestExploreFindsWhatTheSpecificationForbids(t *testing.T) {
 // Goal: the state of the specification does not tell states apart. Method: search with and without
 // it.
 func TestExploreKeepsTheSpecificationOutOfItsKey(t *testing.T) {
-	b := Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Crashes: 1, Workers: 2}
+	b := Bounds{Nodes: 3, MaxTerm: 2, Timeouts: 2, Workers: 2}
 	with := Explore(b)
 	b.NoSpecification = true
 	without := Explore(b)

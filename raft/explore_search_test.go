@@ -101,6 +101,8 @@ type search struct {
 	levels [][]step
 	// workers keep what they have looked up from one level to the next.
 	workers []*worker
+	// candidates lends its arrays to each harvest.
+	candidates [][shards][]candidate
 	// alive: a letter was taken for dead that is not.
 	alive  bool
 	result Result
@@ -222,11 +224,17 @@ func (s *search) parallel(n int, task func(w *worker, i int)) {
 
 func (s *search) expandAll(part []state, offset int) (*harvest, *violation) {
 	n := (len(part) + chunk - 1) / chunk
-	h := &harvest{chunks: make([][shards][]candidate, n)}
+	for len(s.candidates) < n {
+		s.candidates = append(s.candidates, [shards][]candidate{})
+	}
+	h := &harvest{chunks: s.candidates[:n]}
 	broken := make([]*violation, n)
 	var steps atomic.Int64
 	s.parallel(n, func(w *worker, i int) {
 		w.found, w.broken, w.steps = &h.chunks[i], nil, 0
+		for shard := range w.found {
+			w.found[shard] = w.found[shard][:0]
+		}
 		for j := i * chunk; j < min((i+1)*chunk, len(part)); j++ {
 			w.expand(&part[j], uint32(offset+j))
 		}
