@@ -268,9 +268,8 @@ const (
 	OpKind_INCREMENT OpKind = 4
 	// What follows needs feature level 4. LEASED_PUT is a PUT for a value that ends with a lease, or,
 	// if lease is 0, after ttl_ms. LEASE begins a lease, or renews it; KEEP_LEASE only renews it;
-	// END_LEASE ends it. For these three the key only says in which partition the lease is, and they
-	// cannot have a condition. If an operation needs a lease that has ended, nothing in the request is
-	// done: CONDITION_FAILED.
+	// END_LEASE ends it. For these three the key only says in which partition the lease is. If an
+	// operation needs a lease that has ended, nothing in the request is done: CONDITION_FAILED.
 	OpKind_LEASED_PUT OpKind = 5
 	OpKind_LEASE      OpKind = 6
 	OpKind_KEEP_LEASE OpKind = 7

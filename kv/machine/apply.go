@@ -263,7 +263,7 @@ func (m *Machine) execute(c *Command, res *Result) error {
 }
 
 func (m *Machine) executePlain(c *Command, res *Result) error {
-	if m.txns.blocks(c.Ops) {
+	if m.txns.blocks(c.Ops) || m.feature.level >= LevelBounds && m.txns.blocksConditions(c.Ops) {
 		res.Status = StatusBlocked
 		return nil
 	}

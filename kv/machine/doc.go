@@ -66,8 +66,8 @@
 // A promise locks what it writes against all others, and what it only reads against writes.
 // Commands that meet a lock get StatusBlocked, and leave their number unused. A promise is named by
 // its index: what is sent for an earlier one, late or twice, has no effect on the next.
-// Operations on leases ignore locks, because they do not use their key. Nodes therefore refuse such
-// an operation if it has a condition.
+// Operations on leases ignore locks, because they do not use their key. From LevelBounds on, one
+// that has a condition on its key is blocked like a read.
 //
 // spec/commit.spec specifies these rules. Through an Observer, tests check each entry against it.
 //

@@ -25,7 +25,8 @@ const (
 	// have a list of users.
 	LevelExpiry = 6
 	// LevelBounds bounds the bytes of saved results and of prepared transactions, gives each user a
-	// quota of leases, and lets a restore write TTLs.
+	// quota of leases, lets a restore write TTLs, and makes the condition of an operation on a
+	// lease wait for key locks.
 	LevelBounds = 7
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelBounds

@@ -70,6 +70,14 @@ func (t *txns) blocks(ops []Op) bool {
 	return false
 }
 
+// blocksConditions reports whether a prepared transaction will write the key of a condition. This
+// adds only the operations on leases to blocks: they do not use their key, unless they have one.
+func (t *txns) blocksConditions(ops []Op) bool {
+	return len(t.locks) > 0 && slices.ContainsFunc(ops, func(op Op) bool {
+		return op.Cond != CondNone && t.locks[string(op.Key)].written
+	})
+}
+
 // ReadBlocked reports whether a promise may change the key. Then its value may be outdated: a
 // linearizable read has to wait.
 func (m *Machine) ReadBlocked(key []byte) bool { return m.txns.locks[string(key)].written }

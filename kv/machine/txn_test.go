@@ -56,6 +56,28 @@ func opPut(key, value string) machine.Op {
 
 func opGet(key string) machine.Op { return machine.Op{Kind: machine.OpGet, Key: []byte(key)} }
 
+// Goal: MACH-17, no condition is checked against a value that a committed transaction may replace.
+// Older levels keep their behaviour, since their replicas must agree with older programs. Method:
+// each operation on a lease, with and without a condition on a locked key.
+func TestConditionsOfLeaseOperationsWaitForLocks(t *testing.T) {
+	for level, conditional := range map[uint64]machine.Status{machine.LevelExpiry: machine.StatusOK, machine.LevelBounds: machine.StatusBlocked} {
+		r := newRig(t, tinyLimits())
+		require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: level, Session: 5}).Status)
+		require.Equal(t, machine.StatusOK, r.do(prepare(1, 1, opPut("w", "new"), opGet("r"))).Status)
+		for _, op := range []machine.Op{{Kind: machine.OpLease, TTL: 1e9}, {Kind: machine.OpKeepLease}, {Kind: machine.OpEndLease}} {
+			op.Lease = machine.LeaseBit
+			with := func(key string, cond machine.CondKind) machine.Status {
+				r.do(apply(0, 0, machine.Op{Kind: machine.OpLease, Key: []byte("k"), Lease: op.Lease, TTL: 1e9}))
+				op.Key, op.Cond = []byte(key), cond
+				return r.do(apply(0, 0, op)).Status
+			}
+			require.Equal(t, machine.StatusOK, with("w", machine.CondNone))
+			require.Equal(t, machine.StatusOK, with("r", machine.CondAbsent))
+			require.Equal(t, conditional, with("w", machine.CondAbsent), "operation %d at level %d", op.Kind, level)
+		}
+	}
+}
+
 // Goal: MACH-17, a promise changes nothing and keeps others away until it is finished; then its
 // writes have the version that the client was told. Method: all kinds of operations beside it.
 func TestPromisedKeysAreLockedUntilTheFinish(t *testing.T) {

@@ -71,9 +71,6 @@ func checkLease(op *kvpb.Op) string {
 		return ""
 	case op.Kind > kvpb.OpKind_END_LEASE:
 		return "an operation that keeps or reads the time of a key has no time or lease of its own"
-	case op.Kind != kvpb.OpKind_LEASED_PUT && op.Cond != kvpb.Condition_NONE:
-		// These operations do not wait for key locks, so the condition could miss a committed write.
-		return fmt.Sprintf("%s cannot have a condition: put the condition on a GET in the same request", op.Kind)
 	case timed && (op.TtlMs == 0 || op.TtlMs > most):
 		return fmt.Sprintf("the TTL must be between 1 and %d ms, got %d", most, op.TtlMs)
 	case !timed && op.TtlMs != 0:

@@ -71,10 +71,6 @@ func TestLeasesEndKeys(t *testing.T) {
 	require.Contains(t, answer(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "the TTL must be between 1 and")
 	require.Contains(t, answer(kvpb.Code_INVALID, leased(put, id, 5)), "uses an existing lease")
 	require.Contains(t, answer(kvpb.Code_INVALID, leased(keep, 7, 0)), "highest bit")
-	for _, req := range []*kvpb.Request{leased(begin, id, 1000), leased(keep, id, 0), leased(end, id, 0)} {
-		req.Ops[0].Cond = kvpb.Condition_ABSENT
-		require.Contains(t, answer(kvpb.Code_INVALID, req), "cannot have a condition")
-	}
 	require.Equal(t, "the lease has ended", answer(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
 	conditional := leased(put, id, 0)
 	conditional.Ops[0].Cond = kvpb.Condition_ABSENT

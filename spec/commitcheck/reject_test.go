@@ -119,9 +119,10 @@ var rejected = map[string]func(r *rig){
 	"ReadKey/not-write-locked in a scan":    func(r *rig) { r.prepare(first); r.PrefixRead(r.machines[side], nil) },
 	"ReadPartition/nothing-prepared":        func(r *rig) { r.prepare(first); r.view(side) },
 
-	// The machine lets a lease operation pass a lock, which is why nodes refuse one with a condition.
+	// The machine blocks this command. Below LevelBounds it executes it.
 	"ReadKey/not-write-locked in the condition of a lease operation": func(r *rig) {
 		r.commit(first)
+		r.tamper = succeed
 		r.apply(side, plain(machine.Op{Kind: machine.OpEndLease, Key: []byte("w"), Lease: machine.LeaseBit, Cond: machine.CondAbsent}, put("k")))
 	},
 
