@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/spec"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
@@ -51,6 +52,7 @@ func TestSeedsAreClean(t *testing.T) {
 	} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
+	requireEveryStep(t, spec.Raft(), &report.Evidence)
 }
 
 // Goal: the same for sharded clusters, whose nodes join, drain, leave and die under all other
@@ -72,6 +74,8 @@ func TestShardedSeedsAreClean(t *testing.T) {
 	} {
 		require.Positive(t, report.Evidence.Count(counter), "%s: the seeds did not test it", counter)
 	}
+	requireEveryStep(t, spec.Raft(), &report.Evidence)
+	requireEveryStep(t, spec.Commit(), &report.Evidence)
 }
 
 // explain prints all that is needed to look at a failed run.
