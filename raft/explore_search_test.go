@@ -306,6 +306,9 @@ type worker struct {
 	found       *[shards][]candidate
 	broken      *violation
 	steps       int
+	// lastRest is the key that was looked up last. Most events leave it as it is.
+	lastRest     restKey
+	lastRestHash hash128
 	// checker is in the state loaded, unless that is nil.
 	checker Checker
 	loaded  *specState
@@ -376,11 +379,15 @@ type restKey struct {
 // rest returns the hash of that part, which has few different values.
 func (w *worker) rest(past *history, used *budget) hash128 {
 	key := restKey{*past, *used}
+	if key == w.lastRest && w.lastRestHash != (hash128{}) {
+		return w.lastRestHash
+	}
 	hash, ok := w.rests[key]
 	if !ok {
 		hash = hashRest(past, used)
 		w.rests[key] = hash
 	}
+	w.lastRest, w.lastRestHash = key, hash
 	return hash
 }
 
