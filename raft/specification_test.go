@@ -8,7 +8,8 @@ import (
 )
 
 func init() {
-	raft.NewChecker = func() raft.Checker { return checker{raftcheck.NewGroup()} }
+	program := raftcheck.Compile()
+	raft.NewChecker = func() raft.Checker { return checker{raftcheck.NewGroup(program)} }
 }
 
 // checker implements raft.Checker.

@@ -12,6 +12,8 @@ import (
 var errChecked = errors.New("the specification cannot follow a replica whose disk is replaced: " +
 	"reach the state by a run, or use add-replicas with specification=false (Cluster.SkipSpecification)")
 
+var program = raftcheck.Compile()
+
 // specification executes spec/raft.spec next to the replicas of a Cluster (TEST-7).
 type specification struct {
 	// group is nil if the cluster is not checked.
@@ -20,7 +22,7 @@ type specification struct {
 
 // attachSpecification makes each rejected step a violation. No replica may have started.
 func (c *Cluster) attachSpecification() {
-	c.spec.group = raftcheck.NewGroup()
+	c.spec.group = raftcheck.NewGroup(program)
 	c.spec.group.OnRejection = func(r *raftcheck.Rejection) { c.violate("specification/%s: %w", r.Rule, r) }
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/spec/raftcheck"
 )
 
+var program = raftcheck.Compile()
+
 // actor reports whatever events a test asks for, also those that no correct core would.
 type actor struct {
 	*raftcheck.Replica
@@ -29,7 +31,7 @@ type cast struct {
 }
 
 func newCast() *cast {
-	g := raftcheck.NewGroup()
+	g := raftcheck.NewGroup(program)
 	start := func(id raft.ReplicaID) *actor {
 		x := &actor{Replica: g.Replica(id), id: id, voters: ids(1, 2, 3)}
 		x.restart(0, 0, nil)

@@ -16,8 +16,8 @@ func (r *Replica) compare(term uint64, s *raft.ObservedState) {
 		r.rejectState("term", fmt.Sprint(term), fmt.Sprint(r.get(varCurrentTerm)))
 	case s.Vote != g.ids[r.get(varVotedFor)]:
 		r.rejectState("vote", g.describeReplica(g.valueOf(s.Vote)), g.describeReplica(r.get(varVotedFor)))
-	case roleOf(s.Role) != r.get(varRole):
-		r.rejectState("role", s.Role.String(), describeRole(r.get(varRole)))
+	case g.roleOf(s.Role) != r.get(varRole):
+		r.rejectState("role", s.Role.String(), g.describeRole(r.get(varRole)))
 	case !g.endsAt(log, s.LastIndex, s.LastTerm):
 		r.rejectState("log", describeEnd(s.LastIndex, s.LastTerm), g.describeLog(log))
 	case len(s.Members) > 0 && !g.hasVoters(s.Members, g.logs.all[log].config):
@@ -26,14 +26,14 @@ func (r *Replica) compare(term uint64, s *raft.ObservedState) {
 	}
 }
 
-func roleOf(role raft.Role) interp.Value {
+func (g *Group) roleOf(role raft.Role) interp.Value {
 	switch role {
 	case raft.Leader:
-		return roleLeader
+		return g.program.leader
 	case raft.Candidate:
-		return roleCandidate
+		return g.program.candidate
 	default:
-		return roleFollower
+		return g.program.follower
 	}
 }
 

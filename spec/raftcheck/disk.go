@@ -92,7 +92,7 @@ func (r *Replica) checkFounders(cfg *raft.Config, restored *raft.Restored) bool 
 	}
 	if g.logs == nil {
 		g.logs, g.leaseReads = newLogs(length, founders), cfg.LeaseReads
-		g.machine = program.Start(background(g.sets, g.logs))
+		g.machine = g.program.code.Start(background(g.sets, g.logs))
 	}
 	if first := g.logs.all[emptyLog].config; first != founders {
 		r.rejectState("founders", g.describeConfig(founders), g.describeConfig(first))

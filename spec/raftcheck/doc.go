@@ -2,7 +2,7 @@
 // replicas (raft.Observer) into steps of the specification, and the interpreter rejects a step
 // whose guard is false.
 //
-//	group := raftcheck.NewGroup()
+//	group := raftcheck.NewGroup(raftcheck.Compile())
 //	cfg.Observer = group.Replica(cfg.ID)
 //	...
 //	group.Replica(id).Written(&persist) // when the disk has completed the write

@@ -17,6 +17,7 @@ type Group struct {
 	// OnRejection, if not nil, is called with the first rejection.
 	OnRejection func(*Rejection)
 
+	program *Program
 	// machine and logs are nil until a replica has started, which gives the first configuration.
 	machine *interp.Machine
 	sets    *sets
@@ -31,7 +32,7 @@ type Group struct {
 	// commitTerm is the term whose leader has committed the most.
 	commitTerm interp.Value
 
-	taken     []int64
+	taken     [numSteps]int64
 	rejection *Rejection
 	scratch   []replicaValue
 	// values is the scratch space of Save and Load.
@@ -39,11 +40,8 @@ type Group struct {
 }
 
 // NewGroup returns a group in the initial state.
-func NewGroup() *Group {
-	return &Group{
-		sets: newSets(), replicas: map[raft.ReplicaID]*Replica{}, ids: []raft.ReplicaID{0},
-		taken: make([]int64, len(program.Steps())),
-	}
+func NewGroup(program *Program) *Group {
+	return &Group{program: program, sets: newSets(), replicas: map[raft.ReplicaID]*Replica{}, ids: []raft.ReplicaID{0}}
 }
 
 // Replica returns the observer of a replica. It stays the same across restarts.
@@ -62,8 +60,8 @@ func (g *Group) Rejection() *Rejection { return g.rejection }
 // Taken yields the name of each step of the specification, and how often the group has taken it.
 func (g *Group) Taken() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
-		for i, s := range program.Steps() {
-			if !yield(s.Name(), g.taken[i]) {
+		for s, name := range stepNames {
+			if !yield(name, g.taken[s]) {
 				return
 			}
 		}
@@ -79,6 +77,11 @@ func (g *Group) reject(r *Rejection) {
 	if g.OnRejection != nil {
 		g.OnRejection(r)
 	}
+}
+
+// get reads a var.
+func (g *Group) get(v variable, args ...interp.Value) interp.Value {
+	return g.machine.Get(g.program.variables[v], args...)
 }
 
 func (g *Group) newValue(id raft.ReplicaID) replicaValue {
@@ -171,7 +174,7 @@ func (g *Group) endingAt(index, term uint64) logValue {
 	if index <= g.logs.length(emptyLog) {
 		return emptyLog
 	}
-	log := g.upTo(g.machine.Get(varLeaderLog, interp.Value(term)), index)
+	log := g.upTo(g.get(varLeaderLog, interp.Value(term)), index)
 	if g.logs.lastTerm(log) != term {
 		return g.unknownAfter(log)
 	}

@@ -1,81 +1,132 @@
 package raftcheck
 
 import (
+	"fmt"
+
 	"github.com/holdfastdb/holdfast/spec"
 	"github.com/holdfastdb/holdfast/spec/interp"
+	"github.com/holdfastdb/holdfast/spec/lang"
 )
 
-var (
-	specification = spec.Raft()
-	program       = compile()
+// step is a step of the specification. The constants are in the order of the text.
+type step int
+
+const (
+	stepUpdateTerm step = iota
+	stepStepDown
+	stepBecomeCandidate
+	stepRequestVote
+	stepGrantVote
+	stepSendVote
+	stepBecomeLeader
+	stepLeaderAppend
+	stepAppendEntries
+	stepInstallSnapshot
+	stepAcknowledge
+	stepAdvanceCommitIndex
+	stepLearnCommitIndex
+	stepPersist
+	stepRestart
+	stepBeginRead
+	stepConfirmLeader
+	stepGrantReadIndex
+	stepAcceptReadIndex
+	stepServeRead
+	numSteps
 )
 
-func compile() *interp.Program {
-	p, err := interp.Compile(specification)
+var stepNames = [numSteps]string{
+	stepUpdateTerm:         "UpdateTerm",
+	stepStepDown:           "StepDown",
+	stepBecomeCandidate:    "BecomeCandidate",
+	stepRequestVote:        "RequestVote",
+	stepGrantVote:          "GrantVote",
+	stepSendVote:           "SendVote",
+	stepBecomeLeader:       "BecomeLeader",
+	stepLeaderAppend:       "LeaderAppend",
+	stepAppendEntries:      "AppendEntries",
+	stepInstallSnapshot:    "InstallSnapshot",
+	stepAcknowledge:        "Acknowledge",
+	stepAdvanceCommitIndex: "AdvanceCommitIndex",
+	stepLearnCommitIndex:   "LearnCommitIndex",
+	stepPersist:            "Persist",
+	stepRestart:            "Restart",
+	stepBeginRead:          "BeginRead",
+	stepConfirmLeader:      "ConfirmLeader",
+	stepGrantReadIndex:     "GrantReadIndex",
+	stepAcceptReadIndex:    "AcceptReadIndex",
+	stepServeRead:          "ServeRead",
+}
+
+// variable is a var of the specification that the translation reads.
+type variable int
+
+const (
+	varCurrentTerm variable = iota
+	varVotedFor
+	varRole
+	varLog
+	varDurableTerm
+	varDurableVote
+	varDurableLog
+	varLeaderLog
+	varLeaderCommit
+	varLastRead
+	varReadTerm
+	varReadFloor
+	varConfirmed
+	varGrantedIndex
+	varReadIndex
+	numVariables
+)
+
+var variableNames = [numVariables]string{
+	varCurrentTerm:  "currentTerm",
+	varVotedFor:     "votedFor",
+	varRole:         "role",
+	varLog:          "log",
+	varDurableTerm:  "durableTerm",
+	varDurableVote:  "durableVote",
+	varDurableLog:   "durableLog",
+	varLeaderLog:    "leaderLog",
+	varLeaderCommit: "leaderCommit",
+	varLastRead:     "lastRead",
+	varReadTerm:     "readTerm",
+	varReadFloor:    "readFloor",
+	varConfirmed:    "confirmed",
+	varGrantedIndex: "grantedIndex",
+	varReadIndex:    "readIndex",
+}
+
+// Program is the compiled specification. It is immutable, so groups can share it.
+type Program struct {
+	source    *lang.Spec
+	code      *interp.Program
+	steps     [numSteps]*interp.Step
+	variables [numVariables]*interp.Variable
+	// follower, candidate and leader are the values of the var role.
+	follower, candidate, leader interp.Value
+}
+
+// Compile compiles the specification, which takes a few milliseconds.
+func Compile() *Program {
+	source := spec.Raft()
+	code, err := interp.Compile(source)
 	if err != nil {
-		panic(err)
+		panic(fmt.Sprintf("raftcheck: %v", err))
+	}
+	p := &Program{
+		source: source, code: code,
+		follower: code.Constant("Follower"), candidate: code.Constant("Candidate"), leader: code.Constant("Leader"),
+	}
+	for i, s := range code.Steps() {
+		if i >= len(stepNames) || s.Name() != stepNames[i] {
+			panic(fmt.Sprintf("raftcheck: step %s of raft.spec is not at its place in stepNames", s.Name()))
+		}
+		p.steps[i] = s
+	}
+	for v, name := range variableNames {
+		p.variables[v] = code.Variable(name)
 	}
 	return p
 }
-
-// step is a step of the specification, with its position there.
-type step struct {
-	*interp.Step
-	number int
-}
-
-func stepNamed(name string) step {
-	for i, s := range program.Steps() {
-		if s.Name() == name {
-			return step{s, i}
-		}
-	}
-	panic("raftcheck: raft.spec has no step " + name)
-}
-
-var (
-	stepUpdateTerm         = stepNamed("UpdateTerm")
-	stepStepDown           = stepNamed("StepDown")
-	stepBecomeCandidate    = stepNamed("BecomeCandidate")
-	stepRequestVote        = stepNamed("RequestVote")
-	stepGrantVote          = stepNamed("GrantVote")
-	stepSendVote           = stepNamed("SendVote")
-	stepBecomeLeader       = stepNamed("BecomeLeader")
-	stepLeaderAppend       = stepNamed("LeaderAppend")
-	stepAppendEntries      = stepNamed("AppendEntries")
-	stepInstallSnapshot    = stepNamed("InstallSnapshot")
-	stepAcknowledge        = stepNamed("Acknowledge")
-	stepAdvanceCommitIndex = stepNamed("AdvanceCommitIndex")
-	stepLearnCommitIndex   = stepNamed("LearnCommitIndex")
-	stepPersist            = stepNamed("Persist")
-	stepRestart            = stepNamed("Restart")
-	stepBeginRead          = stepNamed("BeginRead")
-	stepConfirmLeader      = stepNamed("ConfirmLeader")
-	stepGrantReadIndex     = stepNamed("GrantReadIndex")
-	stepAcceptReadIndex    = stepNamed("AcceptReadIndex")
-	stepServeRead          = stepNamed("ServeRead")
-)
-
-var (
-	varCurrentTerm  = program.Variable("currentTerm")
-	varVotedFor     = program.Variable("votedFor")
-	varRole         = program.Variable("role")
-	varLog          = program.Variable("log")
-	varDurableTerm  = program.Variable("durableTerm")
-	varDurableVote  = program.Variable("durableVote")
-	varDurableLog   = program.Variable("durableLog")
-	varLeaderLog    = program.Variable("leaderLog")
-	varLeaderCommit = program.Variable("leaderCommit")
-	varLastRead     = program.Variable("lastRead")
-	varReadTerm     = program.Variable("readTerm")
-	varReadFloor    = program.Variable("readFloor")
-	varConfirmed    = program.Variable("confirmed")
-	varGrantedIndex = program.Variable("grantedIndex")
-	varReadIndex    = program.Variable("readIndex")
-)
-
-var (
-	roleFollower  = program.Constant("Follower")
-	roleCandidate = program.Constant("Candidate")
-	roleLeader    = program.Constant("Leader")
-)

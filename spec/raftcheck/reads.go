@@ -50,7 +50,7 @@ func (r *Replica) checksReads() bool { return r.active() && !r.group.leaseReads 
 // begin takes the step BeginRead, and returns the number of the read.
 func (r *Replica) begin() interp.Value {
 	r.take(stepBeginRead, r.value)
-	return r.group.machine.Get(varLastRead)
+	return r.group.get(varLastRead)
 }
 
 func (r *Replica) beginCoreRead(id uint64) {
@@ -66,7 +66,7 @@ func (r *Replica) ConfirmLeader(term uint64) {
 		return
 	}
 	// Most heartbeats confirm no new read.
-	if m, t := r.group.machine, interp.Value(term); m.Get(varConfirmed, r.value, t) != m.Get(varLastRead) {
+	if g, t := r.group, interp.Value(term); g.get(varConfirmed, r.value, t) != g.get(varLastRead) {
 		r.take(stepConfirmLeader, r.value, t)
 	}
 }
@@ -84,7 +84,7 @@ func (r *Replica) grantOwnReads(ids []uint64, index uint64, quorum []raft.Replic
 func (r *Replica) grant(reads []coreRead, index uint64, quorum []raft.ReplicaID) {
 	g := r.group
 	for _, read := range reads {
-		if g.machine.Get(varGrantedIndex, read.number) != 0 {
+		if g.get(varGrantedIndex, read.number) != 0 {
 			continue
 		}
 		if slices.Contains(quorum, r.id) {
@@ -179,7 +179,7 @@ func (r *Replica) forgetReads() {
 
 // forgetRead frees the memory of a read that has ended. No guard accepts the read afterwards.
 func (r *Replica) forgetRead(number interp.Value) {
-	for _, v := range [...]*interp.Variable{varReadTerm, varReadFloor, varGrantedIndex, varReadIndex} {
-		r.group.machine.Forget(v, number)
+	for _, v := range [...]variable{varReadTerm, varReadFloor, varGrantedIndex, varReadIndex} {
+		r.group.machine.Forget(r.group.program.variables[v], number)
 	}
 }

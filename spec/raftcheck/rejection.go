@@ -26,11 +26,11 @@ func (r *Rejection) Error() string { return r.Message }
 func (r *Replica) rejectStep(s step, guard string, args []interp.Value) {
 	g := r.group
 	described := make([]string, len(args))
-	for i, param := range specification.Steps[s.number].Params {
+	for i, param := range g.program.source.Steps[s].Params {
 		described[i] = param.Name + "=" + g.describe(param.Sort, args[i])
 	}
-	r.reject(s.Name()+"/"+guard, "takes the step %s(%s), which the guard %s in raft.spec forbids; before the step, %s",
-		s.Name(), strings.Join(described, ", "), guard, r.describeState())
+	r.reject(stepNames[s]+"/"+guard, "takes the step %s(%s), which the guard %s in raft.spec forbids; before the step, %s",
+		stepNames[s], strings.Join(described, ", "), guard, r.describeState())
 }
 
 func (r *Replica) rejectState(part, inCore, inSpecification string) {
@@ -46,10 +46,10 @@ func (r *Replica) describeState() string {
 	g, term := r.group, r.get(varCurrentTerm)
 	return fmt.Sprintf("it is a %s of term %d with the vote %s, %s and the voters %s; its disk has term %d, the vote %s and %s; "+
 		"the leader of term %d has %s and has committed %s",
-		describeRole(r.get(varRole)), term, g.describeReplica(r.get(varVotedFor)), g.describeLog(r.get(varLog)),
+		g.describeRole(r.get(varRole)), term, g.describeReplica(r.get(varVotedFor)), g.describeLog(r.get(varLog)),
 		g.describeConfig(g.logs.all[r.get(varLog)].config),
 		r.get(varDurableTerm), g.describeReplica(r.get(varDurableVote)), g.describeLog(r.get(varDurableLog)),
-		term, g.describeLog(g.machine.Get(varLeaderLog, term)), g.describeLog(g.machine.Get(varLeaderCommit, term)))
+		term, g.describeLog(g.get(varLeaderLog, term)), g.describeLog(g.get(varLeaderCommit, term)))
 }
 
 func (g *Group) describe(sort lang.Sort, v interp.Value) string {
@@ -65,11 +65,11 @@ func (g *Group) describe(sort lang.Sort, v interp.Value) string {
 	}
 }
 
-func describeRole(role interp.Value) string {
+func (g *Group) describeRole(role interp.Value) string {
 	switch role {
-	case roleLeader:
+	case g.program.leader:
 		return "leader"
-	case roleCandidate:
+	case g.program.candidate:
 		return "candidate"
 	default:
 		return "follower"

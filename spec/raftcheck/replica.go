@@ -71,15 +71,15 @@ func (r *Replica) take(s step, args ...interp.Value) {
 	if g.rejection != nil {
 		return
 	}
-	if guard := g.machine.Take(s.Step, args...); guard != "" {
+	if guard := g.machine.Take(g.program.steps[s], args...); guard != "" {
 		r.rejectStep(s, guard, slices.Clone(args))
 		return
 	}
-	g.taken[s.number]++
+	g.taken[s]++
 }
 
-// get reads a variable of the replica.
-func (r *Replica) get(v *interp.Variable) interp.Value { return r.group.machine.Get(v, r.value) }
+// get reads a var of the replica.
+func (r *Replica) get(v variable) interp.Value { return r.group.get(v, r.value) }
 
 // active reports whether the replica has started and nothing was rejected.
 func (r *Replica) active() bool { return r.starts > 0 && r.group.rejection == nil }
@@ -88,7 +88,7 @@ func (r *Replica) follow(term interp.Value) {
 	switch {
 	case term != r.get(varCurrentTerm):
 		r.take(stepUpdateTerm, r.value, term)
-	case r.get(varRole) != roleFollower:
+	case r.get(varRole) != r.group.program.follower:
 		r.take(stepStepDown, r.value)
 	}
 }
@@ -132,7 +132,7 @@ func (r *Replica) commit(index uint64, quorum []raft.ReplicaID) {
 		r.take(stepAcknowledge, r.value, log)
 	}
 	r.take(stepAdvanceCommitIndex, r.value, log, g.voterSet(quorum))
-	if index > g.logs.length(g.machine.Get(varLeaderCommit, g.commitTerm)) {
+	if index > g.logs.length(g.get(varLeaderCommit, g.commitTerm)) {
 		g.commitTerm = r.get(varCurrentTerm)
 	}
 }

@@ -127,7 +127,7 @@ func TestAWriteIsAnsweredAfterItsCommit(t *testing.T) {
 
 // Goal: with leases, reads take no steps.
 func TestReadsWithLeasesAreOutside(t *testing.T) {
-	g := raftcheck.NewGroup()
+	g := raftcheck.NewGroup(program)
 	x := &actor{Replica: g.Replica(1), id: 1}
 	x.tell(raft.Event{Kind: raft.EventStart, Config: &raft.Config{Voters: ids(1), LeaseReads: true}, Restored: &raft.Restored{}})
 	read := x.BeginRead()

@@ -2,6 +2,7 @@ package oracle
 
 import (
 	"strings"
+	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -21,6 +22,9 @@ const stepPrefix = "specification step "
 
 // StepOf returns the step of the specification that a counter of the evidence counts, if it does.
 func StepOf(counter string) (step string, ok bool) { return strings.CutPrefix(counter, stepPrefix) }
+
+// raftProgram is compiled on first use, so that other commands do not pay for it.
+var raftProgram = sync.OnceValue(raftcheck.Compile)
 
 // specification executes the specifications next to a cluster. It implements node.Observer.
 type specification struct {
@@ -48,7 +52,7 @@ func (o *Oracle) Observer() node.Observer {
 func (s *specification) replica(group raft.GroupID, id raft.ReplicaID) *raftcheck.Replica {
 	g := s.groups[group]
 	if g == nil {
-		g = raftcheck.NewGroup()
+		g = raftcheck.NewGroup(raftProgram())
 		g.OnRejection = func(r *raftcheck.Rejection) {
 			s.oracle.check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(group), r.Replica.Node()))
 		}

@@ -11,13 +11,15 @@ import (
 	"github.com/holdfastdb/holdfast/spec/lang"
 )
 
+var program = Compile()
+
 // Goal: whoever adds state to a group is reminded of Save and Load.
 func TestSaveKnowsEveryField(t *testing.T) {
 	for typ, known := range map[reflect.Type][]string{
 		reflect.TypeFor[Group](): {
 			"machine", "logs", "replicas", "ids", "leaseReads", "commitTerm",
 			// These do not decide what is accepted.
-			"OnRejection", "sets", "taken", "rejection", "scratch", "values",
+			"OnRejection", "program", "sets", "taken", "rejection", "scratch", "values",
 		},
 		reflect.TypeFor[Replica]():      {"group", "id", "value", "starts", "wasVoter", "learned", "disk", "reads"},
 		reflect.TypeFor[disk]():         {"log", "pending"},
@@ -33,7 +35,7 @@ func TestSaveKnowsEveryField(t *testing.T) {
 		}
 		require.ElementsMatch(t, known, fields, "teach Save and Load the fields of %v", typ)
 	}
-	for _, f := range specification.Functions {
+	for _, f := range program.source.Functions {
 		if f.Kind == lang.Var {
 			require.NotEqual(t, lang.Sort("Set"), f.Sort, "Save does not keep the numbers of sets, but %s holds one", f.Name)
 			for _, p := range f.Params {
@@ -46,7 +48,7 @@ func TestSaveKnowsEveryField(t *testing.T) {
 // busyGroup returns a group whose only voter has committed an entry and begun a membership change.
 // It has a pending write, and reads of the core and of clients.
 func busyGroup(t *testing.T) *Group {
-	g := NewGroup()
+	g := NewGroup(program)
 	r, self := g.Replica(1), []raft.ReplicaID{1}
 	leading := raft.ObservedState{Role: raft.Leader, Vote: 1, LastIndex: 1, LastTerm: 1}
 	first := []raft.Entry{{Index: 1, Term: 1}}
@@ -77,7 +79,7 @@ func busyGroup(t *testing.T) *Group {
 
 // Goal: a loaded group is in the saved state, whatever it was used for before.
 func TestLoadRestoresWhatWasSaved(t *testing.T) {
-	used := NewGroup()
+	used := NewGroup(program)
 	for _, id := range []raft.ReplicaID{7, 1} {
 		used.Replica(id).Observe(raft.Event{
 			Kind: raft.EventStart, Config: &raft.Config{Voters: []raft.ReplicaID{7, 8, 1}, LeaseReads: true}, Restored: &raft.Restored{},
@@ -86,7 +88,7 @@ func TestLoadRestoresWhatWasSaved(t *testing.T) {
 	used.Replica(7).Observe(raft.Event{Kind: raft.EventLead})
 	require.NotNil(t, used.Rejection())
 
-	for _, g := range []*Group{NewGroup(), used} {
+	for _, g := range []*Group{NewGroup(program), used} {
 		original := busyGroup(t)
 		g.Load(original.Save())
 		require.Nil(t, g.Rejection())

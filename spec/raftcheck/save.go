@@ -52,7 +52,7 @@ func (g *Group) Load(s State) {
 	g.loadReplicas(&in)
 	if g.logs == nil {
 		g.logs = &logs{}
-		g.machine = program.Start(background(g.sets, g.logs))
+		g.machine = g.program.code.Start(background(g.sets, g.logs))
 	}
 	g.loadLogs(&in)
 	g.machine.LoadState(in.rest)
