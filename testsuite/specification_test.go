@@ -2,6 +2,7 @@ package testsuite_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
+
+var withoutSpecification = run.Options{Mute: func(name string) bool { return name == oracle.Specification }}
 
 // stepsTaken returns how often each step of the specifications occurred.
 func stepsTaken(e *verdict.Evidence) map[string]int64 {
@@ -37,10 +40,29 @@ func TestTheSpecificationDoesNotChangeARun(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {
 		for _, p := range []*plan.Plan{plan.Draw(seed), plan.DrawSharded(seed)} {
 			with := run.Execute(p, run.Options{})
-			without := run.Execute(p, run.Options{Mute: func(name string) bool { return name == oracle.Specification }})
+			without := run.Execute(p, withoutSpecification)
 			require.Equal(t, without.TraceHash, with.TraceHash, "seed %d", seed)
 			require.Positive(t, stepsTaken(&with.Verdict.Evidence)["AdvanceCommitIndex"])
 			require.Empty(t, stepsTaken(&without.Verdict.Evidence))
 		}
+	}
+}
+
+// BenchmarkSpecification reports how much longer runs take with the oracle than without it. Each
+// seed runs both ways, in alternating order, so that the load of the machine affects both alike.
+func BenchmarkSpecification(b *testing.B) {
+	for _, sharded := range []bool{false, true} {
+		b.Run(map[bool]string{false: "plain", true: "sharded"}[sharded], func(b *testing.B) {
+			options := [2]run.Options{withoutSpecification, {}}
+			var took [2]time.Duration
+			for seed := uint64(1); b.Loop(); seed++ {
+				for _, i := range []uint64{seed % 2, 1 - seed%2} {
+					p, begin := plan.Swarm(seed, sharded), time.Now()
+					run.Execute(p, options[i])
+					took[i] += time.Since(begin)
+				}
+			}
+			b.ReportMetric(100*(took[1].Seconds()/took[0].Seconds()-1), "%slower")
+		})
 	}
 }
