@@ -35,8 +35,8 @@ type Rejection struct {
 	// Runs is the number of simulated runs, and CPU their time.
 	Runs uint64
 	CPU  time.Duration
-	// Panics is the number of runs that a panic ended before the specification could reject a step.
-	Panics uint64
+	// Panics and Floods count the runs that ended early, in a panic or in a flood of messages.
+	Panics, Floods uint64
 	// StalePlan is set if the plan that was kept for the specification no longer works.
 	StalePlan bool
 }
@@ -135,6 +135,7 @@ func (s *rejectionSearch) try(ctx context.Context, t Task) error {
 	s.result.Runs += r.Runs
 	s.result.CPU += r.CPU
 	s.result.Panics += r.Panics
+	s.result.Floods += r.Floods
 	if r.Found == nil {
 		return nil
 	}

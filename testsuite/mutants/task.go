@@ -54,6 +54,8 @@ type Report struct {
 	TraceHash uint64 `json:"trace_hash,omitempty"`
 	// Panics counts the runs that a panic ended while that oracle was off.
 	Panics uint64 `json:"panics,omitempty"`
+	// Floods counts the runs that were ended because they sent too many messages.
+	Floods uint64 `json:"floods,omitempty"`
 	// Ablation is nil if it was not requested.
 	Ablation *Ablation `json:"ablation,omitempty"`
 	// Shrunk and ShrunkPlan are the result of shrinking, nil if that was not requested; ShrinkCPU is

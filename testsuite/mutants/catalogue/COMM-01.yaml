@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, leader-completeness, crash, state-machine-safety]
 specification:
   class: covered
+  rule: AdvanceCommitIndex/current-term
 edits:
   - package: raft
     func: Raft.maybeCommit

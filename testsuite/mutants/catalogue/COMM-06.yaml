@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, leader-completeness, state-machine-safety, durability]
 specification:
   class: covered
+  rule: Acknowledge/entries-durable
 edits:
   - package: raft
     func: Raft.matchOf

@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
+  rule: Acknowledge/entries-durable
 edits:
   - package: raft
     func: Raft.matchOf

@@ -6,6 +6,7 @@ quick: true
 oracles: [durability, recovery, leader-completeness]
 specification:
   class: covered
+  rule: Restart/keeps-term
 edits:
   - package: kv/wal
     func: Log.write

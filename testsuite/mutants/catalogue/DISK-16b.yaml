@@ -6,6 +6,7 @@ oracles: [core-invariant, election-safety, leadership, leader-append-only, log-m
 seeds: 10000
 specification:
   class: covered
+  rule: Restart/keeps-entries
 edits:
   - package: kv/wal
     func: Log.rotate

@@ -6,6 +6,7 @@ quick: true
 oracles: [recovery, election-safety, leadership]
 specification:
   class: covered
+  rule: State/vote
 edits:
   - package: raft
     func: New

@@ -6,6 +6,7 @@ quick: true
 oracles: [recovery, election-safety, leadership]
 specification:
   class: covered
+  rule: SendVote/vote-durable
 edits:
   - package: raft
     func: Raft.onVote

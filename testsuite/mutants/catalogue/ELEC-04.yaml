@@ -6,6 +6,7 @@ quick: true
 oracles: [recovery, core-invariant, election-safety, leadership]
 specification:
   class: covered
+  rule: RequestVote/term-durable
 edits:
   - package: raft
     func: Raft.becomeCandidate

@@ -6,6 +6,7 @@ seeds: 20000
 oracles: [election-safety, leadership, crash, core-invariant, leader-completeness, log-matching]
 specification:
   class: covered
+  rule: BecomeLeader/votes-sent
 edits:
   - package: raft
     func: Raft.checkTerm

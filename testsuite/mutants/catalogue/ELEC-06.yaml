@@ -6,6 +6,7 @@ seeds: 20000
 oracles: [election-safety, leadership, core-invariant, crash, leader-completeness, log-matching, state-machine-safety, linearizability, read-index]
 specification:
   class: covered
+  rule: BecomeLeader/votes-sent
 edits:
   - package: raft
     func: Raft.onVoteResp

@@ -6,6 +6,7 @@ seeds: 50000
 oracles: [leader-completeness, crash, state-machine-safety, liveness/no-progress-after-healing]
 specification:
   class: covered
+  rule: GrantVote/log-up-to-date
 edits:
   - package: raft
     func: raftLog.upToDate

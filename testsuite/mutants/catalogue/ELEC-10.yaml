@@ -5,6 +5,7 @@ source: "willemt/raft PR#118.4 (SandTable WRaft#4); RedisLabs/raft 699e87d"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
+  rule: State/term
 edits:
   - package: raft
     func: Raft.Restore

@@ -6,6 +6,7 @@ oracles: [core-invariant, election-safety, leadership, leader-append-only, log-m
 seeds: 50000
 specification:
   class: covered
+  rule: BecomeLeader/is-quorum
 edits:
   - package: raft
     func: Raft.countVotes

@@ -8,6 +8,7 @@ directed:
   run: TestExploreThreeNodesTwoTermsOneEntryOneCrash
 specification:
   class: covered
+  rule: GrantVote/log-up-to-date
 edits:
   - package: raft
     func: Raft.mayVote

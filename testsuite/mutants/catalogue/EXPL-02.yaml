@@ -8,6 +8,7 @@ directed:
   run: TestExploreThreeNodesTwoTermsOneEntryOneCrash
 specification:
   class: covered
+  rule: AppendEntries/truncates-only-conflicts
 edits:
   - package: raft
     func: Raft.merge

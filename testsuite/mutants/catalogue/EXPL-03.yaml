@@ -8,6 +8,7 @@ directed:
   run: TestExploreThreeNodesTwoTermsOneEntryOneCrash
 specification:
   class: covered
+  rule: State/vote
 edits:
   - package: raft
     func: New

@@ -6,6 +6,7 @@ quick: true
 oracles: [configuration/too-early]
 specification:
   class: covered
+  rule: LeaderAppend/committed-in-term
 edits:
   - package: raft
     func: Raft.ProposeChange

@@ -5,6 +5,7 @@ source: "scylladb/scylladb PR#30936; camunda/camunda#57393; rabbitmq/ra 82e5ca2f
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
+  rule: State/configuration
 edits:
   - package: raft
     func: Raft.merge

@@ -6,6 +6,7 @@ quick: true
 oracles: [configuration/overlapping, core-invariant]
 specification:
   class: covered
+  rule: LeaderAppend/committed-in-term
 edits:
   - package: raft
     func: Raft.becomeLeader

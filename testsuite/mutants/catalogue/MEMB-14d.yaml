@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [placement/zombie, node-failure, crash, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 specification:
   class: covered
+  rule: Restart/keeps-term
 edits:
   - package: kv/wal
     func: appendCheckpoint

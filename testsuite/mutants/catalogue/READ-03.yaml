@@ -6,6 +6,7 @@ quick: true
 oracles: [linearizability, read-index, core-invariant, configuration]
 specification:
   class: covered
+  rule: LeaderAppend/committed-in-term
 edits:
   - package: raft
     func: Raft.committedInTerm

@@ -5,6 +5,7 @@ source: "tikv/tikv PR#9239 (#9208), #9351"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered
+  rule: GrantReadIndex/includes-commits
 edits:
   - package: raft
     func: Raft.grantReads

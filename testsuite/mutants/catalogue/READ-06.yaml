@@ -6,6 +6,7 @@ oracles: [core-invariant, election-safety, leadership, leader-append-only, log-m
 seeds: 10000
 specification:
   class: covered
+  rule: GrantReadIndex/is-quorum
 edits:
   - package: raft
     func: Raft.confirmReads

@@ -6,6 +6,7 @@ quick: true
 oracles: [linearizability, read-index]
 specification:
   class: covered
+  rule: ServeRead/read-index-applied
 edits:
   - package: kv/replica
     func: readState.ready

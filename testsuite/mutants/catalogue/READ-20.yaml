@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
 specification:
   class: covered
+  rule: ConfirmLeader/no-newer-term
 edits:
   - package: kv/node
     func: readRounds.deliverQuestion

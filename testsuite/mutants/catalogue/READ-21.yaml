@@ -7,6 +7,7 @@ seeds: 50000
 oracles: [read-index, linearizability, serializability, snapshot, locks, counters]
 specification:
   class: covered
+  rule: GrantReadIndex/confirmations-sent
 edits:
   - package: kv/node
     func: readRounds.deliverAnswer

@@ -8,6 +8,7 @@ directed:
   run: TestAnswersConfirmOnlyTheGroupsThatTheyName
 specification:
   class: covered
+  rule: GrantReadIndex/confirmations-sent
 edits:
   - package: kv/node
     func: readRounds.deliverAnswer

@@ -8,6 +8,7 @@ directed:
   run: TestRoundsAreConfirmedByReplicasWithoutANewerTerm
 specification:
   class: covered
+  rule: ConfirmLeader/no-newer-term
 edits:
   - package: kv/node
     func: readRounds.deliverQuestion

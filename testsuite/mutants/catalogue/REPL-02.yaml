@@ -6,6 +6,7 @@ quick: true
 oracles: [recovery, core-invariant, crash, durability]
 specification:
   class: covered
+  rule: AppendEntries/truncates-only-conflicts
 edits:
   - package: raft
     func: Raft.merge

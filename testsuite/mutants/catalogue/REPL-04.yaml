@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 specification:
   class: covered
+  rule: AppendEntries/matches-leader
 edits:
   - package: raft
     func: Raft.onAppend

@@ -6,6 +6,7 @@ quick: true
 oracles: [liveness, log-matching, state-machine-safety, crash, core-invariant, leader-completeness, recovery, node-failure]
 specification:
   class: covered
+  rule: AdvanceCommitIndex/acknowledgements-sent
 edits:
   - package: raft
     func: raftLog.knownPrefix

@@ -6,6 +6,7 @@ seeds: 20000
 oracles: [core-invariant, recovery, crash, durability, state-hash]
 specification:
   class: covered
+  rule: Acknowledge/entries-durable
 edits:
   - package: raft
     func: raftLog.truncateFrom

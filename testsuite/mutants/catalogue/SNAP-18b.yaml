@@ -7,6 +7,7 @@ directed:
   run: TestRestoreReplacesTheLog
 specification:
   class: covered
+  rule: Acknowledge/entries-durable
 edits:
   - package: raft
     func: raftLog.reset

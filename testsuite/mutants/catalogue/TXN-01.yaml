@@ -6,6 +6,7 @@ sharded: true
 oracles: [serializability]
 specification:
   class: covered
+  rule: ReceiveVote/same-attempt
 edits:
   - package: kv/txn
     func: Manager.promised

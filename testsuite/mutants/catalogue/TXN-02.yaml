@@ -7,6 +7,7 @@ seeds: 20000
 oracles: [serializability]
 specification:
   class: covered
+  rule: SendAbort/no-commit-in-doubt
 edits:
   - package: kv/txn
     func: coordination.drop

@@ -6,6 +6,7 @@ sharded: true
 oracles: [serializability]
 specification:
   class: covered
+  rule: CommitPrepared/commit-sent
 edits:
   - package: kv/machine
     func: Machine.finishTxn

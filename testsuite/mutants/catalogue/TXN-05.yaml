@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [serializability]
 specification:
   class: covered
+  rule: Forget/acknowledged
 edits:
   - package: kv/machine
     func: Machine.forget

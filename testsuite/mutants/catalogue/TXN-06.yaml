@@ -6,6 +6,7 @@ sharded: true
 oracles: [serializability, state-hash/diverged]
 specification:
   class: covered
+  rule: State/locks
 edits:
   - package: kv/machine
     func: Machine.loadTxns

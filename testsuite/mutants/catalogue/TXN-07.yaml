@@ -6,6 +6,7 @@ sharded: true
 oracles: [serializability, state-hash/diverged, liveness]
 specification:
   class: covered
+  rule: State/decisions
 edits:
   - package: kv/machine
     func: Machine.Install

@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [serializability]
 specification:
   class: covered
+  rule: ReadKey/not-write-locked
 edits:
   - package: kv/node
     func: request.Read

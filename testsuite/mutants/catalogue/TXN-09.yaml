@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [serializability]
 specification:
   class: covered
+  rule: State/locks
 edits:
   - package: kv/machine
     func: txns.lock

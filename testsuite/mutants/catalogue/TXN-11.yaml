@@ -6,6 +6,7 @@ sharded: true
 oracles: [serializability]
 specification:
   class: covered
+  rule: SendAbortPart/query-rejected
 edits:
   - package: kv/txn
     func: unfinished.found

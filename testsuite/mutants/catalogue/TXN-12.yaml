@@ -7,6 +7,7 @@ seeds: 50000
 oracles: [serializability]
 specification:
   class: covered
+  rule: SendCommit/named-by-decision
 edits:
   - package: kv/machine
     func: Machine.settleTxn

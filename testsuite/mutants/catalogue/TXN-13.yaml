@@ -7,6 +7,7 @@ seeds: 10000
 oracles: [serializability, snapshot]
 specification:
   class: outside
+  rule: ReadPartition/nothing-prepared
   reason: The specification does not include cluster snapshots.
 edits:
   - package: kv/replica

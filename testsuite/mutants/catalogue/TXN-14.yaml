@@ -8,6 +8,7 @@ directed:
   run: TestOnlyTheNewestAttemptCounts
 specification:
   class: covered
+  rule: ReceiveVote/same-attempt
 edits:
   - package: kv/machine
     func: Machine.prepareTxn

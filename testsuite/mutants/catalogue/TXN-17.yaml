@@ -8,6 +8,7 @@ directed:
   run: TestTransactionsAreAtomicInABadNetwork
 specification:
   class: covered
+  rule: StartAttempt/not-committed
 edits:
   - package: kv/txn
     func: Manager.Begin

@@ -7,6 +7,7 @@ quick: true
 oracles: [serializability]
 specification:
   class: covered
+  rule: Prepare/keys-not-write-locked
 edits:
   - package: kv/machine
     func: txns.blocks

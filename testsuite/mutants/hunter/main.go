@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 	"github.com/holdfastdb/holdfast/testsuite/mutants/overlay"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/shrink"
 )
 
@@ -53,7 +52,7 @@ func probe(p *plan.Plan, oracles mutants.OracleSet) shrink.Probe {
 				s = shrink.Sighting{}
 			}
 		}()
-		r := run.Execute(p, run.Options{Mute: oracles.Mutes})
+		r := execute(p, oracles, nil)
 		s.TraceHash = r.TraceHash
 		if v := r.Verdict.Violations; len(v) > 0 {
 			s.Fingerprint, s.At = v[0].Fingerprint, time.Duration(v[0].At)

@@ -3,6 +3,9 @@ package main
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
@@ -11,74 +14,94 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// searcher runs the seeds of a task one at a time.
-type searcher struct {
-	task     *mutants.Task
-	explorer *explore.Explorer
-	report   mutants.Report
-	stop     chan struct{}
-
-	// current describes the run in progress, and found the failed run to report.
-	current hunt.Found
-	found   *hunt.Found
-}
-
 // search runs the seeds of a task until one fails in the way that the task wants.
 func search(t *mutants.Task) *mutants.Report {
-	s := &searcher{task: t, stop: make(chan struct{})}
-	o := hunt.Options{
-		From: t.From, Seeds: t.Seeds, Workers: 1, KeepGoing: true, Stop: s.stop,
-		Plan: s.draw, Mute: s.mute, Sound: s.ended, Failed: s.failed,
+	r := &mutants.Report{Report: hunt.Report{Outcomes: make(map[verdict.Outcome]uint64)}}
+	explorer := explore.New(t.Strategy, t.Sharded)
+	for seed := t.From; seed-t.From < t.Seeds; seed++ {
+		var (
+			p    *plan.Plan
+			by   explore.Strategy
+			seen coverage.Seen
+		)
+		switch {
+		case t.Plan != nil:
+			p = t.Plan.Clone()
+			p.Seed = seed
+		case t.Strategy == explore.Swarm:
+			p = plan.Swarm(seed, t.Sharded)
+		default:
+			p, by = explorer.Choose(seed)
+			seen = make(coverage.Seen)
+		}
+		e := execute(p, t.Oracles, seen)
+		e.addTo(r)
+		failed := len(e.Verdict.Violations) > 0
+		if seen != nil {
+			explorer.Learn(p, by, seed, seen, e.Events, failed)
+		}
+		if !failed {
+			continue
+		}
+		v := &e.Verdict.Violations[0]
+		wanted := t.Wanted == "" || t.Wanted == v.Fingerprint
+		if wanted || r.Found == nil {
+			r.Found = &hunt.Found{
+				Seed: seed, Strategy: by, Plan: p, Outcome: e.Verdict.Outcome,
+				Oracle: v.Oracle, Fingerprint: v.Fingerprint, Message: v.Message, At: time.Duration(v.At),
+			}
+		}
+		if wanted {
+			break
+		}
 	}
-	if t.Plan == nil && t.Strategy != explore.Swarm {
-		s.explorer, o.Covered = explore.New(t.Strategy, t.Sharded), s.learn
-	}
-	s.report.Report = *hunt.Run(o)
-	s.report.Found = s.found
-	return &s.report
+	return r
 }
 
-func (s *searcher) draw(seed uint64) *plan.Plan {
-	s.current = hunt.Found{Seed: seed}
-	switch c := &s.current; {
-	case s.explorer != nil:
-		c.Plan, c.Strategy = s.explorer.Choose(seed)
-	case s.task.Plan != nil:
-		c.Plan = s.task.Plan.Clone()
-		c.Plan.Seed = seed
-	default:
-		c.Plan = plan.Swarm(seed, s.task.Sharded)
-	}
-	return s.current.Plan
+// maxMessages ends a run in which only the specification is on. A bug can make replicas answer each
+// other without pause, and no other oracle ends that run.
+const maxMessages = 300_000
+
+// execution is a finished run.
+type execution struct {
+	*run.Result
+	// panicked is set if a panic ended the run while that oracle was off.
+	panicked bool
+	// messages is counted only if the run has a bound.
+	messages int
 }
 
-// mute is called for each violation.
-func (s *searcher) mute(oracle string) bool {
-	muted := s.task.Oracles.Mutes(oracle)
-	if muted && oracle == run.OracleCrash {
-		s.report.Panics++
+// execute runs a plan under a set of oracles. seen may be nil.
+func execute(p *plan.Plan, oracles mutants.OracleSet, seen coverage.Seen) *execution {
+	e := new(execution)
+	o := run.Options{Seen: seen, Mute: func(oracle string) bool {
+		muted := oracles.Mutes(oracle)
+		e.panicked = e.panicked || muted && oracle == run.OracleCrash
+		return muted
+	}}
+	if oracles == mutants.OnlySpecification {
+		var world *netsim.World
+		o.LookEvery, o.Look = 10*time.Millisecond, func(_ time.Duration, c *cluster.Cluster) { world = c.World }
+		o.Sent = func(time.Duration, *netsim.Message) {
+			if e.messages++; e.messages > maxMessages && world != nil {
+				world.Stop()
+			}
+		}
 	}
-	return muted
+	e.Result = run.Execute(p, o)
+	return e
 }
 
-func (s *searcher) learn(seed uint64, seen coverage.Seen, res *run.Result, failed bool) {
-	s.explorer.Learn(s.current.Plan, s.current.Strategy, seed, seen, res.Events, failed)
-}
-
-func (s *searcher) ended(res *run.Result) { s.report.TraceHash = res.TraceHash }
-
-func (s *searcher) failed(res *run.Result) {
-	s.ended(res)
-	f := s.current
-	f.Outcome = res.Verdict.Outcome
-	if v := res.Verdict.Violations; len(v) > 0 {
-		f.Oracle, f.Fingerprint, f.Message, f.At = v[0].Oracle, v[0].Fingerprint, v[0].Message, time.Duration(v[0].At)
+func (e *execution) addTo(r *mutants.Report) {
+	r.Runs++
+	r.Outcomes[e.Verdict.Outcome]++
+	r.Virtual += e.Virtual
+	r.Events += e.Events
+	r.TraceHash = e.TraceHash
+	if e.panicked {
+		r.Panics++
 	}
-	wanted := s.task.Wanted == "" || s.task.Wanted == f.Fingerprint
-	if wanted || s.found == nil {
-		s.found = &f
-	}
-	if wanted {
-		close(s.stop)
+	if e.messages > maxMessages {
+		r.Floods++
 	}
 }

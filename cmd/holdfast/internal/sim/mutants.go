@@ -103,8 +103,8 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 func printRejection(streams *style.Streams, s *mutants.Score) {
 	r, claim := cmp.Or(s.Rejection, &mutants.Rejection{}), &s.Mutant.Specification
 	streams.Data("%-10s %-16s %6d seeds %10s CPU  %s", s.Mutant.ID, s.Status(), r.Runs, style.Duration(r.CPU), cmp.Or(r.Rule, claim.Reason))
-	if r.Rule == "" && r.Panics > 0 {
-		streams.Talk("  %d runs ended in a panic, which is not a rejection", r.Panics)
+	if r.Rule == "" && r.Panics+r.Floods > 0 {
+		streams.Talk("  %d runs ended in a panic and %d in a flood of messages, which are not rejections", r.Panics, r.Floods)
 	}
 	if r.Rule != "" && claim.Rule == "" {
 		streams.Talk("  the catalogue does not count this rejection yet: add `rule: %s` to the bug's file", r.Rule)
