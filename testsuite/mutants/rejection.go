@@ -159,18 +159,19 @@ func (s *rejectionSearch) finish(ctx context.Context, keep bool) error {
 	return savePlan(filepath.Join(s.root, rejectionPlansDir), s.mutant.planFile(), p)
 }
 
-// rejectedStep matches the message with which the specification rejects a step or a state.
-var rejectedStep = regexp.MustCompile(`takes the step (\w+)\(.*\), which the guard (\S+) in \w+\.spec forbids|has the (\w+) .*, but its steps in \w+\.spec lead to`)
+// rejectionMessage matches a rejection in the output of a test: the tests of Raft print its
+// fingerprint, and those of transactions its guard and step.
+var rejectionMessage = regexp.MustCompile(`specification/(\w+/[\w-]+): |guard ([\w-]+) of step (\w+) does not hold`)
 
 // ruleIn returns the first rule that a test's output reports as broken, or "".
 func ruleIn(output []byte) string {
-	switch match := rejectedStep.FindSubmatch(output); {
+	switch match := rejectionMessage.FindSubmatch(output); {
 	case match == nil:
 		return ""
 	case match[1] != nil:
-		return fmt.Sprintf("%s/%s", match[1], match[2])
+		return string(match[1])
 	default:
-		return fmt.Sprintf("State/%s", match[3])
+		return fmt.Sprintf("%s/%s", match[3], match[2])
 	}
 }
 

@@ -8,6 +8,8 @@ directed:
   run: TestTheHomeDecidesOnce
 specification:
   class: covered
+  rule: Commit/own-term
+  test: {package: ./kv/txn, run: TestTransactionsAreAtomicInABadNetwork}
 edits:
   - package: kv/machine
     func: Machine.commitTxn

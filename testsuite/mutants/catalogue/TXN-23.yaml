@@ -8,6 +8,8 @@ directed:
   run: TestARefusedRepetitionAsksForNoPromises
 specification:
   class: covered
+  rule: StartAttempt/not-committed
+  test: {package: ./kv/txn, run: TestARefusedRepetitionAsksForNoPromises}
 edits:
   - package: kv/txn
     func: Manager.turnRunning
