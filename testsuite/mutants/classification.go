@@ -48,6 +48,8 @@ func (c *Classification) validate() error {
 		return fmt.Errorf("specification: class must be %s, %s, %s or %s", Covered, Outside, NotSafety, OtherLayer)
 	case !c.IsSafetyBug() && c.Rule != "":
 		return errors.New("specification: only a safety bug has a rule")
+	case c.IsSafetyBug() && (c.Rule == "") == (c.Reason == ""):
+		return errors.New("specification: a safety bug has either the rule that rejects it, or the reason why none does")
 	case c.Test != Directed{} && (c.Rule == "" || c.Test.Package == "" || c.Test.Run == ""):
 		return errors.New("specification: a test needs a package, a run pattern and the rule that rejects the bug in it")
 	}

@@ -89,6 +89,10 @@ func TestInvalidMutantsAreRejected(t *testing.T) {
 		{"source: s\n", "", "source and edits are needed"},
 		{"oracles: [crash]\n", "", "either oracles or a directed test"},
 		{"oracles: [crash]", "sharded: true\ndirected: {package: ./p, run: T}", "has no seeds"},
+		{"edits:", "specification: {class: safety}\nedits:", "class must be"},
+		{"edits:", "specification: {class: covered}\nedits:", "either the rule that rejects it, or the reason"},
+		{"edits:", "specification: {class: not-safety, rule: A/b}\nedits:", "only a safety bug has a rule"},
+		{"edits:", "specification: {class: covered, rule: A/b, test: {run: T}}\nedits:", "a test needs a package"},
 		{"package: p", "file: p/a.go", "field file not found"},
 	} {
 		_, err := parse("X-1.yaml", []byte(strings.Replace(valid, c.old, c.replacement, 1)))

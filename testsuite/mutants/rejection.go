@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,7 +91,7 @@ func (o *Options) reject(ctx context.Context, b *Builder, m *Mutant) (*Rejection
 		return nil, err
 	}
 	if !s.done() {
-		t := m.search(rangeStart(0), explore.All)
+		t := m.search(rangeStart(0), cmp.Or(o.Strategy, explore.All))
 		if c.Rule == "" {
 			t.Seeds = missSeeds
 		}

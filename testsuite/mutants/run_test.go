@@ -32,6 +32,12 @@ func TestSum(t *testing.T) {
 	}
 }
 
+func TestRejection(t *testing.T) {
+	if Sum(2, 3) != 5 {
+		t.Fatal("specification/Commit/own-term: the message")
+	}
+}
+
 func TestBlind(t *testing.T)   {}
 func TestBroken(t *testing.T)  { t.Fail() }
 func TestSkipped(t *testing.T) { t.Skip() }
@@ -49,6 +55,7 @@ func main() {
 	var t struct {
 		From, Seeds uint64
 		Plan        map[string]any
+		Oracles     string
 		Shrink      *struct{}
 	}
 	json.NewDecoder(os.Stdin).Decode(&t)
@@ -56,11 +63,14 @@ func main() {
 		text, _ := os.ReadFile(os.Getenv("DRAWN_PLAN"))
 		json.Unmarshal(text, &t.Plan)
 	}
-	r := make(map[string]any)
+	r, fingerprint := make(map[string]any), "liveness/stuck"
+	if t.Oracles == "only-specification" {
+		fingerprint = os.Getenv("REJECTION")
+	}
 	for seed := t.From; seed < t.From+t.Seeds && r["found"] == nil; seed++ {
 		if r["runs"] = seed - t.From + 1; store.Fails(seed) {
 			t.Plan["seed"] = seed
-			r["found"] = map[string]any{"seed": seed, "fingerprint": "liveness/stuck", "plan": t.Plan}
+			r["found"] = map[string]any{"seed": seed, "fingerprint": fingerprint, "plan": t.Plan}
 			if t.Shrink != nil {
 				r["shrunk_plan"] = t.Plan
 			}

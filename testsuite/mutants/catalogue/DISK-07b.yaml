@@ -7,6 +7,7 @@ directed:
   run: TestSegmentsBelowTheFloorAreIgnoredAndDeleted
 specification:
   class: covered
+  reason: It needs a crash while segments are deleted; no run then restarted a replica with less than was durable.
 edits:
   - package: kv/wal
     func: replay.findFloor

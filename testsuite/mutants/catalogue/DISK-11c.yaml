@@ -7,6 +7,7 @@ directed:
   run: TestTheStateOfIdleGroupsSurvivesPruning
 specification:
   class: covered
+  reason: It needs a restart after all of an idle group's records were pruned; no run lost a vote that way.
 edits:
   - package: kv/wal
     func: appendCheckpoint

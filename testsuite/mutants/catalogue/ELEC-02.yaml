@@ -7,6 +7,7 @@ directed:
   run: TestCrashesLoseNothingAcknowledged
 specification:
   class: covered
+  reason: It needs a crash between the two writes, and then a request from the old candidate with an outdated log; no run had both.
 edits:
   - package: kv/wal
     func: Log.Commit

@@ -7,6 +7,7 @@ directed:
   run: TestUnreadableLogForAFollower
 specification:
   class: covered
+  reason: The core panics on a fetched entry that is not in its log, so it never sends one.
 edits:
   - package: kv/replica
     func: peerFetch.Done

@@ -7,6 +7,7 @@ directed:
   run: TestTruncationRollsBackConfigurations
 specification:
   class: covered
+  reason: A truncation never removes two configurations, because the second is appended only after the first is committed.
 edits:
   - package: raft
     func: Raft.popConfigs

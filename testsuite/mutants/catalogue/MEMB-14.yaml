@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, crash]
 specification:
   class: covered
+  reason: The log panics when the new replica writes a lower term than the old one's; in the other runs all steps are allowed.
 edits:
   - package: kv/wal
     func: state.apply

@@ -7,6 +7,7 @@ quick: true
 oracles: [placement/zombie, core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 specification:
   class: covered
+  reason: The destroyed replica returns with its term, vote and log, which is an ordinary restart to Raft.
 edits:
   - package: kv/node
     func: Node.continueDestroy

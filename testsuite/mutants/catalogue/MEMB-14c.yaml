@@ -7,6 +7,7 @@ quick: true
 oracles: [crash/wal, placement/zombie]
 specification:
   class: covered
+  reason: The log panics on the first record of the second replica with that ID, before the replica starts.
 edits:
   - package: kv/node
     func: Node.continueDestroy

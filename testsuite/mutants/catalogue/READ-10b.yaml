@@ -7,6 +7,8 @@ directed:
   run: TestForeignReadAnswersAreIgnored
 specification:
   class: covered
+  rule: AcceptReadIndex/was-granted
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/read_index_from_before_a_restart}
 edits:
   - package: raft
     func: Raft.onReadIndexResp

@@ -7,6 +7,8 @@ directed:
   run: TestAnswersOfOldTermsDoNotCount
 specification:
   class: covered
+  rule: AdvanceCommitIndex/acknowledgements-sent
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/late_acknowledgement_of_an_earlier_leadership}
 edits:
   - package: raft
     func: Raft.checkTerm

@@ -6,6 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 specification:
   class: covered
+  reason: The assumed entries are from earlier terms or held by learners, so they commit nothing and the group only stalls.
 edits:
   - package: raft/progress
     func: New

@@ -7,6 +7,8 @@ directed:
   run: TestRestoreReplacesTheLog
 specification:
   class: covered
+  rule: Acknowledge/entries-durable
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/snapshot_overtakes_a_write}
 edits:
   - package: raft
     func: raftLog.reset

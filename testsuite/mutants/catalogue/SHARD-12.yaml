@@ -7,6 +7,7 @@ quick: true
 oracles: [recovery, durability]
 specification:
   class: covered
+  reason: The replica's later writes follow its first record, so it still acknowledges only what is durable.
 edits:
   - package: kv/node
     func: Node.begin

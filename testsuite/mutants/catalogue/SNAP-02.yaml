@@ -7,6 +7,8 @@ directed:
   run: TestRestoreReplacesTheLog
 specification:
   class: covered
+  rule: State/log
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/snapshot_replaces_a_longer_log}
 edits:
   - package: raft
     func: raftLog.startAfter

@@ -7,6 +7,8 @@ directed:
   run: TestMarkCarriesTheConfigurationAtItsIndex
 specification:
   class: covered
+  rule: State/configuration
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/snapshot_after_a_membership_change}
 edits:
   - package: raft
     func: Raft.MarkAt

@@ -7,6 +7,8 @@ directed:
   run: TestRestoreKeepsTheLogBehindTheMark
 specification:
   class: covered
+  rule: State/configuration
+  test: {package: ./raft/rafttest, run: TestGoldenScripts/corner_cases/snapshot_keeps_a_newer_configuration}
 edits:
   - package: raft
     func: Raft.Restore

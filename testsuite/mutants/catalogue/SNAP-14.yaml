@@ -6,6 +6,7 @@ seeds: 10000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, crash]
 specification:
   class: covered
+  reason: The core refuses to start from the inconsistent log, and a replica that does not start takes no step.
 edits:
   - package: kv/wal
     func: groupIndex.apply

@@ -8,7 +8,6 @@ oracles: [serializability, snapshot]
 specification:
   class: outside
   rule: ReadPartition/nothing-prepared
-  reason: The specification does not include cluster snapshots.
 edits:
   - package: kv/replica
     func: Replica.takeView

@@ -8,6 +8,8 @@ directed:
   run: TestTheHomeDecidesOnce
 specification:
   class: covered
+  rule: RejectQuery/decided
+  test: {package: ./spec/commitcheck, run: TestAQueryAbortsATransactionBeyondTheWindow}
 edits:
   - package: kv/machine
     func: Machine.settleTxn

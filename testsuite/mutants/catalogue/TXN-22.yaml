@@ -8,6 +8,8 @@ directed:
   run: TestTheHomeDecidesOnce
 specification:
   class: covered
+  rule: RejectQuery/not-recorded
+  test: {package: ./spec/commitcheck, run: TestAQueryFindsACommitAfterTheSessionHasEnded}
 edits:
   - package: kv/machine
     func: Machine.settleTxn

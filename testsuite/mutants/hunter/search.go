@@ -58,18 +58,23 @@ func search(t *mutants.Task) *mutants.Report {
 	return r
 }
 
-// maxMessages ends a run in which only the specification is on. A bug can make replicas answer each
+// These bounds end a run in which only the specification is on. A bug can make replicas answer each
 // other without pause, and no other oracle ends that run.
-const maxMessages = 300_000
+const (
+	maxMessages     = 300_000
+	maxMessageBytes = 128 << 20
+)
 
 // execution is a finished run.
 type execution struct {
 	*run.Result
 	// panicked is set if a panic ended the run while that oracle was off.
 	panicked bool
-	// messages is counted only if the run has a bound.
-	messages int
+	// messages and their bytes are counted only if the run has bounds.
+	messages, bytes int
 }
+
+func (e *execution) flooded() bool { return e.messages > maxMessages || e.bytes > maxMessageBytes }
 
 // execute runs a plan under a set of oracles. seen may be nil.
 func execute(p *plan.Plan, oracles mutants.OracleSet, seen coverage.Seen) *execution {
@@ -82,8 +87,10 @@ func execute(p *plan.Plan, oracles mutants.OracleSet, seen coverage.Seen) *execu
 	if oracles == mutants.OnlySpecification {
 		var world *netsim.World
 		o.LookEvery, o.Look = 10*time.Millisecond, func(_ time.Duration, c *cluster.Cluster) { world = c.World }
-		o.Sent = func(time.Duration, *netsim.Message) {
-			if e.messages++; e.messages > maxMessages && world != nil {
+		o.Sent = func(_ time.Duration, m *netsim.Message) {
+			e.messages++
+			e.bytes += len(m.Payload)
+			if e.flooded() && world != nil {
 				world.Stop()
 			}
 		}
@@ -101,7 +108,7 @@ func (e *execution) addTo(r *mutants.Report) {
 	if e.panicked {
 		r.Panics++
 	}
-	if e.messages > maxMessages {
+	if e.flooded() {
 		r.Floods++
 	}
 }
