@@ -29,7 +29,7 @@ type drifting struct {
 	base  map[ReplicaID]time.Duration
 	mail  []letter
 	cut   map[[2]ReplicaID]bool
-	// checker checks all steps but those of reads: the specification has no leases.
+	// checker checks each step against the specification.
 	checker Checker
 
 	commits []uint64 // terms of committed entries

@@ -34,12 +34,13 @@ const (
 	EventRestore
 	// EventCommit: the leader has committed up to Index, which it believes Quorum to have.
 	EventCommit
-	// EventSend: the replica has queued Message. For a MsgReadIndexResp, Quorum has confirmed the
-	// read.
+	// EventSend: the replica has queued Message. For a MsgReadIndexResp, Quorum and Lease are as
+	// in EventGrant.
 	EventSend
 	// EventRead: the shell has requested a grant for the read ReadID.
 	EventRead
-	// EventGrant: the leader grants Index to its own reads ReadIDs, which Quorum has confirmed.
+	// EventGrant: the leader grants Index to its own reads ReadIDs, which Quorum has confirmed,
+	// unless it holds a Lease.
 	EventGrant
 	// EventOutput: the replica is in State, and returns Grants, the dropped reads ReadIDs and, if
 	// Seq is not 0, a write.
@@ -63,6 +64,7 @@ type Event struct {
 
 	ReadID  uint64
 	ReadIDs []uint64
+	Lease   bool
 	Grants  []ReadGrant
 	Seq     uint64
 	State   ObservedState
@@ -119,7 +121,7 @@ func (r *Raft) observeSend() {
 	}
 	e := Event{Kind: EventSend, Message: &r.messages[len(r.messages)-1]}
 	if e.Message.Type == MsgReadIndexResp {
-		e.Quorum = r.readQuorum()
+		e.Quorum, e.Lease = r.readQuorum(), r.holdsLease()
 	}
 	r.observe(e)
 }
@@ -132,7 +134,7 @@ func (r *Raft) observeRead(id uint64) {
 
 func (r *Raft) observeGrant() {
 	if r.cfg.Observer != nil && len(r.reads.confirming) > 0 {
-		r.observe(Event{Kind: EventGrant, Index: r.reads.index, ReadIDs: r.reads.confirming, Quorum: r.readQuorum()})
+		r.observe(Event{Kind: EventGrant, Index: r.reads.index, ReadIDs: r.reads.confirming, Quorum: r.readQuorum(), Lease: r.holdsLease()})
 	}
 }
 

@@ -1,6 +1,7 @@
 package testsuite_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -41,7 +42,8 @@ func TestDriftBeyondTheBoundShowsAStaleRead(t *testing.T) {
 	p, within := leasePlan(t, "drift-beyond-the-bound.json"), leasePlan(t, "drift-within-the-bound.json")
 	require.Less(t, p.Settings.MaxClockDrift, netsim.MaxDrift)
 	for p.Seed = 1; p.Seed <= 10; p.Seed++ {
-		r := run.Execute(p, run.Options{Mute: func(name string) bool { return name == oracle.ReadIndex || name == oracle.Leadership }})
+		earlier := []string{oracle.ReadIndex, oracle.Leadership, oracle.Specification}
+		r := run.Execute(p, run.Options{Mute: func(name string) bool { return slices.Contains(earlier, name) }})
 		require.Equal(t, verdict.Violated, r.Verdict.Outcome, "seed %d: %v", p.Seed, r.Verdict.Reasons)
 		for _, v := range r.Verdict.Violations {
 			require.Equal(t, "linearizability", v.Oracle)
@@ -50,4 +52,12 @@ func TestDriftBeyondTheBoundShowsAStaleRead(t *testing.T) {
 	}
 	within.Settings.MaxClockDrift, within.Seed = p.Settings.MaxClockDrift, p.Seed
 	require.Equal(t, within, p, "the plans differ in nothing else")
+}
+
+// Goal: the assumption under which lease reads are proved is checked in each run. Method: the plan
+// whose drift is beyond the bound, with the specification as the only oracle that may end the run.
+func TestDriftBeyondTheBoundBreaksTheAssumptionOfTheProof(t *testing.T) {
+	r := run.Execute(leasePlan(t, "drift-beyond-the-bound.json"), run.Options{Mute: func(name string) bool { return name != oracle.Specification }})
+	require.NotEmpty(t, r.Verdict.Violations)
+	require.Equal(t, "specification/GrantLeaseRead/lease-valid", r.Verdict.Violations[0].Fingerprint)
 }

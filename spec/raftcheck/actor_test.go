@@ -206,6 +206,10 @@ func (x *actor) grantRead(id, index uint64, quorum ...raft.ReplicaID) {
 	x.tell(raft.Event{Kind: raft.EventGrant, ReadIDs: []uint64{id}, Index: index, Quorum: quorum})
 }
 
+func (x *actor) grantLeaseRead(id, index uint64) {
+	x.tell(raft.Event{Kind: raft.EventGrant, ReadIDs: []uint64{id}, Index: index, Lease: true})
+}
+
 func (x *actor) returnGrant(id, index uint64) {
 	x.output(raft.Event{Grants: []raft.ReadGrant{{ID: id, Index: index}}})
 }

@@ -91,7 +91,7 @@ func (r *Replica) checkFounders(cfg *raft.Config, restored *raft.Restored) bool 
 		return true
 	}
 	if g.logs == nil {
-		g.logs, g.leaseReads = newLogs(length, founders), cfg.LeaseReads
+		g.logs = newLogs(length, founders)
 		g.machine = g.program.code.Start(background(g.sets, g.logs))
 	}
 	if first := g.logs.all[emptyLog].config; first != founders {

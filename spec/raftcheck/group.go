@@ -26,9 +26,6 @@ type Group struct {
 	replicas map[raft.ReplicaID]*Replica
 	// ids has the ID of each replicaValue.
 	ids []raft.ReplicaID
-	// leaseReads is set if the group serves reads by leases, which the specification does not
-	// cover.
-	leaseReads bool
 	// commitTerm is the term whose leader has committed the most.
 	commitTerm interp.Value
 

@@ -30,6 +30,7 @@ const (
 	stepBeginRead
 	stepConfirmLeader
 	stepGrantReadIndex
+	stepGrantLeaseRead
 	stepAcceptReadIndex
 	stepServeRead
 	numSteps
@@ -54,6 +55,7 @@ var stepNames = [numSteps]string{
 	stepBeginRead:          "BeginRead",
 	stepConfirmLeader:      "ConfirmLeader",
 	stepGrantReadIndex:     "GrantReadIndex",
+	stepGrantLeaseRead:     "GrantLeaseRead",
 	stepAcceptReadIndex:    "AcceptReadIndex",
 	stepServeRead:          "ServeRead",
 }
@@ -74,6 +76,7 @@ const (
 	varLastRead
 	varReadTerm
 	varReadFloor
+	varNoSuccessor
 	varConfirmed
 	varGrantedIndex
 	varReadIndex
@@ -93,6 +96,7 @@ var variableNames = [numVariables]string{
 	varLastRead:     "lastRead",
 	varReadTerm:     "readTerm",
 	varReadFloor:    "readFloor",
+	varNoSuccessor:  "noSuccessor",
 	varConfirmed:    "confirmed",
 	varGrantedIndex: "grantedIndex",
 	varReadIndex:    "readIndex",

@@ -44,9 +44,6 @@ func (s *reads) find(id uint64) int {
 	return slices.IndexFunc(s.core, func(c coreRead) bool { return c.id == id })
 }
 
-// checksReads reports whether the reads of the replica take steps.
-func (r *Replica) checksReads() bool { return r.active() && !r.group.leaseReads }
-
 // begin takes the step BeginRead, and returns the number of the read.
 func (r *Replica) begin() interp.Value {
 	r.take(stepBeginRead, r.value)
@@ -54,7 +51,7 @@ func (r *Replica) begin() interp.Value {
 }
 
 func (r *Replica) beginCoreRead(id uint64) {
-	if r.checksReads() {
+	if r.active() {
 		r.reads.core = append(r.reads.core, coreRead{id: id, number: r.begin()})
 	}
 }
@@ -62,7 +59,7 @@ func (r *Replica) beginCoreRead(id uint64) {
 // ConfirmLeader reports that the replica tells the leader of a term that it knows no newer one. The
 // shell calls it where it does so without the core (raft.Config.HostConfirmsReads).
 func (r *Replica) ConfirmLeader(term uint64) {
-	if !r.checksReads() {
+	if !r.active() {
 		return
 	}
 	// Most heartbeats confirm no new read.
@@ -71,33 +68,38 @@ func (r *Replica) ConfirmLeader(term uint64) {
 	}
 }
 
-func (r *Replica) grantOwnReads(ids []uint64, index uint64, quorum []raft.ReplicaID) {
-	for _, id := range ids {
+func (r *Replica) grantOwnReads(e *raft.Event) {
+	for _, id := range e.ReadIDs {
 		if at := r.reads.find(id); at >= 0 {
-			r.grant(r.reads.core[at:at+1], index, quorum)
+			r.grant(r.reads.core[at:at+1], e.Index, e)
 		}
 	}
 }
 
 // grant gives reads of any replica an index. A read keeps its first grant, which has the lowest
 // one.
-func (r *Replica) grant(reads []coreRead, index uint64, quorum []raft.ReplicaID) {
+func (r *Replica) grant(reads []coreRead, index uint64, e *raft.Event) {
 	g := r.group
 	for _, read := range reads {
 		if g.get(varGrantedIndex, read.number) != 0 {
 			continue
 		}
-		if slices.Contains(quorum, r.id) {
+		log := g.upTo(r.get(varLog), index)
+		if e.Lease {
+			r.take(stepGrantLeaseRead, r.value, read.number, log)
+			continue
+		}
+		if slices.Contains(e.Quorum, r.id) {
 			r.ConfirmLeader(uint64(r.get(varCurrentTerm)))
 		}
-		r.take(stepGrantReadIndex, r.value, read.number, g.upTo(r.get(varLog), index), g.voterSet(quorum))
+		r.take(stepGrantReadIndex, r.value, read.number, log, g.voterSet(e.Quorum))
 	}
 }
 
 // endCoreReads takes the steps for the reads that the core returns to its shell. A grant also
 // serves the reads of clients that began before it was requested.
 func (r *Replica) endCoreReads(grants []raft.ReadGrant, dropped []uint64) {
-	if !r.checksReads() {
+	if !r.active() {
 		return
 	}
 	s := &r.reads
@@ -135,7 +137,7 @@ type Read struct {
 // BeginRead reports that a client's read has reached the node of the replica. Serve or Refuse must
 // follow, unless the node crashes.
 func (r *Replica) BeginRead() Read {
-	if !r.checksReads() {
+	if !r.active() {
 		return Read{}
 	}
 	number := r.begin()
@@ -179,7 +181,7 @@ func (r *Replica) forgetReads() {
 
 // forgetRead frees the memory of a read that has ended. No guard accepts the read afterwards.
 func (r *Replica) forgetRead(number interp.Value) {
-	for _, v := range [...]variable{varReadTerm, varReadFloor, varGrantedIndex, varReadIndex} {
+	for _, v := range [...]variable{varReadTerm, varReadFloor, varNoSuccessor, varGrantedIndex, varReadIndex} {
 		r.group.machine.Forget(r.group.program.variables[v], number)
 	}
 }

@@ -80,6 +80,16 @@ var breaches = map[string]func(a, b, c *actor){
 		a.read(2)
 		a.grantRead(2, 1, 1, 2)
 	},
+	"GrantLeaseRead/is-leader":    func(_, b, _ *actor) { b.read(1); b.grantLeaseRead(1, 1) },
+	"GrantLeaseRead/current-term": func(_, b, c *actor) { b.win(c); b.read(1); b.grantLeaseRead(1, 1) },
+	"GrantLeaseRead/includes-commits": func(a, b, _ *actor) {
+		a.propose("x")
+		a.replicate(b)
+		a.advance(2, 1, 2)
+		a.read(1)
+		a.grantLeaseRead(1, 1)
+	},
+	"GrantLeaseRead/lease-valid":  func(a, b, c *actor) { b.win(c); a.read(1); a.grantLeaseRead(1, 1) },
 	"AcceptReadIndex/was-granted": func(_, b, _ *actor) { b.read(1); b.returnGrant(1, 1) },
 	"ServeRead/has-read-index": func(a, b, _ *actor) {
 		a.read(1)

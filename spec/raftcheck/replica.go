@@ -52,11 +52,11 @@ func (r *Replica) Observe(e raft.Event) {
 	case raft.EventCommit:
 		r.commit(e.Index, e.Quorum)
 	case raft.EventSend:
-		r.send(e.Message, e.Quorum)
+		r.send(&e)
 	case raft.EventRead:
 		r.beginCoreRead(e.ReadID)
 	case raft.EventGrant:
-		r.grantOwnReads(e.ReadIDs, e.Index, e.Quorum)
+		r.grantOwnReads(&e)
 	case raft.EventOutput:
 		r.compare(e.Term, &e.State)
 		r.learn(e.State.Commit)
@@ -154,8 +154,8 @@ func (r *Replica) AnswerWrite(index uint64) {
 
 // send takes the steps for what a message states. The messages of a leader need none: they are
 // checked when a follower acts on them.
-func (r *Replica) send(m *raft.Message, quorum []raft.ReplicaID) {
-	g := r.group
+func (r *Replica) send(e *raft.Event) {
+	g, m := r.group, e.Message
 	if (m.Type == raft.MsgAppendResp || m.Type == raft.MsgHeartbeatResp) && m.Round > 0 {
 		r.ConfirmLeader(m.Term)
 	}
@@ -172,7 +172,7 @@ func (r *Replica) send(m *raft.Message, quorum []raft.ReplicaID) {
 	case raft.MsgReadIndex:
 		r.reads.forward(m.Round)
 	case raft.MsgReadIndexResp:
-		r.grant(g.Replica(m.To).reads.forwardedUpTo(m.Round), m.LogIndex, quorum)
+		r.grant(g.Replica(m.To).reads.forwardedUpTo(m.Round), m.LogIndex, e)
 	default:
 	}
 }

@@ -125,16 +125,13 @@ func TestAWriteIsAnsweredAfterItsCommit(t *testing.T) {
 	requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
 }
 
-// Goal: with leases, reads take no steps.
-func TestReadsWithLeasesAreOutside(t *testing.T) {
-	g := raftcheck.NewGroup(program)
-	x := &actor{Replica: g.Replica(1), id: 1}
-	x.tell(raft.Event{Kind: raft.EventStart, Config: &raft.Config{Voters: ids(1), LeaseReads: true}, Restored: &raft.Restored{}})
-	read := x.BeginRead()
-	x.read(1)
-	x.grantRead(1, 0)
-	x.returnGrant(1, 0)
-	read.Serve(0)
-	require.Nil(t, g.Rejection())
-	require.Zero(t, taken(g)["BeginRead"])
+// Goal: a lease needs no quorum, and only has to be valid when the read begins.
+func TestALeaseServesAReadThatBeganBeforeTheNextElection(t *testing.T) {
+	s := newLedCast()
+	s.a.read(1)
+	s.b.win(s.c)
+	s.a.grantLeaseRead(1, 1)
+	s.a.returnGrant(1, 1)
+	require.Nil(t, s.Rejection())
+	require.EqualValues(t, 1, taken(s.Group)["GrantLeaseRead"])
 }

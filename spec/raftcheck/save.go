@@ -17,7 +17,7 @@ type State string
 // Save returns the state of the group. At least one replica must have started, and no step may have
 // been rejected.
 func (g *Group) Save() State {
-	w := append(g.values[:0], interp.Bool(g.leaseReads), g.commitTerm, interp.Value(len(g.ids)-1))
+	w := append(g.values[:0], g.commitTerm, interp.Value(len(g.ids)-1))
 	for _, id := range g.ids[1:] {
 		w = append(w, interp.Value(id))
 	}
@@ -45,7 +45,7 @@ func (g *Group) Load(s State) {
 		g.values, rest = append(g.values, interp.Value(v)), rest[n:]
 	}
 	in := reader{g.values}
-	g.rejection, g.leaseReads, g.commitTerm, g.ids = nil, in.next() != 0, in.next(), g.ids[:1]
+	g.rejection, g.commitTerm, g.ids = nil, in.next(), g.ids[:1]
 	for range in.next() {
 		g.ids = append(g.ids, raft.ReplicaID(in.next()))
 	}

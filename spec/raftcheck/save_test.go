@@ -17,7 +17,7 @@ var program = Compile()
 func TestSaveKnowsEveryField(t *testing.T) {
 	for typ, known := range map[reflect.Type][]string{
 		reflect.TypeFor[Group](): {
-			"machine", "logs", "replicas", "ids", "leaseReads", "commitTerm",
+			"machine", "logs", "replicas", "ids", "commitTerm",
 			// These do not decide what is accepted.
 			"OnRejection", "program", "sets", "taken", "rejection", "scratch", "values",
 		},
@@ -82,7 +82,7 @@ func TestLoadRestoresWhatWasSaved(t *testing.T) {
 	used := NewGroup(program)
 	for _, id := range []raft.ReplicaID{7, 1} {
 		used.Replica(id).Observe(raft.Event{
-			Kind: raft.EventStart, Config: &raft.Config{Voters: []raft.ReplicaID{7, 8, 1}, LeaseReads: true}, Restored: &raft.Restored{},
+			Kind: raft.EventStart, Config: &raft.Config{Voters: []raft.ReplicaID{7, 8, 1}}, Restored: &raft.Restored{},
 		})
 	}
 	used.Replica(7).Observe(raft.Event{Kind: raft.EventLead})
