@@ -17,6 +17,7 @@ type Observer interface {
 
 // AppliedEntry is a log entry and its effect.
 type AppliedEntry struct {
+	Entry *raft.Entry
 	// Command is nil if the entry has no valid command. An OpExpire that changes its key appears as
 	// a put.
 	Command *Command
@@ -44,7 +45,7 @@ func (m *Machine) Group() raft.GroupID { return m.keys.group }
 // from the overlay, which every change of a key passes through.
 func (m *Machine) reportApplied(e *raft.Entry, res *Result) {
 	applied := &m.observer.entry
-	applied.Result = *res
+	applied.Entry, applied.Result = e, *res
 	if e.Kind == raft.EntryNormal && res.Status != StatusInvalid {
 		applied.Command = &m.command
 	}

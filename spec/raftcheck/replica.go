@@ -144,6 +144,15 @@ func (r *Replica) learn(commit uint64) {
 	}
 }
 
+// Apply reports an entry that the state machine of the replica applies. It may come from the disk
+// instead of the core's memory, so its contents are checked too.
+func (r *Replica) Apply(e *raft.Entry) {
+	if g := r.group; r.active() && e.Index > g.logs.length(emptyLog) {
+		before := g.upTo(g.get(varLeaderCommit, g.commitTerm), e.Index-1)
+		r.take(stepLearnCommitIndex, g.withEntry(before, e), g.commitTerm)
+	}
+}
+
 // AnswerWrite reports that the node of the replica tells a client that the entry at an index has
 // taken effect.
 func (r *Replica) AnswerWrite(index uint64) {

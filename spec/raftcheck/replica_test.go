@@ -125,6 +125,18 @@ func TestAWriteIsAnsweredAfterItsCommit(t *testing.T) {
 	requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
 }
 
+// Goal: the state machine applies only committed entries, with the contents that were committed.
+func TestOnlyCommittedEntriesAreApplied(t *testing.T) {
+	for _, wrong := range []raft.Entry{{Index: 1, Term: 1, Data: []byte("damaged")}, {Index: 2, Term: 1, Data: []byte("x")}} {
+		s := newLedCast()
+		s.a.propose("x")
+		s.b.Apply(&s.a.log[0])
+		require.Nil(t, s.Rejection())
+		s.b.Apply(&wrong)
+		requireRejected(t, "LearnCommitIndex/is-committed", s.Group)
+	}
+}
+
 // Goal: a lease needs no quorum, and only has to be valid when the read begins.
 func TestALeaseServesAReadThatBeganBeforeTheNextElection(t *testing.T) {
 	s := newLedCast()

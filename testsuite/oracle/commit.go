@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/spec/commitcheck"
 )
@@ -19,7 +20,19 @@ func newCommitChecker(o *Oracle) *commitcheck.Checker {
 }
 
 // Transactions implements node.Observer.
-func (s *specification) Transactions() node.TxnObserver { return s.commit }
+func (s *specification) Transactions() node.TxnObserver { return machineObserver{s.commit, s} }
+
+// machineObserver passes the entries that state machines apply to both specifications.
+type machineObserver struct {
+	*commitcheck.Checker
+	specification *specification
+}
+
+// Applied implements machine.Observer.
+func (o machineObserver) Applied(m *machine.Machine, e *machine.AppliedEntry) {
+	o.specification.replica(m.Group(), m.Owner()).Apply(e.Entry)
+	o.Checker.Applied(m, e)
+}
 
 // countCommitSteps adds the steps of two-phase commit to the evidence. A count of zero makes a long
 // hunt vacuous, so only a sharded run lists it: most of the steps need several partitions. A
