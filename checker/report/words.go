@@ -37,6 +37,7 @@ var properties = map[string]string{
 	"recovery":             "What a node promised before a crash survives its restart.",
 	"configuration":        "The members of a group change only by legal steps, one after the other, and only former members are told so.",
 	"placement":            "Partition tables only get newer, destroyed replicas stay destroyed, and without moves each partition is where the table says.",
+	"specification":        "Each step of Raft and of two-phase commit is one that their proved specifications allow.",
 	"core-invariant":       "The consensus core keeps the invariants of its own state.",
 	"node-failure":         "A node does not stop serving without a cause.",
 	"crash":                "No program panics.",
@@ -89,16 +90,20 @@ func topic(name string) string {
 		return "Operations"
 	case strings.HasPrefix(name, "world "):
 		return "The simulated world"
+	case strings.HasPrefix(name, "specification step "):
+		return "Steps checked against the specification"
 	}
 	return "What the cluster did"
 }
 
 // topics are the parts of that table, in order.
-var topics = []string{"Operations", "What the cluster did", "Faults that took effect", "The simulated world"}
+var topics = []string{
+	"Operations", "What the cluster did", "Faults that took effect", "The simulated world", "Steps checked against the specification",
+}
 
 // counterName is a counter's name without its topic.
 func counterName(name string) string {
-	for _, prefix := range []string{"fault ", "world ", "operations ", "operations."} {
+	for _, prefix := range []string{"fault ", "world ", "operations ", "operations.", "specification step "} {
 		name = strings.TrimPrefix(name, prefix)
 	}
 	return strings.TrimSuffix(name, " took effect")
