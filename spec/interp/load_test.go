@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/spec/interp"
 )
 
-// Goal: the appended state depends on the vars, and not on the order of the steps.
+// Goal: the appended state depends on the vars, and not on the order of the steps (INTERP-5).
 func TestEqualMachinesAppendEqualStates(t *testing.T) {
 	p := compile(t, election)
 	after := func(voters ...interp.Value) []interp.Value {
