@@ -153,3 +153,13 @@ func TestAxiomsHoldForTheBackground(t *testing.T) {
 		require.True(t, holds, axiom.Name)
 	}
 }
+
+// Goal: the condition of an operation on a lease is a read of its key (MACH-17). Method: a
+// committed part has not written that key yet.
+func TestAConditionalLeaseOperationWaitsForACommittedWrite(t *testing.T) {
+	r := newRig(t)
+	r.commit(first)
+	res := r.apply(side, plain(machine.Op{Kind: machine.OpEndLease, Key: []byte("w"), Lease: machine.LeaseBit, Cond: machine.CondAbsent}, put("k")))
+	r.requireAccepted()
+	require.Equal(t, machine.StatusBlocked, res.Status)
+}

@@ -119,13 +119,6 @@ var rejected = map[string]func(r *rig){
 	"ReadKey/not-write-locked in a scan":    func(r *rig) { r.prepare(first); r.PrefixRead(r.machines[side], nil) },
 	"ReadPartition/nothing-prepared":        func(r *rig) { r.prepare(first); r.view(side) },
 
-	// The machine blocks this command. Below LevelBounds it executes it.
-	"ReadKey/not-write-locked in the condition of a lease operation": func(r *rig) {
-		r.commit(first)
-		r.tamper = succeed
-		r.apply(side, plain(machine.Op{Kind: machine.OpEndLease, Key: []byte("w"), Lease: machine.LeaseBit, Cond: machine.CondAbsent}, put("k")))
-	},
-
 	"State/participants":        func(r *rig) { r.Began(r.id, []txn.Part{{Group: side + 1}}) },
 	"State/writes by a prepare": func(r *rig) { r.tamper = alsoWrite("w"); r.prepare(first) },
 	"State/writes that are missing": func(r *rig) {

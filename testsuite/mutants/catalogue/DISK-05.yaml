@@ -6,7 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness, node-failure, crash]
 specification:
   class: covered
-  reason: The checker sees only the newest entries at a restart, and not the entries that the state machine reads from disk.
+  rule: LearnCommitIndex/is-committed
 edits:
   - package: kv/wal
     func: frameAt

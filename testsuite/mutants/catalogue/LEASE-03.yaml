@@ -6,7 +6,7 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  rule: GrantLeaseRead/lease-valid
 edits:
   - package: raft
     func: Raft.LeaseEnd

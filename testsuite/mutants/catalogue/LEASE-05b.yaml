@@ -5,7 +5,7 @@ source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
 oracles: [leadership, core-invariant, election-safety, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  rule: GrantLeaseRead/lease-valid
 edits:
   - package: raft
     func: Raft.leaderActive

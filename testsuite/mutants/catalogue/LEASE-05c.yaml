@@ -6,7 +6,8 @@ seeds: 50000
 oracles: [leadership, read-index, linearizability]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  rule: GrantLeaseRead/lease-valid
+  test: {package: ./raft, run: TestRestartedVoterKeepsTheLease}
 edits:
   - package: raft
     func: New

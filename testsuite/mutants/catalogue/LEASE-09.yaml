@@ -5,7 +5,7 @@ source: "sofastack/sofa-jraft PR#26/#34"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, "crash/replica: read grants went back"]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  rule: GrantLeaseRead/current-term
 edits:
   - package: raft
     func: Raft.startReads

@@ -6,7 +6,8 @@ quick: true
 oracles: [leadership, read-index, linearizability]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  rule: GrantLeaseRead/lease-valid
+  test: {package: ./raft, run: TestNoReadIsStaleThoughClocksDrift}
 edits:
   - package: raft
     func: Config.leaseLength

@@ -7,7 +7,7 @@ quick: true
 oracles: [core-invariant/RAFT-18]
 specification:
   class: outside
-  reason: Read leases depend on clocks, and the specification has no time.
+  reason: The specification has no time, so it notices an invalid lease only if a read uses it after the next election.
 edits:
   - package: raft
     func: Raft.quiesceLeader

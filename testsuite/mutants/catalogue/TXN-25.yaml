@@ -1,0 +1,17 @@
+id: TXN-25
+title: the condition of an operation on a lease is checked against a value that a committed transaction replaces
+origin: own
+source: "package machine, MACH-17; a bug of Holdfast, which only clients of the gRPC API could meet"
+sharded: true
+directed:
+  package: ./kv/machine
+  run: TestConditionsOfLeaseOperationsWaitForLocks
+specification:
+  class: covered
+  rule: ReadKey/not-write-locked
+  test: {package: ./spec/commitcheck, run: TestAConditionalLeaseOperationWaitsForACommittedWrite}
+edits:
+  - package: kv/machine
+    func: txns.blocksConditions
+    old: 'len(t.locks) > 0'
+    new: 'false'
