@@ -2,7 +2,6 @@ package interp
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/spec/lang"
@@ -37,8 +36,7 @@ type Background struct {
 // key has the arguments of a var or a background function. Unused arguments are 0.
 type key [lang.MaxArity]Value
 
-// Machine is one state of a specification. It is not safe for concurrent use, except that Clone
-// only reads it.
+// Machine is one state of a specification. It is not safe for concurrent use.
 type Machine struct {
 	variables []*Variable
 	functions []Function
@@ -120,34 +118,6 @@ func (m *Machine) Get(v *Variable, args ...Value) Value { return m.get(v, v.key(
 func (m *Machine) Forget(v *Variable, args ...Value) {
 	at := v.key(args)
 	m.set(v, at, v.initial(m, at))
-}
-
-// Clone returns an independent copy of the state, which shares the Background.
-func (m *Machine) Clone() *Machine {
-	c := &Machine{
-		variables: m.variables,
-		listings:  make([][]Value, len(m.variables)),
-		functions: m.functions,
-		ranges:    m.ranges,
-		entries:   make([]map[key]Value, len(m.entries)),
-		indexes:   make([]map[key][]Value, len(m.indexes)),
-		slots:     make([]Value, len(m.slots)),
-		writes:    make([]write, len(m.writes)),
-	}
-	for i, entries := range m.entries {
-		if len(entries) > 0 {
-			c.entries[i] = maps.Clone(entries)
-		}
-	}
-	for i, lists := range m.indexes {
-		if len(lists) > 0 {
-			c.indexes[i] = make(map[key][]Value, len(lists))
-		}
-		for at, list := range lists {
-			c.indexes[i][at] = slices.Clone(list)
-		}
-	}
-	return c
 }
 
 func checkArguments(name string, want, got int) {

@@ -18,16 +18,17 @@ const graph = `
 (step From ((a Int)) (guard all (forall ((b Int)) (=> (and (edge a b) (visit b)) true))))
 (step To ((b Int)) (guard none (not (exists ((a Int)) (and (edge a b) (not (visit a)))))))`
 
-// Goal: a quantifier sees exactly the true entries, also after Forget and Clone, and copies are
+// Goal: a quantifier sees exactly the true entries, also after Forget and LoadState, and copies are
 // independent (INTERP-3). Method: compare machines with maps under random operations.
 func TestQuantifiersSeeTheTrueEntries(t *testing.T) {
 	p := compile(t, graph)
 	edge := p.Variable("edge")
 	rapid.Check(t, func(t *rapid.T) {
 		var visited []interp.Value
-		machines := []*interp.Machine{p.Start(interp.Background{Functions: map[string]interp.Function{
+		background := interp.Background{Functions: map[string]interp.Function{
 			"visit": func(a, _, _ interp.Value) interp.Value { visited = append(visited, a); return 1 },
-		}})}
+		}}
+		machines := []*interp.Machine{p.Start(background)}
 		models, node := []map[[2]interp.Value]bool{{}}, rapid.Int64Range(0, 2)
 		for range 60 {
 			i, a, b := rapid.IntRange(0, len(machines)-1).Draw(t, "machine"), node.Draw(t, "a"), node.Draw(t, "b")
@@ -46,9 +47,11 @@ func TestQuantifiersSeeTheTrueEntries(t *testing.T) {
 			require.Empty(t, m.Take(p.Step("From"), a)+m.Take(p.Step("To"), b))
 			require.ElementsMatch(t, want, visited)
 
-			switch op := rapid.SampledFrom([]string{"add", "add", "add", "remove", "forget", "clone"}).Draw(t, "op"); op {
-			case "clone":
-				machines, models = append(machines, m.Clone()), append(models, maps.Clone(model))
+			switch op := rapid.SampledFrom([]string{"add", "add", "add", "remove", "forget", "copy"}).Draw(t, "op"); op {
+			case "copy":
+				copied := p.Start(background)
+				copied.LoadState(m.AppendState(nil))
+				machines, models = append(machines, copied), append(models, maps.Clone(model))
 			case "forget":
 				m.Forget(edge, a, b)
 				delete(model, [2]interp.Value{a, b})
@@ -61,18 +64,17 @@ func TestQuantifiersSeeTheTrueEntries(t *testing.T) {
 }
 
 // Goal: an entry that has its initial value again takes no memory, and a quantifier does not try
-// it (INTERP-3). Method: a clone allocates for each var and index that has entries.
+// it (INTERP-3). Method: AppendState lists the entries that are stored.
 func TestResetEntriesAreFreed(t *testing.T) {
 	p := compile(t, graph)
 	m := p.Start(interp.Background{Functions: map[string]interp.Function{"visit": func(_, _, _ interp.Value) interp.Value { return 1 }}})
-	allocations := func() float64 { return testing.AllocsPerRun(10, func() { m.Clone() }) }
-	empty := allocations()
+	empty := m.AppendState(nil)
 	m.Take(p.Step("Set"), 1, 2, 1)
 	m.Take(p.Step("Set"), 1, 3, 1)
-	require.Greater(t, allocations(), empty)
+	require.Greater(t, len(m.AppendState(nil)), len(empty))
 	m.Take(p.Step("Set"), 1, 2, 0)
 	m.Forget(p.Variable("edge"), 1, 3)
-	require.Equal(t, empty, allocations())
+	require.Equal(t, empty, m.AppendState(nil))
 }
 
 func BenchmarkTake(b *testing.B) {
