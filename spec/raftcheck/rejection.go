@@ -16,7 +16,7 @@ type Rejection struct {
 	// Rule is the step and its guard that is false, such as "AdvanceCommitIndex/current-term". If
 	// the states differ, it is "State/" and the part that differs.
 	Rule string
-	// Message has the arguments of the step and the state of the replica.
+	// Message has the step with its arguments, and on a second line the state of the replica.
 	Message string
 }
 
@@ -29,7 +29,7 @@ func (r *Replica) rejectStep(s step, guard string, args []interp.Value) {
 	for i, param := range g.program.source.Steps[s].Params {
 		described[i] = param.Name + "=" + g.describe(param.Sort, args[i])
 	}
-	r.reject(stepNames[s]+"/"+guard, "takes the step %s(%s), which the guard %s in raft.spec forbids; before the step, %s",
+	r.reject(stepNames[s]+"/"+guard, "takes the step %s(%s), which the guard %s in raft.spec forbids\nbefore the step, %s",
 		stepNames[s], strings.Join(described, ", "), guard, r.describeState())
 }
 

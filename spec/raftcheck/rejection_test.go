@@ -148,7 +148,7 @@ func TestTheFirstRejectionIsReportedOnce(t *testing.T) {
 	require.Equal(t, []raftcheck.Rejection{{
 		Replica: 2, Rule: "AdvanceCommitIndex/current-term",
 		Message: "replica 2 takes the step AdvanceCommitIndex(n=2, e=[entries up to 1 of term 1], q={2 3}), " +
-			"which the guard current-term in raft.spec forbids; before the step, it is a leader of term 2 with the vote 2, " +
+			"which the guard current-term in raft.spec forbids\nbefore the step, it is a leader of term 2 with the vote 2, " +
 			"[entries up to 1 of term 1] and the voters {1 2 3}; its disk has term 2, the vote 2 and [entries up to 1 of term 1]; " +
 			"the leader of term 2 has [entries up to 1 of term 1] and has committed [no entries]",
 	}}, reported)
