@@ -119,11 +119,11 @@ func (r *Raft) observeSend() {
 	if r.cfg.Observer == nil {
 		return
 	}
-	e := Event{Kind: EventSend, Message: &r.messages[len(r.messages)-1]}
+	e := Event{Kind: EventSend, Term: r.term, Message: &r.messages[len(r.messages)-1]}
 	if e.Message.Type == MsgReadIndexResp {
 		e.Quorum, e.Lease = r.readQuorum(), r.holdsLease()
 	}
-	r.observe(e)
+	r.cfg.Observer.Observe(e)
 }
 
 func (r *Raft) observeRead(id uint64) {
@@ -142,8 +142,8 @@ func (r *Raft) observeOutput(out *Output) {
 	if r.cfg.Observer == nil {
 		return
 	}
-	r.observe(Event{
-		Kind: EventOutput, Grants: out.Reads, ReadIDs: out.DroppedReads, Seq: out.Persist.Seq,
+	r.cfg.Observer.Observe(Event{
+		Kind: EventOutput, Term: r.term, Grants: out.Reads, ReadIDs: out.DroppedReads, Seq: out.Persist.Seq,
 		State: ObservedState{
 			Role: r.role, Vote: r.vote, LastIndex: r.log.last, LastTerm: r.log.lastTerm(), Commit: r.commit,
 			Members: r.latest().config.Members,

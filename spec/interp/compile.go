@@ -14,10 +14,14 @@ type code func(m *Machine) Value
 type arguments [lang.MaxArity]code
 
 func (a *arguments) evaluate(m *Machine) (at key) {
-	for i, arg := range a {
-		if arg != nil {
-			at[i] = arg(m)
-		}
+	if a[0] != nil {
+		at.a = a[0](m)
+	}
+	if a[1] != nil {
+		at.b = a[1](m)
+	}
+	if a[2] != nil {
+		at.c = a[2](m)
 	}
 	return at
 }
@@ -82,7 +86,8 @@ func (c *compiler) variable(f *lang.Function) {
 		first := c.allocate(f.Params...)
 		body := c.term(f.Body)
 		v.initial = func(m *Machine, at key) Value {
-			copy(m.slots[first:], at[:v.params])
+			args := at.arguments()
+			copy(m.slots[first:], args[:v.params])
 			return body(m)
 		}
 	}
@@ -140,12 +145,16 @@ func (c *compiler) application(f *lang.Function, args []*lang.Term) code {
 	}
 	a := c.arguments(args)
 	if v := c.variables[f]; v != nil {
+		if len(args) == 1 && args[0].Op == lang.OpLocal { // the most frequent case
+			slot := c.locals[args[0].Local]
+			return func(m *Machine) Value { return m.get(v, key{a: m.slots[slot]}) }
+		}
 		return func(m *Machine) Value { return m.get(v, a.evaluate(m)) }
 	}
 	id := intern(&c.program.functions, f)
 	return func(m *Machine) Value {
 		at := a.evaluate(m)
-		return m.functions[id](at[0], at[1], at[2])
+		return m.functions[id](at.a, at.b, at.c)
 	}
 }
 

@@ -1,6 +1,9 @@
 package interp
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // AppendState appends the state of the machine to dst. Machines of one Program append equal values
 // exactly if their vars are equal, whatever steps have led there.
@@ -19,13 +22,16 @@ func (m *Machine) AppendState(dst []Value) []Value {
 func (m *Machine) list(v *Variable) {
 	const usualEntries = 16
 	sorted := make([]write, 0, usualEntries)
-	for at, value := range m.entries[v.id] {
+	for at, value := range m.entries[v.id].all() {
 		sorted = append(sorted, write{at, value})
 	}
-	slices.SortFunc(sorted, func(a, b write) int { return slices.Compare(a.at[:], b.at[:]) })
+	slices.SortFunc(sorted, func(x, y write) int {
+		return cmp.Or(cmp.Compare(x.at.a, y.at.a), cmp.Compare(x.at.b, y.at.b), cmp.Compare(x.at.c, y.at.c))
+	})
 	listing := append(m.listings[v.id][:0], Value(len(sorted)))
 	for i := range sorted {
-		listing = append(append(listing, sorted[i].at[:v.params]...), sorted[i].value)
+		args := sorted[i].at.arguments()
+		listing = append(append(listing, args[:v.params]...), sorted[i].value)
 	}
 	m.listings[v.id] = listing
 }
@@ -44,7 +50,7 @@ func (m *Machine) LoadState(src []Value) (rest []Value) {
 }
 
 func (m *Machine) load(v *Variable, listing []Value) {
-	clear(m.entries[v.id])
+	m.entries[v.id].clear()
 	for _, x := range v.indexes {
 		clear(m.indexes[x.id])
 	}

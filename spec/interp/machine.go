@@ -33,16 +33,33 @@ type Background struct {
 	Ranges    map[string]Range
 }
 
-// key has the arguments of a var or a background function. Unused arguments are 0.
-type key [lang.MaxArity]Value
+// key has the arguments of a var or a background function. Unused arguments are 0. It is not an
+// array, because Go passes arrays in memory instead of registers.
+type key struct{ a, b, c Value }
+
+// keyOf returns the key of up to lang.MaxArity arguments.
+func keyOf(args []Value) (at key) {
+	switch len(args) {
+	case 0:
+	case 1:
+		at.a = args[0]
+	case 2:
+		at.a, at.b = args[0], args[1]
+	default:
+		at = key{args[0], args[1], args[2]}
+	}
+	return at
+}
+
+func (at key) arguments() [lang.MaxArity]Value { return [...]Value{at.a, at.b, at.c} }
 
 // Machine is one state of a specification. It is not safe for concurrent use.
 type Machine struct {
 	variables []*Variable
 	functions []Function
 	ranges    []Range
-	// entries has a map for each var, and indexes a map for each index. Empty maps may be nil.
-	entries []map[key]Value
+	// entries has a table for each var, and indexes a map for each index. Empty maps may be nil.
+	entries []table
 	indexes []map[key][]Value
 	// listings has the part of AppendState for each var. It is empty if the var may have changed.
 	listings [][]Value
@@ -72,7 +89,7 @@ func (p *Program) start(b Background) (*Machine, error) {
 		listings:  make([][]Value, len(p.variables)),
 		functions: make([]Function, len(p.functions)),
 		ranges:    make([]Range, len(p.ranges)),
-		entries:   make([]map[key]Value, len(p.variables)),
+		entries:   make([]table, len(p.variables)),
 		indexes:   make([]map[key][]Value, p.indexes),
 		slots:     make([]Value, p.slots),
 		writes:    make([]write, p.writes),
@@ -94,7 +111,9 @@ func (p *Program) start(b Background) (*Machine, error) {
 // the name of the first false guard. It panics if the number of arguments is wrong.
 func (m *Machine) Take(s *Step, args ...Value) (guard string) {
 	checkArguments(s.name, s.params, len(args))
-	copy(m.slots[s.firstSlot:], args)
+	for i, arg := range args {
+		m.slots[s.firstSlot+i] = arg
+	}
 	for _, g := range s.guards {
 		if g.holds(m) == 0 {
 			return g.name
@@ -126,14 +145,13 @@ func checkArguments(name string, want, got int) {
 	}
 }
 
-func (v *Variable) key(args []Value) (at key) {
+func (v *Variable) key(args []Value) key {
 	checkArguments(v.name, v.params, len(args))
-	copy(at[:], args)
-	return at
+	return keyOf(args)
 }
 
 func (m *Machine) get(v *Variable, at key) Value {
-	if value, ok := m.entries[v.id][at]; ok {
+	if value, ok := m.entries[v.id].get(at); ok {
 		return value
 	}
 	return v.initial(m, at)
@@ -142,18 +160,16 @@ func (m *Machine) get(v *Variable, at key) Value {
 // set stores an entry, or deletes it if it has its initial value (INTERP-3).
 func (m *Machine) set(v *Variable, at key, value Value) {
 	m.listings[v.id] = m.listings[v.id][:0]
-	before := len(m.entries[v.id])
-	switch {
-	case value == v.initial(m, at):
-		delete(m.entries[v.id], at)
-	case m.entries[v.id] == nil:
-		m.entries[v.id] = map[key]Value{at: value}
-	default:
-		m.entries[v.id][at] = value
+	var changed bool
+	stored := value != v.initial(m, at)
+	if stored {
+		changed = m.entries[v.id].put(at, value)
+	} else {
+		changed = m.entries[v.id].remove(at)
 	}
-	if after := len(m.entries[v.id]); after != before {
+	if changed {
 		for _, x := range v.indexes {
-			m.updateIndex(x, at, after > before)
+			m.updateIndex(x, at, stored)
 		}
 	}
 }
@@ -163,8 +179,10 @@ func (m *Machine) updateIndex(x index, at key, add bool) {
 	if m.indexes[x.id] == nil {
 		m.indexes[x.id] = map[key][]Value{}
 	}
-	lists, value := m.indexes[x.id], at[x.position]
-	at[x.position] = 0
+	args := at.arguments()
+	lists, value := m.indexes[x.id], args[x.position]
+	args[x.position] = 0
+	at = keyOf(args[:])
 	switch list := lists[at]; {
 	case add:
 		lists[at] = append(list, value)

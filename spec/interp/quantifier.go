@@ -62,7 +62,7 @@ func (c *compiler) bounded(t *lang.Term) candidates {
 	id := intern(&c.program.ranges, boundArgument{relation.Function, position})
 	return func(m *Machine) []Value {
 		at := others.evaluate(m)
-		return m.ranges[id](at[0], at[1], at[2])
+		return m.ranges[id](at.a, at.b, at.c)
 	}
 }
 
