@@ -114,11 +114,9 @@ func (r *Raft) observeCommit() {
 	}
 }
 
-// observeSend reports the message that was queued last.
+// observeSend reports the message that was queued last. It requires an observer, as does
+// observeOutput: their callers are so frequent that they save the call.
 func (r *Raft) observeSend() {
-	if r.cfg.Observer == nil {
-		return
-	}
 	e := Event{Kind: EventSend, Term: r.term, Message: &r.messages[len(r.messages)-1]}
 	if e.Message.Type == MsgReadIndexResp {
 		e.Quorum, e.Lease = r.readQuorum(), r.holdsLease()
@@ -139,9 +137,6 @@ func (r *Raft) observeGrant() {
 }
 
 func (r *Raft) observeOutput(out *Output) {
-	if r.cfg.Observer == nil {
-		return
-	}
 	r.cfg.Observer.Observe(Event{
 		Kind: EventOutput, Term: r.term, Grants: out.Reads, ReadIDs: out.DroppedReads, Seq: out.Persist.Seq,
 		State: ObservedState{
