@@ -90,7 +90,8 @@
 // (Persist.Mark), and then the acknowledgement. After a crash in between, the state machine's own
 // record stands for the mark, whose term counts as seen. A snapshot may be from a leader whose term
 // this replica does not know: an acknowledgement of its last index has that entry's term, for the
-// leader to compare.
+// leader to compare. It may even replace entries that this replica has acknowledged, since those
+// can never be committed.
 //
 // # Quiescence
 //
@@ -98,6 +99,11 @@
 // that when all members have its whole log; any input on any member ends it (quiesce.go). Meanwhile
 // nobody in the group notices the loss of a node: the shell must, and call Wake. Neither safety nor
 // leases depend on that, and what the shell misses only lasts until the next request to the group.
+//
+// # Specification
+//
+// spec/raft.spec specifies this protocol and has the proof of its safety. Through Config.Observer,
+// tests check each step of the core against it.
 //
 // # Invariants
 //
