@@ -171,9 +171,9 @@ var proofCases = []struct{ name, text, fail string }{
 	},
 }
 
-// Goal: false claims cannot be proved, and true claims next to them can (PROOF-1 to PROOF-4).
-// Method: small specifications that each depend on one decision of the generator, with both
-// solvers.
+// Goal: false claims cannot be proved, and true claims next to them can (PROOF-1, PROOF-2,
+// PROOF-3, PROOF-4). Method: small specifications that each depend on one decision of the
+// generator, with both solvers.
 func TestSolversProveExactlyTheTrueClaims(t *testing.T) {
 	for _, c := range proofCases {
 		for _, s := range []solver.Solver{solver.Z3(0), solver.CVC5()} {

@@ -54,7 +54,8 @@ func TestCorrectProtocolIsProved(t *testing.T) {
 $`, command(t, 0, "-seeds", "1", election))
 }
 
-// Goal: each phase can fail (PROVE-1 to PROVE-3). Method: one small specification for each failure.
+// Goal: each phase can fail (PROVE-1, PROVE-2, PROVE-3). Method: one small specification for each
+// failure.
 func TestFailuresAreReported(t *testing.T) {
 	requireSolvers(t)
 	const counter = `(var x () Int 0) (invariant small (< x 5)) `
