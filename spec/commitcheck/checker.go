@@ -68,7 +68,7 @@ func (c *Checker) Taken() iter.Seq2[string, int64] {
 // optional.
 type subject struct {
 	partition raft.GroupID
-	// index is that of the entry that was applied, or of the state that was read.
+	// index is the log index of the entry that was applied, or of the state that was read.
 	index   uint64
 	txn     *transaction
 	attempt machine.Attempt

@@ -61,7 +61,7 @@ func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 	if !r.checkFounders(cfg, restored) {
 		return
 	}
-	if r.starts > 0 && restored.LastIndex == 0 && !r.wasVoter {
+	if r.started && restored.LastIndex == 0 && !r.wasVoter {
 		// If the entry that added a learner is lost, its ID can be given out again. No quorum has
 		// ever counted the old replica, so the new one can be another replica of the specification.
 		r.value = g.newValue(r.id)
@@ -70,8 +70,7 @@ func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 	log := g.withEntries(g.endingAt(before, restored.TermAt(before)), restored.Tail)
 	r.take(stepRestart, r.value, interp.Value(restored.HardState.Term), g.valueOf(restored.HardState.Vote), log)
 	r.forgetReads()
-	r.starts++
-	r.learned, r.disk = 0, disk{log: log}
+	r.started, r.learned, r.disk = true, 0, disk{log: log}
 }
 
 // checkFounders begins the group with the first configuration of its first replica, and requires

@@ -134,7 +134,7 @@ type Read struct {
 	number  interp.Value
 }
 
-// BeginRead reports that a client's read has reached the node of the replica. Serve or Refuse must
+// BeginRead reports that a client's read has reached the node of the replica. Serve or End must
 // follow, unless the node crashes.
 func (r *Replica) BeginRead() Read {
 	if !r.active() {
@@ -149,12 +149,12 @@ func (r *Replica) BeginRead() Read {
 func (read Read) Serve(index uint64) {
 	if r := read.replica; r != nil {
 		r.take(stepServeRead, read.number, interp.Value(index))
-		read.Refuse()
+		read.End()
 	}
 }
 
-// Refuse reports that the client gets an error.
-func (read Read) Refuse() {
+// End ends a read, which takes no step. Called by itself, it reports that the client gets an error.
+func (read Read) End() {
 	if read.replica == nil {
 		return
 	}

@@ -12,8 +12,8 @@ type Replica struct {
 	group *Group
 	id    raft.ReplicaID
 	value replicaValue
-	// starts counts the starts of the replica.
-	starts int
+	// started is set from the first start of the replica on.
+	started bool
 	// wasVoter is set once the replica has occurred in a set of voters.
 	wasVoter bool
 	// learned is the commit index that was checked last.
@@ -82,7 +82,7 @@ func (r *Replica) take(s step, args ...interp.Value) {
 func (r *Replica) get(v variable) interp.Value { return r.group.get(v, r.value) }
 
 // active reports whether the replica has started and nothing was rejected.
-func (r *Replica) active() bool { return r.starts > 0 && r.group.rejection == nil }
+func (r *Replica) active() bool { return r.started && r.group.rejection == nil }
 
 func (r *Replica) follow(term interp.Value) {
 	switch {

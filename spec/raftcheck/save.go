@@ -98,8 +98,7 @@ func (g *Group) loadReplicas(in *reader) {
 }
 
 func (r *Replica) save(w []interp.Value) []interp.Value {
-	// It only matters whether the replica has started, not how often.
-	w = append(w, interp.Bool(r.starts > 0), interp.Bool(r.wasVoter), interp.Value(r.learned), r.disk.log)
+	w = append(w, interp.Bool(r.started), interp.Bool(r.wasVoter), interp.Value(r.learned), r.disk.log)
 	w = append(w, interp.Value(len(r.disk.pending)))
 	for _, p := range r.disk.pending {
 		w = append(w, interp.Value(p.seq), p.stays)
@@ -113,7 +112,7 @@ func (r *Replica) save(w []interp.Value) []interp.Value {
 
 func (r *Replica) load(value replicaValue, in *reader) {
 	r.value, r.disk.pending, r.reads = value, r.disk.pending[:0], reads{}
-	r.starts, r.wasVoter, r.learned, r.disk.log = int(in.next()), in.next() != 0, uint64(in.next()), in.next()
+	r.started, r.wasVoter, r.learned, r.disk.log = in.next() != 0, in.next() != 0, uint64(in.next()), in.next()
 	for range in.next() {
 		r.disk.pending = append(r.disk.pending, pendingWrite{seq: uint64(in.next()), stays: in.next()})
 	}

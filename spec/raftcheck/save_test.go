@@ -21,7 +21,7 @@ func TestSaveKnowsEveryField(t *testing.T) {
 			// These do not decide what is accepted.
 			"OnRejection", "program", "sets", "taken", "rejection", "scratch", "values",
 		},
-		reflect.TypeFor[Replica]():      {"group", "id", "value", "starts", "wasVoter", "learned", "disk", "reads"},
+		reflect.TypeFor[Replica]():      {"group", "id", "value", "started", "wasVoter", "learned", "disk", "reads"},
 		reflect.TypeFor[disk]():         {"log", "pending"},
 		reflect.TypeFor[pendingWrite](): {"seq", "stays"},
 		reflect.TypeFor[reads]():        {"core", "clients", "granted"},

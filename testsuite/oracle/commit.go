@@ -20,25 +20,19 @@ func newCommitChecker(o *Oracle) *commitcheck.Checker {
 }
 
 // Transactions implements node.Observer.
-func (s *specification) Transactions() node.TxnObserver { return machineObserver{s.commit, s} }
+func (s *specification) Transactions() node.TxnObserver { return s }
 
-// machineObserver passes the entries that state machines apply to both specifications.
-type machineObserver struct {
-	*commitcheck.Checker
-	specification *specification
-}
-
-// Applied implements machine.Observer.
-func (o machineObserver) Applied(m *machine.Machine, e *machine.AppliedEntry) {
-	o.specification.replica(m.Group(), m.Owner()).Apply(e.Entry)
-	o.Checker.Applied(m, e)
+// Applied implements machine.Observer. An applied entry concerns both specifications.
+func (s *specification) Applied(m *machine.Machine, e *machine.AppliedEntry) {
+	s.replica(m.Group(), m.Owner()).Apply(e.Entry)
+	s.Checker.Applied(m, e)
 }
 
 // countCommitSteps adds the steps of two-phase commit to the evidence. A count of zero makes a long
 // hunt vacuous, so only a sharded run lists it: most of the steps need several partitions. A
 // restored cluster does not decide that, because an unsharded run may restore into a sharded one.
 func (o *Oracle) countCommitSteps() {
-	for step, n := range o.specification.commit.Taken() {
+	for step, n := range o.specification.Taken() {
 		if n > 0 || o.sharded && !o.restored {
 			o.Count(stepPrefix+step, n)
 		}

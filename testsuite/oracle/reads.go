@@ -29,7 +29,7 @@ func (o *Oracle) Reading(m *cluster.Member, group raft.GroupID) (answered func(*
 	read := o.specification.beginRead(rep.Group(), rep.ID())
 	return func(resp *kvpb.Response) {
 		if resp.Code != kvpb.Code_OK {
-			read.Refuse()
+			read.End()
 			return
 		}
 		read.Serve(resp.Index)

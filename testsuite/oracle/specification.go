@@ -30,7 +30,8 @@ var raftProgram = sync.OnceValue(raftcheck.Compile)
 type specification struct {
 	oracle *Oracle
 	groups map[raft.GroupID]*raftcheck.Group
-	commit *commitcheck.Checker
+	// Checker follows two-phase commit, and makes specification a node.TxnObserver.
+	*commitcheck.Checker
 }
 
 // newSpecification returns nil if the oracle is muted, so that it then costs nothing.
@@ -38,7 +39,7 @@ func newSpecification(o *Oracle) *specification {
 	if o.Mute != nil && o.Mute(Specification) {
 		return nil
 	}
-	return &specification{oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, commit: newCommitChecker(o)}
+	return &specification{oracle: o, groups: map[raft.GroupID]*raftcheck.Group{}, Checker: newCommitChecker(o)}
 }
 
 // Observer implements cluster.Watcher.
