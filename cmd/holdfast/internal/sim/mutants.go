@@ -146,7 +146,9 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 	if err != nil {
 		return err
 	}
-	streams.Talk("%s", summary(scores))
+	if interrupted == 0 { // A summary would count the bugs that were not tried as missed.
+		streams.Talk("%s", summary(scores))
+	}
 	if o.out != "" {
 		f, err := os.Create(o.out)
 		if err != nil {
