@@ -1,0 +1,3 @@
+// Package consistency names the guarantees that a history can be checked against. docs/isolation.md
+// defines each of them.
+package consistency
