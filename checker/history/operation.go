@@ -202,4 +202,7 @@ type History struct {
 	Header       Header
 	Operations   []Operation
 	Transactions []Transaction
+	// Positions has the position of the operation or transaction with ID i at index i-1. Only
+	// histories that were converted from another format have positions, and Write omits them.
+	Positions []Position
 }

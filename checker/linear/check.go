@@ -1,10 +1,12 @@
 package linear
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -27,6 +29,8 @@ type Options struct {
 	// PorcupineOnly disables the faster ways (the witness, checker/zone, the sweep), for
 	// comparison.
 	PorcupineOnly bool
+	// Progress, if not nil, is updated while the check runs.
+	Progress *budget.Progress
 }
 
 // Default bounds.
@@ -60,11 +64,19 @@ type Undecided struct {
 	// Key is "" if the reason concerns the whole history.
 	Key    string
 	Reason string
+	// Stopped is the reason why the search ended early, if it did: an error of the package budget,
+	// or the cause of the context.
+	Stopped error
 }
 
 // Check checks each key of a valid history. What cannot be decided is in Result.Undecided. A
 // history with transactions never is: checker/txn judges these.
 func Check(h *history.History, o Options) *Result {
+	return CheckContext(context.Background(), h, o)
+}
+
+// CheckContext is like Check, but stops when ctx ends. The remaining keys are then undecided.
+func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	o = o.withDefaults()
 	res := &Result{Operations: len(h.Operations)}
 	if len(h.Transactions) > 0 {

@@ -19,21 +19,21 @@ const (
 	undecided
 )
 
-// budget bounds one search. Porcupine remembers each configuration it has reached with a bit for
+// allowance bounds one search. Porcupine remembers each configuration it has reached with a bit for
 // every operation, so bounding the configurations bounds the memory.
-type budget struct {
+type allowance struct {
 	tries, configurations int64
 	spent                 bool
 }
 
-func newBudget(o Options, steps int) *budget {
+func newAllowance(o Options, steps int) *allowance {
 	perConfiguration := int64(steps/8 + 128)
-	return &budget{tries: o.MaxSteps, configurations: o.MaxMemory / perConfiguration}
+	return &allowance{tries: o.MaxSteps, configurations: o.MaxMemory / perConfiguration}
 }
 
 // take counts one try. Once the budget is spent no step succeeds any more, so that the search runs
 // out quickly.
-func (b *budget) take(succeeded bool) bool {
+func (b *allowance) take(succeeded bool) bool {
 	b.tries--
 	if succeeded {
 		b.configurations--
@@ -45,7 +45,7 @@ func (b *budget) take(succeeded bool) bool {
 }
 
 // model is the register for porcupine.
-func (p *problem) model(b *budget) porcupine.Model {
+func (p *problem) model(b *allowance) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return register{remaining: p.definite} },
 		Step: func(state, input, _ any) (bool, any) {
@@ -69,7 +69,7 @@ func (p *problem) search(o Options) answer {
 	if len(p.steps) == 0 {
 		return legal
 	}
-	b := newBudget(o, len(p.steps))
+	b := newAllowance(o, len(p.steps))
 	result := porcupine.CheckOperationsTimeout(p.model(b), p.operations(), o.Timeout)
 	switch result {
 	case porcupine.Ok:
@@ -90,9 +90,9 @@ const drawnSteps = 1_000_000
 // explain runs porcupine's search and keeps the longest partial orders.
 func (p *problem) explain(o Options) (porcupine.Model, porcupine.LinearizationInfo) {
 	o.MaxSteps = min(o.MaxSteps, drawnSteps)
-	model := p.model(newBudget(o, len(p.steps)))
+	model := p.model(newAllowance(o, len(p.steps)))
 	_, info := porcupine.CheckOperationsVerbose(model, p.operations(), o.Timeout)
-	replay := &budget{tries: math.MaxInt64, configurations: math.MaxInt64}
+	replay := &allowance{tries: math.MaxInt64, configurations: math.MaxInt64}
 	return p.model(replay), info
 }
 

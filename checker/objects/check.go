@@ -2,10 +2,14 @@ package objects
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
@@ -14,7 +18,21 @@ const DefaultMaxSteps = 20_000_000
 
 // Options configure a check; zero fields mean the defaults.
 type Options struct {
+	// MaxSteps bounds the search for each object.
 	MaxSteps int
+	// MaxMemory roughly bounds the bytes that the search for each object uses.
+	MaxMemory int64
+	// Timeout bounds the search for each object in wall time; 0 is no bound. With a timeout, the
+	// result may depend on the machine.
+	Timeout time.Duration
+	// Progress, if not nil, is updated while the check runs.
+	Progress *budget.Progress
+	// Consistency is the level to check. Sets and counters also support consistency.Eventual.
+	Consistency consistency.Level
+	// Total is the sum of all balances of a bank. If it is nil, the sum is taken from the reads.
+	Total *int64
+	// NegativeBalances allows the accounts of a bank to be overdrawn.
+	NegativeBalances bool
 }
 
 // NoOrder is Finding.Why if no rule explains it better.
@@ -28,6 +46,8 @@ type Finding struct {
 	Why string
 	// Operations contradict each other, in the order of their calls.
 	Operations []Operation
+	// Satisfies is a weaker level that the object still satisfies, or "".
+	Satisfies consistency.Level
 }
 
 // Result is what Check found.
@@ -36,6 +56,9 @@ type Result struct {
 	Findings []Finding
 	// Undecided are the objects that exceeded the bound.
 	Undecided []string
+	// Stopped has the reason for each undecided object: an error of the package budget, or the cause
+	// of the context.
+	Stopped map[string]error
 	// Objects is the number of all objects, Answered that of answered operations.
 	Objects, Answered int
 }
@@ -60,6 +83,11 @@ func (r *Result) Case() verdict.Case {
 // Check decides whether the operations on objects of one model are linearizable. It fails if they
 // are no history: an action of another model, an end before the beginning.
 func Check(m Model, ops []Operation, o Options) (*Result, error) {
+	return CheckContext(context.Background(), m, ops, o)
+}
+
+// CheckContext is like Check, but stops when ctx ends. The remaining objects are then undecided.
+func CheckContext(ctx context.Context, m Model, ops []Operation, o Options) (*Result, error) {
 	o.MaxSteps = cmp.Or(o.MaxSteps, DefaultMaxSteps)
 	byName := map[string][]*Operation{}
 	r := &Result{}

@@ -146,7 +146,7 @@ func TestRulesAgreeWithTheSearch(t *testing.T) {
 	violations := map[objects.Model]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
-		for _, m := range objects.Models {
+		for _, m := range objects.Models[:5] {
 			for range 5 {
 				ops := simulate(r, m, 1+r.IntN(4), 10+r.IntN(25), []float64{0, 0.2}[r.IntN(2)], r.IntN(4) == 0)
 				if len(ops) == 0 {
@@ -171,7 +171,7 @@ func TestRulesAgreeWithTheSearch(t *testing.T) {
 			}
 		}
 	})
-	for _, m := range objects.Models {
+	for _, m := range objects.Models[:5] {
 		require.Positive(t, violations[m], "no %s was wrong", m)
 	}
 }

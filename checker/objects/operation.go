@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/holdfastdb/holdfast/checker/history"
 )
 
 // Model is a type of objects.
@@ -17,10 +19,17 @@ const (
 	Queue   Model = "queue"
 	Lock    Model = "lock"
 	List    Model = "list"
+	// Bank is a set of accounts between which money is transferred.
+	Bank Model = "bank"
+	// Comments is a set whose reads may be stale, but must not show an insert without the inserts
+	// that completed before it began.
+	Comments Model = "comments"
+	// String is a text that can be replaced, appended to and read. It is empty at first.
+	String Model = "string"
 )
 
 // Models are all models.
-var Models = []Model{Counter, Set, Queue, Lock, List}
+var Models = []Model{Counter, Set, Queue, Lock, List, Bank, Comments, String}
 
 // Action is what an operation does.
 type Action string
@@ -37,17 +46,31 @@ const (
 
 	Enqueue Action = "enqueue" // queue: Value
 	Dequeue Action = "dequeue" // queue: answers Value and Yes, or not Yes if the queue was empty
+	Drain   Action = "drain"   // queue: dequeues until the queue is empty; answers Values, in any order
 
 	Acquire Action = "acquire" // lock: Value is the owner; answers Yes, or not Yes if it was held
 	Release Action = "release" // lock: Value is the owner
 
-	Append Action = "append" // list: Value
+	Append Action = "append" // list, string: Value
 	Read   Action = "read"   // list: answers Values
+
+	Put Action = "put" // string: Value
+	Get Action = "get" // string: answers Value
+
+	Transfer Action = "transfer" // bank: moves Number from the account Value to the account To
+	Balances Action = "balances" // bank: answers Accounts
 )
 
 // actions are those of each model.
 var actions = map[Model][]Action{
-	Counter: {Add, Count}, Set: {Insert, Remove, Contains, Members}, Queue: {Enqueue, Dequeue}, Lock: {Acquire, Release}, List: {Append, Read},
+	Counter:  {Add, Count},
+	Set:      {Insert, Remove, Contains, Members},
+	Queue:    {Enqueue, Dequeue, Drain},
+	Lock:     {Acquire, Release},
+	List:     {Append, Read},
+	Bank:     {Transfer, Balances},
+	Comments: {Insert, Members},
+	String:   {Put, Append, Get},
 }
 
 // Has tells whether objects of the model know an action.
@@ -70,6 +93,23 @@ type Operation struct {
 	Value  string
 	Values []string
 	Yes    bool
+	To     string
+	// Accounts are the balances that a read of a bank returned.
+	Accounts []Account
+
+	// Final marks a read that the test made after the system had time to converge. Only eventual
+	// consistency distinguishes final reads from other reads.
+	Final bool
+	// Position is where the operation is in its file, if it came from a file.
+	Position history.Position
+}
+
+// Account is one balance in a read of a bank.
+type Account struct {
+	Name    string
+	Balance int64
+	// Missing is set if the read returned nil instead of a balance.
+	Missing bool
 }
 
 // answered tells whether the answer is known.

@@ -1,10 +1,13 @@
 package txn
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -16,6 +19,15 @@ type Options struct {
 	// MaxReads bounds the keys that all transactions read together, where a Scan reads every known
 	// key with its prefix; 0 is DefaultMaxReads. Each takes about 50 bytes.
 	MaxReads int
+	// Consistency is the isolation level to check.
+	Consistency consistency.Level
+	// Initial is the value that every key has before its first write; nil means that keys are
+	// missing. Lists are always empty at first.
+	Initial *string
+	// MaxSteps bounds the search at each level; 0 is a default that grows with the history.
+	MaxSteps int64
+	// Progress, if not nil, is updated while the check runs.
+	Progress *budget.Progress
 }
 
 // Default bounds.
@@ -35,10 +47,30 @@ type Result struct {
 	Findings []Finding
 	// Undecided has the reasons why there is no answer, one sentence each.
 	Undecided []string
+	// Stopped is the reason why the search ended early, if it did: an error of the package budget,
+	// or the cause of the context.
+	Stopped error
+	// Satisfies is the strongest isolation level that was found to hold in a history with Findings,
+	// or "" if none was.
+	Satisfies consistency.Level
+}
+
+// Strongest returns a sentence that names the strongest level that the history still satisfies. It
+// returns "" if there are no findings.
+func (r *Result) Strongest() string {
+	if r.Satisfies == "" {
+		return ""
+	}
+	return fmt.Sprintf("The strongest level that this history satisfies is %s.", r.Satisfies)
 }
 
 // Check checks a valid history.
 func Check(h *history.History, o Options) *Result {
+	return CheckContext(context.Background(), h, o)
+}
+
+// CheckContext is like Check, but stops when ctx ends. The history is then undecided.
+func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	if o.MaxFindings <= 0 {
 		o.MaxFindings = DefaultMaxFindings
 	}

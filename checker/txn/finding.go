@@ -60,6 +60,10 @@ type Finding struct {
 	Because []string
 	// Reasons are the same for programs.
 	Reasons []Reason
+	// Related are other transactions that the explanation depends on.
+	Related []history.OpID
+	// Note, if not empty, is a sentence that completes the explanation of a cycle.
+	Note string
 	// Whole is the length of the cycle without real time, if Because has real time only to be
 	// shorter.
 	Whole int
