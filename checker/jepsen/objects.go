@@ -27,13 +27,33 @@ var objectFunctions = map[objects.Model]map[string]objects.Action{
 // ReadObjects reads a history of counters, sets, queues, locks or lists, for checker/objects. The
 // owner of a lock is the process.
 func ReadObjects(from io.Reader, m objects.Model) ([]objects.Operation, error) {
-	functions := objectFunctions[m]
-	if functions == nil {
-		return nil, fmt.Errorf("jepsen: %q is no model; known are %v", m, objects.Models)
-	}
-	events, err := readEvents(from)
+	f, err := Parse(from)
 	if err != nil {
 		return nil, err
+	}
+	ops, _, err := f.Objects(m)
+	return ops, err
+}
+
+// Models returns the object models that the file's functions and values fit, best first. It is
+// empty for histories of registers and transactions.
+func (f *File) Models() (models []objects.Model) {
+	if _, _, err := f.History(Options{}); err == nil {
+		return nil
+	}
+	for _, m := range objects.Models {
+		if _, _, err := f.Objects(m); err == nil {
+			models = append(models, m)
+		}
+	}
+	return models
+}
+
+// Objects converts the file to the operations of a model. The notes describe what was ambiguous.
+func (f *File) Objects(m objects.Model) (ops []objects.Operation, notes []string, err error) {
+	functions, events := objectFunctions[m], f.events
+	if functions == nil {
+		return nil, nil, fmt.Errorf("jepsen: %q is no model; known are %v", m, objects.Models)
 	}
 	r := objectReader{model: m, functions: functions, keyed: allKeyed(events), values: texts{seen: make(map[string]*[2]bool)}}
 	err = r.run(events)
@@ -41,7 +61,7 @@ func ReadObjects(from io.Reader, m objects.Model) ([]objects.Operation, error) {
 		r.values.quote = true
 		err = r.run(events)
 	}
-	return r.ops, err
+	return r.ops, nil, err
 }
 
 // allKeyed tells whether all requests are [key value].

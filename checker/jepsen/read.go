@@ -32,10 +32,17 @@ func Read(from io.Reader) (*history.History, error) {
 
 // ReadWith reads a history. The notes describe what was ambiguous.
 func ReadWith(from io.Reader, o Options) (h *history.History, notes []string, err error) {
-	events, err := readEvents(from)
+	f, err := Parse(from)
 	if err != nil {
 		return nil, nil, err
 	}
+	return f.History(o)
+}
+
+// History converts the file to a history of registers or of transactions. The notes describe what
+// was ambiguous.
+func (f *File) History(o Options) (h *history.History, notes []string, err error) {
+	events := f.events
 	keyed, err := keyed(events)
 	if err != nil {
 		return nil, nil, err

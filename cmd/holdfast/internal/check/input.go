@@ -3,6 +3,8 @@ package check
 import (
 	"bufio"
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,22 +19,76 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 )
 
-// readHistory reads a history in any form that docs/history-format.md lists, whatever the file's
-// name.
-func readHistory(streams *style.Streams, path string, o jepsen.Options) (h *history.History, err error) {
-	var notes []string
-	err = readFile(streams, path, func(b *bufio.Reader, head []byte) (err error) {
-		if isJepsen(head) {
-			h, notes, err = jepsen.ReadWith(b, o)
+// input is a history file after parsing. Exactly one of its fields is set.
+type input struct {
+	native *history.History
+	jepsen *jepsen.File
+}
+
+// readInput reads a history in any form that docs/history-format.md lists, whatever the file's
+// name. If the context ends first, it returns the context's error at once.
+func readInput(ctx context.Context, streams *style.Streams, path string) (*input, error) {
+	// Opening or reading a pipe cannot be interrupted, so a goroutine does it. After the context has
+	// ended, the goroutine stops at its next read.
+	var in input
+	done := make(chan error, 1)
+	go func() {
+		done <- readFile(streams, path, func(b *bufio.Reader, head []byte) (err error) {
+			if from := (contextReader{ctx, b}); isJepsen(head) {
+				in.jepsen, err = jepsen.Parse(from)
+			} else {
+				in.native, err = history.Read(from)
+			}
 			return err
+		})
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case err := <-done:
+		if err = cmp.Or(ctx.Err(), err); err != nil {
+			return nil, err
 		}
-		h, err = history.Read(b)
-		return err
-	})
+		return &in, nil
+	}
+}
+
+// contextReader is a reader that fails once its context has ended.
+type contextReader struct {
+	ctx context.Context
+	in  io.Reader
+}
+
+// Read implements io.Reader.
+func (r contextReader) Read(p []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.in.Read(p)
+}
+
+// readHistory reads a history of registers or transactions, and prints the reader's notes.
+func readHistory(streams *style.Streams, path string, o jepsen.Options) (*history.History, error) {
+	in, err := readInput(context.Background(), streams, path)
+	if err != nil {
+		return nil, err
+	}
+	if in.native != nil {
+		return in.native, nil
+	}
+	h, notes, err := in.jepsen.History(o)
+	if err != nil {
+		return nil, unreadable(path, err)
+	}
 	for _, note := range notes {
 		streams.Talk("note: %s", note)
 	}
-	return h, err
+	return h, nil
+}
+
+// unreadable adds the file's name and advice to an error in its content.
+func unreadable(path string, err error) error {
+	return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/history-format.md describes the format")
 }
 
 // readFile has a history decoded, whose beginning is head. Errors name the file.
@@ -51,7 +107,7 @@ func readFile(streams *style.Streams, path string, decode func(b *bufio.Reader, 
 		err = decode(bufio.NewReaderSize(&memoryGuard{in: b, available: availableMemory()}, peeked), head)
 	}
 	if err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/history-format.md describes the format")
+		return unreadable(path, err)
 	}
 	return nil
 }
