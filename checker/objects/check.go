@@ -3,9 +3,11 @@ package objects
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/budget"
@@ -13,8 +15,11 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-// DefaultMaxSteps bounds the search for each object.
-const DefaultMaxSteps = 20_000_000
+// The default bounds of the search for each object.
+const (
+	DefaultMaxSteps  = 20_000_000
+	DefaultMaxMemory = 512 << 20
+)
 
 // Options configure a check; zero fields mean the defaults.
 type Options struct {
@@ -54,13 +59,16 @@ type Finding struct {
 type Result struct {
 	// Findings has at most one for each object, in the order of their names.
 	Findings []Finding
-	// Undecided are the objects that exceeded the bound.
+	// Undecided are the objects for which the check stopped without a verdict.
 	Undecided []string
 	// Stopped has the reason for each undecided object: an error of the package budget, or the cause
 	// of the context.
 	Stopped map[string]error
 	// Objects is the number of all objects, Answered that of answered operations.
 	Objects, Answered int
+	// Observed is the number of answered operations that returned something about an object: reads,
+	// dequeues, drains and attempts to acquire a lock. A history without any proves nothing.
+	Observed int
 }
 
 // Oracle is the name of this check in violations.
@@ -74,14 +82,59 @@ func (r *Result) Case() verdict.Case {
 		c.Violations = append(c.Violations, *verdict.Violationf(Oracle, string(f.Model), "%s %s: %s", f.Model, f.Object, f.Why))
 	}
 	for _, name := range r.Undecided {
-		c.Undecided = append(c.Undecided, fmt.Sprintf("%s: %s: too many orders are possible", Oracle, name))
+		c.Undecided = append(c.Undecided, fmt.Sprintf("%s: %s: %v", Oracle, name, cmp.Or(r.Stopped[name], budget.ErrSteps)))
 	}
 	c.Evidence.Add(verdict.CounterAcknowledged, int64(r.Answered))
 	return c
 }
 
-// Check decides whether the operations on objects of one model are linearizable. It fails if they
-// are no history: an action of another model, an end before the beginning.
+// Levels returns the consistency levels at which the model can be checked, from the weakest to the
+// strongest.
+func (m Model) Levels() []consistency.Level {
+	if m == Counter || m == Set {
+		return []consistency.Level{consistency.Eventual, consistency.StrictSerializable}
+	}
+	return []consistency.Level{consistency.StrictSerializable}
+}
+
+// checking is the check of one object.
+type checking struct {
+	// Options have their defaults filled in.
+	Options
+	model  Model
+	budget *budget.Budget
+}
+
+// decision is the outcome for one object. The zero value is a pass.
+type decision struct {
+	why string
+	// core holds the operations that contradict each other. It is nil unless there is a violation.
+	core []*Operation
+	// satisfies is a weaker level that the object satisfies despite the violation, or "".
+	satisfies consistency.Level
+	// undecided is set if the check stopped without a verdict. The budget has the reason.
+	undecided bool
+}
+
+// violation returns the decision that the given operations contradict each other.
+func violation(why string, core ...*Operation) decision { return decision{why: why, core: core} }
+
+// checkers has the entry point of each model. An entry point gets all operations on one object,
+// sorted by Call.
+var checkers = map[Model]func(c *checking, ops []*Operation) decision{
+	Counter:  checkCounter,
+	Set:      checkSet,
+	Queue:    checkQueue,
+	Lock:     checkLock,
+	List:     checkList,
+	Bank:     checkBank,
+	Comments: checkComments,
+	String:   checkString,
+}
+
+// Check decides whether the operations on the objects of one model satisfy o.Consistency, which is
+// linearizability by default. It returns an error if the options are invalid, or if an operation
+// has an action of another model or ends before it begins.
 func Check(m Model, ops []Operation, o Options) (*Result, error) {
 	return CheckContext(context.Background(), m, ops, o)
 }
@@ -89,153 +142,91 @@ func Check(m Model, ops []Operation, o Options) (*Result, error) {
 // CheckContext is like Check, but stops when ctx ends. The remaining objects are then undecided.
 func CheckContext(ctx context.Context, m Model, ops []Operation, o Options) (*Result, error) {
 	o.MaxSteps = cmp.Or(o.MaxSteps, DefaultMaxSteps)
-	byName := map[string][]*Operation{}
+	o.MaxMemory = cmp.Or(o.MaxMemory, DefaultMaxMemory)
+	o.Consistency = cmp.Or(o.Consistency, consistency.StrictSerializable)
+	if err := validate(m, ops, &o); err != nil {
+		return nil, err
+	}
 	r := &Result{}
+	byName := map[string][]*Operation{}
 	for i := range ops {
 		op := &ops[i]
-		if !m.Has(op.Action) {
-			return nil, fmt.Errorf("objects: operation %d: %q is no action of a %s", i+1, op.Action, m)
-		}
-		if op.Return <= op.Call {
-			return nil, fmt.Errorf("objects: operation %d ends before it begins", i+1)
-		}
 		byName[op.Object] = append(byName[op.Object], op)
 		if op.answered() {
 			r.Answered++
+			if observes(op.Action) {
+				r.Observed++
+			}
 		}
 	}
 	r.Objects = len(byName)
+	o.Progress.Expect(len(ops))
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		own := byName[name]
-		slices.SortFunc(own, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })
-		why, core, decided := judge(m, own, o.MaxSteps)
-		switch {
-		case !decided:
-			r.Undecided = append(r.Undecided, name)
-		case core != nil:
-			f := Finding{Model: m, Object: name, Why: why}
-			slices.SortFunc(core, func(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) })
-			for _, op := range slices.Compact(core) {
-				f.Operations = append(f.Operations, *op)
-			}
-			r.Findings = append(r.Findings, f)
+		c := &checking{Options: o, model: m, budget: budget.New(ctx, int64(o.MaxSteps), o.Timeout, o.Progress)}
+		d := decision{undecided: true}
+		if c.budget.Err() == nil {
+			slices.SortStableFunc(own, compareCalls)
+			d = checkers[m](c, own)
 		}
+		r.record(m, name, &d, c.budget.Err())
+		o.Progress.Finish(len(own))
 	}
 	return r, nil
 }
 
-// judge returns the operations that contradict each other, none if there is an order.
-func judge(m Model, ops []*Operation, steps int) (why string, core []*Operation, decided bool) {
-	ops = relevant(ops)
-	complete := false
-	switch m {
-	case Set:
-		why, core, complete = judgeSet(ops)
-	case List:
-		why, core, complete = judgeList(ops)
-	case Counter:
-		why, core = judgeCounter(ops)
-	case Queue:
-		why, core = judgeQueue(ops)
-	case Lock:
-		why, core = judgeLock(ops)
+func compareCalls(a, b *Operation) int { return cmp.Compare(a.Call, b.Call) }
+
+// observes reports whether the answer to an action says something about the state of the object.
+func observes(a Action) bool {
+	switch a {
+	case Count, Contains, Members, Dequeue, Drain, Acquire, Read, Get, Balances:
+		return true
 	}
-	if core != nil || complete {
-		return why, core, true
-	}
-	for _, part := range parts(ops) {
-		legal, ended := search(part, steps)
-		if !ended {
-			return "", nil, false
-		}
-		if !legal {
-			return NoOrder, contradiction(part, steps), true
-		}
-	}
-	return "", nil, true
+	return false
 }
 
-// relevant leaves out operations without an answer that nobody can have noticed.
-func relevant(ops []*Operation) []*Operation {
-	seen := map[string]bool{}
-	for _, o := range ops {
-		if !o.answered() {
+func validate(m Model, ops []Operation, o *Options) error {
+	switch {
+	case checkers[m] == nil:
+		return fmt.Errorf("objects: unknown model %q: the models are %v", m, Models)
+	case !slices.Contains(m.Levels(), o.Consistency):
+		return fmt.Errorf("objects: the %s model cannot be checked at the level %q: its levels are %v", m, o.Consistency, m.Levels())
+	case o.MaxMemory < 0 || o.Timeout < 0:
+		return errors.New("objects: MaxMemory and Timeout must not be negative")
+	}
+	for i := range ops {
+		op := &ops[i]
+		if m.Has(op.Action) && op.Call < op.Return {
 			continue
 		}
-		if o.Action == Dequeue || o.Action == Contains || o.Action == Insert {
-			seen[o.Value] = true
+		ref := cmp.Or(op.Position.String(), strconv.Itoa(i+1))
+		if !m.Has(op.Action) {
+			return fmt.Errorf("objects: operation %s: %q is not an action of the %s model", ref, op.Action, m)
 		}
-		for _, v := range o.Values {
-			seen[v] = true
-		}
+		return fmt.Errorf("objects: operation %s ends before it begins", ref)
 	}
-	return slices.DeleteFunc(slices.Clone(ops), func(o *Operation) bool {
-		if o.answered() {
-			return false
-		}
-		switch o.Action {
-		case Count, Contains, Members, Read:
-			return true
-		case Insert, Remove, Enqueue, Append:
-			return !seen[o.Value]
-		}
-		return false
-	})
+	return nil
 }
 
-// parts divides operations that do not see each other: those on different values of a set whose
-// members are never read at once.
-func parts(ops []*Operation) [][]*Operation {
-	byValue := map[string][]*Operation{}
-	for _, o := range ops {
-		if o.Action != Insert && o.Action != Remove && o.Action != Contains {
-			return [][]*Operation{ops}
-		}
-		byValue[o.Value] = append(byValue[o.Value], o)
-	}
-	var out [][]*Operation
-	for _, v := range slices.Sorted(maps.Keys(byValue)) {
-		out = append(out, byValue[v])
-	}
-	return out
-}
-
-// contradiction returns few of the operations that contradict each other even if all others may
-// have taken effect at any time after their call, or not at all: it gives up the answers of as many
-// as possible, in ever smaller groups.
-func contradiction(ops []*Operation, steps int) []*Operation {
-	relaxed := map[*Operation]bool{}
-	core := func() (out []*Operation) {
-		for _, o := range ops {
-			if o.answered() && !relaxed[o] {
-				out = append(out, o)
+// record adds the decision about one object. stopped is the reason if the object is undecided.
+func (r *Result) record(m Model, name string, d *decision, stopped error) {
+	switch {
+	case d.core != nil:
+		f := Finding{Model: m, Object: name, Why: d.why, Satisfies: d.satisfies}
+		listed := map[*Operation]bool{}
+		for _, op := range slices.SortedStableFunc(slices.Values(d.core), compareCalls) {
+			if !listed[op] {
+				listed[op] = true
+				f.Operations = append(f.Operations, *op)
 			}
 		}
-		return out
-	}
-	still := func() bool {
-		weaker := make([]*Operation, len(ops))
-		for i, o := range ops {
-			if relaxed[o] {
-				unanswered := *o
-				unanswered.Return, o = Never, &unanswered
-			}
-			weaker[i] = o
+		r.Findings = append(r.Findings, f)
+	case d.undecided:
+		if r.Stopped == nil {
+			r.Stopped = map[string]error{}
 		}
-		legal, decided := search(relevant(weaker), steps/100)
-		return decided && !legal
+		r.Undecided = append(r.Undecided, name)
+		r.Stopped[name] = cmp.Or(stopped, budget.ErrSteps)
 	}
-	for size := (len(core()) + 1) / 2; size > 0; size /= 2 {
-		for group := range slices.Chunk(core(), size) {
-			for _, o := range group {
-				relaxed[o] = true
-			}
-			if !still() {
-				for _, o := range group {
-					delete(relaxed, o)
-				}
-			}
-		}
-	}
-	return core()
 }

@@ -137,6 +137,9 @@ func spoil(r *rand.Rand, ops []objects.Operation) {
 	}
 }
 
+// simulatedModels are the models that simulate supports.
+var simulatedModels = []objects.Model{objects.Counter, objects.Set, objects.Queue, objects.Lock, objects.List}
+
 // fewSteps decide most of the small histories here.
 const fewSteps = 20_000
 
@@ -146,7 +149,7 @@ func TestRulesAgreeWithTheSearch(t *testing.T) {
 	violations := map[objects.Model]int{}
 	rapid.Check(t, func(t *rapid.T) {
 		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
-		for _, m := range objects.Models[:5] {
+		for _, m := range simulatedModels {
 			for range 5 {
 				ops := simulate(r, m, 1+r.IntN(4), 10+r.IntN(25), []float64{0, 0.2}[r.IntN(2)], r.IntN(4) == 0)
 				if len(ops) == 0 {
@@ -171,7 +174,7 @@ func TestRulesAgreeWithTheSearch(t *testing.T) {
 			}
 		}
 	})
-	for _, m := range objects.Models[:5] {
+	for _, m := range simulatedModels {
 		require.Positive(t, violations[m], "no %s was wrong", m)
 	}
 }

@@ -31,3 +31,11 @@ func span(low, high int64) string {
 	}
 	return fmt.Sprintf("%d to %d", low, high)
 }
+
+// checkCounter decides one counter.
+func checkCounter(c *checking, ops []*Operation) decision {
+	if why, core := judgeCounter(relevant(ops)); core != nil {
+		return decision{why: why, core: core}
+	}
+	return c.search(ops)
+}

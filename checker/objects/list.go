@@ -45,3 +45,11 @@ func judgeList(ops []*Operation) (why string, core []*Operation, complete bool) 
 	}
 	return inOrder(ops, all, rank, 2*len(longest.Values), "appended")
 }
+
+// checkList decides one list.
+func checkList(c *checking, ops []*Operation) decision {
+	if why, core, complete := judgeList(relevant(ops)); core != nil || complete {
+		return decision{why: why, core: core}
+	}
+	return c.search(ops)
+}

@@ -49,3 +49,11 @@ func judgeLock(ops []*Operation) (why string, core []*Operation) {
 	}
 	return "", nil
 }
+
+// checkLock decides one lock.
+func checkLock(c *checking, ops []*Operation) decision {
+	if why, core := judgeLock(relevant(ops)); core != nil {
+		return decision{why: why, core: core}
+	}
+	return c.search(ops)
+}

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
-
-	"github.com/anishathalye/porcupine"
 )
 
 // State is a string, so that states can be compared: the number of a counter, the owner of a lock,
@@ -41,7 +39,7 @@ func unpack(state string) (values []string) {
 
 // apply executes an operation on a state. It fits if that would have given the answer; one without
 // an answer always fits.
-func apply(state string, o *Operation) (next string, fits bool) {
+func apply(m Model, state string, o *Operation) (next string, fits bool) {
 	known := o.answered()
 	switch o.Action {
 	case Add:
@@ -62,7 +60,14 @@ func apply(state string, o *Operation) (next string, fits bool) {
 		return state, true
 	case Members:
 		return state, !known || state == pack(slices.Sorted(slices.Values(o.Values)))
+	case Put:
+		return o.Value, true
+	case Get:
+		return state, !known || state == o.Value
 	case Enqueue, Append:
+		if m == String {
+			return state + o.Value, true
+		}
 		return appendValue(state, o.Value), true
 	case Dequeue:
 		if state == "" {
@@ -97,29 +102,4 @@ func number(n int64) string {
 		return ""
 	}
 	return string(binary.AppendVarint(nil, n))
-}
-
-// stepBytes is how much state costs as much as another step.
-const stepBytes = 256
-
-// search has porcupine look for an order of the operations on one object; decided is false if that
-// takes more steps.
-func search(ops []*Operation, steps int) (legal, decided bool) {
-	model := porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(state, input, _ any) (bool, any) {
-			if steps -= 1 + len(state.(string))/stepBytes; steps < 0 {
-				return false, state // ends the search
-			}
-			next, fits := apply(state.(string), input.(*Operation))
-			return fits, next
-		},
-		Equal: func(a, b any) bool { return a == b },
-	}
-	history := make([]porcupine.Operation, len(ops))
-	for i, o := range ops {
-		history[i] = porcupine.Operation{ClientId: i, Input: o, Call: o.Call, Return: o.Return}
-	}
-	legal = porcupine.CheckOperations(model, history)
-	return legal, legal || steps >= 0
 }

@@ -63,3 +63,11 @@ func judgeQueue(ops []*Operation) (why string, core []*Operation) {
 	}
 	return "", nil
 }
+
+// checkQueue decides one queue.
+func checkQueue(c *checking, ops []*Operation) decision {
+	if why, core := judgeQueue(relevant(ops)); core != nil {
+		return decision{why: why, core: core}
+	}
+	return c.search(ops)
+}

@@ -65,3 +65,11 @@ func judgeSet(ops []*Operation) (why string, core []*Operation, complete bool) {
 	}
 	return inOrder(ops, all, rank, 2*len(reads), "inserted")
 }
+
+// checkSet decides one set.
+func checkSet(c *checking, ops []*Operation) decision {
+	if why, core, complete := judgeSet(relevant(ops)); core != nil || complete {
+		return decision{why: why, core: core}
+	}
+	return c.search(ops)
+}
