@@ -82,7 +82,7 @@ const Never int64 = math.MaxInt64
 // Operation is one operation on an object.
 type Operation struct {
 	Client int
-	// Object is the name of the counter, set, queue, lock or list.
+	// Object is the name of the counter, set, queue or other object.
 	Object string
 	Action Action
 	// Call and Return are places in one order of events: those of all operations differ.
@@ -126,8 +126,16 @@ func (o *Operation) String() string {
 		argument = fmt.Sprint(o.Number)
 	case Count:
 		answer = fmt.Sprint(o.Number)
-	case Members, Read:
+	case Members, Drain:
 		answer = "[" + strings.Join(quoteAll(o.Values), " ") + "]"
+	case Read:
+		answer = "[" + strings.Join(quoteLast(o.Values), " ") + "]"
+	case Get:
+		answer = quoteEnds(o.Value)
+	case Transfer:
+		argument = fmt.Sprintf("%d from %s to %s", o.Number, quote(o.Value), quote(o.To))
+	case Balances:
+		answer = describeAccounts(o.Accounts)
 	case Dequeue:
 		answer = "empty"
 		if o.Yes {
@@ -152,8 +160,12 @@ func (o *Operation) String() string {
 	return text
 }
 
-// maxShown is how much of a value texts show.
-const maxShown = 40
+const (
+	// maxShown is how much of a value texts show.
+	maxShown = 40
+	// maxListed is how many values or accounts of one read texts show.
+	maxListed = 20
+)
 
 func quote(s string) string {
 	if len(s) > maxShown {
@@ -162,14 +174,47 @@ func quote(s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
+// quoteEnds is like quote, but keeps the end of a long string, where the latest appends are.
+func quoteEnds(s string) string {
+	const head, tail = maxShown / 2, maxShown
+	if len(s) <= head+tail {
+		return fmt.Sprintf("%q", s)
+	}
+	return fmt.Sprintf("%q…%q (%d bytes)", strings.ToValidUTF8(s[:head], ""), strings.ToValidUTF8(s[len(s)-tail:], ""), len(s))
+}
+
 func quoteAll(values []string) []string {
-	const most = 20
 	var out []string
 	for i, v := range values {
-		if i == most {
-			return append(out, fmt.Sprintf("and %d more", len(values)-most))
+		if i == maxListed {
+			return append(out, fmt.Sprintf("and %d more", len(values)-maxListed))
 		}
 		out = append(out, quote(v))
 	}
 	return out
+}
+
+// quoteLast is like quoteAll, but keeps the end of a long list, where the latest appends are.
+func quoteLast(values []string) []string {
+	earlier := len(values) - maxListed
+	if earlier <= 0 {
+		return quoteAll(values)
+	}
+	return append([]string{fmt.Sprintf("%d more, then", earlier)}, quoteAll(values[earlier:])...)
+}
+
+func describeAccounts(accounts []Account) string {
+	var out []string
+	for i, a := range accounts {
+		if i == maxListed {
+			out = append(out, fmt.Sprintf("and %d more", len(accounts)-maxListed))
+			break
+		}
+		balance := "nil"
+		if !a.Missing {
+			balance = fmt.Sprint(a.Balance)
+		}
+		out = append(out, quote(a.Name)+": "+balance)
+	}
+	return "{" + strings.Join(out, ", ") + "}"
 }
