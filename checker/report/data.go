@@ -1,9 +1,11 @@
 package report
 
 import (
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/objects"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -17,6 +19,10 @@ type Data struct {
 	// Facts summarize the run, for the head of the page.
 	Facts   []Fact
 	Verdict verdict.Verdict
+	// Consistency is the level that was checked.
+	Consistency consistency.Level
+	// Summary is a sentence under the verdict, such as which level the history still satisfies.
+	Summary string
 	History *history.History
 	// Findings are the violations in the history; Pictures are the files with a picture of each,
 	// next to the report.
@@ -33,6 +39,26 @@ type Data struct {
 	Groups []Group
 	// Settings are those of the run, by section.
 	Settings []Section
+}
+
+// ObjectData is the content of a report on a history of counters, queues or other objects.
+type ObjectData struct {
+	Title string
+	// Facts summarize the history, for the head of the page.
+	Facts   []Fact
+	Verdict verdict.Verdict
+	// Consistency is the level that was checked.
+	Consistency consistency.Level
+	// Summary is a sentence under the verdict, such as which level the history still satisfies.
+	Summary string
+	// Replay are the commands that repeat the check.
+	Replay []Replay
+	Model  objects.Model
+	// Operations are the whole history, in any order. The report refers to an operation by its
+	// Position or, if it has none, by its place in this slice, counted from 1.
+	Operations []objects.Operation
+	// Findings explain the first violations of the verdict, in the same order.
+	Findings []objects.Finding
 }
 
 // Fact is a name with a value.

@@ -44,10 +44,14 @@ const maxReasons = 200
 // page is the input of the template.
 type page struct {
 	Title, Outcome, Meaning string
+	// Summary follows the verdict, and Property says what was checked.
+	Summary, Property string
 	// Headlines are the first reasons, shortened.
-	Headlines         []string
-	Facts             []Fact
-	Violations        []violation
+	Headlines  []string
+	Facts      []Fact
+	Violations []violation
+	// MoreViolations is the number of violations that are left out.
+	MoreViolations    int
 	Undecided, Unmet  []string
 	Replay            []Replay
 	Kinds             []kindLine
@@ -57,6 +61,10 @@ type page struct {
 	Settings          []Section
 	Notes             []string
 	Sharded, HasNodes bool
+	// Objects is set if the history consists of operations on objects instead of keys.
+	Objects bool
+	// Evidence is set if the page has a section with what the run exercised.
+	Evidence bool
 	// Timeline: there is something to show on it.
 	Timeline     bool
 	Style        template.CSS
@@ -67,6 +75,7 @@ type violation struct {
 	Oracle, Promise, Fingerprint, Message, At, Where string
 	Finding                                          *findingText
 	Drawing                                          *drawing
+	Object                                           *objectFinding
 }
 
 type findingText struct {
@@ -81,9 +90,11 @@ type findingText struct {
 
 // operationText is an operation in a table.
 type operationText struct {
-	ID                   history.OpID
-	Client               uint64
+	Ref                  string
+	Client               string
 	What, Answer, Period string
+	// Unknown is set if the operation has no response.
+	Unknown bool
 
 	call, back int64
 	// Left and Width are the place of the operation among those of its table, in percent: by the
@@ -99,6 +110,11 @@ func (f *findingText) place() {
 			ops = append(ops, &list[i])
 		}
 	}
+	placeBars(ops)
+}
+
+// placeBars sets the places of the operations of one table.
+func placeBars(ops []*operationText) {
 	var events []int64
 	for _, op := range ops {
 		events = append(events, op.call, op.back)
@@ -128,29 +144,47 @@ type topicTable struct {
 // Write writes the report. Errors are those of the writer.
 func Write(w io.Writer, d *Data) error {
 	payload, texts := build(d)
-	data, err := json.Marshal(payload) // escapes <, > and &, so that nothing ends the script (PAGE-2)
-	if err != nil {
-		return fmt.Errorf("report: encoding the run: %w", err)
-	}
-	p := page{
-		Title: plain(d.Title, maxMessage), Outcome: string(d.Verdict.Outcome), Meaning: meanings[d.Verdict.Outcome], Facts: plainFacts(d.Facts),
-		Notes:    notes(payload, texts),
-		HasNodes: len(payload.Course.States) > 0, Timeline: len(d.History.Operations) > 0 || d.Events != nil, Style: template.CSS(style), Data: template.JS(data),
-		Script: template.JS(strings.Join([]string{viewScript, lanesScript, chartsScript, controlsScript}, "\n")),
+	p := newPage(d.Title, d.Summary, &d.Verdict, d.Facts, d.Replay)
+	p.Notes = append(notes(payload, texts), p.Notes...)
+	p.HasNodes = len(payload.Course.States) > 0
+	p.Timeline = len(d.History.Operations) > 0 || d.Events != nil
+	if d.Consistency != "" && len(d.History.Transactions) > 0 {
+		p.Property = isolation[d.Consistency]
 	}
 	for _, g := range d.Groups {
 		p.Sharded = p.Sharded || g.Partition
 	}
-	for _, r := range d.Replay {
-		p.Replay = append(p.Replay, Replay{plain(r.Command, maxMessage), plain(r.Shows, maxMessage)})
-	}
 	for _, s := range d.Settings {
 		p.Settings = append(p.Settings, Section{plain(s.Title, maxMessage), plainFacts(s.Facts)})
 	}
-	p.judged(d)
+	p.violations(d)
 	p.headlines(&d.Verdict)
 	p.faults(payload)
-	p.evidence(d)
+	p.evidence(&d.Verdict)
+	return p.write(w, payload)
+}
+
+// newPage returns a page with the parts that all reports have.
+func newPage(title, summary string, v *verdict.Verdict, facts []Fact, replay []Replay) *page {
+	p := &page{
+		Title: plain(title, maxMessage), Outcome: string(v.Outcome), Meaning: meanings[v.Outcome],
+		Summary: plain(summary, maxMessage), Facts: plainFacts(facts), Style: template.CSS(style),
+	}
+	for _, r := range replay {
+		p.Replay = append(p.Replay, Replay{plain(r.Command, maxMessage), plain(r.Shows, maxMessage)})
+	}
+	p.otherReasons(v)
+	return p
+}
+
+// write writes the page. The payload is used only if the page has a timeline.
+func (p *page) write(w io.Writer, timeline *payload) error {
+	data, err := json.Marshal(timeline) // escapes <, > and &, so that nothing ends the script (PAGE-2)
+	if err != nil {
+		return fmt.Errorf("report: encoding the run: %w", err)
+	}
+	p.Data = template.JS(data)
+	p.Script = template.JS(strings.Join([]string{viewScript, lanesScript, chartsScript, controlsScript}, "\n"))
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, p); err != nil {
 		return fmt.Errorf("report: making the page: %w", err)
@@ -176,8 +210,8 @@ func (p *page) headlines(v *verdict.Verdict) {
 		}
 		if i < len(p.Violations) && p.Violations[i].Finding != nil {
 			f := p.Violations[i].Finding
-			p.Headlines = append(p.Headlines, fmt.Sprintf("%s: key %s: no order explains the answer to operation %d of client %d (%s): %s",
-				p.Violations[i].Oracle, quote(f.key, 40), f.Operation.ID, f.Operation.Client, plain(f.Operation.What, 60), plain(f.Operation.Answer, 60)))
+			p.Headlines = append(p.Headlines, fmt.Sprintf("%s: key %s: no order explains the answer to operation %s of client %s (%s): %s",
+				p.Violations[i].Oracle, quote(f.key, 40), f.Operation.Ref, f.Operation.Client, plain(f.Operation.What, 60), plain(f.Operation.Answer, 60)))
 			continue
 		}
 		first, _, _ := strings.Cut(reason, "\n")
@@ -185,9 +219,8 @@ func (p *page) headlines(v *verdict.Verdict) {
 	}
 }
 
-// checked adds the verdict's reasons: violations, then undecided keys, then unmet requirements, in
-// the order of verdict.Judge.
-func (p *page) judged(d *Data) {
+// violations adds the violations of the verdict, each with its finding.
+func (p *page) violations(d *Data) {
 	c := clockOf(d.History, d.Events)
 	byID := map[history.OpID]*history.Operation{}
 	if len(d.Findings) > 0 {
@@ -200,6 +233,9 @@ func (p *page) judged(d *Data) {
 		out := violation{
 			Oracle: v.Oracle, Promise: properties[v.Oracle], Fingerprint: plain(v.Fingerprint, maxMessage), Message: plain(v.Message, maxMessage),
 			Where: where(v, d),
+		}
+		if v.Oracle == txn.Oracle && !d.Consistency.Strict() {
+			out.Promise = isolation[d.Consistency]
 		}
 		if v.At != 0 {
 			out.At = c.show(c.us(v.At))
@@ -214,7 +250,12 @@ func (p *page) judged(d *Data) {
 		}
 		p.Violations = append(p.Violations, out)
 	}
-	for i, reason := range d.Verdict.Reasons[min(len(d.Verdict.Violations), len(d.Verdict.Reasons)):] {
+}
+
+// otherReasons adds the reasons that follow the violations in the order of verdict.Judge: undecided
+// keys, then unmet requirements.
+func (p *page) otherReasons(v *verdict.Verdict) {
+	for i, reason := range v.Reasons[min(len(v.Violations), len(v.Reasons)):] {
 		if i == maxReasons {
 			p.Notes = append(p.Notes, fmt.Sprintf("Only %d of the reasons are shown.", maxReasons))
 			break
@@ -253,16 +294,16 @@ func finding(d *Data, i int, byID map[history.OpID]*history.Operation, c clock) 
 		out.Picture = d.Pictures[i]
 	}
 	if op := byID[f.Operation]; op != nil {
-		out.Operation = describe(op, c)
+		out.Operation = describe(d.History, op, c)
 	}
 	for _, id := range f.Contradiction {
 		if op := byID[id]; op != nil && id != f.Operation {
-			out.Contradiction = append(out.Contradiction, describe(op, c))
+			out.Contradiction = append(out.Contradiction, describe(d.History, op, c))
 		}
 	}
 	for _, id := range f.Related {
 		if op := byID[id]; op != nil && len(out.Contradiction) == 0 {
-			out.Related = append(out.Related, describe(op, c))
+			out.Related = append(out.Related, describe(d.History, op, c))
 		}
 	}
 	out.place()
@@ -287,12 +328,13 @@ func (p *page) faults(from *payload) {
 	}
 }
 
-func (p *page) evidence(d *Data) {
+func (p *page) evidence(v *verdict.Verdict) {
+	p.Evidence = true
 	tables := map[string]*topicTable{}
 	for _, title := range topics {
 		tables[title] = &topicTable{Title: title}
 	}
-	for _, c := range d.Verdict.Evidence.Counters() {
+	for _, c := range v.Evidence.Counters() {
 		t := tables[topic(c.Name)]
 		t.Counters = append(t.Counters, verdict.Counter{Name: counterName(c.Name), Count: c.Count})
 	}
@@ -318,10 +360,10 @@ func notes(p *payload, t *texts) []string {
 	return out
 }
 
-func describe(op *history.Operation, c clock) operationText {
+func describe(h *history.History, op *history.Operation, c clock) operationText {
 	const most = 80
 	from, to, open := c.span(op)
-	out := operationText{ID: op.ID, Client: op.Client, What: strings.ReplaceAll(op.Kind.String(), "_", " "), call: op.Call, back: op.Return}
+	out := operationText{Ref: h.Ref(op.ID), Client: decimal(op.Client), What: strings.ReplaceAll(op.Kind.String(), "_", " "), call: op.Call, back: op.Return}
 	if op.Kind.CarriesValue() {
 		out.What += " " + quote(op.Value, most)
 	}

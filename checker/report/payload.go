@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -16,13 +17,16 @@ const (
 	maxTexts = 12 << 20
 )
 
+// outcomes are the names of the outcomes, from history.OK on.
+var outcomes = []string{"ok", "failed", "unknown"}
+
 // payload is the input of the page's script.
 type payload struct {
 	// Unit is "us" or "event"; End is the last time.
 	Unit     string   `json:"unit"`
 	End      int64    `json:"end"`
 	Texts    []string `json:"texts"`
-	Clients  []uint64 `json:"clients"`
+	Clients  []string `json:"clients"`
 	Kinds    []string `json:"kinds"`
 	Outcomes []string `json:"outcomes"`
 	Ops      columns  `json:"ops"`
@@ -37,6 +41,9 @@ type payload struct {
 	Faults   []fault     `json:"faults"`
 	Findings []named     `json:"findings"`
 	Alarms   []alarm     `json:"alarms"`
+	// Objects is set for a history of objects. The key of an operation is then the name of its
+	// object, and its value is the description of the whole operation.
+	Objects bool `json:"objects,omitempty"`
 
 	ends *ends
 }
@@ -79,6 +86,8 @@ type columns struct {
 	Index     []uint64 `json:"index"`
 	// Flags: 1 found, 2 swapped, 4 stale.
 	Flags []int `json:"flags"`
+	// Ref has the positions in the file of another tool, if the history came from such a file.
+	Ref []string `json:"ref,omitempty"`
 }
 
 const (
@@ -90,11 +99,14 @@ const (
 // build returns the payload, with keys and values truncated until all of them fit.
 func build(d *Data) (*payload, *texts) {
 	kept := keep(d.History.Operations, d.Findings, maxOperations)
-	var p *payload
-	var t *texts
+	return fit(func(t *texts) *payload { return fill(d, kept, t) })
+}
+
+// fit calls fill with ever shorter texts, until they fit in a report.
+func fit(fill func(*texts) *payload) (p *payload, t *texts) {
 	for _, most := range []int{200, 64, 24, 10} {
 		t = newTexts(most)
-		p = fill(d, kept, t)
+		p = fill(t)
 		if t.size <= maxTexts {
 			break
 		}
@@ -103,10 +115,8 @@ func build(d *Data) (*payload, *texts) {
 	return p, t
 }
 
-// keep chooses the operations to show: all, or if there are too many those of findings, then those
-// that were not acknowledged, up to half of the room, and a sample of the others.
+// keep chooses the operations to show, among them those of the findings.
 func keep(ops []history.Operation, findings []linear.Finding, most int) []*history.Operation {
-	kept := make([]*history.Operation, 0, min(len(ops), most))
 	name := map[history.OpID]bool{}
 	for i := range findings {
 		name[findings[i].Operation] = true
@@ -114,22 +124,39 @@ func keep(ops []history.Operation, findings []linear.Finding, most int) []*histo
 			name[id] = true
 		}
 	}
-	var there [2]int // acknowledged, and others
-	for i := range ops {
-		there[class(&ops[i])]++
+	var kept []*history.Operation
+	acknowledged := func(i int) bool { return ops[i].Outcome == history.OK }
+	for _, i := range sample(len(ops), most, len(name), acknowledged, func(i int) bool { return name[ops[i].ID] }) {
+		kept = append(kept, &ops[i])
 	}
-	room := most - len(name)
-	var quota [2]int
+	return kept
+}
+
+// sample returns the indexes of at most so many of n operations: all of them if they fit. Otherwise
+// it takes the required operations, whose number is reserved, then those that were not
+// acknowledged, up to half of the room, and an even sample of the others.
+func sample(n, most, reserved int, acknowledged, required func(i int) bool) []int {
+	class := func(i int) int {
+		if acknowledged(i) {
+			return 0
+		}
+		return 1
+	}
+	var there, quota, seen [2]int
+	for i := range n {
+		there[class(i)]++
+	}
+	room := most - reserved
 	quota[1] = min(there[1], max(room/2, room-there[0]))
 	quota[0] = min(there[0], room-quota[1])
-	var seen [2]int
-	for i := range ops {
-		c := class(&ops[i])
+	kept := make([]int, 0, min(n, most))
+	for i := range n {
+		c := class(i)
 		// Sample evenly: keep the n-th if its share of the quota grows.
 		share := seen[c] * quota[c] / there[c]
 		seen[c]++
-		if len(ops) <= most || name[ops[i].ID] || seen[c]*quota[c]/there[c] > share {
-			kept = append(kept, &ops[i])
+		if n <= most || required(i) || seen[c]*quota[c]/there[c] > share {
+			kept = append(kept, i)
 		}
 	}
 	return kept
@@ -144,16 +171,9 @@ func beside(f *linear.Finding) []history.OpID {
 	return slices.DeleteFunc(slices.Clone(f.Contradiction), func(id history.OpID) bool { return id == f.Operation })
 }
 
-func class(op *history.Operation) int {
-	if op.Outcome == history.OK {
-		return 0
-	}
-	return 1
-}
-
 func fill(d *Data, kept []*history.Operation, t *texts) *payload {
 	c := clockOf(d.History, d.Events)
-	p := &payload{Unit: "us", Nodes: d.Nodes, Roles: roles, Outcomes: []string{"ok", "failed", "unknown"}}
+	p := &payload{Unit: "us", Nodes: d.Nodes, Roles: roles, Outcomes: outcomes}
 	if c.byEvent {
 		p.Unit = "event"
 	}
@@ -166,6 +186,11 @@ func fill(d *Data, kept []*history.Operation, t *texts) *payload {
 		p.Groups = append(p.Groups, groupInfo{g.Name, g.Partition})
 	}
 	p.operations(kept, c, t)
+	if len(d.History.Positions) > 0 {
+		for _, op := range kept {
+			p.Ops.Ref = append(p.Ops.Ref, d.History.Ref(op.ID))
+		}
+	}
 	p.omit(d.History.Operations, kept)
 	p.Course = readCourse(d.Events, d.Groups, c, t, p.End)
 	p.Faults = faultsOf(d.Events, c, p.End)
@@ -204,20 +229,15 @@ func lastTime(d *Data, c clock) int64 {
 }
 
 func (p *payload) operations(kept []*history.Operation, c clock, t *texts) {
-	for _, op := range kept {
-		p.Clients = append(p.Clients, op.Client)
-	}
-	slices.Sort(p.Clients)
-	p.Clients = slices.Compact(p.Clients)
 	last, o := int64(0), &p.Ops
+	p.Clients, o.Client = numberClients(kept, func(op *history.Operation) uint64 { return op.Client })
 	for _, op := range kept {
 		from, to, open := c.span(op)
-		client, _ := slices.BinarySearch(p.Clients, op.Client)
 		took := to - from
 		if open {
 			took = -1 - took
 		}
-		o.ID, o.Client = append(o.ID, int64(op.ID)), append(o.Client, client)
+		o.ID = append(o.ID, int64(op.ID))
 		o.Kind, o.Outcome = append(o.Kind, int(op.Kind-history.Get)), append(o.Outcome, int(op.Outcome-history.OK))
 		o.At, o.Took = append(o.At, from-last), append(o.Took, took)
 		last = from
@@ -235,6 +255,24 @@ func (p *payload) operations(kept []*history.Operation, c clock, t *texts) {
 		}
 		o.Flags = append(o.Flags, flags)
 	}
+}
+
+// numberClients returns the distinct clients in order, and for each operation its client's index.
+func numberClients[Op any, Client int | uint64](ops []Op, clientOf func(Op) Client) (names []string, column []int) {
+	var clients []Client
+	for _, op := range ops {
+		clients = append(clients, clientOf(op))
+	}
+	slices.Sort(clients)
+	clients = slices.Compact(clients)
+	for _, client := range clients {
+		names = append(names, fmt.Sprint(client))
+	}
+	for _, op := range ops {
+		i, _ := slices.BinarySearch(clients, clientOf(op))
+		column = append(column, i)
+	}
+	return names, column
 }
 
 func quotedIf(t *texts, there bool, s string) int {

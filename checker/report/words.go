@@ -4,7 +4,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/objects"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -48,6 +50,48 @@ var properties = map[string]string{
 
 // Property says what an oracle checks, "" if it is not known.
 func Property(oracle string) string { return properties[oracle] }
+
+// isolation says what each level guarantees for transactions.
+var isolation = map[consistency.Level]string{
+	consistency.StrictSerializable: "Strict serializability. " + properties[txn.Oracle],
+	consistency.Serializable:       "Serializability. Transactions appear to take effect one after the other, in an order that need not agree with real time.",
+	consistency.SnapshotIsolation: "Snapshot isolation. Each transaction reads from one snapshot of the committed state, " +
+		"and no other transaction writes its keys between that snapshot and its commit. Write skew and stale snapshots are allowed.",
+	consistency.ReadCommitted: "Read committed. Transactions read only the final writes of committed transactions, " +
+		"and their writes and reads of each other form no cycle. Stale reads, read skew and lost updates are allowed.",
+	consistency.ReadUncommitted: "Read uncommitted. The writes of committed transactions have one order on all keys. Dirty reads are allowed.",
+}
+
+// linearizable begins the guarantee of the models that are checked for linearizability.
+const linearizable = "Linearizability. Each operation appears to take effect atomically between its call and its return, "
+
+// guarantees say what a pass means for each model of objects.
+var guarantees = map[objects.Model]string{
+	objects.Counter: linearizable + "and each read returns the sum of the additions before it.",
+	objects.Set:     linearizable + "and each read returns the values that the operations before it left in the set.",
+	objects.Queue:   linearizable + "and values leave the queue once each, in the order in which they entered it.",
+	objects.Lock:    linearizable + "and the lock has at most one owner at a time.",
+	objects.List:    linearizable + "and each read returns the values that were appended before it, in order.",
+	objects.String:  linearizable + "and each get returns the last put, followed by the appends since then.",
+	objects.Bank: "Every read shows the same accounts, each with a balance, and the balances add up to the same total. " +
+		"No balance is negative, unless the check allowed that. Reads may be stale, and single balances are not compared with the transfers.",
+	objects.Comments: "A read that shows an insert also shows every insert that had completed before that insert began, " +
+		"and it shows only values whose insert had begun. Reads may otherwise be stale.",
+}
+
+// eventualGuarantees replace the guarantees at consistency.Eventual.
+var eventualGuarantees = map[objects.Model]string{
+	objects.Counter: "Eventual consistency. The final reads include every acknowledged addition. Earlier reads may be stale.",
+	objects.Set:     "Eventual consistency. The final reads reflect every acknowledged update, and show only values that were inserted. Earlier reads may be stale.",
+}
+
+// guarantee says what a pass means for a model at a level.
+func guarantee(m objects.Model, level consistency.Level) string {
+	if level == consistency.Eventual {
+		return eventualGuarantees[m]
+	}
+	return guarantees[m]
+}
 
 // aspects explain findings.
 var aspects = map[string]string{

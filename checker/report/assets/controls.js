@@ -44,7 +44,7 @@ function draw() {
     if (p.self !== axisPanel) c.clearRect(LEFT - 1, 0, 1, h);
   }
   drawMinimap();
-  document.getElementById("range").textContent = `${time(view.from)} – ${time(view.to)}` + (view.key >= 0 ? `, key ${D.texts[view.key]}` : "");
+  document.getElementById("range").textContent = `${time(view.from)} – ${time(view.to)}` + (view.key >= 0 ? `, ${D.objects ? "object" : "key"} ${D.texts[view.key]}` : "");
 }
 
 function show(from, to) {
@@ -211,7 +211,7 @@ function legend() {
     s.append(i, text);
     document.getElementById("legend").append(s);
   };
-  if (ops.n) { add("ok", "acknowledged"); add("failed", "failed, not applied"); add("unknown", "outcome unknown"); }
+  if (ops.n) { add("ok", "acknowledged"); if (!D.objects) add("failed", "failed, not applied"); add("unknown", "outcome unknown"); }
   if (course.states.length) {
     if (sharded) { add("leader", "leader"); add("follower", "replica"); } else { add("leader", "leader"); add("candidate", "candidate"); add("pre-candidate", "pre-candidate"); add("follower", "follower"); }
     add("down", "down");
@@ -228,8 +228,9 @@ addPanel(faultPanel, faultRows.length > 0);
 addPanel(nodePanel, course.states.length > 0);
 addPanel(ownerPanel, sharded);
 addPanel(clientPanel, ops.n > 0);
-addPanel(latencyPanel, ops.n > 0);
-addPanel(ratePanel, ops.n > 0);
+// Operations on objects have an order, but no times.
+addPanel(latencyPanel, ops.n > 0 && !D.objects);
+addPanel(ratePanel, ops.n > 0 && !D.objects);
 addPanel(axisPanel, true);
 legend();
 draw();

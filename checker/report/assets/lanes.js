@@ -228,10 +228,18 @@ const ownerPanel = {
 
 // Heights of clients' rows shrink with their number.
 const allRows = lanes.reduce((n, l) => n + Math.max(l.rows.length, 1), 0);
-const ROW = allRows <= 24 ? 14 : allRows <= 80 ? 9 : allRows <= 200 ? 5 : 3;
+const ROW = D.objects && allRows <= 40 ? 18 : allRows <= 24 ? 14 : allRows <= 80 ? 9 : allRows <= 200 ? 5 : 3;
 const laneTop = [];
 let clientsHeight = 0;
 for (const l of lanes) { laneTop.push(clientsHeight); clientsHeight += Math.max(l.rows.length, 1) * ROW + 3; }
+
+// caption writes as much of a text as fits between two places.
+function caption(c, x0, x1, y, text, colour) {
+  c.font = "11px ui-monospace, monospace";
+  const room = Math.floor((x1 - x0 - 8) / c.measureText("m").width);
+  c.fillStyle = colour;
+  c.fillText(text.length > room ? text.slice(0, room - 1) + "…" : text, x0 + 4, y, x1 - x0 - 6);
+}
 
 function drawRow(c, w, row, y) {
   const list = row.list, tall = Math.max(ROW - 2, 2);
@@ -248,7 +256,9 @@ function drawRow(c, w, row, y) {
     c.fillRect(x0, y, Math.max(x1 - x0 - (x1 - x0 > 3 ? 1 : 0), 1), tall);
     lastX = Math.max(x1, x0 + 1);
     worst = Math.max(worst, o);
-    if (o !== OK && x1 - x0 > 3) { // not by colour alone
+    if (D.objects && ROW >= 14 && x1 - x0 > 40) {
+      caption(c, x0, x1, y + tall - 4, D.texts[ops.value[i]], ink(outcomeColour(o)));
+    } else if (o !== OK && x1 - x0 > 3) { // not by colour alone
       c.fillStyle = colours.bg;
       for (let d = x0 + 2; d < x1 - 2; d += o === FAILED ? 4 : 8) c.fillRect(d, y + tall / 2 - 0.5, o === FAILED ? 1 : 4, 1.5);
     }
@@ -256,26 +266,26 @@ function drawRow(c, w, row, y) {
 }
 function frame(c, w, i, colour, wide) {
   if (ops.to[i] < view.from || ops.from[i] > view.to || (view.key >= 0 && ops.key[i] !== view.key)) return;
-  const lane = ops.client[i], row = ops.row[i];
+  const lane = laneOf[ops.client[i]], row = ops.row[i];
   const x0 = Math.max(LEFT, x(ops.from[i], w)), x1 = Math.max(x0 + 2, Math.min(w, x(ops.to[i], w)));
   c.strokeStyle = colour;
   c.lineWidth = wide;
   c.strokeRect(x0 - 1, laneTop[lane] + row * ROW, x1 - x0 + 2, ROW - 1);
 }
 const clientPanel = {
-  title: "Clients (each bar is an operation)",
+  title: shared ? "Clients (each bar is an operation; clients that follow each other share a lane)" : "Clients (each bar is an operation)",
   height: () => clientsHeight,
   draw(c, w, h) {
     behind(c, w, h);
     let labelled = -20;
     lanes.forEach((lane, n) => {
       const y = laneTop[n];
-      if (y - labelled >= 14) { name(c, "client " + lane.id, y + 11); labelled = y; }
+      if (y - labelled >= 14) { name(c, lane.name, y + 11); labelled = y; }
       lane.rows.forEach((row, r) => drawRow(c, w, row, y + r * ROW + 1));
     });
     if (view.chosen >= 0) frame(c, w, view.chosen, colours.link, 2);
     for (const f of D.findings) {
-      for (const i of f.related) frame(c, w, i, colours.select, 1.5);
+      for (const i of f.related) frame(c, w, i, D.objects ? colours.bad : colours.select, D.objects ? 3 : 1.5);
       frame(c, w, f.op, colours.bad, 3);
     }
     before(c, w, h);

@@ -22,13 +22,43 @@ const ops = (function unpack() {
   return o;
 })();
 
+// Each client has a lane. Jepsen starts a new client after every timeout, so if there are too many, a client takes over the
+// lane of one that has finished.
+const MAX_LANES = 200;
+const shared = (D.clients || []).length > MAX_LANES;
+const laneOf = (function assign() {
+  if (!shared) return (D.clients || []).map((id, client) => client);
+  const last = new Float64Array(D.clients.length), laneOf = [], ends = [];
+  for (let i = 0; i < ops.n; i++) last[ops.client[i]] = Math.max(last[ops.client[i]], ops.from[i] + Math.max(ops.took[i], 0));
+  for (let i = 0; i < ops.n; i++) {
+    const client = ops.client[i];
+    if (laneOf[client] !== undefined) continue;
+    let lane = ends.findIndex((end) => end < ops.from[i]);
+    if (lane < 0) lane = ends.length < MAX_LANES ? ends.length : client % MAX_LANES;
+    ends[lane] = Math.max(ends[lane] || 0, last[client]);
+    laneOf[client] = lane;
+  }
+  return laneOf;
+})();
+
+// An operation that never ended must not cover the later operations of its lane: it is drawn up to the next call.
+if (shared || D.objects) {
+  const nextCall = [];
+  for (let i = ops.n - 1; i >= 0; i--) {
+    const lane = laneOf[ops.client[i]];
+    if (ops.took[i] === -1 && nextCall[lane] !== undefined) ops.to[i] = nextCall[lane];
+    nextCall[lane] = ops.from[i];
+  }
+}
+
 // Rows of a client: operations that overlap lie in different rows, at most MAX_ROWS of them.
 const MAX_ROWS = 6;
 const lanes = (function pack() {
   ops.row = new Uint8Array(ops.n);
-  const lanes = D.clients ? D.clients.map((id) => ({ id, rows: [], ends: [] })) : [];
+  const lanes = [];
+  laneOf.forEach((lane, client) => { lanes[lane] = { name: shared ? "lane " + (lane + 1) : "client " + D.clients[client], rows: [], ends: [] }; });
   for (let i = 0; i < ops.n; i++) {
-    const lane = lanes[ops.client[i]];
+    const lane = lanes[laneOf[ops.client[i]]];
     let row = 0;
     while (row < lane.ends.length && lane.ends[row] > ops.from[i]) row++;
     if (row === MAX_ROWS) row = i % MAX_ROWS;
@@ -83,9 +113,18 @@ function firstFrom(list, t) {
   return low;
 }
 
+const nameOp = (i) => `operation ${ops.ref ? ops.ref[i] : ops.id[i]} of client ${D.clients[ops.client[i]]}`;
+
+function describeObjectOp(i) {
+  const on = D.texts[ops.key[i]] === '""' ? "" : " on " + D.texts[ops.key[i]];
+  const period = ops.took[i] >= 0 ? " to " + time(ops.to[i]) : "; it may take effect at any later time, or never";
+  return `${nameOp(i)}${on}\n${D.texts[ops.value[i]]}\n${time(ops.from[i])}${period}`;
+}
+
 function describeOp(i) {
+  if (D.objects) return describeObjectOp(i);
   const T = D.texts, kind = D.kinds[ops.kind[i]].replaceAll("_", " "), flags = ops.flags[i];
-  let s = `operation ${ops.id[i]} of client ${D.clients[ops.client[i]]}\n${kind} ${T[ops.key[i]]}`;
+  let s = `${nameOp(i)}\n${kind} ${T[ops.key[i]]}`;
   if (ops.value[i]) s += " = " + T[ops.value[i]];
   if (ops.expect[i]) s += " if it is " + T[ops.expect[i]];
   if (flags & 4) s += " (stale allowed)";
