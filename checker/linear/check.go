@@ -13,8 +13,8 @@ import (
 
 // Options bound a check; the zero value has defaults.
 type Options struct {
-	// Timeout bounds each key's search in wall time; 0 is no bound. With it, the result may depend
-	// on the machine.
+	// Timeout bounds the wall time for each key, including the time to minimize a finding; 0 is no
+	// bound. With it, the result may depend on the machine.
 	Timeout time.Duration
 	// MaxSteps bounds the steps of each key's search; 0 is DefaultMaxSteps.
 	MaxSteps int64
@@ -75,7 +75,9 @@ func Check(h *history.History, o Options) *Result {
 	return CheckContext(context.Background(), h, o)
 }
 
-// CheckContext is like Check, but stops when ctx ends. The remaining keys are then undecided.
+// CheckContext is like Check, but stops when ctx ends. The current key is then undecided, unless
+// its violation is already certain, and one more entry of Result.Undecided stands for the keys that
+// were not checked.
 func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	o = o.withDefaults()
 	res := &Result{Operations: len(h.Operations)}
@@ -95,7 +97,14 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	}
 	slices.Sort(keys)
 	res.Keys = len(keys)
+	o.Progress.Expect(len(h.Operations))
 	for i, key := range keys {
+		if err := context.Cause(ctx); err != nil {
+			reason := fmt.Sprintf("%d of %d keys were not checked: %v", len(keys)-i, len(keys), err)
+			res.Undecided = append(res.Undecided, Undecided{Key: key, Reason: reason, Stopped: err})
+			break
+		}
+		size := len(byKey[key])
 		if o.Initial != nil {
 			byKey[key] = slices.Insert(byKey[key], 0, initial(key, *o.Initial))
 		}
@@ -106,7 +115,8 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 			})
 			break
 		}
-		res.checkKey(key, byKey[key], o)
+		res.checkKey(ctx, h, key, byKey[key], o)
+		o.Progress.Finish(size)
 	}
 	return res
 }
@@ -128,27 +138,26 @@ func (r *Result) count(o history.Outcome) {
 	}
 }
 
-func (r *Result) checkKey(key string, ops []*history.Operation, o Options) {
-	if f, bad := checkOrigins(key, ops); bad {
-		f.problem, f.options = prepare(ops, f.horizon), o
+func (r *Result) checkKey(ctx context.Context, h *history.History, key string, ops []*history.Operation, o Options) {
+	if f, bad := checkOrigins(h, key, ops); bad {
+		f.drawn, f.options = ops, o
 		r.Findings = append(r.Findings, f)
 		return
 	}
 	if !o.PorcupineOnly && witnessed(ops) {
 		return
 	}
-	switch result, last := decide(ops, history.Never, o); result {
+	if o.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, o.Timeout, budget.ErrTimeout)
+		defer cancel()
+	}
+	c := newChecking(ctx, o)
+	switch result, last := c.decide(ops, history.Never); result {
 	case illegal:
-		if last == nil {
-			last = shortest(ops, o)
-		}
-		r.Findings = append(r.Findings, reduced(key, ops, last, o))
+		r.Findings = append(r.Findings, c.reduced(h, key, ops, last))
 	case undecided:
-		reason := fmt.Sprintf("the search over %d operations hit its bound (%d steps, %d MiB", len(ops), o.MaxSteps, o.MaxMemory>>20)
-		if o.Timeout > 0 {
-			reason += fmt.Sprintf(", %v", o.Timeout)
-		}
-		r.Undecided = append(r.Undecided, Undecided{Key: key, Reason: reason + ")"})
+		r.Undecided = append(r.Undecided, c.undecided(key, len(ops)))
 	}
 }
 

@@ -1,10 +1,10 @@
 package linear
 
 import (
-	"fmt"
 	"slices"
-	"time"
+	"strings"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/zone"
 )
@@ -15,19 +15,19 @@ const zoneMemory = 512
 // decide decides a key's history up to an event: by its zones, else, where values repeat, by the
 // states that the register can be in, else by a search. If last is not nil, the history stops being
 // linearizable with its return (LIN-5).
-func decide(ops []*history.Operation, horizon int64, o Options) (result answer, last *history.Operation) {
-	if j := byZones(ops, horizon, o, zone.Decide); j.Answer != zone.Undecided {
+func (c *checking) decide(ops []*history.Operation, horizon int64) (result answer, last *history.Operation) {
+	if j := c.byZones(ops, horizon, zone.Decide); j.Answer != zone.Undecided {
 		if j.Answer == zone.Accept {
 			return legal, nil
 		}
 		return illegal, nil
 	}
-	if !o.PorcupineOnly && valuesRepeat(ops) {
-		if result, last = byStates(ops, horizon, o); result != undecided {
+	if !c.PorcupineOnly && !c.stopped() && valuesRepeat(ops) {
+		if result, last = c.byStates(ops, horizon); result != undecided {
 			return result, last
 		}
 	}
-	return prepare(ops, horizon).decide(o), nil
+	return c.bySearch(ops, horizon), nil
 }
 
 // valuesRepeat reports whether a value is written again, and no answer tells a version.
@@ -45,38 +45,36 @@ func valuesRepeat(ops []*history.Operation) bool {
 	return repeat
 }
 
-// decide searches for an order of the steps: porcupine only if too many of them overlap.
-func (p *problem) decide(o Options) answer {
-	if !o.PorcupineOnly {
-		if result, full := p.lazily(o); !full {
+// bySearch searches for an order of the steps: with porcupine only if too many of them overlap.
+func (c *checking) bySearch(ops []*history.Operation, horizon int64) answer {
+	p := prepare(ops, horizon, c.limits)
+	if p == nil {
+		return undecided
+	}
+	if !c.PorcupineOnly {
+		if result, full := c.lazily(p); !full {
 			return result
 		}
 	}
-	return p.search(o)
+	return c.search(p)
 }
 
 // byZones asks checker/zone, within the bounds of the search: zone.Decide, or zone.Check for a
 // small set.
-func byZones(ops []*history.Operation, horizon int64, o Options, ask func([]*history.Operation, int64) zone.Result) zone.Result {
+func (c *checking) byZones(ops []*history.Operation, horizon int64, ask func([]*history.Operation, int64, *budget.Budget) zone.Result) zone.Result {
 	n := int64(len(ops))
-	if o.PorcupineOnly || n > o.MaxSteps || n > o.MaxMemory/zoneMemory {
+	if c.PorcupineOnly || n > c.MaxSteps || n > c.MaxMemory/zoneMemory {
 		return zone.Result{}
 	}
-	begin := time.Now()
-	j := ask(ops, horizon)
-	if o.Timeout > 0 && time.Since(begin) > o.Timeout {
-		return zone.Result{}
-	}
-	return j
+	return ask(ops, horizon, c.limits)
 }
 
 // contradiction explains why the operations up to one have no linear order. It returns the few
-// operations that suffice, in the order of their calls, and the problem to draw. If a few do not
-// suffice, it returns none, and the whole problem.
-func contradiction(ops []*history.Operation, last *history.Operation, o Options) (why string, few []*history.Operation, p *problem) {
-	j := byZones(ops, last.Return, o, zone.Check)
-	if j.Answer != zone.Reject {
-		return "", nil, prepare(ops, last.Return)
+// operations that suffice, in the order of their calls, or none if a few do not suffice.
+func (c *checking) contradiction(h *history.History, ops []*history.Operation, last *history.Operation) (why string, few []*history.Operation) {
+	j := c.byZones(ops, last.Return, zone.Check)
+	if j.Answer != zone.Reject || c.stopped() {
+		return "", nil
 	}
 	for _, at := range j.Set {
 		if ops[at] != last {
@@ -84,26 +82,24 @@ func contradiction(ops []*history.Operation, last *history.Operation, o Options)
 		}
 	}
 	few = append([]*history.Operation{last}, few...)
-	why = ": " + j.Reason + among(few)
+	why = ": " + j.Reason + among(h, few)
 	few = withWrites(ops, few)
 	// The few may be legal by themselves, since the others also show what did not happen.
-	if p = prepare(few, last.Return); p.decide(o) == illegal {
-		return why, few, p
+	if c.bySearch(few, last.Return) == illegal {
+		return why, few
 	}
-	return why, nil, prepare(ops, last.Return)
+	return why, nil
 }
 
-func among(few []*history.Operation) string {
+func among(h *history.History, few []*history.Operation) string {
 	const most = 6
-	text := " (operations"
-	few = slices.DeleteFunc(slices.Clone(few), func(op *history.Operation) bool { return op.ID == 0 }) // the initial value
-	for i, op := range few[:min(len(few), most)] {
-		if i > 0 {
-			text += ","
+	var refs []string
+	for _, op := range few {
+		if op.ID != 0 && len(refs) < most { // 0 is the initial value
+			refs = append(refs, h.Ref(op.ID))
 		}
-		text += fmt.Sprintf(" %d", op.ID)
 	}
-	return text + ")"
+	return " (operations " + strings.Join(refs, ", ") + ")"
 }
 
 // withWrites adds the writes of the values that operations saw or expected, in the order of calls.

@@ -21,11 +21,13 @@
 //	       effect at any time after their call, or never; unknown versions may be any that fit.
 //	LIN-2  A failed operation took no effect; a read that saw its value is a violation.
 //	LIN-3  When a bound is hit the key is undecided, never passed.
-//	LIN-4  Without a Timeout the result is a function of history and options.
+//	LIN-4  Without a Timeout or a cancellation, the result is a function of history and options.
 //	LIN-5  A finding names the operation with which the history stops being linearizable: the part
 //	       up to its return is not, anything shorter is. If a few operations contradict each other
 //	       by themselves, it lists them, and its picture shows only them.
 //	LIN-6  Stale reads take no part, except that what they saw must have been written.
+//	LIN-7  Every search stops promptly at the Timeout and at the end of the context. A violation that
+//	       is certain by then is reported, and is exempt from LIN-5 (Finding.Unminimized).
 //
 // Both searches are given what can be inferred beforehand; without it a few dozen unknown outcomes
 // on one key would make them exponential:

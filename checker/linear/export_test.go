@@ -1,6 +1,10 @@
 package linear
 
-import "github.com/holdfastdb/holdfast/checker/history"
+import (
+	"context"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+)
 
 // Pointers returns the operations as the checkers take them.
 func Pointers(ops []history.Operation) []*history.Operation {
@@ -13,7 +17,7 @@ func Pointers(ops []history.Operation) []*history.Operation {
 
 // ByStates gives the tests of this directory the sweep alone: whether it decides, and how.
 func ByStates(ops []history.Operation) (legal, decided bool) {
-	result, _ := byStates(Pointers(ops), history.Never, Options{}.withDefaults())
+	result, _ := newChecking(context.Background(), Options{}.withDefaults()).byStates(Pointers(ops), history.Never)
 	return result == 0, result != undecided
 }
 
@@ -25,7 +29,7 @@ func Witnessed(ops []history.Operation) bool {
 
 // Lazily gives the tests of this directory the lazy search alone.
 func Lazily(ops []history.Operation) (legal, decided bool) {
-	o := Options{}.withDefaults()
-	result, _ := prepare(Pointers(ops), history.Never).lazily(o)
+	c := newChecking(context.Background(), Options{}.withDefaults())
+	result, _ := c.lazily(prepare(Pointers(ops), history.Never, c.limits))
 	return result == 0, result != undecided
 }

@@ -41,12 +41,17 @@ type Finding struct {
 	// their calls; none if it is not known which.
 	Contradiction []history.OpID
 	Message       string
+	// Unminimized is set if the context or the timeout ended the search for the first inexplicable
+	// operation. The history up to the return of Operation is certainly not linearizable, but the
+	// cause may be an earlier operation.
+	Unminimized bool
 
 	at      int64 // ns
 	node    uint64
 	group   uint64
 	horizon int64
-	problem *problem
+	// drawn are the operations of the picture.
+	drawn   []*history.Operation
 	options Options
 }
 
@@ -57,28 +62,36 @@ func (f *Finding) Violation() verdict.Violation {
 	return *v
 }
 
-func newFinding(key, aspect string, op *history.Operation, ops []*history.Operation, why string) Finding {
+func newFinding(h *history.History, key, aspect string, op *history.Operation, ops []*history.Operation, why string) Finding {
 	f := Finding{
 		Key: key, Aspect: aspect, Operation: op.ID, horizon: op.Return,
 		at: op.ReturnTime, node: op.Result.Node, group: op.Result.Partition,
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "key %s: operation %d, events %d to %d, %s: %s",
-		quote(key), op.ID, op.Call, op.Return, Describe(op), why)
+	fmt.Fprintf(&b, "key %s: %s: %s", quote(key), mention(h, op), why)
 	for _, r := range related(op, ops) {
 		if r.ID == 0 {
 			fmt.Fprintf(&b, "; the key began with %s", quote(r.Value))
 			continue
 		}
 		f.Related = append(f.Related, r.ID)
-		ret := "never"
-		if r.Return != history.Never {
-			ret = fmt.Sprint(r.Return)
-		}
-		fmt.Fprintf(&b, "; operation %d, events %d to %s, %s", r.ID, r.Call, ret, Describe(r))
+		fmt.Fprintf(&b, "; %s", mention(h, r))
 	}
 	f.Message = b.String()
 	return f
+}
+
+// mention names an operation and describes it. Event numbers are left out if the operation has a
+// position in the file of another tool, because they do not appear in that file.
+func mention(h *history.History, op *history.Operation) string {
+	if h.Position(op.ID) != (history.Position{}) {
+		return fmt.Sprintf("operation %s, %s", h.Ref(op.ID), Describe(op))
+	}
+	ret := "never"
+	if op.Return != history.Never {
+		ret = fmt.Sprint(op.Return)
+	}
+	return fmt.Sprintf("operation %s, events %d to %s, %s", h.Ref(op.ID), op.Call, ret, Describe(op))
 }
 
 // related finds up to a few operations that help to explain a finding.
@@ -106,7 +119,7 @@ func related(op *history.Operation, ops []*history.Operation) []*history.Operati
 
 // checkOrigins finds values that cannot have been there. The search would find these too, but
 // explain them worse.
-func checkOrigins(key string, ops []*history.Operation) (Finding, bool) {
+func checkOrigins(h *history.History, key string, ops []*history.Operation) (Finding, bool) {
 	type origin struct {
 		live  bool  // some writer did not fail
 		first int64 // the earliest call of those
@@ -133,11 +146,11 @@ func checkOrigins(key string, ops []*history.Operation) (Finding, bool) {
 		o, known := origins[value]
 		switch {
 		case !known:
-			return newFinding(key, AspectNeverWritten, op, ops, "this value was never written"), true
+			return newFinding(h, key, AspectNeverWritten, op, ops, "this value was never written"), true
 		case !o.live:
-			return newFinding(key, AspectFailedWrite, op, ops, "this value was written only by operations that failed or were refused"), true
+			return newFinding(h, key, AspectFailedWrite, op, ops, "this value was written only by operations that failed or were refused"), true
 		case o.first > op.Return:
-			return newFinding(key, AspectFuture, op, ops, "this value was only written later"), true
+			return newFinding(h, key, AspectFuture, op, ops, "this value was only written later"), true
 		}
 	}
 	return Finding{}, false
@@ -149,8 +162,9 @@ func refused(op *history.Operation) bool {
 }
 
 // shortest finds the shortest prefix of a key's history that is not linearizable, by bisection over
-// the returns, and gives the operation that ends it.
-func shortest(ops []*history.Operation, o Options) *history.Operation {
+// the returns, and gives the operation that ends it. If the check is stopped first, it returns the
+// end of the shortest such prefix that it knows, and false.
+func (c *checking) shortest(ops []*history.Operation) (last *history.Operation, finished bool) {
 	var ends []*history.Operation
 	for _, op := range ops {
 		if op.Outcome == history.OK && !op.Stale {
@@ -161,24 +175,39 @@ func shortest(ops []*history.Operation, o Options) *history.Operation {
 	low, high := 0, len(ends)-1 // the prefix up to ends[high] is illegal
 	for low < high {
 		middle := (low + high) / 2
-		if result, last := decide(ops, ends[middle].Return, o); last != nil {
-			return last
-		} else if result == illegal {
+		switch result, last := c.decide(ops, ends[middle].Return); {
+		case last != nil:
+			return last, true
+		case result == illegal:
 			high = middle
-		} else {
+		case c.stopped():
+			return ends[high], false
+		default:
 			low = middle + 1
 		}
 	}
-	return ends[high]
+	return ends[high], true
 }
 
-// reduced is the finding for a history that stops being linearizable with the return of an
-// operation.
-func reduced(key string, ops []*history.Operation, last *history.Operation, o Options) Finding {
-	why, few, problem := contradiction(ops, last, o)
-	f := newFinding(key, AspectNoOrder+last.Kind.String(), last, ops,
-		"no linear order of this key's operations explains this answer"+why)
-	f.problem, f.options = problem, o
+// reduced returns the finding for a history that is not linearizable. last is the operation with
+// whose return it stops being linearizable, or nil if that is not known yet.
+func (c *checking) reduced(h *history.History, key string, ops []*history.Operation, last *history.Operation) Finding {
+	finished := true
+	if last == nil {
+		last, finished = c.shortest(ops)
+	}
+	why, few := c.contradiction(h, ops, last)
+	if finished {
+		why = "no linear order of this key's operations explains this answer" + why
+	} else {
+		why = fmt.Sprintf("no linear order of this key's operations explains the answers up to this one "+
+			"(the violation was not narrowed down further: %v)", c.limits.Err())
+	}
+	f := newFinding(h, key, AspectNoOrder+last.Kind.String(), last, ops, why)
+	f.drawn, f.options, f.Unminimized = ops, c.Options, !finished
+	if few != nil {
+		f.drawn = few
+	}
 	if len(few) > maxContradiction {
 		few = nil
 	}

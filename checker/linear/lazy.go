@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -56,8 +56,8 @@ type lazy struct {
 
 // lazily decides the problem. It gives up when a bound is hit, or, with full, if too many steps are
 // under way at once.
-func (p *problem) lazily(o Options) (result answer, full bool) {
-	begin := time.Now()
+func (c *checking) lazily(p *problem) (result answer, full bool) {
+	o := c.Options
 	all := p.classify()
 	for _, way := range []struct {
 		budget  int64
@@ -72,27 +72,34 @@ func (p *problem) lazily(o Options) (result answer, full bool) {
 		}
 		z := &lazy{classes: all, vacant: allSlots(), budget: way.budget, memory: o.MaxMemory, endless: way.endless}
 		z.slot = make([]int32, len(z.steps))
-		result, full = z.run(o.Timeout, begin)
+		result, full = z.run(c.limits)
 		if full || result != undecided && !(way.endless && result == legal) {
 			return result, full
 		}
+		c.bound = boundOf(z.budget)
 		if o.MaxSteps -= way.budget - z.budget; o.MaxSteps <= 0 {
+			c.bound = budget.ErrSteps
+			break
+		}
+		if c.stopped() {
 			break
 		}
 	}
 	return undecided, false
 }
 
-func (z *lazy) run(timeout time.Duration, begin time.Time) (result answer, full bool) {
+func (z *lazy) run(limits *budget.Budget) (result answer, full bool) {
 	stack := []configuration{{register: register{remaining: plenty}}}
-	for n := 1; len(stack) > 0; n++ {
+	for charged := z.budget; len(stack) > 0; {
 		c := stack[len(stack)-1]
 		stack = stack[:len(stack)-1]
 		alive, ok := z.settle(&c)
+		running := limits.Spend(1 + charged - z.budget)
+		charged = z.budget
 		switch {
 		case !ok:
 			return undecided, true
-		case z.budget < 0, z.memory < int64(len(stack))*configurationSize, timeout > 0 && n%16 == 1 && time.Since(begin) > timeout:
+		case z.budget < 0, z.memory < int64(len(stack))*configurationSize, !running:
 			return undecided, false
 		case !alive:
 		case int(c.at) == len(z.returns):

@@ -3,6 +3,7 @@ package linear_test
 import (
 	"compress/gzip"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
@@ -159,7 +161,7 @@ func TestLazySearchAgreesWithZones(t *testing.T) {
 		if h.Validate() != nil {
 			continue
 		}
-		want := zone.Decide(linear.Pointers(h.Operations), history.Never).Answer
+		want := zone.Decide(linear.Pointers(h.Operations), history.Never, budget.New(t.Context(), math.MaxInt64, 0, nil)).Answer
 		got, decided := linear.Lazily(h.Operations)
 		require.True(t, decided, "seed %d", seed)
 		if want == zone.Undecided {

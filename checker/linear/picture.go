@@ -1,6 +1,7 @@
 package linear
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,12 @@ import (
 // explained, and the longest orders that the search found. Clients with several operations in
 // flight take several rows. The order of the alternatives in a page is not fixed.
 func (r *Result) WriteVisualization(dir string) ([]string, error) {
+	return r.WriteVisualizationContext(context.Background(), dir)
+}
+
+// WriteVisualizationContext is like WriteVisualization, but stops when ctx ends. It then returns
+// the paths of the finished pages, and an error that wraps the cause of ctx.
+func (r *Result) WriteVisualizationContext(ctx context.Context, dir string) ([]string, error) {
 	if len(r.Findings) == 0 {
 		return nil, nil
 	}
@@ -24,13 +31,24 @@ func (r *Result) WriteVisualization(dir string) ([]string, error) {
 	for i := range r.Findings {
 		f := &r.Findings[i]
 		path := filepath.Join(dir, fmt.Sprintf("key-%03d-%s.html", i+1, fileName(f.Key)))
-		model, info := f.problem.explain(f.options)
-		if err := porcupine.VisualizePath(model, info, path); err != nil {
+		if err := f.draw(ctx, path); err != nil {
 			return paths, fmt.Errorf("linear: cannot draw key %s: %w", quote(f.Key), err)
 		}
 		paths = append(paths, path)
 	}
 	return paths, nil
+}
+
+func (f *Finding) draw(ctx context.Context, path string) error {
+	p := prepare(f.drawn, f.horizon, newChecking(ctx, f.options).limits)
+	if p == nil {
+		return context.Cause(ctx)
+	}
+	model, info, err := p.explain(ctx, f.options)
+	if err != nil {
+		return err
+	}
+	return porcupine.VisualizePath(model, info, path)
 }
 
 // fileName makes a short name of a key that every file system takes.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -51,13 +52,19 @@ func (a *sighting) visible() bool { return a != nil && (a.seen || a.wanted) }
 
 // prepare builds the problem for the operations of one key, in the order of calls, up to an event:
 // later calls are left out, later returns are taken as unknown outcomes. A prefix of a linearizable
-// history is linearizable.
-func prepare(ops []*history.Operation, horizon int64) *problem {
+// history is linearizable. It returns nil if the limits are exhausted.
+func prepare(ops []*history.Operation, horizon int64, limits *budget.Budget) *problem {
+	if !limits.Spend(int64(len(ops))) {
+		return nil
+	}
 	p := &problem{}
 	all := p.admit(ops, horizon)
 	sightings := sight(all)
-	infer(all, sightings)
-	want(all, sightings)
+	infer(all, sightings, limits)
+	want(all, sightings, limits)
+	if limits.Err() != nil {
+		return nil
+	}
 	depends := newDependents(all, sightings)
 	var last int64
 	for i := range all {
@@ -108,8 +115,8 @@ func (p *problem) rank() {
 // infer makes the open writes definite whose unique value was seen: they took effect before the
 // first answer that shows it. What such a compare-and-set expected was seen too, so this continues
 // until nothing is new.
-func infer(all []step, sightings map[int32]*sighting) {
-	for again := true; again; {
+func infer(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
+	for again := true; again && limits.Spend(int64(len(all))); {
 		again = false
 		for i := range all {
 			s := &all[i]
@@ -134,8 +141,8 @@ func infer(all []step, sightings map[int32]*sighting) {
 
 // want marks what the open compare-and-sets that may have shown depended on. Such are left only
 // where values are not unique.
-func want(all []step, sightings map[int32]*sighting) {
-	for again := true; again; {
+func want(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
+	for again := true; again && limits.Spend(int64(len(all))); {
 		again = false
 		for i := range all {
 			s := &all[i]

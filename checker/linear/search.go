@@ -1,12 +1,14 @@
 package linear
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"strings"
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -24,11 +26,16 @@ const (
 type allowance struct {
 	tries, configurations int64
 	spent                 bool
+	// limits belongs to porcupine's goroutine, which may outlive the check (see await).
+	limits *budget.Budget
 }
 
-func newAllowance(o Options, steps int) *allowance {
+func newAllowance(ctx context.Context, o Options, steps int) *allowance {
 	perConfiguration := int64(steps/8 + 128)
-	return &allowance{tries: o.MaxSteps, configurations: o.MaxMemory / perConfiguration}
+	return &allowance{
+		tries: o.MaxSteps, configurations: o.MaxMemory / perConfiguration,
+		limits: budget.New(ctx, math.MaxInt64, 0, o.Progress),
+	}
 }
 
 // take counts one try. Once the budget is spent no step succeeds any more, so that the search runs
@@ -38,7 +45,7 @@ func (b *allowance) take(succeeded bool) bool {
 	if succeeded {
 		b.configurations--
 	}
-	if b.tries < 0 || b.configurations < 0 {
+	if b.tries < 0 || b.configurations < 0 || !b.limits.Spend(1) {
 		b.spent = true
 	}
 	return succeeded && !b.spent
@@ -64,36 +71,56 @@ func (p *problem) model(b *allowance) porcupine.Model {
 	}
 }
 
-// search decides the problem within the options' bounds.
-func (p *problem) search(o Options) answer {
+// await returns the result of a call to porcupine, or false as soon as ctx ends. Porcupine takes no
+// context, and can only be stopped by failing all of its steps. It then backtracks through its
+// whole stack, which can take seconds, so the caller does not wait for that.
+func await[T any](ctx context.Context, call func() T) (result T, ok bool) {
+	done := make(chan T, 1)
+	go func() { done <- call() }()
+	select {
+	case result = <-done:
+		return result, ctx.Err() == nil
+	case <-ctx.Done():
+		return result, false
+	}
+}
+
+// search decides the problem with porcupine.
+func (c *checking) search(p *problem) answer {
 	if len(p.steps) == 0 {
 		return legal
 	}
-	b := newAllowance(o, len(p.steps))
-	result := porcupine.CheckOperationsTimeout(p.model(b), p.operations(), o.Timeout)
-	switch result {
-	case porcupine.Ok:
+	b := newAllowance(c.ctx, c.Options, len(p.steps))
+	linearizable, ok := await(c.ctx, func() bool { return porcupine.CheckOperations(p.model(b), p.operations()) })
+	switch {
+	case !ok:
+		c.limits.Stop(context.Cause(c.ctx))
+		return undecided
+	case linearizable:
 		return legal
-	case porcupine.Illegal:
-		// The search has ended, so b is no longer written to. On a time-out it may still be, and
-		// must not be read.
-		if !b.spent {
-			return illegal
-		}
+	case b.spent:
+		c.bound = boundOf(b.tries)
+		return undecided
 	}
-	return undecided
+	return illegal
 }
 
 // drawnSteps bounds the search for a picture, which does not decide anything.
 const drawnSteps = 1_000_000
 
-// explain runs porcupine's search and keeps the longest partial orders.
-func (p *problem) explain(o Options) (porcupine.Model, porcupine.LinearizationInfo) {
+// explain runs porcupine's search and keeps the longest partial orders. After o.Timeout it returns
+// the orders that it has found so far. It fails only if ctx ends.
+func (p *problem) explain(ctx context.Context, o Options) (porcupine.Model, porcupine.LinearizationInfo, error) {
 	o.MaxSteps = min(o.MaxSteps, drawnSteps)
-	model := p.model(newAllowance(o, len(p.steps)))
-	_, info := porcupine.CheckOperationsVerbose(model, p.operations(), o.Timeout)
-	replay := &allowance{tries: math.MaxInt64, configurations: math.MaxInt64}
-	return p.model(replay), info
+	info, ok := await(ctx, func() porcupine.LinearizationInfo {
+		_, info := porcupine.CheckOperationsVerbose(p.model(newAllowance(ctx, o, len(p.steps))), p.operations(), o.Timeout)
+		return info
+	})
+	if !ok {
+		return porcupine.Model{}, info, context.Cause(ctx)
+	}
+	replay := newAllowance(context.Background(), Options{MaxSteps: math.MaxInt64, MaxMemory: math.MaxInt64}, 0)
+	return p.model(replay), info, nil
 }
 
 func (p *problem) operations() []porcupine.Operation {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -52,6 +52,7 @@ type sweep struct {
 	// return, and enough how many more may be used for it.
 	fewest, enough int
 	steps, memory  int64
+	limits         *budget.Budget
 }
 
 // moment is a call or a return.
@@ -63,7 +64,8 @@ type moment struct {
 
 // byStates decides a key's history up to an event. An illegal one is so with the return of the last
 // operation, and not before, unless last is nil.
-func byStates(ops []*history.Operation, horizon int64, o Options) (result answer, last *history.Operation) {
+func (c *checking) byStates(ops []*history.Operation, horizon int64) (result answer, last *history.Operation) {
+	o := c.Options
 	if int64(len(ops)) > o.MaxMemory/zoneMemory {
 		return undecided, nil
 	}
@@ -72,8 +74,8 @@ func byStates(ops []*history.Operation, horizon int64, o Options) (result answer
 		{width: math.MaxInt, slack: math.MaxInt, endless: true}, // refutes, mostly, if there is none
 		{width: math.MaxInt, slack: math.MaxInt},                // decides, if it has the time
 	} {
-		s := way.begin(o)
-		result, last = s.run(ops, horizon, o.Timeout)
+		s := way.begin(o, c.limits)
+		result, last = s.run(ops, horizon)
 		if s.endless && len(s.open) > 0 {
 			last = nil // it may have stopped being legal earlier
 			if result == legal {
@@ -83,23 +85,22 @@ func byStates(ops []*history.Operation, horizon int64, o Options) (result answer
 		if result != undecided {
 			return result, last
 		}
-		if o.MaxSteps = s.steps; o.MaxSteps <= 0 {
+		if o.MaxSteps = s.steps; o.MaxSteps <= 0 || c.stopped() {
 			break
 		}
 	}
 	return undecided, nil
 }
 
-func (s sweep) begin(o Options) *sweep {
+func (s sweep) begin(o Options, limits *budget.Budget) *sweep {
 	s.readers, s.kinds = make(map[int32]slots), make(map[move]int)
-	s.steps, s.memory = o.MaxSteps, o.MaxMemory
+	s.steps, s.memory, s.limits = o.MaxSteps, o.MaxMemory, limits
 	s.now.clear()
 	s.now.add(possibility{})
 	return &s
 }
 
-func (s *sweep) run(ops []*history.Operation, horizon int64, timeout time.Duration) (answer, *history.Operation) {
-	begin := time.Now()
+func (s *sweep) run(ops []*history.Operation, horizon int64) (answer, *history.Operation) {
 	running := make(map[*history.Operation]int)
 	for _, m := range s.moments(ops, horizon) {
 		switch {
@@ -110,7 +111,7 @@ func (s *sweep) run(ops []*history.Operation, horizon int64, timeout time.Durati
 			}
 			running[m.op] = slot
 			continue
-		case timeout > 0 && time.Since(begin) > timeout:
+		case !s.limits.Spend(int64(len(s.now.list))):
 			return undecided, nil
 		}
 		slot := running[m.op]
@@ -240,8 +241,9 @@ func (s *sweep) settle(slot int) bool {
 				s.dropped = true
 				break
 			}
+			before := s.steps
 			s.expand(s.seen[level].list[i], slot, level)
-			if s.steps < 0 || int64(len(s.seen[level].list)+len(s.next.list))*int64(256+4*len(s.open)) > s.memory {
+			if !s.limits.Spend(1+before-s.steps) || s.steps < 0 || int64(len(s.seen[level].list)+len(s.next.list))*int64(256+4*len(s.open)) > s.memory {
 				return false
 			}
 		}

@@ -1,6 +1,9 @@
 package zone
 
-import "github.com/holdfastdb/holdfast/checker/history"
+import (
+	"github.com/holdfastdb/holdfast/checker/budget"
+	"github.com/holdfastdb/holdfast/checker/history"
+)
 
 // role is what an operation does to the register, given its answer.
 type role uint8
@@ -49,6 +52,8 @@ type origin struct {
 
 // register is the problem of one key.
 type register struct {
+	// limits are those of the caller. The search has a step budget of its own, too.
+	limits   *budget.Budget
 	ops      []*history.Operation
 	items    []item
 	ids      map[string]int32

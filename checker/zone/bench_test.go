@@ -31,7 +31,7 @@ func benchmark(b *testing.B, keys ...*history.History) {
 	for b.Loop() {
 		for _, h := range keys {
 			n += len(h.Operations)
-			if res := zone.Check(pointers(h), history.Never); res.Answer != zone.Accept {
+			if res := zone.Check(pointers(h), history.Never, zone.Unlimited()); res.Answer != zone.Accept {
 				b.Fatal(res)
 			}
 		}

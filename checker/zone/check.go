@@ -3,6 +3,7 @@ package zone
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -68,12 +69,18 @@ type Result struct {
 
 func undecided(reason string) *Result { return &Result{Reason: reason} }
 
+// stopped is the result of a check whose limits are exhausted.
+func (r *register) stopped() *Result { return undecided(r.limits.Err().Error()) }
+
 // Check checks the operations of one key, which must be in the order of their calls. Only what
 // happened up to the horizon counts, an event number: later calls are left out, later returns are
 // taken as unknown outcomes. history.Never checks everything. Memory and time are about
 // proportional to len(ops).
-func Check(ops []*history.Operation, horizon int64) Result {
-	j, d := attempt(ops, horizon)
+//
+// The work is charged to limits. If they are exhausted before there is an answer, the result is
+// Undecided. If they are exhausted later, the answer stands, but Result.Set need not be small.
+func Check(ops []*history.Operation, horizon int64, limits *budget.Budget) Result {
+	j, d := attempt(ops, horizon, limits)
 	if j.Answer == Reject && j.Rule == RuleSearch {
 		return d.minimal(j)
 	}
@@ -81,21 +88,21 @@ func Check(ops []*history.Operation, horizon int64) Result {
 }
 
 // Decide is Check without the work for a small set: after RuleSearch, Result.Set need not be small.
-func Decide(ops []*history.Operation, horizon int64) Result {
-	j, _ := attempt(ops, horizon)
+func Decide(ops []*history.Operation, horizon int64, limits *budget.Budget) Result {
+	j, _ := attempt(ops, horizon, limits)
 	return j
 }
 
 // attempt is Decide; after RuleSearch it also gives what to reduce.
-func attempt(ops []*history.Operation, horizon int64) (Result, *reduction) {
-	j, s := decide(ops, horizon, false)
+func attempt(ops []*history.Operation, horizon int64, limits *budget.Budget) (Result, *reduction) {
+	j, s := decide(ops, horizon, false, limits)
 	switch {
 	case j.Answer == Reject && j.Rule == RuleSearch:
-		return j, newReduction(ops, horizon)
-	case s == nil || s.answer != Undecided:
+		return j, newReduction(ops, horizon, limits)
+	case s == nil || s.answer != Undecided || limits.Err() != nil:
 		return j, nil
 	}
-	d := newReduction(ops, horizon)
+	d := newReduction(ops, horizon, limits)
 	if near := d.around(int(s.items[s.byReturn[s.farthest]].at)); near.Answer == Reject {
 		return near, d
 	}
@@ -104,12 +111,15 @@ func attempt(ops []*history.Operation, horizon int64) (Result, *reduction) {
 
 // decide checks by the rules, then by a search; one that is only to refute tries all orders at
 // once. It gives the search if there was one.
-func decide(ops []*history.Operation, horizon int64, refute bool) (Result, *search) {
-	r := &register{ops: ops}
+func decide(ops []*history.Operation, horizon int64, refute bool, limits *budget.Budget) (Result, *search) {
+	r := &register{ops: ops, limits: limits}
 	for _, pass := range []func() *Result{
 		func() *Result { return r.admit(horizon) }, r.resolve, r.chain, r.measure,
 		r.sortVersions, r.compareZones, r.compareAbsence,
 	} {
+		if !limits.Spend(int64(len(ops))) {
+			return *r.stopped(), nil
+		}
 		if j := pass(); j != nil {
 			return *j, nil
 		}
@@ -139,6 +149,8 @@ func (r *register) conclude(s *search, horizon int64) Result {
 			return *undecided("the order that was found is not a linear order: " + err.Error())
 		}
 		return Result{Answer: Accept, Order: order}
+	case s.answer == Undecided && r.limits.Err() != nil:
+		return *r.stopped()
 	case s.answer == Undecided:
 		return *undecided("the search for an order hit its bound")
 	}

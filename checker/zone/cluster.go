@@ -108,6 +108,9 @@ func (r *register) distinguish(reader int32) (writer int32, j *Result) {
 		}
 		return other, nil
 	}
+	if !r.limits.Spend(int64(len(r.clusters))) {
+		return none, r.stopped()
+	}
 	writer = none
 	for i := range r.clusters {
 		w := r.clusters[i].writer

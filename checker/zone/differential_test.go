@@ -72,7 +72,7 @@ type tally struct {
 }
 
 func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid bool) {
-	j := zone.Check(pointers(h), history.Never)
+	j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 	res := linear.Check(h, linear.Options{PorcupineOnly: true})
 	require.Empty(t, res.Undecided)
 	legal := len(res.Findings) == 0

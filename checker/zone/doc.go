@@ -38,6 +38,9 @@
 //	ZONE-1  What is accepted is linearizable: each order is replayed by Verify, which shares
 //	        nothing with the rest of the package.
 //	ZONE-2  What is rejected is not linearizable.
-//	ZONE-3  The answer is a function of the operations and the horizon.
+//	ZONE-3  Unless the caller's limits are exhausted, the answer is a function of the operations and
+//	        the horizon.
 //	ZONE-4  Bad input is undecided; nothing panics.
+//	ZONE-5  Exhausted limits may leave a history undecided, or the set of a rejected one large. They
+//	        never change an answer into its opposite.
 package zone

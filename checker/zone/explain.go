@@ -8,10 +8,11 @@ import (
 )
 
 // needed are the values that matter: those that an answer that is kept shows or expects, and those
-// that compare-and-sets expect which wrote one of these.
+// that compare-and-sets expect which wrote one of these. The set is incomplete if the limits
+// are exhausted.
 func (d *reduction) needed() map[string]bool {
 	values := make(map[string]bool)
-	for again := true; again; {
+	for again := true; again && d.limits.Spend(int64(len(d.ops))); {
 		again = false
 		for i, op := range d.ops {
 			value, needs := "", false

@@ -31,7 +31,7 @@ func (s *search) jumping() bool {
 	for i := range s.pulled {
 		s.pulled[i] = math.MaxInt32
 	}
-	for s.budget >= 0 {
+	for !s.spent() {
 		alive := s.settle()
 		if alive && int(s.earliest) == len(s.byReturn) {
 			s.answer = Accept

@@ -23,12 +23,12 @@ func TestLongHistoriesAreDecided(t *testing.T) {
 		for seed := range uint64(10) {
 			rng := rand.New(rand.NewPCG(seed, 7))
 			h := simulate(rng, of)
-			j := zone.Check(pointers(h), history.Never)
+			j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 			require.Equal(t, zone.Accept, j.Answer, "%s, seed %d: %s %v", name, seed, j.Reason, j.Set)
 			if !stale(rng, h) {
 				continue
 			}
-			j = zone.Check(pointers(h), history.Never)
+			j = zone.Check(pointers(h), history.Never, zone.Unlimited())
 			require.Equal(t, zone.Reject, j.Answer, "%s, seed %d: %s", name, seed, j.Reason)
 			require.Less(t, len(j.Set), 10, "%s, seed %d", name, seed)
 		}
@@ -73,10 +73,10 @@ func TestUnknownOutcomesOfManyClientsAreDecided(t *testing.T) {
 			for seed := range uint64(4) {
 				rng := rand.New(rand.NewPCG(seed, 2))
 				h := simulate(rng, of)
-				j := zone.Check(pointers(h), history.Never)
+				j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 				require.Equal(t, zone.Accept, j.Answer, "%s, %+v, seed %d: %s", name, of, seed, j.Reason)
 				loseValue(rng, h)
-				j = zone.Check(pointers(h), history.Never)
+				j = zone.Check(pointers(h), history.Never, zone.Unlimited())
 				require.NotEqual(t, zone.Undecided, j.Answer, "%s, %+v, seed %d: %s", name, of, seed, j.Reason)
 				if j.Answer == zone.Reject {
 					rejected++

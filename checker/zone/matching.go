@@ -21,6 +21,8 @@ type matching struct {
 	kept marks
 }
 
+// run completes the plan. A plan is only a guess, so run may stop early when the caller's limits
+// are exhausted.
 func (m *matching) run() {
 	n := len(m.plan.position)
 	m.at, m.kept = make([]*window, n+1), newMarks(n)
@@ -39,6 +41,9 @@ func (m *matching) run() {
 		if !m.forced.has(slot) {
 			continue
 		}
+		if !m.limits.Spend(1) {
+			return
+		}
 		if m.at[slot] == nil {
 			m.move(slot, slot, history.Never)
 		}
@@ -47,6 +52,9 @@ func (m *matching) run() {
 	}
 	slices.SortFunc(m.misses, func(a, b *window) int { return cmp.Or(cmp.Compare(a.to, b.to), cmp.Compare(a.item, b.item)) })
 	for _, w := range m.misses {
+		if !m.limits.Spend(1 + int64(w.to-w.from)) {
+			return
+		}
 		m.stab(w)
 	}
 }

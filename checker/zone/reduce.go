@@ -3,6 +3,7 @@ package zone
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -27,7 +28,8 @@ type reduction struct {
 	// blank are the operations without their answers.
 	blank []*history.Operation
 	// work is how many operations may still be looked at.
-	work int64
+	work   int64
+	limits *budget.Budget
 }
 
 // The work of a reduction grows with the history.
@@ -36,10 +38,10 @@ const (
 	spareReduce   = 1 << 17
 )
 
-func newReduction(ops []*history.Operation, horizon int64) *reduction {
+func newReduction(ops []*history.Operation, horizon int64, limits *budget.Budget) *reduction {
 	d := &reduction{
 		ops: ops, horizon: horizon, kept: make([]bool, len(ops)), blank: make([]*history.Operation, len(ops)),
-		work: reducePerItem*int64(len(ops)) + spareReduce,
+		work: reducePerItem*int64(len(ops)) + spareReduce, limits: limits,
 	}
 	for i, op := range ops {
 		if op.Outcome == history.Failed || op.Stale || op.Call > horizon {
@@ -61,11 +63,12 @@ func newReduction(ops []*history.Operation, horizon int64) *reduction {
 }
 
 // minimal forgets answers as long as the rest has no order, in ever smaller runs, and gives the
-// result of what is left; its set are the answers left, and what may explain them.
+// result of what is left; its set are the answers left, and what may explain them. If the limits are
+// exhausted first, it returns j unchanged.
 func (d *reduction) minimal(j Result) Result {
 	for size := (len(d.answers) + 1) / 2; size > 0; size /= 2 {
 		before := len(d.answers)
-		for from := len(d.answers) - size; from > -size && d.work > 0; from -= size {
+		for from := len(d.answers) - size; from > -size && d.work > 0 && d.limits.Err() == nil; from -= size {
 			run := slices.Clone(d.answers[max(from, 0) : from+size])
 			if smaller := d.without(run); smaller.Answer == Reject {
 				d.answers = slices.Delete(d.answers, max(from, 0), from+size)
@@ -78,7 +81,9 @@ func (d *reduction) minimal(j Result) Result {
 			size = 2 // once more: what could not be decided before may be easy now
 		}
 	}
-	_, j.Set = d.rest()
+	if _, set := d.rest(); d.limits.Err() == nil {
+		j.Set = set
+	}
 	return j
 }
 
@@ -119,7 +124,7 @@ func (d *reduction) around(stuck int) Result {
 func (d *reduction) check() Result {
 	list, from := d.rest()
 	d.work -= int64(len(list)) + 1
-	j, _ := decide(list, history.Never, true)
+	j, _ := decide(list, history.Never, true, d.limits)
 	j.Order = nil
 	for i, at := range j.Set {
 		j.Set[i] = from[at]

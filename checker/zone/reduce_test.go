@@ -45,7 +45,7 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 		if h.Validate() != nil {
 			continue
 		}
-		j := zone.Check(pointers(h), history.Never)
+		j := zone.Check(pointers(h), history.Never, zone.Unlimited())
 		if j.Rule != zone.RuleSearch {
 			continue
 		}

@@ -59,7 +59,7 @@ func refusedVersion(call, ret int64, expect uint64, actual string, version uint6
 }
 
 func check(ops ...history.Operation) zone.Result {
-	return zone.Check(pointers(&history.History{Operations: ops}), history.Never)
+	return zone.Check(pointers(&history.History{Operations: ops}), history.Never, zone.Unlimited())
 }
 
 type ops = []history.Operation
@@ -172,13 +172,13 @@ func TestVerifyRefusesWrongOrders(t *testing.T) {
 // Goal: a horizon cuts off the future. Method: a history that is rejected by its last answer.
 func TestHorizonHidesWhatComesLater(t *testing.T) {
 	h := pointers(&history.History{Operations: ops{put(1, 2, "a", 1), put(3, 4, "b", 2), get(5, 6, "a", 1)}})
-	require.Equal(t, zone.Accept, zone.Check(h, 5).Answer)
-	require.Equal(t, zone.Reject, zone.Check(h, 6).Answer)
+	require.Equal(t, zone.Accept, zone.Check(h, 5, zone.Unlimited()).Answer)
+	require.Equal(t, zone.Reject, zone.Check(h, 6, zone.Unlimited()).Answer)
 }
 
 // Goal: ZONE-3, ZONE-4. Method: histories that are not valid, by hand and at random.
 func TestBadInputDoesNotPanic(t *testing.T) {
-	require.Equal(t, zone.Undecided, zone.Check([]*history.Operation{nil}, history.Never).Answer)
+	require.Equal(t, zone.Undecided, zone.Check([]*history.Operation{nil}, history.Never, zone.Unlimited()).Answer)
 	require.Equal(t, zone.Undecided, check(put(3, 4, "b", 1), put(1, 2, "a", 1)).Answer)
 	require.Equal(t, zone.Accept, check().Answer)
 	for seed := range uint64(20_000) {
@@ -198,6 +198,6 @@ func TestBadInputDoesNotPanic(t *testing.T) {
 			})
 		}
 		horizon := int64(rng.IntN(20))
-		require.Equal(t, zone.Check(pointers(&h), horizon), zone.Check(pointers(&h), horizon))
+		require.Equal(t, zone.Check(pointers(&h), horizon, zone.Unlimited()), zone.Check(pointers(&h), horizon, zone.Unlimited()))
 	}
 }

@@ -32,6 +32,8 @@ type search struct {
 	// answered counts the items in order that were answered.
 	answered int
 	budget   int64
+	// charged is the value of budget when the caller's limits were last charged.
+	charged int64
 	// eager is the first of two ways to guess when erasures come.
 	eager  bool
 	answer Answer
@@ -98,7 +100,7 @@ func newSearch(r *register) *search {
 		register: r, done: make([]bool, len(r.items)), read: make([]int32, len(r.clusters)),
 		order: make([]int32, 0, len(r.items)), budget: stepsPerItem*int64(len(r.items)) + spareSteps,
 	}
-	s.cluster = none
+	s.cluster, s.charged = none, s.budget
 	for i := range r.items {
 		it, at := &r.items[i], int32(i)
 		if !it.open {
@@ -178,7 +180,7 @@ func (s *search) run() *search {
 	start := s.point
 	for _, way := range ways {
 		for _, s.eager = range []bool{!s.plan.witnessed, s.plan.witnessed} {
-			if way() {
+			if way() || s.limits.Err() != nil {
 				return s
 			}
 			s.point, s.failed = start, nil
@@ -187,9 +189,29 @@ func (s *search) run() *search {
 			clear(s.read)
 			s.answered = 0
 			s.budget = stepsPerItem*int64(len(s.items)) + spareSteps
+			s.charged = s.budget
 		}
 	}
 	return s
+}
+
+// chargeInterval is the number of steps that are charged to the caller's limits at once.
+const chargeInterval = 256
+
+// spent reports whether the search must end, because its own budget or the caller's limits are
+// exhausted.
+func (s *search) spent() bool {
+	if s.charged-s.budget >= chargeInterval {
+		s.charge()
+	}
+	return s.budget < 0
+}
+
+func (s *search) charge() {
+	if !s.limits.Spend(s.charged - s.budget) {
+		s.budget = -1
+	}
+	s.charged = s.budget
 }
 
 // refute tries all orders that matter, within the budget.
@@ -213,7 +235,7 @@ func (s *search) attempt() *search {
 			s.retreat()
 		}
 		for {
-			if s.budget < 0 {
+			if s.spent() {
 				s.answer = Undecided
 				return s
 			}
