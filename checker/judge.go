@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -60,34 +59,6 @@ func (h *History) judgeRegisters() (answered int) {
 	return r.Acknowledged
 }
 
-// ExplainKey describes a violation on one key: what is wrong, and the operations that show it.
-func ExplainKey(h *history.History, f *linear.Finding) string {
-	ids := f.Contradiction
-	if len(ids) == 0 {
-		ids = append([]history.OpID{f.Operation}, f.Related...)
-	}
-	var bars []bar
-	for i := range h.Operations {
-		if op := &h.Operations[i]; slices.Contains(ids, op.ID) {
-			bars = append(bars, bar{sentence(op), op.Call, op.Return})
-		}
-	}
-	return fmt.Sprintf("key %s: %s\n%s", short(f.Key), reason(f.Aspect), timeline(bars))
-}
-
-// reason says in words what is wrong.
-func reason(aspect string) string {
-	switch aspect {
-	case linear.AspectNeverWritten:
-		return "a value was read that nobody had written"
-	case linear.AspectFailedWrite:
-		return "a value was read though its writes had failed"
-	case linear.AspectFuture:
-		return "a value was read before it was written"
-	}
-	return objects.NoOrder
-}
-
 func (h *History) undecided(what, why string) {
 	h.t.Helper()
 	h.t.Errorf("%s: could not be decided (%s): let fewer operations overlap, or give each write a value of its own", what, why)
@@ -118,16 +89,6 @@ func (h *History) judgeObjects() (answered int) {
 	return answered
 }
 
-// Explain describes a finding: what is wrong, and the operations that show it.
-func Explain(f *objects.Finding) string {
-	var bars []bar
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		bars = append(bars, bar{o.String(), o.Call, o.Return})
-	}
-	return f.Why + "\n" + timeline(bars)
-}
-
 func (h *History) judgeOthers() (answered int) {
 	h.t.Helper()
 	for i, name := range slices.Sorted(maps.Keys(h.others)) {
@@ -153,7 +114,7 @@ func (h *History) judgeOthers() (answered int) {
 		const most = 40
 		var bars []bar
 		for _, op := range ops[max(0, len(ops)-most):] {
-			bars = append(bars, bar{describe(&o.model, &op), op.Call, op.Return})
+			bars = append(bars, bar{"", describe(&o.model, &op), op.Call, op.Return})
 		}
 		h.t.Errorf("%q: %s\n%s%s", name, objects.NoOrder, timeline(bars), picture)
 	}
@@ -175,40 +136,4 @@ func (h *History) draw(write func(dir string) ([]string, error)) string {
 		return ""
 	}
 	return "\nPicture: " + strings.Join(paths, " ")
-}
-
-// bar is an operation in a timeline.
-type bar struct {
-	Text string
-	// Call and Return are numbers of events; history.Never is no Return.
-	Call, Return int64
-}
-
-// timeline draws operations over time, a line for each, in the order of their calls.
-func timeline(bars []bar) string {
-	bars = slices.SortedFunc(slices.Values(bars), func(a, b bar) int { return cmp.Compare(a.Call, b.Call) })
-	var events []int64
-	width := 0
-	for _, b := range bars {
-		events = append(events, b.Call)
-		if b.Return != history.Never {
-			events = append(events, b.Return)
-		}
-		width = max(width, len([]rune(b.Text)))
-	}
-	slices.Sort(events)
-	const step = 3
-	column := func(event int64) int {
-		at, _ := slices.BinarySearch(events, event)
-		return at * step
-	}
-	var out strings.Builder
-	for _, b := range bars {
-		from, to, end := column(b.Call), len(events)*step, "┄"
-		if b.Return != history.Never {
-			to, end = column(b.Return), "┤"
-		}
-		fmt.Fprintf(&out, "  %s%s  %s├%s%s\n", b.Text, strings.Repeat(" ", width-len([]rune(b.Text))), strings.Repeat(" ", from), strings.Repeat("─", to-from-1), end)
-	}
-	return strings.TrimSuffix(out.String(), "\n")
 }

@@ -1,8 +1,6 @@
 package checker
 
 import (
-	"fmt"
-
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
@@ -84,43 +82,4 @@ func (h *History) CompareAndSet(key string, old, value any) *Attempt {
 		end(at, outcome)
 	}
 	return &Attempt{c, func(yes bool) { swapped = yes }}
-}
-
-// sentence describes an operation and its answer.
-func sentence(op *history.Operation) string {
-	var s string
-	switch op.Kind {
-	case history.Get:
-		s = "get"
-	case history.Put:
-		s = "put " + short(op.Value)
-	case history.Erase:
-		s = "delete"
-	case history.PutIfAbsent:
-		s = "put " + short(op.Value) + " if absent"
-	case history.CASVersion:
-		s = fmt.Sprintf("set version %d to %s", op.ExpectVersion, short(op.Value))
-	case history.CASValue:
-		s = "set " + short(op.ExpectValue) + " to " + short(op.Value)
-	}
-	switch {
-	case op.Outcome == history.Unknown:
-		return s + ", no answer"
-	case op.Outcome == history.Failed:
-		return s + ", not applied"
-	case op.Kind == history.Get && !op.Result.Found:
-		return s + " = none"
-	case op.Kind == history.Get:
-		return s + " = " + short(op.Result.Value)
-	}
-	return s
-}
-
-// short quotes a value, or its beginning.
-func short(s string) string {
-	const most = 40
-	if len(s) > most {
-		return fmt.Sprintf("%q…", s[:most])
-	}
-	return fmt.Sprintf("%q", s)
 }
