@@ -3,14 +3,15 @@ package objects
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
 )
 
-// State is a string, so that states can be compared: the number of a counter, the owner of a lock,
-// the values of the others, each behind its length; those of a set in order.
+// The state of an object is a string, so that states can be compared. It holds the number of a
+// counter, the text of a string, the owner of a lock, or the values of a set, a queue or a list.
+// Each owner or value follows its length, and the values of a set are sorted.
 
 func appendValue(state, value string) string {
-	return string(binary.AppendUvarint([]byte(state), uint64(len(value)))) + value
+	var length [binary.MaxVarintLen64]byte
+	return state + string(binary.AppendUvarint(length[:0], uint64(len(value)))) + value
 }
 
 // firstValue takes the first value off a state.
@@ -20,25 +21,31 @@ func firstValue(state string) (value, rest string) {
 }
 
 func pack(values []string) string {
-	var b strings.Builder
+	var b []byte
 	for _, v := range values {
-		b.Write(binary.AppendUvarint(nil, uint64(len(v))))
-		b.WriteString(v)
+		b = append(binary.AppendUvarint(b, uint64(len(v))), v...)
 	}
-	return b.String()
+	return string(b)
 }
 
-func unpack(state string) (values []string) {
-	for state != "" {
-		var v string
-		v, state = firstValue(state)
-		values = append(values, v)
+// findMember returns the bytes that a value occupies in the state of a set. If the value is absent,
+// the range is empty and lies where the value belongs.
+func findMember(state, value string) (start, end int) {
+	for start < len(state) {
+		member, rest := firstValue(state[start:])
+		if member > value {
+			break
+		}
+		if end = len(state) - len(rest); member == value {
+			return start, end
+		}
+		start = end
 	}
-	return values
+	return start, start
 }
 
 // apply executes an operation on a state. It fits if that would have given the answer; one without
-// an answer always fits.
+// an answer always fits. A drain is not atomic, so the search splits it into dequeues first.
 func apply(m Model, state string, o *Operation) (next string, fits bool) {
 	known := o.answered()
 	switch o.Action {
@@ -47,15 +54,14 @@ func apply(m Model, state string, o *Operation) (next string, fits bool) {
 	case Count:
 		return state, !known || counted(state) == o.Number
 	case Insert, Remove, Contains:
-		members := unpack(state)
-		at, there := slices.BinarySearch(members, o.Value)
-		switch {
+		start, end := findMember(state, o.Value)
+		switch there := start < end; {
 		case o.Action == Contains:
 			return state, !known || there == o.Yes
 		case o.Action == Insert && !there:
-			return pack(slices.Insert(members, at, o.Value)), true
+			return appendValue(state[:start], o.Value) + state[start:], true
 		case o.Action == Remove && there:
-			return pack(slices.Delete(members, at, at+1)), true
+			return state[:start] + state[end:], true
 		}
 		return state, true
 	case Members:
