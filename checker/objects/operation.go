@@ -160,6 +160,15 @@ func (o *Operation) String() string {
 	return text
 }
 
+// cited returns a reference such as " (operation :index 7)", which can follow a noun in a finding.
+// It returns "" for an operation that did not come from a file.
+func (o *Operation) cited() string {
+	if ref := o.Position.String(); ref != "" {
+		return " (operation " + ref + ")"
+	}
+	return ""
+}
+
 const (
 	// maxShown is how much of a value texts show.
 	maxShown = 40
