@@ -3,6 +3,8 @@ package verdict
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/checker/consistency"
 )
 
 // CounterAcknowledged counts the client operations that ended with a definite answer from the
@@ -36,6 +38,11 @@ type Verdict struct {
 	Reasons    []string    `json:"reasons"`
 	Violations []Violation `json:"violations"`
 	Evidence   Evidence    `json:"evidence"`
+	// Consistency is the level that was checked, if the check has levels. Judge leaves it empty.
+	Consistency consistency.Level `json:"consistency,omitempty"`
+	// Satisfies is the strongest level that a history with violations is known to satisfy, if any.
+	// Judge leaves it empty.
+	Satisfies consistency.Level `json:"satisfies,omitempty"`
 }
 
 // Judge applies the rules VER-1 and VER-2 to a case.

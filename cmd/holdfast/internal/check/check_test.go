@@ -59,7 +59,8 @@ func hard(writes int) string {
 func TestVerdictsHaveTheirExitCodes(t *testing.T) {
 	code, out, _ := checkHistory(t, head+put+`{"end":true,"operations":1}`)
 	require.Equal(t, 0, code)
-	require.Equal(t, "pass: 1 operations on 1 keys: 1 ok, 0 failed, 0 indeterminate\n", out)
+	require.Equal(t, "pass: 1 operation on 1 key: 1 ok, 0 failed, 0 indeterminate\n"+
+		"  no read succeeded, so this pass proves nothing: a system that loses every write would pass too\n", out)
 
 	code, out, _ = checkHistory(t, head+put+lost+`{"end":true,"operations":2}`)
 	require.Equal(t, exit.Violation, code)
@@ -101,7 +102,8 @@ func TestPicturesAreDrawn(t *testing.T) {
 	require.Contains(t, talk, files[0].Name())
 }
 
-// A history has a report with its pictures. An unwritable report is an error.
+// A history has a report with its pictures. An unwritable report is an error, but
+// keeps the exit code of a violation.
 func TestReportOfAHistory(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "h.html")
@@ -115,6 +117,6 @@ func TestReportOfAHistory(t *testing.T) {
 		require.True(t, bytes.Contains(page, []byte(want)), want)
 	}
 	code, _, talk = checkHistory(t, text, "--report", filepath.Join(dir, "none", "h.html"))
-	require.Equal(t, exit.Failure, code)
+	require.Equal(t, exit.Violation, code)
 	require.Contains(t, talk, "cannot write the report")
 }

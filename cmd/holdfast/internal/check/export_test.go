@@ -26,8 +26,8 @@ func TestExportedHistoryIsJudgedAlike(t *testing.T) {
 	again := filepath.Join(dir, "again.edn")
 	require.NoError(t, os.WriteFile(again, out.Bytes(), 0o600))
 	for _, p := range []string{path, again} {
-		err := runHistory(streams, style.Text, p, historyOptions{nilRead: "absent", steps: 1000, mebibytes: 1})
-		require.Equal(t, exit.Violation, exit.Code(err))
+		code, _, _ := checkHistory(t, "", "at", p)
+		require.Equal(t, exit.Violation, code)
 	}
 	require.Equal(t, exit.Usage, exit.Code(runExport(streams, path, exportOptions{to: "spin"})))
 }

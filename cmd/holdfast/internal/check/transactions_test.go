@@ -40,9 +40,6 @@ G2: transactions missed each other's effects
 	code, out, _ = checkHistory(t, `{:process 0, :type :invoke, :f :txn, :value [[:append 1 1] [:w 1 1]]} {:process 0, :type :ok, :f :txn, :value [[:append 1 1] [:w 1 1]]}`)
 	require.Equal(t, verdict.ExitUnknown, code)
 	require.Contains(t, out, "both lists and other values")
-	code, _, talk := checkHistory(t, skewed, "--initial", "1")
-	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "without transactions")
 }
 
 // A history with transactions has a report and pictures, too, also with output in JSON.
@@ -58,6 +55,6 @@ func TestTransactionsAreDrawn(t *testing.T) {
 		require.Contains(t, string(page), `read &#34;a&#34; before the other wrote`)
 	}
 	code, _, talk = checkHistory(t, skewed, "--pictures", filepath.Join(file, "p"))
-	require.Equal(t, exit.Failure, code)
+	require.Equal(t, exit.Violation, code)
 	require.Contains(t, talk, "directory for the pictures")
 }

@@ -1,0 +1,91 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/checker"
+	"github.com/holdfastdb/holdfast/checker/budget"
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/jepsen"
+	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+)
+
+// checkRegisters returns the check of a history of single operations for linearizability.
+func checkRegisters(h *history.History, o *historyOptions) check {
+	return func(ctx context.Context, progress *budget.Progress) (*result, error) {
+		res := linear.CheckContext(ctx, h, linear.Options{
+			Timeout: o.keyTimeout, MaxSteps: o.steps.value, MaxMemory: o.mebibytes.value << 20,
+			Initial: o.initial.pointer(), Progress: progress,
+		})
+		r := &result{
+			verdict:        judge(h, res.Case()),
+			size:           historySize(counted(res.Operations, "operation", "operations"), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
+			explain:        func(i int) string { return explainKey(h, &res.Findings[i]) },
+			listViolations: true,
+			observed:       hasRead(h),
+			defaultSteps:   linear.DefaultMaxSteps,
+			easier:         "write each value only once, and spread the clients over more keys",
+			pictures:       res.WriteVisualizationContext,
+			report: func(w io.Writer, head *reportHead) error {
+				d := head.data(h, "operations", res.Operations, res.Keys)
+				d.Findings = res.Findings
+				return report.Write(w, d)
+			},
+		}
+		for _, u := range res.Undecided {
+			r.stopped = append(r.stopped, u.Stopped)
+		}
+		return r, nil
+	}
+}
+
+func explainKey(h *history.History, f *linear.Finding) string {
+	if f.Unminimized {
+		// The finding's operations do not show the violation by themselves, so a timeline would mislead.
+		return fmt.Sprintf("key %q: the history up to operation %s is not linearizable, but the check was stopped before it found "+
+			"the operations that show why", f.Key, h.Ref(f.Operation))
+	}
+	return checker.ExplainKey(h, f)
+}
+
+// judge is verdict.Judge, but Jepsen only asks for an order where nothing was acknowledged. The
+// reason still says so.
+func judge(h *history.History, c verdict.Case) verdict.Verdict {
+	v := verdict.Judge(c)
+	if v.Outcome == verdict.Vacuous && h.Header.Source == jepsen.Source && len(h.Operations)+len(h.Transactions) > 0 {
+		v.Outcome = verdict.Pass
+	}
+	return v
+}
+
+// historySize describes a history of registers or transactions.
+func historySize(entries string, keys, acknowledged, failed, unknown int) string {
+	return fmt.Sprintf("%s on %s: %s ok, %s failed, %s indeterminate", entries, counted(keys, "key", "keys"),
+		style.Count(int64(acknowledged)), style.Count(int64(failed)), style.Count(int64(unknown)))
+}
+
+// hasRead reports whether an answer in the history depends on the stored data. Besides reads, this
+// is true of conditional writes, and of deletions that say whether they found the key.
+func hasRead(h *history.History) bool {
+	reads := func(kind history.Kind, foundUnknown bool) bool {
+		return kind != history.Put && kind != history.Append && !foundUnknown
+	}
+	for i := range h.Operations {
+		if op := &h.Operations[i]; op.Outcome == history.OK && reads(op.Kind, op.Result.FoundUnknown) {
+			return true
+		}
+	}
+	for i := range h.Transactions {
+		t := &h.Transactions[i]
+		if t.Outcome == history.OK && slices.ContainsFunc(t.Ops, func(op history.TxnOp) bool { return reads(op.Kind, op.FoundUnknown) }) {
+			return true
+		}
+	}
+	return false
+}
