@@ -109,12 +109,12 @@ func TestWhatIsLinearizableStaysSo(t *testing.T) {
 
 // checkProcesses checks EDN-3.
 func checkProcesses(t *testing.T, text string) {
-	events, err := readEvents(strings.NewReader(text))
+	f, err := Parse(strings.NewReader(text)) // rejects a process with two open operations
 	require.NoError(t, err)
-	busy := map[string]bool{}
-	for _, e := range events {
-		require.Equal(t, e.kind != "invoke", busy[e.process], "process %s: %s", e.process, e.kind)
-		busy[e.process] = e.kind != "ok" && e.kind != "fail" // after :info permanently
+	crashed := map[uint32]bool{}
+	for op := range f.operations() {
+		require.False(t, crashed[op.process], "process %s continues after an :info", f.processes.texts[op.process])
+		crashed[op.process] = op.outcome == history.Unknown
 	}
 }
 
@@ -173,10 +173,10 @@ func TestFormsAreThoseOfKnossosAndElle(t *testing.T) {
 // Goal: EDN-2, invalid input is refused with its line and the expected form. Method: one of each.
 func TestBadHistoriesAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		`{:type :ok, :process 0, :f :read, :value nil}`:                                                "line 1: process 0 ends an operation that it never began",
+		"{:type :ok, :process 0, :f :read}\n{:type :invoke, :process 0, :f :read}":                     "line 1: process 0 ends an operation that it never began",
 		"{:type :invoke, :process 0, :f :read}\n\n{:type :invoke, :process 0, :f :read}":               "line 3: process 0 begins an operation before the one before",
 		`{:type :invoke, :process 0, :f :append, :value 1}`:                                            "known are :read",
-		`{:type :invoke, :process 0, :f :txn, :value [[:r 1]]}`:                                        "[:r 1] is not an operation of a transaction",
+		`{:type :invoke, :process 0, :f :txn, :value [[:w 1]]}`:                                        "[:w 1] is not an operation of a transaction",
 		`{:type :invoke, :process 0, :f :txn, :value [[:add 1 2]]}`:                                    "only :r, :w and :append",
 		`{:type :invoke, :process 0, :f :txn, :value [[:r nil nil]]}`:                                  "the key is nil",
 		`{:type :invoke, :process 0, :f :txn, :value 5}`:                                               "must be a list such as",
@@ -185,7 +185,7 @@ func TestBadHistoriesAreRefused(t *testing.T) {
 		`{:type :invoke, :process 0, :f :cas, :value [3 nil]}`:                                         "erasure under a condition",
 		`{:type :invoke, :process 0, :f :write, :value {1 2}}`:                                         "known are numbers",
 		`{:type :invoke, :process 0}`:                                                                  "no :f",
-		`{:type :invoke, :f :read}`:                                                                    "no :process",
+		`{:type :invoke, :f :read} {:type :ok, :f :write}`:                                             "no :process",
 		`{:process 0, :f :read}`:                                                                       "no :type",
 		`{:type :invoke, :process`:                                                                     "cut off",
 		`[{:type :invoke, :process 0, :f :read}`:                                                       "cut off",
@@ -194,8 +194,8 @@ func TestBadHistoriesAreRefused(t *testing.T) {
 		`{:type :invoke, :process 0, :f :read} {:type :hm, :process 0, :f :read}`:                      ":type is :hm",
 		`{:type :invoke, :process 0, :f :write, :value "hex:zz"}`:                                      "not hexadecimal",
 		"{:type :invoke, :process 0, :f :write, :value \n\"\xff\"}":                                    "line 2: not valid UTF-8",
-		"{:process 0 :type :invoke :f :write :value [1 5]}\n{:process 1 :type :invoke :f :read}":       "line 2: the :read in line 2 has no key (its :value is nil), but the :write in line 1 has one ([1 5])",
-		"{:process 0 :type :invoke :f :read :value [1 nil]}\n{:process 0 :type :ok :f :read :value 5}": "line 2: the :ok of operation 1 has no key",
+		"{:process 0 :type :invoke :f :write :value [1 5]}\n{:process 1 :type :invoke :f :read}":       "line 2: the :read on line 2 has no key (its :value is nil), but the :write on line 1 has one ([1 5])",
+		"{:process 0 :type :invoke :f :read :value [1 nil]}\n{:process 0 :type :ok :f :read :value 5}": "line 2: the :value of the :ok is 5 and not [key value]",
 	} {
 		_, err := Read(strings.NewReader(text))
 		require.ErrorContains(t, err, want, text)

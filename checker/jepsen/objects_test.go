@@ -53,9 +53,9 @@ func TestObjectsInJepsenHistories(t *testing.T) {
 // Goal: what cannot be read gives an error that names the line and says what is expected.
 func TestBadObjectHistoriesAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		"{:process 0 :type :invoke :f :pop}":                                                               "line 1: :f is :pop; those of a queue are :dequeue",
+		"{:process 0 :type :invoke :f :pop}":                                                               "line 1: :f is :pop; the model queue has :dequeue",
 		"{:process 0 :type :invoke :f :enqueue}":                                                           "has no :value",
-		"{:process 0 :type :ok :f :dequeue}":                                                               "never began",
+		"{:process 1 :type :invoke :f :dequeue}\n{:process 0 :type :ok :f :dequeue}":                       "never began",
 		"{:process 0 :type :invoke :f :dequeue}\n{:process 0 :type :invoke :f :dequeue}":                   "line 2: process 0 begins",
 		"{:process 0 :type :invoke :f :dequeue}\n{:process 0 :type :done :f :dequeue}":                     ":type is :done",
 		"{:process 0 :type :invoke :f :enqueue :value [1 2]}\n{:process 0 :type :ok :f :enqueue :value 3}": "not [key value]",

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 	"unicode/utf8"
 )
 
 const (
 	// maxOperation bounds the text of one operation, including the space and comments before it.
 	maxOperation = 32 << 20
-	// windowBytes is the least amount of input that is read at a time.
+	// The amount of input that is read at a time grows from firstWindow to windowBytes.
+	firstWindow = 4 << 10
 	windowBytes = 1 << 20
 	// lookahead is more than the number of bytes that the parser inspects beyond its position.
 	lookahead = 16
@@ -29,7 +30,9 @@ type source struct {
 	parser
 	in    io.Reader
 	ended bool
-	// started is set after the first read, and crLines if lines end with CR alone, as on old Macs.
+	// window is the amount of input to read next.
+	window int
+	// started is set at the first line ending, and crLines if that is a CR alone, as on old Macs.
 	started, crLines bool
 }
 
@@ -37,46 +40,55 @@ type source struct {
 // extends the window and runs parse again, so parse must have no effects outside the parser.
 func (s *source) step(parse func() error) error {
 	for {
-		before := s.parser
+		begin, line := s.at, s.line
 		err := parse()
 		if s.ended || errors.Is(err, errForms) || len(s.text)-s.at > lookahead {
-			if invalid := before.checkUTF8(s.at); invalid != nil {
+			if invalid := checkUTF8(s.text[begin:s.at], line); invalid != nil {
 				return invalid
 			}
 			return err
 		}
-		s.parser = before
+		s.at, s.line = begin, line
 		if err := s.extend(); err != nil {
-			return at(s.line, err)
+			return atLine(s.line, err)
 		}
 	}
 }
 
 // extend drops the consumed text from the window, and appends more input.
 func (s *source) extend() error {
-	rest := s.text[s.at:]
-	if len(rest) >= maxOperation {
+	kept := len(s.text) - s.at
+	if kept >= maxOperation {
 		return errLong
 	}
-	more, err := io.ReadAll(io.LimitReader(s.in, int64(min(max(windowBytes, 3*len(rest)), maxOperation-len(rest)))))
-	if err != nil {
-		return err
+	size := min(kept+max(s.window, 3*kept, firstWindow), maxOperation)
+	s.window = min(2*size, windowBytes)
+	s.text, s.at = slices.Grow(append(s.text[:0], s.text[s.at:]...), size-kept), 0
+	for len(s.text) < size && !s.ended {
+		n, err := s.in.Read(s.text[len(s.text):size])
+		if s.text, s.ended = s.text[:len(s.text)+n], err == io.EOF; err != nil && !s.ended {
+			return err
+		}
 	}
+	more := s.text[kept:]
 	if !s.started {
-		s.started, s.crLines = true, bytes.IndexByte(more, '\n') < 0 && bytes.IndexByte(more, '\r') >= 0
+		// A CR in the last byte may be the first half of a CRLF.
+		s.started = bytes.IndexByte(more, '\n') >= 0
+		s.crLines = !s.started && bytes.IndexByte(more[:max(len(more)-1, 0)], '\r') >= 0
+		s.started = s.started || s.crLines
 	}
 	if s.crLines {
-		more = bytes.ReplaceAll(more, []byte("\r"), []byte("\n"))
+		copy(more, bytes.ReplaceAll(more, []byte("\r"), []byte("\n")))
 	}
-	s.text, s.at, s.ended = rest+string(more), 0, len(more) == 0
 	return nil
 }
 
-// nextLine returns the next line including its line ending, or "" at the end of the input.
-func (s *source) nextLine() (line string, err error) {
+// nextLine returns the next line including its line ending, or nothing at the end of the input.
+// The line is valid until the next read.
+func (s *source) nextLine() (line []byte, err error) {
 	err = s.step(func() error {
 		line = s.text[s.at:]
-		if end := strings.IndexByte(line, '\n'); end >= 0 {
+		if end := bytes.IndexByte(line, '\n'); end >= 0 {
 			line = line[:end+1]
 		}
 		s.at += len(line)
@@ -86,18 +98,16 @@ func (s *source) nextLine() (line string, err error) {
 	return line, err
 }
 
-// checkUTF8 checks the text between the parser's position and end.
-func (p *parser) checkUTF8(end int) error {
-	text := p.text[p.at:min(end, len(p.text))]
-	if utf8.ValidString(text) {
+// checkUTF8 checks text that begins on the given line.
+func checkUTF8(text []byte, line int) error {
+	if utf8.Valid(text) {
 		return nil
 	}
-	line := p.line
-	for l := range strings.Lines(text) {
-		if !utf8.ValidString(l) {
+	for l := range bytes.Lines(text) {
+		if !utf8.Valid(l) {
 			break
 		}
 		line++
 	}
-	return at(line, errUTF8)
+	return atLine(line, errUTF8)
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/checker/history"
 )
 
 // The result does not depend on where the window ends. Method: pad a history so that the first
@@ -13,14 +15,16 @@ import (
 func TestOperationsMaySpanWindows(t *testing.T) {
 	const text = `[{:process 10, :type :invoke, :f :write, :value "ü\ud83d\ude00"} #_ {:a 1} ; comment` + "\n" +
 		`#op{:process 10, :type :info, :f :write, :value 12345, :error #<Object a>}]`
-	parse := func(cut int) []event {
-		s := &source{parser: parser{text: text[:cut], line: 1}, in: strings.NewReader(text[cut:]), started: true}
-		events, err := s.events()
+	parse := func(cut int) *history.History {
+		s := &source{parser: parser{text: []byte(text[:cut]), line: 1}, in: strings.NewReader(text[cut:])}
+		f, err := s.file()
 		require.NoError(t, err, cut)
-		return events
+		h, _, err := f.History(Options{})
+		require.NoError(t, err, cut)
+		return h
 	}
 	want := parse(len(text))
-	require.Len(t, want, 2)
+	require.Len(t, want.Operations, 1)
 	for cut := range len(text) {
 		require.Equal(t, want, parse(cut), cut)
 	}
@@ -49,11 +53,11 @@ func TestEndlessInputIsRejected(t *testing.T) {
 		{invoke, " ", "longer than 32 MiB"},
 		{"", invoke, "line 2: process 0 begins an operation before"},
 		{"", "0\t:ok\t:read\t1\n", "line 1: process 0 ends an operation that it never began"},
+		{"", "{:type :invoke, :f :read}\n", "line 1001: more than 1000 operations without a :process"},
 	} {
 		_, err := Read(io.MultiReader(strings.NewReader(c.begin), &repeated{text: strings.Repeat(c.repeated, 1000)}))
 		require.ErrorContains(t, err, c.want)
 	}
-	p := &parser{text: "[1 2 3]", forms: maxForms - 3}
-	_, err := p.form()
-	require.ErrorIs(t, err, errForms)
+	p := &parser{text: []byte("[1 2 3]"), forms: maxForms - 3}
+	require.ErrorIs(t, p.form(), errForms)
 }

@@ -3,6 +3,8 @@ package jepsen
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"olympos.io/encoding/edn"
 
@@ -12,124 +14,187 @@ import (
 // txnFunction is the :f of transactions, as Elle checks them.
 const txnFunction = "txn"
 
-// txnShaped reports whether a value is a list of micro-operations such as [:append 5 1]. Elle's own
-// examples have no :f.
-func txnShaped(value any) bool {
-	l, ok := value.(list)
-	if !ok || len(l) == 0 {
-		return false
+// microKind returns the kind of a micro-operation by the name that Elle or Knossos gives it, or 0.
+func microKind(function form) history.Kind {
+	switch function.name() {
+	case "r", "read":
+		return history.Get
+	case "w", "write":
+		return history.Put
+	case "append":
+		return history.Append
 	}
-	first, ok := l[0].(list)
-	if !ok || len(first) != 3 {
-		return false
-	}
-	f, ok := first[0].(atom)
-	return ok && (f == ":r" || f == ":w" || f == ":append")
+	return 0
 }
 
-// takeTxn adds the begin or the end of a transaction.
-func (r *reader) takeTxn(e *event, when int64) error {
-	if e.kind == "invoke" {
-		if err := r.open.begin(e.process, len(r.h.Transactions)); err != nil {
+// isMicroOp reports whether a form is a micro-operation such as [:append 5 1] or [:r 5].
+func isMicroOp(f form) bool {
+	items, n := f.unpack()
+	return (n == 2 || n == 3) && microKind(items[0]) != 0
+}
+
+// isMicroOps reports whether a value is a vector that begins with a micro-operation.
+func isMicroOps(value form) bool {
+	if !strings.HasPrefix(string(value), "[[") {
+		return false
+	}
+	first, _ := value.inside().cut()
+	return isMicroOp(first)
+}
+
+// splitTransaction returns the key and the micro-operations of [key micro-operations]. For any
+// other value it returns "" and the value.
+func splitTransaction(value form) (key, ops form) {
+	if strings.HasSuffix(string(value), "]]") && !isMicroOps(value) {
+		if key, ops, ok := value.pair(); ok && (ops == "[]" || isMicroOps(ops)) {
+			return key, ops
+		}
+	}
+	return "", value
+}
+
+// isTransaction reports whether a value has micro-operations. Elle's examples have no :f, and
+// workloads such as long-fork have :read and :write, so the function does not tell.
+func isTransaction(value form) bool {
+	_, ops := splitTransaction(value)
+	return isMicroOps(ops)
+}
+
+func (f *File) isTransaction(op *operation) bool {
+	return f.function(op) == txnFunction || isTransaction(op.argument) || op.outcome == history.OK && isTransaction(op.result)
+}
+
+// hasTransactions reports whether any operation is a transaction.
+func (f *File) hasTransactions() bool {
+	for op := range f.operations() {
+		if f.isTransaction(op) {
+			return true
+		}
+	}
+	return false
+}
+
+// transactions converts a history of transactions.
+func (r *reader) transactions() ([]string, error) {
+	begin := func() {
+		r.h.Transactions, r.h.Positions = slices.Grow(r.h.Transactions[:0], r.count), slices.Grow(r.h.Positions[:0], r.count)
+	}
+	var buffer []history.TxnOp
+	return r.run(begin, func(op *operation) (err error) {
+		if !r.isTransaction(op) && !r.isEmptyTransaction(op) {
+			return r.foreign(op, "other operations are transactions, and either all are :txn, or none")
+		}
+		if buffer, err = r.microOps(op, buffer[:0]); err != nil {
 			return err
 		}
-		ops, err := r.microOps(e, false)
 		r.h.Transactions = append(r.h.Transactions, history.Transaction{
-			ID: history.OpID(len(r.h.Transactions) + 1), Client: r.client(e), Call: when, CallTime: e.time,
-			Return: history.Never, Outcome: history.Unknown, Ops: ops,
+			ID: r.nextID(op), Client: r.client(op),
+			Call: op.call, Return: op.returned(), CallTime: op.callTime, ReturnTime: op.returnTime,
+			Outcome: op.outcome, Error: r.messages.texts[op.message], Ops: append([]history.TxnOp(nil), buffer...),
 		})
-		return err
-	}
-	i, err := r.open.end(e.process)
-	if err != nil {
-		return err
-	}
-	t := &r.h.Transactions[i]
-	t.ReturnTime = e.time
-	switch e.kind {
-	case "ok":
-		t.Outcome, t.Return = history.OK, when
-		t.Ops, err = r.microOps(e, true)
-		return err
-	case "fail":
-		t.Outcome, t.Return = history.Failed, when
-	case "info":
-	default:
-		return fmt.Errorf(":type is :%s, known are :invoke, :ok, :fail and :info", e.kind)
-	}
-	t.Error = e.message
-	return nil
+		return nil
+	})
 }
 
-// microOps reads the operations of a transaction, with what its reads have found if it was
-// answered.
-func (r *reader) microOps(e *event, answered bool) (ops []history.TxnOp, err error) {
-	l, ok := e.value.(list)
-	if !ok {
-		return nil, fmt.Errorf("the :value of a :txn must be a list such as [[:append 5 1] [:r 6 nil]], not %s", show(e.value))
+// isEmptyTransaction reports whether an operation without micro-operations belongs in a history of
+// transactions: its value is [], or it is a read of all keys that has ended without a result.
+func (r *reader) isEmptyTransaction(op *operation) bool {
+	if op.outcome == history.OK {
+		return op.result == "[]"
 	}
-	for _, x := range l {
-		op, err := r.microOp(x, answered)
+	function := r.function(op)
+	return op.argument == "[]" || op.argument == null && op.ret != 0 && isRead(function)
+}
+
+// microOps appends the operations of a transaction to ops, with what its reads have found if it
+// succeeded.
+func (r *reader) microOps(op *operation, ops []history.TxnOp) ([]history.TxnOp, error) {
+	value, at, answered := op.argument, op.invoked, op.outcome == history.OK
+	if answered || value == null && isTransaction(op.result) {
+		value, at = op.result, op.completed
+	}
+	if value == null && !answered && isRead(r.function(op)) {
+		return ops, nil
+	}
+	key, value := splitTransaction(value)
+	if !value.isVector() {
+		return nil, r.errorf(at, "the :value of a :txn must be a list such as [[:append 5 1] [:r 6 nil]], not %s", value)
+	}
+	if value == "[]" {
+		return ops, nil
+	}
+	if r.first == nil {
+		r.tuples = key != ""
+	} else if r.tuples != (key != "") {
+		return nil, r.errorf(at, "of this transaction and the one on %s, only one has the form [key micro-operations]: give every transaction a key, or none", r.where(r.first.invoked))
+	}
+	scope, err := r.scope(op, key)
+	if err != nil {
+		return nil, err
+	}
+	if op.key != 0 && op == r.first {
+		r.notes.add(op.invoked, "transactions with different :key fields are taken to share no data")
+	}
+	for item := range value.items() {
+		micro, informative, err := r.microOp(item, scope, answered)
 		if err != nil {
-			return nil, err
+			return nil, r.at(at, err)
 		}
-		if op.Kind == history.Get && answered && !op.Found && r.NilIsUnknown {
-			continue
+		if informative {
+			ops = append(ops, micro)
 		}
-		ops = append(ops, op)
 	}
 	return ops, nil
 }
 
-func (r *reader) microOp(x any, answered bool) (op history.TxnOp, err error) {
-	m, ok := x.(list)
-	if !ok || len(m) != 3 {
-		return op, fmt.Errorf("%s is not an operation of a transaction: [:r key value], [:w key value] or [:append key value] is expected", show(x))
-	}
-	if m[1] == nil {
-		return op, errors.New("the key is nil")
-	}
-	if op.Key, err = r.keys.text(m[1]); err != nil {
-		return op, err
-	}
-	if op.Key == "" {
-		return op, errors.New("the key is empty")
-	}
-	switch f, _ := name(m[0]); {
-	case f == "r":
-		op.Kind = history.Get
-		if answered {
-			err = r.found(&op, m[2])
+// microOp converts a micro-operation. It is not informative if it is a read whose result is missing.
+func (r *reader) microOp(item, scope form, answered bool) (op history.TxnOp, informative bool, err error) {
+	items, n := item.unpack()
+	if n == 2 || n == 3 {
+		if op.Kind = microKind(items[0]); op.Kind == 0 {
+			return op, false, fmt.Errorf("%s is not known in transactions, only :r, :w and :append", items[0])
 		}
-	case f == "w" && m[2] == nil:
-		op.Kind, op.FoundUnknown = history.Erase, answered
-	case f == "w", f == "append":
-		op.Kind = map[string]history.Kind{"w": history.Put, "append": history.Append}[f]
-		op.Value, err = r.values.text(m[2])
-	default:
-		err = fmt.Errorf("%s is not known in transactions, only :r, :w and :append", show(m[0]))
 	}
-	return op, err
+	key, value := items[1], items[2]
+	switch {
+	case n != 3 && op.Kind != history.Get:
+		return op, false, fmt.Errorf("%s is not an operation of a transaction: [:r key value], [:w key value] or [:append key value] is expected", item)
+	case key == null:
+		return op, false, errors.New("the key is nil")
+	case scope != "":
+		key = "[" + scope + " " + key + "]"
+	}
+	if op.Key, err = r.keyText(key); err != nil {
+		return op, false, err
+	}
+	switch {
+	case op.Kind == history.Get && !answered:
+	case op.Kind == history.Get && n == 2:
+		return op, false, nil
+	case op.Kind == history.Get:
+		err = r.found(&op, value)
+		return op, op.Found || !r.NilIsUnknown, err
+	case op.Kind == history.Put && value == null:
+		op.Kind, op.FoundUnknown = history.Erase, answered
+	default:
+		op.Value, err = r.valueTexts.scalar(value)
+	}
+	return op, true, err
 }
 
 // found sets what a read has found: a value, or a list. An empty list is the same as none.
-func (r *reader) found(op *history.TxnOp, value any) (err error) {
-	l, isList := value.(list)
-	if !isList {
-		if op.Found = value != nil; op.Found {
-			op.Value, err = r.values.text(value)
-		}
-		return err
+func (r *reader) found(op *history.TxnOp, value form) (err error) {
+	switch {
+	case value.isSet() && strings.Contains(string(value), " "):
+		return fmt.Errorf("a transaction read the set %s, but lists need the order of their elements: record a vector", value)
+	case value.hasElements():
+		op.List, err = r.list(value, r.valueTexts.scalar)
+		op.Found = len(op.List) > 0
+	case value != null:
+		op.Found = true
+		op.Value, err = r.valueTexts.scalar(value)
 	}
-	for _, x := range l {
-		element, err := r.values.text(x)
-		if err != nil {
-			return err
-		}
-		op.List = append(op.List, element)
-	}
-	op.Found = len(l) > 0
-	return nil
+	return err
 }
 
 // microOps writes the operations of a transaction, without keys that are left out.

@@ -5,12 +5,15 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/jepsen"
@@ -116,12 +119,12 @@ func readFile(streams *style.Streams, path string, decode func(b *bufio.Reader, 
 func openHistory(path string) (*os.File, error) {
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
-		for _, name := range []string{"history.edn", "history.txt", "history.jsonl"} {
+		for _, name := range []string{"history.edn", "history.txt", "history.jsonl", "history.json"} {
 			if f, err := os.Open(filepath.Join(path, name)); err == nil {
 				return f, nil
 			}
 		}
-		return nil, fmt.Errorf("%s is a directory without a history.edn, history.txt or history.jsonl", path)
+		return nil, fmt.Errorf("%s is a directory without a history.edn, history.txt, history.jsonl or history.json", path)
 	}
 	return os.Open(path)
 }
@@ -169,21 +172,40 @@ func plainText(in io.Reader) (b *bufio.Reader, head []byte, err error) {
 	return b, head, nil
 }
 
-// jepsenInJSON matches an operation of Jepsen's as a JSON object.
-var jepsenInJSON = regexp.MustCompile(`^\{[^{}]*"process"\s*:`)
-
 // inArray matches Holdfast's own format in one JSON array.
 var inArray = regexp.MustCompile(`^\s*\[\s*\{[^{}]*"format"\s*:\s*"holdfast-history"`)
 
-// isJepsen tells by the first object whether a history is Jepsen's.
+// isJepsen reports whether a file that begins with head is Jepsen's, and not in Holdfast's own
+// format. For JSON the fields of the first object decide, in whatever order they are.
 func isJepsen(head []byte) bool {
-	head = bytes.TrimSpace(head)
-	if len(head) == 0 {
+	text := bytes.TrimSpace(head)
+	if len(text) == 0 {
 		return false
 	}
-	if head[0] != '{' {
+	if inside := bytes.TrimSpace(text[1:]); text[0] != '{' || len(inside) > 0 && inside[0] != '"' && inside[0] != '}' {
 		return true
 	}
-	inside := bytes.TrimSpace(head[1:])
-	return len(inside) > 0 && inside[0] != '"' && inside[0] != '}' || jepsenInJSON.Match(head)
+	dec := json.NewDecoder(bytes.NewReader(text))
+	_, _ = dec.Token() // the opening brace
+	jepsens := false
+	for dec.More() {
+		name, err := dec.Token()
+		if err != nil {
+			break
+		}
+		field, _ := name.(string)
+		switch strings.TrimPrefix(field, ":") {
+		case "process", "type", "f":
+			jepsens = true
+		}
+		var value json.RawMessage
+		if err := dec.Decode(&value); err != nil {
+			// The head may end inside a long value, or this may be EDN with strings as keys.
+			return jepsens || field == "value" || field == "index" || field == "time"
+		}
+		if field == "format" && string(value) == strconv.Quote(history.Format) {
+			return false
+		}
+	}
+	return jepsens
 }
