@@ -2,16 +2,17 @@ package checker
 
 import (
 	"errors"
-	"fmt"
+	"runtime"
 	"sync"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/checker/consistency"
 )
 
-// T is what New needs of a *testing.T.
+// T is what New needs of a *testing.T. The methods Logf, Deadline, Name and ArtifactDir are used
+// too, if they exist.
 type T interface {
 	Helper()
 	Errorf(format string, args ...any)
@@ -24,159 +25,181 @@ type History struct {
 
 	mu sync.Mutex
 	// event is the number of the newest call or return.
-	event     int64
-	registers []*history.Operation
-	// objects and others have nil for operations that had no effect.
-	objects map[objects.Model][]*objects.Operation
-	others  map[string]*other
-	judged  bool
+	event int64
+	// ops are the single operations and the transactions.
+	ops []*operation
+	settings
+	misuse *misuse
+	judged bool
 }
 
-// other has the operations on an object with a model of the test's own.
-type other struct {
-	model porcupine.Model
-	ops   []*porcupine.Operation
+// settings say how a history is checked.
+type settings struct {
+	level    consistency.Level
+	timeout  time.Duration
+	notFound []func(error) bool
+	banks    map[string]bank
+	// models has the model of each object of Do.
+	models map[string]*porcupine.Model
 }
 
-// New returns an empty history, which is judged when the test ends.
+// DefaultTimeout is the time limit of a check unless History.Timeout sets another.
+const DefaultTimeout = 2 * time.Minute
+
+// New returns an empty history, which is checked when the test ends.
 func New(t T) *History {
-	h := &History{t: t, objects: map[objects.Model][]*objects.Operation{}, others: map[string]*other{}}
-	t.Cleanup(h.Judge)
+	t.Helper()
+	h := &History{t: t, settings: settings{
+		level: consistency.StrictSerializable, timeout: DefaultTimeout,
+		banks: map[string]bank{}, models: map[string]*porcupine.Model{},
+	}}
+	t.Cleanup(func() {
+		t.Helper()
+		h.Judge()
+	})
 	return h
 }
 
-// errNotApplied marks errors that exclude an effect.
-type errNotApplied struct{ error }
-
-func (e errNotApplied) Unwrap() error { return e.error }
-
-// NotApplied says that an error excludes that the operation took effect, now or later. It returns
-// nil for nil.
-func NotApplied(err error) error {
-	if err == nil {
-		return nil
+// Consistency sets the level that the whole history must satisfy. The default is
+// consistency.StrictSerializable, which is linearizability for single operations.
+//
+// The weaker isolation levels apply to keys, lists and transactions, and down to snapshot isolation
+// also to banks. consistency.Eventual applies to sets and counters (see Read.Final). The test fails
+// if the history has objects to which the level does not apply: record those in a second History.
+func (h *History) Consistency(level consistency.Level) {
+	h.t.Helper()
+	if level.Strict() {
+		level = consistency.StrictSerializable
 	}
-	return errNotApplied{err}
+	level, err := consistency.Parse(string(level))
+	if err != nil {
+		h.t.Errorf("checker: %v", err)
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.level = level
 }
 
-// outcome of an operation.
-func outcome(err error) history.Outcome {
-	var not errNotApplied
-	switch {
-	case err == nil:
-		return history.OK
-	case errors.As(err, &not):
-		return history.Failed
-	}
-	return history.Unknown
+// Timeout sets the time limit of the check, in place of DefaultTimeout. A limit of 0 means none. In
+// any case the check ends shortly before the deadline of the test (go test -timeout). A check that
+// reaches its limit fails the test.
+func (h *History) Timeout(limit time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.timeout = limit
 }
 
-// text is a value as the checkers compare it; there is none for nil.
-func text(value any) (s string, there bool) {
-	switch v := value.(type) {
-	case nil:
-		return "", false
-	case string:
-		return v, true
-	case []byte:
-		return string(v), v != nil
-	case *string:
-		if v == nil {
-			return "", false
-		}
-		return *v, true
-	}
-	return fmt.Sprint(value), true
-}
-
-// begin returns the number of a new event. The caller has the lock.
-func (h *History) begin() int64 {
+// nextEvent returns the number of a new event. The caller holds the lock.
+func (h *History) nextEvent() int64 {
 	h.event++
 	return h.event
 }
 
-// call is one operation that has begun.
-type call struct {
-	h     *History
-	ended bool
-	// end records the outcome, with the lock. at is the number of the event.
-	end func(at int64, outcome history.Outcome)
+// begin records the call of an operation, or of a statement if tx is not nil. It encodes the given
+// values into op.value and op.operand. Exported methods must call it directly, since it attributes
+// the operation to the caller of its caller.
+func (h *History) begin(tx *Tx, op *operation, values ...any) call {
+	var site [1]uintptr
+	runtime.Callers(3, site[:])
+	op.site = site[0]
+	err := op.setArguments(values)
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	op.call = h.nextEvent()
+	switch {
+	case tx == nil:
+		h.ops = append(h.ops, op)
+	case tx.op.ret != 0:
+		err = errors.New("a statement is recorded after the end of its transaction")
+	default:
+		tx.op.statements = append(tx.op.statements, op)
+	}
+	if err != nil && h.misuse == nil {
+		h.misuse = &misuse{op, err}
+	}
+	return call{h, op}
 }
 
-// ending records the outcome of an operation with a model: when it returned, or that it never
-// happened.
-func ending(back *int64, drop func()) func(at int64, outcome history.Outcome) {
-	return func(at int64, outcome history.Outcome) {
-		switch outcome {
-		case history.OK:
-			*back = at
-		case history.Failed:
-			drop()
-		case history.Unknown:
+// misuse is the first operation that could not be recorded. The check reports it.
+type misuse struct {
+	op  *operation
+	err error
+}
+
+// setArguments encodes the arguments of an operation. Writing nil deletes a key, and expecting nil
+// means that the key must not exist.
+func (op *operation) setArguments(values []any) error {
+	fields := [...]*string{&op.value, &op.operand}
+	for i, v := range values {
+		text, present, err := encode(v)
+		if err != nil {
+			return err
+		}
+		*fields[i] = text
+		switch {
+		case present:
+		case op.kind == kindPut:
+			op.kind = kindDelete
+		case op.kind == kindSwap && i == 1:
+			op.kind = kindCreate
+		case op.kind == kindFirst:
+			op.missing = true
 		}
 	}
+	return nil
 }
 
-// returned records the outcome of the operation, and what the answer says if there is one.
-func (c *call) returned(err error, answer func()) {
-	c.h.t.Helper()
+// call is an operation that has begun.
+type call struct {
+	h  *History
+	op *operation
+}
+
+// end records the end of the operation. It returns an error if the test misuses the API. The
+// exported methods report that error, so that only they need to call T.Helper, which is slow.
+func (c call) end(r result, err error) error {
 	c.h.mu.Lock()
 	defer c.h.mu.Unlock()
-	if c.ended {
-		c.h.t.Errorf("checker: the end of an operation is reported twice")
-		return
+	if c.op.ret != 0 {
+		return errors.New("the end of an operation is reported twice")
 	}
-	c.ended = true
-	o := outcome(err)
-	if o == history.OK && answer != nil {
-		answer()
-	}
-	c.end(c.h.begin(), o)
+	c.op.ret, c.op.err, c.op.result = c.h.nextEvent(), err, r
+	return nil
 }
 
-// Write is an operation that changes something, and whose answer says no more than that.
+func (c call) reject(err error) {
+	c.h.t.Helper()
+	c.h.t.Errorf("checker: %v", err)
+}
+
+// Write is an operation that changes something, and whose response says no more than that.
 type Write struct{ call }
 
 // Done says that the operation has ended.
 func (w *Write) Done(err error) {
-	w.h.t.Helper()
-	w.returned(err, nil)
-}
-
-// Read is an operation that reads something.
-type Read struct {
-	call
-	// saw takes the value.
-	saw func(value any, there bool)
-}
-
-// Saw says what was read; nil is nothing.
-func (r *Read) Saw(value any, err error) {
-	r.h.t.Helper()
-	_, there := text(value)
-	r.returned(err, func() { r.saw(value, there) })
-}
-
-// Found is Saw for stores that say separately whether there was something.
-func (r *Read) Found(value any, there bool, err error) {
-	r.h.t.Helper()
-	r.returned(err, func() { r.saw(value, there) })
+	if err := w.end(result{}, err); err != nil {
+		w.h.t.Helper()
+		w.reject(err)
+	}
 }
 
 // Attempt is an operation that happens only under a condition.
-type Attempt struct {
-	call
-	did func(bool)
-}
+type Attempt struct{ call }
 
 // Done says that the operation has ended, and that the condition held unless there is an error.
 func (a *Attempt) Done(err error) {
-	a.h.t.Helper()
-	a.returned(err, func() { a.did(true) })
+	if err := a.end(result{yes: err == nil}, err); err != nil {
+		a.h.t.Helper()
+		a.reject(err)
+	}
 }
 
 // Did says whether the condition held.
 func (a *Attempt) Did(yes bool, err error) {
-	a.h.t.Helper()
-	a.returned(err, func() { a.did(yes) })
+	if err := a.end(result{yes: yes && err == nil}, err); err != nil {
+		a.h.t.Helper()
+		a.reject(err)
+	}
 }

@@ -3,6 +3,7 @@ package checker_test
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -38,6 +39,28 @@ func judge(t *testing.T, test func(h *checker.History)) string {
 	return strings.Join(r.errors, "\n")
 }
 
+// places matches the first column of a timeline.
+var places = regexp.MustCompile(`  \w+_test\.go:\d+`)
+
+// verdict is a small history, and a part of the message with which it fails; "" for a pass.
+type verdict struct {
+	test func(h *checker.History)
+	want string
+}
+
+func requireVerdicts(t *testing.T, verdicts map[string]verdict) {
+	for name, c := range verdicts {
+		t.Run(name, func(t *testing.T) {
+			got := judge(t, c.test)
+			if c.want == "" {
+				require.Empty(t, got)
+				return
+			}
+			require.Contains(t, got, c.want)
+		})
+	}
+}
+
 var errLost = errors.New("connection lost")
 
 // register is a model of a test's own.
@@ -52,10 +75,7 @@ var register = porcupine.Model{
 }
 
 // verdicts are small histories, with what the test says of them; "" for a pass.
-var verdicts = map[string]struct {
-	test func(h *checker.History)
-	want string
-}{
+var verdicts = map[string]verdict{
 	"a write is read": {func(h *checker.History) {
 		h.Put("k", "v").Done(nil)
 		h.Get("k").Saw("v", nil)
@@ -151,7 +171,47 @@ var verdicts = map[string]struct {
 		h.Do("r", register, 1).Saw(nil, nil)
 		h.Do("r", register, nil).Saw(2, nil)
 	}, "no order"},
-	"nothing was answered": {func(h *checker.History) { h.Put("k", "v").Done(errLost) }, "shows nothing"},
+	"a drained queue": {func(h *checker.History) {
+		h.Enqueue("q", "a").Done(nil)
+		h.Enqueue("q", "b").Done(nil)
+		h.Drain("q").Saw([]string{"b", "a"}, nil)
+	}, ""},
+	"a drain reveals a lost value": {func(h *checker.History) {
+		h.Enqueue("q", "a").Done(nil)
+		h.Enqueue("q", "b").Done(nil)
+		h.Drain("q").Saw([]string{"b"}, nil)
+	}, `queue "q": `},
+	"a drain that fails may have taken anything": {func(h *checker.History) {
+		h.Enqueue("q", "a").Done(nil)
+		h.Enqueue("q", "b").Done(nil)
+		h.Drain("q").Saw([]string{"a"}, checker.NotApplied(errLost))
+		h.Dequeue("q").Saw("b", nil)
+	}, ""},
+	"a bank": {func(h *checker.History) {
+		h.Total("b", 100)
+		h.Transfer("b", 0, 1, 30).Done(nil)
+		h.Balances("b").Saw([]int{20, 80}, nil)
+		h.Balances("b").Saw(map[string]string{"0": "20", "1": "80"}, nil)
+	}, ""},
+	"a bank loses money": {func(h *checker.History) {
+		h.Total("b", 100)
+		h.Transfer("b", "ann", "bob", 30).Done(nil)
+		h.Balances("b").Saw(map[string]int64{"ann": 20, "bob": 50}, nil)
+	}, `bank "b": `},
+	"a bank is overdrawn": {func(h *checker.History) {
+		h.Transfer("b", 0, 1, 70).Done(nil)
+		h.Balances("b").Saw([]int{-20, 120}, nil)
+	}, `bank "b": `},
+	"a bank allows overdrafts": {func(h *checker.History) {
+		h.AllowOverdrafts("b")
+		h.Transfer("b", 0, 1, 70).Done(nil)
+		h.Balances("b").Saw([]int{-20, 120}, nil)
+	}, ""},
+	"a model without a step":       {func(h *checker.History) { h.Do("r", porcupine.Model{}, 1).Saw(1, nil) }, "needs Init"},
+	"a count that is not a number": {func(h *checker.History) { h.Count("c").Saw(1.5, nil) }, `"1.5" is not an integer`},
+	"members that are not a slice": {func(h *checker.History) { h.Members("s").Saw(1, nil) }, "a slice is expected"},
+	"nothing was recorded":         {func(h *checker.History) { h.First("k", 1) }, "shows nothing"},
+	"nothing was answered":         {func(h *checker.History) { h.Put("k", "v").Done(errLost) }, "shows nothing"},
 	"reported twice": {func(h *checker.History) {
 		p := h.Put("k", "v")
 		p.Done(nil)
@@ -161,18 +221,7 @@ var verdicts = map[string]struct {
 
 // Goal: each kind of object passes when its answers fit, and fails with words that say what is
 // wrong.
-func TestVerdicts(t *testing.T) {
-	for name, c := range verdicts {
-		t.Run(name, func(t *testing.T) {
-			got := judge(t, c.test)
-			if c.want == "" {
-				require.Empty(t, got)
-				return
-			}
-			require.Contains(t, got, c.want)
-		})
-	}
-}
+func TestVerdicts(t *testing.T) { requireVerdicts(t, verdicts) }
 
 // Goal: the picture in the text shows what overlapped. Method: the whole message of one failure.
 func TestTimeline(t *testing.T) {
@@ -184,7 +233,8 @@ func TestTimeline(t *testing.T) {
 		h.Get("k").Saw("old", nil)
 		slow.Done(nil)
 	})
-	require.Contains(t, got, strings.Trim(`
+	require.Len(t, places.FindAllString(got, -1), 4)
+	require.Contains(t, places.ReplaceAllString(got, ""), strings.Trim(`
   put "old"    ├──┤
   put "new"          ├──────────────┤
   get = "new"           ├──┤

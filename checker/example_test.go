@@ -2,16 +2,41 @@ package checker_test
 
 import (
 	"fmt"
+	"os"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/checker"
 )
 
-// printer prints what a failing test says.
-type printer struct{ cleanup func() }
+// printer stands in for a *testing.T. It prints the failures of a test without the paths of their
+// pictures, and without the file and line of each operation.
+type printer struct {
+	cleanup func()
+	dir     string
+	failed  bool
+}
 
-func (*printer) Helper()                           {}
-func (p *printer) Cleanup(f func())                { p.cleanup = f }
-func (*printer) Errorf(format string, args ...any) { fmt.Printf(format+"\n", args...) }
+func (*printer) Helper()            {}
+func (p *printer) Cleanup(f func()) { p.cleanup = f }
+
+func (p *printer) ArtifactDir() string {
+	p.dir, _ = os.MkdirTemp("", "example-")
+	return p.dir
+}
+
+func (p *printer) Errorf(format string, args ...any) {
+	p.failed = true
+	message, _, _ := strings.Cut(fmt.Sprintf(format, args...), "\nPicture: ")
+	fmt.Println(places.ReplaceAllString(message, ""))
+}
+
+// end ends the test.
+func (p *printer) end() {
+	if p.cleanup(); !p.failed {
+		fmt.Println("PASS")
+	}
+	_ = os.RemoveAll(p.dir)
+}
 
 // A counter that forgets one of two increments.
 func Example() {
@@ -24,7 +49,7 @@ func Example() {
 	}
 	read := h.Count("hits")
 	read.Saw(1, nil)
-	t.cleanup() // the end of the test
+	t.end()
 	// Output:
 	// counter "hits": the counter was 1, but all that had been added by then makes 2
 	//   count() = 1  ├──┤
@@ -39,7 +64,7 @@ func ExampleHistory_Dequeue() {
 		take := h.Dequeue("jobs")
 		take.Saw("resize", nil)
 	}
-	t.cleanup()
+	t.end()
 	// Output:
 	// queue "jobs": "resize" was taken from the queue twice, but added once
 	//   enqueue("resize")     ├──┤

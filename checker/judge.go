@@ -1,139 +1,145 @@
 package checker
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
+	"time"
 
-	"github.com/anishathalye/porcupine"
-
-	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/checker/budget"
 )
 
-// Judge fails the test if the history has no explanation. It is called when the test ends; a test
-// may call it earlier, when all clients have ended.
+const (
+	// progressInterval is the time between two log messages of a long check.
+	progressInterval = 10 * time.Second
+	// maxDeadlineMargin is how long before the test's deadline a check ends, so that the test can
+	// still report the result and clean up.
+	maxDeadlineMargin = 10 * time.Second
+)
+
+// Judge checks the history, and fails the test if it has a violation, proves nothing, or cannot be
+// decided. It is called when the test ends. A test may call it earlier, when all clients have
+// ended. A history is checked only once.
 func (h *History) Judge() {
 	h.t.Helper()
+	h.JudgeContext(context.Background())
+}
+
+// JudgeContext is like Judge, but stops and fails the test when ctx ends. Call it in the body of
+// the test if you pass t.Context(), which is canceled before the cleanup functions run.
+func (h *History) JudgeContext(ctx context.Context) {
+	h.t.Helper()
+	c := h.startCheck()
+	if c == nil {
+		return
+	}
+	limit := h.timeLimit(c.timeout)
+	if limit.cause != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit.duration, limit.cause)
+		defer cancel()
+	}
+	// The check has its own goroutine, so that this one can log progress, and can give up on a
+	// model that is stuck in a step.
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		c.run(ctx)
+	}()
+	if !h.await(ctx, done, limit.grace, c.progress) {
+		c.undecided([]string{"the history"}, context.Cause(ctx))
+	}
+	for _, message := range c.failures.all() {
+		h.t.Errorf("%s", message)
+	}
+}
+
+// startCheck returns a check of a copy of the history, or nil if it has been checked already.
+func (h *History) startCheck() *check {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.judged {
-		return
+		return nil
 	}
 	h.judged = true
-	answered := h.judgeRegisters() + h.judgeObjects() + h.judgeOthers()
-	if answered == 0 {
-		h.t.Errorf("checker: no operation was answered, so this test shows nothing")
-	}
+	c := &check{settings: h.settings, ops: cloneAll(h.ops), misuse: h.misuse, progress: &budget.Progress{}, pictures: &pictures{t: h.t}}
+	c.banks, c.models = maps.Clone(h.banks), maps.Clone(h.models)
+	slices.SortFunc(c.ops, func(a, b *operation) int { return cmp.Compare(a.call, b.call) })
+	return c
 }
 
-func (h *History) judgeRegisters() (answered int) {
+// await waits for a check and logs its progress. It returns false if the check is still running
+// when the grace period after the end of ctx is over.
+func (h *History) await(ctx context.Context, done <-chan struct{}, grace time.Duration, progress *budget.Progress) bool {
 	h.t.Helper()
-	if len(h.registers) == 0 {
-		return 0
-	}
-	all := &history.History{}
-	for _, op := range h.registers {
-		all.Operations = append(all.Operations, *op)
-	}
-	if err := all.Validate(); err != nil {
-		h.t.Errorf("checker: %v", err)
-		return 1
-	}
-	r := linear.Check(all, linear.Options{})
-	pictures := ""
-	if len(r.Findings) > 0 {
-		pictures = h.draw(r.WriteVisualization)
-	}
-	for i := range r.Findings {
-		h.t.Errorf("%s%s", ExplainKey(all, &r.Findings[i]), pictures)
-		pictures = ""
-	}
-	for _, u := range r.Undecided {
-		h.undecided("key "+fmt.Sprintf("%q", u.Key), u.Reason)
-	}
-	return r.Acknowledged
-}
-
-func (h *History) undecided(what, why string) {
-	h.t.Helper()
-	h.t.Errorf("%s: could not be decided (%s): let fewer operations overlap, or give each write a value of its own", what, why)
-}
-
-func (h *History) judgeObjects() (answered int) {
-	h.t.Helper()
-	for _, m := range objects.Models {
-		var ops []objects.Operation
-		for _, op := range h.objects[m] {
-			if op != nil {
-				ops = append(ops, *op)
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	start, ended := time.Now(), ctx.Done()
+	var abandon <-chan time.Time
+	for {
+		select {
+		case <-done:
+			return true
+		case <-ended:
+			ended, abandon = nil, time.After(grace)
+		case <-abandon:
+			return false
+		case <-ticker.C:
+			if t, ok := h.t.(interface{ Logf(string, ...any) }); ok {
+				finished, total, steps := progress.Counts()
+				t.Logf("checker: still checking after %v: %d of %d operations done, %d search steps",
+					time.Since(start).Round(time.Second), finished, total, steps)
 			}
 		}
-		r, err := objects.Check(m, ops, objects.Options{})
-		if err != nil {
-			h.t.Errorf("checker: %v", err)
-			continue
-		}
-		answered += r.Answered
-		for i := range r.Findings {
-			h.t.Errorf("%s %q: %s", m, r.Findings[i].Object, Explain(&r.Findings[i]))
-		}
-		for _, name := range r.Undecided {
-			h.undecided(fmt.Sprintf("%s %q", m, name), "too many orders are possible")
-		}
 	}
-	return answered
 }
 
-func (h *History) judgeOthers() (answered int) {
-	h.t.Helper()
-	for i, name := range slices.Sorted(maps.Keys(h.others)) {
-		o := h.others[name]
-		var ops []porcupine.Operation
-		for _, op := range o.ops {
-			if op == nil {
-				continue
-			}
-			ops = append(ops, *op)
-			if op.Return != history.Never {
-				answered++
-			}
-		}
-		result, info := porcupine.CheckOperationsVerbose(o.model, ops, 0)
-		if result != porcupine.Illegal {
-			continue
-		}
-		picture := h.draw(func(dir string) ([]string, error) {
-			path := filepath.Join(dir, fmt.Sprintf("object-%03d.html", i+1))
-			return []string{path}, porcupine.VisualizePath(o.model, info, path)
-		})
-		const most = 40
-		var bars []bar
-		for _, op := range ops[max(0, len(ops)-most):] {
-			bars = append(bars, bar{"", describe(&o.model, &op), op.Call, op.Return})
-		}
-		h.t.Errorf("%q: %s\n%s%s", name, objects.NoOrder, timeline(bars), picture)
-	}
-	return answered
+// timeLimit bounds a check in time.
+type timeLimit struct {
+	duration time.Duration
+	// cause is the reason to give when the limit is reached, or nil if there is no limit.
+	cause error
+	// grace is how long a check may take to stop.
+	grace time.Duration
 }
 
-// draw has pictures written to a directory, and returns a line that says where they are, "" if that
-// failed.
-func (h *History) draw(write func(dir string) ([]string, error)) string {
-	var dir string
-	var err error
-	if t, ok := h.t.(interface{ ArtifactDir() string }); ok {
-		dir = t.ArtifactDir()
-	} else if dir, err = os.MkdirTemp("", "checker-"); err != nil {
-		return ""
+// timeoutError is the reason why a check reached its time limit.
+type timeoutError struct {
+	limit time.Duration
+	// deadline is set if the limit came from the deadline of the test.
+	deadline bool
+}
+
+func (e timeoutError) Error() string {
+	if e.deadline {
+		return fmt.Sprintf("the check was stopped after %v, shortly before the deadline of the test", e.limit.Round(time.Millisecond))
 	}
-	paths, err := write(dir)
-	if err != nil {
-		return ""
+	return fmt.Sprintf("the check reached its time limit of %v", e.limit)
+}
+
+func (h *History) timeLimit(timeout time.Duration) timeLimit {
+	limit := timeLimit{grace: maxDeadlineMargin / 2}
+	if timeout > 0 {
+		limit.duration, limit.cause = timeout, timeoutError{limit: timeout}
 	}
-	return "\nPicture: " + strings.Join(paths, " ")
+	if deadline, ok := testDeadline(h.t); ok {
+		left := max(0, time.Until(deadline))
+		margin := min(left/4, maxDeadlineMargin)
+		limit.grace = margin / 2
+		if limit.cause == nil || left-margin < timeout {
+			limit.duration, limit.cause = left-margin, timeoutError{limit: left - margin, deadline: true}
+		}
+	}
+	return limit
+}
+
+func testDeadline(t T) (deadline time.Time, ok bool) {
+	// Deadline panics inside a bubble of testing/synctest, and there is no way to ask beforehand.
+	defer func() { _ = recover() }()
+	if t, has := t.(interface{ Deadline() (time.Time, bool) }); has {
+		return t.Deadline()
+	}
+	return deadline, false
 }

@@ -1,134 +1,113 @@
 package checker
 
 import (
-	"cmp"
 	"fmt"
-	"reflect"
-	"slices"
-	"strconv"
 
 	"github.com/anishathalye/porcupine"
-
-	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/objects"
 )
-
-// object begins an operation on an object.
-func (h *History) object(m objects.Model, o objects.Operation) (*objects.Operation, call) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	op, at := &o, len(h.objects[m])
-	op.Call, op.Return = h.begin(), objects.Never
-	h.objects[m] = append(h.objects[m], op)
-	return op, call{h: h, end: ending(&op.Return, func() { h.objects[m][at] = nil })}
-}
-
-func (h *History) write(m objects.Model, o objects.Operation, value any) *Write {
-	o.Value, _ = text(value)
-	_, c := h.object(m, o)
-	return &Write{c}
-}
 
 // Add changes a counter, which begins with 0.
 func (h *History) Add(counter string, delta int64) *Write {
-	_, c := h.object(objects.Counter, objects.Operation{Object: counter, Action: objects.Add, Number: delta})
-	return &Write{c}
+	return &Write{h.begin(nil, &operation{kind: kindAdd, object: counter, amount: delta})}
 }
 
-// Count reads a counter. The value is an integer, or text with one.
+// Count reads a counter. The value is a whole number of any type, or text with such a number.
 func (h *History) Count(counter string) *Read {
-	op, c := h.object(objects.Counter, objects.Operation{Object: counter, Action: objects.Count})
-	return &Read{c, func(value any, _ bool) {
-		s, _ := text(value)
-		var err error
-		if op.Number, err = strconv.ParseInt(cmp.Or(s, "0"), 10, 64); err != nil {
-			h.t.Errorf("checker: the counter %q was read as %q, which is no integer", counter, s)
-		}
-	}}
+	return &Read{h.begin(nil, &operation{kind: kindCount, object: counter})}
 }
 
 // Insert adds a value to a set, if it does not have it.
 func (h *History) Insert(set string, value any) *Write {
-	return h.write(objects.Set, objects.Operation{Object: set, Action: objects.Insert}, value)
+	return &Write{h.begin(nil, &operation{kind: kindInsert, object: set}, value)}
 }
 
 // Remove removes a value from a set, if it has it.
 func (h *History) Remove(set string, value any) *Write {
-	return h.write(objects.Set, objects.Operation{Object: set, Action: objects.Remove}, value)
+	return &Write{h.begin(nil, &operation{kind: kindRemove, object: set}, value)}
 }
 
 // Contains asks whether a set has a value.
 func (h *History) Contains(set string, value any) *Attempt {
-	o := objects.Operation{Object: set, Action: objects.Contains}
-	o.Value, _ = text(value)
-	op, c := h.object(objects.Set, o)
-	return &Attempt{c, func(yes bool) { op.Yes = yes }}
+	return &Attempt{h.begin(nil, &operation{kind: kindContains, object: set}, value)}
 }
 
-// Members reads all values of a set: a slice, or a map with the values as keys.
+// Members reads all values of a set: a slice, an iterator, or a map with the values as keys.
 func (h *History) Members(set string) *Read {
-	return h.all(objects.Set, objects.Operation{Object: set, Action: objects.Members})
+	return &Read{h.begin(nil, &operation{kind: kindMembers, object: set})}
 }
 
 // Enqueue adds a value to the end of a queue.
 func (h *History) Enqueue(queue string, value any) *Write {
-	return h.write(objects.Queue, objects.Operation{Object: queue, Action: objects.Enqueue}, value)
+	return &Write{h.begin(nil, &operation{kind: kindEnqueue, object: queue}, value)}
 }
 
 // Dequeue takes the first value of a queue; nil says that it was empty.
 func (h *History) Dequeue(queue string) *Read {
-	op, c := h.object(objects.Queue, objects.Operation{Object: queue, Action: objects.Dequeue})
-	return &Read{c, func(value any, there bool) {
-		if op.Yes = there; there {
-			op.Value, _ = text(value)
-		}
-	}}
+	return &Read{h.begin(nil, &operation{kind: kindDequeue, object: queue})}
+}
+
+// Drain takes values from a queue until it is empty. Report them as a slice, in any order. A test
+// that ends with a drain also finds the values that the queue has lost.
+func (h *History) Drain(queue string) *Read {
+	return &Read{h.begin(nil, &operation{kind: kindDrain, object: queue})}
 }
 
 // Lock acquires a lock for an owner, or attempts to. No lock expires.
 func (h *History) Lock(lock, owner string) *Attempt {
-	op, c := h.object(objects.Lock, objects.Operation{Object: lock, Action: objects.Acquire, Value: owner})
-	return &Attempt{c, func(yes bool) { op.Yes = yes }}
+	return &Attempt{h.begin(nil, &operation{kind: kindLock, object: lock}, owner)}
 }
 
 // Unlock releases the lock of an owner.
 func (h *History) Unlock(lock, owner string) *Write {
-	return h.write(objects.Lock, objects.Operation{Object: lock, Action: objects.Release}, owner)
+	return &Write{h.begin(nil, &operation{kind: kindUnlock, object: lock}, owner)}
 }
 
 // Append adds a value to the end of a list.
 func (h *History) Append(list string, value any) *Write {
-	return h.write(objects.List, objects.Operation{Object: list, Action: objects.Append}, value)
+	return &Write{h.begin(nil, &operation{kind: kindAppend, object: list}, value)}
 }
 
-// List reads a whole list: a slice.
+// List reads a whole list: a slice or an iterator.
 func (h *History) List(list string) *Read {
-	return h.all(objects.List, objects.Operation{Object: list, Action: objects.Read})
+	return &Read{h.begin(nil, &operation{kind: kindList, object: list})}
 }
 
-// all begins an operation that reads many values.
-func (h *History) all(m objects.Model, o objects.Operation) *Read {
-	op, c := h.object(m, o)
-	return &Read{c, func(values any, _ bool) {
-		op.Values = []string{}
-		v := reflect.ValueOf(values)
-		switch v.Kind() {
-		case reflect.Slice, reflect.Array:
-			for i := range v.Len() {
-				s, _ := text(v.Index(i).Interface())
-				op.Values = append(op.Values, s)
-			}
-		case reflect.Map:
-			for _, key := range v.MapKeys() {
-				s, _ := text(key.Interface())
-				op.Values = append(op.Values, s)
-			}
-			slices.Sort(op.Values)
-		case reflect.Invalid: // nil: there are none
-		default:
-			h.t.Errorf("checker: the values of %q are a %T: a slice is expected", o.Object, values)
-		}
-	}}
+// bank has the rules of one bank.
+type bank struct {
+	total      *int64
+	overdrafts bool
+}
+
+// Total says what the balances of a bank add up to. Without it, the sum is taken from the reads.
+func (h *History) Total(bank string, total int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	b := h.banks[bank]
+	b.total = &total
+	h.banks[bank] = b
+}
+
+// AllowOverdrafts permits negative balances in a bank.
+func (h *History) AllowOverdrafts(bank string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	b := h.banks[bank]
+	b.overdrafts = true
+	h.banks[bank] = b
+}
+
+// Transfer moves money between two accounts of a bank. Accounts are named by strings or integers.
+func (h *History) Transfer(bank string, from, to any, amount int64) *Write {
+	op := &operation{kind: kindTransfer, object: bank, amount: amount}
+	return &Write{h.begin(nil, op, fmt.Sprint(from), fmt.Sprint(to))}
+}
+
+// Balances reads all accounts of a bank atomically: a map from accounts to balances, or a slice if
+// the accounts are numbered from 0. Every read must add up to the total, and must have no negative
+// balance. These rules are the same at snapshot isolation and at all stronger levels. They find
+// transfers that are applied or seen in part, but not transfers that are lost as a whole.
+func (h *History) Balances(bank string) *Read {
+	return &Read{h.begin(nil, &operation{kind: kindBalances, object: bank})}
 }
 
 // Unknown is the output of an operation of Do whose answer nobody knows. Model.Step must accept it,
@@ -136,26 +115,13 @@ func (h *History) all(m objects.Model, o objects.Operation) *Read {
 type Unknown struct{}
 
 // Do begins an operation on an object with a model of your own. All operations on an object need
-// the same model. Report the output with Saw.
+// the same model. Report the output with Saw. The model gets the input and the output unchanged, so
+// the test must not modify them later, and must itself turn a not-found error into an output.
 func (h *History) Do(object string, model porcupine.Model, input any) *Read {
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	o := h.others[object]
-	if o == nil {
-		o = &other{model: model}
-		h.others[object] = o
+	if h.models[object] == nil {
+		h.models[object] = new(model)
 	}
-	at := len(o.ops)
-	op := &porcupine.Operation{ClientId: at, Input: input, Call: h.begin(), Output: Unknown{}, Return: history.Never}
-	o.ops = append(o.ops, op)
-	end := ending(&op.Return, func() { o.ops[at] = nil })
-	return &Read{call{h: h, end: end}, func(value any, _ bool) { op.Output = value }}
-}
-
-// describe is an operation of Do for people.
-func describe(m *porcupine.Model, op *porcupine.Operation) string {
-	if m.DescribeOperation != nil {
-		return m.DescribeOperation(op.Input, op.Output)
-	}
-	return fmt.Sprintf("%v -> %v", op.Input, op.Output)
+	h.mu.Unlock()
+	return &Read{h.begin(nil, &operation{kind: kindDo, object: object, input: input})}
 }
