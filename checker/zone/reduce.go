@@ -63,8 +63,8 @@ func newReduction(ops []*history.Operation, horizon int64, limits *budget.Budget
 }
 
 // minimal forgets answers as long as the rest has no order, in ever smaller runs, and gives the
-// result of what is left; its set are the answers left, and what may explain them. If the limits are
-// exhausted first, it returns j unchanged.
+// result of what is left; its set are the answers left, and what may explain them. If the limits
+// are exhausted first, it returns j unchanged.
 func (d *reduction) minimal(j Result) Result {
 	for size := (len(d.answers) + 1) / 2; size > 0; size /= 2 {
 		before := len(d.answers)

@@ -68,7 +68,7 @@ func probeDirectory(dir string) error {
 	return errors.Join(file.Close(), os.Remove(file.Name()))
 }
 
-// existingAncestor returns the path itself if it exists, and otherwise its nearest parent that does.
+// existingAncestor returns the path if it exists, and otherwise its nearest parent that does.
 func existingAncestor(path string) string {
 	for {
 		parent := filepath.Dir(path)

@@ -2,8 +2,8 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -52,7 +52,10 @@ func (f *flow) draw(ctx context.Context, r *result) error {
 			reportErr = fmt.Errorf("cannot write the report: %w", reportErr)
 		}
 	}
-	return errors.Join(picturesErr, reportErr)
+	if picturesErr != nil && reportErr != nil {
+		return fmt.Errorf("%w; %w", picturesErr, reportErr)
+	}
+	return cmp.Or(picturesErr, reportErr)
 }
 
 func (f *flow) writeReport(ctx context.Context, r *result, pictures []string) error {

@@ -40,15 +40,16 @@ func hardRegister() string {
 	return concurrent(ops) + serial("read nil -> 0", "read nil -> 1")
 }
 
-// hardCounter has 60 overlapping additions of even amounts with both signs, and a read of an odd
-// sum that overlaps them all. Deciding such reads is the subset sum problem.
+// hardCounter has 60 overlapping additions of large amounts with both signs, and a read that
+// overlaps them all. Deciding it is the subset sum problem. No subset fits, because each sum is 0
+// or 2 modulo 6, and the read is 4 modulo 6.
 func hardCounter() string {
 	var ops []string
 	for i := range int64(60) {
 		ops = append(ops, fmt.Sprintf("add %d", (1-i%2*2)*6*(1_000_003*(i+1)*(i+7)*(i+13)%99_999_989)))
 	}
 	ops[0] = "add 2"
-	return strings.Replace(concurrent(append(ops, "read 1000000003")), ":invoke, :f :read, :value 1000000003", ":invoke, :f :read, :value nil", 1)
+	return strings.Replace(concurrent(append(ops, "read 1000000000")), ":invoke, :f :read, :value 1000000000", ":invoke, :f :read, :value nil", 1)
 }
 
 const unbounded = " --max-steps 1000000000000 --max-memory 100000"
