@@ -137,6 +137,11 @@ func (c *check) checkModels(ctx context.Context) {
 
 // checkKeys checks the operations on keys, together with the transactions.
 func (c *check) checkKeys(ctx context.Context, ops []*operation) {
+	if op := listNamedLikeKey(ops); op != nil {
+		c.failures.add("checker: %s: %s is both a list and a key\nTransactions have one namespace for both, so give them different names.",
+			op.place(), short(op.object))
+		return
+	}
 	h := toHistory(ops)
 	if err := h.Validate(); err != nil {
 		c.failures.add("checker: %v", err)
@@ -169,6 +174,22 @@ func (c *check) checkKeys(ctx context.Context, ops []*operation) {
 	for i, line := range c.pictures.writeAll(r.WriteVisualization) {
 		c.failures.extend(messages[i], line)
 	}
+}
+
+// listNamedLikeKey returns an operation on a list whose name is also used as a key, or nil.
+func listNamedLikeKey(ops []*operation) *operation {
+	lists := map[string]*operation{}
+	for op := range leaves(ops) {
+		if op.model == objects.List {
+			lists[op.object] = op
+		}
+	}
+	for op := range leaves(ops) {
+		if op.model == registerModel && lists[op.object] != nil {
+			return lists[op.object]
+		}
+	}
+	return nil
 }
 
 func (c *check) checkTransactions(ctx context.Context, h *history.History, ops []*operation) {

@@ -10,7 +10,16 @@ import (
 // toHistory converts operations on keys and lists, and transactions. The ID of each is its index
 // plus 1.
 func toHistory(ops []*operation) *history.History {
-	h := &history.History{}
+	singles := 0
+	for _, op := range ops {
+		if op.model == registerModel {
+			singles++
+		}
+	}
+	h := &history.History{
+		Operations:   make([]history.Operation, 0, singles),
+		Transactions: make([]history.Transaction, 0, len(ops)-singles),
+	}
 	for i, op := range ops {
 		id := history.OpID(i + 1)
 		if op.model == registerModel {

@@ -45,7 +45,8 @@
 //   - Numbers are compared by value, whatever their type, including json.Number and the types of
 //     math/big. Strings and byte slices are compared by their bytes, and 1 equals "1".
 //   - A time.Time is compared by its instant, and an error by its message. A type without exported
-//     fields that implements encoding.TextMarshaler, such as net.IP, is compared by that text.
+//     fields that implements encoding.TextMarshaler, such as net.IP, is compared by that text,
+//     and a struct with the methods Equal and String is compared by its string.
 //   - Structs are compared by the names and values of all fields, except for the types of package
 //     sync and the internal state of protocol buffers. Slices and maps are compared by their
 //     elements, and a nil slice or map equals an empty one. Cycles must have the same shape.

@@ -81,6 +81,9 @@ func TestStatements(t *testing.T) {
 			commit(h, func(tx *checker.Tx) { tx.Append("l", 1) })
 			h.List("l").Saw(nil, nil)
 		}, violatesStrict},
+		"a list is named like a key": {func(h *checker.History) {
+			commit(h, func(tx *checker.Tx) { tx.Append("x", 1); tx.Delete("x") })
+		}, "both a list and a key"},
 		"deletes and conditional writes": {func(h *checker.History) {
 			h.First("a", 1)
 			h.CompareAndSet("a", 1, 2).Did(true, nil)

@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -46,7 +47,7 @@ func encode(value any) (text string, present bool, err error) {
 		if e.parts > maxParts {
 			return "", false, fmt.Errorf("a value of type %T is too large to compare: record an ID or a hash instead", value)
 		}
-		if a.canonical = string(e.out); e.cyclic { // fmt would not terminate
+		if a.canonical = string(e.out); e.cyclic && !isStringer(v.Type()) { // fmt would not terminate
 			return plain(a.canonical), true, nil
 		}
 	}
@@ -194,7 +195,7 @@ func wellKnown(v reflect.Value) (string, bool) {
 		return v.Convert(timeType).Interface().(time.Time).UTC().Format(time.RFC3339Nano), true
 	}
 	switch p := v.Addr().Interface().(type) {
-	case *time.Duration, *time.Location:
+	case *time.Duration, *time.Location, *bytes.Buffer, *strings.Builder:
 		return printed(v), true
 	case *json.Number:
 		return normalizeDecimal(p.String()), true
@@ -216,7 +217,29 @@ func wellKnown(v reflect.Value) (string, bool) {
 			return string(text), err == nil
 		}
 	}
+	if isStringer(v.Type()) && definesEqual(v.Type()) {
+		return printed(v), true
+	}
 	return "", false
+}
+
+// definesEqual reports whether t is a struct with an Equal method of its own. Such a method says
+// that equal values can differ in their fields, for example in a cache.
+func definesEqual(t reflect.Type) bool {
+	hasEqual := func(t reflect.Type) bool {
+		_, byValue := t.MethodByName("Equal")
+		_, byPointer := reflect.PointerTo(t).MethodByName("Equal")
+		return byValue || byPointer
+	}
+	if t.Kind() != reflect.Struct || !hasEqual(t) || isMessage(t) {
+		return false
+	}
+	for i := range t.NumField() {
+		if f := t.Field(i); f.Anonymous && hasEqual(f.Type) {
+			return false
+		}
+	}
+	return true
 }
 
 // isOpaque reports whether only the methods of t say what its values mean, as with net.IP or a

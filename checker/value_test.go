@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"bytes"
 	"cmp"
 	"database/sql"
 	"encoding/json"
@@ -15,6 +16,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -79,6 +81,11 @@ type (
 	stopped  struct{}
 	interval time.Duration
 	broken   struct{ N int }
+	// quantity caches its text, and says so by having an Equal method.
+	quantity struct {
+		N      int
+		cached string
+	}
 )
 
 func (l login) String() string    { return l.User }
@@ -86,6 +93,9 @@ func (c color) String() string    { return cmp.Or(map[color]string{1: "red"}[c],
 func (secret) String() string     { return "***" }
 func (i interval) String() string { return time.Duration(i).String() }
 func (*broken) String() string    { panic("broken") }
+
+func (q quantity) String() string            { return fmt.Sprint(q.N, "Mi") }
+func (q quantity) Equal(other quantity) bool { return q.N == other.N }
 
 func ring(values ...int) *node {
 	nodes := make([]node, len(values))
@@ -145,8 +155,14 @@ func otherClasses() [][]any {
 	now, locked := time.Now(), &guarded{N: 1}
 	locked.mu.Lock()
 	elsewhere := now.In(time.FixedZone("far", 5*3600))
+	builder, buffer := &strings.Builder{}, bytes.NewBufferString("read text")
+	builder.WriteString("text")
+	buffer.Next(5)
 	link, _ := url.Parse("https://example.com/a")
 	return [][]any{
+		{quantity{1, ""}, quantity{1, "1Mi"}},
+		{quantity{2, ""}},
+		{builder, buffer, bytes.NewBufferString("text"), "text"},
 		{now, now.Round(0), elsewhere, &elsewhere, now.String()},
 		{now.Add(1)},
 		{time.Second, "1s", interval(time.Second)},
