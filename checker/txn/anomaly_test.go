@@ -86,37 +86,45 @@ func TestKnownAnomaliesHaveTheirNames(t *testing.T) {
 		"w x 1, r y 1 \n w y 1, r x 1":                   "G1c",
 		"a x 1, r y [1] \n a x 2, a y 1 \n r x [1 2]":    "G1c",      // from Elle's README
 		"w x 1, w y 1 \n r x 1, r y -":                   "G-single", // read skew
-		"r x -, w x 1 \n r x -, w x 2":                   "G-single", // lost update
-		"r x -@0, w x 1@1 \n r x -, w x 2@2":             "G-single", // the same with versions
-		"w x 0 \n r x 0, w x 1 \n r x 0, w x 2":          "G-single", // and of a value
-		"w x 1@1 \n e x -@2 \n e x -@3":                  "G-single", // two removed the same
-		"r x -, r y -, w x 1 \n r x -, r y -, w y 1":     "G2",       // write skew
-		"s k, w k1 a \n s k, w k2 b":                     "G2",       // phantoms
-		"w x 1 \n w y 1 \n r x 1, r y - \n r x -, r y 1": "G2",       // long fork
+		"r x -, w x 1 \n r x -, w x 2":                   "lost-update",
+		"r x -@0, w x 1@1 \n r x -, w x 2@2":             "lost-update",   // the same with versions
+		"w x 0 \n r x 0, w x 1 \n r x 0, w x 2":          "lost-update",   // and of a value
+		"w x 1@1 \n e x -@2 \n e x -@3":                  "G-single",      // two removed the same
+		"r x -, r y -, w x 1 \n r x -, r y -, w y 1":     "G2",            // write skew
+		"s k, w k1 a \n s k, w k2 b":                     "G2",            // phantoms
+		"w x 1 \n w y 1 \n r x 1, r y - \n r x -, r y 1": "G-nonadjacent", // long fork
 		"w x 1 \n\n r x -":                               "G-single with real time",
 		"w x 1 \n\n w x 2 \n\n r x 1":                    "G-single with real time",
 		"r x 1 \n\n w x 1":                               "G1c with real time",
 		"w x 1@2 \n\n w x 2@1":                           "G0 with real time",
 		"w x 1 \n\n w y 1 \n\n r x -, r y 1":             "G-single with real time",
 		"w x 1 \n\n e x -@3 \n\n r x 1":                  "G-single with real time",
-		"w x 1, r x -":                                   "internal",
-		"r x 1, w x 1":                                   "internal",
-		"a x 1, r x [2]":                                 "internal",
-		"r x 1":                                          "never-written",
-		"r x [1]":                                        "never-written",
-		"w x 1@1 \n r x 1@2":                             "wrong-version",
-		"w x 1@1 \n w x 2@1":                             "wrong-version",
-		"a x 1 \n a x 2 \n r x [1] \n r x [2]":           "incompatible-lists",
-		"a x 1 \n r x [1 1]":                             "duplicate",
-		"w x 1, w y 1 \n r x 1, r y 1":                   "",
-		"r x -, w x 1 \n r x 1, w x 2":                   "",
+		"w x 1 \n r x -, r x 1":                          "internal", // a non-repeatable read
+		"a x 1, a x 2 \n r x [2 1]":                      "incompatible-lists",
+		"a x 1, a x 2 \n a x 3 \n r x [1 3]":             "G0",
+		"a x 1 \n a x 1 \n r x [1 1]":                    "",
+		"a x 1 \n a x 1 \n r x [1 1 1]":                  "duplicate",
+		"w x 1, r x 1@5, w x 2 \n r x 2@5":               "",
+		// The second transaction missed only the first one, whose append the third one saw.
+		"a x 1 \n r x -, a y 2 \n r x [1], a y 1, r y [1]": "G-single",
+		"w x 1, r x -":                         "internal",
+		"r x 1, w x 1":                         "internal",
+		"a x 1, r x [2]":                       "internal",
+		"r x 1":                                "never-written",
+		"r x [1]":                              "never-written",
+		"w x 1@1 \n r x 1@2":                   "wrong-version",
+		"w x 1@1 \n w x 2@1":                   "wrong-version",
+		"a x 1 \n a x 2 \n r x [1] \n r x [2]": "incompatible-lists",
+		"a x 1 \n r x [1 1]":                   "duplicate",
+		"w x 1, w y 1 \n r x 1, r y 1":         "",
+		"r x -, w x 1 \n r x 1, w x 2":         "",
 		"r x -, r y -, w x 1 \n r x 1, r y -, w y 1":     "",
 		"s k, w k1 a \n s k k1=a, w k2 b":                "",
 		"w x 1 \n w y 1 \n r x 1, r y - \n r x 1, r y 1": "",
-		"w x 1 \n r x -":                                 "",
-		"unknown: w x 1, w y 1 \n\n r x 1, r y 1":        "",
-		"unknown: w x 1, w y 1 \n\n r x 1 \n\n r y -":    "G-single with real time",
-		"unknown: w x 1, w y 1 \n\n r x -":               "",
+		"w x 1 \n r x -": "",
+		"unknown: w x 1, w y 1 \n\n r x 1, r y 1":     "",
+		"unknown: w x 1, w y 1 \n\n r x 1 \n\n r y -": "G-single with real time",
+		"unknown: w x 1, w y 1 \n\n r x -":            "",
 	} {
 		res := txn.Check(scene(t, text), txn.Options{})
 		require.Empty(t, res.Undecided, text)
@@ -150,4 +158,29 @@ func TestLongCyclesAreShortened(t *testing.T) {
 	require.Equal(t, "G-single", f.Name())
 	require.Equal(t, []history.OpID{8, 1}, f.Transactions)
 	require.Equal(t, 8, f.Whole)
+}
+
+// Goal: SER-6, a fractured read is shown with its reader and both writers, although the history leaves
+// open which of them wrote first. Method: the smallest such history.
+func TestFracturedReadShowsTheReader(t *testing.T) {
+	h := scene(t, "w x 1, w y 1 \n w x 2, w y 2 \n r x 1, r y 2")
+	res := txn.Check(h, txn.Options{})
+	require.Len(t, res.Findings, 1)
+	require.Equal(t, `G-single: a transaction missed a part of what came before it
+  transaction 3, client 1: get "x" = "1", get "y" = "2"
+  transaction 2, client 1: put "x" "2", put "y" "2"
+  transaction 1, client 1: put "x" "1", put "y" "1"
+  - transaction 3 read "x" before transaction 2 wrote it
+  - transaction 3 read what transaction 2 wrote to "y"
+  This cycle assumes that transaction 1 wrote "x" before transaction 2 did. Every alternative has a cycle too.`,
+		txn.Explain(h, &res.Findings[0]))
+	require.Equal(t, "The strongest level that this history satisfies is read-committed.", res.Strongest())
+}
+
+// Goal: SER-6, real time is not blamed in a history that is not serializable. Method: a history whose
+// facts have a cycle only with real time, but which has no serial order at all.
+func TestRealTimeIsBlamedOnlyIfSerializable(t *testing.T) {
+	res := txn.Check(scene(t, "w x 1, w y 1 \n r x -, w y 2 \n\n r x 1, r y 2"), txn.Options{})
+	require.Len(t, res.Findings, 1)
+	require.Equal(t, "G-single", res.Findings[0].Name())
 }

@@ -20,28 +20,34 @@ func cpuTime(b *testing.B) time.Duration {
 }
 
 // BenchmarkMillionTransactions checks transactions of up to four operations on 10 000 keys by 32
-// clients: with all versions, without any, with unknown outcomes, and as lists.
+// clients: with all versions, without any, with unknown outcomes, with erasures too, and as lists.
+// Each store is checked at the level that it provides.
 func BenchmarkMillionTransactions(b *testing.B) {
 	base := shape{clients: 32, txns: 1_000_000, keys: 10_000, ops: 4}
 	untold, unknown, lists := base, base, base
 	untold.untold = true
 	unknown.unknown = 0.01
+	erases := unknown
+	erases.erases = true
 	lists.lists, lists.keys = true, 100_000
-	for _, c := range []struct {
-		name string
-		shape
-	}{{"versions", base}, {"values", untold}, {"unknown", unknown}, {"lists", lists}} {
-		b.Run(c.name, func(b *testing.B) {
-			h := simulate(rand.New(rand.NewPCG(1, 1)), c.shape)
-			runtime.GC()
-			b.ReportAllocs()
-			begin := cpuTime(b)
-			for b.Loop() {
-				if res := txn.Check(h, txn.Options{}); len(res.Findings)+len(res.Undecided) > 0 {
-					b.Fatal(res)
+	for _, store := range stores[1:] {
+		for _, c := range []struct {
+			name string
+			shape
+		}{{"versions", base}, {"values", untold}, {"unknown", unknown}, {"erases", erases}, {"lists", lists}} {
+			b.Run(string(store.provides)+"/"+c.name, func(b *testing.B) {
+				c.isolation = store.isolation
+				h := simulate(rand.New(rand.NewPCG(1, 1)), c.shape)
+				runtime.GC()
+				b.ReportAllocs()
+				begin := cpuTime(b)
+				for b.Loop() {
+					if res := txn.Check(h, txn.Options{Consistency: store.provides}); len(res.Findings)+len(res.Undecided) > 0 {
+						b.Fatal(res)
+					}
 				}
-			}
-			b.ReportMetric((cpuTime(b)-begin).Seconds()/float64(b.N), "cpu-s/op")
-		})
+				b.ReportMetric((cpuTime(b)-begin).Seconds()/float64(b.N), "cpu-s/op")
+			})
+		}
 	}
 }

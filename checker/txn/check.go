@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/budget"
@@ -36,14 +35,21 @@ const (
 	DefaultMaxReads    = 1 << 25
 )
 
-// Result is the result of a check. The transactions are strictly serializable if it has neither
-// Findings nor Undecided.
+// The default of Options.MaxSteps allows a few seconds, and more for each operation.
+const (
+	baseSteps         = 100_000_000
+	stepsPerOperation = 1000
+)
+
+// Result is the result of a check. The history satisfies the requested level if the result has
+// neither Findings nor Undecided.
 type Result struct {
 	// Transactions counts them, single operations among them, and Keys the keys.
 	Transactions, Keys int
 	// Acknowledged, Failed and Unknown count the transactions by outcome.
 	Acknowledged, Failed, Unknown int
-	// Findings are the violations.
+	// Findings are the anomalies that the level forbids. The first one shows that Violates does not
+	// hold.
 	Findings []Finding
 	// Undecided has the reasons why there is no answer, one sentence each.
 	Undecided []string
@@ -53,13 +59,24 @@ type Result struct {
 	// Satisfies is the strongest isolation level that was found to hold in a history with Findings,
 	// or "" if none was.
 	Satisfies consistency.Level
+	// Violates is the weakest isolation level that was found not to hold, or "" if none was. The
+	// levels between Satisfies and Violates, if there are any, are undecided.
+	Violates consistency.Level
 }
 
 // Strongest returns a sentence that names the strongest level that the history still satisfies. It
 // returns "" if there are no findings.
 func (r *Result) Strongest() string {
-	if r.Satisfies == "" {
+	all := consistency.Isolation()
+	switch satisfied, violated := slices.Index(all, r.Satisfies), slices.Index(all, r.Violates); {
+	case violated < 0:
 		return ""
+	case violated == 0:
+		return fmt.Sprintf("This history satisfies no isolation level, not even %s.", r.Violates)
+	case satisfied < 0:
+		return fmt.Sprintf("This history violates %s. The weaker levels could not be decided.", r.Violates)
+	case satisfied+1 < violated:
+		return fmt.Sprintf("This history satisfies %s and violates %s. The levels between them could not be decided.", r.Satisfies, r.Violates)
 	}
 	return fmt.Sprintf("The strongest level that this history satisfies is %s.", r.Satisfies)
 }
@@ -77,7 +94,7 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	if o.MaxReads <= 0 {
 		o.MaxReads = DefaultMaxReads
 	}
-	p := newProblem(h, o)
+	p := newProblem(h, o, readCommitted)
 	res := &Result{Transactions: len(p.txns), Keys: len(p.keys)}
 	for i := range p.txns {
 		switch p.txns[i].outcome {
@@ -89,40 +106,33 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 			res.Unknown++
 		}
 	}
-	if len(p.reads) > o.MaxReads {
-		res.Undecided = append(res.Undecided, fmt.Sprintf("the transactions read more than %d keys, counting each key for each scan", o.MaxReads))
+	requested, ok := levelOf(o.Consistency)
+	switch {
+	case !ok:
+		res.Undecided = []string{fmt.Sprintf("%q is not an isolation level: use one of %v", o.Consistency, consistency.Isolation())}
+		return res
+	case len(p.reads) > o.MaxReads:
+		res.Undecided = []string{fmt.Sprintf("the transactions read more than %d keys, counting each key for each scan", o.MaxReads)}
+		return res
+	case o.MaxSteps <= 0:
+		o.MaxSteps = baseSteps + stepsPerOperation*int64(len(p.txns)+len(p.reads)+len(p.writes))
+	}
+	o.Progress.Expect(len(p.txns))
+	d := &decider{ctx: ctx, h: h, options: o, committed: analyze(ctx, p)}
+	defer d.reach(len(p.txns))
+	if d.settle(requested) == satisfied {
 		return res
 	}
-	r := resolve(p)
-	g := gather(r)
-	if len(p.findings) == 0 && len(r.mixed) == 0 {
-		if order := g.sorted(); len(order) == len(g.first) {
-			if !replays(r, r.parts(order)) {
-				res.search(r, g, order)
-			}
-			return res
-		}
+	weakest, strongest := d.descend(requested)
+	if weakest < 0 {
+		res.Undecided, res.Stopped = d.decisions[requested].reasons, d.decisions[requested].stopped
+		return res
 	}
-	for _, c := range newFinder(g).cycles(o.MaxFindings - len(p.findings)) {
-		p.findings = append(p.findings, p.cyclic(c))
-	}
-	res.Findings = p.findings
-	for _, key := range slices.Sorted(maps.Keys(r.mixed)) {
-		res.Undecided = append(res.Undecided, fmt.Sprintf("key %s has both lists and other values, or lists with repeated elements", quote(p.keys[key])))
+	res.Findings, res.Violates = d.explain(weakest, requested), weakest.name()
+	if strongest >= 0 {
+		res.Satisfies = strongest.name()
 	}
 	return res
-}
-
-// search decides where facts leave the order open.
-func (res *Result) search(r *resolver, g *graph, order []int32) {
-	switch answer, t := find(r, g, order); answer {
-	case impossible:
-		r.report(Finding{Anomaly: NoOrder, Transactions: r.names(t), at: r.returned(t)},
-			"no order of the transactions gives all answers; the best ones cannot explain %s", r.name(t))
-		res.Findings = r.findings
-	case undecided:
-		res.Undecided = []string{"the answers leave the order of transactions open, and none was found that explains " + r.name(t)}
-	}
 }
 
 // Case is the result as input of verdict.Judge; the caller may add to it.

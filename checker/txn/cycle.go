@@ -1,161 +1,132 @@
 package txn
 
 import (
+	"context"
 	"slices"
 )
 
-// level is a kind of cycle: which facts it may have, and whether it also has just one rw.
-type level struct {
-	facts  fact
-	single bool
+// maxVisits bounds the edges that are visited to shorten the cycles of one class, and to look for a
+// cycle with a single anti-dependency, which is the only class that needs more than linear time.
+const maxVisits = 1 << 24
+
+// state is a node of the graph together with the flag of class.follow for the path that led to it.
+type state int32
+
+func stateOf(node int32, blocked bool) state {
+	if blocked {
+		return state(2*node + 1)
+	}
+	return state(2 * node)
 }
 
-// levels are in the order in which cycles are looked for: weaker guarantees forbid an earlier one.
-var levels = []level{
-	{ww, false},           // G0
-	{ww | wr, false},      // G1c
-	{ww | wr, true},       // G-single
-	{ww | wr | rw, false}, // G2
-	{ww | rt, false},
-	{ww | wr | rt, false},
-	{ww | wr | rt, true},
-	{ww | wr | rw | rt, false},
-}
+func (s state) node() int32   { return int32(s / 2) }
+func (s state) blocked() bool { return s%2 == 1 }
 
-// maxVisits bounds the search for a shortest cycle in one component, in edges.
-const maxVisits = 1 << 25
-
-// finder looks for cycles in a graph.
+// finder looks for cycles in a graph. All its arrays are indexed by state.
 type finder struct {
 	*graph
-	// component is the number of each node's component, and last the highest one so far.
+	ctx context.Context
+	// component is the number of each state's component, and last the highest one so far.
 	component []int32
 	last      int32
-	// index and low are Tarjan's numbers, 0 for nodes that were not reached.
+	// index and low are Tarjan's numbers, 0 for states that were not reached.
 	index, low []int32
-	// visited has the number of the walk that saw a node, and came the way there.
+	// visited has the number of the walk that saw a state, and came the way there.
 	visited []int32
-	came    []hop
+	came    []arrival
 	walks   int32
 	visits  int
 }
 
-// hop is an edge on the way to a node.
+// arrival is the edge by which a walk reached a state.
+type arrival struct {
+	from state
+	key  int32
+	fact fact
+}
+
+// hop is a transaction of a cycle, with the fact that puts it before the next one.
 type hop struct {
 	from int32
 	key  int32
 	fact fact
 }
 
-func newFinder(g *graph) *finder {
-	n := len(g.first)
-	return &finder{
-		graph: g, component: make([]int32, n), index: make([]int32, n), low: make([]int32, n),
-		visited: make([]int32, n), came: make([]hop, n),
-	}
-}
-
-// allowed reports whether an edge consists of these facts.
-func allowed(f, facts fact) bool { return f&^facts == 0 }
-
-// cycles returns a cycle for each component of the graph, at most so many.
-func (f *finder) cycles(most int) (found []cycle) {
-	all := make([]int32, len(f.first))
-	for i := range all {
-		all[i] = int32(i)
-	}
-	for _, nodes := range f.components(all, 0, ww|wr|rw|rt) {
-		if len(found) == most {
-			break
-		}
-		found = append(found, f.weakest(nodes))
-	}
-	return found
-}
-
-// components finds the strongly connected components of more than one node (Tarjan 1972) among the
-// nodes of a component, by edges that consist of some facts. Each gets a number of its own.
-func (f *finder) components(nodes []int32, inside int32, facts fact) (found [][]int32) {
-	type frame struct{ node, cursor int32 }
-	var path []frame
-	var stack []int32
-	count := int32(0)
-	enter := func(n int32) {
-		count++
-		f.index[n], f.low[n] = count, count
-		stack, path = append(stack, n), append(path, frame{n, start})
-	}
-	for _, n := range nodes {
-		f.index[n] = 0
-	}
-	for _, root := range nodes {
-		if f.index[root] == 0 {
-			enter(root)
-		}
-		for len(path) > 0 {
-			top := &path[len(path)-1]
-			node := top.node
-			e, next, more := f.successor(node, top.cursor)
-			switch {
-			case more:
-				top.cursor = next
-				if f.component[e.to] != inside || !allowed(e.fact, facts) {
-					continue
-				}
-				if f.index[e.to] == 0 {
-					enter(e.to)
-				} else {
-					f.low[node] = min(f.low[node], f.index[e.to])
-				}
-				continue
-			case f.low[node] == f.index[node]:
-				f.last++
-				at := len(stack) - 1
-				for ; stack[at] != node; at-- {
-					f.component[stack[at]] = f.last
-				}
-				f.component[node] = f.last
-				if len(stack)-at > 1 {
-					found = append(found, slices.Sorted(slices.Values(stack[at:])))
-				}
-				stack = stack[:at]
-			}
-			path = path[:len(path)-1]
-			if len(path) > 0 {
-				above := path[len(path)-1].node
-				f.low[above] = min(f.low[above], f.low[node])
-			}
-		}
-	}
-	slices.SortFunc(found, func(a, b []int32) int { return int(a[0] - b[0]) })
-	return found
-}
-
-// cycle is a list of transactions, each with the fact that puts it before the next one.
+// cycle is a list of transactions, each of which comes before the next one.
 type cycle struct {
-	anomaly  Anomaly
-	realTime bool
-	hops     []hop
+	anomaly Anomaly
+	// level is the weakest level that forbids the cycle.
+	level level
+	hops  []hop
 	// whole is the length without real time, if hops have real time only to be shorter.
 	whole int
 }
 
+func newFinder(ctx context.Context, g *graph) *finder {
+	n := 2 * len(g.first)
+	return &finder{
+		graph: g, ctx: ctx, component: make([]int32, n), index: make([]int32, n), low: make([]int32, n),
+		visited: make([]int32, n), came: make([]arrival, n),
+	}
+}
+
+// all returns all nodes of the graph.
+func (f *finder) all() []int32 {
+	all := make([]int32, len(f.first))
+	for i := range all {
+		all[i] = int32(i)
+	}
+	return all
+}
+
+// cycles returns at most so many cycles of the classes that the levels from weakest to strongest
+// forbid, those of weaker classes first. Each strongly connected component contributes one cycle at
+// most.
+func (f *finder) cycles(weakest, strongest level, most int) (found []cycle) {
+	var unnamed [][]int32
+	for _, states := range f.components(f.all(), class{strongest.widest().facts, unlimited}) {
+		nodes := make([]int32, len(states))
+		for i, s := range states {
+			nodes[i] = s.node()
+		}
+		unnamed = append(unnamed, nodes)
+	}
+	for l := weakest; l <= strongest; l++ {
+		for _, c := range forbidden[l] {
+			f.visits = 0
+			unnamed = slices.DeleteFunc(unnamed, func(nodes []int32) bool {
+				if len(found) == most {
+					return false
+				}
+				hops := f.search(nodes, c)
+				if hops != nil {
+					found = append(found, cycle{anomaly: nameOf(hops), level: l, hops: hops})
+				}
+				return hops != nil
+			})
+		}
+	}
+	return found
+}
+
 // nameOf names a cycle by its facts.
 func nameOf(hops []hop) Anomaly {
-	reads, missed := 0, 0
-	for _, h := range hops {
-		if h.fact&rw != 0 {
+	var all fact
+	missed, adjacent := 0, false
+	for i, h := range hops {
+		if all |= h.fact; h.fact&rw != 0 {
 			missed++
-		} else if h.fact&wr != 0 {
-			reads++
+			adjacent = adjacent || hops[(i+1)%len(hops)].fact&rw != 0
 		}
 	}
 	switch {
-	case missed > 1:
+	case adjacent:
 		return G2
-	case missed == 1:
+	case missed > 1:
+		return GNonadjacent
+	case missed == 1 || all&implied != 0:
 		return GSingle
-	case reads > 0:
+	case all&wr != 0:
 		return G1c
 	}
 	return G0
@@ -164,53 +135,112 @@ func nameOf(hops []hop) Anomaly {
 // maxHops is the length of a cycle above which one with real time is easier to understand.
 const maxHops = 4
 
-// weakest names a component by the first level that has a cycle in it.
-func (f *finder) weakest(nodes []int32) cycle {
-	for _, l := range levels {
-		hops := f.search(nodes, l)
-		if hops == nil {
-			continue
-		}
-		c := cycle{anomaly: nameOf(hops), realTime: l.facts&rt != 0, hops: hops}
-		if l.facts |= rt; !c.realTime && len(hops) > maxHops {
-			if short := f.search(nodes, l); short != nil && len(short) < len(hops) {
-				c.hops, c.whole = short, len(hops)
-			}
-		}
-		return c
+// shorten replaces a long cycle by one that real time makes shorter, if there is one among its
+// transactions.
+func (f *finder) shorten(c *cycle) {
+	if c.level == strictSerializable || len(c.hops) <= maxHops {
+		return
 	}
-	panic("txn: SER-6: a component has no cycle")
-}
-
-// search finds a shortest cycle of a level in a component, if there is one.
-func (f *finder) search(nodes []int32, l level) (best []hop) {
-	facts := l.facts
-	if l.single {
-		facts |= rw
-	}
-	f.last++
-	inside := f.last
-	for _, n := range nodes {
-		f.component[n] = inside
+	// The nodes of time and the junctions are needed to connect the transactions.
+	nodes := f.all()[f.transactions:]
+	facts := rt
+	for _, h := range c.hops {
+		nodes, facts = append(nodes, h.from), facts|h.fact
 	}
 	f.visits = 0
-	for _, part := range f.components(nodes, inside, facts) {
-		best = f.shortest(part, l, best)
-		if len(best) == 2 || f.visits > maxVisits {
-			break
-		}
+	limit := map[Anomaly]limit{GSingle: single, GNonadjacent: nonadjacent}[c.anomaly]
+	if short := f.search(nodes, class{facts, limit}); short != nil && len(short) < len(c.hops) {
+		c.hops, c.whole = short, len(c.hops)
 	}
-	return best
 }
 
-// shortest finds a shortest cycle in a component that is shorter than the best one so far.
-func (f *finder) shortest(part []int32, l level, best []hop) []hop {
-	for _, s := range f.starts(part) {
-		if loop := f.loop(s, l, len(best)); loop != nil {
-			best = loop
+// components finds the strongly connected components of more than one state (Tarjan 1972) among
+// some nodes, by the paths of a class. Each gets a number of its own.
+func (f *finder) components(nodes []int32, c class) (found [][]state) {
+	type frame struct {
+		state
+		cursor int32
+	}
+	var path []frame
+	var stack []state
+	count := int32(0)
+	enter := func(s state) {
+		count++
+		f.index[s], f.low[s] = count, count
+		stack, path = append(stack, s), append(path, frame{s, start})
+	}
+	inside := f.reset(nodes)
+	for _, root := range nodes {
+		if s := stateOf(root, false); f.index[s] == 0 {
+			enter(s)
 		}
-		if len(best) == 2 || f.visits > maxVisits {
-			break
+		for len(path) > 0 {
+			top := &path[len(path)-1]
+			s := top.state
+			if e, next, more := f.successor(s.node(), top.cursor); more {
+				top.cursor = next
+				blocked, ok := c.follow(s.blocked(), e.fact)
+				switch to := stateOf(e.to, blocked); {
+				case !ok || f.component[to] != inside:
+				case f.index[to] == 0:
+					enter(to)
+				default:
+					f.low[s] = min(f.low[s], f.index[to])
+				}
+				continue
+			}
+			if f.low[s] == f.index[s] {
+				var members []state
+				if stack, members = f.close(stack, s); len(members) > 1 {
+					found = append(found, slices.Sorted(slices.Values(members)))
+				}
+			}
+			if path = path[:len(path)-1]; len(path) > 0 {
+				above := path[len(path)-1].state
+				f.low[above] = min(f.low[above], f.low[s])
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b []state) int { return int(a[0] - b[0]) })
+	return found
+}
+
+// reset puts all states of some nodes into a new component, and returns its number.
+func (f *finder) reset(nodes []int32) int32 {
+	f.last++
+	for _, n := range nodes {
+		for _, s := range [2]state{stateOf(n, false), stateOf(n, true)} {
+			f.component[s], f.index[s] = f.last, 0
+		}
+	}
+	return f.last
+}
+
+// close makes a component of the states from root to the top of Tarjan's stack.
+func (f *finder) close(stack []state, root state) (rest, members []state) {
+	f.last++
+	for at := len(stack) - 1; ; at-- {
+		if f.component[stack[at]] = f.last; stack[at] == root {
+			return stack[:at], stack[at:]
+		}
+	}
+}
+
+// search finds a shortest cycle of a class among some nodes, if there is one.
+func (f *finder) search(nodes []int32, c class) (best []hop) {
+	connected := c
+	if c.limit == single {
+		connected.limit = unlimited // a path cannot return to a state without its anti-dependency
+	}
+	for _, part := range f.components(nodes, connected) {
+		for _, s := range f.starts(part, connected) {
+			exhausted := f.visits > maxVisits || f.ctx.Err() != nil
+			if len(best) == 2 || exhausted && (best != nil || c.limit == single) {
+				return best
+			}
+			if loop := f.loop(s, c, len(best)); loop != nil {
+				best = loop
+			}
 		}
 	}
 	return best
@@ -218,62 +248,61 @@ func (f *finder) shortest(part []int32, l level, best []hop) []hop {
 
 // starts are the transactions from which a search is worthwhile. A cycle leads back to an earlier
 // call somewhere, and most likely where that is farthest away.
-func (f *finder) starts(part []int32) []int32 {
-	var starts []int32
-	back := make(map[int32]int32)
+func (f *finder) starts(part []state, c class) []state {
+	var starts []state
+	back := make(map[state]int32)
 	for _, s := range part {
-		if s >= f.transactions {
+		if s.node() >= f.transactions {
 			continue
 		}
 		far := int32(-1)
-		for at := f.first[s]; at >= 0; at = f.edges[at].next {
-			switch to := f.edges[at].to; {
-			case f.component[to] != f.component[s]:
-			case to >= f.transactions: // a junction, which may lead back
+		for at := f.first[s.node()]; at >= 0; at = f.edges[at].next {
+			e := &f.edges[at]
+			switch blocked, ok := c.follow(s.blocked(), e.fact); {
+			case !ok || f.component[stateOf(e.to, blocked)] != f.component[s]:
+			case e.to >= f.transactions: // a junction, which may lead back
 				far = max(far, 0)
-			case to < s:
-				far = max(far, s-to)
+			case e.to < s.node():
+				far = max(far, s.node()-e.to)
 			}
 		}
 		if far >= 0 {
 			starts, back[s] = append(starts, s), far
 		}
 	}
-	slices.SortStableFunc(starts, func(a, b int32) int { return int(back[b] - back[a]) })
+	slices.SortStableFunc(starts, func(a, b state) int { return int(back[b] - back[a]) })
 	return starts
 }
 
 // loop walks from a transaction in all directions until it is back there, layer by layer, and
 // returns the way. It gives up if the way is not shorter than the limit, unless that is 0. Only
 // transactions count as steps.
-func (f *finder) loop(s int32, l level, limit int) []hop {
+func (f *finder) loop(s state, c class, limit int) []hop {
 	f.walks++
-	layer, later := []int32{s}, []int32(nil)
+	layer, later := []state{s}, []state(nil)
 	for steps := 1; len(layer) > 0 && (limit == 0 || steps < limit); steps++ {
 		for i := 0; i < len(layer); i++ { // other nodes are added to the same layer
-			node := layer[i]
+			from := layer[i]
 			for cursor := start; ; {
-				e, next, ok := f.successor(node, cursor)
-				if !ok {
+				e, next, more := f.successor(from.node(), cursor)
+				if !more {
 					break
 				}
 				cursor = next
 				f.visits++
-				if f.component[e.to] != f.component[s] || !f.may(e.fact, l, node == s && steps == 1) {
+				blocked, ok := c.follow(from.blocked(), e.fact)
+				to, member := stateOf(e.to, blocked), stateOf(e.to, blocked && c.limit == nonadjacent)
+				switch {
+				case !ok || f.component[member] != f.component[s] || f.visited[to] == f.walks:
 					continue
+				case member == s:
+					return f.way(s, arrival{from, e.key, e.fact})
+				case e.to < f.transactions:
+					later = append(later, to)
+				default:
+					layer = append(layer, to)
 				}
-				if e.to == s {
-					return f.way(s, hop{node, e.key, e.fact})
-				}
-				if f.visited[e.to] == f.walks {
-					continue
-				}
-				f.visited[e.to], f.came[e.to] = f.walks, hop{node, e.key, e.fact}
-				if e.to < f.transactions {
-					later = append(later, e.to)
-				} else {
-					layer = append(layer, e.to)
-				}
+				f.visited[to], f.came[to] = f.walks, arrival{from, e.key, e.fact}
 			}
 		}
 		layer, later = later, layer[:0]
@@ -281,21 +310,13 @@ func (f *finder) loop(s int32, l level, limit int) []hop {
 	return nil
 }
 
-// may reports whether a walk can use an edge. A single rw fact is the first one.
-func (f *finder) may(is fact, l level, first bool) bool {
-	if l.single && first {
-		return is&rw != 0 && allowed(is, l.facts|rw)
-	}
-	return allowed(is, l.facts)
-}
-
-// way follows the hops back to the beginning, and leaves out all nodes but transactions.
-func (f *finder) way(s int32, last hop) []hop {
+// way follows a walk back to its beginning, and leaves out all nodes but transactions.
+func (f *finder) way(s state, last arrival) []hop {
 	var hops []hop
-	for h := last; ; h = f.came[h.from] {
-		if h.from < f.transactions {
-			hops = append(hops, h)
-			if h.from == s {
+	for a := last; ; a = f.came[a.from] {
+		if a.from.node() < f.transactions {
+			hops = append(hops, hop{a.from.node(), a.key, a.fact})
+			if a.from == s {
 				slices.Reverse(hops)
 				return hops
 			}

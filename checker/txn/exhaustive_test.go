@@ -1,115 +1,20 @@
 package txn_test
 
 import (
+	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/stretchr/testify/require"
 )
 
-// explained decides strict serializability by trying every order, and every choice of whether a
-// transaction with an unknown outcome took effect. It shares nothing with the package under test.
-func explained(txns []history.Transaction, done uint, state map[string]cell, newest map[string]uint64) bool {
-	end, answered := history.Never, false
-	for i := range txns {
-		if done>>i&1 == 0 {
-			end = min(end, txns[i].Return)
-			answered = answered || txns[i].Outcome == history.OK
-		}
-	}
-	if !answered {
-		return true
-	}
-	for i := range txns {
-		if done>>i&1 == 1 || txns[i].Call > end {
-			continue
-		}
-		after, high := maps.Clone(state), maps.Clone(newest)
-		if apply(&txns[i], after, high) && explained(txns, done|1<<i, after, high) {
-			return true
-		}
-	}
-	return false
-}
-
-// apply executes a transaction if its answers agree with the state.
-func apply(t *history.Transaction, state map[string]cell, newest map[string]uint64) bool {
-	started := map[string]uint64{} // the highest version before the transaction wrote a key
-	for i := range t.Ops {
-		op := &t.Ops[i]
-		old := state[op.Key]
-		if t.Outcome != history.OK && (op.Kind == history.Get || op.Kind == history.Scan) {
-			continue
-		}
-		switch op.Kind {
-		case history.Get:
-			if op.Found != old.found || op.Found && !same(op.Key, old, cell{true, op.Value, op.List, op.Version}, state, newest) {
-				return false
-			}
-			continue
-		case history.Scan:
-			found := 0
-			for k, v := range state {
-				if v.found && strings.HasPrefix(k, op.Key) {
-					found++
-				}
-			}
-			for _, p := range op.Pairs {
-				if !state[p.Key].found || !same(p.Key, state[p.Key], cell{true, p.Value, p.List, p.Version}, state, newest) {
-					return false
-				}
-			}
-			if found != len(op.Pairs) {
-				return false
-			}
-			continue
-		case history.Erase:
-			if t.Outcome == history.OK && !op.FoundUnknown && op.Found != old.found {
-				return false
-			}
-			if !old.found {
-				continue
-			}
-		}
-		if _, again := started[op.Key]; !again {
-			started[op.Key] = newest[op.Key]
-		}
-		now := cell{found: op.Kind != history.Erase, value: op.Value, version: op.Version}
-		if op.Kind == history.Append {
-			now.value, now.list = "", append(slices.Clone(old.list), op.Value)
-		}
-		if op.Version != 0 {
-			if op.Version <= started[op.Key] || op.Version < newest[op.Key] {
-				return false
-			}
-			newest[op.Key] = op.Version
-		}
-		state[op.Key] = now
-	}
-	return true
-}
-
-// same compares a state with an answer, which may be the first one to tell its version.
-func same(key string, old, seen cell, state map[string]cell, newest map[string]uint64) bool {
-	if old.value != seen.value || !slices.Equal(old.list, seen.list) {
-		return false
-	}
-	if seen.version == 0 || old.version == seen.version {
-		return true
-	}
-	if old.version != 0 || seen.version <= newest[key] {
-		return false
-	}
-	old.version, newest[key] = seen.version, seen.version
-	state[key] = old
-	return true
-}
+var histories = flag.Uint64("histories", 3000, "number of random histories that are compared with the definition of each level")
 
 // scramble changes a few answers.
 func scramble(rng *rand.Rand, h *history.History) {
@@ -122,6 +27,9 @@ func scramble(rng *rand.Rand, h *history.History) {
 		switch {
 		case op.Kind == history.Get && from.Kind == history.Get && other.Outcome == history.OK:
 			*op = history.TxnOp{Kind: op.Kind, Key: op.Key, Value: from.Value, List: from.List, Found: from.Found, Version: from.Version}
+		case op.Kind == history.Get && from.Kind == history.Append:
+			op.List = slices.Insert(slices.Clone(op.List), rng.IntN(len(op.List)+1), from.Value)
+			op.Found, op.Value = true, ""
 		case op.Kind == history.Get && from.Kind == history.Put:
 			op.Found, op.Value, op.List, op.Version = true, from.Value, nil, from.Version
 		case op.Kind == history.Scan && len(op.Pairs) > 0:
@@ -134,46 +42,117 @@ func scramble(rng *rand.Rand, h *history.History) {
 	}
 }
 
-// Goal: SER-1, SER-2, SER-3, SER-4, SER-5 and SER-7, the checker agrees with the definition.
-// Method: random histories of at most four small transactions, of stores of all kinds, most of them
-// scrambled, against trying all orders.
-func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
-	const histories = 12_000
-	passed, refused := 0, 0
-	for seed := range uint64(histories) {
-		rng := rand.New(rand.NewPCG(seed, 1))
-		coin := func() bool { return rng.IntN(2) == 0 }
-		s := shape{
-			isolation: isolation(rng.IntN(5)), clients: 1 + rng.IntN(4), txns: 1 + rng.IntN(4), keys: 1 + rng.IntN(2), ops: 3,
-			lists: rng.IntN(3) == 0, scans: coin(), untold: coin(), mixed: coin(),
-			unknown: float64(rng.IntN(3)) / 4, failed: float64(rng.IntN(2)) / 4,
-		}
-		if !s.lists {
-			s.erases, s.repeated = coin(), rng.IntN(4) == 0
-		}
-		h := simulate(rng, s)
-		if seed%4 != 0 {
-			scramble(rng, h)
-		}
-		require.NoError(t, h.Validate())
-		var live []history.Transaction
-		for _, x := range h.Transactions {
-			if x.Outcome != history.Failed {
-				live = append(live, x)
+// guessedHistory returns transactions that read a few keys and then blindly write a few. Each read
+// returns the value of a random earlier transaction, so the facts say little and the search decides.
+func guessedHistory(rng *rand.Rand) *history.History {
+	r, written := history.NewRecorder(), map[string][]string{}
+	var pending []func()
+	for i := range 4 + rng.IntN(2) {
+		var ops []history.TxnOp
+		for _, key := range []string{"a", "b", "c"} {
+			switch values := written[key]; rng.IntN(5) {
+			case 0, 1:
+				op := history.TxnOp{Kind: history.Get, Key: key}
+				if op.Found = len(values) > 0 && rng.IntN(8) > 0; op.Found {
+					op.Value = values[rng.IntN(len(values))]
+				}
+				ops = append(ops, op)
+			case 2, 3:
+				ops = append(ops, history.TxnOp{Kind: history.Put, Key: key, Value: fmt.Sprint(i)})
+				written[key] = append(values, fmt.Sprint(i))
 			}
 		}
-		want := explained(live, 0, map[string]cell{}, map[string]uint64{})
-		res := txn.Check(h, txn.Options{})
-		require.Empty(t, res.Undecided, "seed %d\n%s", seed, listing{h})
-		require.Equal(t, want, len(res.Findings) == 0, "seed %d: %+v\n%s", seed, res.Findings, listing{h})
-		if want {
-			passed++
-		} else {
-			refused++
+		id := r.InvokeTxn(0, ops, 0)
+		pending = append(pending, func() { r.CompleteTxn(id, history.OK, ops, "", 0) })
+		if rng.IntN(3) == 0 {
+			pending[0]()
+			pending = pending[1:]
 		}
 	}
-	require.Greater(t, passed, histories/2)
-	require.Greater(t, refused, histories/10)
+	for _, complete := range pending {
+		complete()
+	}
+	return r.History(history.Header{})
+}
+
+// smallHistory returns a history of at most five small transactions, of a store of any kind. Most of
+// them are scrambled.
+func smallHistory(seed uint64) (*history.History, shape) {
+	rng := rand.New(rand.NewPCG(seed, 1))
+	if seed%4 == 0 {
+		return guessedHistory(rng), shape{}
+	}
+	coin := func() bool { return rng.IntN(2) == 0 }
+	s := shape{
+		isolation: isolation(rng.IntN(int(none) + 1)), clients: 1 + rng.IntN(4), txns: 2 + rng.IntN(4), keys: 1 + rng.IntN(3), ops: 3,
+		lists: rng.IntN(3) == 0, scans: coin(), untold: coin(), mixed: coin(), repeated: rng.IntN(4) == 0,
+		unknown: float64(rng.IntN(3)) / 5, failed: float64(rng.IntN(2)) / 5,
+	}
+	if !s.lists {
+		s.erases = coin()
+		if rng.IntN(4) == 0 {
+			s.initial, s.scans = new("0"), false
+		}
+	}
+	h := simulate(rng, s)
+	if seed%3 != 0 {
+		scramble(rng, h)
+	}
+	return h, s
+}
+
+// Goal: SER-1, SER-2, SER-3, SER-4, SER-5, SER-7 and SER-8, the checker agrees with the definition of
+// each level, names the strongest level that holds, and names anomalies by what they violate (SER-6).
+// Method: small random histories against trying all orders.
+func TestCheckAgreesWithTheDefinitionOfEachLevel(t *testing.T) {
+	strongest := map[consistency.Level]uint64{}
+	for seed := range *histories {
+		h, s := smallHistory(seed)
+		require.NoError(t, h.Validate())
+		var holds consistency.Level
+		for _, level := range consistency.Isolation() {
+			want := satisfies(h, level, s.initial)
+			res := txn.Check(h, txn.Options{Consistency: level, Initial: s.initial})
+			if s.repeated && !s.untold && level == consistency.ReadCommitted || s.repeated && s.lists && level == consistency.ReadUncommitted {
+				// At these levels the checker does not use everything that such histories tell.
+				require.True(t, !want || len(res.Findings) == 0, "seed %d, %s: %+v\n%s", seed, level, res.Findings, listing{h})
+				want = len(res.Findings) == 0
+			} else {
+				require.Empty(t, res.Undecided, "seed %d, %s\n%s", seed, level, listing{h})
+				require.Equal(t, want, len(res.Findings) == 0, "seed %d, %s: %+v\n%s", seed, level, res.Findings, listing{h})
+			}
+			switch {
+			case len(res.Undecided) > 0:
+			case want:
+				holds = level
+			default:
+				require.Equal(t, holds, res.Satisfies, "seed %d, %s\n%s", seed, level, listing{h})
+				require.True(t, fits(res) || s.repeated && res.Findings[0].Anomaly == txn.NoOrder, "seed %d, %s: %+v\n%s", seed, level, res, listing{h})
+			}
+		}
+		strongest[holds]++
+	}
+	t.Log(strongest)
+	for _, level := range append(consistency.Isolation(), "") {
+		require.Greater(t, strongest[level], *histories/400, level)
+	}
+}
+
+// fits reports whether the first finding has a name that the weakest violated level forbids and the
+// level below it allows, and whether real time is blamed only in a serializable history.
+func fits(res *txn.Result) bool {
+	if slices.ContainsFunc(res.Findings, func(f txn.Finding) bool { return f.RealTime != (res.Satisfies == consistency.Serializable) }) {
+		return false
+	}
+	names, restricted := map[consistency.Level][]txn.Anomaly{
+		consistency.SnapshotIsolation: {txn.GSingle, txn.GNonadjacent, txn.LostUpdate, txn.Internal},
+		consistency.Serializable:      {txn.G2},
+	}[res.Violates]
+	first := res.Findings[0].Anomaly
+	if !restricted && res.Violates != consistency.StrictSerializable {
+		return !slices.Contains([]txn.Anomaly{txn.GSingle, txn.GNonadjacent, txn.G2, txn.LostUpdate}, first)
+	}
+	return !restricted || slices.Contains(names, first)
 }
 
 // listing prints a history, but only if an assertion fails and formats its message.

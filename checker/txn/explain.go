@@ -14,15 +14,17 @@ var meanings = map[Anomaly]string{
 	G0:                "transactions overwrote each other in different orders",
 	G1a:               "a read saw a failed transaction",
 	G1b:               "a read saw the middle of a transaction",
-	G1c:               "transactions saw each other's effects in a circle",
+	G1c:               "transactions read each other's writes in a cycle",
 	GSingle:           "a transaction missed a part of what came before it",
+	GNonadjacent:      "transactions saw other transactions in different orders",
 	G2:                "transactions missed each other's effects",
-	Internal:          "a transaction did not see its own writes",
+	LostUpdate:        "two transactions overwrote the same version of a key",
+	Internal:          "a read contradicts its own transaction",
 	NeverWritten:      "a read saw what nobody wrote",
 	WrongVersion:      "versions contradict the values",
-	IncompatibleLists: "two reads of a list contradict each other",
+	IncompatibleLists: "the elements of a list have no single order",
 	Duplicate:         "a list has an element too often",
-	NoOrder:           "no order of all transactions gives this answer",
+	NoOrder:           "no order of the transactions explains their reads",
 }
 
 // Explain tells a finding in a few lines: what is wrong, the transactions, and why each of a cycle
@@ -30,7 +32,7 @@ var meanings = map[Anomaly]string{
 func Explain(h *history.History, f *Finding) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", f.Name(), f.Meaning())
-	for _, id := range f.Transactions {
+	for _, id := range slices.Concat(f.Transactions, f.Related) {
 		fmt.Fprintf(&b, "\n  %s", Describe(h, id))
 	}
 	for _, why := range f.Because {
@@ -38,6 +40,9 @@ func Explain(h *history.History, f *Finding) string {
 	}
 	if f.Whole > 0 {
 		fmt.Fprintf(&b, "\n  - %s", f.withoutRealTime())
+	}
+	if f.Note != "" {
+		fmt.Fprintf(&b, "\n  %s", f.Note)
 	}
 	if len(f.Because) == 0 {
 		fmt.Fprintf(&b, "\n  - %s", strings.TrimPrefix(f.Message, f.Name()+": "))
@@ -51,7 +56,7 @@ const maxShown = 8
 // Describe tells a transaction or a single operation in one line.
 func Describe(h *history.History, id history.OpID) string {
 	if i := slices.IndexFunc(h.Operations, func(op history.Operation) bool { return op.ID == id }); i >= 0 {
-		return fmt.Sprintf("operation %d, %s", id, linear.Describe(&h.Operations[i]))
+		return fmt.Sprintf("operation %s, %s", h.Ref(id), linear.Describe(&h.Operations[i]))
 	}
 	i := slices.IndexFunc(h.Transactions, func(t history.Transaction) bool { return t.ID == id })
 	if i < 0 {
@@ -66,7 +71,7 @@ func Describe(h *history.History, id history.OpID) string {
 		}
 		ops = append(ops, describeOp(&t.Ops[i], t.Outcome))
 	}
-	s := fmt.Sprintf("transaction %d, client %d: %s", id, t.Client, strings.Join(ops, ", "))
+	s := fmt.Sprintf("transaction %s, client %d: %s", h.Ref(id), t.Client, strings.Join(ops, ", "))
 	if t.Outcome != history.OK {
 		s += " -> " + t.Outcome.String()
 	}

@@ -18,6 +18,9 @@ type facts struct {
 	place []int32
 	// wrote is the last write of the current key by each transaction, valid if it is of this key.
 	wrote []int32
+	// successor has, for each version of the current key, the first transaction that read it and
+	// then wrote the key.
+	successor map[int32]int32
 }
 
 func gather(r *resolver) *graph {
@@ -59,16 +62,21 @@ func (f *facts) key(key int32) {
 	}
 	slices.SortStableFunc(f.chain, func(a, b int32) int { return cmp.Compare(f.writes[a].version, f.writes[b].version) })
 	f.order(key)
-	if l, ok := f.lists[key]; ok {
+	if f.options.Initial == nil && !erased {
+		for _, i := range f.readsOf.of(key) {
+			if r := &f.reads[i]; r.item == absent {
+				r.from = initially
+			}
+		}
+	}
+	f.findSuccessors(key)
+	if l := f.lists[key]; l != nil {
 		f.listFacts(key, l)
 	}
 	for _, i := range f.readsOf.of(key) {
 		r := &f.reads[i]
 		if !f.txns[r.txn].part {
 			continue
-		}
-		if r.item == absent && !erased {
-			r.from = initially
 		}
 		switch {
 		case r.from >= 0:
@@ -80,7 +88,7 @@ func (f *facts) key(key int32) {
 			f.add(r.txn, f.writes[f.chain[0]].txn, rw, key)
 		}
 	}
-	if _, isList := f.lists[key]; !isList && len(f.rest) > 0 {
+	if f.lists[key] == nil && len(f.rest) > 0 {
 		f.unordered(key)
 	}
 	f.unresolved(key)
@@ -113,13 +121,12 @@ func (f *facts) wroteKey(t, key int32) int32 {
 
 // listFacts adds the order of the elements of a list. What was appended but is not in the longest
 // list came later than all that saw it.
-func (f *facts) listFacts(key int32, l list) {
+func (f *facts) listFacts(key int32, l *list) {
 	before := open
 	for _, w := range l.writes {
 		if w < 0 {
 			continue
 		}
-		f.writes[f.final(w)].listed = true // a transaction appends all its elements at once
 		if before >= 0 {
 			f.add(f.writes[before].txn, f.writes[w].txn, ww, key)
 		}
@@ -142,7 +149,11 @@ func (f *facts) listFacts(key int32, l list) {
 	if before < 0 {
 		return
 	}
-	later := slices.DeleteFunc(slices.Concat(f.chain, f.rest), func(w int32) bool { return f.writes[w].listed })
+	last := f.writes[before].txn
+	later := slices.DeleteFunc(slices.Concat(f.chain, f.rest), func(w int32) bool { return f.writes[w].listed || f.writes[w].txn == last })
+	for _, w := range later {
+		f.add(last, f.writes[w].txn, ww, key)
+	}
 	f.follow(key, before, later)
 }
 
@@ -157,60 +168,54 @@ func (f *facts) unordered(key int32) {
 	f.byTime(key)
 }
 
-// follow adds that some writes came after a state of a key, and so after all that read it. A
-// transaction that read it and then wrote the key was the first of them: nothing came between.
-func (f *facts) follow(key, state int32, later []int32) {
-	first, j := int32(-1), f.junction()
-	var readers []int32
+// findSuccessors finds the transactions that read a version of a key and then wrote the key. Under
+// snapshot isolation such a write directly follows that version, so a second one is a lost update.
+func (f *facts) findSuccessors(key int32) {
+	if len(f.successor) > 0 || f.successor == nil {
+		f.successor = map[int32]int32{}
+	}
 	for _, i := range f.readsOf.of(key) {
 		r := &f.reads[i]
-		if r.from != state || !f.txns[r.txn].part {
+		if r.from == open || !f.txns[r.txn].part || f.wroteKey(r.txn, key) < 0 {
 			continue
 		}
-		readers = append(readers, r.txn)
-		if f.wroteKey(r.txn, key) < 0 || r.txn == first {
-			continue
-		}
-		if first < 0 {
-			first = r.txn
-		} else {
-			f.add(first, r.txn, ww, key) // both cannot be first: the facts are the same the other way round
+		if first, taken := f.successor[r.from]; !taken {
+			f.successor[r.from] = r.txn
+		} else if first != r.txn {
+			f.lostUpdate(first, r)
 		}
 	}
+}
+
+// follow adds that some writes came after a state of a key, and so after all that read it. If the
+// state has a successor, the successor's write was the first of them.
+func (f *facts) follow(key, state int32, later []int32) {
+	first, found := f.successor[state]
+	j := f.junction()
 	for _, w := range later {
-		if t := f.writes[w].txn; t != first {
+		if t := f.writes[w].txn; !found || t != first {
 			f.add(j, t, through, key)
 		}
 	}
 	next := j
-	if first >= 0 {
-		f.add(first, j, rw, key)
+	if found {
+		f.add(first, j, ww|implied, key)
 		next = first
 	}
-	for _, r := range readers {
-		f.add(r, next, rw, key)
+	for _, i := range f.readsOf.of(key) {
+		if r := &f.reads[i]; r.from == state && f.txns[r.txn].part {
+			f.add(r.txn, next, rw, key)
+		}
 	}
 }
 
-// overwrites: a transaction that read a value and then wrote the key overwrote this value.
+// overwrites adds that the readers of a value came before the successor of that value.
 func (f *facts) overwrites(key int32) {
-	next := make(map[int32]int32) // the transaction that overwrote a write
 	for _, i := range f.readsOf.of(key) {
-		r := &f.reads[i]
-		if r.from < 0 || !f.txns[r.txn].part || f.wroteKey(r.txn, key) < 0 || f.writes[r.from].txn == r.txn {
-			continue
-		}
-		if t, taken := next[r.from]; !taken {
-			next[r.from] = r.txn
-		} else {
-			// Only one of them can be first. The facts are the same the other way round.
-			f.add(t, r.txn, ww, key)
-		}
-	}
-	for _, i := range f.readsOf.of(key) {
-		r := &f.reads[i]
-		if t, ok := next[r.from]; ok && f.txns[r.txn].part {
-			f.add(r.txn, t, rw, key)
+		if r := &f.reads[i]; r.from >= 0 && f.txns[r.txn].part {
+			if t, ok := f.successor[r.from]; ok {
+				f.add(r.txn, t, rw, key)
+			}
 		}
 	}
 }

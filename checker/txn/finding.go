@@ -2,6 +2,7 @@ package txn
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -22,34 +23,39 @@ const (
 	G1a Anomaly = "G1a"
 	// G1b: a value was read that its transaction overwrote before it ended.
 	G1b Anomaly = "G1b"
-	// G1c: transactions saw each other's effects in a circle.
+	// G1c: transactions read each other's writes in a cycle.
 	G1c Anomaly = "G1c"
-	// GSingle: a transaction saw some effects of another one and missed others, or overwrote what
-	// it had not seen: read skew, lost update.
+	// GSingle: a cycle with exactly one anti-dependency, in which a transaction saw some effects of
+	// another one and missed others. Read skew and fractured reads are examples.
 	GSingle Anomaly = "G-single"
-	// G2: several transactions missed each other's effects: write skew, phantoms, long fork.
+	// GNonadjacent: a cycle with several anti-dependencies, no two of which are adjacent. Long fork is
+	// an example. Snapshot isolation forbids it.
+	GNonadjacent Anomaly = "G-nonadjacent"
+	// G2: a cycle with adjacent anti-dependencies, such as write skew or a phantom. Snapshot
+	// isolation allows it.
 	G2 Anomaly = "G2"
-	// Internal: a transaction did not see its own writes.
+	// LostUpdate: two transactions read the same version of a key, and both wrote the key.
+	LostUpdate Anomaly = "lost-update"
+	// Internal: a read contradicts the reads or writes of its own transaction.
 	Internal Anomaly = "internal"
 	// NeverWritten: a value was read that nobody wrote.
 	NeverWritten Anomaly = "never-written"
 	// WrongVersion: versions contradict the values.
 	WrongVersion Anomaly = "wrong-version"
 	// IncompatibleLists: two lists of one key were read, of which neither is the beginning of the
-	// other.
+	// other, or a list has the elements of one transaction out of order.
 	IncompatibleLists Anomaly = "incompatible-lists"
 	// Duplicate: a list has an element more often than it was appended.
 	Duplicate Anomaly = "duplicate"
-	// NoOrder: all orders were tried, and none gives all answers, although no few facts contradict
-	// each other.
+	// NoOrder: no order of the transactions explains their reads, but no single cycle shows that.
 	NoOrder Anomaly = "no-order"
 )
 
 // Finding is a violation.
 type Finding struct {
 	Anomaly Anomaly
-	// RealTime: the transactions would be serializable if it did not count which of them had ended
-	// before another one began.
+	// RealTime is set if the anomaly depends on which transactions had ended before others began. It
+	// is never set for a history that was found not to be serializable.
 	RealTime bool
 	// Key is the key concerned; "" for a cycle.
 	Key string
@@ -121,16 +127,34 @@ func (f *Finding) Violation() verdict.Violation {
 	return *v
 }
 
-// report adds a finding with its message, unless there are enough.
+// report adds a finding that all levels of the problem forbid.
 func (p *problem) report(f Finding, format string, args ...any) {
-	if p.full() {
+	p.reportFrom(p.weakest, f, format, args...)
+}
+
+// reportFrom adds a finding that a level and the stronger levels forbid, unless there are enough.
+func (p *problem) reportFrom(l level, f Finding, format string, args ...any) {
+	if p.full(l) {
 		return
 	}
 	f.Message = f.Name() + ": " + fmt.Sprintf(format, args...)
-	p.findings = append(p.findings, f)
+	p.findings[l] = append(p.findings[l], f)
 }
 
-func (p *problem) full() bool { return len(p.findings) >= p.options.MaxFindings }
+func (p *problem) full(l level) bool { return len(p.findings[l]) >= p.options.MaxFindings }
+
+// lostUpdate reports that a reader overwrote the same version as an earlier transaction.
+func (p *problem) lostUpdate(first int32, r *read) {
+	f := Finding{Anomaly: LostUpdate, Key: p.keys[r.key], Transactions: p.names(first, r.txn), at: max(p.returned(first), p.returned(r.txn))}
+	if last := p.findings[snapshotIsolation]; len(last) == 0 || !f.same(&last[len(last)-1]) {
+		p.reportFrom(snapshotIsolation, f, "%s and %s both read %s, and both wrote it", p.name(first), p.name(r.txn), p.keyAs(r.key, r.item))
+	}
+}
+
+// same reports whether two findings describe the same anomaly.
+func (f *Finding) same(other *Finding) bool {
+	return f.Name() == other.Name() && f.Key == other.Key && slices.Equal(f.Transactions, other.Transactions)
+}
 
 // complain reports what is wrong with a read; the message begins with its transaction. other is a
 // write that is concerned, or open. Only what was answered counts.
@@ -148,7 +172,7 @@ func (p *problem) complain(i int32, a Anomaly, other int32, format string, args 
 
 // cyclic makes a finding of a cycle.
 func (p *problem) cyclic(c cycle) Finding {
-	f := Finding{Anomaly: c.anomaly, RealTime: c.realTime, Whole: c.whole}
+	f := Finding{Anomaly: c.anomaly, RealTime: c.level == strictSerializable, Whole: c.whole}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: ", f.Name())
 	for i, h := range c.hops {
@@ -169,15 +193,33 @@ func (p *problem) cyclic(c cycle) Finding {
 	return f
 }
 
+// noOrder makes a finding of transactions that the search has found to contradict each other.
+func (p *problem) noOrder(core []int32, realTime bool) Finding {
+	shown := core[:min(len(core), 2*maxShown)]
+	f := Finding{Anomaly: NoOrder, RealTime: realTime, Transactions: p.names(shown...)}
+	names := make([]string, len(shown))
+	for i, t := range shown {
+		names[i], f.at = p.name(t), max(f.at, p.returned(t))
+	}
+	if more := len(core) - len(shown); more > 0 {
+		names = append(names, fmt.Sprintf("%d more", more))
+	}
+	f.Message = fmt.Sprintf("%s: every order of the transactions contradicts a read or a version of %s", f.Name(), strings.Join(names, ", "))
+	return f
+}
+
 // because says why a transaction comes before the next one.
 func (p *problem) because(h hop, next int32) string {
 	one, other, key := p.name(h.from), p.name(next), ""
 	if h.fact != rt {
 		key = quote(p.keys[h.key])
 	}
-	switch h.fact &^ rt {
-	case still:
+	if h.fact == still {
 		return fmt.Sprintf("%s wrote %s before %s did, whose value was still there later", one, key, other)
+	}
+	switch h.fact &^ rt {
+	case ww | implied:
+		return fmt.Sprintf("%s read and wrote %s before %s wrote it", one, key, other)
 	case ww:
 		return fmt.Sprintf("%s wrote %s before %s did", one, key, other)
 	case wr:
@@ -189,8 +231,8 @@ func (p *problem) because(h hop, next int32) string {
 }
 
 func (p *problem) reason(h hop) Reason {
-	switch h.fact &^ rt {
-	case ww, still:
+	switch h.fact &^ (rt | implied) {
+	case ww:
 		return Reason{Overwritten, p.keys[h.key]}
 	case wr:
 		return Reason{Seen, p.keys[h.key]}
@@ -203,9 +245,9 @@ func (p *problem) reason(h hop) Reason {
 // name is a transaction or an operation for people.
 func (p *problem) name(t int32) string {
 	if p.txns[t].source < 0 {
-		return fmt.Sprintf("operation %d", p.names(t)[0])
+		return "operation " + p.h.Ref(p.names(t)[0])
 	}
-	return fmt.Sprintf("transaction %d", p.names(t)[0])
+	return "transaction " + p.h.Ref(p.names(t)[0])
 }
 
 // names are the ids of transactions.

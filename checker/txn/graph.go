@@ -15,8 +15,11 @@ const (
 	rw
 	// rt is real time. With another kind it means that this fact follows only if real time counts.
 	rt
+	// implied marks a ww that holds unless the history has a G-single cycle, so that it is a fact
+	// only from snapshot isolation on.
+	implied
 	// still is a ww that follows from a later read, which still saw the second write.
-	still = ww | rw
+	still = ww | implied | rt
 	// through is an edge that continues the fact of the edge before it.
 	through fact = 0
 )
@@ -39,6 +42,9 @@ type graph struct {
 	// begins is the first transaction after each time node, and the number of transactions.
 	begins []int32
 }
+
+// allowed reports whether a fact consists only of the given kinds.
+func (f fact) allowed(kinds fact) bool { return f&^kinds == 0 }
 
 type edge struct {
 	to, next int32
@@ -88,29 +94,11 @@ func (g *graph) add(from, to int32, f fact, key int32) {
 	}
 }
 
-// withdraw takes the last edge back, which began at a node.
-func (g *graph) withdraw(from int32) {
-	g.first[from] = g.edges[len(g.edges)-1].next
-	g.edges = g.edges[:len(g.edges)-1]
-}
-
-// compact puts the edges of each node next to each other, so that long walks are faster. It leaves
-// room for hints.
-func (g *graph) compact() {
-	edges := make([]edge, 0, len(g.edges)+maxHints)
-	for node, at := range g.first {
-		if at >= 0 {
-			g.first[node] = int32(len(edges))
-		}
-		for at >= 0 {
-			e := g.edges[at]
-			if at = e.next; at >= 0 {
-				e.next = int32(len(edges) + 1)
-			}
-			edges = append(edges, e)
-		}
-	}
-	g.edges = edges
+// clone returns a graph to which facts can be added without changing g.
+func (g *graph) clone() *graph {
+	c := *g
+	c.first, c.edges = slices.Clone(g.first), slices.Clip(g.edges)
+	return &c
 }
 
 func (g *graph) junction() int32 {

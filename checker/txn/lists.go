@@ -5,7 +5,7 @@ import "slices"
 // resolveList finds out about a key that is a list. The longest list that was read has the order of
 // its elements; the others must be the beginning of it.
 func (r *resolver) resolveList(key int32) {
-	l := list{read: -1}
+	l := &list{read: -1}
 	for _, i := range r.readsOf.of(key) {
 		it := r.itemOf(i)
 		switch {
@@ -19,10 +19,8 @@ func (r *resolver) resolveList(key int32) {
 		return
 	}
 	r.fill(key)
-	if !r.appended(&l, key) {
-		return
-	}
-	r.lists[key] = l
+	r.appended(l, key)
+	r.lists[key], l.ends = l, make([]bool, len(l.elements)+1)
 	for _, i := range r.readsOf.of(key) {
 		it := r.itemOf(i)
 		if it == nil {
@@ -34,34 +32,64 @@ func (r *resolver) resolveList(key int32) {
 				r.name(r.reads[l.read].txn), describeItem(r.itemOf(l.read)))
 			continue
 		}
+		if r.weakest == readUncommitted {
+			continue // any prefix of the list may be read
+		}
+		l.ends[n] = true
 		if w := l.writes[n-1]; w >= 0 {
 			r.reads[i].from = r.listEnd(i, w, it.version)
 		}
 	}
 }
 
-// appended finds the writes that appended the elements of a list, or open where it is wrong. If
-// elements were appended several times, it is not known which of them a list has.
-func (r *resolver) appended(l *list, key int32) (known bool) {
-	l.writes = make([]int32, len(l.elements))
+// appended finds the writes that appended the elements of a list. The write is open for an element
+// that is wrong, and for one that was appended several times.
+func (r *resolver) appended(l *list, key int32) {
+	l.writes = slices.Repeat([]int32{open}, len(l.elements))
+	var repeated map[string]int32
 	for i, e := range l.elements {
-		o := r.byValue[e]
-		l.writes[i] = o.first
-		switch {
+		switch o := r.byValue[e]; {
 		case o.n == 0:
 			r.neverWritten(l.read, e)
-			l.writes[i] = open
-			continue
 		case o.n > 1:
-			r.mixed[key] = true
-			return false
+			if repeated == nil {
+				repeated = map[string]int32{}
+			}
+			if repeated[e]++; repeated[e] == o.n+1 {
+				r.complain(l.read, Duplicate, o.first, "but %s was appended only %d times", quote(e), o.n)
+			}
 		case r.writes[o.first].listed:
 			r.complain(l.read, Duplicate, o.first, "but %s appended %s once", r.name(r.writes[o.first].txn), quote(e))
-			l.writes[i] = open
+		default:
+			l.writes[i], r.writes[o.first].listed = o.first, true
 		}
-		r.writes[o.first].listed = true
 	}
-	return true
+	for _, w := range r.writesOf.of(key) {
+		x := &r.writes[w]
+		x.listed = x.listed || repeated[x.value] > 0
+	}
+	r.checkAppendOrder(l, key)
+}
+
+// checkAppendOrder reports a transaction whose elements are not in the list in the order in which it
+// appended them.
+func (r *resolver) checkAppendOrder(l *list, key int32) {
+	if !slices.ContainsFunc(r.writesOf.of(key), func(w int32) bool { return r.writes[w].next >= 0 }) {
+		return
+	}
+	index := make(map[int32]int, len(l.writes))
+	for i, w := range l.writes {
+		index[w] = i
+	}
+	for _, w := range r.writesOf.of(key) {
+		x := &r.writes[w]
+		if x.next < 0 {
+			continue
+		}
+		if second, ok := index[x.next]; ok && (!x.listed || index[w] > second) {
+			r.complain(l.read, IncompatibleLists, w, "but %s appended %s before %s", r.name(x.txn), quote(x.value), quote(r.writes[x.next].value))
+		}
+	}
 }
 
 // listEnd returns the write that a read of a list saw last, which must be the last one of its

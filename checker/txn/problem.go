@@ -21,12 +21,21 @@ type problem struct {
 	// highest the highest version that it told of these writes.
 	own     []int32
 	highest []uint64
+	// lastRead is the last read of each key so far, or -1.
+	lastRead []int32
 	// sorted are the keys by name, for scans; nil if there are none.
 	sorted []int32
 	// places is by how much versions are above places in the log.
-	places   uint64
-	options  Options
-	findings []Finding
+	places  uint64
+	options Options
+	// findings are the anomalies that need no cycle, by the weakest level that forbids them.
+	findings [levels][]Finding
+	// weakest is the weakest level for which the problem was built: readUncommitted, or else
+	// readCommitted.
+	weakest level
+	// ambiguous are keys of which reads had to be ignored at read uncommitted, because both committed
+	// and uncommitted transactions appended one of their elements.
+	ambiguous []int32
 }
 
 // txn is a transaction, or a single operation.
@@ -69,8 +78,7 @@ type item struct {
 type write struct {
 	txn, key int32
 	kind     history.Kind // Put, Erase or Append
-	// listed: the longest list that was read has the element, or another one that the transaction
-	// appended.
+	// listed is set if the longest list that was read has the element.
 	listed bool
 	// next is the transaction's next write of the key, or -1.
 	next    int32
@@ -78,8 +86,8 @@ type write struct {
 	version uint64
 }
 
-func newProblem(h *history.History, o Options) *problem {
-	p := &problem{h: h, ids: make(map[string]int32), options: o}
+func newProblem(h *history.History, o Options, weakest level) *problem {
+	p := &problem{h: h, ids: make(map[string]int32), options: o, weakest: weakest}
 	scans := p.reserve()
 	ops := make([]*history.Operation, len(h.Operations))
 	for i := range ops {
@@ -154,7 +162,7 @@ func (p *problem) id(key string) int32 {
 		id = int32(len(p.keys))
 		p.ids[key] = id
 		p.keys, p.own = append(p.keys, key), append(p.own, -1)
-		p.highest = append(p.highest, 0)
+		p.highest, p.lastRead = append(p.highest, 0), append(p.lastRead, -1)
 	}
 	return id
 }
@@ -198,7 +206,32 @@ func (p *problem) see(key, what int32) {
 			return
 		}
 	}
-	p.reads = append(p.reads, read{txn: int32(len(p.txns) - 1), key: key, item: what, from: open})
+	t := int32(len(p.txns) - 1)
+	if before := p.lastRead[key]; before >= p.txns[t].reads && !p.compatible(p.reads[before].item, what) {
+		p.reportFrom(snapshotIsolation, Finding{Anomaly: Internal, Key: p.keys[key], Transactions: p.names(t)},
+			"%s read %s, and then %s, without writing it in between", p.name(t), p.keyAs(key, p.reads[before].item), p.keyAs(key, what))
+	}
+	p.lastRead[key] = int32(len(p.reads))
+	p.reads = append(p.reads, read{txn: t, key: key, item: what, from: open})
+}
+
+// compatible reports whether two reads may have seen the same state of a key.
+func (p *problem) compatible(a, b int32) bool {
+	if a < 0 || b < 0 {
+		return (a == absent) == (b == absent)
+	}
+	x, y := &p.items[a], &p.items[b]
+	return x.value == y.value && slices.Equal(x.list, y.list) && (x.version == y.version || x.version == 0 || y.version == 0)
+}
+
+// fitsInitial reports whether a read of a key that is not a list may have seen its initial state.
+func (p *problem) fitsInitial(what int32) bool {
+	initial := p.options.Initial
+	if what < 0 || initial == nil {
+		return (what == absent) == (initial == nil)
+	}
+	it := &p.items[what]
+	return it.anything || it.value == *initial
 }
 
 func (p *problem) found(it item) int32 {

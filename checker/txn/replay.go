@@ -1,182 +1,216 @@
 package txn
 
 import (
-	"slices"
-
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/txn/internal/order"
 )
 
-// store is what the keys have while transactions are executed one after the other.
-type store struct {
-	*resolver
-	// state is the write that each key has, or initially.
-	state []int32
-	// told is the version of that write, as far as it or its readers tell.
-	told []uint64
-	// newest is the highest version that each key had, and length that of its list.
-	newest []uint64
-	length []int32
+// keyState is the state of a key during a replay.
+type keyState struct {
+	// write is the write that the key has, and previous the one before; either may be initially.
+	write, previous int32
+	// length is the number of elements that were appended.
+	length int32
+	// newest is the highest version that a write or a read has reported, and reporter is the node
+	// that reported it. current is set if newest is the version of write.
+	reporter int32
+	newest   uint64
+	current  bool
 }
 
-func newStore(r *resolver) store {
-	n := len(r.keys)
-	s := store{resolver: r, state: make([]int32, n), told: make([]uint64, n), newest: make([]uint64, n), length: make([]int32, n)}
-	for k := range s.state {
-		s.state[k] = initially
-	}
-	return s
+// change is the state that a key had before a position of the replay.
+type change struct {
+	at, key int32
+	keyState
 }
 
-// explains reports whether the state gives a transaction its answers.
-func (s *store) explains(t int32) bool {
-	for i := s.txns[t].reads; i < s.readsEnd(t); i++ {
-		r := &s.reads[i]
-		if !s.agrees(r, s.state[r.key]) || s.tells(r) != 0 && !s.consistent(t, r) {
-			return false
-		}
-	}
-	for w := s.txns[t].writes; w < s.writesEnd(t); w++ {
-		x := &s.writes[w]
-		if x.version != 0 && x.version <= s.newest[x.key] {
-			return false
-		}
-		for later := x.next; later >= 0; later = s.writes[later].next {
-			if v := s.writes[later].version; v != 0 && v < x.version {
-				return false
-			}
-		}
-	}
-	return true
+// update returns the state of a key for modification.
+func (s *search) update(key int32) *keyState {
+	s.undo = append(s.undo, change{s.at, key, s.state[key]})
+	return &s.state[key]
 }
 
-// consistent reports whether the version that a read tells agrees with what else its transaction
-// tells of the key.
-func (s *store) consistent(t int32, r *read) bool {
-	for i := s.txns[t].reads; i < s.readsEnd(t); i++ {
-		if other := &s.reads[i]; other.key == r.key && s.tells(other) != 0 && s.tells(other) != s.tells(r) {
-			return false
-		}
+// rewind undoes the replay from a position on.
+func (s *search) rewind(to int32) {
+	for len(s.undo) > 0 && s.undo[len(s.undo)-1].at >= to {
+		c := &s.undo[len(s.undo)-1]
+		s.state[c.key], s.undo = c.keyState, s.undo[:len(s.undo)-1]
 	}
-	for w := s.txns[t].writes; w < s.writesEnd(t); w++ {
-		if x := &s.writes[w]; x.key == r.key && x.version != 0 && x.version <= s.tells(r) {
-			return false
-		}
-	}
-	return true
+	s.at = to
 }
 
-// agrees reports whether a read may see a state of its key.
-func (s *store) agrees(r *read, state int32) bool {
-	if r.from != open {
-		return r.from == state && (r.item < 0 || len(s.items[r.item].list) == 0 || len(s.items[r.item].list) == int(s.length[r.key]))
+// replay executes the node at the current position. It returns a constraint that the node violates,
+// or nil.
+func (s *search) replay() constraint {
+	node := s.Nodes()[s.at]
+	t, ok := s.txnAt(node)
+	if !ok || !s.committed(t) {
+		return nil
 	}
-	there := state >= 0 && s.writes[state].kind != history.Erase
+	x, reads, writes := &s.txns[t], s.readsEnd(t), s.writesEnd(t)
+	s.budget.Spend(int64(reads - x.reads + writes - x.writes))
+	var violated constraint
+	for i := x.reads; i < reads && violated == nil && node == s.snapshot(t) && s.level > readUncommitted; i++ {
+		violated = s.replayRead(&s.reads[i])
+	}
+	// All writes are checked against the state before the transaction, so they are applied afterwards.
+	for w := x.writes; w < writes && violated == nil && node == s.commit(t); w++ {
+		violated = s.checkWrite(w)
+	}
+	for w := x.writes; w < writes && violated == nil && node == s.commit(t); w++ {
+		violated = s.applyWrite(w)
+	}
+	if violated != nil {
+		s.culprit = t
+	}
+	return violated
+}
+
+// ignored reports whether a key is left out of the replay.
+func (s *search) ignored(key int32) bool { return len(s.mixed) > 0 && s.mixed[key] }
+
+func (s *search) replayRead(r *read) constraint {
+	k := &s.state[r.key]
+	switch {
+	case s.ignored(r.key):
+		return nil
+	case r.from != open && r.from != initially && !s.applied(r.from):
+		return s.comeFirst(r)
+	case r.from != open && (r.from == k.write || s.level == readCommitted):
+		return nil
+	case r.from != open:
+		return s.notBetween(r)
+	}
+	if length := s.lengthOf(r); length > k.length || length > 0 && length < k.length && s.level > readCommitted {
+		return s.otherLength(r, length)
+	} else if s.level == readCommitted && (length > 0 || s.agrees(r, k.write) || s.source(r) != open) {
+		return nil
+	} else if s.level == readCommitted {
+		return s.otherSource(r, -1)
+	}
+	if s.agrees(r, k.write) {
+		return s.replayVersion(r)
+	}
+	if k.write == initially {
+		return s.otherSource(r, -1)
+	}
+	return s.otherSource(r, s.commit(s.writes[k.write].txn))
+}
+
+// replayVersion checks the version that an ambiguous read reports for the current state.
+func (s *search) replayVersion(r *read) constraint {
 	if r.item < 0 {
-		return there == (r.item == something)
+		return nil
 	}
-	it := &s.items[r.item]
-	if !there || !it.anything && it.value != s.writes[state].value {
-		return false
+	switch k, version := &s.state[r.key], s.items[r.item].version; {
+	case version == 0 || k.current && version == k.newest:
+	case k.current:
+		return s.otherSource(r, k.reporter)
+	case version <= k.newest:
+		return s.sameVersion(r)
+	default:
+		k = s.update(r.key)
+		k.newest, k.reporter, k.current = version, s.snapshot(r.txn), true
 	}
-	told, newest := s.writes[state].version, uint64(0)
-	if state == s.state[r.key] {
-		told, newest = s.told[r.key], s.newest[r.key]
-	}
-	return it.version == 0 || it.version == told || told == 0 && it.version > newest
+	return nil
 }
 
-// tells returns the version that a read tells of a state whose version was not known, or 0.
-func (s *store) tells(r *read) uint64 {
-	if r.from != open || r.item < 0 || s.told[r.key] != 0 {
+// checkWrite checks that a write's version is new, and that it conflicts with no other write.
+func (s *search) checkWrite(w int32) constraint {
+	x := &s.writes[w]
+	k := &s.state[x.key]
+	switch {
+	case s.ignored(x.key):
+	case x.version != 0 && x.version <= k.newest:
+		reporter, _ := s.txnAt(k.reporter)
+		return s.either([]order.Literal{order.Before(s.commit(x.txn), k.reporter)}, x.txn, reporter)
+	case s.level == snapshotIsolation && k.write != initially:
+		t, other := x.txn, s.writes[k.write].txn
+		if first := order.Before(s.commit(other), s.snapshot(t)); !s.Holds(first) {
+			return s.either([]order.Literal{first, order.Before(s.commit(t), s.snapshot(other))}, t, other)
+		}
+	}
+	return nil
+}
+
+// applyWrite changes the state. An appended element must be the next one of the longest list that was
+// read, and no read may end in the middle of a transaction.
+func (s *search) applyWrite(w int32) constraint {
+	x := &s.writes[w]
+	if s.ignored(x.key) {
+		return nil
+	}
+	k := s.update(x.key)
+	if l := s.lists[x.key]; l != nil && int(k.length) < len(l.elements) {
+		if l.elements[k.length] != x.value || x.next >= 0 && l.ends[k.length+1] {
+			return s.otherOffset(w)
+		}
+	}
+	k.length++
+	if x.version != 0 {
+		k.newest, k.reporter = x.version, s.commit(x.txn)
+	}
+	if x.next < 0 {
+		if k.write != initially {
+			s.overwrittenBy[k.write] = w
+		}
+		k.write, k.previous, k.current = w, k.write, x.version != 0
+	}
+	return nil
+}
+
+// applied reports whether a write has been applied before the current position.
+func (s *search) applied(w int32) bool {
+	t := s.writes[w].txn
+	return s.committed(t) && s.Position(s.commit(t)) < s.at
+}
+
+// lengthOf returns the length of the list that a read returned, or 0.
+func (p *problem) lengthOf(r *read) int32 {
+	if r.item < 0 {
 		return 0
 	}
-	return s.items[r.item].version
+	return int32(len(p.items[r.item].list))
 }
 
-// teaches reports whether a transaction tells such a version.
-func (s *store) teaches(t int32) bool {
-	return slices.ContainsFunc(s.reads[s.txns[t].reads:s.readsEnd(t)], func(r read) bool { return s.tells(&r) != 0 })
+// agrees reports whether an ambiguous read may have seen a write, which may be initially. Of a list
+// it compares the last element.
+func (p *problem) agrees(r *read, w int32) bool {
+	if w == initially {
+		return p.lengthOf(r) == 0 && p.fitsInitial(r.item)
+	}
+	x := &p.writes[w]
+	if r.item < 0 || x.kind == history.Erase {
+		return (x.kind == history.Erase) == (r.item == absent)
+	}
+	it := &p.items[r.item]
+	value := it.value
+	if len(it.list) > 0 {
+		value = it.list[len(it.list)-1]
+	}
+	return (it.anything || value == x.value) && (it.version == x.version || it.version == 0 || x.version == 0)
 }
 
-// tell notes the version of a state.
-func (s *store) tell(key int32, version uint64) {
-	s.told[key], s.newest[key] = version, max(s.newest[key], version)
-}
-
-// write gives a key what a transaction wrote.
-func (s *store) write(w int32) {
-	x := &s.writes[w]
-	s.state[x.key], s.told[x.key] = w, x.version
-	s.newest[x.key] = max(s.newest[x.key], x.version)
-	s.length[x.key]++
-}
-
-// sorted returns the nodes of a graph in an order that agrees with all facts, or fewer if there is
-// none.
-func (g *graph) sorted() []int32 {
-	missing := g.missing()
-	order := make([]int32, 0, len(missing))
-	for node, n := range missing {
-		if n == 0 {
-			order = append(order, int32(node))
+// source returns the last write before the reader's snapshot that a read may have seen, initially, or
+// open if there is none.
+func (s *search) source(r *read) int32 {
+	if r.from != open {
+		return r.from
+	}
+	if s.agrees(r, initially) && s.level == readCommitted {
+		return initially
+	}
+	best, bestAt, end := open, int32(-1), s.Position(s.snapshot(r.txn))
+	if s.agrees(r, initially) {
+		best = initially
+	}
+	writes := s.writesOf.of(r.key)
+	s.budget.Spend(int64(len(writes)))
+	for _, w := range writes {
+		x := &s.writes[w]
+		if at := s.Position(s.commit(x.txn)); x.next < 0 && bestAt < at && at < end && s.committed(x.txn) && s.agrees(r, w) {
+			best, bestAt = w, at
 		}
 	}
-	for at := 0; at < len(order); at++ {
-		for cursor := start; ; {
-			e, next, ok := g.successor(order[at], cursor)
-			if !ok {
-				break
-			}
-			cursor = next
-			if missing[e.to]--; missing[e.to] == 0 {
-				order = append(order, e.to)
-			}
-		}
-	}
-	return order
-}
-
-// missing counts the edges to each node.
-func (g *graph) missing() []int32 {
-	missing := make([]int32, len(g.first))
-	for i := range g.edges {
-		missing[g.edges[i].to]++
-	}
-	for t := range g.transactions {
-		if g.after[t] >= 0 {
-			missing[t]++
-		}
-		if g.leads[t] >= 0 {
-			missing[g.transactions+g.leads[t]]++
-		}
-	}
-	for at := int32(1); at < g.times; at++ {
-		missing[g.transactions+at]++
-	}
-	return missing
-}
-
-// replays reports whether transactions in this order agree with real time, and give all answers.
-func replays(r *resolver, order []int32) bool {
-	s := newStore(r)
-	began := int64(0) // the last call so far
-	for _, t := range order {
-		if began = max(began, r.txns[t].call); r.txns[t].ret < began || !s.explains(t) {
-			return false
-		}
-		for i := r.txns[t].reads; i < r.readsEnd(t); i++ {
-			if v := s.tells(&r.reads[i]); v != 0 {
-				s.tell(r.reads[i].key, v)
-			}
-		}
-		for w := r.txns[t].writes; w < r.writesEnd(t); w++ {
-			s.write(w)
-		}
-	}
-	return true
-}
-
-// parts are the transactions among nodes that take part.
-func (r *resolver) parts(nodes []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return int(n) >= len(r.txns) || !r.txns[n].part })
+	return best
 }

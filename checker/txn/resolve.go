@@ -35,8 +35,8 @@ func (g *groups) of(key int32) []int32 { return g.items[g.starts[key]:g.starts[k
 type resolver struct {
 	*problem
 	readsOf, writesOf groups
-	// lists has the longest list that was read of each key that is a list.
-	lists map[int32]list
+	// lists has the longest list that was read of each key, or nil if no element was read.
+	lists []*list
 	// mixed are keys that have both lists and other values.
 	mixed map[int32]bool
 	// byVersion are the writes of the current key that tell versions, in their order.
@@ -57,17 +57,23 @@ type origin struct {
 type list struct {
 	read     int32
 	elements []string
-	// writes are those that appended the elements.
+	// writes are those that appended the elements, or open where that is not known.
 	writes []int32
+	// ends reports for each length whether a read returned a list of that length.
+	ends []bool
 }
 
-func resolve(p *problem) *resolver {
-	r := &resolver{
+func newResolver(p *problem) *resolver {
+	return &resolver{
 		problem:  p,
 		readsOf:  group(len(p.keys), len(p.reads), func(i int) int32 { return p.reads[i].key }),
 		writesOf: group(len(p.keys), len(p.writes), func(i int) int32 { return p.writes[i].key }),
-		lists:    make(map[int32]list), mixed: make(map[int32]bool), byValue: make(map[string]origin),
+		lists:    make([]*list, len(p.keys)), mixed: make(map[int32]bool), byValue: make(map[string]origin),
 	}
+}
+
+func resolve(p *problem) *resolver {
+	r := newResolver(p)
 	for key := range int32(len(p.keys)) {
 		r.resolveKey(key)
 	}
@@ -168,6 +174,10 @@ func (r *resolver) origin(i int32, it *item) int32 {
 		at, ok := slices.BinarySearchFunc(r.byVersion, it.version, func(w int32, v uint64) int { return cmp.Compare(r.writes[w].version, v) })
 		if ok {
 			w := r.writeOf(r.byVersion[at], it)
+			if last := r.final(w); r.writes[last].version == 0 && r.writes[last].kind == history.Put && r.writes[last].value == it.value {
+				r.learn(last, it.version) // the transaction reported the version only for an earlier write
+				w = last
+			}
 			if r.fits(w, it) {
 				return r.seen(i, w)
 			}
@@ -180,7 +190,11 @@ func (r *resolver) origin(i int32, it *item) int32 {
 	}
 	r.fill(key)
 	o := r.byValue[it.value]
-	switch {
+	switch initial := r.fitsInitial(r.reads[i].item); {
+	case initial && o.n == 0 && it.version == 0:
+		return initially
+	case initial:
+		return open
 	case it.version == 0 && o.n == 1:
 		return r.seen(i, o.first)
 	case it.version != 0 && o.unversioned == 1:
@@ -244,7 +258,7 @@ func (r *resolver) seen(i, w int32) int32 {
 // neverWritten explains a value that no live write has written.
 func (r *resolver) neverWritten(i int32, value string) {
 	key := r.reads[i].key
-	if r.full() {
+	if r.full(r.weakest) {
 		return // the search below is slow
 	}
 	for _, w := range r.writesOf.of(key) {
@@ -268,6 +282,9 @@ func (r *resolver) spread() {
 		}
 	}
 	for _, l := range r.lists {
+		if l == nil {
+			continue
+		}
 		for _, w := range l.writes {
 			if w >= 0 && !r.txns[r.writes[w].txn].part {
 				r.txns[r.writes[w].txn].part = true

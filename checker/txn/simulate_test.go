@@ -2,7 +2,6 @@ package txn_test
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -20,10 +19,13 @@ const (
 	// snapshots: reads see the state when the transaction began; of two that wrote the same key,
 	// one fails.
 	snapshots
-	// readCommitted: each operation sees the newest state.
+	// readCommitted: each operation sees the newest committed state.
 	readCommitted
-	// readUncommitted: each write is visible at once, also if the transaction fails.
+	// readUncommitted: each write is visible at once, and is undone if the transaction fails. A
+	// transaction that writes a key that another running transaction has written fails.
 	readUncommitted
+	// none: each write is visible at once, and stays if the transaction fails.
+	none
 )
 
 // shape says what transactions of a simulated store are like.
@@ -42,6 +44,8 @@ type shape struct {
 	repeated bool
 	// unknown and failed are shares of the outcomes.
 	unknown, failed float64
+	// initial is the value of each key at first.
+	initial *string
 }
 
 type cell struct {
@@ -49,6 +53,7 @@ type cell struct {
 	value   string
 	list    []string
 	version uint64
+	commit  int
 }
 
 // client has a transaction under way.
@@ -56,24 +61,31 @@ type client struct {
 	id    history.OpID
 	ops   []history.TxnOp // asked for; then with answers
 	next  int
-	begin int // the state when it began
+	begin int // the number of commits when it began
 	wrote map[string]cell
 	fails bool
 }
 
 type simulation struct {
 	shape
-	rng     *rand.Rand
-	r       *history.Recorder
-	states  []map[string]cell // after each commit
+	rng *rand.Rand
+	r   *history.Recorder
+	// cells has the committed versions of each key, the oldest first, and commits counts the commits.
+	cells   map[string][]cell
+	commits int
+	running []client
 	values  int
 	version uint64
 }
 
 // simulate runs clients against a store, with one step of a random client at a time.
 func simulate(rng *rand.Rand, s shape) *history.History {
-	sim := &simulation{shape: s, rng: rng, r: history.NewRecorder(), states: []map[string]cell{{}}}
+	sim := &simulation{shape: s, rng: rng, r: history.NewRecorder(), cells: map[string][]cell{}}
+	for k := 0; s.initial != nil && k < s.keys; k++ {
+		sim.cells[fmt.Sprint("k", k)] = []cell{{found: true, value: *s.initial}}
+	}
 	clients := make([]client, s.clients)
+	sim.running = clients
 	for begun, busy := 0, 0; begun < s.txns || busy > 0; {
 		c := &clients[rng.IntN(len(clients))]
 		switch {
@@ -82,7 +94,7 @@ func simulate(rng *rand.Rand, s shape) *history.History {
 			busy++
 			sim.begin(c)
 		case c.ops == nil:
-		case c.next < len(c.ops) && (s.isolation == readCommitted || s.isolation == readUncommitted):
+		case c.next < len(c.ops) && s.isolation >= readCommitted:
 			sim.step(c)
 		default:
 			sim.end(c)
@@ -93,7 +105,7 @@ func simulate(rng *rand.Rand, s shape) *history.History {
 }
 
 func (s *simulation) begin(c *client) {
-	*c = client{begin: len(s.states) - 1, wrote: map[string]cell{}}
+	*c = client{begin: s.commits, wrote: map[string]cell{}}
 	for range 1 + s.rng.IntN(s.ops) {
 		op := history.TxnOp{Kind: history.Get, Key: fmt.Sprint("k", s.rng.IntN(s.keys))}
 		switch n := s.rng.IntN(8); {
@@ -119,25 +131,58 @@ func (s *simulation) begin(c *client) {
 	c.id = s.r.InvokeTxn(0, c.ops, 0)
 }
 
-func (s *simulation) newest() map[string]cell { return s.states[len(s.states)-1] }
+// view returns the state of a key as some reader sees it.
+type view func(key string) cell
 
-// commit makes writes visible. States are kept only for stores that show old ones.
-func (s *simulation) commit(wrote map[string]cell) {
-	if s.isolation != strict {
-		s.states = append(s.states, maps.Clone(s.newest()))
+// after returns the view of the state after a number of commits.
+func (s *simulation) after(commits int) view {
+	return func(key string) cell {
+		for _, c := range slices.Backward(s.cells[key]) {
+			if c.commit <= commits {
+				return c
+			}
+		}
+		return cell{}
 	}
+}
+
+func (s *simulation) newest(key string) cell { return s.after(s.commits)(key) }
+
+// dirty is the view that includes the writes of running transactions.
+func (s *simulation) dirty(key string) cell {
+	for i := range s.running {
+		if c, ok := s.running[i].wrote[key]; ok {
+			return c
+		}
+	}
+	return s.newest(key)
+}
+
+// commit makes writes visible.
+func (s *simulation) commit(wrote map[string]cell) {
+	s.commits++
 	for k, v := range wrote {
-		v.version = s.version
-		s.newest()[k] = v
+		v.version, v.commit = s.version, s.commits
+		s.cells[k] = append(s.cells[k], v)
 	}
 }
 
 // step executes the next operation by itself.
 func (s *simulation) step(c *client) {
+	s.rebase(c)
 	op := &c.ops[c.next]
 	c.next++
-	s.execute(op, s.newest(), c.wrote)
-	if s.isolation == readUncommitted && len(c.wrote) > 0 {
+	if s.isolation != readUncommitted {
+		s.execute(op, s.newest, c.wrote)
+	} else if op.Kind != history.Get && slices.ContainsFunc(s.running, func(other client) bool {
+		_, locked := other.wrote[op.Key]
+		return locked && other.id != c.id
+	}) {
+		c.fails = true
+	} else {
+		s.execute(op, s.dirty, c.wrote)
+	}
+	if s.isolation == none && len(c.wrote) > 0 {
 		s.version++
 		s.commit(c.wrote)
 		op.Version = s.version
@@ -145,15 +190,31 @@ func (s *simulation) step(c *client) {
 	}
 }
 
+// rebase moves the elements that a transaction has appended to the ends of the newest lists.
+func (s *simulation) rebase(c *client) {
+	if s.isolation != readCommitted || !s.lists {
+		return
+	}
+	for key := range c.wrote {
+		list := slices.Clone(s.newest(key).list)
+		for _, op := range c.ops[:c.next] {
+			if op.Kind == history.Append && op.Key == key {
+				list = append(list, op.Value)
+			}
+		}
+		c.wrote[key] = cell{found: true, list: list}
+	}
+}
+
 // end executes what is left, and commits.
 func (s *simulation) end(c *client) {
-	view := s.newest()
+	view := view(s.newest)
 	writes := slices.ContainsFunc(c.ops, func(op history.TxnOp) bool { return op.Kind != history.Get && op.Kind != history.Scan })
 	switch {
 	case s.isolation == snapshots:
-		view = s.states[c.begin]
+		view = s.after(c.begin)
 	case s.isolation == staleSnapshots && !writes:
-		view = s.states[max(0, len(s.states)-1-s.rng.IntN(6))]
+		view = s.after(max(0, s.commits-s.rng.IntN(2*s.clients)))
 	}
 	s.version++
 	for ; c.next < len(c.ops); c.next++ {
@@ -161,9 +222,10 @@ func (s *simulation) end(c *client) {
 	}
 	if s.isolation == snapshots {
 		for k := range c.wrote {
-			c.fails = c.fails || s.newest()[k].version != s.states[c.begin][k].version
+			c.fails = c.fails || s.newest(k).commit > c.begin
 		}
 	}
+	s.rebase(c)
 	unknown := s.rng.Float64() < s.unknown
 	if !c.fails && !(unknown && s.rng.IntN(2) == 0) {
 		s.commit(c.wrote)
@@ -176,7 +238,7 @@ func (s *simulation) end(c *client) {
 	}
 	s.tell(c.ops)
 	s.r.CompleteTxn(c.id, outcome, c.ops, "", 0)
-	c.ops = nil
+	c.ops, c.wrote = nil, nil
 }
 
 // tell puts the versions of writes into answers, and takes out those that are not told.
@@ -184,7 +246,7 @@ func (s *simulation) tell(ops []history.TxnOp) {
 	untold := s.untold || s.mixed && s.rng.IntN(2) == 0 // of what it wrote
 	for i := range ops {
 		op := &ops[i]
-		if s.isolation != readUncommitted && (op.Kind.CarriesValue() || op.Kind == history.Erase && op.Found) {
+		if s.isolation != none && (op.Kind.CarriesValue() || op.Kind == history.Erase && op.Found) {
 			op.Version = s.version
 		}
 		read := op.Kind == history.Get || op.Kind == history.Scan
@@ -198,15 +260,15 @@ func (s *simulation) tell(ops []history.TxnOp) {
 }
 
 // execute answers an operation from a state, and from what its transaction wrote before.
-func (s *simulation) execute(op *history.TxnOp, state, wrote map[string]cell) {
+func (s *simulation) execute(op *history.TxnOp, state view, wrote map[string]cell) {
 	if op.Kind == history.Scan {
-		seen := state
-		if len(wrote) > 0 {
-			seen = maps.Clone(state)
-			maps.Copy(seen, wrote)
-		}
-		for _, k := range slices.Sorted(maps.Keys(seen)) {
-			if v := seen[k]; v.found && strings.HasPrefix(k, op.Key) {
+		for i := range s.keys {
+			k := fmt.Sprint("k", i)
+			v, own := wrote[k]
+			if !own {
+				v = state(k)
+			}
+			if v.found && strings.HasPrefix(k, op.Key) {
 				op.Pairs = append(op.Pairs, history.Pair{Key: k, Value: v.value, List: v.list, Version: v.version})
 			}
 		}
@@ -214,10 +276,10 @@ func (s *simulation) execute(op *history.TxnOp, state, wrote map[string]cell) {
 	}
 	old, own := wrote[op.Key]
 	if !own {
-		old = state[op.Key]
+		old = state(op.Key)
 	}
 	version := s.version
-	if s.isolation == readCommitted {
+	if s.isolation == readCommitted || s.isolation == readUncommitted {
 		version = 0 // it gets one when the transaction ends
 	}
 	now := cell{found: true, value: op.Value, version: version}

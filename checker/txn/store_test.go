@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/stretchr/testify/require"
@@ -35,38 +36,62 @@ func TestStrictStorePasses(t *testing.T) {
 	}
 }
 
-// Goal: weaker stores fail, and what is wrong with them has the right name (SER-6). Method: stores
-// with each weakness; what they promise is never what is found to be broken.
-func TestWeakStoresFailWithTheRightName(t *testing.T) {
-	type names map[string]bool
-	for _, c := range []struct {
-		isolation isolation
-		possible  names
-		expected  []string
-	}{
-		{staleSnapshots, names{"G-single with real time": true}, []string{"G-single with real time"}},
-		{snapshots, names{"G2": true, "G2 with real time": true}, []string{"G2"}},
-		{readCommitted, names{
-			"incompatible-lists": true, "G-single": true, "G2": true, "G-single with real time": true, "G2 with real time": true,
-		}, []string{"G-single"}},
-		{readUncommitted, nil, []string{"G0", "G1a", "G1b", "G1c", "G-single"}},
-	} {
-		seen := names{}
-		for seed := range uint64(24) {
-			rng := rand.New(rand.NewPCG(seed, 3))
-			s := shape{isolation: c.isolation, clients: 5, txns: 200, keys: 6, ops: 4, lists: seed%3 == 0, scans: seed%2 == 0}
-			if c.isolation == readUncommitted {
-				s.clients, s.keys, s.failed = 2, 2+int(seed%20), 0.05
-			}
-			res := txn.Check(simulate(rng, s), txn.Options{MaxFindings: 100})
-			require.NotEmpty(t, res.Findings, "isolation %d, seed %d", c.isolation, seed)
-			for _, f := range res.Findings {
-				seen[f.Name()] = true
-				require.True(t, c.possible == nil || c.possible[f.Name()], "isolation %d, seed %d: %s", c.isolation, seed, f.Message)
+// stores are the simulated stores by the level that they provide, with the anomalies that show that
+// they provide no more.
+var stores = []struct {
+	isolation isolation
+	provides  consistency.Level
+	anomalies []string
+}{
+	{none, "", []string{"G0"}},
+	{readUncommitted, consistency.ReadUncommitted, []string{"G1a", "G1b", "G1c"}},
+	{readCommitted, consistency.ReadCommitted, []string{"G-single", "lost-update", "internal"}},
+	{snapshots, consistency.SnapshotIsolation, []string{"G2"}},
+	{staleSnapshots, consistency.Serializable, []string{"G-single with real time"}},
+	{strict, consistency.StrictSerializable, nil},
+}
+
+// Goal: SER-1, SER-2 and SER-3, a store passes at the level that it provides and at all weaker levels.
+// Method: histories of all shapes, with unknown outcomes.
+func TestStoresPassAtTheirLevel(t *testing.T) {
+	for i, store := range stores[1:] {
+		for seed := range *histories / 15 {
+			rng := rand.New(rand.NewPCG(seed, 6))
+			s := anyShape(rng, 5+rng.IntN(120))
+			s.isolation = store.isolation
+			h := simulate(rng, s)
+			for _, level := range consistency.Isolation()[:i+1] {
+				res := txn.Check(h, txn.Options{Consistency: level})
+				require.Empty(t, res.Findings, "%s, seed %d: %+v", level, seed, s)
+				require.Empty(t, res.Undecided, "%s, seed %d: %+v", level, seed, s)
 			}
 		}
-		for _, name := range c.expected {
-			require.True(t, seen[name], "isolation %d never showed %s, but %v", c.isolation, name, seen)
+	}
+}
+
+// Goal: SER-6 and SER-8, a store fails at the levels above its own, which is named as the strongest
+// level that holds, and its anomalies have the right names. Method: a store for each level.
+func TestStoresFailAboveTheirLevel(t *testing.T) {
+	for i, store := range stores {
+		seen := map[string]bool{}
+		for seed := range uint64(12) {
+			s := shape{
+				isolation: store.isolation, clients: 5, txns: 400, keys: 6, ops: 4, failed: 0.05,
+				lists: seed%3 == 0, scans: seed%2 == 0, untold: seed%3 == 1 && store.isolation != none,
+			}
+			h := simulate(rand.New(rand.NewPCG(seed, 3)), s)
+			for _, level := range consistency.Isolation()[i:] {
+				res := txn.Check(h, txn.Options{Consistency: level, MaxFindings: 100})
+				require.NotEmpty(t, res.Findings, "%s, seed %d: %+v", level, seed, s)
+				require.Equal(t, store.provides, res.Satisfies, "%s, seed %d: %+v", level, seed, s)
+				require.True(t, fits(res), "%s, seed %d: %+v", level, seed, res)
+				for _, f := range res.Findings {
+					seen[f.Name()] = true
+				}
+			}
+		}
+		for _, name := range store.anomalies {
+			require.True(t, seen[name], "the store for %q never showed %s, but %v", store.provides, name, seen)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (f *facts) byTime(key int32) {
 		at := sort.Search(len(returns), func(i int) bool { return f.txnOf(returns[i]).ret >= began })
 		for at--; at >= 0 && f.txnOf(returns[at]).ret > latest; at-- {
 			if x := returns[at]; f.writes[x].txn != f.writes[w].txn {
-				f.add(f.writes[x].txn, f.writes[w].txn, still|rt, key)
+				f.add(f.writes[x].txn, f.writes[w].txn, still, key)
 				latest = max(latest, f.txnOf(x).call)
 			}
 		}
@@ -116,7 +116,7 @@ type spans struct {
 
 func (f *facts) newSpans(what int32) *spans {
 	s := &spans{returned: slices.Clone(f.chain), called: slices.Clone(f.chain)}
-	if what == absent {
+	if f.fitsInitial(what) {
 		s.fits = append(s.fits, -1)
 	}
 	for place, w := range f.chain {

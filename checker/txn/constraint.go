@@ -1,0 +1,247 @@
+package txn
+
+import (
+	"iter"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/txn/internal/order"
+)
+
+// constraint is a clause that every valid order satisfies and that the candidate violates. Its most
+// promising literal comes first.
+//
+// Some ways to satisfy a constraint need several conditions at once. The clause then has one of these
+// conditions that is false in the candidate. That is still necessary, and the other conditions follow
+// in later clauses.
+type constraint = iter.Seq[order.Literal]
+
+// either returns the constraint that one of the literals holds, or that one of the transactions has
+// not committed.
+func (s *search) either(literals []order.Literal, txns ...int32) constraint {
+	return func(yield func(order.Literal) bool) {
+		for _, l := range literals {
+			if !yield(l) {
+				return
+			}
+		}
+		s.yieldAborts(yield, txns...)
+	}
+}
+
+// yieldAborts yields, for each of the transactions whose outcome is open, that it has not committed.
+func (s *search) yieldAborts(yield func(order.Literal) bool, txns ...int32) bool {
+	for _, t := range txns {
+		if !s.txns[t].part && !yield(order.Flag(s.snapshot(t)).Not()) {
+			return false
+		}
+	}
+	return true
+}
+
+// commitBetween returns a false condition of "t commits after one node and before another". after may
+// be -1.
+func (s *search) commitBetween(t, after, before int32) order.Literal {
+	if l := order.Before(after, s.commit(t)); after >= 0 && !s.Holds(l) {
+		return l
+	}
+	if l := order.Before(s.commit(t), before); !s.Holds(l) {
+		return l
+	}
+	return order.Flag(s.snapshot(t))
+}
+
+// comeFirst requires that the write that a read saw commits before the read.
+func (s *search) comeFirst(r *read) constraint {
+	return s.either([]order.Literal{s.commitBetween(s.writes[r.from].txn, -1, s.snapshot(r.txn))}, r.txn)
+}
+
+// notBetween requires that the write that replaced what a read saw comes before that or after the
+// read. It prefers what real time allows, and then the shorter move.
+func (s *search) notBetween(r *read) constraint {
+	reader := s.snapshot(r.txn)
+	if r.from == initially {
+		other := s.writes[s.state[r.key].write].txn
+		return s.either([]order.Literal{order.Before(reader, s.commit(other))}, other, r.txn)
+	}
+	source, other := s.writes[r.from].txn, s.writes[s.overwrittenBy[r.from]].txn
+	literals := []order.Literal{order.Before(reader, s.commit(other)), order.Before(s.commit(other), s.commit(source))}
+	at := s.Position(s.commit(other))
+	if s.mayPrecede(other, source) && (!s.mayPrecede(r.txn, other) || at-s.Position(s.commit(source)) < s.at-at) {
+		slices.Reverse(literals)
+	}
+	return s.either(literals, other, r.txn)
+}
+
+// mayPrecede reports whether real time allows one transaction to come before another.
+func (p *problem) mayPrecede(t, u int32) bool { return p.txns[t].call < p.txns[u].ret }
+
+// sameVersion requires that a read whose version is not new has no write between itself and the node
+// that reported the newest version.
+func (s *search) sameVersion(r *read) constraint {
+	k := &s.state[r.key]
+	reporter, _ := s.txnAt(k.reporter)
+	writer := s.writes[k.write].txn
+	literals := []order.Literal{order.Before(s.snapshot(r.txn), s.commit(writer)), order.Before(s.commit(writer), k.reporter)}
+	return s.either(literals, writer, reporter, r.txn)
+}
+
+// otherSource requires that a write that agrees with an ambiguous read comes between an obstacle and
+// the read, or that the read comes before the obstacle. The obstacle is a node, or -1 for the initial
+// state.
+func (s *search) otherSource(r *read, obstacle int32) constraint {
+	reader, since, txns := s.snapshot(r.txn), int64(math.MinInt64), []int32{r.txn}
+	early, version := false, uint64(0)
+	if obstacle >= 0 {
+		t, _ := s.txnAt(obstacle)
+		since, txns = s.txns[t].call, []int32{t, r.txn}
+		early = s.mayPrecede(r.txn, t) && s.agrees(r, s.state[r.key].previous)
+		if w := s.state[r.key].write; w != initially && s.commit(s.writes[w].txn) == obstacle {
+			version = s.writes[w].version
+		}
+	}
+	return func(yield func(order.Literal) bool) {
+		evade := func() bool { return obstacle < 0 || yield(order.Before(reader, obstacle)) }
+		offer := func(writes iter.Seq[int32]) bool {
+			for w := range writes {
+				x := &s.writes[w]
+				if !s.budget.Spend(1) || x.txn == r.txn || !s.agrees(r, w) || x.version != 0 && x.version < version {
+					continue
+				}
+				if !yield(s.commitBetween(x.txn, obstacle, reader)) {
+					return false
+				}
+			}
+			return true
+		}
+		c, until := s.candidatesOf(r.key), s.txns[r.txn].ret
+		_ = (!early || evade()) && offer(c.overlapping(since, until)) && (early || evade()) && offer(c.pending(until)) &&
+			s.yieldAborts(yield, txns...) && (s.timing != anyTime || offer(c.others(since, until)))
+	}
+}
+
+// otherLength requires that more or fewer appends come before a read of a list, whose elements repeat.
+func (s *search) otherLength(r *read, length int32) constraint {
+	grow := length > s.state[r.key].length
+	return s.otherAppends(r.key, r.txn, s.snapshot(r.txn), func(_ int32, before bool) (possible, likely bool) {
+		return before != grow, false
+	})
+}
+
+// otherOffset requires that other appends come before an append that does not fit the list.
+func (s *search) otherOffset(w int32) constraint {
+	x := &s.writes[w]
+	wanted := s.lists[x.key].elements[s.state[x.key].length]
+	return s.otherAppends(x.key, x.txn, s.commit(x.txn), func(other int32, before bool) (possible, likely bool) {
+		return true, !before && s.writes[other].value == wanted
+	})
+}
+
+// otherAppends requires that the set of transactions that append to a key before a node of t changes.
+// helps tells which of the appends can make the difference, and which should be tried first. Nearer
+// appends are tried before farther ones.
+func (s *search) otherAppends(key, t, node int32, helps func(w int32, before bool) (possible, likely bool)) constraint {
+	type option struct {
+		txn      int32
+		before   bool
+		distance int64
+	}
+	var options []option
+	for _, w := range s.writesOf.of(key) {
+		u, before := s.writes[w].txn, s.applied(w)
+		if possible, likely := helps(w, before); possible && u != t && s.live(w) {
+			distance := int64(max(s.Position(s.commit(u))-s.at, s.at-s.Position(s.commit(u))))
+			if !likely {
+				distance += math.MaxInt32
+			}
+			options = append(options, option{u, before, distance})
+		}
+	}
+	s.budget.Spend(int64(4 * len(s.writesOf.of(key))))
+	sort.SliceStable(options, func(i, j int) bool { return options[i].distance < options[j].distance })
+	return func(yield func(order.Literal) bool) {
+		for _, o := range options {
+			if o.before && !(yield(order.Before(node, s.commit(o.txn))) && s.yieldAborts(yield, o.txn)) ||
+				!o.before && !yield(s.commitBetween(o.txn, -1, node)) {
+				return
+			}
+		}
+		s.yieldAborts(yield, t)
+	}
+}
+
+// candidates are the final writes of one key that may have committed, in the order of their calls.
+type candidates struct {
+	*problem
+	answered, unknown []int32
+	// lastReturn has the last return among the answered writes up to each of them.
+	lastReturn []int64
+}
+
+func (s *search) candidatesOf(key int32) *candidates {
+	if c := s.candidates[key]; c != nil {
+		return c
+	}
+	c, last := &candidates{problem: s.problem}, int64(0)
+	for _, w := range s.writesOf.of(key) {
+		switch t := s.txnOf(w); {
+		case s.writes[w].next >= 0:
+		case t.outcome == history.OK:
+			last = max(last, t.ret)
+			c.answered, c.lastReturn = append(c.answered, w), append(c.lastReturn, last)
+		case t.outcome == history.Unknown:
+			c.unknown = append(c.unknown, w)
+		}
+	}
+	s.candidates[key] = c
+	return c
+}
+
+// calledBefore returns the number of writes that were called before an event.
+func (c *candidates) calledBefore(writes []int32, event int64) int {
+	return sort.Search(len(writes), func(i int) bool { return c.txnOf(writes[i]).call >= event })
+}
+
+// overlapping returns the answered writes that overlap an interval, the latest first.
+func (c *candidates) overlapping(since, until int64) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for i := c.calledBefore(c.answered, until) - 1; i >= 0 && c.lastReturn[i] > since; i-- {
+			if w := c.answered[i]; c.txnOf(w).ret > since && !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+// pending returns the writes with an unknown outcome that were called before an event, the latest
+// first.
+func (c *candidates) pending(until int64) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for _, w := range slices.Backward(c.unknown[:c.calledBefore(c.unknown, until)]) {
+			if !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+// others returns the writes that overlapping and pending leave out, because real time excludes them.
+func (c *candidates) others(since, until int64) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		n := c.calledBefore(c.answered, until)
+		for _, w := range slices.Backward(c.answered[:n]) {
+			if c.txnOf(w).ret <= since && !yield(w) {
+				return
+			}
+		}
+		for _, later := range [][]int32{c.answered[n:], c.unknown[c.calledBefore(c.unknown, until):]} {
+			for _, w := range later {
+				if !yield(w) {
+					return
+				}
+			}
+		}
+	}
+}
