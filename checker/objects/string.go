@@ -8,7 +8,7 @@ import (
 
 // stringSearchShare is the part of the step limit that ambiguous reads may use before the general
 // search takes over: one in so many steps.
-const stringSearchShare = 4
+const stringSearchShare = 8
 
 // checkString decides a string. It first attributes the value of each read to the put and the
 // appends that made it (string_parse.go), and then checks that these attributions fit together and
@@ -21,42 +21,37 @@ const stringSearchShare = 4
 func checkString(c *checking, ops []*Operation) decision {
 	s := &stringCheck{checking: c, writes: stringWrites(ops), spare: int64(c.MaxSteps / stringSearchShare)}
 	parser := newStringParser(s.writes)
-	var certain, ambiguous []*stringRead
-	complete := true
+	var certain []*stringRead
+	attributed := true
 	for _, o := range ops {
 		if o.Action != Get || !o.answered() {
 			continue
 		}
-		allowance := stringAllowance(o)
-		parses, exhaustive, steps := parser.parse(o, stringTimely, allowance+min(s.spare, stringExtraSteps))
-		if !s.spend(max(0, steps-allowance)) && c.budget.Err() != nil {
-			return decision{undecided: true}
-		}
+		parses, exhaustive := s.parse(parser, o)
 		switch {
-		case !exhaustive:
-			complete = false
-		case len(parses) == 0:
+		case c.budget.Err() != nil:
+			return decision{undecided: true}
+		case len(parses) == 0 && exhaustive:
 			return s.explainUnparsed(parser, o)
-		case len(parses) == 1:
-			certain = append(certain, &stringRead{op: o, parse: parses[0]})
+		case len(parses) == 0:
+			attributed = false
+		case len(parses) == 1 && exhaustive:
+			read := &stringRead{op: o, parse: parses[0]}
+			s.reads, certain = append(s.reads, read), append(certain, read)
 		default:
-			ambiguous = append(ambiguous, &stringRead{op: o, parse: parses[0], choices: parses})
+			s.reads = append(s.reads, &stringRead{op: o, parse: parses[0], choices: parses, moreChoices: !exhaustive})
 		}
 	}
-	// Leaving out reads cannot create a violation.
-	if conflict := stringOrder(s.writes, certain); conflict != nil {
+	// Leaving out reads cannot create a violation, so the certain reads are checked first.
+	conflict, decided := stringOrder(s.writes, certain), true
+	if conflict == nil && len(certain) < len(s.reads) {
+		conflict, decided = s.choose()
+	}
+	switch {
+	case conflict != nil:
 		return conflict.decision
-	}
-	if complete && len(ambiguous) == 0 {
+	case decided && attributed:
 		return decision{}
-	}
-	if complete {
-		s.reads = append(certain, ambiguous...)
-		if conflict, decided := s.choose(); decided && conflict == nil {
-			return decision{}
-		} else if decided {
-			return conflict.decision
-		}
 	}
 	return c.search(ops)
 }
@@ -81,8 +76,10 @@ type stringCheck struct {
 type stringRead struct {
 	op    *Operation
 	parse stringParse
-	// choices are all possible attributions, if there are several and none has been chosen.
+	// choices are the possible attributions, if there are several and none has been chosen.
 	choices []stringParse
+	// moreChoices is set if there may be attributions that choices lacks.
+	moreChoices bool
 }
 
 // stringWrites returns the writes that can change a string, sorted by Call. The first one stands
@@ -103,18 +100,33 @@ func (s *stringCheck) spend(steps int64) bool {
 	return s.budget.Spend(steps) && s.spare > 0
 }
 
+// parse returns the attributions of a read that agree with real time. It charges the steps beyond
+// the read's allowance, and the memory for all attributions but the first.
+func (s *stringCheck) parse(parser *stringParser, read *Operation) (parses []stringParse, exhaustive bool) {
+	allowance := stringAllowance(read)
+	parses, exhaustive, steps := parser.parse(read, stringTimely, allowance+min(s.spare, stringExtraSteps))
+	s.spend(max(0, steps-allowance))
+	for i := 1; i < len(parses); i++ {
+		if !s.spend(int64(len(parses[i]))) {
+			return slices.Clone(parses[:i]), false
+		}
+	}
+	return parses, exhaustive
+}
+
 // choose looks for attributions of the ambiguous reads that fit together. It varies only reads that
 // take part in a conflict, and it skips the other choices of a read if a conflict does not depend
 // on that read. If all choices fail, the conflict has the reads that the failures depended on.
 func (s *stringCheck) choose() (conflict *stringConflict, decided bool) {
-	if !s.spend(int64(len(s.writes) + len(s.reads))) {
-		return nil, false
-	}
-	for _, r := range s.reads {
-		s.spend(int64(len(r.parse) / 8))
-	}
 	if conflict = stringOrder(s.writes, s.reads); conflict == nil {
 		return nil, true
+	}
+	steps := len(s.writes)
+	for _, r := range s.reads {
+		steps += 1 + len(r.parse)/8
+	}
+	if !s.spend(int64(steps)) {
+		return nil, false
 	}
 	at := slices.IndexFunc(conflict.reads, func(r *stringRead) bool { return r.choices != nil })
 	if at < 0 {
@@ -133,6 +145,9 @@ func (s *stringCheck) choose() (conflict *stringConflict, decided bool) {
 			break
 		}
 		all = all.join(conflict)
+	}
+	if read.moreChoices && slices.Contains(all.reads, read) {
+		return nil, false
 	}
 	read.parse, read.choices = choices[0], choices
 	return all, true

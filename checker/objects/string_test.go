@@ -124,13 +124,13 @@ func TestRealTimeResolvesAmbiguousStrings(t *testing.T) {
 }
 
 // Goal: OBJ-2, a string that is too ambiguous for the limit is undecided. Method: 40 concurrent
-// appends of two values, and a read that has too many attributions to list.
+// appends of two values, and a read that shows too few of them in too many ways.
 func TestAmbiguousStringIsUndecidedAtTheLimit(t *testing.T) {
 	var ops []objects.Operation
 	for i := range int64(40) {
 		ops = append(ops, objects.Operation{Action: objects.Append, Value: fmt.Sprint(i % 2), Call: i + 1, Return: 100 + i})
 	}
-	ops = append(ops, objects.Operation{Action: objects.Get, Value: strings.Repeat("1", 20) + strings.Repeat("0", 20), Call: 200, Return: 201})
+	ops = append(ops, objects.Operation{Action: objects.Get, Value: strings.Repeat("1", 20) + strings.Repeat("0", 19), Call: 200, Return: 201})
 	r, err := objects.Check(objects.String, ops, objects.Options{MaxSteps: 20})
 	require.NoError(t, err)
 	require.Empty(t, r.Findings)
