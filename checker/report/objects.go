@@ -109,7 +109,7 @@ func objectName(f *objects.Finding) string {
 func describeFinding(f *objects.Finding, rows int, ref func(*objects.Operation) string) *objectFinding {
 	shown := f.Operations[:min(rows, len(f.Operations))]
 	out := &objectFinding{
-		Why: plain(f.Why, maxFindingText) + ".", Satisfies: string(f.Satisfies),
+		Why: plain(f.Why, maxFindingText), Satisfies: string(f.Satisfies),
 		Operations: make([]operationText, len(shown)), More: len(f.Operations) - len(shown),
 	}
 	var table []*operationText

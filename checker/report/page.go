@@ -214,6 +214,10 @@ func (p *page) headlines(v *verdict.Verdict) {
 				p.Violations[i].Oracle, quote(f.key, 40), f.Operation.Ref, f.Operation.Client, plain(f.Operation.What, 60), plain(f.Operation.Answer, 60)))
 			continue
 		}
+		if i < len(p.Violations) && p.Violations[i].Object != nil {
+			p.Headlines = append(p.Headlines, p.Violations[i].Oracle+": "+p.Violations[i].Object.Why)
+			continue
+		}
 		first, _, _ := strings.Cut(reason, "\n")
 		p.Headlines = append(p.Headlines, plain(first, most))
 	}

@@ -7,7 +7,7 @@ const LEFT = 118; // pixels for the names of lanes
 const OK = 0, FAILED = 1, UNKNOWN = 2;
 
 const ops = (function unpack() {
-  const o = D.ops, n = o.id ? o.id.length : 0;
+  const o = D.ops, n = o.at ? o.at.length : 0;
   o.n = n;
   o.from = new Float64Array(n);
   o.to = new Float64Array(n);
