@@ -10,30 +10,34 @@ import (
 // each dequeue matches, and the check is exact.
 //
 // If values repeat, the unique values are checked by themselves, since a history stays linearizable
-// when all operations on some values are removed. Then the copies of each repeated value are
-// matched in the order of their operations. If that matching has no violation, it proves the
-// history correct. Otherwise another matching might, and the search decides.
+// when all operations on some values are removed. Then a matching of the repeated values is
+// guessed. If that matching has no violation, it proves the history correct. Otherwise another
+// matching might, and the search decides.
 func checkQueue(c *checking, ops []*Operation) decision {
 	q := newQueueHistory(ops)
-	unique := make([]queueItem, 0, len(q.values))
-	var guessed []queueItem
-	repeats := false
+	items := make([]queueItem, 0, len(q.values))
+	var repeated []*queueValue
 	for i := range q.values {
 		v := &q.values[i]
-		if d := v.checkSupply(); d.core != nil {
+		switch d := v.checkSupply(); {
+		case d.core != nil:
 			return d
-		}
-		if len(v.enqueues) == 1 {
-			unique = v.match(unique)
-		} else {
-			guessed, repeats = v.match(guessed), true
+		case len(v.enqueues) > 1:
+			repeated = append(repeated, v)
+		case len(v.dequeues) > 0:
+			items = append(items, queueItem{v.enqueues[0], v.dequeues[0], v.dequeues[0].Call})
+		case v.enqueues[0].answered(): // an unknown enqueue that nobody saw need not have happened
+			items = append(items, queueItem{v.enqueues[0], nil, Never})
 		}
 	}
-	if d := q.violation(unique); d.core != nil || !repeats {
+	unique := newQueueTimeline(items, q.unknown)
+	if d := unique.check(q.empties); d.core != nil || len(repeated) == 0 {
 		return d
 	}
-	if !slices.ContainsFunc(guessed, queueItem.backwards) && q.violation(append(unique, guessed...)).core == nil {
-		return decision{}
+	if guessed, ok := guessQueueItems(repeated, unique, q.empties); ok {
+		if newQueueTimeline(append(items, guessed...), q.unknown).check(q.empties).core == nil {
+			return decision{}
+		}
 	}
 	return c.search(ops)
 }
@@ -129,29 +133,4 @@ func queueTimes(n int) string {
 		return "once"
 	}
 	return fmt.Sprintf("%d times", n)
-}
-
-// match pairs the enqueues of the value with its dequeues in the order of their calls, and appends
-// the pairs to items. It assumes that no more unknown enqueues took effect than the dequeues need.
-func (v *queueValue) match(items []queueItem) []queueItem {
-	needed := len(v.dequeues)
-	for _, o := range v.enqueues {
-		if o.answered() {
-			needed--
-		}
-	}
-	dequeues := v.dequeues
-	for _, o := range v.enqueues {
-		if !o.answered() {
-			if needed--; needed < 0 {
-				continue
-			}
-		}
-		item := queueItem{enqueue: o, leaves: Never}
-		if len(dequeues) > 0 {
-			item.dequeue, item.leaves, dequeues = dequeues[0], dequeues[0].Call, dequeues[1:]
-		}
-		items = append(items, item)
-	}
-	return items
 }

@@ -17,9 +17,6 @@ type queueItem struct {
 	leaves int64
 }
 
-// backwards reports whether the item was dequeued before it was enqueued.
-func (it queueItem) backwards() bool { return it.dequeue != nil && it.dequeue.before(it.enqueue) }
-
 // queueTimeline is the items of a queue, sorted by the return of their enqueue.
 type queueTimeline struct {
 	items    []queueItem
@@ -30,20 +27,19 @@ type queueTimeline struct {
 	unknown []*Operation
 }
 
-// violation decides a queue whose enqueues and dequeues are matched, none of them backwards, in
-// O(n log n) time. Such a history is linearizable unless one of two things happens (Henzinger,
-// Sezgin and Vafeiadis, "Aspect-Oriented Linearizability Proofs"; Lee and Mathur, "Efficient
-// Decrease-and-Conquer Linearizability Monitoring"):
+// check decides a queue in O(n log n) time, given that no item is dequeued before it is enqueued.
+// Such a history is linearizable unless one of two things happens (Henzinger, Sezgin and Vafeiadis,
+// "Aspect-Oriented Linearizability Proofs"; Lee and Mathur, "Efficient Decrease-and-Conquer
+// Linearizability Monitoring"):
 //
 //   - A value is dequeued while a value that was enqueued before it is certainly in the queue.
 //   - An operation finds the queue empty, although at each instant of the operation some value is
 //     certainly in the queue.
-func (q *queueHistory) violation(items []queueItem) decision {
-	t := newQueueTimeline(items, q.unknown)
+func (t *queueTimeline) check(empties []*Operation) decision {
 	if d := t.checkOrder(); d.core != nil {
 		return d
 	}
-	return t.checkEmpties(q.empties)
+	return t.checkEmpties(empties)
 }
 
 // newQueueTimeline sorts the items, and gives those that nobody saw to the unknown dequeues. The

@@ -191,6 +191,21 @@ func TestLargeQueuesNeedNoSearch(t *testing.T) {
 	}
 }
 
+// Goal: a history in which producers occasionally repeat a value, as retries do, needs no search.
+func TestRetriedEnqueuesNeedNoSearch(t *testing.T) {
+	r, value := rand.New(rand.NewPCG(6, 0)), 0
+	ops := queueHistory(r, workload{clients: 8, operations: 10_000, unknown: 0.02}, func(index int) objects.Operation {
+		if r.IntN(2) == 0 {
+			return objects.Operation{Action: objects.Dequeue}
+		}
+		if r.IntN(50) > 0 {
+			value = index
+		}
+		return objects.Operation{Action: objects.Enqueue, Value: strconv.Itoa(value)}
+	})
+	requireFastVerdict(t, objects.Queue, ops, false)
+}
+
 func requireFastVerdict(t require.TestingT, m objects.Model, ops []objects.Operation, broken bool) {
 	r, err := objects.Check(m, ops, withoutSearch)
 	require.NoError(t, err)

@@ -3,6 +3,7 @@ package objects
 import (
 	"cmp"
 	"encoding/binary"
+	"hash/maphash"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/budget"
@@ -32,7 +33,10 @@ type searcher struct {
 	classes []searchClass
 	unused  searchChain
 
-	visited map[string]struct{}
+	// visited holds configurations by their hash, so that the map need not read them when it grows.
+	// A collision only makes the search repeat some work.
+	visited map[uint64]string
+	seed    maphash.Seed
 	key     []byte
 	// furthest is the move with the latest return that the search has had to get past.
 	furthest int
@@ -78,7 +82,7 @@ const (
 
 // newSearcher prepares a search over ops, which are sorted by Call.
 func newSearcher(m Model, ops []*Operation, b *budget.Budget, limits searchLimits) *searcher {
-	s := &searcher{model: m, budget: b, limits: limits, visited: map[string]struct{}{}, moves: make([]searchMove, 0, len(ops))}
+	s := &searcher{model: m, budget: b, limits: limits, visited: map[uint64]string{}, seed: maphash.MakeSeed(), moves: make([]searchMove, 0, len(ops))}
 	type effect struct {
 		action Action
 		value  string
@@ -222,12 +226,13 @@ func (s *searcher) enter(state string) searchFrame {
 	// The length at the end separates the moves from the state.
 	length := len(s.key)
 	s.key = binary.LittleEndian.AppendUint32(append(s.key, state...), uint32(length))
-	if _, seen := s.visited[string(s.key)]; seen {
+	hash := maphash.Bytes(s.seed, s.key)
+	if s.visited[hash] == string(s.key) {
 		f.tried, f.last = f.first, true
 		return f
 	}
 	key := string(s.key)
-	s.visited[key] = struct{}{}
+	s.visited[hash] = key
 	s.memory += int64(len(key) + searchEntryBytes)
 	f.state = key[length:][:len(state)] // shares the memory of the key
 	return f
