@@ -105,7 +105,7 @@ func TestBadFilesAreExplained(t *testing.T) {
 		"[]\n":   "line 1",
 		put:      "line 1: not a history",
 		`{"format":"holdfast-history","version":3,"new":1}`: "line 1: format version 3",
-		`{"format":"holdfast-history","version":1,"new":1}`: `line 1: json: unknown field "new"`,
+		`{"format":"holdfast-history","version":1,"new":1}`: `line 1: unknown field "new"`,
 		header:                                 "line 2: the history is cut off",
 		header + put:                           "line 3: the history is cut off",
 		header + "\n" + put:                    "line 4: the history is cut off",
@@ -170,6 +170,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, err := history.Read(bytes.NewReader(data))
 		if err != nil {
+			require.NotContains(t, err.Error(), "does not have the fields", "the mismatch was not found")
 			return
 		}
 		var b bytes.Buffer

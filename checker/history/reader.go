@@ -44,8 +44,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 	}
 	// The format comes first, so that a file of a later version gives the right error.
 	var l headerLine
-	err = json.Unmarshal(data, &l)
-	if err == nil {
+	wellTyped := json.Unmarshal(data, &l) == nil
+	if wellTyped || l.Format != Format && json.Valid(data) {
 		rd.header, err = l.header()
 	}
 	if err == nil {
@@ -173,22 +173,6 @@ func (r *Reader) line() ([]byte, error) {
 
 func (r *Reader) fail(err error) error {
 	return fmt.Errorf("history: line %d: %w", r.number, err)
-}
-
-// decode reads one JSON object, refusing fields it does not know and anything after the object.
-func decode(data []byte, into any) error {
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(into); err != nil {
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return errors.New("the line is empty or ends in the middle of an object")
-		}
-		return err
-	}
-	if rest := bytes.TrimSpace(data[dec.InputOffset():]); len(rest) > 0 {
-		return errors.New("there is something after the object")
-	}
-	return nil
 }
 
 // idChecker finds repeated ids while a history is still being read, so that a file that repeats
