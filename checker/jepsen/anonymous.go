@@ -45,9 +45,14 @@ func (a *anonymous) invoke(f *File, op *operation) error {
 // complete returns the operation that a completion belongs to, or nil if there is none.
 func (a *anonymous) complete(f *File, end *operation) (*operation, error) {
 	sameFunction := func(op *operation) bool { return !differ(op.function, end.function) && !differ(op.key, end.key) }
-	first, rival := a.find(func(op *operation) bool { return sameFunction(op) && resembles(op.argument, end.result, 4) })
+	first, rival := a.find(func(op *operation) bool {
+		if !sameFunction(op) || end.result == null {
+			return false
+		}
+		return op.argument == end.result || end.outcome == history.OK && resembles(op.argument, end.result, 4)
+	})
 	if first < 0 {
-		// The value is an answer or an error, which does not identify the invocation.
+		// The value is missing, or is an answer or an error that does not identify the invocation.
 		first, rival = a.find(sameFunction)
 	}
 	switch {

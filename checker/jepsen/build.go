@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 )
@@ -54,11 +53,9 @@ func (b *builder) unparsed(line int, err error) error {
 // locate returns the place of the next event.
 func (b *builder) locate(e *event) place {
 	at := place{line: e.line, index: ^b.events}
-	if len(e.index) > 0 {
-		// Jepsen gives the index -1 to events that it has not numbered.
-		if index, err := strconv.ParseInt(string(e.index), 10, 64); err == nil && index >= 0 {
-			at.index, b.indexed = index, true
-		}
+	// Jepsen gives the index -1 to events that it has not numbered.
+	if index, ok := natural(e.index); ok {
+		at.index, b.indexed = index, true
 	}
 	if b.events > 0 && at.index >= 0 && at.index <= b.previous.index {
 		b.unordered = true
@@ -91,9 +88,7 @@ func (b *builder) add(e *event) error {
 		function: b.functions.number(bare(e.function)), process: b.processes.number(e.process), key: b.keys.number(e.key),
 		final: string(e.final) == "true",
 	}
-	if len(e.time) > 0 {
-		op.callTime, _ = strconv.ParseInt(string(e.time), 10, 64) // for people only
-	}
+	op.callTime, _ = natural(e.time) // for people only
 	if int(op.process) >= len(b.running) {
 		b.running = append(b.running, running{}, running{})
 	}

@@ -72,9 +72,11 @@ func (c *conversion) client(op *operation) uint64 {
 // housekeeping are functions of clients that neither change nor observe the data.
 var housekeeping = []string{"refresh", "topology", "noop", "sleep"}
 
-// harmless reports whether an operation that is not part of the model can be left out (EDN-7).
+// harmless reports whether an operation that is not part of the model can be left out (EDN-7). A
+// failed operation cannot if another model has its function, since it shows that the model is wrong.
 func (f *File) harmless(op *operation) bool {
-	return op.outcome == history.Failed && op.function != 0 || slices.Contains(housekeeping, f.function(op))
+	function := f.function(op)
+	return op.outcome == history.Failed && function != "" && !isClientFunction(function) || slices.Contains(housekeeping, function)
 }
 
 // foreign handles an operation whose function the model lacks. It adds a note if the operation can
@@ -86,7 +88,7 @@ func (c *conversion) foreign(op *operation, known string) error {
 	case !c.harmless(op):
 		return c.errorf(op.invoked, ":f is :%s; %s", name, known)
 	case op.outcome == history.Failed:
-		c.notes.add(op.invoked, "failed operations that the model does not have, such as this :%s, are left out", name)
+		c.notes.add(op.invoked, "failed operations with an unknown :f, such as this :%s, are left out", name)
 	default:
 		c.notes.add(op.invoked, "operations that do not touch the data, such as this :%s, are left out", name)
 	}

@@ -1,10 +1,13 @@
 // Package jepsen converts histories from and to Jepsen's EDN, so that Knossos and Elle can check
-// what Holdfast recorded, and the checkers here what Jepsen did.
+// what Holdfast recorded, and the checkers here what Jepsen, Maelstrom or Porcupine's tests did.
 //
-// Read accepts histories of registers, and of Elle's transactions (list-append and rw-register), in
-// the forms that docs/history-format.md lists. Values of the form [key value] (jepsen.independent)
-// are split; a history without them has one key. Write produces a history of registers (Knossos),
-// or transactions (Elle), where a single operation has one or two micro-operations.
+// Reading has two steps. Parse reads EDN, JSON or a log, and pairs invocations with completions.
+// The resulting File converts to registers or transactions (History), or to the operations of an
+// object model (Objects); Models says which of those fit. Read, ReadWith and ReadObjects do both
+// steps. docs/history-format.md lists the accepted shapes.
+//
+// Write produces a history of registers (Knossos), or transactions (Elle), where a single operation
+// has one or two micro-operations.
 //
 // Contract, by number:
 //
@@ -18,4 +21,10 @@
 //	       them, are written in hexadecimal; 1 and "1" are two values when read.
 //	EDN-5  Input is read as a stream. Memory grows with the operations, not with the file, and the
 //	       size of each operation is bounded.
+//	EDN-6  One operation precedes another only if the file proves it. Events without a :process are
+//	       rejected if their pairing would change that order, and in a file without invocations all
+//	       operations overlap.
+//	EDN-7  A client's operation that the model lacks is an error. If it is known not to touch
+//	       the data, or failed and belongs to no model, it is left out with a note instead.
+//	EDN-8  Positions, notes and errors refer to the file's own :index or line.
 package jepsen

@@ -197,16 +197,16 @@ func (p *parser) dispatch() error {
 	if len(tag) == 0 {
 		return errors.New("there is a # without a tag: comments begin with a semicolon")
 	}
-	c, err := p.peek()
-	switch {
-	case err != nil:
-		return err
-	case bytes.HasSuffix(tag, []byte(".Tuple")), bytes.HasSuffix(tag, []byte(".MapEntry")):
+	if bytes.HasSuffix(tag, []byte(".Tuple")) || bytes.HasSuffix(tag, []byte(".MapEntry")) {
 		return p.tuple()
-	case c != '{': // A record is read as a map.
-		p.out = append(append(append(p.out, '#'), tag...), ' ')
 	}
-	return p.form()
+	begin := len(p.out)
+	p.out = append(append(append(p.out, '#'), tag...), ' ')
+	tagged, err := p.next()
+	if err == nil && tagged[0] == '{' { // A record is read as a map.
+		p.out = append(p.out[:begin], tagged...)
+	}
+	return err
 }
 
 // tuple reads a key and a value that were printed as a record, and writes them as [key value].
@@ -277,7 +277,7 @@ func (p *parser) character() error {
 	if p.at++; p.at == len(p.text) {
 		return errEnd
 	}
-	if c := p.text[p.at]; delimiters[c] {
+	if c := p.text[p.at]; delimiters[c] || c == ':' {
 		p.at++
 		p.out = fmt.Appendf(p.out, `\u%04x`, c)
 		return nil

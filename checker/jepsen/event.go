@@ -2,8 +2,10 @@ package jepsen
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 )
 
@@ -175,38 +177,95 @@ func (p *parser) openMap() error {
 }
 
 // fields reads the fields of an event and its closing brace.
-func (p *parser) fields(e *event) error {
+func (p *parser) fields(e *event) (err error) {
 	for {
-		c, err := p.peek()
-		switch {
-		case err != nil:
-			return err
-		case c == '}':
-			p.at++
-			return nil
-		case c == '{':
-			return errors.New("the operation lacks its closing brace, or the value of a field")
+		name := p.plain()
+		if name == nil {
+			if name, err = p.item(); name == nil {
+				return err
+			}
+			if name[0] == '{' {
+				return errors.New("the operation lacks its closing brace, or the name of a field")
+			}
 		}
-		name, err := p.next()
-		if err == nil {
-			c, err = p.peek()
+		value := p.plain()
+		if value == nil {
+			if value, err = p.item(); value == nil {
+				return cmp.Or(err, errOdd)
+			}
 		}
-		switch {
-		case err != nil:
-			return err
-		case c == '}':
-			return errOdd
-		}
-		switch into := e.field(bare(name)); {
-		case into == nil:
-			err = p.skip()
-		case *into != nil:
-			err = fmt.Errorf("the operation has the field %s twice", form(name))
-		default:
-			*into, err = p.next()
-		}
-		if err != nil {
-			return err
+		if into := e.field(bare(name)); into != nil {
+			if *into != nil {
+				return fmt.Errorf("the operation has the field %s twice", form(name))
+			}
+			*into = value
 		}
 	}
+}
+
+// item reads the next form of a map. It returns nil at an error, and after the closing brace.
+func (p *parser) item() (text []byte, err error) {
+	c, err := p.peek()
+	if c == '}' {
+		p.at++
+		return nil, nil
+	}
+	if err == nil {
+		text, err = p.next()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return text, nil
+}
+
+// plain is the fast path for nearly all names and values of fields: a keyword, an integer or a
+// string that is already normalized, on the current line. It returns that part of the input without
+// copying it, or nil if the next form is anything else.
+func (p *parser) plain() []byte {
+	text, begin := p.text, p.at
+	for begin < len(text) && (text[begin] == ' ' || text[begin] == ',' || p.json && text[begin] == ':') {
+		begin++
+	}
+	if begin == len(text) || p.forms >= maxForms {
+		return nil
+	}
+	end := begin + 1
+	switch c := text[begin]; {
+	case c == ':':
+		for end < len(text) && !delimiters[text[end]] {
+			end++
+		}
+	case c-'0' <= 9:
+		for end < len(text) && text[end]-'0' <= 9 {
+			end++
+		}
+		if end == len(text) || !delimiters[text[end]] {
+			return nil
+		}
+	case c == '"':
+		for end < len(text) && text[end] != '"' && text[end] != '\\' && text[end] != '\n' {
+			end++
+		}
+		if end == len(text) || text[end] != '"' {
+			return nil
+		}
+		end++
+	default:
+		return nil
+	}
+	p.at = end
+	p.forms++
+	return text[begin:end]
+}
+
+// natural returns the value of a field that is a non-negative integer.
+func natural(text []byte) (n int64, ok bool) {
+	for _, c := range text {
+		if c-'0' > 9 || n > (math.MaxInt64-9)/10 {
+			return 0, false
+		}
+		n = 10*n + int64(c-'0')
+	}
+	return n, len(text) > 0
 }

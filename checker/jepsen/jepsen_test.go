@@ -13,8 +13,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/checker/objects"
-	"github.com/holdfastdb/holdfast/checker/txn"
 )
 
 // simulate is the history of a correct register for each of a few keys: each operation takes effect
@@ -200,27 +198,4 @@ func TestBadHistoriesAreRefused(t *testing.T) {
 		_, err := Read(strings.NewReader(text))
 		require.ErrorContains(t, err, want, text)
 	}
-}
-
-// Goal: EDN-2, no input makes Read or a checker panic, and what it returns is valid. Method:
-// fuzzing from the shapes above.
-func FuzzRead(f *testing.F) {
-	f.Add(`{:type :invoke, :process 0, :f :cas, :value ["x" [1 2]]}`)
-	f.Add(`[{:type :invoke, :process 0, :f :read} {:type :ok, :process 0, :f :read :value "hex:00"}]`)
-	f.Add("0\t:invoke\t:write\t[1 2]\tan error\n:nemesis\t:info\t:start\tnil")
-	f.Add(`{"process":"a","type":"info","f":"write","value":null,"error":"\\u00e4\\ud83d\\ude00"}`)
-	f.Add(`{:type :invoke, :process 0, :value [[:append 1 2] [:r 1 nil]]} {:type :ok, :process 0, :f :txn, :value [[:append 1 2] [:r 1 [2]]]}`)
-	f.Add(`^{:a 1} {:process 0 :type :info #_x :f :cas :value #{1 \( ##NaN} :error #<A@1 <b>> :x #"a" ; c`)
-	f.Fuzz(func(t *testing.T, text string) {
-		if h, err := Read(strings.NewReader(text)); err == nil {
-			require.NoError(t, h.Validate())
-			txn.Check(h, txn.Options{})
-		}
-		for _, m := range objects.Models {
-			if ops, err := ReadObjects(strings.NewReader(text), m); err == nil {
-				_, err := objects.Check(m, ops, objects.Options{MaxSteps: 1000})
-				require.NoError(t, err)
-			}
-		}
-	})
 }

@@ -61,26 +61,51 @@ func (f *File) Models() (models []objects.Model) {
 }
 
 // fitsRegisters reports whether all functions belong to registers, and reads return single values.
-// A :get of "" is how Porcupine's tests report a missing key, so it indicates strings instead,
-// unless the file does not fit those.
 func (f *File) fitsRegisters() bool {
-	kinds, emptyString := byFunction(f, registerFunctions), false
+	kinds := byFunction(f, registerFunctions)
 	for op := range f.operations() {
 		switch kind := kinds[op.function]; {
 		case kind == 0 && !f.harmless(op):
 			return false
 		case kind == history.Get && op.outcome == history.OK:
-			result := op.result
-			if _, value, ok := result.pair(); ok && op.argument.isVector() {
-				result = value
-			}
-			if result.isComposite() {
+			if op.readValue().isComposite() {
 				return false
 			}
-			emptyString = emptyString || result == `""` && f.function(op) == "get"
 		}
 	}
-	return !emptyString || !f.fits(objects.String)
+	return f.emptyGet() == nil
+}
+
+// readValue returns the result of a read without its key.
+func (op *operation) readValue() form {
+	if _, value, ok := op.result.pair(); ok && op.argument.isVector() {
+		return value
+	}
+	return op.result
+}
+
+// emptyGet returns the first :get that reports a missing key as "", as Porcupine's tests do, or nil.
+// Such a history has strings that are empty at first, and not registers that are missing at first.
+func (f *File) emptyGet() (first *operation) {
+	get, used := f.functions.numbers["get"]
+	if !used {
+		return nil
+	}
+	for op := range f.operations() {
+		if op.function != get || op.outcome != history.OK {
+			continue
+		}
+		switch value := op.readValue(); {
+		case value == null:
+			return nil
+		case value == `""` && first == nil:
+			first = op
+		}
+	}
+	if first == nil || !f.fits(objects.String) {
+		return nil
+	}
+	return first
 }
 
 // fits reports whether a model has all functions of the file, with values of the right types. It
@@ -92,7 +117,10 @@ func (f *File) fits(m objects.Model) bool {
 			return false
 		}
 	}
-	tuples, _ := f.objectTuples(actions)
+	tuples, keylessRead := f.objectTuples(actions)
+	if keylessRead != nil && keylessRead.readValue() != keylessRead.result {
+		return false // The read returns [key number], and not a set with two elements.
+	}
 	_, transfers := f.functions.numbers["transfer"]
 	for op := range f.operations() {
 		argument, result := op.argument, op.result

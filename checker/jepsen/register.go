@@ -28,6 +28,9 @@ func (r *reader) registers() ([]string, error) {
 			return nil, r.foreign(op, known)
 		}
 	}
+	if op := r.emptyGet(); op != nil {
+		return nil, r.errorf(op.completed, `the :get returns "" and none returns nil, so missing keys seem to read as "": that is the model string, not a register`)
+	}
 	if err := r.findTuples(kinds); err != nil {
 		return nil, err
 	}

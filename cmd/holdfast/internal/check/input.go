@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"compress/flate"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -110,9 +112,21 @@ func readFile(streams *style.Streams, path string, decode func(b *bufio.Reader, 
 		err = decode(bufio.NewReaderSize(&memoryGuard{in: b, available: availableMemory()}, peeked), head)
 	}
 	if err != nil {
-		return unreadable(path, err)
+		return unreadable(path, explainCompression(err))
 	}
 	return nil
+}
+
+// explainCompression replaces the errors of a damaged gzip file, which do not say what is wrong.
+func explainCompression(err error) error {
+	var corrupt flate.CorruptInputError
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the compressed file is cut off: copy or download it again")
+	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.As(err, &corrupt):
+		return errors.New("the compressed file is damaged: copy or download it again")
+	}
+	return err
 }
 
 // openHistory opens a file, or the history in a directory of Jepsen.

@@ -3,15 +3,19 @@ package check
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"encoding/binary"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
 const (
@@ -64,16 +68,19 @@ func TestFormIsToldByContent(t *testing.T) {
 // ones.
 func TestOtherFilesAreNamed(t *testing.T) {
 	for data, want := range map[string]string{
-		"":                             "the input is empty",
-		"JEPSEN\x00\x01":               "use the history.edn beside it",
-		"PK\x03\x04":                   "zip archive",
-		zipped(lostInEDN)[:40]:         "unexpected EOF",
-		inUTF16(lostInEDN)[2:]:         "save it as UTF-8",
-		"hello\n":                      "this is no history",
-		`{"a":1}`:                      "not a history",
-		"[" + head + "]":               "one object per line",
-		lostInEDN[:len(lostInEDN)-5]:   "cut off",
-		lostInJSON[:len(lostInJSON)-5]: "line 4",
+		"":                                   "the input is empty",
+		"JEPSEN\x00\x01":                     "use the history.edn beside it",
+		"PK\x03\x04":                         "zip archive",
+		zipped(lostInEDN)[:40]:               "the compressed file is cut off",
+		zipped(lostInEDN)[:5]:                "the compressed file is cut off",
+		zipped(lostInEDN) + "and more bytes": "the compressed file is damaged",
+		`{:valid? true, :count 3}`:           "use the history.edn beside it",
+		inUTF16(lostInEDN)[2:]:               "save it as UTF-8",
+		"hello\n":                            "this is no history",
+		`{"a":1}`:                            "not a history",
+		"[" + head + "]":                     "one object per line",
+		lostInEDN[:len(lostInEDN)-5]:         "cut off",
+		lostInJSON[:len(lostInJSON)-5]:       "line 4",
 	} {
 		code, out, talk := checkHistory(t, data)
 		require.Equal(t, exit.Failure, code, "%q", data)
@@ -99,4 +106,37 @@ func TestJepsenHistoryWithoutAnswersPasses(t *testing.T) {
 	code, out, _ := checkHistory(t, `{:process 0, :type :invoke, :f :write, :value 1}`)
 	require.Equal(t, exit.OK, code)
 	require.Contains(t, out, "shows nothing")
+}
+
+// Goal: JSON is Jepsen's or Holdfast's by its fields, whatever their order. Method: first objects of
+// both formats, also with nested objects and with a value that is longer than the head.
+func TestJSONIsToldApartByItsFields(t *testing.T) {
+	for text, want := range map[string]bool{
+		`{"value":{"from":1,"to":2},"f":"transfer","type":"invoke","process":0}`: true,
+		`{"type":"ok","value":[["r",1,null]]}`:                                   true,
+		`{"format":"v2","process":0}`:                                            true,
+		`{"value":[` + strings.Repeat("1,", 100):                                 true,
+		`{"process" 0, "type" :ok}`:                                              true,
+		`[{"index":0}]`:                                                          true,
+		`{"version":1,"type":"x","format":"holdfast-history"}`:                   false,
+		`{"format":"holdfast-history","labels":[{"process":"x"}]}`:               false,
+		`{"id":1,"kind":"put","key":"k","value":"v","index":3}`:                  false,
+		`{}`: false,
+	} {
+		require.Equal(t, want, isJepsen([]byte(text)), text)
+	}
+}
+
+// Goal: reading ends with its context. Method: cancel once the reader has taken the first bytes of a
+// pipe that stays open.
+func TestReadingEndsWithItsContext(t *testing.T) {
+	r, w := io.Pipe()
+	defer w.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		_, _ = io.WriteString(w, lostInEDN)
+		cancel()
+	}()
+	_, err := readInput(ctx, &style.Streams{In: r}, "-")
+	require.ErrorIs(t, err, context.Canceled)
 }
