@@ -30,6 +30,8 @@ G2: transactions missed each other's effects
   transaction 2, client 2: get "b" = missing, put "a" "2"
   - transaction 1 read "a" before transaction 2 wrote it
   - transaction 2 read "b" before transaction 1 wrote it
+
+The strongest level that this history satisfies is snapshot-isolation.
 `, out)
 	code, out, _ = checkHistory(t, skewed, "json")
 	require.Equal(t, exit.Violation, code)
