@@ -1,11 +1,13 @@
 package checker_test
 
 import (
+	"database/sql"
 	"fmt"
 	"os"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker"
+	"github.com/holdfastdb/holdfast/checker/consistency"
 )
 
 // printer stands in for a *testing.T. It prints the failures of a test without the paths of their
@@ -70,4 +72,45 @@ func ExampleHistory_Dequeue() {
 	//   enqueue("resize")     ├──┤
 	//   dequeue() = "resize"        ├──┤
 	//   dequeue() = "resize"              ├──┤
+}
+
+// A store that loses a write, and reports a missing key with an error.
+func ExampleHistory_NotFound() {
+	load := func(string) (string, error) { return "", sql.ErrNoRows }
+
+	t := &printer{}
+	h := checker.New(t)
+	h.NotFound(sql.ErrNoRows)
+	h.Put("k", "v").Done(nil)
+	get := h.Get("k")
+	get.Saw(load("k"))
+	t.end()
+	// Output:
+	// key "k": no order of these operations gives their answers
+	//   put "v"     ├──┤
+	//   get = none        ├──┤
+	// The strongest level that this history satisfies is serializable.
+}
+
+// Two doctors each see that the other one is on call, and both go off call. This is write skew,
+// which snapshot isolation allows. At consistency.Serializable the test would fail.
+func ExampleHistory_Begin() {
+	t := &printer{}
+	h := checker.New(t)
+	h.Consistency(consistency.SnapshotIsolation)
+	h.First("ann", "on call")
+	h.First("bob", "on call")
+
+	ann, bob := h.Begin(), h.Begin()
+	ann.Get("bob").Saw("on call", nil)
+	bob.Get("ann").Saw("on call", nil)
+	ann.Put("ann", "off")
+	bob.Put("bob", "off")
+	ann.Done(nil) // the result of the commit
+	bob.Done(nil)
+
+	h.Get("ann").Saw("off", nil)
+	h.Get("bob").Saw("off", nil)
+	t.end()
+	// Output: PASS
 }

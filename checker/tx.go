@@ -18,6 +18,7 @@ type Tx struct{ call }
 //	...
 //	err = sqlTx.QueryRow("SELECT v FROM kv WHERE k = $1", "x").Scan(&v)
 //	tx.Get("x").Saw(v, err)
+//	...
 //	_, err = sqlTx.Exec("UPDATE kv SET v = $2 WHERE k = $1", "y", id)
 //	tx.Put("y", id)
 //	if err != nil {
@@ -41,7 +42,9 @@ func (tx *Tx) Put(key string, value any) *Write {
 	return &Write{tx.h.begin(tx, &operation{kind: kindPut, object: key}, value)}
 }
 
-// Delete removes a key, if it is there.
+// Delete removes a key, and counts as a write of that key. In SQL databases a DELETE that affects
+// no rows locks and writes nothing, so end such a statement with an error that was named with
+// History.NotFound, such as sql.ErrNoRows. It then counts as a read that found no key.
 func (tx *Tx) Delete(key string) *Write {
 	return &Write{tx.h.begin(tx, &operation{kind: kindDelete, object: key})}
 }
