@@ -37,6 +37,7 @@ func TestUndecodableLinesAreExplained(t *testing.T) {
 		second + `{"ops":[["r",1]]}`:                        `the field "ops[0]" must be an object`,
 		second + `{"ops":[{"pairs":[{"val":"x"}]}]}`:        `unknown field "ops[0].pairs[0].val"; known are key, value, list, version`,
 		second + `{"ID":1,"op":"get"}`:                      `unknown field "op"; known are id, client, kind`,
+		second + `{"id":1,"kind":"get"}`:                    "line 2: outcome is missing, which must be one of ok, failed, unknown",
 		second + ` [1]`:                                     "line 2: the line must be a JSON object, but it is [1]",
 		second + `{'id':1}`:                                 "line 2: not valid JSON in column 2: a field name in double quotes is expected, but the line continues with 'id':1}",
 		second + `{"key":"ä" "id":1}`:                       "column 12: a comma or a closing brace is expected",

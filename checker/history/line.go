@@ -167,7 +167,7 @@ func parseKind(name string, may func(Kind) bool) (Kind, error) {
 		}
 		known = append(known, kindNames[k])
 	}
-	return 0, fmt.Errorf("kind %q is not one of %s", name, strings.Join(known, ", "))
+	return 0, notOneOf("kind", name, known)
 }
 
 func parseOutcome(name string) (Outcome, error) {
@@ -176,5 +176,12 @@ func parseOutcome(name string) (Outcome, error) {
 			return o, nil
 		}
 	}
-	return 0, fmt.Errorf("outcome %q is not one of %s", name, strings.Join(outcomeNames[OK:], ", "))
+	return 0, notOneOf("outcome", name, outcomeNames[OK:])
+}
+
+func notOneOf(field, found string, known []string) error {
+	if found == "" {
+		return fmt.Errorf("%s is missing, which must be one of %s", field, strings.Join(known, ", "))
+	}
+	return fmt.Errorf("%s %q is not one of %s", field, excerpt([]byte(found)), strings.Join(known, ", "))
 }

@@ -77,8 +77,8 @@ func TestPairingWithoutProcessesInventsNoOrder(t *testing.T) {
 	require.Greater(t, min(accepted, rejected), 200)
 }
 
-// Goal: EDN-6, transactions without processes are paired by their micro-operations. Method: two that
-// overlap, and complete in the reverse order.
+// Goal: EDN-6, transactions without processes are paired by their micro-operations. Method: two
+// that overlap, and complete in the reverse order.
 func TestTransactionsArePairedByTheirValues(t *testing.T) {
 	h, err := Read(strings.NewReader(`{:type :invoke :value [[:r 1] [:append 2 1]]}
 		{:type :invoke :value [[:r 1 nil] [:append 2 2]]}

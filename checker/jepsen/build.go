@@ -17,7 +17,8 @@ const maxRepeats = 100_000
 type builder struct {
 	*File
 	values arena
-	// events counts all events, and clock those of clients. previous is the place of the last event.
+	// events counts all events, and clock those of clients. previous is the place of the last
+	// event.
 	events, clock int64
 	previous      place
 	// running has the open operations of each process, by the process's number in its table.
@@ -221,13 +222,14 @@ func (b *builder) neverBegan(end *operation) error {
 	if end.process == 0 {
 		return b.errorf(end.completed, "the completion has no :process, and no open invocation without a :process matches it: give each client a number of its own")
 	}
-	return b.errorf(end.completed, "process %s ends an operation that it never began: the history may lack its beginning", form(b.processes.texts[end.process]))
+	return b.errorf(end.completed, "process %s ends an operation that it never began: the history may lack its beginning, or the :invoke has another :process", form(b.processes.texts[end.process]))
 }
 
 // finish returns the file after its last event.
 func (b *builder) finish() (*File, error) {
 	if b.orphan != nil {
-		// The file does not say when an operation began, so each may have begun before all others ended.
+		// The file does not say when an operation began, so each may have begun before all others
+		// ended.
 		for op := range b.operations() {
 			op.ret += b.clock
 		}

@@ -73,7 +73,8 @@ func (c *conversion) client(op *operation) uint64 {
 var housekeeping = []string{"refresh", "topology", "noop", "sleep"}
 
 // harmless reports whether an operation that is not part of the model can be left out (EDN-7). A
-// failed operation cannot if another model has its function, since it shows that the model is wrong.
+// failed operation cannot if another model has its function, since it shows that the model is
+// wrong.
 func (f *File) harmless(op *operation) bool {
 	function := f.function(op)
 	return op.outcome == history.Failed && function != "" && !isClientFunction(function) || slices.Contains(housekeeping, function)

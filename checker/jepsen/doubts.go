@@ -16,12 +16,12 @@ type doubts struct {
 	// ignored are the names of unknown fields, the first of which is at ignoredAt.
 	ignored   []string
 	ignoredAt place
-	// blindRead is the first successful read that has unknown fields but no :value. valued is set if
-	// any successful read has a :value.
+	// blindRead is the first successful read that has unknown fields but no :value. valued is set
+	// if any successful read has a :value.
 	blindRead place
 	valued    bool
-	// earliest and latest are the extremes of :time. setback is how far it fell below latest at most,
-	// which was at setbackAt.
+	// earliest and latest are the extremes of :time. setback is how far it fell below latest at
+	// most, which was at setbackAt.
 	earliest, latest, setback int64
 	setbackAt                 place
 }
@@ -60,7 +60,8 @@ func (d *doubts) conclude(f *File) error {
 	if len(d.ignored) > 0 {
 		f.notes.add(d.ignoredAt, "unknown fields are ignored (%s); if one of them names the key or object, call it :key", ignored)
 	}
-	// Jepsen's threads read the clock shortly before they append an event, so small setbacks are usual.
+	// Jepsen's threads read the clock shortly before they append an event, so small setbacks are
+	// usual.
 	if d.setback > (d.latest-d.earliest)/4 {
 		f.notes.add(d.setbackAt, ":time goes back by %d; the order of events is taken from the file, so sort the file if it joins the logs of several clients", d.setback)
 	}

@@ -71,6 +71,9 @@ func (s *source) events(b *builder) error {
 		}
 		rest := s.text[s.at:]
 		lines = !strings.Contains("[({#^", string(rest[:1])) || bytes.HasPrefix(rest, []byte("# ")) || startsLikeLog(rest)
+		if lines && s.at > 0 && s.text[s.at-1] == 0x1b {
+			s.at-- // The escape character of a color code was skipped as a blank.
+		}
 		opened := bytes.TrimLeft(rest, "[{ \t\r\n")
 		s.json = !lines && len(opened) > 0 && opened[0] == '"'
 		if len(opened) == 0 && !s.ended && len(rest) < windowBytes {

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/txn"
 )
 
-// Goal: EDN-2, no input makes a conversion or a checker panic, what is returned is valid, and errors
-// name a line. Method: fuzzing from all tested shapes.
+// Goal: EDN-2, no input makes a conversion or a checker panic, what is returned is valid, and
+// errors name a line. Method: fuzzing from all tested shapes.
 func FuzzRead(f *testing.F) {
 	f.Add(`[{:type :invoke, :process 0, :f :read} {:type :ok, :process 0, :f :read :value "hex:00"}]`)
 	f.Add("0\t:invoke\t:write\t[1 2]\tan error\n:nemesis\t:info\t:start\tnil")
@@ -92,7 +92,8 @@ func BenchmarkRead(b *testing.B) {
 	for _, c := range []struct {
 		name  string
 		model objects.Model
-		// even and odd are the function and value of alternating operations, with a key and a number.
+		// even and odd are the function and value of alternating operations, with a key and a
+		// number.
 		even, odd string
 	}{
 		{"queue", objects.Queue, ":enqueue, :value %[2]d", ":dequeue, :value %[2]d"},

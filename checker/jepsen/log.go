@@ -8,18 +8,21 @@ import (
 )
 
 const (
-	// maxLogStart bounds the messages before the first operation of a log, and maxLogGap those after
-	// any other operation, which include the results of Jepsen's own analysis.
+	// maxLogStart bounds the messages before the first operation of a log, and maxLogGap those
+	// after any other operation, which include the results of Jepsen's own analysis.
 	maxLogStart = 32 << 20
 	maxLogGap   = 1 << 30
 )
 
 var errNoHistory = errors.New("this is no history: operations in EDN ({:process 0, :type :invoke, ...}), " +
-	"lines of Jepsen's history.txt, or JSON lines with a header are expected")
+	"lines of Jepsen's history.txt, or JSON lines with a header are expected, and EDN or JSON must not follow other text")
 
-// startsLikeLog reports whether text begins with a timestamp or a log level in brackets, and not
-// with a vector.
-var startsLikeLog = regexp.MustCompile(`^\[(\d{4}-\d\d-\d\d|\d\d:\d\d:|(INFO|WARN|DEBUG|ERROR)\b)`).Match
+// startsLikeLog reports whether text begins with a timestamp or a log level in brackets, or with
+// the rest of a color code, and not with a vector.
+var startsLikeLog = regexp.MustCompile(`^\[(\d{4}-\d\d-\d\d|\d\d:\d\d:|(INFO|WARN|DEBUG|ERROR)\b|[\d;]+m)`).Match
+
+// colorCode matches the escape sequences in a log that was captured from a terminal.
+var colorCode = regexp.MustCompile(`\x1b\[[\d;]*m`)
 
 // logLines reads history.txt or jepsen.log. Lines without an event are messages of the log, or the
 // rest of an error that has several lines.
@@ -38,6 +41,9 @@ func (s *source) logLines(b *builder) error {
 			return nil
 		case skipped > maxLogGap:
 			return atLine(n, fmt.Errorf("there was no operation in the last %d MiB", maxLogGap>>20))
+		}
+		if bytes.IndexByte(line, 0x1b) >= 0 {
+			line = colorCode.ReplaceAll(line, nil)
 		}
 		e, rest, ok := splitLogLine(line)
 		if !ok {

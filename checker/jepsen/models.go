@@ -84,8 +84,9 @@ func (op *operation) readValue() form {
 	return op.result
 }
 
-// emptyGet returns the first :get that reports a missing key as "", as Porcupine's tests do, or nil.
-// Such a history has strings that are empty at first, and not registers that are missing at first.
+// emptyGet returns the first :get that reports a missing key as "", as Porcupine's tests do, or
+// nil. Such a history has strings that are empty at first, and not registers that are missing at
+// first.
 func (f *File) emptyGet() (first *operation) {
 	get, used := f.functions.numbers["get"]
 	if !used {

@@ -124,6 +124,7 @@ var registerShapes = []shape{
 	{"unknown fields", "", serial(`write 1 :table "t" :node "n1" -> ok 1 :shard 2`), []string{"ok put register 1"}, "line 1: unknown fields are ignored (:table, :shard)"},
 	{"joined logs", "", serial("write 1 :time 10 -> ok 1 :time 90", "read nil :time 20 -> ok nil :time 30"), []string{"ok put register 1", "ok get register"}, "line 3: :time goes back by 70"},
 	{"a log with brackets", "", "[2026-01-01 10:00] 0\t:invoke\t:write\t1\nis 0 :ok or not\n[2026-01-01 10:01] 0  :ok  :write  1\n", []string{"ok put register 1"}, ""},
+	{"a log with colors", "", "\x1b[32m0\t:invoke\t:write\t1\x1b[0m\n\x1b[1;32m0\t:ok\t:write\t1\x1b[m\n", []string{"ok put register 1"}, ""},
 	{"a log with names", "", "c1\t:invoke\t:write\t1\nc1\t:info\t:write\t1\ttimed out (\n", []string{"unknown put register 1"}, "the :process c1 is not a number"},
 }
 

@@ -147,7 +147,8 @@ func (r *reader) microOps(op *operation, ops []history.TxnOp) ([]history.TxnOp, 
 	return ops, nil
 }
 
-// microOp converts a micro-operation. It is not informative if it is a read whose result is missing.
+// microOp converts a micro-operation. It is not informative if it is a read whose result is
+// missing.
 func (r *reader) microOp(item, scope form, answered bool) (op history.TxnOp, informative bool, err error) {
 	items, n := item.unpack()
 	if n == 2 || n == 3 {

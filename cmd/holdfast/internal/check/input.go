@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 
@@ -33,14 +34,16 @@ type input struct {
 // readInput reads a history in any form that docs/history-format.md lists, whatever the file's
 // name. If the context ends first, it returns the context's error at once.
 func readInput(ctx context.Context, streams *style.Streams, path string) (*input, error) {
-	// Opening or reading a pipe cannot be interrupted, so a goroutine does it. After the context has
-	// ended, the goroutine stops at its next read.
+	// Opening or reading a pipe cannot be interrupted, so a goroutine does it. After the context
+	// has ended, the goroutine stops at its next read.
 	var in input
 	done := make(chan error, 1)
 	go func() {
 		done <- readFile(streams, path, func(b *bufio.Reader, head []byte) (err error) {
 			if from := (contextReader{ctx, b}); isJepsen(head) {
-				in.jepsen, err = jepsen.Parse(from)
+				if in.jepsen, err = jepsen.Parse(from); err == nil {
+					err = roomToConvert(availableMemory())
+				}
 			} else {
 				in.native, err = history.Read(from)
 			}
@@ -56,6 +59,18 @@ func readInput(ctx context.Context, streams *style.Streams, path string) (*input
 		}
 		return &in, nil
 	}
+}
+
+// roomToConvert fails if a parsed Jepsen file leaves too little of the available memory, since its
+// operations take several times as much once they are converted.
+func roomToConvert(available int64) error {
+	if heapBytes() > available/5 {
+		if runtime.GC(); heapBytes() > available/5 {
+			return fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
+				"check a shorter history, or provide more memory", style.Size(available))
+		}
+	}
+	return nil
 }
 
 // contextReader is a reader that fails once its context has ended.

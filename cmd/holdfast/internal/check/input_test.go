@@ -108,8 +108,8 @@ func TestJepsenHistoryWithoutAnswersPasses(t *testing.T) {
 	require.Contains(t, out, "shows nothing")
 }
 
-// Goal: JSON is Jepsen's or Holdfast's by its fields, whatever their order. Method: first objects of
-// both formats, also with nested objects and with a value that is longer than the head.
+// Goal: JSON is Jepsen's or Holdfast's by its fields, whatever their order. Method: first objects
+// of both formats, also with nested objects and with a value that is longer than the head.
 func TestJSONIsToldApartByItsFields(t *testing.T) {
 	for text, want := range map[string]bool{
 		`{"value":{"from":1,"to":2},"f":"transfer","type":"invoke","process":0}`: true,
@@ -127,8 +127,8 @@ func TestJSONIsToldApartByItsFields(t *testing.T) {
 	}
 }
 
-// Goal: reading ends with its context. Method: cancel once the reader has taken the first bytes of a
-// pipe that stays open.
+// Goal: reading ends with its context. Method: cancel once the reader has taken the first bytes of
+// a pipe that stays open.
 func TestReadingEndsWithItsContext(t *testing.T) {
 	r, w := io.Pipe()
 	defer w.Close()
@@ -139,4 +139,11 @@ func TestReadingEndsWithItsContext(t *testing.T) {
 	}()
 	_, err := readInput(ctx, &style.Streams{In: r}, "-")
 	require.ErrorIs(t, err, context.Canceled)
+}
+
+// Goal: a file that fits in memory only before its conversion is rejected. Method: limits that are
+// far below and far above the heap of the test.
+func TestConversionNeedsRoom(t *testing.T) {
+	require.ErrorContains(t, roomToConvert(1<<10), "too large")
+	require.NoError(t, roomToConvert(1<<50))
 }
