@@ -230,26 +230,23 @@ func (b *bank) explain(read *Operation) (flaw string, witness *Operation) {
 	return flaw, b.reference
 }
 
-// transfersAround returns the transfers that overlap a read, the latest first. If no answered
-// transfer overlaps the read, it includes the last one that began before the read.
+// transfersAround returns the transfers that can explain a wrong read. Read skew comes from the
+// transfers that overlap the read, and a lost update from those shortly before it. A transfer
+// without an answer overlaps all later reads, so only the latest of these are of interest.
 func (b *bank) transfersAround(read *Operation) []*Operation {
-	var overlapping, unknown, previous []*Operation
+	var overlapping, earlier, unknown []*Operation
 	for _, t := range slices.Backward(b.transfers) {
 		switch {
 		case read.before(t):
 		case !t.answered():
 			unknown = append(unknown, t)
-		case !t.before(read):
+		case t.before(read):
+			earlier = append(earlier, t)
+		default:
 			overlapping = append(overlapping, t)
-		case previous == nil:
-			previous = []*Operation{t}
 		}
 	}
-	if overlapping == nil {
-		overlapping = previous
-	}
-	// A transfer without an answer overlaps all later reads, so only the latest ones are of interest.
-	around := append(overlapping, unknown[:min(len(unknown), 3)]...)
+	around := slices.Concat(overlapping, earlier[:min(len(earlier), 3)], unknown[:min(len(unknown), 2)])
 	return around[:min(len(around), bankTransfersShown)]
 }
 
