@@ -66,7 +66,8 @@ func stringSpoil(r *rand.Rand, ops []objects.Operation) {
 // Goal: OBJ-1 and OBJ-4 for strings, and that no violation is missed. Method: small histories, most
 // of them spoiled, against a brute force. The values are unique, or repeated, or prefixes and
 // concatenations of each other, or empty. The operations of a finding about unique values must
-// contradict each other when all other answers are forgotten.
+// contradict each other when all other answers are forgotten. A low step limit may leave a history
+// undecided, but must not change its verdict.
 func TestStringAgreesWithBruteForce(t *testing.T) {
 	violations, alternatives := 0, 0
 	for seed := range 3000 * *storeRunScale {
@@ -83,6 +84,9 @@ func TestStringAgreesWithBruteForce(t *testing.T) {
 		}
 		f := storeFinding(t, objects.String, ops, objects.Options{})
 		require.Equal(t, storeLinearizable(ops, stringModel), f == nil, "seed %d: %+v", seed, f)
+		limited, err := objects.Check(objects.String, ops, objects.Options{MaxSteps: 1 + r.IntN(500)})
+		require.NoError(t, err)
+		require.True(t, len(limited.Undecided) > 0 || (f == nil) == (len(limited.Findings) == 0), "seed %d", seed)
 		if f == nil {
 			continue
 		}
