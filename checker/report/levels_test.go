@@ -23,6 +23,7 @@ func TestReportStatesTheLevel(t *testing.T) {
 		name := strings.NewReplacer("-", " ", "able", "ability").Replace(string(level))
 		require.True(t, strings.Contains(strings.ToLower(page), "checked:</span> "+name+"."), name)
 		require.Equal(t, level.Strict(), strings.Contains(page, "between its call and its return"), level)
+		require.Equal(t, !level.Strict(), strings.Contains(page, "<li>"+string(level)+": a cycle</li>"), level)
 		require.True(t, strings.Contains(page, "No level &lt;holds&gt;."))
 	}
 }

@@ -22,6 +22,9 @@ const (
 	maxFindingText = 1 << 10
 	// maxFindingBytes is the room for the rows of all findings, before HTML escaping.
 	maxFindingBytes = 512 << 10
+	// For each operation of the first findings, a sampled timeline keeps so many earlier and later
+	// calls, so that the reader sees what else happened at that time.
+	findingsWithNeighbors, findingNeighbors = 5, 100
 )
 
 // objectFinding is a finding as the template shows it.
@@ -97,9 +100,10 @@ func (p *page) objectViolations(d *ObjectData, h *objectHistory) (marked [][]int
 	return marked
 }
 
-// objectName names the object of a finding. A history with a single object may leave it unnamed.
+// objectName names the object of a finding. A single object may be unnamed, or named after its
+// model.
 func objectName(f *objects.Finding) string {
-	if f.Object == "" {
+	if f.Object == "" || f.Object == string(f.Model) {
 		return string(f.Model)
 	}
 	return string(f.Model) + " " + quote(f.Object, 200)
@@ -176,8 +180,16 @@ func (h *objectHistory) ref(op *objects.Operation) string {
 // timeline returns the input of the page's script, with the given operations marked.
 func (h *objectHistory) timeline(marked [][]int) (*payload, *texts) {
 	required := map[int]bool{}
-	for _, i := range slices.Concat(marked...) {
-		required[i] = true
+	for n, places := range marked {
+		reach := 0
+		if n < findingsWithNeighbors {
+			reach = findingNeighbors
+		}
+		for _, at := range places {
+			for i := max(0, at-reach); i <= at+reach && i < len(h.ops); i++ {
+				required[i] = true
+			}
+		}
 	}
 	acknowledged := func(i int) bool { return h.at(i).Return != objects.Never }
 	kept := sample(len(h.ops), maxOperations, len(required), acknowledged, func(i int) bool { return required[i] })

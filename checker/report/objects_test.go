@@ -112,7 +112,8 @@ func TestObjectPagesShowOnlyText(t *testing.T) {
 }
 
 // Goal: PAGE-4 for objects. Method: more operations and findings than a report keeps, with long
-// values that grow when they are escaped. The operations of the first finding are in the timeline.
+// values that grow when they are escaped. The timeline has the operations of the first finding, and
+// their neighbors.
 func TestLargeObjectHistoriesStayWithinTheBound(t *testing.T) {
 	const n = 130_000
 	ops := make([]objects.Operation, n)
@@ -132,7 +133,9 @@ func TestLargeObjectHistoriesStayWithinTheBound(t *testing.T) {
 		require.True(t, strings.Contains(page, want), want)
 	}
 	data := payloadText(page)
-	for i := range 40 {
-		require.True(t, strings.Contains(data, fmt.Sprintf(`,"%d",`, n-999+i)), i)
+	var refs []string
+	for i := -100; i < 140; i++ {
+		refs = append(refs, strconv.Itoa(n-999+i))
 	}
+	require.True(t, strings.Contains(data, strings.Join(refs, `","`)))
 }

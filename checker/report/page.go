@@ -219,6 +219,9 @@ func (p *page) headlines(v *verdict.Verdict) {
 			continue
 		}
 		first, _, _ := strings.Cut(reason, "\n")
+		if rest, ok := strings.CutPrefix(first, txn.Oracle); ok && i < len(p.Violations) {
+			first = p.Violations[i].Oracle + rest // the name of the level, if that is a weaker one
+		}
 		p.Headlines = append(p.Headlines, plain(first, most))
 	}
 }
@@ -239,7 +242,7 @@ func (p *page) violations(d *Data) {
 			Where: where(v, d),
 		}
 		if v.Oracle == txn.Oracle && !d.Consistency.Strict() {
-			out.Promise = isolation[d.Consistency]
+			out.Oracle, out.Promise = string(d.Consistency), isolation[d.Consistency]
 		}
 		if v.At != 0 {
 			out.At = c.show(c.us(v.At))

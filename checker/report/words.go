@@ -73,7 +73,7 @@ var guarantees = map[objects.Model]string{
 	objects.Lock:    linearizable + "and the lock has at most one owner at a time.",
 	objects.List:    linearizable + "and each read returns the values that were appended before it, in order.",
 	objects.String:  linearizable + "and each get returns the last put, followed by the appends since then.",
-	objects.Bank: "Every read shows the same accounts, each with a balance, and the balances add up to the same total. " +
+	objects.Bank: "In every read, each account has a balance and the balances add up to the same total. " +
 		"No balance is negative, unless the check allowed that. Reads may be stale, and single balances are not compared with the transfers.",
 	objects.Comments: "A read that shows an insert also shows every insert that had completed before that insert began, " +
 		"and it shows only values whose insert had begun. Reads may otherwise be stale.",
