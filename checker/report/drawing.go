@@ -23,7 +23,9 @@ type drawing struct {
 	// What is the anomaly in words, and Message the whole finding.
 	What, Message string
 	// Whole is the length of the cycle without real time, if that is longer.
-	Whole         int
+	Whole int
+	// Note says what the cycle assumes.
+	Note          string
 	Cycle         bool
 	Style         template.CSS // only for a page of its own
 	Width, Height int
@@ -92,7 +94,7 @@ type transaction struct {
 // draw draws a finding.
 func draw(h *history.History, f *txn.Finding) *drawing {
 	d := &drawing{
-		What: f.Name() + ": " + f.Meaning(), Message: plain(f.Message, maxMessage), Whole: f.Whole, Cycle: len(f.Reasons) > 0,
+		What: f.Name() + ": " + f.Meaning(), Message: plain(f.Message, maxMessage), Whole: f.Whole, Note: plain(f.Note, maxMessage), Cycle: len(f.Reasons) > 0,
 		Width: drawingWidth, Right: boxWidth - boxMargin, Track: boxWidth - 2*boxMargin,
 	}
 	list := transactionsOf(h, f)
@@ -205,11 +207,11 @@ func transactionsOf(h *history.History, f *txn.Finding) []transaction {
 func transactionOf(h *history.History, id history.OpID) transaction {
 	if i, ok := slices.BinarySearchFunc(h.Transactions, id, func(t history.Transaction, id history.OpID) int { return cmp.Compare(t.ID, id) }); ok {
 		t := &h.Transactions[i]
-		return transaction{name: fmt.Sprintf("transaction %d", id), client: fmt.Sprintf("client %d", t.Client), ops: t.Ops, outcome: t.Outcome, call: t.Call, back: t.Return}
+		return transaction{name: "transaction " + h.Ref(id), client: fmt.Sprintf("client %d", t.Client), ops: t.Ops, outcome: t.Outcome, call: t.Call, back: t.Return}
 	}
 	if i, ok := slices.BinarySearchFunc(h.Operations, id, func(op history.Operation, id history.OpID) int { return cmp.Compare(op.ID, id) }); ok {
 		op := &h.Operations[i]
-		return transaction{name: fmt.Sprintf("operation %d", id), client: fmt.Sprintf("client %d", op.Client), ops: asTxn(op), outcome: op.Outcome, call: op.Call, back: op.Return}
+		return transaction{name: "operation " + h.Ref(id), client: fmt.Sprintf("client %d", op.Client), ops: asTxn(op), outcome: op.Outcome, call: op.Call, back: op.Return}
 	}
 	return transaction{name: fmt.Sprintf("transaction %d", id)}
 }
