@@ -160,8 +160,8 @@ func TestLongCyclesAreShortened(t *testing.T) {
 	require.Equal(t, 8, f.Whole)
 }
 
-// Goal: SER-6, a fractured read is shown with its reader and both writers, although the history leaves
-// open which of them wrote first. Method: the smallest such history.
+// Goal: SER-6, a fractured read is shown with its reader and both writers, although the history
+// leaves open which of them wrote first. Method: the smallest such history.
 func TestFracturedReadShowsTheReader(t *testing.T) {
 	h := scene(t, "w x 1, w y 1 \n w x 2, w y 2 \n r x 1, r y 2")
 	res := txn.Check(h, txn.Options{})
@@ -177,8 +177,8 @@ func TestFracturedReadShowsTheReader(t *testing.T) {
 	require.Equal(t, "The strongest level that this history satisfies is read-committed.", res.Strongest())
 }
 
-// Goal: SER-6, real time is not blamed in a history that is not serializable. Method: a history whose
-// facts have a cycle only with real time, but which has no serial order at all.
+// Goal: SER-6, real time is not blamed in a history that is not serializable. Method: a history
+// whose facts have a cycle only with real time, but which has no serial order at all.
 func TestRealTimeIsBlamedOnlyIfSerializable(t *testing.T) {
 	res := txn.Check(scene(t, "w x 1, w y 1 \n r x -, w y 2 \n\n r x 1, r y 2"), txn.Options{})
 	require.Len(t, res.Findings, 1)

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// The search can refute a level although the facts have no cycle. Then every order of the writes has
-// a cycle, but not the same one. To show an example, the writes of the few transactions that the
-// refutation needs are given the order that was found at the next weaker level. That order has no
-// cycle that the weaker level forbids, so the example has the right name.
+// The search can refute a level although the facts have no cycle. Then every order of the writes
+// has a cycle, but not the same one. To show an example, the writes of the few transactions that
+// the refutation needs are given the order that was found at the next weaker level. That order has
+// no cycle that the weaker level forbids, so the example has the right name.
 
 const (
 	// maxLater bounds the later writes to which an assumed fact is added directly.
@@ -33,9 +33,9 @@ type assumedFact struct {
 	to int32
 }
 
-// assumption says that one transaction wrote a key before another one did. If reader is not -1, that
-// transaction is also assumed to have read the first of these writes, or the initial state if first
-// is -1. second is -1 if only the read is assumed.
+// assumption says that one transaction wrote a key before another one did. If reader is not -1,
+// that transaction is also assumed to have read the first of these writes, or the initial state if
+// first is -1. second is -1 if only the read is assumed.
 type assumption struct{ first, second, reader int32 }
 
 // assume adds the order that a witness gives to the writes and reads of some transactions.

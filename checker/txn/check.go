@@ -23,7 +23,8 @@ type Options struct {
 	// Initial is the value that every key has before its first write; nil means that keys are
 	// missing. Lists are always empty at first.
 	Initial *string
-	// MaxSteps bounds the search at each level; 0 is a default that grows with the history.
+	// MaxSteps bounds each search, of which a level needs up to three; 0 is a default that grows
+	// with the history.
 	MaxSteps int64
 	// Progress, if not nil, is updated while the check runs.
 	Progress *budget.Progress

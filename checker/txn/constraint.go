@@ -13,9 +13,7 @@ import (
 // constraint is a clause that every valid order satisfies and that the candidate violates. Its most
 // promising literal comes first.
 //
-// Some ways to satisfy a constraint need several conditions at once. The clause then has one of these
-// conditions that is false in the candidate. That is still necessary, and the other conditions follow
-// in later clauses.
+// A clause that otherSource has truncated is an exception: a valid order may violate it. See widen.
 type constraint = iter.Seq[order.Literal]
 
 // either returns the constraint that one of the literals holds, or that one of the transactions has
@@ -31,7 +29,8 @@ func (s *search) either(literals []order.Literal, txns ...int32) constraint {
 	}
 }
 
-// yieldAborts yields, for each of the transactions whose outcome is open, that it has not committed.
+// yieldAborts yields, for each of the transactions whose outcome is open, that it has not
+// committed.
 func (s *search) yieldAborts(yield func(order.Literal) bool, txns ...int32) bool {
 	for _, t := range txns {
 		if !s.txns[t].part && !yield(order.Flag(s.snapshot(t)).Not()) {
@@ -41,16 +40,17 @@ func (s *search) yieldAborts(yield func(order.Literal) bool, txns ...int32) bool
 	return true
 }
 
-// commitBetween returns a false condition of "t commits after one node and before another". after may
-// be -1.
+// commitBetween returns the literal that t commits after one node and before another. after may be
+// -1.
 func (s *search) commitBetween(t, after, before int32) order.Literal {
-	if l := order.Before(after, s.commit(t)); after >= 0 && !s.Holds(l) {
-		return l
+	parts := append(make([]order.Literal, 0, 3), order.Before(s.commit(t), before))
+	if after >= 0 {
+		parts = append(parts, order.Before(after, s.commit(t)))
 	}
-	if l := order.Before(s.commit(t), before); !s.Holds(l) {
-		return l
+	if !s.txns[t].part {
+		parts = append(parts, order.Flag(s.snapshot(t)))
 	}
-	return order.Flag(s.snapshot(t))
+	return s.And(parts...)
 }
 
 // comeFirst requires that the write that a read saw commits before the read.
@@ -78,8 +78,8 @@ func (s *search) notBetween(r *read) constraint {
 // mayPrecede reports whether real time allows one transaction to come before another.
 func (p *problem) mayPrecede(t, u int32) bool { return p.txns[t].call < p.txns[u].ret }
 
-// sameVersion requires that a read whose version is not new has no write between itself and the node
-// that reported the newest version.
+// sameVersion requires that a read whose version is not new has no write between itself and the
+// node that reported the newest version.
 func (s *search) sameVersion(r *read) constraint {
 	k := &s.state[r.key]
 	reporter, _ := s.txnAt(k.reporter)
@@ -88,9 +88,9 @@ func (s *search) sameVersion(r *read) constraint {
 	return s.either(literals, writer, reporter, r.txn)
 }
 
-// otherSource requires that a write that agrees with an ambiguous read comes between an obstacle and
-// the read, or that the read comes before the obstacle. The obstacle is a node, or -1 for the initial
-// state.
+// otherSource requires that a write that agrees with an ambiguous read comes between an obstacle
+// and the read, or that the read comes before the obstacle. The obstacle is a node, or -1 for the
+// initial state.
 func (s *search) otherSource(r *read, obstacle int32) constraint {
 	reader, since, txns := s.snapshot(r.txn), int64(math.MinInt64), []int32{r.txn}
 	early, version := false, uint64(0)
@@ -104,11 +104,15 @@ func (s *search) otherSource(r *read, obstacle int32) constraint {
 	}
 	return func(yield func(order.Literal) bool) {
 		evade := func() bool { return obstacle < 0 || yield(order.Before(reader, obstacle)) }
-		offer := func(writes iter.Seq[int32]) bool {
+		offer := func(writes iter.Seq[int32], most int) bool {
 			for w := range writes {
 				x := &s.writes[w]
 				if !s.budget.Spend(1) || x.txn == r.txn || !s.agrees(r, w) || x.version != 0 && x.version < version {
 					continue
+				}
+				if most--; most < 0 {
+					s.truncated[r.txn] = true
+					break
 				}
 				if !yield(s.commitBetween(x.txn, obstacle, reader)) {
 					return false
@@ -117,12 +121,13 @@ func (s *search) otherSource(r *read, obstacle int32) constraint {
 			return true
 		}
 		c, until := s.candidatesOf(r.key), s.txns[r.txn].ret
-		_ = (!early || evade()) && offer(c.overlapping(since, until)) && (early || evade()) && offer(c.pending(until)) &&
-			s.yieldAborts(yield, txns...) && (s.timing != anyTime || offer(c.others(since, until)))
+		_ = (!early || evade()) && offer(c.overlapping(since, until), math.MaxInt) && (early || evade()) && offer(c.pending(until), firstBreadth+s.breadth[r.txn]) &&
+			s.yieldAborts(yield, txns...) && (s.timing != anyTime || offer(c.others(since, until), firstBreadth+s.breadth[r.txn]))
 	}
 }
 
-// otherLength requires that more or fewer appends come before a read of a list, whose elements repeat.
+// otherLength requires that more or fewer appends come before a read of a list, whose elements
+// repeat.
 func (s *search) otherLength(r *read, length int32) constraint {
 	grow := length > s.state[r.key].length
 	return s.otherAppends(r.key, r.txn, s.snapshot(r.txn), func(_ int32, before bool) (possible, likely bool) {
@@ -139,9 +144,9 @@ func (s *search) otherOffset(w int32) constraint {
 	})
 }
 
-// otherAppends requires that the set of transactions that append to a key before a node of t changes.
-// helps tells which of the appends can make the difference, and which should be tried first. Nearer
-// appends are tried before farther ones.
+// otherAppends requires that the set of transactions that append to a key before a node of t
+// changes. helps tells which of the appends can make the difference, and which should be tried
+// first. Nearer appends are tried before farther ones.
 func (s *search) otherAppends(key, t, node int32, helps func(w int32, before bool) (possible, likely bool)) constraint {
 	type option struct {
 		txn      int32
@@ -227,7 +232,8 @@ func (c *candidates) pending(until int64) iter.Seq[int32] {
 	}
 }
 
-// others returns the writes that overlapping and pending leave out, because real time excludes them.
+// others returns the writes that overlapping and pending leave out, because real time excludes
+// them.
 func (c *candidates) others(since, until int64) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		n := c.calledBefore(c.answered, until)

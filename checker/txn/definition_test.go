@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// definition decides a level by trying every order of the transactions, every choice of which unknown
-// transactions committed, and every state that the level allows a read to see. It shares nothing with
-// the package under test.
+// definition decides a level by trying every order of the transactions, every choice of which
+// unknown transactions committed, and every state that the level allows a read to see. It shares
+// nothing with the package under test.
 type definition struct {
 	h       *history.History
 	level   consistency.Level
@@ -22,7 +22,8 @@ type definition struct {
 	states []map[string]version
 }
 
-// version is the state of a key, with the write that made it: a place in the order and an operation.
+// version is the state of a key, with the write that made it: a place in the order and an
+// operation.
 type version struct {
 	found   bool
 	value   string

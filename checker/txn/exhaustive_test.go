@@ -43,7 +43,8 @@ func scramble(rng *rand.Rand, h *history.History) {
 }
 
 // guessedHistory returns transactions that read a few keys and then blindly write a few. Each read
-// returns the value of a random earlier transaction, so the facts say little and the search decides.
+// returns the value of a random earlier transaction, so the facts say little and the search
+// decides.
 func guessedHistory(rng *rand.Rand) *history.History {
 	r, written := history.NewRecorder(), map[string][]string{}
 	var pending []func()
@@ -75,8 +76,8 @@ func guessedHistory(rng *rand.Rand) *history.History {
 	return r.History(history.Header{})
 }
 
-// smallHistory returns a history of at most five small transactions, of a store of any kind. Most of
-// them are scrambled.
+// smallHistory returns a history of at most five small transactions, of a store of any kind. Most
+// of them are scrambled.
 func smallHistory(seed uint64) (*history.History, shape) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	if seed%4 == 0 {
@@ -101,9 +102,9 @@ func smallHistory(seed uint64) (*history.History, shape) {
 	return h, s
 }
 
-// Goal: SER-1, SER-2, SER-3, SER-4, SER-5, SER-7 and SER-8, the checker agrees with the definition of
-// each level, names the strongest level that holds, and names anomalies by what they violate (SER-6).
-// Method: small random histories against trying all orders.
+// Goal: SER-1, SER-2, SER-3, SER-4, SER-5, SER-7 and SER-8, the checker agrees with the definition
+// of each level, names the strongest level that holds, and names anomalies by what they violate
+// (SER-6). Method: small random histories against trying all orders.
 func TestCheckAgreesWithTheDefinitionOfEachLevel(t *testing.T) {
 	strongest := map[consistency.Level]uint64{}
 	for seed := range *histories {

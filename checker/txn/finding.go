@@ -28,8 +28,8 @@ const (
 	// GSingle: a cycle with exactly one anti-dependency, in which a transaction saw some effects of
 	// another one and missed others. Read skew and fractured reads are examples.
 	GSingle Anomaly = "G-single"
-	// GNonadjacent: a cycle with several anti-dependencies, no two of which are adjacent. Long fork is
-	// an example. Snapshot isolation forbids it.
+	// GNonadjacent: a cycle with several anti-dependencies, no two of which are adjacent. Long fork
+	// is an example. Snapshot isolation forbids it.
 	GNonadjacent Anomaly = "G-nonadjacent"
 	// G2: a cycle with adjacent anti-dependencies, such as write skew or a phantom. Snapshot
 	// isolation allows it.
@@ -54,8 +54,8 @@ const (
 // Finding is a violation.
 type Finding struct {
 	Anomaly Anomaly
-	// RealTime is set if the anomaly depends on which transactions had ended before others began. It
-	// is never set for a history that was found not to be serializable.
+	// RealTime is set if the anomaly depends on which transactions had ended before others began.
+	// It is never set for a history that was found not to be serializable.
 	RealTime bool
 	// Key is the key concerned; "" for a cycle.
 	Key string

@@ -71,8 +71,8 @@ func (r *resolver) appended(l *list, key int32) {
 	r.checkAppendOrder(l, key)
 }
 
-// checkAppendOrder reports a transaction whose elements are not in the list in the order in which it
-// appended them.
+// checkAppendOrder reports a transaction whose elements are not in the list in the order in which
+// it appended them.
 func (r *resolver) checkAppendOrder(l *list, key int32) {
 	if !slices.ContainsFunc(r.writesOf.of(key), func(w int32) bool { return r.writes[w].next >= 0 }) {
 		return

@@ -33,8 +33,8 @@ type problem struct {
 	// weakest is the weakest level for which the problem was built: readUncommitted, or else
 	// readCommitted.
 	weakest level
-	// ambiguous are keys of which reads had to be ignored at read uncommitted, because both committed
-	// and uncommitted transactions appended one of their elements.
+	// ambiguous are keys of which reads had to be ignored at read uncommitted, because both
+	// committed and uncommitted transactions appended one of their elements.
 	ambiguous []int32
 }
 

@@ -53,15 +53,13 @@ func (s *search) replay() constraint {
 	for i := x.reads; i < reads && violated == nil && node == s.snapshot(t) && s.level > readUncommitted; i++ {
 		violated = s.replayRead(&s.reads[i])
 	}
-	// All writes are checked against the state before the transaction, so they are applied afterwards.
+	// All writes are checked against the state before the transaction, so they are applied
+	// afterwards.
 	for w := x.writes; w < writes && violated == nil && node == s.commit(t); w++ {
 		violated = s.checkWrite(w)
 	}
 	for w := x.writes; w < writes && violated == nil && node == s.commit(t); w++ {
 		violated = s.applyWrite(w)
-	}
-	if violated != nil {
-		s.culprit = t
 	}
 	return violated
 }
@@ -69,29 +67,32 @@ func (s *search) replay() constraint {
 // ignored reports whether a key is left out of the replay.
 func (s *search) ignored(key int32) bool { return len(s.mixed) > 0 && s.mixed[key] }
 
+// replayRead checks that the state explains a read.
 func (s *search) replayRead(r *read) constraint {
-	k := &s.state[r.key]
 	switch {
-	case s.ignored(r.key):
+	case r.from == s.state[r.key].write || s.ignored(r.key):
 		return nil
-	case r.from != open && r.from != initially && !s.applied(r.from):
+	case r.from == open:
+		return s.replayAmbiguous(r)
+	case r.from != initially && !s.applied(r.from):
 		return s.comeFirst(r)
-	case r.from != open && (r.from == k.write || s.level == readCommitted):
+	case s.level == readCommitted:
 		return nil
-	case r.from != open:
-		return s.notBetween(r)
 	}
-	if length := s.lengthOf(r); length > k.length || length > 0 && length < k.length && s.level > readCommitted {
+	return s.notBetween(r)
+}
+
+// replayAmbiguous checks a read that several writes could explain.
+func (s *search) replayAmbiguous(r *read) constraint {
+	k, length := &s.state[r.key], s.lengthOf(r)
+	switch {
+	case length > k.length, length > 0 && length < k.length && s.level > readCommitted:
 		return s.otherLength(r, length)
-	} else if s.level == readCommitted && (length > 0 || s.agrees(r, k.write) || s.source(r) != open) {
+	case s.level == readCommitted && (length > 0 || s.agrees(r, k.write) || s.source(r) != open):
 		return nil
-	} else if s.level == readCommitted {
-		return s.otherSource(r, -1)
-	}
-	if s.agrees(r, k.write) {
+	case s.agrees(r, k.write):
 		return s.replayVersion(r)
-	}
-	if k.write == initially {
+	case s.level == readCommitted || k.write == initially:
 		return s.otherSource(r, -1)
 	}
 	return s.otherSource(r, s.commit(s.writes[k.write].txn))
@@ -133,8 +134,8 @@ func (s *search) checkWrite(w int32) constraint {
 	return nil
 }
 
-// applyWrite changes the state. An appended element must be the next one of the longest list that was
-// read, and no read may end in the middle of a transaction.
+// applyWrite changes the state. An appended element must be the next one of the longest list that
+// was read, and no read may end in the middle of a transaction.
 func (s *search) applyWrite(w int32) constraint {
 	x := &s.writes[w]
 	if s.ignored(x.key) {
@@ -191,18 +192,17 @@ func (p *problem) agrees(r *read, w int32) bool {
 	return (it.anything || value == x.value) && (it.version == x.version || it.version == 0 || x.version == 0)
 }
 
-// source returns the last write before the reader's snapshot that a read may have seen, initially, or
-// open if there is none.
+// source returns a write before the reader's snapshot that explains a read, initially, or open if
+// there is none. From snapshot isolation on, it is the last such write.
 func (s *search) source(r *read) int32 {
 	if r.from != open {
 		return r.from
 	}
-	if s.agrees(r, initially) && s.level == readCommitted {
-		return initially
-	}
 	best, bestAt, end := open, int32(-1), s.Position(s.snapshot(r.txn))
 	if s.agrees(r, initially) {
-		best = initially
+		if best = initially; s.level == readCommitted {
+			return best
+		}
 	}
 	writes := s.writesOf.of(r.key)
 	s.budget.Spend(int64(len(writes)))

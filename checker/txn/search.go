@@ -2,7 +2,6 @@ package txn
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/checker/budget"
@@ -10,13 +9,13 @@ import (
 	"github.com/holdfastdb/holdfast/checker/txn/internal/order"
 )
 
-// search looks for an order of the transactions that explains all reads at one level. It replays the
-// solver's candidate, passes the first violated constraint to the solver, and resumes the replay at
-// the first position that the solver has changed.
+// search looks for an order of the transactions that explains all reads at one level. It replays
+// the solver's candidate, passes the first violated constraint to the solver, and resumes the
+// replay at the first position that the solver has changed.
 //
 // At snapshot isolation each transaction has two nodes, its snapshot and its commit. At the other
-// levels these are the same node. The flag of a snapshot node says that a transaction with an unknown
-// outcome has committed.
+// levels these are the same node. The flag of a snapshot node says that a transaction with an
+// unknown outcome has committed.
 type search struct {
 	*resolver
 	*order.Solver
@@ -33,8 +32,10 @@ type search struct {
 	overwrittenBy []int32
 	// candidates has an index of the writes of each key that had an ambiguous read.
 	candidates map[int32]*candidates
-	// culprit is the transaction of the most recently violated constraint.
-	culprit int32
+	// breadth has, for some transactions, how many more unlikely writes than firstBreadth their
+	// reads consider. truncated has the transactions for which that limit has left out a write.
+	breadth   map[int32]int
+	truncated map[int32]bool
 }
 
 // timing says how far a search respects real time.
@@ -50,8 +51,8 @@ const (
 )
 
 // timings returns the searches that are tried for a level. Only the last one can refute the level.
-// Most stores respect real time more than their level requires, and a search that assumes so has far
-// fewer orders to consider.
+// Most stores respect real time more than their level requires, and a search that assumes so has
+// far fewer orders to consider.
 func (l level) timings() []timing {
 	switch l {
 	case strictSerializable:
@@ -69,12 +70,12 @@ func (s *search) mayBeStale(t int32) bool {
 
 // newSearch returns nil if the facts have a cycle that the level forbids.
 func newSearch(r *resolver, g *graph, l level, t timing, b *budget.Budget) *search {
-	s := &search{resolver: r, level: l, timing: t, budget: b, candidates: map[int32]*candidates{}}
+	s := &search{resolver: r, level: l, timing: t, budget: b, candidates: map[int32]*candidates{}, breadth: map[int32]int{}, truncated: map[int32]bool{}}
 	nodes := len(g.first)
 	if l == snapshotIsolation {
 		nodes *= 2
 	}
-	if s.Solver = order.New(nodes, s.edges(g), s.preferred(), b); s.Solver == nil {
+	if s.Solver = order.New(nodes, s.successors(g), s.preferred(), b); s.Solver == nil {
 		return nil
 	}
 	s.state = slices.Repeat([]keyState{{write: initially, previous: initially}}, len(r.keys))
@@ -98,7 +99,7 @@ func (s *search) commit(t int32) int32 {
 	return t
 }
 
-// txnAt returns the transaction that a node belongs to, if it belongs to one.
+// txnAt returns the node of the facts that a node belongs to, and whether that is a transaction.
 func (s *search) txnAt(node int32) (t int32, ok bool) {
 	if s.level == snapshotIsolation {
 		node /= 2
@@ -111,29 +112,27 @@ func (s *search) committed(t int32) bool {
 	return s.txns[t].part || s.txns[t].outcome == history.Unknown && s.Holds(order.Flag(s.snapshot(t)))
 }
 
-// edges returns the facts that hold at the level. An anti-dependency leads from a snapshot to a
-// commit, and any other fact from a commit to a snapshot. A junction has a node for each of the two.
-func (s *search) edges(g *graph) iter.Seq2[int32, int32] {
-	return func(yield func(from, to int32) bool) {
-		for node := range int32(len(g.first)) {
-			if s.level == snapshotIsolation && node < g.transactions && !yield(s.snapshot(node), s.commit(node)) {
-				return
-			}
-			for e, cursor, more := g.successor(node, start); more; e, cursor, more = g.successor(node, cursor) {
-				switch {
-				case !s.applies(g, node, e):
-				case e.fact&rw != 0:
-					more = yield(s.snapshot(node), s.commit(e.to))
-				case e.fact != through || s.level != snapshotIsolation:
-					more = yield(s.commit(node), s.snapshot(e.to))
-				default:
-					more = yield(s.snapshot(node), s.snapshot(e.to)) && yield(s.commit(node), s.commit(e.to))
-				}
-				if !more {
-					return
-				}
+// successors returns the facts that the search must respect. At snapshot isolation, an
+// anti-dependency leads from a snapshot to a commit, and any other fact from a commit to a
+// snapshot. A junction has a node for each of the two kinds.
+func (s *search) successors(g *graph) order.Successors {
+	return func(list []int32, node int32) []int32 {
+		from, isTxn := s.txnAt(node)
+		if isTxn && node != s.commit(from) {
+			list = append(list, s.commit(from))
+		}
+		for e, cursor, more := g.successor(from, start); more; e, cursor, more = g.successor(from, cursor) {
+			switch {
+			case !s.applies(g, from, e):
+			case e.fact == through:
+				list = append(list, s.snapshot(e.to)+node-s.snapshot(from))
+			case e.fact&rw != 0 && node == s.snapshot(from):
+				list = append(list, s.commit(e.to))
+			case e.fact&rw == 0 && node == s.commit(from):
+				list = append(list, s.snapshot(e.to))
 			}
 		}
+		return list
 	}
 }
 
@@ -151,9 +150,9 @@ func (s *search) applies(g *graph, node int32, e edge) bool {
 	return e.fact.allowed(facts)
 }
 
-// preferred returns the commits in the order of their returns, which is close to the real order even
-// if the level does not promise that. A transaction with an unknown outcome waits at its call, unless
-// a read has seen it and so determines its place.
+// preferred returns the commits in the order of their returns, which is close to the real order
+// even if the level does not promise that. A transaction with an unknown outcome waits at its call,
+// unless a read has seen it and so determines its place.
 func (s *search) preferred() []int32 {
 	type event struct {
 		at   int64
@@ -175,9 +174,9 @@ func (s *search) preferred() []int32 {
 	return nodes
 }
 
-// run reports whether it has found an order. Otherwise the solver has refuted the constraints, or the
-// budget is exhausted. reached is called with the number of transactions whose share of the order has
-// been replayed.
+// run reports whether it has found an order. Otherwise the solver has refuted the constraints, or
+// the budget is exhausted. reached is called with the number of transactions whose share of the
+// order has been replayed.
 func (s *search) run(reached func(txns int)) bool {
 	repaired := false
 	for n := int32(len(s.Nodes())); s.at < n; {
@@ -191,7 +190,7 @@ func (s *search) run(reached func(txns int)) bool {
 			}
 			continue
 		}
-		if !s.Satisfy(violated) {
+		if !s.Satisfy(s.Nodes()[s.at], violated) && !s.widen() {
 			return false
 		}
 		repaired = true
@@ -201,6 +200,29 @@ func (s *search) run(reached func(txns int)) bool {
 		panic("txn: SER-2: the order that was found does not explain the history")
 	}
 	return true
+}
+
+// firstBreadth is the number of unlikely writes that an ambiguous read considers at first. Any
+// earlier write with an unknown outcome could explain such a read, and trying all of them before a
+// nearby choice is revised takes exponential time.
+const firstBreadth = 2
+
+// widen deals with a contradiction that may be due to truncated constraints: the reads that it
+// concerns consider more writes from now on. It reports whether there were such reads.
+func (s *search) widen() (widened bool) {
+	if !s.Refuted() {
+		return false
+	}
+	for _, t := range s.core() {
+		if s.truncated[t] {
+			s.breadth[t], widened = 2*(firstBreadth+s.breadth[t]), true
+		}
+	}
+	if widened {
+		s.Forget()
+		clear(s.truncated)
+	}
+	return widened
 }
 
 // verify checks the order against real time if the level requires that. If the order was repaired,
@@ -224,13 +246,13 @@ func (s *search) verify(repaired bool) bool {
 	return true
 }
 
-// core returns the transactions whose constraints contradict each other, in the order of their calls.
+// core returns the transactions whose constraints contradict each other, in the order of their
+// calls.
 func (s *search) core() []int32 {
-	txns := []int32{s.culprit}
+	var txns []int32
 	for _, node := range s.Core() {
 		t, _ := s.txnAt(node)
 		txns = append(txns, t)
 	}
-	slices.Sort(txns)
 	return slices.Compact(txns)
 }

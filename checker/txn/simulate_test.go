@@ -70,7 +70,8 @@ type simulation struct {
 	shape
 	rng *rand.Rand
 	r   *history.Recorder
-	// cells has the committed versions of each key, the oldest first, and commits counts the commits.
+	// cells has the committed versions of each key, the oldest first, and commits counts the
+	// commits.
 	cells   map[string][]cell
 	commits int
 	running []client

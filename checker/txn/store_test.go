@@ -51,8 +51,8 @@ var stores = []struct {
 	{strict, consistency.StrictSerializable, nil},
 }
 
-// Goal: SER-1, SER-2 and SER-3, a store passes at the level that it provides and at all weaker levels.
-// Method: histories of all shapes, with unknown outcomes.
+// Goal: SER-1, SER-2 and SER-3, a store passes at the level that it provides and at all weaker
+// levels. Method: histories of all shapes, with unknown outcomes.
 func TestStoresPassAtTheirLevel(t *testing.T) {
 	for i, store := range stores[1:] {
 		for seed := range *histories / 15 {

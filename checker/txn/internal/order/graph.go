@@ -1,9 +1,9 @@
 package order
 
-import (
-	"iter"
-	"slices"
-)
+import "slices"
+
+// Successors describes a graph: it appends the successors of a node to a list.
+type Successors func(list []int32, node int32) []int32
 
 // adjacency lists the neighbors of all nodes in one array.
 type adjacency struct {
@@ -11,26 +11,31 @@ type adjacency struct {
 	starts, nodes []int32
 }
 
-func newAdjacency(n int, edges iter.Seq2[int32, int32], reverse bool) adjacency {
-	a := adjacency{starts: make([]int32, n+2)}
-	for from, to := range edges {
-		if reverse {
-			from = to
-		}
-		a.starts[from+2]++
-	}
-	for i := 2; i < len(a.starts); i++ {
-		a.starts[i] += a.starts[i-1]
-	}
-	a.nodes = make([]int32, a.starts[n+1])
-	for from, to := range edges {
-		if reverse {
-			from, to = to, from
-		}
-		a.nodes[a.starts[from+1]] = to
-		a.starts[from+1]++
+func newAdjacency(n int, successors Successors) adjacency {
+	a := adjacency{starts: make([]int32, n+1), nodes: make([]int32, 0, 2*n)}
+	for node := range int32(n) {
+		a.nodes = successors(a.nodes, node)
+		a.starts[node+1] = int32(len(a.nodes))
 	}
 	return a
+}
+
+// reversed returns the adjacency with the same edges in the opposite direction.
+func (a *adjacency) reversed() adjacency {
+	r := adjacency{starts: make([]int32, len(a.starts)+1), nodes: make([]int32, len(a.nodes))}
+	for _, neighbor := range a.nodes {
+		r.starts[neighbor+2]++
+	}
+	for i := 2; i < len(r.starts); i++ {
+		r.starts[i] += r.starts[i-1]
+	}
+	for node := range int32(len(a.starts) - 1) {
+		for _, neighbor := range a.of(node) {
+			r.nodes[r.starts[neighbor+1]] = node
+			r.starts[neighbor+1]++
+		}
+	}
+	return r
 }
 
 func (a *adjacency) of(node int32) []int32 { return a.nodes[a.starts[node]:a.starts[node+1]] }
@@ -117,15 +122,6 @@ func (g *graph) sort(n int, preferred []int32) bool {
 // prepareChanges allocates what is needed only if the first order has to change.
 func (g *graph) prepareChanges() {
 	n := len(g.nodes)
-	g.fixed[forward] = newAdjacency(n, func(yield func(from, to int32) bool) {
-		for to := range int32(n) {
-			for _, from := range g.fixed[backward].of(to) {
-				if !yield(from, to) {
-					return
-				}
-			}
-		}
-	}, false)
 	g.newest = [2][]int32{slices.Repeat([]int32{-1}, n), slices.Repeat([]int32{-1}, n)}
 	g.mark, g.via = make([]int64, n), make([]step, n)
 }
@@ -143,12 +139,12 @@ func (g *graph) pop() {
 	g.newest[forward][e.a], g.newest[backward][e.b] = e.older[forward], e.older[backward]
 }
 
-// arrange changes the order so that a is before b. If a path leads from b to a, it changes nothing
-// and returns the added edges on that path.
+// arrange reports whether a can be before b, and if so and apply is set, changes the order to make
+// it so. Otherwise a path leads from b to a, and arrange returns the added edges on that path.
 //
 // Only nodes between b and a can be affected. The search collects the descendants of b and the
 // ancestors of a among them in turns, and moves the set that is complete first.
-func (g *graph) arrange(a, b int32) (path []Literal, ok bool) {
+func (g *graph) arrange(a, b int32, apply bool) (path []Literal, ok bool) {
 	low, high := g.position[b], g.position[a]
 	if high < low {
 		return nil, true
@@ -161,7 +157,9 @@ func (g *graph) arrange(a, b int32) (path []Literal, ok bool) {
 	for i := 0; ; i++ {
 		for _, direction := range [2]int{backward, forward} {
 			if i == len(g.queues[direction]) {
-				g.move(direction, low, high)
+				if apply {
+					g.move(direction, low, high)
+				}
 				return nil, true
 			}
 			if path, met := g.expand(g.queues[direction][i], direction, low, high); met {

@@ -3,16 +3,11 @@ package order
 import (
 	"maps"
 	"slices"
-
-	"github.com/holdfastdb/holdfast/checker/budget"
 )
 
-// maxRetained bounds the literals that conflicts keep alive, to about 256 MiB.
-const maxRetained = 1 << 24
-
 // learn derives a clause from a false one by resolution, up to the first unique implication point,
-// and backtracks until the first literal of the new clause is forced. It returns nil if the conflict
-// depends on no decision.
+// and backtracks until the first literal of the new clause is forced. It returns nil if the
+// conflict depends on no decision.
 func (s *Solver) learn(conflict *clause) *clause {
 	top := int32(0)
 	for _, l := range conflict.literals {
@@ -49,9 +44,7 @@ func (s *Solver) learn(conflict *clause) *clause {
 			break
 		}
 	}
-	if s.retained += len(learned.literals); s.retained > maxRetained {
-		s.budget.Stop(budget.ErrMemory)
-	}
+	s.retained += len(learned.literals)
 	s.backtrack(s.watch(learned))
 	return learned
 }
@@ -78,6 +71,13 @@ func (s *Solver) watch(c *clause) (level int32) {
 // Refuted reports whether Satisfy has found a contradiction.
 func (s *Solver) Refuted() bool { return s.refutation != nil }
 
+// Forget discards all clauses and what was learned from them, but keeps the candidate.
+func (s *Solver) Forget() {
+	s.backtrack(-1)
+	s.level, s.watchers, s.retained, s.refutation = 0, map[Literal][]*clause{}, 0, nil
+	s.conjunctions = conjunctions{}
+}
+
 // Core returns, in ascending order, the nodes of the caller's clauses that contradict each other.
 func (s *Solver) Core() []int32 {
 	nodes, visited := map[int32]bool{}, map[*clause]bool{}
@@ -88,9 +88,12 @@ func (s *Solver) Core() []int32 {
 		}
 		visited[c] = true
 		stack = append(stack, c.premises...)
+		if c.given {
+			nodes[c.subject] = true
+		}
 		for _, l := range c.literals {
 			if c.given {
-				nodes[l.a], nodes[l.b] = true, true
+				s.addNodes(nodes, l)
 			}
 			// After a refutation, only assignments that depend on no decision are left.
 			if at, ok := s.assigned[l.Not()]; ok {
@@ -98,6 +101,17 @@ func (s *Solver) Core() []int32 {
 			}
 		}
 	}
-	delete(nodes, -1)
 	return slices.Sorted(maps.Keys(nodes))
+}
+
+// addNodes adds the nodes that a literal mentions to a set.
+func (s *Solver) addNodes(nodes map[int32]bool, l Literal) {
+	for _, part := range s.parts(l) {
+		s.addNodes(nodes, part)
+	}
+	for _, node := range [2]int32{l.a, l.b} {
+		if node >= 0 && int(node) < len(s.nodes) {
+			nodes[node] = true
+		}
+	}
 }

@@ -7,30 +7,14 @@ import (
 	"github.com/holdfastdb/holdfast/checker/budget"
 )
 
-// Literal says that one node is before another, or that the flag of a node is set or clear.
-type Literal struct {
-	// For a flag, one of the two fields is -1.
-	a, b int32
-}
-
-// Before returns the literal that a is before b. Before(a, a) is always false.
-func Before(a, b int32) Literal { return Literal{a, b} }
-
-// Flag returns the literal that the flag of a node is set. Flags are clear at first.
-func Flag(node int32) Literal { return Literal{-1, node} }
-
-// Not returns the negation of l.
-func (l Literal) Not() Literal { return Literal{l.b, l.a} }
-
-func (l Literal) isFlag() bool { return l.a < 0 || l.b < 0 }
-
 // clause is a disjunction of literals.
 type clause struct {
 	literals []Literal
 	// premises are the clauses that a learned clause was derived from.
 	premises []*clause
-	// given is set if the clause came from the caller.
-	given bool
+	// given is set if the clause came from the caller, who has named subject with it.
+	given   bool
+	subject int32
 }
 
 // assignment is a literal that the solver currently holds true.
@@ -63,13 +47,15 @@ type Solver struct {
 	// refutation is a clause that is false without any decision.
 	refutation *clause
 	offered    []Literal
+	conjunctions
 }
 
 // New returns a solver for n nodes, or nil if the fixed edges have a cycle. The first candidate
 // follows the order of the preferred nodes as far as the edges allow.
-func New(n int, edges iter.Seq2[int32, int32], preferred []int32, b *budget.Budget) *Solver {
+func New(n int, fixed Successors, preferred []int32, b *budget.Budget) *Solver {
 	s := &Solver{flags: make([]bool, n), budget: b, assigned: map[Literal]int32{}, watchers: map[Literal][]*clause{}}
-	s.fixed[backward] = newAdjacency(n, edges, true)
+	s.fixed[forward] = newAdjacency(n, fixed)
+	s.fixed[backward] = s.fixed[forward].reversed()
 	if !s.sort(n, preferred) {
 		return nil
 	}
@@ -83,7 +69,7 @@ func (s *Solver) Nodes() []int32 { return s.nodes }
 // Position returns the index of a node in Nodes.
 func (s *Solver) Position(node int32) int32 { return s.position[node] }
 
-// Holds reports whether a literal is true in the candidate.
+// Holds reports whether a literal of Before or Flag is true in the candidate.
 func (s *Solver) Holds(l Literal) bool {
 	if l.isFlag() {
 		return s.flags[max(l.a, l.b)] == (l.a < 0)
@@ -101,9 +87,9 @@ func (s *Solver) Changed() int32 {
 
 // Satisfy takes a clause whose literals are all false in the candidate, and changes the candidate.
 // It tries the literals in their order and consumes only as many as it needs. The clause may be
-// violated again afterwards. Satisfy returns false if it has found a contradiction, or if the budget
-// is exhausted.
-func (s *Solver) Satisfy(literals iter.Seq[Literal]) bool {
+// violated again afterwards. subject is the node that Core reports for it. Satisfy returns false if
+// it has found a contradiction, or if the budget is exhausted.
+func (s *Solver) Satisfy(subject int32, literals iter.Seq[Literal]) bool {
 	if s.mark == nil {
 		s.prepareChanges()
 	}
@@ -112,8 +98,9 @@ func (s *Solver) Satisfy(literals iter.Seq[Literal]) bool {
 		if l.a == l.b {
 			continue
 		}
-		// A literal is tried only after the next one has arrived, because the last one is no choice.
-		if n := len(s.offered); n > 0 && s.admit(s.offered[n-1]) {
+		// A literal is tried only after the next one has arrived, because the last one is no
+		// choice.
+		if n := len(s.offered); n > 0 && s.admit(s.offered[n-1], true) {
 			s.level++
 			s.assign(s.offered[n-1], nil, true)
 			return s.resolve(nil)
@@ -123,7 +110,7 @@ func (s *Solver) Satisfy(literals iter.Seq[Literal]) bool {
 		}
 		s.offered = append(s.offered, l)
 	}
-	c := &clause{literals: slices.Clone(s.offered), given: true}
+	c := &clause{literals: slices.Clone(s.offered), given: true, subject: subject}
 	if n := len(c.literals); n > 0 && s.force(c.literals[n-1], c) {
 		c = nil
 	}
@@ -133,39 +120,55 @@ func (s *Solver) Satisfy(literals iter.Seq[Literal]) bool {
 // mapCost is the number of steps that an assignment or a look at a clause is charged.
 const mapCost = 8
 
+// The solver keeps at most so many assignments, conjunctions and literals of clauses, each of which
+// takes 10 to 100 bytes.
+const (
+	baseMemory    = 1 << 22
+	memoryPerNode = 8
+)
+
 // spend charges the work since the previous call to the budget.
 func (s *Solver) spend() bool {
 	work := s.work + mapCost
 	s.work = 0
+	if s.retained+len(s.trail)+len(s.definitions) > baseMemory+memoryPerNode*len(s.nodes) {
+		s.budget.Stop(budget.ErrMemory)
+	}
 	return s.budget.Spend(work)
 }
 
-// admit makes a literal true in the candidate if the assignments allow it. If it returns false, the
-// negation of the literal is assigned.
-func (s *Solver) admit(l Literal) bool {
-	if s.isFalse(l) {
+// admit reports whether the assignments allow a literal, and if so and apply is set, makes it true
+// in the candidate. If it returns false, the negation of the literal is assigned.
+func (s *Solver) admit(l Literal, apply bool) bool {
+	switch node := max(l.a, l.b); {
+	case s.isFalse(l):
 		return false
-	}
-	if l.isFlag() {
-		node := max(l.a, l.b)
-		if !s.Holds(l) {
+	case !l.isFlag():
+		path, ok := s.arrange(l.a, l.b, apply)
+		if !ok {
+			for i := range path {
+				path[i] = path[i].Not()
+			}
+			s.assign(l.Not(), &clause{literals: append(path, l.Not())}, false)
+		}
+		return ok
+	case int(node) < len(s.flags):
+		if apply && !s.Holds(l) {
 			s.flags[node], s.changed = l.a < 0, min(s.changed, s.position[node])
 		}
-		return true
 	}
-	path, ok := s.arrange(l.a, l.b)
-	if !ok {
-		for i := range path {
-			path[i] = path[i].Not()
+	for _, part := range s.parts(l) {
+		if !s.admit(part, false) {
+			s.assign(l.Not(), &clause{literals: []Literal{l.Not(), part}}, false)
+			return false
 		}
-		s.assign(l.Not(), &clause{literals: append(path, l.Not())}, false)
 	}
-	return ok
+	return true
 }
 
 // force assigns the only literal of a clause that is not false, and reports whether it could.
 func (s *Solver) force(l Literal, reason *clause) bool {
-	if !s.admit(l) {
+	if !s.admit(l, true) {
 		return false
 	}
 	s.assign(l, reason, true)
@@ -224,10 +227,16 @@ func (s *Solver) resolve(conflict *clause) bool {
 	return false
 }
 
-// propagate assigns what the learned clauses force, and returns a clause that has become false.
+// propagate assigns what conjunctions and learned clauses force, and returns a clause that has
+// become false.
 func (s *Solver) propagate() (conflict *clause) {
 	for ; s.propagated < len(s.trail) && conflict == nil; s.propagated++ {
 		falsified := s.trail[s.propagated].Not()
+		for _, part := range s.parts(falsified.Not()) {
+			if c := (&clause{literals: []Literal{falsified, part}}); !s.isTrue(part) && !s.force(part, c) {
+				return c
+			}
+		}
 		watchers := s.watchers[falsified]
 		if len(watchers) == 0 {
 			continue

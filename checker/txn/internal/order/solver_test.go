@@ -28,8 +28,9 @@ func (x atom) literal() order.Literal {
 }
 
 type formula struct {
-	edges   [][2]int32
-	clauses [][]atom
+	edges [][2]int32
+	// clauses are disjunctions of conjunctions.
+	clauses [][][]atom
 }
 
 const nodes, flags = 5, 2
@@ -38,18 +39,29 @@ func randomFormula(rng *rand.Rand) (f formula) {
 	for range rng.IntN(4) {
 		f.edges = append(f.edges, [2]int32{rng.Int32N(nodes), rng.Int32N(nodes)})
 	}
-	for range 5 + rng.IntN(25) {
-		var c []atom
-		for range 2 + rng.IntN(2) {
-			x := atom{a: rng.Int32N(nodes), b: rng.Int32N(nodes)}
-			if rng.IntN(5) == 0 {
-				x = atom{a: rng.Int32N(flags), b: -1, set: rng.IntN(2) == 0}
+	for range 3 + rng.IntN(15) {
+		c := make([][]atom, 2+rng.IntN(2))
+		for i := range c {
+			for range 1 + rng.IntN(3)*rng.IntN(2) {
+				x := atom{a: rng.Int32N(nodes), b: rng.Int32N(nodes)}
+				if rng.IntN(5) == 0 {
+					x = atom{a: rng.Int32N(flags), b: -1, set: rng.IntN(2) == 0}
+				}
+				c[i] = append(c[i], x)
 			}
-			c = append(c, x)
 		}
 		f.clauses = append(f.clauses, c)
 	}
 	return f
+}
+
+// violated returns the index of a clause that is false, or -1.
+func (f formula) violated(holds func(atom) bool) int {
+	return slices.IndexFunc(f.clauses, func(c [][]atom) bool {
+		return !slices.ContainsFunc(c, func(all []atom) bool {
+			return !slices.ContainsFunc(all, func(x atom) bool { return !holds(x) })
+		})
+	})
 }
 
 // satisfiable tries all orders that extend a prefix, with all values of the flags.
@@ -65,7 +77,7 @@ func (f formula) satisfiable(prefix []int32) bool {
 	}
 	for set := range 1 << flags {
 		holds := func(x atom) bool { return x.b >= 0 && before(x.a, x.b) || x.b < 0 && x.set == (set>>x.a&1 == 1) }
-		if !slices.ContainsFunc(f.clauses, func(c []atom) bool { return !slices.ContainsFunc(c, holds) }) {
+		if f.violated(holds) < 0 {
 			return true
 		}
 	}
@@ -75,29 +87,32 @@ func (f formula) satisfiable(prefix []int32) bool {
 // solve passes violated clauses to a solver until none is left.
 func (f formula) solve(t *testing.T) (s *order.Solver, satisfied bool) {
 	b := budget.New(t.Context(), 1<<20, 0, nil)
-	s = order.New(nodes, func(yield func(from, to int32) bool) {
+	s = order.New(nodes, func(list []int32, node int32) []int32 {
 		for _, e := range f.edges {
-			if !yield(e[0], e[1]) {
-				return
+			if e[0] == node {
+				list = append(list, e[1])
 			}
 		}
+		return list
 	}, []int32{3, 1}, b)
 	for s != nil {
 		for _, e := range f.edges {
 			require.Less(t, s.Position(e[0]), s.Position(e[1]))
 		}
-		i := slices.IndexFunc(f.clauses, func(c []atom) bool {
-			return !slices.ContainsFunc(c, func(x atom) bool { return s.Holds(x.literal()) })
-		})
+		i := f.violated(func(x atom) bool { return s.Holds(x.literal()) })
 		if i < 0 {
 			return s, true
 		}
 		var literals []order.Literal
-		for _, x := range f.clauses[i] {
-			literals = append(literals, x.literal())
+		for _, all := range f.clauses[i] {
+			var parts []order.Literal
+			for _, x := range all {
+				parts = append(parts, x.literal())
+			}
+			literals = append(literals, s.And(parts...))
 		}
 		before := slices.Clone(s.Nodes())
-		if !s.Satisfy(slices.Values(literals)) {
+		if !s.Satisfy(f.clauses[i][0][0].a, slices.Values(literals)) {
 			break
 		}
 		unchanged := s.Changed()
@@ -122,10 +137,11 @@ func TestSolverAgreesWithTryingAllOrders(t *testing.T) {
 		refuted++
 		require.True(t, s.Refuted())
 		core := s.Core()
-		outside := func(x atom) bool {
-			return x.a != x.b && (!slices.Contains(core, x.a) || x.b >= 0 && !slices.Contains(core, x.b))
+		outside := func(all []atom) bool {
+			return !slices.ContainsFunc(all, func(x atom) bool { return x.a == x.b }) &&
+				slices.ContainsFunc(all, func(x atom) bool { return !slices.Contains(core, x.a) || x.b >= 0 && !slices.Contains(core, x.b) })
 		}
-		f.clauses = slices.DeleteFunc(f.clauses, func(c []atom) bool { return slices.ContainsFunc(c, outside) })
+		f.clauses = slices.DeleteFunc(f.clauses, func(c [][]atom) bool { return slices.ContainsFunc(c, outside) })
 		require.False(t, f.satisfiable(nil), "seed %d", seed)
 	}
 	require.Greater(t, refuted, formulas/10)
