@@ -108,7 +108,7 @@ func (r *result) advice(o *historyOptions) (next []string) {
 			next = append(next, a.next)
 		}
 	}
-	if r.easier != "" && o.level != consistency.Eventual {
+	if len(next) > 0 && r.easier != "" && o.level != consistency.Eventual {
 		next = append(next, "to record a history that is quicker to decide, "+r.easier)
 	}
 	return next
