@@ -41,7 +41,7 @@ The strongest level that this history satisfies is snapshot-isolation.
 	require.Equal(t, exit.OK, code)
 	code, out, _ = checkHistory(t, `{:process 0, :type :invoke, :f :txn, :value [[:append 1 1] [:w 1 1]]} {:process 0, :type :ok, :f :txn, :value [[:append 1 1] [:w 1 1]]}`)
 	require.Equal(t, verdict.ExitUnknown, code)
-	require.Contains(t, out, "both lists and other values")
+	require.Contains(t, out, "both as a list and as a single value")
 }
 
 // A history with transactions has a report and pictures, too, also with output in JSON.
