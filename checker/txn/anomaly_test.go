@@ -183,4 +183,5 @@ func TestRealTimeIsBlamedOnlyIfSerializable(t *testing.T) {
 	res := txn.Check(scene(t, "w x 1, w y 1 \n r x -, w y 2 \n\n r x 1, r y 2"), txn.Options{})
 	require.Len(t, res.Findings, 1)
 	require.Equal(t, "G-single", res.Findings[0].Name())
+	require.Equal(t, []history.OpID{3}, res.Findings[0].Related, "the read that rules out the other order")
 }

@@ -101,21 +101,25 @@ func (a *assumptions) add(from, to int32, f fact, key int32, because assumption)
 	a.because[assumedFact{hop{from, key, f}, to}] = because
 }
 
-// complete adds to the finding of a cycle what the cycle assumes, and the transactions that this
-// concerns.
-func (a *assumptions) complete(f *Finding, c cycle) {
+// complete adds to the finding of a cycle what the cycle assumes. The finding also lists the
+// transactions that the assumptions name, and the others that rule out the alternatives.
+func (a *assumptions) complete(f *Finding, c cycle, core []int32) {
 	p := a.witness.problem
 	var parts []string
+	var related []int32
 	for i, h := range c.hops {
 		because, ok := a.because[assumedFact{h, c.hops[(i+1)%len(c.hops)].from}]
 		if !ok {
 			continue
 		}
 		parts = append(parts, p.describeAssumption(because, quote(p.keys[h.key]))...)
-		if because.first >= 0 && len(f.Related) < maxRelated {
-			if id := p.names(because.first)[0]; !slices.Contains(f.Transactions, id) && !slices.Contains(f.Related, id) {
-				f.Related = append(f.Related, id)
-			}
+		if because.first >= 0 {
+			related = append(related, because.first)
+		}
+	}
+	for _, id := range p.names(append(related, core...)...) {
+		if len(f.Related) < maxRelated && !slices.Contains(f.Transactions, id) && !slices.Contains(f.Related, id) {
+			f.Related = append(f.Related, id)
 		}
 	}
 	if parts = slices.Compact(parts); len(parts) > 0 {

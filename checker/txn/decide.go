@@ -216,7 +216,7 @@ func (d *decider) refutation(a *analysis, l level, core []int32) Finding {
 		assumed := assume(a.facts, d.decisions[l-1].witness, core)
 		if cycles := newFinder(d.ctx, assumed.graph).cycles(l, l, 1); len(cycles) > 0 {
 			f := a.cyclic(cycles[0])
-			assumed.complete(&f, cycles[0])
+			assumed.complete(&f, cycles[0], core)
 			return f
 		}
 	}
