@@ -203,9 +203,9 @@ func checkCore(t require.TestingT, ops []objects.Operation, f *objects.Finding) 
 func TestBoundLeavesAnObjectUndecided(t *testing.T) {
 	var ops []objects.Operation
 	for i := range int64(30) {
-		ops = append(ops, objects.Operation{Client: int(i), Action: objects.Add, Number: 1 << i, Call: i + 1, Return: 1000 + i})
+		ops = append(ops, objects.Operation{Client: int(i), Action: objects.Add, Number: 1<<40 + 1<<i, Call: i + 1, Return: 1000 + i})
 	}
-	for i, sum := range []int64{1<<30 - 2, 1<<30 - 3} {
+	for i, sum := range []int64{15<<40 + 0x15555555, 30<<40 + 1<<30 - 1} {
 		ops = append(ops, objects.Operation{Client: 40, Action: objects.Count, Number: sum, Call: 100 + 2*int64(i), Return: 101 + 2*int64(i)})
 	}
 	for range 3 {

@@ -1,41 +1,104 @@
 package objects
 
-import "fmt"
+import (
+	"math"
+	"slices"
 
-// judgeCounter finds answers that are out of bounds.
-func judgeCounter(ops []*Operation) (why string, core []*Operation) {
-	for _, r := range ops {
-		if r.Action != Count {
+	"github.com/holdfastdb/holdfast/checker/objects/internal/sweep"
+)
+
+// checkCounter decides one counter. A counter starts at 0 and wraps around like an int64.
+func checkCounter(c *checking, ops []*Operation) decision {
+	finals := findFinalReads(ops)
+	ops = slices.DeleteFunc(slices.Clone(ops), func(o *Operation) bool {
+		return o.Action == Count && !o.answered() || o.Action == Add && o.Number == 0
+	})
+	return c.atLevel(
+		func() decision { return linearizableCounter(c, ops) },
+		func() decision { return eventualCounter(c, ops, &finals) })
+}
+
+// linearizableCounter applies rules that take log-linear time. They decide a counter whose
+// additions are all equal. Other counters are NP-hard to decide, and need a search if they break no
+// rule.
+func linearizableCounter(c *checking, ops []*Operation) decision {
+	amounts := summarizeAmounts(ops)
+	switch {
+	case !slices.ContainsFunc(ops, func(o *Operation) bool { return o.Action == Count }):
+		return decision{}
+	case amounts.overflow:
+		return c.search(ops)
+	}
+	events := counterEvents(ops)
+	if d := counterBounds(ops, events, amounts.unit); d.core != nil {
+		return d
+	}
+	// A counter that only shrinks is checked as its mirror image.
+	sign := int64(1)
+	if !amounts.positive {
+		sign = -1
+	}
+	if !amounts.positive || !amounts.negative {
+		if d := counterBacklog(ops, events, sign); d.core != nil || amounts.equal {
+			return d
+		}
+	}
+	history := make([]sweep.Op, len(ops))
+	for i, o := range ops {
+		history[i] = sweep.Op{Call: o.Call, Return: o.Return, Number: sign * o.Number, Read: o.Action == Count, Element: sweep.All}
+	}
+	return sweepDecision(sweep.Counter(history, c.budget, c.MaxMemory), ops,
+		"the additions cannot take effect in any order that explains these reads")
+}
+
+// sweepDecision translates the result of a search through the given operations.
+func sweepDecision(r sweep.Result, ops []*Operation, why string) decision {
+	if r.Core == nil {
+		return decision{undecided: !r.Decided}
+	}
+	d := decision{why: why}
+	for _, i := range r.Core {
+		d.core = append(d.core, ops[i])
+	}
+	return d
+}
+
+// counterAmounts describes the amounts of a counter's additions.
+type counterAmounts struct {
+	// unit is their greatest common divisor, or 0 if there are no additions.
+	unit                      uint64
+	positive, negative, equal bool
+	// overflow is set if the sum of their magnitudes does not fit into an int64.
+	overflow bool
+}
+
+func summarizeAmounts(ops []*Operation) counterAmounts {
+	a := counterAmounts{equal: true}
+	var total uint64
+	var previous int64
+	for _, o := range ops {
+		if o.Action != Add {
 			continue
 		}
-		low, high := int64(0), int64(0)
-		for _, a := range ops {
-			switch {
-			case a.Action != Add || r.before(a):
-			case a.before(r):
-				low, high = low+a.Number, high+a.Number
-			default:
-				low, high = low+min(a.Number, 0), high+max(a.Number, 0)
-			}
-		}
-		if r.Number < low || r.Number > high {
-			return fmt.Sprintf("the counter was %d, but all that had been added by then makes %s", r.Number, span(low, high)), []*Operation{r}
-		}
+		a.unit = commonDivisor(magnitude(o.Number), a.unit)
+		a.positive, a.negative = a.positive || o.Number > 0, a.negative || o.Number < 0
+		a.equal, previous = a.equal && (previous == 0 || previous == o.Number), o.Number
+		total += magnitude(o.Number)
+		a.overflow = a.overflow || total > math.MaxInt64
 	}
-	return "", nil
+	return a
 }
 
-func span(low, high int64) string {
-	if low == high {
-		return fmt.Sprint(low)
+func magnitude(n int64) uint64 {
+	if n < 0 {
+		return -uint64(n)
 	}
-	return fmt.Sprintf("%d to %d", low, high)
+	return uint64(n)
 }
 
-// checkCounter decides one counter.
-func checkCounter(c *checking, ops []*Operation) decision {
-	if why, core := judgeCounter(relevant(ops)); core != nil {
-		return decision{why: why, core: core}
+func commonDivisor(a, b uint64) uint64 {
+	for b != 0 {
+		a, b = b, a%b
 	}
-	return c.search(ops)
+	return a
 }
