@@ -145,6 +145,13 @@ func TestUnwrittenElementsAreNoDuplicates(t *testing.T) {
 	require.Equal(t, "never-written", res.Findings[0].Name())
 }
 
+// Goal: an anomaly is reported once, although several reads show it. Method: repeat the read.
+func TestRepeatedReadsGiveOneFinding(t *testing.T) {
+	for _, text := range []string{"w x 1, r x -, r x -", "r x -, w x 1 \n r x -, r x -, w x 2"} {
+		require.Len(t, txn.Check(scene(t, text), txn.Options{}).Findings, 1, text)
+	}
+}
+
 // Goal: SER-6, a long cycle is explained by a short one. Method: a stale read that a chain of
 // transactions contradicts, also without real time.
 func TestLongCyclesAreShortened(t *testing.T) {

@@ -175,7 +175,7 @@ func (d *decider) explain(weakest, requested level) []Finding {
 	if from := max(weakest, readCommitted); from <= requested {
 		found = found[:min(len(found), 1)]
 		for _, f := range d.anomalies(d.committed, weakest, requested) {
-			if len(found) == 0 || !f.same(&found[0]) {
+			if len(found) == 0 || !f.same(found[0]) {
 				found = append(found, f)
 			}
 		}

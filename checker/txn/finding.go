@@ -132,9 +132,10 @@ func (p *problem) report(f Finding, format string, args ...any) {
 	p.reportFrom(p.weakest, f, format, args...)
 }
 
-// reportFrom adds a finding that a level and the stronger levels forbid, unless there are enough.
+// reportFrom adds a finding that a level and the stronger levels forbid, unless there are enough
+// or it repeats another one.
 func (p *problem) reportFrom(l level, f Finding, format string, args ...any) {
-	if p.full(l) {
+	if p.full(l) || slices.ContainsFunc(p.findings[l], f.same) {
 		return
 	}
 	f.Message = f.Name() + ": " + fmt.Sprintf(format, args...)
@@ -146,13 +147,11 @@ func (p *problem) full(l level) bool { return len(p.findings[l]) >= p.options.Ma
 // lostUpdate reports that a reader overwrote the same version as an earlier transaction.
 func (p *problem) lostUpdate(first int32, r *read) {
 	f := Finding{Anomaly: LostUpdate, Key: p.keys[r.key], Transactions: p.names(first, r.txn), at: max(p.returned(first), p.returned(r.txn))}
-	if last := p.findings[snapshotIsolation]; len(last) == 0 || !f.same(&last[len(last)-1]) {
-		p.reportFrom(snapshotIsolation, f, "%s and %s both read %s, and both wrote it", p.name(first), p.name(r.txn), p.keyAs(r.key, r.item))
-	}
+	p.reportFrom(snapshotIsolation, f, "%s and %s both read %s, and both wrote it", p.name(first), p.name(r.txn), p.keyAs(r.key, r.item))
 }
 
 // same reports whether two findings describe the same anomaly.
-func (f *Finding) same(other *Finding) bool {
+func (f *Finding) same(other Finding) bool {
 	return f.Name() == other.Name() && f.Key == other.Key && slices.Equal(f.Transactions, other.Transactions)
 }
 
