@@ -8,9 +8,10 @@
 // Each object is checked by itself. Each model has its own algorithm, which decides the usual
 // histories without trying orders, and names the few operations that show a violation:
 //
-//   - A counter's reads must lie within the bounds that the additions set. It passes if an order
-//     is found for its operations.
-//   - A set's reads must agree with each other, and with the inserts and removes of each value.
+//   - A counter's reads must lie within the bounds that the additions and the other reads set. If
+//     all additions are equal, these rules are complete.
+//   - A set's reads must agree with each other, and with the inserts and removes of each element.
+//     These rules are complete unless the set has both removes and reads of all members.
 //   - A queue must not invent, duplicate, lose or reorder a value, and must not appear empty while
 //     it holds one. With unique values, these rules are complete.
 //   - A lock's critical sections must not overlap, and each failed attempt must meet one of them.
@@ -19,9 +20,10 @@
 //   - A bank's reads must each add up to the total.
 //   - A read of comments that shows an insert must show all inserts that completed before it began.
 //
-// What these algorithms leave open, such as a queue in which many values repeat, goes to a general
-// search for an order. The search can take exponential time, so Options bound its steps, its memory
-// and its time. The tests compare the algorithms and the search with Porcupine or a brute force.
+// What these algorithms leave open goes to a search for an order: a specialized search for counters
+// and sets, and a general one (searcher.go) for the rest, such as a queue in which many values
+// repeat. A search can take exponential time, so Options bound its steps, its memory and its time.
+// The tests compare the algorithms and the searches with Porcupine or with a brute force.
 //
 // Contract, by number:
 //

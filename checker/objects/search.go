@@ -2,21 +2,19 @@ package objects
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 )
 
 // search decides an object by looking for an order of its operations, within the budget.
 func (c *checking) search(ops []*Operation) decision {
-	for _, part := range parts(relevant(ops)) {
-		s := newSearcher(c.model, part, c.budget, searchLimits{steps: Never, memory: c.MaxMemory})
-		switch legal, err := s.run(); {
-		case err != nil:
-			c.budget.Stop(err)
-			return decision{undecided: true}
-		case !legal:
-			return c.explainSearch(part, s.unexplained())
-		}
+	ops = relevant(ops)
+	s := newSearcher(c.model, ops, c.budget, searchLimits{steps: Never, memory: c.MaxMemory})
+	switch legal, err := s.run(); {
+	case err != nil:
+		c.budget.Stop(err)
+		return decision{undecided: true}
+	case !legal:
+		return c.explainSearch(ops, s.unexplained())
 	}
 	return decision{}
 }
@@ -69,23 +67,6 @@ func relevant(ops []*Operation) []*Operation {
 		}
 		return false
 	})
-}
-
-// parts divides operations that do not see each other: those on different values of a set whose
-// members are never read at once.
-func parts(ops []*Operation) [][]*Operation {
-	byValue := map[string][]*Operation{}
-	for _, o := range ops {
-		if o.Action != Insert && o.Action != Remove && o.Action != Contains {
-			return [][]*Operation{ops}
-		}
-		byValue[o.Value] = append(byValue[o.Value], o)
-	}
-	var out [][]*Operation
-	for _, v := range slices.Sorted(maps.Keys(byValue)) {
-		out = append(out, byValue[v])
-	}
-	return out
 }
 
 const (
