@@ -148,7 +148,7 @@ func (e *evidence) addObservation(op, unit *operation) {
 			e.found++
 			o.verified = true
 		}
-	case op.effect != reads, e.level == consistency.Eventual && !op.final:
+	case op.effect != reads:
 	case !ok:
 		f := failedOp{op, cmp.Or(op.err, unit.err)}
 		e.failed = append(e.failed, f)
@@ -238,8 +238,6 @@ func (e *evidence) split() (verified int, unverified []*objectEvidence, failed [
 func (e *evidence) explainNoRead() string {
 	head := fmt.Sprintf("no read succeeded on any %s, so this test proves nothing\n", noun(e.model))
 	switch {
-	case e.level == consistency.Eventual:
-		head = fmt.Sprintf("no final read succeeded on any %s, so this test proves nothing about eventual consistency\n", noun(e.model))
 	case e.model == objects.Lock:
 		head = "no attempt to acquire a lock was answered, so this test proves nothing\n"
 	case e.model == customModel:
@@ -248,8 +246,6 @@ func (e *evidence) explainNoRead() string {
 	switch {
 	case len(e.failed) > 0:
 		return head + e.explainFailures(e.failed)
-	case e.level == consistency.Eventual:
-		return head + "Let the system converge, and then mark a read as final, as in h.Members(set).Final().Saw(...)."
 	case e.first.kind == kindSwap || e.first.kind == kindCreate:
 		return head + "A compare-and-set counts as a read only if its condition held. Add reads with Get."
 	}

@@ -114,3 +114,17 @@ func ExampleHistory_Begin() {
 	t.end()
 	// Output: PASS
 }
+
+// An eventually consistent set may return stale members until it has converged.
+func ExampleRead_Final() {
+	t := &printer{}
+	h := checker.New(t)
+	h.Consistency(consistency.Eventual)
+	h.Insert("cart", "tea").Done(nil)
+	h.Insert("cart", "milk").Done(nil)
+	h.Members("cart").Saw([]string{"tea"}, nil)
+	// Heal the network, and wait for the replicas to converge.
+	h.Members("cart").Final().Saw([]string{"milk", "tea"}, nil)
+	t.end()
+	// Output: PASS
+}

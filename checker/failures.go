@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/checker/budget"
+	"github.com/holdfastdb/holdfast/checker/objects"
 )
 
 // failures collects the messages of a check. It is safe for concurrent use, so that the messages
@@ -79,6 +80,8 @@ func advice(reason error) string {
 		return "The context of JudgeContext was canceled. Note that t.Context() is canceled before cleanup functions run."
 	case errors.Is(reason, context.DeadlineExceeded):
 		return "Give JudgeContext a later deadline, or make the history easier to check: " + simplify
+	case errors.Is(reason, objects.ErrNoFinalRead):
+		return "Mark a read with Final, as in h.Members(set).Final().Saw(values, err), and repeat it until it succeeds."
 	case errors.Is(reason, budget.ErrMemory):
 		return "Spread the operations over more objects, " + simplify
 	}

@@ -142,3 +142,27 @@ func TestStaleReadsAloneProveNothing(t *testing.T) {
 		loseWrites(h, "k", 10)
 	}), "no read returned a written value")
 }
+
+// Goal: at the level eventual, only final reads must be up to date, and there must be some.
+func TestEventualConsistency(t *testing.T) {
+	counter := func(level consistency.Level, last int, err error) func(*checker.History) {
+		return func(h *checker.History) {
+			h.Consistency(level)
+			h.Add("c", 2).Done(nil)
+			h.Count("c").Saw(0, nil)
+			h.Count("c").Final().Saw(last, err)
+			h.Count("c").Saw(0, nil)
+		}
+	}
+	requireVerdicts(t, map[string]verdict{
+		"converges":       {counter(consistency.Eventual, 2, nil), ""},
+		"loses an update": {counter(consistency.Eventual, 0, nil), `counter "c": `},
+		"no final read":   {counter(consistency.Eventual, 2, errLost), "Final()"},
+		"is not stronger": {counter(consistency.StrictSerializable, 2, nil), "satisfies is eventual"},
+		"loses an element": {func(h *checker.History) {
+			h.Consistency(consistency.Eventual)
+			h.Insert("s", 1).Done(nil)
+			h.Members("s").Final().Saw(nil, nil)
+		}, `set "s": `},
+	})
+}

@@ -31,7 +31,8 @@ func (r *Read) Found(value any, there bool, err error) {
 
 // Final marks a read of a set or counter that the test makes after all updates have ended and the
 // system has had time to converge. At consistency.Eventual, final reads must reflect every
-// acknowledged update, whereas other reads may be stale. Final returns r.
+// acknowledged update, whereas other reads may be stale. If no read of an object is marked, its
+// last read is final, provided that it began after the last acknowledged update. Final returns r.
 func (r *Read) Final() *Read {
 	r.h.mu.Lock()
 	defer r.h.mu.Unlock()
