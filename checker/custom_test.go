@@ -11,7 +11,7 @@ import (
 )
 
 // Goal: the search for a custom model stops at its memory limit, but is charged only for the states
-// that it keeps (CHECK-4). Method: n writes without a response and an impossible read make
+// that it keeps (GOTEST-4). Method: n writes without a response and an impossible read make
 // Porcupine visit all 2^n subsets, most of them several times. The limit leaves room for 2^10.
 func TestCustomSearchIsBoundedInMemory(t *testing.T) {
 	model := &porcupine.Model{

@@ -70,11 +70,11 @@
 //
 // Contract, by number:
 //
-//	CHECK-1  A history passes only if its successful reads verify its writes.
-//	CHECK-2  Equal values compare equal, and different values compare different.
-//	CHECK-3  A failure points at lines of the test, and its picture outlives the test.
-//	CHECK-4  A check ends within its time limit. A check without a verdict fails the test.
-//	CHECK-5  A level is applied to every recorded operation, or the test fails.
+//	GOTEST-1  A history passes only if its successful reads verify its writes.
+//	GOTEST-2  Equal values compare equal, and different values compare different.
+//	GOTEST-3  A failure points at lines of the test, and its picture outlives the test.
+//	GOTEST-4  A check ends within its time limit. A check without a verdict fails the test.
+//	GOTEST-5  A level is applied to every recorded operation, or the test fails.
 //
 // # Related packages
 //

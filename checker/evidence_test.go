@@ -33,8 +33,8 @@ func healthyKeys(h *checker.History, keys int) {
 	}
 }
 
-// Goal: a history whose reads do not verify its writes fails and says why (CHECK-1). Method: stores
-// that lose writes, next to successful reads that say nothing about those writes.
+// Goal: a history whose reads do not verify its writes fails and says why (GOTEST-1). Method:
+// stores that lose writes, next to successful reads that say nothing about those writes.
 func TestHistoriesThatProveNothingFail(t *testing.T) {
 	requireVerdicts(t, map[string]verdict{
 		"every read fails":  {func(h *checker.History) { loseWrites(h, "k", 1) }, noRead + "key"},
@@ -77,7 +77,7 @@ func TestHistoriesThatProveNothingFail(t *testing.T) {
 }
 
 // Goal: the same holds for queues, locks, custom models and transactions, and for a store that
-// loses only some writes (CHECK-1).
+// loses only some writes (GOTEST-1).
 func TestOtherHistoriesThatProveNothingFail(t *testing.T) {
 	requireVerdicts(t, map[string]verdict{
 		"a queue is always empty": {func(h *checker.History) {

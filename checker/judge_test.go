@@ -44,7 +44,7 @@ func recordEndlessSearch(h *checker.History, step time.Duration) {
 	h.Do("r", slow, nil).Saw(-1, nil)
 }
 
-// Goal: a check ends at the earliest of its limits, and fails with advice that fits (CHECK-4).
+// Goal: a check ends at the earliest of its limits, and fails with advice that fits (GOTEST-4).
 // Method: an endless search on the fake clock of synctest.
 func TestChecksEndInTime(t *testing.T) {
 	const step = 100 * time.Millisecond
@@ -148,7 +148,7 @@ func TestFailingChild(t *testing.T) {
 }
 
 // Goal: with a real *testing.T, failures name the lines of the test and pictures outlive it
-// (CHECK-3). Method: run a failing test in a child process, with and without -artifacts.
+// (GOTEST-3). Method: run a failing test in a child process, with and without -artifacts.
 func TestOutputOfAFailingTest(t *testing.T) {
 	source, err := os.ReadFile("judge_test.go")
 	require.NoError(t, err)

@@ -48,7 +48,7 @@ var anomalies = map[consistency.Level]func(h *checker.History){
 }
 
 // Goal: the level that a test selects is the one that is checked, and a failure names the strongest
-// level that holds (CHECK-5). Method: each anomaly at each level.
+// level that holds (GOTEST-5). Method: each anomaly at each level.
 func TestEachLevelIsApplied(t *testing.T) {
 	levels := consistency.Isolation()
 	for strongest, satisfied := range levels[:len(levels)-1] {
@@ -134,7 +134,7 @@ func TestSnapshotStore(t *testing.T) {
 	require.NotZero(t, caught)
 }
 
-// Goal: a store that loses every write does not pass at a level that allows stale reads (CHECK-1).
+// Goal: a store that loses every write does not pass at a level that allows stale reads (GOTEST-1).
 func TestStaleReadsAloneProveNothing(t *testing.T) {
 	require.Contains(t, judge(t, func(h *checker.History) {
 		h.Consistency(consistency.Serializable)

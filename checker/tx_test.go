@@ -94,7 +94,7 @@ func TestStatements(t *testing.T) {
 	})
 }
 
-// Goal: a level that does not apply is not ignored (CHECK-5).
+// Goal: a level that does not apply is not ignored (GOTEST-5).
 func TestLevelsThatDoNotApply(t *testing.T) {
 	at := func(level consistency.Level, record func(*checker.History)) func(*checker.History) {
 		return func(h *checker.History) { record(h); h.Consistency(level) }

@@ -218,7 +218,7 @@ func otherClasses() [][]any {
 	}
 }
 
-// Goal: equal values compare equal, and different values do not (CHECK-2). Method: one history has
+// Goal: equal values compare equal, and different values do not (GOTEST-2). Method: one history has
 // all groups of equal values, in several orders.
 func TestValuesCompareByContent(t *testing.T) {
 	var values []any
@@ -303,7 +303,7 @@ func randomTree(random *rand.Rand, depth int) *tree {
 	return out
 }
 
-// Goal: for values of one type, equality is that of reflect.DeepEqual (CHECK-2). Method: each
+// Goal: for values of one type, equality is that of reflect.DeepEqual (GOTEST-2). Method: each
 // random tree is built twice, at different addresses, and trees with equal texts are compared.
 func TestRandomValuesAgreeWithDeepEqual(t *testing.T) {
 	var values []any
