@@ -1,6 +1,7 @@
 package objects_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -232,14 +233,12 @@ func TestSetSearchFindsALateViolation(t *testing.T) {
 	require.LessOrEqual(t, len(f.Operations), 6)
 }
 
-// BenchmarkMillionSet checks a million operations by 32 clients, with 1% unknown outcomes. The
-// variant set-full has only 10,000 operations, but its reads list 12 million elements.
+// BenchmarkMillionSet checks a million operations by 32 clients, with 1% unknown outcomes. Two
+// variants have fewer operations, because their sets keep growing and every read lists all members.
 func BenchmarkMillionSet(b *testing.B) {
+	shorter := map[string]int{"set-full": 10_000, "unique-with-reads": 50_000}
 	for _, w := range append(largeSetWorkloads, setWorkload{"set-full", 50, 0, 1, 50, 0}) {
-		operations := 1_000_000
-		if w.name == "set-full" {
-			operations = 10_000
-		}
+		operations := cmp.Or(shorter[w.name], 1_000_000)
 		for _, broken := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%s/violation=%v", w.name, broken), func(b *testing.B) {
 				benchmarkVerdict(b, objects.Set, w.largeHistory(operations, broken), broken)
