@@ -71,7 +71,11 @@ func Describe(h *history.History, id history.OpID) string {
 		}
 		ops = append(ops, describeOp(&t.Ops[i], t.Outcome))
 	}
-	s := fmt.Sprintf("transaction %s, client %d: %s", h.Ref(id), t.Client, strings.Join(ops, ", "))
+	s := "transaction " + h.Ref(id)
+	if t.Client != 0 || len(h.Positions) > 0 { // 0 means "not recorded", except in a Jepsen history
+		s += fmt.Sprintf(", client %d", t.Client)
+	}
+	s += ": " + strings.Join(ops, ", ")
 	if t.Outcome != history.OK {
 		s += " -> " + t.Outcome.String()
 	}
