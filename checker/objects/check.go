@@ -69,20 +69,25 @@ type Result struct {
 	// Observed is the number of answered operations that returned something about an object: reads,
 	// dequeues, drains and attempts to acquire a lock. A history without any proves nothing.
 	Observed int
+
+	// oracle replaces Oracle if something other than linearizability was checked.
+	oracle string
 }
 
-// Oracle is the name of this check in violations.
+// Oracle is the name of this check in violations. Checks for eventual consistency are named
+// "eventual-consistency" instead, and those of banks and comments "invariant".
 const Oracle = "linearizability"
 
 // Case is the input of a verdict.
 func (r *Result) Case() verdict.Case {
 	var c verdict.Case
+	oracle := cmp.Or(r.oracle, Oracle)
 	for i := range r.Findings {
 		f := &r.Findings[i]
-		c.Violations = append(c.Violations, *verdict.Violationf(Oracle, string(f.Model), "%s %s: %s", f.Model, f.Object, f.Why))
+		c.Violations = append(c.Violations, *verdict.Violationf(oracle, string(f.Model), "%s %s: %s", f.Model, f.Object, f.Why))
 	}
 	for _, name := range r.Undecided {
-		c.Undecided = append(c.Undecided, fmt.Sprintf("%s: %s: %v", Oracle, name, cmp.Or(r.Stopped[name], budget.ErrSteps)))
+		c.Undecided = append(c.Undecided, fmt.Sprintf("%s: %s: %v", oracle, name, cmp.Or(r.Stopped[name], budget.ErrSteps)))
 	}
 	c.Evidence.Add(verdict.CounterAcknowledged, int64(r.Answered))
 	return c
@@ -148,6 +153,11 @@ func CheckContext(ctx context.Context, m Model, ops []Operation, o Options) (*Re
 		return nil, err
 	}
 	r := &Result{}
+	if m == Bank || m == Comments {
+		r.oracle = "invariant"
+	} else if o.Consistency == consistency.Eventual {
+		r.oracle = "eventual-consistency"
+	}
 	byName := map[string][]*Operation{}
 	for i := range ops {
 		op := &ops[i]
