@@ -1,6 +1,7 @@
 package check
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -32,7 +33,7 @@ func ExportCommand(streams *style.Streams) *cobra.Command {
 		Example: "  holdfast check export h.jsonl --to knossos --dir ./keys\n" +
 			"  holdfast check export h.jsonl --to elle > history.edn",
 		Args: exit.Args(1, 1),
-		RunE: func(_ *cobra.Command, args []string) error { return runExport(streams, args[0], o) },
+		RunE: func(c *cobra.Command, args []string) error { return runExport(c.Context(), streams, args[0], o) },
 	}
 	c.Flags().StringVar(&o.to, "to", "knossos", "target checker: knossos or elle")
 	c.Flags().StringVar(&o.key, "key", "", "write only this key")
@@ -40,12 +41,12 @@ func ExportCommand(streams *style.Streams) *cobra.Command {
 	return c
 }
 
-func runExport(streams *style.Streams, path string, o exportOptions) error {
+func runExport(ctx context.Context, streams *style.Streams, path string, o exportOptions) error {
 	form, known := map[string]jepsen.Form{"knossos": jepsen.Knossos, "elle": jepsen.Elle}[o.to]
 	if !known {
 		return exit.Usagef("use --to knossos or --to elle", "invalid --to %q", o.to)
 	}
-	h, err := readHistory(streams, path, jepsen.Options{})
+	h, err := readHistory(ctx, streams, path, jepsen.Options{})
 	if err != nil {
 		return err
 	}

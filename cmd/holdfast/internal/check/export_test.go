@@ -22,14 +22,14 @@ func TestExportedHistoryIsJudgedAlike(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(edn), 0o600))
 	var out, talk bytes.Buffer
 	streams := &style.Streams{Out: &out, Err: &talk}
-	require.NoError(t, runExport(streams, path, exportOptions{to: "knossos"}))
+	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos"}))
 	again := filepath.Join(dir, "again.edn")
 	require.NoError(t, os.WriteFile(again, out.Bytes(), 0o600))
 	for _, p := range []string{path, again} {
 		code, _, _ := checkHistory(t, "", "at", p)
 		require.Equal(t, exit.Violation, code)
 	}
-	require.Equal(t, exit.Usage, exit.Code(runExport(streams, path, exportOptions{to: "spin"})))
+	require.Equal(t, exit.Usage, exit.Code(runExport(t.Context(), streams, path, exportOptions{to: "spin"})))
 }
 
 // Knossos gets one register at a time: two keys as files, or one key.
@@ -40,16 +40,16 @@ func TestKeysAreExportedOneByOne(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	var out, talk bytes.Buffer
 	streams := &style.Streams{Out: &out, Err: &talk}
-	require.NoError(t, runExport(streams, path, exportOptions{to: "knossos", dir: dir}))
+	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos", dir: dir}))
 	require.Empty(t, out.String())
 	file, err := os.ReadFile(filepath.Join(dir, "key-0002-k_2.edn"))
 	require.NoError(t, err)
-	require.NoError(t, runExport(streams, path, exportOptions{to: "knossos", key: "k/2"}))
+	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos", key: "k/2"}))
 	require.Equal(t, string(file), out.String())
 	require.Contains(t, out.String(), `:f :write, :value "v"`)
 	out.Reset()
-	require.NoError(t, runExport(streams, path, exportOptions{to: "knossos"}))
+	require.NoError(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos"}))
 	require.Contains(t, out.String(), `:value ["k/2""v"]`)
 	require.Contains(t, talk.String(), "--dir DIR")
-	require.Error(t, runExport(streams, path, exportOptions{to: "knossos", key: "none"}))
+	require.Error(t, runExport(t.Context(), streams, path, exportOptions{to: "knossos", key: "none"}))
 }

@@ -88,8 +88,8 @@ func (r contextReader) Read(p []byte) (int, error) {
 }
 
 // readHistory reads a history of registers or transactions, and prints the reader's notes.
-func readHistory(streams *style.Streams, path string, o jepsen.Options) (*history.History, error) {
-	in, err := readInput(context.Background(), streams, path)
+func readHistory(ctx context.Context, streams *style.Streams, path string, o jepsen.Options) (*history.History, error) {
+	in, err := readInput(ctx, streams, path)
 	if err != nil {
 		return nil, err
 	}
