@@ -18,13 +18,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/txn"
 )
 
-const (
-	// maxFindings bounds the violations that are reported for one model.
-	maxFindings = 16
-	// maxClassified bounds the single operations for which a failure also names the strongest level
-	// that still holds, which takes a second check.
-	maxClassified = 100_000
-)
+// maxFindings bounds the violations that are reported for one model.
+const maxFindings = 16
 
 // check is one check of a history. It hands each model to its checker, and collects the messages.
 type check struct {
@@ -167,10 +162,7 @@ func (c *check) checkKeys(ctx context.Context, ops []*operation) {
 	if len(messages) == 0 {
 		return
 	}
-	if len(ops) <= maxClassified {
-		weaker := txn.CheckContext(ctx, h, txn.Options{MaxFindings: 1})
-		c.failures.extend(messages[0], weaker.Strongest())
-	}
+	c.failures.extend(messages[0], txn.Classify(ctx, h, nil).Strongest())
 	for i, line := range c.pictures.writeAll(r.WriteVisualization) {
 		c.failures.extend(messages[i], line)
 	}

@@ -36,6 +36,12 @@ func ExplainKey(h *history.History, f *linear.Finding) string {
 }
 
 func explainKey(h *history.History, f *linear.Finding, where func(*history.Operation) string) string {
+	if f.Unminimized {
+		// The finding's operations do not show the violation by themselves, so a timeline would
+		// mislead.
+		return fmt.Sprintf("key %s: the history up to operation %s is not linearizable, but the check was stopped before it found "+
+			"the operations that show why", short(f.Key), h.Ref(f.Operation))
+	}
 	ids := f.Contradiction
 	if len(ids) == 0 {
 		ids = append([]history.OpID{f.Operation}, f.Related...)

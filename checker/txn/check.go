@@ -66,7 +66,7 @@ type Result struct {
 }
 
 // Strongest returns a sentence that names the strongest level that the history still satisfies. It
-// returns "" if there are no findings.
+// returns "" if no level is known to be violated.
 func (r *Result) Strongest() string {
 	all := consistency.Isolation()
 	switch satisfied, violated := slices.Index(all, r.Satisfies), slices.Index(all, r.Violates); {
@@ -129,9 +129,28 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 		res.Undecided, res.Stopped = d.decisions[requested].reasons, d.decisions[requested].stopped
 		return res
 	}
-	res.Findings, res.Violates = d.explain(weakest, requested), weakest.name()
-	if strongest >= 0 {
-		res.Satisfies = strongest.name()
+	res.Findings, res.Satisfies, res.Violates = d.explain(weakest, requested), strongest.name(), weakest.name()
+	return res
+}
+
+// classifySteps is the number of steps that Classify allows each search, in addition to a few for
+// each operation.
+const classifySteps = 1_000_000
+
+// Classify finds the strongest level that a history of single operations satisfies, given that it
+// is not linearizable. It spends little effort, since the verdict is already known. Of the result,
+// only Satisfies and Violates are set, and neither is if the weaker levels were too hard to decide.
+func Classify(ctx context.Context, h *history.History, initial *string) *Result {
+	res := &Result{}
+	if ctx.Err() != nil {
+		return res
+	}
+	p := newProblem(h, Options{MaxFindings: 1, MaxReads: DefaultMaxReads, Initial: initial}, readCommitted)
+	p.options.MaxSteps = classifySteps + 20*int64(len(p.txns))
+	d := &decider{ctx: ctx, h: h, options: p.options, committed: analyze(ctx, p)}
+	d.decisions[strictSerializable].answer = violated
+	if weakest, strongest := d.descend(strictSerializable); strongest+1 == weakest {
+		res.Satisfies, res.Violates = strongest.name(), weakest.name()
 	}
 	return res
 }

@@ -28,7 +28,13 @@ func levelOf(c consistency.Level) (l level, ok bool) {
 	return l, l >= 0
 }
 
-func (l level) name() consistency.Level { return consistency.Isolation()[l] }
+// name converts a level back. It returns "" for -1.
+func (l level) name() consistency.Level {
+	if l < 0 {
+		return ""
+	}
+	return consistency.Isolation()[l]
+}
 
 // class is a kind of cycle.
 type class struct {

@@ -95,6 +95,9 @@ func TestSingleOperationsAreJudgedAsByLinear(t *testing.T) {
 		got := txn.Check(h, txn.Options{})
 		require.Empty(t, got.Undecided, "seed %d", seed)
 		require.Equal(t, len(want.Findings) > 0, len(got.Findings) > 0, "seed %d: %+v\n%+v\n%+v", seed, want.Findings, got.Findings, h.Operations)
+		if len(got.Findings) > 0 {
+			require.Equal(t, got.Strongest(), txn.Classify(t.Context(), h, nil).Strongest(), "seed %d", seed)
+		}
 		refused += min(1, len(got.Findings))
 	}
 	require.Greater(t, refused, 100)

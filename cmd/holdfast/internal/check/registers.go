@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/jepsen"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/report"
+	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
@@ -26,7 +27,7 @@ func checkRegisters(h *history.History, o *historyOptions) check {
 		r := &result{
 			verdict:        judge(h, res.Case()),
 			size:           historySize(counted(res.Operations, "operation", "operations"), res.Keys, res.Acknowledged, res.Failed, res.Unknown),
-			explain:        func(i int) string { return explainKey(h, &res.Findings[i]) },
+			explain:        func(i int) string { return checker.ExplainKey(h, &res.Findings[i]) },
 			listViolations: true,
 			observed:       hasRead(h),
 			defaultSteps:   linear.DefaultMaxSteps,
@@ -41,17 +42,12 @@ func checkRegisters(h *history.History, o *historyOptions) check {
 		for _, u := range res.Undecided {
 			r.stopped = append(r.stopped, u.Stopped)
 		}
+		if len(res.Findings) > 0 {
+			weaker := txn.Classify(ctx, h, o.initial.pointer())
+			r.satisfies, r.summary = weaker.Satisfies, weaker.Strongest()
+		}
 		return r, nil
 	}
-}
-
-func explainKey(h *history.History, f *linear.Finding) string {
-	if f.Unminimized {
-		// The finding's operations do not show the violation by themselves, so a timeline would mislead.
-		return fmt.Sprintf("key %q: the history up to operation %s is not linearizable, but the check was stopped before it found "+
-			"the operations that show why", f.Key, h.Ref(f.Operation))
-	}
-	return checker.ExplainKey(h, f)
 }
 
 // judge is verdict.Judge, but Jepsen only asks for an order where nothing was acknowledged. The
