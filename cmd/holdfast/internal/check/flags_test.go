@@ -77,6 +77,11 @@ func TestLevelsAreCheckedAndNamed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, consistency.Serializable, v.Consistency)
 	require.Equal(t, consistency.SnapshotIsolation, v.Satisfies)
+
+	// Released decoders reject unknown fields, so a command line that they know must not cause any.
+	_, out, _ = checkHistory(t, skewed, "json")
+	require.NotContains(t, out, `"consistency"`)
+	require.NotContains(t, out, `"satisfies"`)
 }
 
 // Goal: the workload names of other tools select a model and its usual level. Method: stale reads,
@@ -135,7 +140,7 @@ func TestRightModelIsSuggested(t *testing.T) {
 		expectation{goodBank, "--model queue", exit.Failure, "", "use --model bank"},
 		expectation{staleRegister, "--model queue", exit.Failure, "", "leave out --model"},
 		expectation{skewed, "--model queue", exit.Failure, "", "leave out --model"},
-		expectation{text, "", exit.OK, "on 1 string", "checked with --model string"},
+		expectation{text, "", exit.OK, "on 1 string", "fits only --model string"},
 		expectation{text, "--model register", exit.Failure, "", "use --model string"},
 		expectation{text, "--consistency serializable", exit.Usage, "", "the string model cannot be checked"},
 	)

@@ -61,7 +61,7 @@ func (l *loaded) fromJepsen(file *jepsen.File, path string) error {
 	if err := o.use(objectModel(objects.String)); err != nil {
 		return err
 	}
-	l.notes = []string{"the history appends to strings, so it is checked with --model string"}
+	l.notes = []string{"the history fits only --model string, so it is checked with that model"}
 	return l.useObjects(file, path)
 }
 

@@ -38,7 +38,7 @@ var modelMeanings = map[objects.Model]string{
 // print writes the verdict to the output, and the time and the advice to the error stream.
 func (f *flow) print(r *result, took time.Duration) error {
 	if f.format == style.JSON {
-		if err := r.verdict.Encode(f.streams.Out); err != nil {
+		if err := f.forJSON(r).Encode(f.streams.Out); err != nil {
 			return err
 		}
 	} else {
@@ -51,6 +51,16 @@ func (f *flow) print(r *result, took time.Duration) error {
 		f.streams.Talk("next: %s", next)
 	}
 	return nil
+}
+
+// forJSON returns the verdict as -o json prints it. Released versions of verdict.Decode reject
+// unknown fields, so the levels have fields of their own only if the user has asked for a level.
+func (f *flow) forJSON(r *result) verdict.Verdict {
+	v := r.verdict
+	if !f.options.levelName.set && v.Consistency.Strict() {
+		v.Consistency, v.Satisfies = "", ""
+	}
+	return v
 }
 
 func (f *flow) printText(r *result) {
