@@ -65,7 +65,7 @@ func apply(m Model, state string, o *Operation) (next string, fits bool) {
 		}
 		return state, true
 	case Members:
-		return state, !known || state == pack(slices.Sorted(slices.Values(o.Values)))
+		return state, !known || state == pack(slices.Compact(slices.Sorted(slices.Values(o.Values))))
 	case Put:
 		return o.Value, true
 	case Get:
