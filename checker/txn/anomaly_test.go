@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/stretchr/testify/require"
@@ -143,6 +144,18 @@ func TestUnwrittenElementsAreNoDuplicates(t *testing.T) {
 	res := txn.Check(scene(t, "a x 1 \n r x [9 1]"), txn.Options{})
 	require.Len(t, res.Findings, 1)
 	require.Equal(t, "never-written", res.Findings[0].Name())
+}
+
+// Goal: SER-1, at snapshot isolation an erasure of a missing key conflicts with nothing, even if
+// the history does not say that the key was missing. Method: a transaction with an unknown outcome
+// erases a key that another one inserts after its snapshot, and the key survives.
+func TestErasureOfAMissingKeyIsNotAWrite(t *testing.T) {
+	const text = "w x 1, w y 1 \n unknown: e x, w z 1 \n r y 1, r z - \n r z 1, r x 1"
+	options := txn.Options{Consistency: consistency.SnapshotIsolation}
+	res := txn.Check(scene(t, text), options)
+	require.Empty(t, res.Findings)
+	require.Empty(t, res.Undecided)
+	require.NotEmpty(t, txn.Check(scene(t, strings.Replace(text, "e x", "w x 2", 1)), options).Findings)
 }
 
 // Goal: an anomaly is reported once, although several reads show it. Method: repeat the read.

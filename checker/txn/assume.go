@@ -42,28 +42,39 @@ type assumption struct{ first, second, reader int32 }
 func assume(g *graph, witness *search, txns []int32) *assumptions {
 	a := &assumptions{graph: g.clone(), witness: witness, because: map[assumedFact]assumption{}}
 	txns = slices.DeleteFunc(slices.Clone(txns), func(t int32) bool { return !witness.committed(t) })
-	slices.SortFunc(txns, func(t, u int32) int { return cmp.Compare(a.position(t), a.position(u)) })
+	var reads []*read
 	writers := map[int32][]int32{}
 	for _, t := range txns {
-		for _, w := range witness.writes[witness.txns[t].writes:witness.writesEnd(t)] {
-			if w.next < 0 && !witness.ignored(w.key) {
-				writers[w.key] = append(writers[w.key], t)
+		for i := witness.txns[t].reads; i < witness.readsEnd(t); i++ {
+			reads = append(reads, &witness.reads[i])
+		}
+		for w := witness.txns[t].writes; w < witness.writesEnd(t); w++ {
+			switch x := &witness.writes[w]; {
+			case x.next >= 0 || witness.ignored(x.key):
+			case witness.skipped(w):
+				reads = append(reads, witness.missing(w))
+			default:
+				writers[x.key] = append(writers[x.key], t)
 			}
 		}
 	}
+	reads = slices.DeleteFunc(reads, func(r *read) bool { return witness.ignored(r.key) })
+	for _, r := range reads {
+		if w := witness.source(r); w >= 0 {
+			writers[r.key] = append(writers[r.key], witness.writes[w].txn)
+		}
+	}
 	for _, key := range slices.Sorted(maps.Keys(writers)) {
+		slices.SortFunc(writers[key], func(t, u int32) int { return cmp.Compare(a.position(t), a.position(u)) })
+		writers[key] = slices.Compact(writers[key])
 		for _, t := range writers[key] {
 			for _, u := range a.after(writers[key], t) {
 				a.add(t, u, ww, key, assumption{t, u, -1})
 			}
 		}
 	}
-	for _, t := range txns {
-		for i := witness.txns[t].reads; i < witness.readsEnd(t); i++ {
-			if r := &witness.reads[i]; !witness.ignored(r.key) {
-				a.addRead(r, writers[r.key])
-			}
-		}
+	for _, r := range reads {
+		a.addRead(r, writers[r.key])
 	}
 	return a
 }

@@ -40,12 +40,13 @@ func (s *search) yieldAborts(yield func(order.Literal) bool, txns ...int32) bool
 	return true
 }
 
-// commitBetween returns the literal that t commits after one node and before another. after may be
-// -1.
-func (s *search) commitBetween(t, after, before int32) order.Literal {
+// writeBetween returns the literal that a write commits after one node and before another. after
+// may be -1.
+func (s *search) writeBetween(w, after, before int32) order.Literal {
+	t := s.writes[w].txn
 	parts := append(make([]order.Literal, 0, 3), order.Before(s.commit(t), before))
 	if after >= 0 {
-		parts = append(parts, order.Before(after, s.commit(t)))
+		parts = append(parts, order.Before(after, s.earliest(w)))
 	}
 	if !s.txns[t].part {
 		parts = append(parts, order.Flag(s.snapshot(t)))
@@ -55,7 +56,7 @@ func (s *search) commitBetween(t, after, before int32) order.Literal {
 
 // comeFirst requires that the write that a read saw commits before the read.
 func (s *search) comeFirst(r *read) constraint {
-	return s.either([]order.Literal{s.commitBetween(s.writes[r.from].txn, -1, s.snapshot(r.txn))}, r.txn)
+	return s.either([]order.Literal{s.writeBetween(r.from, -1, s.snapshot(r.txn))}, r.txn)
 }
 
 // notBetween requires that the write that replaced what a read saw comes before that or after the
@@ -67,7 +68,7 @@ func (s *search) notBetween(r *read) constraint {
 		return s.either([]order.Literal{order.Before(reader, s.commit(other))}, other, r.txn)
 	}
 	source, other := s.writes[r.from].txn, s.writes[s.overwrittenBy[r.from]].txn
-	literals := []order.Literal{order.Before(reader, s.commit(other)), order.Before(s.commit(other), s.commit(source))}
+	literals := []order.Literal{order.Before(reader, s.commit(other)), order.Before(s.earliest(s.overwrittenBy[r.from]), s.commit(source))}
 	at := s.Position(s.commit(other))
 	if s.mayPrecede(other, source) && (!s.mayPrecede(r.txn, other) || at-s.Position(s.commit(source)) < s.at-at) {
 		slices.Reverse(literals)
@@ -88,33 +89,45 @@ func (s *search) sameVersion(r *read) constraint {
 	return s.either(literals, writer, reporter, r.txn)
 }
 
+// obstacle is a write, or a read of another version, that an ambiguous read cannot directly follow.
+type obstacle struct {
+	// node is where it takes effect, and after is the node that the source of a later read must
+	// follow. Both are -1 for the initial state.
+	node, after int32
+	// version is the version of the write, or 0.
+	version uint64
+}
+
+// obstacleOf returns a write, which may be initially, as an obstacle.
+func (s *search) obstacleOf(w int32) obstacle {
+	if w == initially {
+		return obstacle{node: -1, after: -1}
+	}
+	return obstacle{s.commit(s.writes[w].txn), s.earliest(w), s.writes[w].version}
+}
+
 // otherSource requires that a write that agrees with an ambiguous read comes between an obstacle
-// and the read, or that the read comes before the obstacle. The obstacle is a node, or -1 for the
-// initial state.
-func (s *search) otherSource(r *read, obstacle int32) constraint {
-	reader, since, txns := s.snapshot(r.txn), int64(math.MinInt64), []int32{r.txn}
-	early, version := false, uint64(0)
-	if obstacle >= 0 {
-		t, _ := s.txnAt(obstacle)
+// and the read, or that the read comes before the obstacle.
+func (s *search) otherSource(r *read, o obstacle) constraint {
+	reader, since, txns, early := s.snapshot(r.txn), int64(math.MinInt64), []int32{r.txn}, false
+	if o.node >= 0 {
+		t, _ := s.txnAt(o.node)
 		since, txns = s.txns[t].call, []int32{t, r.txn}
 		early = s.mayPrecede(r.txn, t) && s.agrees(r, s.state[r.key].previous)
-		if w := s.state[r.key].write; w != initially && s.commit(s.writes[w].txn) == obstacle {
-			version = s.writes[w].version
-		}
 	}
 	return func(yield func(order.Literal) bool) {
-		evade := func() bool { return obstacle < 0 || yield(order.Before(reader, obstacle)) }
+		evade := func() bool { return o.node < 0 || yield(order.Before(reader, o.node)) }
 		offer := func(writes iter.Seq[int32], most int) bool {
 			for w := range writes {
 				x := &s.writes[w]
-				if !s.budget.Spend(1) || x.txn == r.txn || !s.agrees(r, w) || x.version != 0 && x.version < version {
+				if !s.budget.Spend(1) || x.txn == r.txn || !s.agrees(r, w) || x.version != 0 && x.version < o.version {
 					continue
 				}
 				if most--; most < 0 {
 					s.truncated[r.txn] = true
 					break
 				}
-				if !yield(s.commitBetween(x.txn, obstacle, reader)) {
+				if !yield(s.writeBetween(w, o.after, reader)) {
 					return false
 				}
 			}
@@ -149,7 +162,7 @@ func (s *search) otherOffset(w int32) constraint {
 // first. Nearer appends are tried before farther ones.
 func (s *search) otherAppends(key, t, node int32, helps func(w int32, before bool) (possible, likely bool)) constraint {
 	type option struct {
-		txn      int32
+		write    int32
 		before   bool
 		distance int64
 	}
@@ -161,15 +174,16 @@ func (s *search) otherAppends(key, t, node int32, helps func(w int32, before boo
 			if !likely {
 				distance += math.MaxInt32
 			}
-			options = append(options, option{u, before, distance})
+			options = append(options, option{w, before, distance})
 		}
 	}
 	s.budget.Spend(int64(4 * len(s.writesOf.of(key))))
 	sort.SliceStable(options, func(i, j int) bool { return options[i].distance < options[j].distance })
 	return func(yield func(order.Literal) bool) {
 		for _, o := range options {
-			if o.before && !(yield(order.Before(node, s.commit(o.txn))) && s.yieldAborts(yield, o.txn)) ||
-				!o.before && !yield(s.commitBetween(o.txn, -1, node)) {
+			u := s.writes[o.write].txn
+			if o.before && !(yield(order.Before(node, s.commit(u))) && s.yieldAborts(yield, u)) ||
+				!o.before && !yield(s.writeBetween(o.write, -1, node)) {
 				return
 			}
 		}

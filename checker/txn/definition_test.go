@@ -44,7 +44,26 @@ type observation struct {
 	op int
 }
 
+// skipped marks a Get that stands for an erasure that wrote nothing.
+const skipped = "skipped"
+
+// satisfies decides a level. At snapshot isolation, an erasure that does not say whether it found
+// its key may also have been a read that found nothing.
 func satisfies(h *history.History, level consistency.Level, initial *string) bool {
+	for i := 0; i < len(h.Transactions) && level == consistency.SnapshotIsolation; i++ {
+		t := &h.Transactions[i]
+		for j, op := range t.Ops {
+			if op.Kind != history.Erase || op.Found || !op.Writes(t.Outcome) || t.Outcome == history.Failed {
+				continue
+			}
+			variant := &history.History{Transactions: slices.Clone(h.Transactions)}
+			variant.Transactions[i].Ops = slices.Clone(t.Ops)
+			variant.Transactions[i].Ops[j] = history.TxnOp{Kind: history.Get, Key: op.Key, Value: skipped}
+			if satisfies(variant, level, initial) {
+				return true
+			}
+		}
+	}
 	d := &definition{h: h, level: level, initial: initial}
 	first := map[string]version{}
 	for _, t := range h.Transactions {
@@ -134,6 +153,8 @@ func conflict(t, u *history.Transaction) bool {
 func (d *definition) observations(t *history.Transaction) (all []observation) {
 	for i, op := range t.Ops {
 		switch {
+		case op.Value == skipped:
+			all = append(all, observation{history.TxnOp{Kind: history.Get, Key: op.Key}, i})
 		case t.Outcome != history.OK:
 		case op.Kind == history.Get, op.Kind == history.Erase && !op.FoundUnknown:
 			all = append(all, observation{op, i})

@@ -34,7 +34,7 @@ func scramble(rng *rand.Rand, h *history.History) {
 			op.Found, op.Value, op.List, op.Version = true, from.Value, nil, from.Version
 		case op.Kind == history.Scan && len(op.Pairs) > 0:
 			op.Pairs = op.Pairs[1:]
-		case op.Kind == history.Erase:
+		case op.Kind == history.Erase && !op.FoundUnknown:
 			op.Found, op.Version = !op.Found, 0
 		case op.Kind == history.Put && op.Version != 0:
 			op.Version = uint64(1 + rng.IntN(6))
@@ -45,7 +45,7 @@ func scramble(rng *rand.Rand, h *history.History) {
 // guessedHistory returns transactions that read a few keys and then blindly write a few. Each read
 // returns the value of a random earlier transaction, so the facts say little and the search
 // decides.
-func guessedHistory(rng *rand.Rand) *history.History {
+func guessedHistory(rng *rand.Rand, erases bool) *history.History {
 	r, written := history.NewRecorder(), map[string][]string{}
 	var pending []func()
 	for i := range 4 + rng.IntN(2) {
@@ -59,6 +59,10 @@ func guessedHistory(rng *rand.Rand) *history.History {
 				}
 				ops = append(ops, op)
 			case 2, 3:
+				if erases && rng.IntN(2) == 0 {
+					ops = append(ops, history.TxnOp{Kind: history.Erase, Key: key, FoundUnknown: true})
+					continue
+				}
 				ops = append(ops, history.TxnOp{Kind: history.Put, Key: key, Value: fmt.Sprint(i)})
 				written[key] = append(values, fmt.Sprint(i))
 			}
@@ -81,7 +85,7 @@ func guessedHistory(rng *rand.Rand) *history.History {
 func smallHistory(seed uint64) (*history.History, shape) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	if seed%4 == 0 {
-		return guessedHistory(rng), shape{}
+		return guessedHistory(rng, seed%8 == 0), shape{}
 	}
 	coin := func() bool { return rng.IntN(2) == 0 }
 	s := shape{
@@ -90,7 +94,7 @@ func smallHistory(seed uint64) (*history.History, shape) {
 		unknown: float64(rng.IntN(3)) / 5, failed: float64(rng.IntN(2)) / 5,
 	}
 	if !s.lists {
-		s.erases = coin()
+		s.erases, s.blind = coin(), coin()
 		if rng.IntN(4) == 0 {
 			s.initial, s.scans = new("0"), false
 		}

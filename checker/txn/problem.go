@@ -80,6 +80,9 @@ type write struct {
 	kind     history.Kind // Put, Erase or Append
 	// listed is set if the longest list that was read has the element.
 	listed bool
+	// blind is set for an erasure that may have found nothing to remove, if the transaction has
+	// done nothing else to the key.
+	blind bool
 	// next is the transaction's next write of the key, or -1.
 	next    int32
 	value   string
@@ -303,7 +306,9 @@ func (p *problem) operation(op *history.TxnOp, outcome history.Outcome) {
 		p.see(key, something)
 	}
 	if op.Writes(outcome) {
+		before := p.ownWrite(key)
 		p.write(op.Kind, key, op.Value, op.Version)
+		p.writes[p.own[key]].blind = op.Kind == history.Erase && !op.Found && (before < 0 || p.writes[before].blind)
 	}
 }
 

@@ -53,6 +53,9 @@ func (s *search) replay() constraint {
 	for i := x.reads; i < reads && violated == nil && node == s.snapshot(t) && s.level > readUncommitted; i++ {
 		violated = s.replayRead(&s.reads[i])
 	}
+	if node != s.commit(t) {
+		s.noteSnapshot(t)
+	}
 	// All writes are checked against the state before the transaction, so they are applied
 	// afterwards.
 	for w := x.writes; w < writes && violated == nil && node == s.commit(t); w++ {
@@ -92,10 +95,10 @@ func (s *search) replayAmbiguous(r *read) constraint {
 		return nil
 	case s.agrees(r, k.write):
 		return s.replayVersion(r)
-	case s.level == readCommitted || k.write == initially:
-		return s.otherSource(r, -1)
+	case s.level == readCommitted:
+		return s.otherSource(r, s.obstacleOf(initially))
 	}
-	return s.otherSource(r, s.commit(s.writes[k.write].txn))
+	return s.otherSource(r, s.obstacleOf(k.write))
 }
 
 // replayVersion checks the version that an ambiguous read reports for the current state.
@@ -106,7 +109,7 @@ func (s *search) replayVersion(r *read) constraint {
 	switch k, version := &s.state[r.key], s.items[r.item].version; {
 	case version == 0 || k.current && version == k.newest:
 	case k.current:
-		return s.otherSource(r, k.reporter)
+		return s.otherSource(r, obstacle{node: k.reporter, after: k.reporter})
 	case version <= k.newest:
 		return s.sameVersion(r)
 	default:
@@ -121,14 +124,13 @@ func (s *search) checkWrite(w int32) constraint {
 	x := &s.writes[w]
 	k := &s.state[x.key]
 	switch {
-	case s.ignored(x.key):
+	case s.ignored(x.key) || s.skipped(w):
 	case x.version != 0 && x.version <= k.newest:
 		reporter, _ := s.txnAt(k.reporter)
 		return s.either([]order.Literal{order.Before(s.commit(x.txn), k.reporter)}, x.txn, reporter)
-	case s.level == snapshotIsolation && k.write != initially:
-		t, other := x.txn, s.writes[k.write].txn
-		if first := order.Before(s.commit(other), s.snapshot(t)); !s.Holds(first) {
-			return s.either([]order.Literal{first, order.Before(s.commit(t), s.snapshot(other))}, t, other)
+	case s.level == snapshotIsolation && k.write != initially && x.next < 0:
+		if !s.Holds(order.Before(s.commit(s.writes[k.write].txn), s.snapshot(x.txn))) {
+			return s.noConflict(k.write, w)
 		}
 	}
 	return nil
@@ -138,7 +140,7 @@ func (s *search) checkWrite(w int32) constraint {
 // was read, and no read may end in the middle of a transaction.
 func (s *search) applyWrite(w int32) constraint {
 	x := &s.writes[w]
-	if s.ignored(x.key) {
+	if s.ignored(x.key) || s.skipped(w) {
 		return nil
 	}
 	k := s.update(x.key)
@@ -208,7 +210,7 @@ func (s *search) source(r *read) int32 {
 	s.budget.Spend(int64(len(writes)))
 	for _, w := range writes {
 		x := &s.writes[w]
-		if at := s.Position(s.commit(x.txn)); x.next < 0 && bestAt < at && at < end && s.committed(x.txn) && s.agrees(r, w) {
+		if at := s.Position(s.commit(x.txn)); x.next < 0 && bestAt < at && at < end && s.committed(x.txn) && s.agrees(r, w) && !s.skipped(w) {
 			best, bestAt = w, at
 		}
 	}

@@ -30,6 +30,8 @@ type search struct {
 	undo  []change
 	// overwrittenBy has the write that replaced each write in the replay.
 	overwrittenBy []int32
+	// foundBy has the write that each blind erasure finds in its snapshot.
+	foundBy map[int32]int32
 	// candidates has an index of the writes of each key that had an ambiguous read.
 	candidates map[int32]*candidates
 	// breadth has, for some transactions, how many more unlikely writes than firstBreadth their
@@ -70,7 +72,7 @@ func (s *search) mayBeStale(t int32) bool {
 
 // newSearch returns nil if the facts have a cycle that the level forbids.
 func newSearch(r *resolver, g *graph, l level, t timing, b *budget.Budget) *search {
-	s := &search{resolver: r, level: l, timing: t, budget: b, candidates: map[int32]*candidates{}, breadth: map[int32]int{}, truncated: map[int32]bool{}}
+	s := &search{resolver: r, level: l, timing: t, budget: b}
 	nodes := len(g.first)
 	if l == snapshotIsolation {
 		nodes *= 2
@@ -78,6 +80,7 @@ func newSearch(r *resolver, g *graph, l level, t timing, b *budget.Budget) *sear
 	if s.Solver = order.New(nodes, s.successors(g), s.preferred(), b); s.Solver == nil {
 		return nil
 	}
+	s.foundBy, s.candidates, s.breadth, s.truncated = map[int32]int32{}, map[int32]*candidates{}, map[int32]int{}, map[int32]bool{}
 	s.state = slices.Repeat([]keyState{{write: initially, previous: initially}}, len(r.keys))
 	s.undo, s.overwrittenBy = make([]change, 0, len(r.writes)), make([]int32, len(r.writes))
 	return s

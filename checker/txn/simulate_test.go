@@ -38,6 +38,8 @@ type shape struct {
 	lists     bool
 	scans     bool
 	erases    bool
+	// blind: erasures do not tell whether they found their key.
+	blind bool
 	// untold: answers tell no versions; mixed: half of them do.
 	untold, mixed bool
 	// repeated: values are not unique.
@@ -249,6 +251,9 @@ func (s *simulation) tell(ops []history.TxnOp) {
 		op := &ops[i]
 		if s.isolation != none && (op.Kind.CarriesValue() || op.Kind == history.Erase && op.Found) {
 			op.Version = s.version
+		}
+		if op.Kind == history.Erase && s.blind {
+			op.Found, op.FoundUnknown, op.Version = false, true, 0
 		}
 		read := op.Kind == history.Get || op.Kind == history.Scan
 		if untold || read && s.mixed && s.rng.IntN(2) == 0 {

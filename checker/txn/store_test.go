@@ -58,7 +58,7 @@ func TestStoresPassAtTheirLevel(t *testing.T) {
 		for seed := range *histories / 15 {
 			rng := rand.New(rand.NewPCG(seed, 6))
 			s := anyShape(rng, 5+rng.IntN(120))
-			s.isolation = store.isolation
+			s.isolation, s.blind = store.isolation, store.isolation <= snapshots && seed%2 == 0
 			h := simulate(rng, s)
 			for _, level := range consistency.Isolation()[:i+1] {
 				res := txn.Check(h, txn.Options{Consistency: level})
