@@ -1,9 +1,11 @@
 package txn_test
 
 import (
+	"compress/gzip"
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
 
@@ -101,4 +103,20 @@ func TestEventualIsRejected(t *testing.T) {
 	res := txn.Check(scene(t, "w x 1"), txn.Options{Consistency: consistency.Eventual})
 	require.Len(t, res.Undecided, 1)
 	require.Contains(t, res.Undecided[0], "is not an isolation level")
+}
+
+// Goal: transactions with an unknown outcome that could explain a missing key, but whose appends no
+// read saw, are ruled out quickly. Method: a history of the simulation, in which a third of the
+// outcomes are unknown.
+func TestUnseenAppendsTakeFewSteps(t *testing.T) {
+	file, err := os.Open("testdata/unknown-appends.jsonl.gz")
+	require.NoError(t, err)
+	defer file.Close()
+	unpacked, err := gzip.NewReader(file)
+	require.NoError(t, err)
+	h, err := history.Read(unpacked)
+	require.NoError(t, err)
+	res := txn.Check(h, txn.Options{MaxSteps: 100_000})
+	require.Empty(t, res.Findings)
+	require.Empty(t, res.Undecided)
 }

@@ -17,7 +17,7 @@ import (
 var histories = flag.Uint64("histories", 3000, "number of random histories that are compared with the definition of each level")
 
 // scramble changes a few answers.
-func scramble(rng *rand.Rand, h *history.History) {
+func scramble(rng *rand.Rand, h *history.History, s shape) {
 	for range 1 + rng.IntN(3) {
 		t, other := &h.Transactions[rng.IntN(len(h.Transactions))], &h.Transactions[rng.IntN(len(h.Transactions))]
 		op, from := &t.Ops[rng.IntN(len(t.Ops))], &other.Ops[rng.IntN(len(other.Ops))]
@@ -25,6 +25,7 @@ func scramble(rng *rand.Rand, h *history.History) {
 			continue
 		}
 		switch {
+		case op.Kind == history.Get && s.someLists && op.Key != from.Key: // would mix lists and values
 		case op.Kind == history.Get && from.Kind == history.Get && other.Outcome == history.OK:
 			*op = history.TxnOp{Kind: op.Kind, Key: op.Key, Value: from.Value, List: from.List, Found: from.Found, Version: from.Version}
 		case op.Kind == history.Get && from.Kind == history.Append:
@@ -97,11 +98,13 @@ func smallHistory(seed uint64) (*history.History, shape) {
 		s.erases, s.blind = coin(), coin()
 		if rng.IntN(4) == 0 {
 			s.initial, s.scans = new("0"), false
+		} else {
+			s.someLists = !s.repeated && coin()
 		}
 	}
 	h := simulate(rng, s)
 	if seed%3 != 0 {
-		scramble(rng, h)
+		scramble(rng, h, s)
 	}
 	return h, s
 }

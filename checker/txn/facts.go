@@ -151,8 +151,12 @@ func (f *facts) listFacts(key int32, l *list) {
 	}
 	last := f.writes[before].txn
 	later := slices.DeleteFunc(slices.Concat(f.chain, f.rest), func(w int32) bool { return f.writes[w].listed || f.writes[w].txn == last })
-	for _, w := range later {
-		f.add(last, f.writes[w].txn, ww, key)
+	// This includes the transactions that need not have committed. They have no outgoing facts, so
+	// they close no cycle, and the search is spared trying them at every place in the list.
+	for _, w := range f.writesOf.of(key) {
+		if x := &f.writes[w]; x.next < 0 && !x.listed && f.live(w) {
+			f.add(last, x.txn, ww, key)
+		}
 	}
 	f.follow(key, before, later)
 }

@@ -36,6 +36,8 @@ type shape struct {
 	keys      int
 	ops       int // at most, of a transaction
 	lists     bool
+	// someLists: the keys with odd numbers are lists.
+	someLists bool
 	scans     bool
 	erases    bool
 	// blind: erasures do not tell whether they found their key.
@@ -110,9 +112,10 @@ func simulate(rng *rand.Rand, s shape) *history.History {
 func (s *simulation) begin(c *client) {
 	*c = client{begin: s.commits, wrote: map[string]cell{}}
 	for range 1 + s.rng.IntN(s.ops) {
-		op := history.TxnOp{Kind: history.Get, Key: fmt.Sprint("k", s.rng.IntN(s.keys))}
+		key := s.rng.IntN(s.keys)
+		op := history.TxnOp{Kind: history.Get, Key: fmt.Sprint("k", key)}
 		switch n := s.rng.IntN(8); {
-		case n < 4 && s.lists:
+		case n < 4 && (s.lists || s.someLists && key%2 == 1):
 			op.Kind = history.Append
 		case n < 3:
 			op.Kind = history.Put
@@ -195,10 +198,10 @@ func (s *simulation) step(c *client) {
 
 // rebase moves the elements that a transaction has appended to the ends of the newest lists.
 func (s *simulation) rebase(c *client) {
-	if s.isolation != readCommitted || !s.lists {
-		return
-	}
-	for key := range c.wrote {
+	for key, own := range c.wrote {
+		if s.isolation != readCommitted || own.list == nil {
+			continue
+		}
 		list := slices.Clone(s.newest(key).list)
 		for _, op := range c.ops[:c.next] {
 			if op.Kind == history.Append && op.Key == key {

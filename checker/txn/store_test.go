@@ -21,6 +21,7 @@ func anyShape(rng *rand.Rand, txns int) shape {
 	s.repeated = !s.lists && rng.IntN(3) == 0
 	s.untold = rng.IntN(3) == 0
 	s.mixed = rng.IntN(2) == 0
+	s.someLists = !s.repeated && rng.IntN(2) == 0
 	return s
 }
 
