@@ -172,13 +172,17 @@ func (d *decider) explain(weakest, requested level) []Finding {
 	if weakest == readUncommitted {
 		found = d.anomalies(d.uncommitted, readUncommitted, readUncommitted)
 	}
-	if from := max(weakest, readCommitted); from <= requested {
+	if requested > readUncommitted {
 		found = found[:min(len(found), 1)]
 		for _, f := range d.anomalies(d.committed, weakest, requested) {
 			if len(found) == 0 || !f.same(found[0]) {
 				found = append(found, f)
 			}
 		}
+	}
+	if len(found) == 0 {
+		// A result without findings would be taken for a pass.
+		panic("txn: SER-8: a level is violated, but no finding shows that")
 	}
 	return found[:min(len(found), d.options.MaxFindings)]
 }
