@@ -131,7 +131,7 @@ func TestCustomViolationShowsTheWrongOperation(t *testing.T) {
 // TestFailingChild fails on purpose when TestOutputOfAFailingTest runs it.
 func TestFailingChild(t *testing.T) {
 	if os.Getenv("CHECKER_FAILING_CHILD") == "" {
-		t.Skip("runs only as a child process")
+		return // this test runs only as a child process
 	}
 	h := checker.New(t)     // line: new
 	h.Put("k", 1).Done(nil) // line: put
