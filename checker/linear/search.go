@@ -41,6 +41,9 @@ func newAllowance(ctx context.Context, o Options, steps int) *allowance {
 // take counts one try. Once the budget is spent no step succeeds any more, so that the search runs
 // out quickly.
 func (b *allowance) take(succeeded bool) bool {
+	if b.spent {
+		return false // without counting, since the check may have returned already
+	}
 	b.tries--
 	if succeeded {
 		b.configurations--
