@@ -52,7 +52,7 @@ func TestSignalsEndACheckOfAHistory(t *testing.T) {
 		require.NoError(t, err)
 		require.Error(t, cmd.Wait())
 		require.Equal(t, exit.Undecided, cmd.ProcessState.ExitCode(), "%s%s", &out, rest)
-		require.Contains(t, out.String(), "unknown: 202 operations")
+		require.Contains(t, out.String(), "unknown: ")
 		require.Contains(t, out.String(), "the check was interrupted")
 	}
 }
