@@ -303,7 +303,7 @@ func randomTree(random *rand.Rand, depth int) *tree {
 	return out
 }
 
-// Goal: for values of one type, equality is that of reflect.DeepEqual (GOTEST-2). Method: each
+// Goal: for values of one type, equality matches reflect.DeepEqual (GOTEST-2). Method: each
 // random tree is built twice, at different addresses, and trees with equal texts are compared.
 func TestRandomValuesAgreeWithDeepEqual(t *testing.T) {
 	var values []any

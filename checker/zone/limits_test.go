@@ -17,11 +17,7 @@ import (
 func TestExhaustedLimitsChangeNoAnswer(t *testing.T) {
 	undecided, unreduced := 0, 0
 	for seed := range uint64(1500) {
-		rng := rand.New(rand.NewPCG(seed, 11))
-		of := drawShape(rng)
-		of.operations, of.repeat = 4+rng.IntN(16), 0
-		h := simulate(rng, of)
-		corrupt(rng, h)
+		h := corruptedHistory(rand.New(rand.NewPCG(seed, 11)))
 		if h.Validate() != nil {
 			continue
 		}

@@ -37,11 +37,7 @@ func TestForgettingAnswersContradictsNothing(t *testing.T) {
 func TestSetOfASearchIsMinimal(t *testing.T) {
 	searched := 0
 	for seed := range histories(t) / 2 {
-		rng := rand.New(rand.NewPCG(seed, 10))
-		of := drawShape(rng)
-		of.operations, of.repeat = 4+rng.IntN(16), 0
-		h := simulate(rng, of)
-		corrupt(rng, h)
+		h := corruptedHistory(rand.New(rand.NewPCG(seed, 10)))
 		if h.Validate() != nil {
 			continue
 		}
@@ -64,4 +60,14 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 		}
 	}
 	require.Positive(t, searched)
+}
+
+// corruptedHistory returns a small history with unique values in which some answers were changed.
+// The result may be invalid.
+func corruptedHistory(rng *rand.Rand) *history.History {
+	of := drawShape(rng)
+	of.operations, of.repeat = 4+rng.IntN(16), 0
+	h := simulate(rng, of)
+	corrupt(rng, h)
+	return h
 }
