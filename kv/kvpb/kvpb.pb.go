@@ -133,6 +133,81 @@ func (Code) EnumDescriptor() ([]byte, []int) {
 	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{0}
 }
 
+// Reason says why a request was rejected, in the cases that a client may want to handle. Nodes of
+// older versions do not set it: Go programs call Response.RejectionReason, which also recognizes
+// the messages of those nodes.
+type Reason int32
+
+const (
+	Reason_REASON_UNSPECIFIED Reason = 0
+	// KEY_IN_OTHER_PARTITION: a key of the request does not belong to the request's partition.
+	Reason_KEY_IN_OTHER_PARTITION Reason = 1
+	// NO_SUCH_PARTITION: the cluster has fewer partitions than the request assumes.
+	Reason_NO_SUCH_PARTITION Reason = 2
+	// UNSUPPORTED_REQUEST: the node's version does not know the request's kind, or one of its fields
+	// or values.
+	Reason_UNSUPPORTED_REQUEST Reason = 3
+	// UNSUPPORTED_METHOD: the node's version does not know the gRPC method.
+	Reason_UNSUPPORTED_METHOD Reason = 4
+	// METHOD_NOT_PERMITTED: the client's role does not allow the gRPC method.
+	Reason_METHOD_NOT_PERMITTED Reason = 5
+	// OTHER_RESTORE: the partition belongs to another restore, or this restore has not begun.
+	Reason_OTHER_RESTORE Reason = 6
+	// UNSUPPORTED_RESTORE_OP: RESTORE_PUT contains an operation that the node cannot restore.
+	Reason_UNSUPPORTED_RESTORE_OP Reason = 7
+)
+
+// Enum value maps for Reason.
+var (
+	Reason_name = map[int32]string{
+		0: "REASON_UNSPECIFIED",
+		1: "KEY_IN_OTHER_PARTITION",
+		2: "NO_SUCH_PARTITION",
+		3: "UNSUPPORTED_REQUEST",
+		4: "UNSUPPORTED_METHOD",
+		5: "METHOD_NOT_PERMITTED",
+		6: "OTHER_RESTORE",
+		7: "UNSUPPORTED_RESTORE_OP",
+	}
+	Reason_value = map[string]int32{
+		"REASON_UNSPECIFIED":     0,
+		"KEY_IN_OTHER_PARTITION": 1,
+		"NO_SUCH_PARTITION":      2,
+		"UNSUPPORTED_REQUEST":    3,
+		"UNSUPPORTED_METHOD":     4,
+		"METHOD_NOT_PERMITTED":   5,
+		"OTHER_RESTORE":          6,
+		"UNSUPPORTED_RESTORE_OP": 7,
+	}
+)
+
+func (x Reason) Enum() *Reason {
+	p := new(Reason)
+	*p = x
+	return p
+}
+
+func (x Reason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Reason) Descriptor() protoreflect.EnumDescriptor {
+	return file_kv_kvpb_kvpb_proto_enumTypes[1].Descriptor()
+}
+
+func (Reason) Type() protoreflect.EnumType {
+	return &file_kv_kvpb_kvpb_proto_enumTypes[1]
+}
+
+func (x Reason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Reason.Descriptor instead.
+func (Reason) EnumDescriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{1}
+}
+
 type RequestKind int32
 
 const (
@@ -239,11 +314,11 @@ func (x RequestKind) String() string {
 }
 
 func (RequestKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[1].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[2].Descriptor()
 }
 
 func (RequestKind) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[1]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[2]
 }
 
 func (x RequestKind) Number() protoreflect.EnumNumber {
@@ -252,7 +327,7 @@ func (x RequestKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RequestKind.Descriptor instead.
 func (RequestKind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{1}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{2}
 }
 
 type OpKind int32
@@ -330,11 +405,11 @@ func (x OpKind) String() string {
 }
 
 func (OpKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[2].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[3].Descriptor()
 }
 
 func (OpKind) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[2]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[3]
 }
 
 func (x OpKind) Number() protoreflect.EnumNumber {
@@ -343,7 +418,7 @@ func (x OpKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use OpKind.Descriptor instead.
 func (OpKind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{2}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{3}
 }
 
 type Condition int32
@@ -385,11 +460,11 @@ func (x Condition) String() string {
 }
 
 func (Condition) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[3].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[4].Descriptor()
 }
 
 func (Condition) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[3]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[4]
 }
 
 func (x Condition) Number() protoreflect.EnumNumber {
@@ -398,7 +473,7 @@ func (x Condition) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Condition.Descriptor instead.
 func (Condition) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{3}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
 }
 
 type WatchEventKind int32
@@ -444,11 +519,11 @@ func (x WatchEventKind) String() string {
 }
 
 func (WatchEventKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[4].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[5].Descriptor()
 }
 
 func (WatchEventKind) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[4]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[5]
 }
 
 func (x WatchEventKind) Number() protoreflect.EnumNumber {
@@ -457,7 +532,7 @@ func (x WatchEventKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WatchEventKind.Descriptor instead.
 func (WatchEventKind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
 }
 
 type MemberRole int32
@@ -498,11 +573,11 @@ func (x MemberRole) String() string {
 }
 
 func (MemberRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[5].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[6].Descriptor()
 }
 
 func (MemberRole) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[5]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[6]
 }
 
 func (x MemberRole) Number() protoreflect.EnumNumber {
@@ -511,7 +586,7 @@ func (x MemberRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberRole.Descriptor instead.
 func (MemberRole) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
 }
 
 // Health tells whether the data on the node's disk can be trusted.
@@ -550,11 +625,11 @@ func (x Health) String() string {
 }
 
 func (Health) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[6].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[7].Descriptor()
 }
 
 func (Health) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[6]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[7]
 }
 
 func (x Health) Number() protoreflect.EnumNumber {
@@ -563,7 +638,7 @@ func (x Health) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Health.Descriptor instead.
 func (Health) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
 }
 
 type NodeAction int32
@@ -612,11 +687,11 @@ func (x NodeAction) String() string {
 }
 
 func (NodeAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[7].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[8].Descriptor()
 }
 
 func (NodeAction) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[7]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[8]
 }
 
 func (x NodeAction) Number() protoreflect.EnumNumber {
@@ -625,7 +700,7 @@ func (x NodeAction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NodeAction.Descriptor instead.
 func (NodeAction) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
 }
 
 type AccessAction int32
@@ -683,11 +758,11 @@ func (x AccessAction) String() string {
 }
 
 func (AccessAction) Descriptor() protoreflect.EnumDescriptor {
-	return file_kv_kvpb_kvpb_proto_enumTypes[8].Descriptor()
+	return file_kv_kvpb_kvpb_proto_enumTypes[9].Descriptor()
 }
 
 func (AccessAction) Type() protoreflect.EnumType {
-	return &file_kv_kvpb_kvpb_proto_enumTypes[8]
+	return &file_kv_kvpb_kvpb_proto_enumTypes[9]
 }
 
 func (x AccessAction) Number() protoreflect.EnumNumber {
@@ -696,7 +771,7 @@ func (x AccessAction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AccessAction.Descriptor instead.
 func (AccessAction) EnumDescriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
 }
 
 type Op struct {
@@ -1252,7 +1327,10 @@ type Response struct {
 	// denied, with INVALID: the caller lacks the rights for the request.
 	Denied bool `protobuf:"varint,51,opt,name=denied,proto3" json:"denied,omitempty"`
 	// leases are one page of LIST_LEASES. more is set if the partition has further leases.
-	Leases        []*LeaseInfo `protobuf:"bytes,60,rep,name=leases,proto3" json:"leases,omitempty"`
+	Leases []*LeaseInfo `protobuf:"bytes,60,rep,name=leases,proto3" json:"leases,omitempty"`
+	// reason refines INVALID. It is also set in the Response that is attached to a PERMISSION_DENIED
+	// status when the method itself was rejected.
+	Reason        Reason `protobuf:"varint,61,opt,name=reason,proto3,enum=holdfast.v1.Reason" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1467,6 +1545,13 @@ func (x *Response) GetLeases() []*LeaseInfo {
 		return x.Leases
 	}
 	return nil
+}
+
+func (x *Response) GetReason() Reason {
+	if x != nil {
+		return x.Reason
+	}
+	return Reason_REASON_UNSPECIFIED
 }
 
 // LeaseInfo describes a lease in one partition.
@@ -5995,7 +6080,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06ticket\x18( \x01(\x06R\x06ticket\x12\x12\n" +
 	"\x04user\x182 \x01(\tR\x04user\x12\x1f\n" +
 	"\vlease_after\x183 \x01(\x06R\n" +
-	"leaseAfter\"\xb5\x06\n" +
+	"leaseAfter\"\xe2\x06\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -6024,7 +6109,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06erased\x18( \x01(\x04R\x06erased\x12\x16\n" +
 	"\x06ticket\x182 \x01(\x06R\x06ticket\x12\x16\n" +
 	"\x06denied\x183 \x01(\bR\x06denied\x12.\n" +
-	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\"{\n" +
+	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\x12+\n" +
+	"\x06reason\x18= \x01(\x0e2\x13.holdfast.v1.ReasonR\x06reason\"{\n" +
 	"\tLeaseInfo\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12!\n" +
@@ -6422,7 +6508,16 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\xaf\x02\n" +
+	"\aABORTED\x10\x14*\xcd\x01\n" +
+	"\x06Reason\x12\x16\n" +
+	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
+	"\x11NO_SUCH_PARTITION\x10\x02\x12\x17\n" +
+	"\x13UNSUPPORTED_REQUEST\x10\x03\x12\x16\n" +
+	"\x12UNSUPPORTED_METHOD\x10\x04\x12\x18\n" +
+	"\x14METHOD_NOT_PERMITTED\x10\x05\x12\x11\n" +
+	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
+	"\x16UNSUPPORTED_RESTORE_OP\x10\a*\xaf\x02\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -6540,165 +6635,167 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 }
 
 var (
-	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
 	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 59)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
-		RequestKind(0),                 // 1: holdfast.v1.RequestKind
-		OpKind(0),                      // 2: holdfast.v1.OpKind
-		Condition(0),                   // 3: holdfast.v1.Condition
-		WatchEventKind(0),              // 4: holdfast.v1.WatchEventKind
-		MemberRole(0),                  // 5: holdfast.v1.MemberRole
-		Health(0),                      // 6: holdfast.v1.Health
-		NodeAction(0),                  // 7: holdfast.v1.NodeAction
-		AccessAction(0),                // 8: holdfast.v1.AccessAction
-		(*Op)(nil),                     // 9: holdfast.v1.Op
-		(*OpResult)(nil),               // 10: holdfast.v1.OpResult
-		(*Request)(nil),                // 11: holdfast.v1.Request
-		(*Response)(nil),               // 12: holdfast.v1.Response
-		(*LeaseInfo)(nil),              // 13: holdfast.v1.LeaseInfo
-		(*WatchRequest)(nil),           // 14: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 15: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 16: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 17: holdfast.v1.Change
-		(*Pair)(nil),                   // 18: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 19: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 20: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 21: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 22: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 23: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 24: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 25: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 26: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 27: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 28: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 29: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 30: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 31: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 32: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 33: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 34: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 35: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 36: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 37: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 38: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 39: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 40: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 41: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 42: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 43: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 44: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 45: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 46: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 47: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 48: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 49: holdfast.v1.Hello
-		(*Run)(nil),                    // 50: holdfast.v1.Run
-		(*Founding)(nil),               // 51: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 52: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 53: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 54: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 55: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 56: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 57: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 58: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 59: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 60: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 61: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 62: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 63: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 64: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 65: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 66: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 67: holdfast.v1.AccessGrant
+		Reason(0),                      // 1: holdfast.v1.Reason
+		RequestKind(0),                 // 2: holdfast.v1.RequestKind
+		OpKind(0),                      // 3: holdfast.v1.OpKind
+		Condition(0),                   // 4: holdfast.v1.Condition
+		WatchEventKind(0),              // 5: holdfast.v1.WatchEventKind
+		MemberRole(0),                  // 6: holdfast.v1.MemberRole
+		Health(0),                      // 7: holdfast.v1.Health
+		NodeAction(0),                  // 8: holdfast.v1.NodeAction
+		AccessAction(0),                // 9: holdfast.v1.AccessAction
+		(*Op)(nil),                     // 10: holdfast.v1.Op
+		(*OpResult)(nil),               // 11: holdfast.v1.OpResult
+		(*Request)(nil),                // 12: holdfast.v1.Request
+		(*Response)(nil),               // 13: holdfast.v1.Response
+		(*LeaseInfo)(nil),              // 14: holdfast.v1.LeaseInfo
+		(*WatchRequest)(nil),           // 15: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 16: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 17: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 18: holdfast.v1.Change
+		(*Pair)(nil),                   // 19: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 20: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 21: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 22: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 23: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 24: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 25: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 26: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 27: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 28: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 29: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 30: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 31: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 32: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 33: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 34: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 35: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 36: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 37: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 38: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 39: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 40: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 41: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 42: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 43: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 44: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 45: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 46: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 47: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 48: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 49: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 50: holdfast.v1.Hello
+		(*Run)(nil),                    // 51: holdfast.v1.Run
+		(*Founding)(nil),               // 52: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 53: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 54: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 55: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 56: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 57: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 58: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 59: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 60: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 61: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 62: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 63: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 64: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 65: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 66: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 67: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 68: holdfast.v1.AccessGrant
 	}
 )
 
 var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
-	2,  // 0: holdfast.v1.Op.kind:type_name -> holdfast.v1.OpKind
-	3,  // 1: holdfast.v1.Op.cond:type_name -> holdfast.v1.Condition
-	1,  // 2: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
-	9,  // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
+	3,  // 0: holdfast.v1.Op.kind:type_name -> holdfast.v1.OpKind
+	4,  // 1: holdfast.v1.Op.cond:type_name -> holdfast.v1.Condition
+	2,  // 2: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
+	10, // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
 	0,  // 4: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
-	10, // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	18, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	19, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	17, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	13, // 9: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
-	16, // 10: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
-	4,  // 11: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	20, // 12: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	21, // 13: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	11, // 14: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	12, // 15: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
-	5,  // 16: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	33, // 17: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	34, // 18: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	35, // 19: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
-	6,  // 20: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	37, // 21: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	36, // 22: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	6,  // 23: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	39, // 24: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	41, // 25: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	42, // 26: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	43, // 27: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	44, // 28: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	45, // 29: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 30: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 31: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	50, // 32: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	50, // 33: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	51, // 34: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	49, // 35: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	7,  // 36: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 37: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 38: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	57, // 39: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	58, // 40: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 41: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	63, // 42: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	8,  // 43: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 44: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	66, // 45: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	67, // 46: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	24, // 47: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	26, // 48: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	28, // 49: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	30, // 50: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	11, // 51: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	22, // 52: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	14, // 53: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	32, // 54: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	40, // 55: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	47, // 56: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	53, // 57: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	55, // 58: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	59, // 59: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	61, // 60: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	64, // 61: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	52, // 62: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	25, // 63: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	27, // 64: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	29, // 65: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	31, // 66: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	12, // 67: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	23, // 68: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	15, // 69: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	38, // 70: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	46, // 71: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	48, // 72: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	54, // 73: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	56, // 74: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	60, // 75: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	62, // 76: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	65, // 77: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	52, // 78: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	63, // [63:79] is the sub-list for method output_type
-	47, // [47:63] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	11, // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
+	19, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	20, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	18, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	14, // 9: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
+	1,  // 10: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
+	17, // 11: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	5,  // 12: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
+	21, // 13: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	22, // 14: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	12, // 15: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	13, // 16: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	6,  // 17: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
+	34, // 18: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	35, // 19: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	36, // 20: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	7,  // 21: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
+	38, // 22: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	37, // 23: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 24: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	40, // 25: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	42, // 26: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	43, // 27: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	44, // 28: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	45, // 29: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	46, // 30: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 31: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 32: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	51, // 33: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	51, // 34: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	52, // 35: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	50, // 36: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 37: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 38: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 39: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	58, // 40: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	59, // 41: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 42: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	64, // 43: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 44: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 45: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	67, // 46: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	68, // 47: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	25, // 48: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	27, // 49: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	29, // 50: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	31, // 51: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	12, // 52: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	23, // 53: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	15, // 54: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	33, // 55: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	41, // 56: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	48, // 57: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	54, // 58: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	56, // 59: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	60, // 60: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	62, // 61: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	65, // 62: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	53, // 63: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	26, // 64: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	28, // 65: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	30, // 66: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	32, // 67: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	13, // 68: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	24, // 69: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	16, // 70: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	39, // 71: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	47, // 72: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	49, // 73: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	55, // 74: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	57, // 75: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	61, // 76: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	63, // 77: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	66, // 78: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	53, // 79: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	64, // [64:80] is the sub-list for method output_type
+	48, // [48:64] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -6719,7 +6816,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
-			NumEnums:      9,
+			NumEnums:      10,
 			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   3,
