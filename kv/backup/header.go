@@ -12,7 +12,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 )
 
 // ID identifies a backup or a cluster. In text it is 16 hexadecimal digits.

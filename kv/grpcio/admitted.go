@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -19,10 +19,10 @@ const maxTickets = 2048
 // admitted is a call whose caller has proven who it is. It judges the requests in it (GRPC-12), on
 // one goroutine at a time. Callers that need no proof have none.
 type admitted struct {
-	guard   *access.Guard
-	who     *access.Proof
+	guard   *auth.Guard
+	who     *auth.Proof
 	address string
-	permit  access.Permit
+	permit  auth.Permit
 	// tickets are those of sessions that were used, which saves a hash for each write.
 	tickets map[uint64]uint64
 }
@@ -40,7 +40,7 @@ func admittedOf(ctx context.Context) *admitted {
 func (a *admitted) refresh() error {
 	permit, err := a.guard.Permit(a.who)
 	if err != nil {
-		permit = access.Permit{Who: a.who}
+		permit = auth.Permit{Who: a.who}
 	}
 	a.permit = permit
 	return err
@@ -76,7 +76,7 @@ func (a *admitted) nameUser(req *kvpb.Request) {
 }
 
 func (a *admitted) denied(id uint64, why error) *kvpb.Response {
-	a.guard.Refused(a.who, a.address, access.NoRights)
+	a.guard.Refused(a.who, a.address, auth.NoRights)
 	return &kvpb.Response{Id: id, Code: kvpb.Code_INVALID, Denied: true, Message: why.Error()}
 }
 
@@ -108,7 +108,7 @@ func (a *admitted) amend(req *kvpb.Request, resp *kvpb.Response) *kvpb.Response 
 	}
 	_ = a.refresh()
 	for _, c := range resp.Changes {
-		if err := a.permit.Key(c.Key, access.Read); err != nil {
+		if err := a.permit.Key(c.Key, auth.Read); err != nil {
 			// The client asks again, and then learns why. The error would tell the key.
 			return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_UNAVAILABLE, Watching: resp.Watching, Message: "the rights of this watch have changed"}
 		}

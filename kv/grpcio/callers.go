@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -30,20 +30,20 @@ type Gate struct {
 	// accepted as who they say they are.
 	Secure *dial.Secure
 	// Guard judges callers; it is needed with Secure.
-	Guard *access.Guard
+	Guard *auth.Guard
 }
 
 // NewDenied registers the metric of refused calls, and returns what counts one.
-func NewDenied(reg prometheus.Registerer) func(access.Reason) {
+func NewDenied(reg prometheus.Registerer) func(auth.Reason) {
 	denied := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_denied_total",
 		Help: "Calls that were refused, by reason: no certificate, an invalid one, a wrong token or password, or missing rights.",
 	}, []string{"reason"})
 	reg.MustRegister(denied)
-	for _, reason := range []access.Reason{access.NoTLS, access.BadCertificate, access.BadSecret, access.NoRights} {
+	for _, reason := range []auth.Reason{auth.NoTLS, auth.BadCertificate, auth.BadSecret, auth.NoRights} {
 		denied.WithLabelValues(string(reason))
 	}
-	return func(reason access.Reason) { denied.WithLabelValues(string(reason)).Inc() }
+	return func(reason auth.Reason) { denied.WithLabelValues(string(reason)).Inc() }
 }
 
 // Caller is who made a call. It is the AuthInfo of accepted connections.
@@ -90,9 +90,9 @@ func (g *Gate) admit(ctx context.Context, info *tap.Info) (context.Context, erro
 	if caller.Anyone {
 		return ctx, nil
 	}
-	needs, public, known := access.Method(info.FullMethodName)
+	needs, public, known := auth.Method(info.FullMethodName)
 	a := &admitted{guard: g.Guard, address: addressOf(ctx)}
-	deny := func(reason access.Reason, code codes.Code, why string) (context.Context, error) {
+	deny := func(reason auth.Reason, code codes.Code, why string) (context.Context, error) {
 		g.Guard.Refused(a.who, a.address, reason)
 		return nil, status.Error(code, why)
 	}
@@ -101,29 +101,29 @@ func (g *Gate) admit(ctx context.Context, info *tap.Info) (context.Context, erro
 	case public:
 		return ctx, nil
 	case caller.plain:
-		return deny(access.NoTLS, codes.Unauthenticated, needsTLS)
+		return deny(auth.NoTLS, codes.Unauthenticated, needsTLS)
 	case len(token) > 0:
 		a.who, err = g.Guard.Token(strings.TrimPrefix(token[0], dial.TokenScheme))
 	case caller.Stranger != "":
-		return deny(access.BadCertificate, codes.Unauthenticated, caller.Stranger)
+		return deny(auth.BadCertificate, codes.Unauthenticated, caller.Stranger)
 	default:
-		a.who = &access.Proof{Identity: caller.Identity}
+		a.who = &auth.Proof{Identity: caller.Identity}
 	}
 	if err == nil {
 		err = a.refresh()
 	}
 	switch has := a.permit.Rights; {
-	case errors.Is(err, access.ErrNoList):
+	case errors.Is(err, auth.ErrNoList):
 		return nil, status.Error(codes.Unavailable, err.Error())
-	case errors.Is(err, access.ErrSecret):
-		return deny(access.BadSecret, codes.Unauthenticated, err.Error())
+	case errors.Is(err, auth.ErrSecret):
+		return deny(auth.BadSecret, codes.Unauthenticated, err.Error())
 	case err != nil:
-		return deny(access.NoRights, codes.PermissionDenied, err.Error())
+		return deny(auth.NoRights, codes.PermissionDenied, err.Error())
 	case !known:
-		return deny(access.NoRights, codes.PermissionDenied, fmt.Sprintf("there is no rule for %.200s", info.FullMethodName))
+		return deny(auth.NoRights, codes.PermissionDenied, fmt.Sprintf("there is no rule for %.200s", info.FullMethodName))
 	case needs&^has != 0 && !mayExportUsers(info.FullMethodName, has):
-		return deny(access.NoRights, codes.PermissionDenied,
-			fmt.Sprintf("%s may not call %s: use the certificate of %s", a.who.Identity, info.FullMethodName, access.Missing(needs, has)))
+		return deny(auth.NoRights, codes.PermissionDenied,
+			fmt.Sprintf("%s may not call %s: use the certificate of %s", a.who.Identity, info.FullMethodName, auth.Missing(needs, has)))
 	}
 	g.Guard.Admitted(a.who, a.address)
 	return context.WithValue(ctx, admittedKey{}, a), nil
@@ -140,7 +140,7 @@ func addressOf(ctx context.Context) string {
 func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	resp, err := handler(ctx, req)
 	answer, ok := resp.(interface{ GetCode() kvpb.Code })
-	if needs, _, _ := access.Method(info.FullMethod); !ok || needs&access.Operate == 0 || answer.GetCode() == kvpb.Code_NOT_LEADER {
+	if needs, _, _ := auth.Method(info.FullMethod); !ok || needs&auth.Operate == 0 || answer.GetCode() == kvpb.Code_NOT_LEADER {
 		return resp, err
 	}
 	if change, ok := req.(*kvpb.AccessRequest); ok {
@@ -149,7 +149,7 @@ func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		}
 		req = change
 	}
-	var who *access.Proof
+	var who *auth.Proof
 	if a := admittedOf(ctx); a != nil {
 		who = a.who
 	}

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // Access implements the Cluster service. It is for operators, except that whoever may take a backup
@@ -39,18 +39,18 @@ func (c *Cluster) Access(ctx context.Context, req *kvpb.AccessRequest) (*kvpb.Ac
 
 // mayExportUsers reports whether a call must be admitted although its method is for operators,
 // because its request may turn out to be an export. authorizeAccess then decides.
-func mayExportUsers(method string, has access.Rights) bool {
-	return method == kvpb.Cluster_Access_FullMethodName && has&access.Read != 0
+func mayExportUsers(method string, has auth.Rights) bool {
+	return method == kvpb.Cluster_Access_FullMethodName && has&auth.Read != 0
 }
 
-func isOperator(a *admitted) bool { return a != nil && a.permit.Rights&access.Operate != 0 }
+func isOperator(a *admitted) bool { return a != nil && a.permit.Rights&auth.Operate != 0 }
 
 // authorizeAccess returns why a client may not make a request. a is nil for a client that did not
 // have to authenticate.
 func authorizeAccess(a *admitted, req *kvpb.AccessRequest) error {
 	export := req.Action == kvpb.AccessAction_ACCESS_EXPORT
 	deny := func(format string) error {
-		a.guard.Refused(a.who, a.address, access.NoRights)
+		a.guard.Refused(a.who, a.address, auth.NoRights)
 		return status.Errorf(codes.PermissionDenied, format, a.who.Identity)
 	}
 	switch {

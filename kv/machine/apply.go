@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -159,13 +161,13 @@ func (m *Machine) applyEntry(e *raft.Entry) (Result, error) {
 // known reports whether all versions that may be in a group of this level know the command. Others
 // are treated as commands that do not decode.
 func (m *Machine) known(c *Command) bool {
-	if level := c.Level(); level > LevelRestore && m.feature.level < level {
+	if level := c.Level(); level > feature.LevelRestore && m.feature.level < level {
 		return false
 	}
 	if c.Kind > CmdRaiseLevel {
-		return m.feature.level >= LevelRestore
+		return m.feature.level >= feature.LevelRestore
 	}
-	return c.Kind != CmdRaiseLevel || c.Seq > LevelFirst && m.limits.MaxLevel > LevelFirst
+	return c.Kind != CmdRaiseLevel || c.Seq > feature.LevelFirst && m.limits.MaxLevel > feature.LevelFirst
 }
 
 // run executes one command and fills in its result.
@@ -263,7 +265,7 @@ func (m *Machine) execute(c *Command, res *Result) error {
 }
 
 func (m *Machine) executePlain(c *Command, res *Result) error {
-	if m.txns.blocks(c.Ops) || m.feature.level >= LevelBounds && m.txns.blocksConditions(c.Ops) {
+	if m.txns.blocks(c.Ops) || m.feature.level >= feature.LevelBounds && m.txns.blocksConditions(c.Ops) {
 		res.Status = StatusBlocked
 		return nil
 	}
@@ -273,7 +275,7 @@ func (m *Machine) executePlain(c *Command, res *Result) error {
 	if err := m.noteTransient(c.Ops); err != nil {
 		return err
 	}
-	if m.feature.level >= LevelExpiry {
+	if m.feature.level >= feature.LevelExpiry {
 		if err := m.attachAll(c.Ops, m.restore.version(res.Index)); err != nil {
 			return err
 		}
@@ -292,7 +294,7 @@ func (m *Machine) check(c *Command, res *Result) error {
 	res.Ops = m.newResults(len(c.Ops))
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		if op.Cond == CondNone {
+		if op.Cond == kvop.CondNone {
 			continue
 		}
 		actual, err := m.read(op.Key)
@@ -329,7 +331,7 @@ func (m *Machine) resultFits(c *Command, res *Result) (bool, error) {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		size += len(res.Ops[i].Value)
-		if op.Kind != OpGet || res.Status != StatusOK {
+		if op.Kind != kvop.Get || res.Status != StatusOK {
 			continue
 		}
 		now, err := m.read(op.Key)
@@ -338,7 +340,7 @@ func (m *Machine) resultFits(c *Command, res *Result) (bool, error) {
 		}
 		most := len(now.Value)
 		for j := range c.Ops[:i] {
-			if put := &c.Ops[j]; (put.Kind == OpPut || put.Kind == OpLeasedPut) && bytes.Equal(put.Key, op.Key) {
+			if put := &c.Ops[j]; (put.Kind == kvop.Put || put.Kind == kvop.LeasedPut) && bytes.Equal(put.Key, op.Key) {
 				most = max(most, len(put.Value))
 			}
 		}
@@ -348,28 +350,28 @@ func (m *Machine) resultFits(c *Command, res *Result) (bool, error) {
 }
 
 // conditionHolds reports whether the operation's condition holds.
-func conditionHolds(op *Op, actual *OpResult) bool {
+func conditionHolds(op *kvop.Op, actual *OpResult) bool {
 	switch op.Cond {
-	case CondNone:
+	case kvop.CondNone:
 		return true
-	case CondAbsent:
+	case kvop.CondAbsent:
 		return !actual.Found
-	case CondExists:
+	case kvop.CondExists:
 		return actual.Found
-	case CondVersion:
+	case kvop.CondVersion:
 		return actual.Found && actual.Version == op.CondVersion
-	case CondValue:
+	case kvop.CondValue:
 		return actual.Found && bytes.Equal(actual.Value, op.CondValue)
 	}
 	panic(fmt.Sprintf("machine: condition %d was not refused by the decoder", op.Cond))
 }
 
-func (m *Machine) applyOp(op *Op, version uint64, res *OpResult) error {
+func (m *Machine) applyOp(op *kvop.Op, version uint64, res *OpResult) error {
 	switch op.Kind {
-	case OpPut:
+	case kvop.Put:
 		m.put(op.Key, op.Value, version)
 		res.Version = version
-	case OpErase:
+	case kvop.Delete:
 		before, err := m.read(op.Key)
 		if err != nil {
 			return err
@@ -377,26 +379,26 @@ func (m *Machine) applyOp(op *Op, version uint64, res *OpResult) error {
 		m.missed = m.missed || !before.Found
 		m.erase(op.Key)
 		res.Found, res.Version = before.Found, version
-	case OpGet:
+	case kvop.Get:
 		now, err := m.read(op.Key)
 		if err != nil {
 			return err
 		}
 		now.TTL = res.TTL // from prepare
 		*res = now
-	case OpIncrement:
+	case kvop.Increment:
 		m.put(op.Key, res.Value, version) // prepare has made the sum
 		m.missed = true                   // the log does not have it
 		res.Version = version
-	case OpLeasedPut:
+	case kvop.LeasedPut:
 		m.put(op.Key, op.Value, version)
-		if m.feature.level < LevelExpiry {
+		if m.feature.level < feature.LevelExpiry {
 			m.attach(op.Key, m.ownerOf(op), version)
 		}
 		res.Version = version
-	case OpLease, OpKeepLease, OpEndLease:
+	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		m.applyLease(op)
-	case OpExpire: // prepare found nothing to change
+	case kvop.Expire: // prepare found nothing to change
 		return nil
 	default:
 		panic(fmt.Sprintf("machine: operation %d was not refused by the decoder", op.Kind))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -39,11 +40,11 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 	}
 	switch r.command.Kind {
 	case CmdApply, CmdCommit:
-		if slices.ContainsFunc(r.command.Ops, func(op Op) bool { return op.Kind == OpIncrement || op.Kind == OpExpire }) {
+		if slices.ContainsFunc(r.command.Ops, func(op kvop.Op) bool { return op.Kind == kvop.Increment || op.Kind == kvop.Expire }) {
 			return out, false // only the result has the value
 		}
 		return appendChanges(out, e.Index, e.Index+r.Base, r.command.Ops, nil), true
-	case CmdBeginRestore, CmdRestore, CmdEndRestore, CmdFinish:
+	case CmdBeginRestore, CmdRestore, CmdEndRestore, CmdCommitPrepared:
 		return out, false
 	}
 	return out, true
@@ -51,15 +52,15 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 
 // appendChanges appends the changes of operations that were executed, one for each key. With
 // results, an erase that found nothing is not a change.
-func appendChanges(out []Change, index, version uint64, ops []Op, results []OpResult) []Change {
+func appendChanges(out []Change, index, version uint64, ops []kvop.Op, results []OpResult) []Change {
 	first := len(out)
 	for i := range ops {
 		switch op := &ops[i]; {
-		case op.Kind == OpPut, op.Kind == OpLeasedPut:
+		case op.Kind == kvop.Put, op.Kind == kvop.LeasedPut:
 			out = append(out, Change{Index: index, Key: op.Key, Value: op.Value, Version: version})
-		case op.Kind == OpIncrement: // there are results, see applyOp
+		case op.Kind == kvop.Increment: // there are results, see applyOp
 			out = append(out, Change{Index: index, Key: op.Key, Value: results[i].Value, Version: version})
-		case op.Kind == OpErase && (results == nil || results[i].Found):
+		case op.Kind == kvop.Delete && (results == nil || results[i].Found):
 			out = append(out, Change{Index: index, Key: op.Key, Version: version, Erased: true})
 		}
 	}
@@ -87,15 +88,15 @@ func lastOfEachKey(changes []Change) []Change {
 
 // noteTransient must be called before operations are executed. It records the absent keys that they
 // write and then erase: such a key is absent before and after the entry, so it has not changed.
-func (m *Machine) noteTransient(ops []Op) error {
-	if len(ops) < 2 || !slices.ContainsFunc(ops[1:], func(op Op) bool { return op.Kind == OpErase }) {
+func (m *Machine) noteTransient(ops []kvop.Op) error {
+	if len(ops) < 2 || !slices.ContainsFunc(ops[1:], func(op kvop.Op) bool { return op.Kind == kvop.Delete }) {
 		return nil
 	}
 	written := map[string]bool{}
 	for i := range ops {
 		op := &ops[i]
-		if op.Kind != OpErase {
-			if op.writes() {
+		if op.Kind != kvop.Delete {
+			if changesKey(op) {
 				written[string(op.Key)] = true
 			}
 			continue

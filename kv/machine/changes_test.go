@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -64,22 +65,22 @@ func TestChangesLeadFromStateToState(t *testing.T) {
 // An entry reports only the net effect on a key that it writes several times, whether it is a plain
 // batch or the prepared part of a transaction.
 func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
-	erase := machine.Op{Kind: machine.OpErase, Key: []byte("k")}
-	increment := machine.Op{Kind: machine.OpIncrement, Key: []byte("k"), Delta: 12}
-	expire := machine.Op{Kind: machine.OpExpire, Key: []byte("k"), TTL: time.Hour}
+	erase := kvop.Op{Kind: kvop.Delete, Key: []byte("k")}
+	increment := kvop.Op{Kind: kvop.Increment, Key: []byte("k"), Delta: 12}
+	expire := kvop.Op{Kind: kvop.Expire, Key: []byte("k"), TTL: time.Hour}
 	for name, c := range map[string]struct {
 		present bool
-		ops     []machine.Op
+		ops     []kvop.Op
 		want    []string
 	}{
-		"two puts":                      {ops: []machine.Op{opPut("k", "1"), opPut("j", "2"), opPut("k", "3")}, want: []string{"j=2", "k=3"}},
-		"put and increment":             {ops: []machine.Op{opPut("k", "0"), increment}, want: []string{"k=12"}},
-		"put and new TTL":               {ops: []machine.Op{opPut("k", "1"), expire}, want: []string{"k=1"}},
-		"delete and put":                {present: true, ops: []machine.Op{erase, opPut("k", "1")}, want: []string{"k=1"}},
-		"put and delete":                {present: true, ops: []machine.Op{opPut("k", "1"), erase, erase}, want: []string{"delete k"}},
-		"put and delete of absent key":  {ops: []machine.Op{opPut("k", "1"), erase, opPut("j", "2")}, want: []string{"j=2"}},
-		"increment and delete":          {ops: []machine.Op{erase, increment, erase}},
-		"put, delete and put once more": {ops: []machine.Op{opPut("k", "1"), erase, opPut("k", "2")}, want: []string{"k=2"}},
+		"two puts":                      {ops: []kvop.Op{opPut("k", "1"), opPut("j", "2"), opPut("k", "3")}, want: []string{"j=2", "k=3"}},
+		"put and increment":             {ops: []kvop.Op{opPut("k", "0"), increment}, want: []string{"k=12"}},
+		"put and new TTL":               {ops: []kvop.Op{opPut("k", "1"), expire}, want: []string{"k=1"}},
+		"delete and put":                {present: true, ops: []kvop.Op{erase, opPut("k", "1")}, want: []string{"k=1"}},
+		"put and delete":                {present: true, ops: []kvop.Op{opPut("k", "1"), erase, erase}, want: []string{"delete k"}},
+		"put and delete of absent key":  {ops: []kvop.Op{opPut("k", "1"), erase, opPut("j", "2")}, want: []string{"j=2"}},
+		"increment and delete":          {ops: []kvop.Op{erase, increment, erase}},
+		"put, delete and put once more": {ops: []kvop.Op{opPut("k", "1"), erase, opPut("k", "2")}, want: []string{"k=2"}},
 	} {
 		for _, prepared := range []bool{false, true} {
 			r := newTxnRig(t)

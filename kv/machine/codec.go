@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -35,55 +36,53 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	return dst
 }
 
-// tagExpiry is Op.Expiry in the first byte of an operation. For OpRestore it says that a TTL
-// follows. In an OpLease the same bit is tagUser, which says that Op.User follows the TTL.
+// tagExpiry is Op.Expiry in the first byte of an operation. For kvop.Restore it says that a TTL
+// follows. In an kvop.GrantLease the same bit is tagUser, which says that Op.User follows the TTL.
 const (
 	tagExpiry = 0x80
 	tagUser   = 0x80
 )
 
-func appendOp(dst []byte, op *Op) []byte {
+func appendOp(dst []byte, op *kvop.Op) []byte {
 	tag := byte(op.Kind) | byte(op.Cond)<<4
-	if op.Expiry || op.restoresTTL() {
+	if op.Expiry || op.RestoresTTL() {
 		tag |= tagExpiry
 	}
-	if op.hasUser() {
+	if op.HasUser() {
 		tag |= tagUser
 	}
 	dst = canon.AppendString(append(dst, tag), op.Key)
 	switch op.Kind {
-	case OpPut:
+	case kvop.Put:
 		dst = canon.AppendString(dst, op.Value)
-	case OpRestore:
+	case kvop.Restore:
 		dst = binary.AppendUvarint(canon.AppendString(dst, op.Value), op.Version)
-		if op.restoresTTL() {
+		if op.RestoresTTL() {
 			dst = binary.AppendUvarint(dst, uint64(op.TTL))
 		}
-	case OpIncrement:
+	case kvop.Increment:
 		dst = binary.AppendVarint(dst, op.Delta)
-	case OpLeasedPut:
+	case kvop.LeasedPut:
 		dst = canon.AppendString(dst, op.Value)
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
-	case OpLease, OpKeepLease, OpEndLease:
+	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, op.Lease), uint64(op.TTL))
-		if op.hasUser() {
+		if op.HasUser() {
 			dst = canon.AppendString(dst, op.User)
 		}
-	case OpExpire:
+	case kvop.Expire:
 		dst = binary.AppendUvarint(append(dst, byte(op.If)), uint64(op.TTL))
-	case OpErase, OpGet:
+	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {
-	case CondVersion:
+	case kvop.CondVersion:
 		dst = binary.AppendUvarint(dst, op.CondVersion)
-	case CondValue:
+	case kvop.CondValue:
 		dst = canon.AppendString(dst, op.CondValue)
-	case CondNone, CondAbsent, CondExists:
+	case kvop.CondNone, kvop.CondAbsent, kvop.CondExists:
 	}
 	return dst
 }
-
-func (op *Op) hasUser() bool { return op.Kind == OpLease && len(op.User) > 0 }
 
 // Records are read with Uvarint, which accepts any form of a number: stricter decoding would let
 // versions of the program compute different states.
@@ -114,11 +113,11 @@ func decodeCommand(c *Command, b []byte) error {
 		return errKind
 	}
 	for range n {
-		var op Op
+		var op kvop.Op
 		if err := decodeOp(&op, &r); err != nil {
 			return err
 		}
-		if (op.Kind == OpRestore) != (c.Kind == CmdRestore) {
+		if (op.Kind == kvop.Restore) != (c.Kind == CmdRestore) {
 			return errKind
 		}
 		ops = append(ops, op)
@@ -132,48 +131,48 @@ func decodeCommand(c *Command, b []byte) error {
 	return r.Done()
 }
 
-func decodeOp(op *Op, r *canon.Reader) error {
+func decodeOp(op *kvop.Op, r *canon.Reader) error {
 	tag := r.Byte()
-	op.Kind, op.Cond, op.Expiry = OpKind(tag&15), CondKind(tag>>4&7), tag&tagExpiry != 0
+	op.Kind, op.Cond, op.Expiry = kvop.Kind(tag&15), kvop.CondKind(tag>>4&7), tag&tagExpiry != 0
 	op.Key = text(r)
 	switch op.Kind {
-	case OpPut:
+	case kvop.Put:
 		op.Value = text(r)
-	case OpRestore:
+	case kvop.Restore:
 		op.Value, op.Version = text(r), r.Uvarint()
 		if op.Expiry {
 			op.TTL = time.Duration(r.Uvarint())
 			op.Expiry = op.TTL == 0 // rejected below
 		}
-	case OpIncrement:
+	case kvop.Increment:
 		delta := r.Uvarint()
 		op.Delta = int64(delta>>1) ^ -int64(delta&1) // as AppendVarint writes it
-	case OpLeasedPut:
+	case kvop.LeasedPut:
 		op.Value, op.Lease, op.TTL = text(r), r.Uvarint(), time.Duration(r.Uvarint())
-	case OpLease, OpKeepLease, OpEndLease:
+	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		op.Lease, op.TTL = r.Uvarint(), time.Duration(r.Uvarint())
-		if op.Kind == OpLease && tag&tagUser != 0 {
+		if op.Kind == kvop.GrantLease && tag&tagUser != 0 {
 			op.User = text(r)
-			op.Expiry = !op.hasUser() // an empty name is rejected below, as by earlier versions
+			op.Expiry = !op.HasUser() // an empty name is rejected below, as by earlier versions
 		}
-	case OpExpire:
-		op.If, op.TTL = ExpireIf(r.Byte()), time.Duration(r.Uvarint())
-	case OpErase, OpGet:
+	case kvop.Expire:
+		op.If, op.TTL = kvop.ExpireIf(r.Byte()), time.Duration(r.Uvarint())
+	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {
-	case CondVersion:
+	case kvop.CondVersion:
 		op.CondVersion = r.Uvarint()
-	case CondValue:
+	case kvop.CondValue:
 		op.CondValue = text(r)
-	case CondNone, CondAbsent, CondExists:
+	case kvop.CondNone, kvop.CondAbsent, kvop.CondExists:
 	}
 	if err := r.Err(); err != nil {
 		return err
 	}
-	if op.Kind < OpPut || op.Kind > OpExpire || op.Cond > CondValue || op.Kind == OpRestore && op.Cond != CondNone {
+	if op.Kind < kvop.Put || op.Kind > kvop.Expire || op.Cond > kvop.CondValue || op.Kind == kvop.Restore && op.Cond != kvop.CondNone {
 		return errKind
 	}
-	if op.If > AllExpireIfs || op.Expiry && op.Kind != OpPut && op.Kind != OpGet && op.Kind != OpIncrement {
+	if op.If > kvop.AllExpireIfs || op.Expiry && op.Kind != kvop.Put && op.Kind != kvop.Get && op.Kind != kvop.Increment {
 		return errKind
 	}
 	return nil

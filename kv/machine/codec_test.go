@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -40,14 +42,14 @@ func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range []machine.Command{
 		{Kind: machine.CmdOpenSession, Time: -5},
 		{Kind: machine.CmdKeepAlive, Session: 1, Acked: 1 << 60},
-		{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 7},
-		{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel + 1, Session: 7},
+		{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 7},
+		{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel + 1, Session: 7},
 		{Kind: machine.CmdBeginRestore, Session: 7, Seq: machine.MaxRestoreBase},
 		restored(7, "key", "value", 9),
 		put(1, 2, "key", "value"),
-		apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("k"), Cond: machine.CondVersion, CondVersion: 9}),
-		apply(0, 0, machine.Op{Kind: machine.OpGet, Key: []byte("k"), Cond: machine.CondValue, CondValue: []byte("v")}),
-		apply(0, 0, machine.Op{Kind: machine.OpIncrement, Key: []byte("k"), Delta: -5}),
+		apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("k"), Cond: kvop.CondVersion, CondVersion: 9}),
+		apply(0, 0, kvop.Op{Kind: kvop.Get, Key: []byte("k"), Cond: kvop.CondValue, CondValue: []byte("v")}),
+		apply(0, 0, kvop.Op{Kind: kvop.Increment, Key: []byte("k"), Delta: -5}),
 	} {
 		f.Add(machine.AppendCommand(nil, &c))
 	}
@@ -59,7 +61,7 @@ func FuzzDecodeCommand(f *testing.F) {
 			require.NoError(t, err)
 			require.Equal(t, c, again)
 		}
-		if c.Kind == machine.CmdRaiseLevel && c.Seq > machine.MaxLevel {
+		if c.Kind == machine.CmdRaiseLevel && c.Seq > feature.MaxLevel {
 			return // the machine stops (MACH-13)
 		}
 		r := newRig(t, tinyLimits())
@@ -102,8 +104,8 @@ func TestTheHashCoversEverything(t *testing.T) {
 	run("long value", 1, put(0, 0, "a", long))
 	run("other long value", 1, put(0, 0, "a", "x"+long[1:]))
 	run("index", 1, put(0, 0, "a", "1"), put(0, 0, "a", "1"))
-	run("erase", 1, apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("a")}))
-	run("get", 1, apply(0, 0, machine.Op{Kind: machine.OpGet, Key: []byte("a")}))
+	run("erase", 1, apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")}))
+	run("get", 1, apply(0, 0, kvop.Op{Kind: kvop.Get, Key: []byte("a")}))
 	run("session", 1, session)
 	run("session put", 1, session, put(1, 1, "a", "1"))
 	run("unknown session", 1, session, put(9, 1, "a", "1"))

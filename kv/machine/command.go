@@ -1,82 +1,6 @@
 package machine
 
-import "time"
-
-// OpKind is the type of an operation.
-type OpKind uint8
-
-const (
-	// OpPut writes Value under Key.
-	OpPut OpKind = iota + 1
-	// OpErase removes Key.
-	OpErase
-	// OpGet reads Key as part of a command. It sees writes of earlier operations of the same
-	// command.
-	OpGet
-	// OpRestore writes Value under Key with Version. It belongs to CmdRestore, and has no
-	// condition. With a TTL, which requires LevelBounds, the key expires.
-	OpRestore
-	// OpIncrement adds Delta to the decimal integer under Key; a missing key counts as 0. It has a
-	// condition of its own: the value is such an integer, and the sum has 64 bits. It needs
-	// LevelLeases.
-	OpIncrement
-	// OpLeasedPut is OpPut for a value that ends with Lease or, if that is 0, after TTL. The lease
-	// must be there. This and what follows needs LevelLeases.
-	OpLeasedPut
-	// OpLease begins Lease with TTL, or renews it. Key only says where the lease is.
-	OpLease
-	// OpKeepLease renews Lease, which must be there.
-	OpKeepLease
-	// OpEndLease ends Lease, if it is there. Its keys are deleted soon after.
-	OpEndLease
-	// OpExpire writes the value of Key again, to end after TTL, or never if that is 0. It does
-	// nothing if there is no value, if If does not hold, or if there is no time to remove. It needs
-	// LevelExpiry.
-	OpExpire
-)
-
-// CondKind is the type of a condition on a key.
-type CondKind uint8
-
-const (
-	// CondNone is no condition.
-	CondNone CondKind = iota
-	// CondAbsent requires that the key has no value.
-	CondAbsent
-	// CondExists requires that the key has a value.
-	CondExists
-	// CondVersion requires the key's version to be Op.CondVersion, which is not 0.
-	CondVersion
-	// CondValue requires the key's value to equal Op.CondValue.
-	CondValue
-)
-
-// Op is one operation of a CmdApply command. Any operation may have a condition, which is checked
-// against the state before the command.
-type Op struct {
-	Kind OpKind
-	Cond CondKind
-	// Expiry lets OpPut and OpIncrement keep the time or lease of the key, and OpGet tell it. It
-	// needs LevelExpiry.
-	Expiry bool
-	// If belongs to OpExpire.
-	If  ExpireIf
-	Key []byte
-	// Value is what OpPut and OpRestore write; it may be empty.
-	Value []byte
-	// Version belongs to OpRestore, Delta to OpIncrement.
-	Version uint64
-	Delta   int64
-	// Lease and TTL belong to OpLeasedPut and operations on leases, TTL also to OpExpire and
-	// OpRestore.
-	Lease uint64
-	TTL   time.Duration
-	// User, for OpLease, is the user whose quota a new lease counts against. It needs LevelBounds.
-	User []byte
-	// CondVersion and CondValue belong to the CondKind of the same name.
-	CondVersion uint64
-	CondValue   []byte
-}
+import "github.com/holdfastdb/holdfast/kv/kvop"
 
 // CommandKind is the type of a command.
 type CommandKind uint8
@@ -108,15 +32,15 @@ const (
 	// nanoseconds, at most MaxAdvance. What has expired then is deleted (LevelLeases).
 	CmdAdvance
 	// What follows belongs to transactions over several partitions (LevelTxn, TxnPart). CmdPrepare
-	// promises to execute Ops if the home of the transaction commits it. CmdFinish executes a
-	// promise, CmdDrop removes one.
+	// promises to execute Ops if the home of the transaction commits it. CmdCommitPrepared executes a
+	// promise, CmdAbortPrepared removes one.
 	CmdPrepare
-	CmdFinish
-	CmdDrop
+	CmdCommitPrepared
+	CmdAbortPrepared
 	// CmdCommit decides a transaction in its home, and executes Ops there.
 	CmdCommit
-	// CmdSettle asks the home what became of a promise.
-	CmdSettle
+	// CmdQueryDecision asks the home what became of a promise.
+	CmdQueryDecision
 	// CmdForget removes finished promises from the decisions that name them.
 	CmdForget
 	// CmdRaiseVersions makes the versions of all later writes exceed Seq, which is at most
@@ -140,7 +64,7 @@ type Command struct {
 	Acked uint64
 	// Ops are the operations of a CmdApply, CmdRestore, CmdPrepare or CmdCommit command, at least
 	// one.
-	Ops []Op
+	Ops []kvop.Op
 	// Txn is set for the commands of transactions.
 	Txn *TxnPart
 }

@@ -4,27 +4,30 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Level is the lowest feature level that knows the command, as far as it is above LevelRestore.
 func (c *Command) Level() uint64 {
 	if c.Kind == CmdRaiseVersions {
-		return LevelBounds
+		return feature.LevelBounds
 	}
-	level := uint64(LevelFirst)
+	level := uint64(feature.LevelFirst)
 	if c.Kind.ofTxn() {
-		level = LevelTxn
+		level = feature.LevelTxn
 	} else if c.Kind > CmdEndRestore {
-		level = LevelLeases
+		level = feature.LevelLeases
 	}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
-		case op.hasUser(), op.Kind == OpRestore && op.TTL != 0:
-			return LevelBounds
-		case op.Expiry, op.Kind == OpExpire, op.Kind == OpLeasedPut && c.Kind == CmdPrepare:
-			level = LevelExpiry
-		case op.Kind >= OpIncrement:
-			level = max(level, LevelLeases)
+		case op.HasUser(), op.Kind == kvop.Restore && op.TTL != 0:
+			return feature.LevelBounds
+		case op.Expiry, op.Kind == kvop.Expire, op.Kind == kvop.LeasedPut && c.Kind == CmdPrepare:
+			level = feature.LevelExpiry
+		case op.Kind >= kvop.Increment:
+			level = max(level, feature.LevelLeases)
 		}
 	}
 	return level
@@ -41,11 +44,11 @@ func (m *Machine) prepare(c *Command, res *Result) (err error) {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		switch {
-		case op.Kind == OpGet && op.Expiry:
+		case op.Kind == kvop.Get && op.Expiry:
 			if res.Ops[i].TTL, err = m.leftAfter(c.Ops[:i], op.Key); err != nil {
 				return err
 			}
-		case op.Kind == OpExpire:
+		case op.Kind == kvop.Expire:
 			m.missed = c.Kind != CmdPrepare // the log does not have the value
 			if err := m.resolveExpire(c.Ops, res.Ops, i); err != nil {
 				return err
@@ -56,14 +59,14 @@ func (m *Machine) prepare(c *Command, res *Result) (err error) {
 			}
 			continue
 		}
-		if op.Kind < OpIncrement || op.Kind > OpIncrement && m.leaseHolds(c.Ops[:i], op) {
+		if op.Kind < kvop.Increment || op.Kind > kvop.Increment && m.leaseHolds(c.Ops[:i], op) {
 			continue
 		}
 		now, err := m.readAfter(c.Ops[:i], res.Ops, op.Key)
 		if err != nil {
 			return err
 		}
-		if op.Kind == OpIncrement {
+		if op.Kind == kvop.Increment {
 			if sum, ok := Sum(&now, op.Delta); ok {
 				res.Ops[i].Value = sum
 				continue
@@ -79,15 +82,15 @@ func (m *Machine) prepare(c *Command, res *Result) (err error) {
 
 // readAfter reads a key as it will be after operations whose sums are made. Version is that of the
 // value before the command.
-func (m *Machine) readAfter(ops []Op, results []OpResult, key []byte) (OpResult, error) {
+func (m *Machine) readAfter(ops []kvop.Op, results []OpResult, key []byte) (OpResult, error) {
 	now, err := m.read(key)
 	if err != nil {
 		return now, err
 	}
 	for i := len(ops) - 1; i >= 0; i-- {
-		if op := &ops[i]; op.writes() && bytes.Equal(op.Key, key) {
-			now.Found, now.Value = op.Kind != OpErase, op.Value
-			if op.Kind == OpIncrement {
+		if op := &ops[i]; changesKey(op) && bytes.Equal(op.Key, key) {
+			now.Found, now.Value = op.Kind != kvop.Delete, op.Value
+			if op.Kind == kvop.Increment {
 				now.Value = results[i].Value
 			}
 			break
@@ -96,8 +99,9 @@ func (m *Machine) readAfter(ops []Op, results []OpResult, key []byte) (OpResult,
 	return now, nil
 }
 
-// writes reports whether the operation changes its key. An OpExpire that does has become a put.
-func (op *Op) writes() bool { return op.Kind != OpGet && op.Kind < OpLease }
+// changesKey reports whether an evaluated operation changes its key. An Expire that does so has
+// been turned into a put by then.
+func changesKey(op *kvop.Op) bool { return op.Kind.Writes() && op.Kind != kvop.Expire }
 
 // Sum returns the sum of a counter and delta. It fails if the value is no integer in the form that
 // Sum writes, or if the sum has more than 64 bits.
@@ -114,8 +118,8 @@ func Sum(counter *OpResult, delta int64) (sum []byte, ok bool) {
 	return nil, false
 }
 
-// Uncounted says why a value cannot be incremented.
-func Uncounted(key, value []byte) string {
+// IncrementError says why a value cannot be incremented.
+func IncrementError(key, value []byte) string {
 	if _, ok := Integer(value); ok {
 		return fmt.Sprintf("key %.100q is %s, and the sum has more than 64 bits", key, value)
 	}

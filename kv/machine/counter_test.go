@@ -6,16 +6,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 func increment(session, seq uint64, key string, delta int64) machine.Command {
-	return apply(session, seq, machine.Op{Kind: machine.OpIncrement, Key: []byte(key), Delta: delta})
+	return apply(session, seq, kvop.Op{Kind: kvop.Increment, Key: []byte(key), Delta: delta})
 }
 
 func newCounters(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.LevelLeases, 9))
+	r.do(raise(feature.LevelLeases, 9))
 	return r
 }
 
@@ -58,7 +60,7 @@ func TestImpossibleIncrementChangesNothing(t *testing.T) {
 		before := r.get("n")
 		for _, cmd := range []machine.Command{
 			increment(0, 0, "n", c.delta),
-			apply(0, 0, machine.Op{Kind: machine.OpPut, Key: []byte("a")}, machine.Op{Kind: machine.OpIncrement, Key: []byte("n"), Delta: c.delta}),
+			apply(0, 0, kvop.Op{Kind: kvop.Put, Key: []byte("a")}, kvop.Op{Kind: kvop.Increment, Key: []byte("n"), Delta: c.delta}),
 		} {
 			res := r.do(cmd)
 			require.Equal(t, machine.StatusConditionFailed, res.Status, "%q", c.value)
@@ -75,12 +77,12 @@ func TestImpossibleIncrementChangesNothing(t *testing.T) {
 // Method: one that would also advance the time.
 func TestIncrementNeedsItsLevel(t *testing.T) {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.LevelRestore, 9))
+	r.do(raise(feature.LevelRestore, 9))
 	now := r.m.LogTime()
 	c := increment(0, 0, "n", 1)
 	c.Time = 99
 	require.Equal(t, machine.StatusInvalid, r.do(c).Status)
 	require.Equal(t, now, r.m.LogTime())
-	r.do(raise(machine.LevelLeases, 9))
+	r.do(raise(feature.LevelLeases, 9))
 	require.Equal(t, machine.StatusOK, r.do(c).Status)
 }

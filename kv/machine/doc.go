@@ -59,9 +59,9 @@
 //
 // A transaction over several partitions is decided in one of them, its home. The others promise
 // their part (CmdPrepare): conditions are checked, results are known, and the keys are locked.
-// Nothing is written until CmdFinish, which the home's leader sends once CmdCommit was applied
-// there; then the writes have the index of the promise as their version, which the client was told.
-// Package txn sends the commands.
+// Nothing is written until CmdCommitPrepared, which the home's leader sends once CmdCommit was
+// applied there; then the writes have the index of the promise as their version, which the client
+// was told. Package txn sends the commands.
 //
 // A promise locks what it writes against all others, and what it only reads against writes.
 // Commands that meet a lock get StatusBlocked, and leave their number unused. A promise is named by
@@ -113,8 +113,8 @@
 //	        time.
 //
 //	MACH-16 CmdCommit decides a transaction, once, by its number in a session (MACH-4), and only if
-//	        it was proposed in the term of its attempt. Its decision is kept until every promise that
-//	        it names is finished.
+//	        it was proposed in the term of its attempt. Its decision is kept until every promise
+//	        that it names is finished.
 //	MACH-17 A promise is finished only by its index, or dropped. Until then its locks hold, also
 //	        after a restart or in a snapshot.
 //	MACH-18 From LevelExpiry on, a key ends as its last write says, also within one command. A write
@@ -122,8 +122,8 @@
 //	MACH-19 From LevelBounds on, the bytes of saved results are bounded in the engine too. A command
 //	        that asks for values gets StatusWindowFull while the earlier results of its session are
 //	        too large, so the lowest unacknowledged number always passes. Above the limit of the
-//	        group, the session with the largest results is evicted. A CmdPrepare that asks for values
-//	        gets StatusBlocked while the open promises have read too much.
+//	        group, the session with the largest results is evicted. A CmdPrepare that asks for
+//	        values gets StatusBlocked while the open promises have read too much.
 //	MACH-20 From LevelBounds on, no user can use up the leases of a group: a user who holds as many
 //	        leases as remain free gets no more.
 //

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 // expiryBurst bounds the sessions that one entry expires, so that a jump of the log time does not
@@ -117,7 +119,7 @@ func (m *Machine) window() uint64 {
 // saveResult saves the first result of request seq, at its place in s.saved.
 func (m *Machine) saveResult(s *session, at int, seq uint64, res *Result) {
 	r := saved{seq: seq, index: res.Index, enc: m.encodeSaved(res)}
-	if len(r.enc) > inlineResult && m.feature.level >= LevelBounds {
+	if len(r.enc) > inlineResult && m.feature.level >= feature.LevelBounds {
 		r.large = len(r.enc)
 		m.sessions.addLarge(s, r.large)
 	}

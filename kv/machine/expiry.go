@@ -8,39 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
-
-// ExpireIf says which keys OpExpire changes. All bits that are set must hold.
-type ExpireIf uint8
-
-const (
-	// IfNoTTL: the key does not expire. IfTTL: it does.
-	IfNoTTL ExpireIf = 1 << iota
-	IfTTL
-	// IfLonger: the key will last longer than it would have. IfShorter: less long.
-	IfLonger
-	IfShorter
-
-	// AllExpireIfs has all bits.
-	AllExpireIfs = IfNoTTL | IfTTL | IfLonger | IfShorter
-)
-
-// Holds reports whether a key with the time left may get ttl. In both, 0 is for good.
-func (c ExpireIf) Holds(left, ttl time.Duration) bool {
-	is := IfTTL
-	if left == 0 {
-		is = IfNoTTL
-	}
-	switch {
-	case left == ttl:
-	case ttl == 0 || left != 0 && ttl > left:
-		is |= IfLonger
-	default:
-		is |= IfShorter
-	}
-	return c&^is == 0
-}
 
 // maxRewritten bounds the values that the OpExpires of a command write again: a promise has them in
 // one record.
@@ -116,11 +86,11 @@ func (m *Machine) indexExpiries() error {
 
 // ownerAfter returns with what a key will end after operations that are not executed yet, 0 if it
 // will not.
-func (m *Machine) ownerAfter(ops []Op, key []byte) (uint64, error) {
+func (m *Machine) ownerAfter(ops []kvop.Op, key []byte) (uint64, error) {
 	for i := len(ops) - 1; i >= 0; i-- {
 		switch op := &ops[i]; {
-		case !op.writes() || op.Expiry || !bytes.Equal(op.Key, key):
-		case op.Kind == OpLeasedPut:
+		case !changesKey(op) || op.Expiry || !bytes.Equal(op.Key, key):
+		case op.Kind == kvop.LeasedPut:
 			return m.ownerOf(op), nil
 		default:
 			return 0, nil
@@ -142,16 +112,16 @@ func (m *Machine) ownerAfter(ops []Op, key []byte) (uint64, error) {
 
 // leftAfter returns how long a key has left after operations that are not executed yet: 0 if it
 // does not expire, else at least a millisecond.
-func (m *Machine) leftAfter(ops []Op, key []byte) (time.Duration, error) {
+func (m *Machine) leftAfter(ops []kvop.Op, key []byte) (time.Duration, error) {
 	owner, err := m.ownerAfter(ops, key)
 	if owner == 0 {
 		return 0, err
 	}
 	ends := int64(owner)
-	if owner >= LeaseBit {
+	if owner >= kvop.LeaseBit {
 		l := m.leases.byID[owner]
 		for i := range ops {
-			if op := &ops[i]; op.Lease == owner && op.Kind != OpLeasedPut {
+			if op := &ops[i]; op.Lease == owner && op.Kind != kvop.LeasedPut {
 				l = m.leaseAfter(l, op)
 			}
 		}
@@ -170,9 +140,9 @@ func timeLeft(ends, clock int64) time.Duration {
 // LevelExpiry.
 func (m *Machine) TTL(key []byte) (time.Duration, error) { return m.leftAfter(nil, key) }
 
-// resolveExpire turns the OpExpire at i into a put of the value that its key has by then. If it is
-// to change nothing, it stays.
-func (m *Machine) resolveExpire(ops []Op, results []OpResult, i int) error {
+// resolveExpire turns the kvop.Expire at i into a put of the value that its key has by then. If it
+// is to change nothing, it stays.
+func (m *Machine) resolveExpire(ops []kvop.Op, results []OpResult, i int) error {
 	op := &ops[i]
 	now, err := m.readAfter(ops[:i], results, op.Key)
 	if err != nil || !now.Found {
@@ -183,19 +153,19 @@ func (m *Machine) resolveExpire(ops []Op, results []OpResult, i int) error {
 	if err != nil || !op.If.Holds(left, op.TTL) || left == 0 && op.TTL == 0 {
 		return err
 	}
-	if op.Kind, op.Value = OpLeasedPut, now.Value; op.TTL == 0 {
-		op.Kind = OpPut
+	if op.Kind, op.Value = kvop.LeasedPut, now.Value; op.TTL == 0 {
+		op.Kind = kvop.Put
 	}
 	return nil
 }
 
 // attachAll notes what the keys of operations end with, before these are executed. All writes of a
 // command have one version, so only the last one of each key counts (MACH-18).
-func (m *Machine) attachAll(ops []Op, version uint64) error {
+func (m *Machine) attachAll(ops []kvop.Op, version uint64) error {
 	for i := range ops {
 		op := &ops[i]
-		if op.Kind != OpLeasedPut && !op.Expiry || !op.writes() ||
-			slices.ContainsFunc(ops[i+1:], func(o Op) bool { return o.writes() && bytes.Equal(o.Key, op.Key) }) {
+		if op.Kind != kvop.LeasedPut && !op.Expiry || !changesKey(op) ||
+			slices.ContainsFunc(ops[i+1:], func(o kvop.Op) bool { return changesKey(&o) && bytes.Equal(o.Key, op.Key) }) {
 			continue
 		}
 		owner, err := m.ownerAfter(ops[:i+1], op.Key)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -15,18 +17,18 @@ func (r *rig) ttl(t *testing.T, key string) time.Duration {
 	return left
 }
 
-func keeping(key string) machine.Op {
-	return machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte("kept"), Expiry: true}
+func keeping(key string) kvop.Op {
+	return kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: []byte("kept"), Expiry: true}
 }
 
-func timed(key string, ttl time.Duration) machine.Op {
-	return onLease(machine.OpLeasedPut, key, 0, ttl)
+func timed(key string, ttl time.Duration) kvop.Op {
+	return onLease(kvop.LeasedPut, key, 0, ttl)
 }
 
 // Goal: MACH-18, though all writes of a command have one version. Method: write each key twice.
 func TestTheLastWriteOfACommandDecidesTheExpiry(t *testing.T) {
 	r := newTxnRig(t)
-	r.do(apply(0, 0, timed("a", time.Second), onLease(machine.OpPut, "a", 0, 0)))
+	r.do(apply(0, 0, timed("a", time.Second), onLease(kvop.Put, "a", 0, 0)))
 	r.do(apply(0, 0, timed("b", time.Second), timed("b", time.Minute)))
 	r.do(apply(0, 0, timed("c", time.Second), keeping("c")))
 	r.pass(5 * time.Second)
@@ -39,11 +41,11 @@ func TestTheLastWriteOfACommandDecidesTheExpiry(t *testing.T) {
 func TestOlderKeysTellAndKeepTheirTime(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, timed("a", 9*time.Second), timed("b", 2*time.Second)))
-	r.do(apply(0, 0, timed("a", 3*time.Second), onLease(machine.OpPut, "b", 0, 0)))
-	r.do(apply(0, 0, onLease(machine.OpLease, "c", lease, 4*time.Second), onLease(machine.OpLeasedPut, "c", lease, 0)))
+	r.do(apply(0, 0, timed("a", 3*time.Second), onLease(kvop.Put, "b", 0, 0)))
+	r.do(apply(0, 0, onLease(kvop.GrantLease, "c", lease, 4*time.Second), onLease(kvop.LeasedPut, "c", lease, 0)))
 	require.Equal(t, machine.StatusInvalid, r.do(apply(0, 0, keeping("a"))).Status)
 
-	r.do(raise(machine.LevelExpiry, 5))
+	r.do(raise(feature.LevelExpiry, 5))
 	r.reopen(tinyLimits())
 	r.do(apply(0, 0, keeping("a"), keeping("b"), keeping("c")))
 	for key, want := range map[string]time.Duration{"a": 3 * time.Second, "b": 0, "c": 4 * time.Second} {
@@ -66,7 +68,7 @@ func TestPromisesCarryExpiries(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(apply(0, 0, timed("a", time.Second)))
 	r.do(put(0, 0, "c", "value"))
-	expire := onLease(machine.OpExpire, "c", 0, time.Hour)
+	expire := onLease(kvop.Expire, "c", 0, time.Hour)
 	p := r.do(prepare(1, 1, keeping("a"), timed("b", time.Minute), expire))
 	require.Equal(t, machine.StatusOK, p.Status)
 	require.Nil(t, p.Changes, "nothing has changed yet")

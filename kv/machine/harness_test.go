@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -25,7 +27,7 @@ func tinyLimits() machine.Limits {
 		MaxKey: 8, MaxValue: 4 << 10, MaxOps: 4,
 		SessionTTL: 100, MaxSessions: 4, SessionWindow: 8,
 		MaxSavedResults: 20, MaxSavedBytes: 200,
-		MaxLevel: machine.MaxLevel,
+		MaxLevel: feature.MaxLevel,
 	}
 }
 
@@ -85,7 +87,7 @@ func (r *rig) openSession() uint64 {
 	r.t.Helper()
 	res := r.do(machine.Command{Kind: machine.CmdOpenSession})
 	require.Equal(r.t, machine.StatusOK, res.Status)
-	if r.m.Level() == machine.LevelFirst {
+	if r.m.Level() == feature.LevelFirst {
 		require.Equal(r.t, res.Index, res.Session)
 	}
 	return res.Session
@@ -111,10 +113,10 @@ func (r *rig) get(key string) machine.OpResult {
 }
 
 func put(session, seq uint64, key, value string) machine.Command {
-	return apply(session, seq, machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte(value)})
+	return apply(session, seq, kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: []byte(value)})
 }
 
-func apply(session, seq uint64, ops ...machine.Op) machine.Command {
+func apply(session, seq uint64, ops ...kvop.Op) machine.Command {
 	return machine.Command{Kind: machine.CmdApply, Session: session, Seq: seq, Ops: ops}
 }
 

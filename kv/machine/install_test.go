@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -43,7 +44,7 @@ func source(t *testing.T) *rig {
 	s := r.openSession()
 	r.do(put(0, 0, "a", "new"))
 	r.do(put(s, 1, "big", strings.Repeat("b", 2000)))
-	r.do(apply(s, 2, machine.Op{Kind: machine.OpGet, Key: []byte("big")}))
+	r.do(apply(s, 2, kvop.Op{Kind: kvop.Get, Key: []byte("big")}))
 	r.do(put(s, 3, "c", "3"))
 	r.now = 90
 	r.openSession()
@@ -288,7 +289,7 @@ func TestSessionsExpireAfterASnapshotAsBefore(t *testing.T) {
 func TestSessionsTravelInSnapshots(t *testing.T) {
 	r, both := copied(t)
 	first := r.log[0].Index
-	res := both(apply(first, 2, machine.Op{Kind: machine.OpGet, Key: []byte("big")}))
+	res := both(apply(first, 2, kvop.Op{Kind: kvop.Get, Key: []byte("big")}))
 	require.True(t, res.Duplicate)
 	require.Equal(t, bytes.Repeat([]byte("b"), 2000), res.Ops[0].Value)
 	require.True(t, both(put(first, 3, "c", "other")).Duplicate)

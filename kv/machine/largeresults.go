@@ -3,6 +3,8 @@ package machine
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // A small command can have a large result, which its session saves in the engine until the client
@@ -36,7 +38,7 @@ func (c *Command) returnsValues() bool {
 	if c.Txn != nil && valueBytes(c.Txn.Results) > inlineResult {
 		return true
 	}
-	return slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Kind == OpGet || op.Cond != CondNone })
+	return slices.ContainsFunc(c.Ops, func(op kvop.Op) bool { return op.Kind == kvop.Get || op.Cond != kvop.CondNone })
 }
 
 // evictLargeResults evicts the sessions with the most bytes of large results, the least recently
@@ -66,7 +68,7 @@ func valueBytes(results []OpResult) (bytes int) {
 func (t *txns) releaseValues() {
 	for _, p := range t.unreleased {
 		for i := range p.ops {
-			if p.ops[i].Kind == OpGet {
+			if p.ops[i].Kind == kvop.Get {
 				p.results[i].Value = nil
 			}
 		}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -31,7 +33,7 @@ func newLargeRig(t *testing.T, level uint64) (r *rig, value string) {
 // and the state does not depend on where it stops. Method: each kind of small command with a large
 // result, at the level of released versions.
 func TestApplyingStopsWhenResultsAreLarge(t *testing.T) {
-	ifAbsent := machine.Op{Kind: machine.OpPut, Cond: machine.CondAbsent, Key: []byte("big")}
+	ifAbsent := kvop.Op{Kind: kvop.Put, Cond: kvop.CondAbsent, Key: []byte("big")}
 	for name, command := range map[string]func(session, i uint64) machine.Command{
 		"get":              func(_, _ uint64) machine.Command { return apply(0, 0, opPut("k", "v"), opGet("big")) },
 		"failed condition": func(s, i uint64) machine.Command { return apply(s, i+1, ifAbsent) },
@@ -40,8 +42,8 @@ func TestApplyingStopsWhenResultsAreLarge(t *testing.T) {
 		"repeated prepare": func(_, _ uint64) machine.Command { return prepare(1, 1, opGet("big")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			whole, value := newLargeRig(t, machine.LevelExpiry)
-			parts, _ := newLargeRig(t, machine.LevelExpiry)
+			whole, value := newLargeRig(t, feature.LevelExpiry)
+			parts, _ := newLargeRig(t, feature.LevelExpiry)
 			session := whole.openSession()
 			parts.openSession()
 			var entries []raft.Entry
@@ -70,7 +72,7 @@ func TestApplyingStopsWhenResultsAreLarge(t *testing.T) {
 // Goal: MACH-19, a session with large unacknowledged results waits for acknowledgements, but only
 // with commands that ask for values, and never with its lowest number.
 func TestLargeResultsWaitForAcknowledgements(t *testing.T) {
-	r, value := newLargeRig(t, machine.LevelBounds)
+	r, value := newLargeRig(t, feature.LevelBounds)
 	session := r.openSession()
 	get := func(seq, acked uint64) machine.Result {
 		c := apply(session, seq, opGet("big"))
@@ -91,7 +93,7 @@ func TestLargeResultsWaitForAcknowledgements(t *testing.T) {
 
 // Goal: MACH-13, below LevelBounds results are saved without a limit, as released versions do.
 func TestLargeResultsAreNotLimitedBelowTheirLevel(t *testing.T) {
-	r, _ := newLargeRig(t, machine.LevelExpiry)
+	r, _ := newLargeRig(t, feature.LevelExpiry)
 	session := r.openSession()
 	for seq := uint64(1); seq <= 100; seq++ {
 		require.Equal(t, machine.StatusOK, r.do(apply(session, seq, opGet("big"))).Status)
@@ -101,7 +103,7 @@ func TestLargeResultsAreNotLimitedBelowTheirLevel(t *testing.T) {
 // Goal: MACH-19, the saved results of a group are bounded, at the cost of the session that has the
 // most. Method: descending numbers, which the limit of a session does not stop.
 func TestTheSessionWithTheLargestResultsIsEvicted(t *testing.T) {
-	r, value := newLargeRig(t, machine.LevelBounds)
+	r, value := newLargeRig(t, feature.LevelBounds)
 	modest, greedy := r.openSession(), r.openSession()
 	r.do(apply(modest, 1, opGet("big")))
 	seq := uint64(1000)
@@ -121,7 +123,7 @@ func TestTheSessionWithTheLargestResultsIsEvicted(t *testing.T) {
 // Goal: MACH-19, a transaction that reads waits while prepared transactions have read too much.
 func TestPreparedReadsAreBounded(t *testing.T) {
 	r := newRig(t, machine.DefaultLimits())
-	r.do(raise(machine.LevelBounds, 5))
+	r.do(raise(feature.LevelBounds, 5))
 	r.do(put(0, 0, "big", strings.Repeat("v", 1<<20)))
 	first := r.do(prepare(1, 1, opGet("big")))
 	for seq := uint64(2); seq <= 64; seq++ {
@@ -138,8 +140,8 @@ func TestPreparedReadsAreBounded(t *testing.T) {
 // when it is acknowledged or its session is closed. Method: the highest sequence numbers.
 func TestVeryLargeResultsAreStoredInPieces(t *testing.T) {
 	r := newRig(t, machine.DefaultLimits())
-	r.do(raise(machine.LevelBounds, 5))
-	var gets []machine.Op
+	r.do(raise(feature.LevelBounds, 5))
+	var gets []kvop.Op
 	for _, key := range []string{"a", "b", "c", "d", "e"} {
 		r.do(put(0, 0, key, strings.Repeat(key, 1<<20)))
 		gets = append(gets, opGet(key))

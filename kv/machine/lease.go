@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -18,10 +19,6 @@ const (
 	// leader ends no lease. Every lease lasts this much longer than its TTL: the first CmdAdvance
 	// after its renewal may also count time from before.
 	MaxAdvance = time.Second
-	// MaxTTL bounds the life of leases and of keys that expire.
-	MaxTTL = 10 * 365 * 24 * time.Hour
-	// LeaseBit is set in the id of every lease. The rest is random.
-	LeaseBit = 1 << 63
 	// expireBurst bounds the keys that one entry expires. The rest follows with the next ones.
 	expireBurst = 1000
 )
@@ -64,8 +61,8 @@ func (m *Machine) Leases() LeaseState {
 func (m *Machine) LeaseTime() time.Duration { return time.Duration(m.leases.clock) }
 
 // leaseHolds reports whether an operation on a lease is possible after earlier ones of its command.
-func (m *Machine) leaseHolds(before []Op, op *Op) bool {
-	if op.Kind == OpLeasedPut && op.Lease == 0 {
+func (m *Machine) leaseHolds(before []kvop.Op, op *kvop.Op) bool {
+	if op.Kind == kvop.LeasedPut && op.Lease == 0 {
 		return true
 	}
 	l, there := m.leases.byID[op.Lease]
@@ -73,19 +70,19 @@ func (m *Machine) leaseHolds(before []Op, op *Op) bool {
 	for i := range before {
 		if before[i].Lease == op.Lease {
 			switch before[i].Kind {
-			case OpLease:
+			case kvop.GrantLease:
 				there = true
-			case OpEndLease:
+			case kvop.RevokeLease:
 				there = false
 			default:
 			}
 		}
 	}
 	switch op.Kind {
-	case OpLease:
+	case kvop.GrantLease:
 		// One that has ended still has keys to delete: it cannot begin again.
 		return there || l.ends == 0 && m.hasRoomForLease(op.User)
-	case OpEndLease:
+	case kvop.RevokeLease:
 		return true
 	default:
 		return there
@@ -93,15 +90,15 @@ func (m *Machine) leaseHolds(before []Op, op *Op) bool {
 }
 
 // applyLease executes an operation on a lease.
-func (m *Machine) applyLease(op *Op) {
+func (m *Machine) applyLease(op *kvop.Op) {
 	l := m.leases.byID[op.Lease]
-	if op.Kind == OpEndLease {
+	if op.Kind == kvop.RevokeLease {
 		if l.ends == 0 {
 			return
 		}
 		m.leases.overdue = true
 	}
-	if l.ends == 0 && op.hasUser() {
+	if l.ends == 0 && op.HasUser() {
 		l.user = string(op.User)
 		m.leases.count(l.user, 1)
 		m.chain.data(op.User)
@@ -110,11 +107,11 @@ func (m *Machine) applyLease(op *Op) {
 }
 
 // leaseAfter returns a lease as an operation on it leaves it.
-func (m *Machine) leaseAfter(l lease, op *Op) lease {
+func (m *Machine) leaseAfter(l lease, op *kvop.Op) lease {
 	switch op.Kind {
-	case OpLease:
+	case kvop.GrantLease:
 		l.ttl = int64(op.TTL)
-	case OpEndLease:
+	case kvop.RevokeLease:
 		return lease{ttl: l.ttl, ends: min(l.ends, m.leases.clock), user: l.user}
 	default:
 	}
@@ -134,14 +131,14 @@ func (m *Machine) setLease(id uint64, l lease) {
 	m.chain.note(effectLease, id, uint64(l.ends))
 }
 
-// ownerOf is what the key of an OpLeasedPut ends with: its lease, or a lease time.
-func (m *Machine) ownerOf(op *Op) uint64 {
+// ownerOf is what the key of an kvop.LeasedPut ends with: its lease, or a lease time.
+func (m *Machine) ownerOf(op *kvop.Op) uint64 {
 	return cmp.Or(op.Lease, uint64(m.endOf(int64(op.TTL))))
 }
 
 // attach notes that a version of a key ends with owner.
 func (m *Machine) attach(key []byte, owner, version uint64) {
-	if owner < LeaseBit {
+	if owner < kvop.LeaseBit {
 		m.leases.next = min(m.leases.next, int64(owner))
 	}
 	m.batch.Set(m.keys.attached(nil, owner, key), binary.AppendUvarint(nil, version))
@@ -236,7 +233,7 @@ func (m *Machine) expire(lo, hi uint64, left *int) (locked bool, err error) {
 // firstExpiry is the first time from a given one on at which a key expires by itself.
 func firstExpiry(engine env.Reader, image layout, from uint64) (int64, error) {
 	next, at := int64(math.MaxInt64), len(image.key(nil, kindAttached))
-	err := engine.Scan(image.attached(nil, from, nil), image.attached(nil, LeaseBit, nil), func(key, _ []byte) bool {
+	err := engine.Scan(image.attached(nil, from, nil), image.attached(nil, kvop.LeaseBit, nil), func(key, _ []byte) bool {
 		next = int64(binary.BigEndian.Uint64(key[at:]))
 		return false
 	})
@@ -283,7 +280,7 @@ func decodeLease(rest, value []byte) (id uint64, l lease, err error) {
 	if len(rest) == 8 && len(r.Rest()) > 0 {
 		l.user = string(text(&r))
 	}
-	if r.Done() != nil || l.ends < 0 || len(rest) != 0 && id < LeaseBit {
+	if r.Done() != nil || l.ends < 0 || len(rest) != 0 && id < kvop.LeaseBit {
 		return 0, l, damagef("the record of a lease is damaged: % x = % x", rest, value)
 	}
 	return id, l, nil
@@ -296,31 +293,6 @@ func (r *record) checkAttached(newest uint64) error {
 	}
 	if version, n := binary.Uvarint(r.value); n != len(r.value) || version == 0 || version > newest {
 		return fmt.Errorf("key %q is to expire at version %d, but no version is above %d", r.rest[8:], version, newest)
-	}
-	return nil
-}
-
-// errLease refuses operations on leases that no state can make possible.
-var errLease = fmt.Errorf("a lease has an id with the highest bit, and a TTL of at most %v", MaxTTL)
-
-// checkLease checks what an operation says of a lease.
-func (op *Op) checkLease() error {
-	timed := op.TTL > 0 && op.TTL <= MaxTTL
-	named := op.Lease >= LeaseBit
-	ok := true
-	switch op.Kind {
-	case OpLeasedPut:
-		ok = timed && op.Lease == 0 || named && op.TTL == 0
-	case OpLease:
-		ok = timed && named
-	case OpKeepLease, OpEndLease:
-		ok = named && op.TTL == 0
-	case OpExpire:
-		ok = timed || op.TTL == 0
-	default:
-	}
-	if !ok || len(op.User) > MaxLeaseUser {
-		return errLease
 	}
 	return nil
 }

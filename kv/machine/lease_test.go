@@ -7,13 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-const lease = machine.LeaseBit | 5
+const lease = kvop.LeaseBit | 5
 
-func onLease(kind machine.OpKind, key string, id uint64, ttl time.Duration) machine.Op {
-	return machine.Op{Kind: kind, Key: []byte(key), Lease: id, TTL: ttl}
+func onLease(kind kvop.Kind, key string, id uint64, ttl time.Duration) kvop.Op {
+	return kvop.Op{Kind: kind, Key: []byte(key), Lease: id, TTL: ttl}
 }
 
 // pass lets lease time pass in steps of half a second.
@@ -27,12 +28,12 @@ func (r *rig) pass(d time.Duration) {
 // restart, and overwrite one of the keys.
 func TestKeysEndWithTheirLease(t *testing.T) {
 	r := newCounters(t)
-	require.Equal(t, machine.StatusOK, r.do(apply(0, 0, onLease(machine.OpLease, "a", lease, 3*time.Second),
-		onLease(machine.OpLeasedPut, "a", lease, 0), onLease(machine.OpLeasedPut, "b", lease, 0))).Status)
+	require.Equal(t, machine.StatusOK, r.do(apply(0, 0, onLease(kvop.GrantLease, "a", lease, 3*time.Second),
+		onLease(kvop.LeasedPut, "a", lease, 0), onLease(kvop.LeasedPut, "b", lease, 0))).Status)
 	for range 5 {
 		r.pass(3 * time.Second)
 		require.True(t, r.get("a").Found)
-		require.Equal(t, machine.StatusOK, r.do(apply(0, 0, onLease(machine.OpKeepLease, "a", lease, 0))).Status)
+		require.Equal(t, machine.StatusOK, r.do(apply(0, 0, onLease(kvop.RenewLease, "a", lease, 0))).Status)
 		r.reopen(tinyLimits())
 	}
 	r.do(put(0, 0, "b", "stays"))
@@ -41,7 +42,7 @@ func TestKeysEndWithTheirLease(t *testing.T) {
 	require.False(t, r.get("a").Found)
 	require.True(t, r.get("b").Found)
 	require.Equal(t, machine.LeaseState{}, r.m.Leases())
-	for _, kind := range []machine.OpKind{machine.OpKeepLease, machine.OpLeasedPut} {
+	for _, kind := range []kvop.Kind{kvop.RenewLease, kvop.LeasedPut} {
 		res := r.do(apply(0, 0, onLease(kind, "a", lease, 0)))
 		require.Equal(t, machine.StatusConditionFailed, res.Status)
 		require.True(t, res.Ops[0].CondFailed)
@@ -51,7 +52,7 @@ func TestKeysEndWithTheirLease(t *testing.T) {
 // Goal: a leader that paused counts at most MaxAdvance.
 func TestPausesEndNoLease(t *testing.T) {
 	r := newCounters(t)
-	r.do(apply(0, 0, onLease(machine.OpLeasedPut, "a", 0, time.Second)))
+	r.do(apply(0, 0, onLease(kvop.LeasedPut, "a", 0, time.Second)))
 	r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Hour)})
 	require.True(t, r.get("a").Found)
 	r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Hour)})
@@ -61,10 +62,10 @@ func TestPausesEndNoLease(t *testing.T) {
 // Goal: one entry deletes a bounded number of keys, and says that more are due.
 func TestManyKeysExpireInSteps(t *testing.T) {
 	r := newCounters(t)
-	r.do(apply(0, 0, onLease(machine.OpLease, "a", lease, time.Second)))
+	r.do(apply(0, 0, onLease(kvop.GrantLease, "a", lease, time.Second)))
 	const keys = 2500
 	for i := range keys {
-		r.do(apply(0, 0, onLease(machine.OpLeasedPut, fmt.Sprint(i), []uint64{0, lease}[i%2], []time.Duration{time.Second, 0}[i%2])))
+		r.do(apply(0, 0, onLease(kvop.LeasedPut, fmt.Sprint(i), []uint64{0, lease}[i%2], []time.Duration{time.Second, 0}[i%2])))
 	}
 	left := func() int {
 		pairs, _, err := r.m.Scan(nil, nil, 1<<20, 1<<30)

@@ -1,11 +1,11 @@
 package machine
 
+import "github.com/holdfastdb/holdfast/kv/feature"
+
 const (
 	// maxLeases bounds the leases of a group, which are in memory. It is half as large below
 	// LevelBounds.
 	maxLeases = 1 << 17
-	// MaxLeaseUser bounds the length of Op.User.
-	MaxLeaseUser = 128
 )
 
 // hasRoomForLease reports whether a user may create another lease. A user may hold no more leases
@@ -13,7 +13,7 @@ const (
 // (MACH-20). Leases without a user are only bounded by the limit of the group.
 func (m *Machine) hasRoomForLease(user []byte) bool {
 	limit := maxLeases
-	if m.feature.level < LevelBounds {
+	if m.feature.level < feature.LevelBounds {
 		limit /= 2
 	}
 	return m.leases.byUser[string(user)] < limit-len(m.leases.byID)

@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-func leaseOf(user string, id uint64) machine.Op {
-	op := onLease(machine.OpLease, "k", machine.LeaseBit|id, machine.MaxTTL)
+func leaseOf(user string, id uint64) kvop.Op {
+	op := onLease(kvop.GrantLease, "k", kvop.LeaseBit|id, kvop.MaxTTL)
 	op.User = []byte(user)
 	return op
 }
@@ -20,12 +22,12 @@ func leaseOf(user string, id uint64) machine.Op {
 func TestNoUserTakesAllLeases(t *testing.T) {
 	limits := machine.DefaultLimits()
 	r := newRig(t, limits)
-	r.do(raise(machine.LevelExpiry, 5))
+	r.do(raise(feature.LevelExpiry, 5))
 	require.Equal(t, machine.StatusInvalid, r.do(apply(0, 0, leaseOf("greedy", 1))).Status, "older replicas cannot decode a user")
-	r.do(raise(machine.LevelBounds, 5))
+	r.do(raise(feature.LevelBounds, 5))
 	taken := uint64(0)
 	for {
-		ops := make([]machine.Op, limits.MaxOps)
+		ops := make([]kvop.Op, limits.MaxOps)
 		for i := range ops {
 			ops[i] = leaseOf("greedy", taken+uint64(i))
 		}
@@ -36,12 +38,12 @@ func TestNoUserTakesAllLeases(t *testing.T) {
 	}
 	require.EqualValues(t, 1<<16, taken)
 	r.reopen(limits)
-	status := func(op machine.Op) machine.Status { return r.do(apply(0, 0, op)).Status }
+	status := func(op kvop.Op) machine.Status { return r.do(apply(0, 0, op)).Status }
 	require.Equal(t, machine.StatusConditionFailed, status(leaseOf("greedy", taken)))
 	require.Equal(t, machine.StatusOK, status(leaseOf("greedy", 0)))
 	require.Equal(t, machine.StatusOK, status(leaseOf("modest", taken+1)))
 	for id := range uint64(2) {
-		status(onLease(machine.OpEndLease, "k", machine.LeaseBit|id, 0))
+		status(onLease(kvop.RevokeLease, "k", kvop.LeaseBit|id, 0))
 	}
 	r.pass(time.Second)
 	require.Equal(t, machine.StatusOK, status(leaseOf("greedy", taken)))
@@ -53,10 +55,10 @@ func TestLeasesAreListed(t *testing.T) {
 	first := leaseOf("ann", 1)
 	first.TTL = 10 * time.Second
 	r.do(apply(0, 0, first, leaseOf("", 2), leaseOf("bob", 3), leaseOf("bob", 4)))
-	r.do(apply(0, 0, onLease(machine.OpLeasedPut, "b", machine.LeaseBit|2, 0), onLease(machine.OpLeasedPut, "a", machine.LeaseBit|2, 0)))
+	r.do(apply(0, 0, onLease(kvop.LeasedPut, "b", kvop.LeaseBit|2, 0), onLease(kvop.LeasedPut, "a", kvop.LeaseBit|2, 0)))
 	r.do(apply(0, 0, leaseOf("other", 4))) // a renewal does not change the user
 	r.pass(3 * time.Second)
-	r.do(apply(0, 0, onLease(machine.OpEndLease, "k", machine.LeaseBit|3, 0)))
+	r.do(apply(0, 0, onLease(kvop.RevokeLease, "k", kvop.LeaseBit|3, 0)))
 	r.reopen(tinyLimits())
 	r.requireSound()
 
@@ -64,8 +66,8 @@ func TestLeasesAreListed(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, more)
 	require.Equal(t, []machine.LeaseInfo{
-		{ID: machine.LeaseBit | 1, TTL: 10 * time.Second, Remaining: 8 * time.Second, User: "ann"},
-		{ID: machine.LeaseBit | 2, TTL: machine.MaxTTL, Remaining: machine.MaxTTL - 2*time.Second, Key: []byte("a")},
+		{ID: kvop.LeaseBit | 1, TTL: 10 * time.Second, Remaining: 8 * time.Second, User: "ann"},
+		{ID: kvop.LeaseBit | 2, TTL: kvop.MaxTTL, Remaining: kvop.MaxTTL - 2*time.Second, Key: []byte("a")},
 	}, page)
 	page, more, err = r.m.ListLeases(page[1].ID, 2)
 	require.NoError(t, err)

@@ -4,45 +4,21 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// Feature levels say which commands a group knows, and what they do. All replicas change the level
-// at the same log entry (CmdRaiseLevel), so that different versions of the program always compute
-// the same state. A new command, or a new meaning of an old one, needs a new level.
-const (
-	// LevelFirst is the level of versions without feature levels.
-	LevelFirst = 1
-	// LevelClusterID gives the group its cluster's id, and session ids that no other cluster uses.
-	LevelClusterID = 2
-	// LevelRestore lets a group get its first keys, with their versions, from a backup.
-	LevelRestore = 3
-	// LevelLeases has counters, and keys that expire.
-	LevelLeases = 4
-	// LevelTxn has transactions over several partitions.
-	LevelTxn = 5
-	// LevelExpiry tells, keeps and changes the time that a key has left. The metadata group may
-	// have a list of users.
-	LevelExpiry = 6
-	// LevelBounds bounds the bytes of saved results and of prepared transactions, gives each user a
-	// quota of leases, lets a restore write TTLs, and makes the condition of an operation on a
-	// lease wait for key locks.
-	LevelBounds = 7
-	// MaxLevel is the highest level that this program supports.
-	MaxLevel = LevelBounds
-)
-
-// feature is the group's level with its data. It is the value of the format key, so that an older
-// version refuses the state.
-type feature struct {
+// levelState is the group's level with its data. It is the value of the format key, so that an
+// older version refuses the state.
+type levelState struct {
 	level uint64
 	// cluster is the random id of the cluster; 0 at LevelFirst.
 	cluster uint64
 }
 
-func (f feature) append(dst []byte) []byte {
+func (f levelState) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, f.level)
-	if f.level >= LevelClusterID {
+	if f.level >= feature.LevelClusterID {
 		dst = binary.AppendUvarint(dst, f.cluster)
 	}
 	return dst
@@ -50,18 +26,18 @@ func (f feature) append(dst []byte) []byte {
 
 // decodeFeature decodes the value of the format key. An error other than ErrDamaged means that a
 // newer version wrote it.
-func decodeFeature(value []byte, maxLevel uint64) (feature, error) {
+func decodeFeature(value []byte, maxLevel uint64) (levelState, error) {
 	r := canon.NewReader(value)
-	f := feature{level: r.Uvarint()}
+	f := levelState{level: r.Uvarint()}
 	if r.Err() == nil && f.level > maxLevel {
-		return feature{}, fmt.Errorf("the data has feature level %d, this program supports levels up to %d: "+
+		return levelState{}, fmt.Errorf("the data has feature level %d, this program supports levels up to %d: "+
 			"start the newer version that wrote it", f.level, maxLevel)
 	}
-	if f.level >= LevelClusterID {
+	if f.level >= feature.LevelClusterID {
 		f.cluster = r.Uvarint()
 	}
-	if r.Done() != nil || f.level == 0 || f.level >= LevelClusterID && f.cluster == 0 {
-		return feature{}, damagef("the record of the feature level is damaged: % x", value)
+	if r.Done() != nil || f.level == 0 || f.level >= feature.LevelClusterID && f.cluster == 0 {
+		return levelState{}, damagef("the record of the feature level is damaged: % x", value)
 	}
 	return f, nil
 }
@@ -76,7 +52,7 @@ func (m *Machine) ClusterID() uint64 { return m.feature.cluster }
 // so the command may be repeated. A version that does not support the level must stop: it would
 // compute another state.
 func (m *Machine) raiseLevel(c *Command, res *Result) error {
-	to := feature{level: c.Seq, cluster: c.Session}
+	to := levelState{level: c.Seq, cluster: c.Session}
 	if to.level <= m.feature.level {
 		return nil
 	}
@@ -96,11 +72,11 @@ func (m *Machine) raiseLevel(c *Command, res *Result) error {
 }
 
 // setFeature adds the level to the batch, with the records that it needs.
-func (m *Machine) setFeature(to feature) error {
+func (m *Machine) setFeature(to levelState) error {
 	from := m.feature.level
 	m.feature = to
 	m.batch.Set(m.keys.key(nil, kindFormat), to.append(nil))
-	if from < LevelExpiry && to.level >= LevelExpiry && m.Leases().Any {
+	if from < feature.LevelExpiry && to.level >= feature.LevelExpiry && m.Leases().Any {
 		return m.indexExpiries()
 	}
 	return nil
@@ -114,7 +90,7 @@ func (m *Machine) SetCluster(cluster, level uint64) error {
 		return m.failed
 	}
 	m.batch = m.engine.NewBatch()
-	err := m.setFeature(feature{level: max(level, m.feature.level), cluster: cluster})
+	err := m.setFeature(levelState{level: max(level, m.feature.level), cluster: cluster})
 	if err == nil {
 		err = m.engine.Apply(m.batch)
 	}
@@ -132,7 +108,7 @@ const drawnID = 1 << 63
 // re-created must not use another client's session. Within a group ids are distinct, since mixing
 // is a bijection of 63 bits.
 func (m *Machine) sessionID(index uint64) uint64 {
-	if m.feature.level < LevelClusterID {
+	if m.feature.level < feature.LevelClusterID {
 		return index
 	}
 	return mix(index^mix(m.feature.cluster^mix(uint64(m.keys.group)))) | drawnID

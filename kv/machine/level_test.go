@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -16,7 +17,7 @@ func raise(level, cluster uint64) machine.Command {
 // released are the limits of a program from before there were levels.
 func released() machine.Limits {
 	l := tinyLimits()
-	l.MaxLevel = machine.LevelFirst
+	l.MaxLevel = feature.LevelFirst
 	return l
 }
 
@@ -32,11 +33,11 @@ func TestBelowItsLevelNothingIsNew(t *testing.T) {
 	}
 	s := both(machine.Command{Kind: machine.CmdOpenSession}).Session
 	both(put(s, 1, "a", "1"))
-	both(raise(machine.LevelFirst, 9))
+	both(raise(feature.LevelFirst, 9))
 	both(machine.Command{Kind: machine.CmdRaiseLevel + 1, Time: 99})
 	both(put(s, 2, "a", "2"))
-	require.Equal(t, machine.StatusOK, now.do(raise(machine.LevelClusterID, 9)).Status)
-	require.Equal(t, machine.StatusInvalid, old.do(raise(machine.LevelClusterID, 9)).Status)
+	require.Equal(t, machine.StatusOK, now.do(raise(feature.LevelClusterID, 9)).Status)
+	require.Equal(t, machine.StatusInvalid, old.do(raise(feature.LevelClusterID, 9)).Status)
 	require.NotEqual(t, now.m.Hash(), old.m.Hash())
 }
 
@@ -46,11 +47,11 @@ func TestRaisedLevelLasts(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	s := r.openSession()
 	r.do(put(s, 1, "a", "1"))
-	require.Equal(t, machine.StatusInvalid, r.do(raise(machine.LevelClusterID, 0)).Status)
+	require.Equal(t, machine.StatusInvalid, r.do(raise(feature.LevelClusterID, 0)).Status)
 	for _, cluster := range []uint64{9, 8, 0} {
-		require.Equal(t, machine.StatusOK, r.do(raise(machine.LevelClusterID, cluster)).Status)
+		require.Equal(t, machine.StatusOK, r.do(raise(feature.LevelClusterID, cluster)).Status)
 		r.reopen(tinyLimits())
-		require.EqualValues(t, machine.LevelClusterID, r.m.Level())
+		require.EqualValues(t, feature.LevelClusterID, r.m.Level())
 		require.EqualValues(t, 9, r.m.ClusterID())
 	}
 	require.True(t, r.do(put(s, 1, "a", "1")).Duplicate)
@@ -61,12 +62,12 @@ func TestRaisedLevelLasts(t *testing.T) {
 // Neither counts as damage, which would be discarded.
 func TestOlderProgramRefusesRaisedGroup(t *testing.T) {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.LevelClusterID, 9))
+	r.do(raise(feature.LevelClusterID, 9))
 	_, err := machine.Open(group, owner, r.engine, released())
 	require.ErrorContains(t, err, "start the newer version")
 	require.NotErrorIs(t, err, machine.ErrDamaged)
 
-	c := raise(machine.MaxLevel+1, 9)
+	c := raise(feature.MaxLevel+1, 9)
 	_, err = r.m.Apply([]raft.Entry{{Index: 2, Term: 3, Data: machine.AppendCommand(nil, &c)}}, nil)
 	require.ErrorContains(t, err, "start a newer version")
 	require.NotErrorIs(t, err, machine.ErrDamaged)
@@ -78,8 +79,8 @@ func TestSessionsOfAnotherClusterAreUnknown(t *testing.T) {
 	l := tinyLimits()
 	l.MaxSessions = 1000
 	a, b := newRig(t, l), newRig(t, l)
-	a.do(raise(machine.LevelClusterID, 11))
-	b.do(raise(machine.LevelClusterID, 12))
+	a.do(raise(feature.LevelClusterID, 11))
+	b.do(raise(feature.LevelClusterID, 12))
 	seen := map[uint64]bool{}
 	for range 500 {
 		s := a.openSession()
@@ -98,15 +99,15 @@ func TestSessionsOfAnotherClusterAreUnknown(t *testing.T) {
 // Goal: a group can be given to another cluster: its state stays, and sessions of both clusters are
 // different ones. Method: from the first level and from a higher one, reopened afterwards.
 func TestSetClusterKeepsTheState(t *testing.T) {
-	for _, from := range []uint64{machine.LevelFirst, machine.LevelClusterID} {
+	for _, from := range []uint64{feature.LevelFirst, feature.LevelClusterID} {
 		r, other := newRig(t, tinyLimits()), newRig(t, tinyLimits())
 		for _, x := range []*rig{r, other} {
 			x.do(raise(from, 9))
 			x.do(put(0, 0, "a", "1"))
 		}
-		require.NoError(t, r.m.SetCluster(10, machine.LevelClusterID))
+		require.NoError(t, r.m.SetCluster(10, feature.LevelClusterID))
 		r.reopen(tinyLimits())
-		require.EqualValues(t, machine.LevelClusterID, r.m.Level())
+		require.EqualValues(t, feature.LevelClusterID, r.m.Level())
 		require.EqualValues(t, 10, r.m.ClusterID())
 		require.Equal(t, "1", string(r.get("a").Value))
 		require.NotEqual(t, other.openSession(), r.openSession())

@@ -4,6 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Limits bound commands and the machine's memory. They affect the results of commands, so they must
@@ -47,7 +50,7 @@ func DefaultLimits() Limits {
 		SessionWindow:   1024,
 		MaxSavedResults: 1 << 20,
 		MaxSavedBytes:   64 << 20,
-		MaxLevel:        MaxLevel,
+		MaxLevel:        feature.MaxLevel,
 	}
 }
 
@@ -75,16 +78,13 @@ func (l *Limits) check() error {
 }
 
 var (
-	errKeyEmpty     = errors.New("the key is empty; keys have at least one byte")
 	errNoOps        = errors.New("the command has no operations")
-	errCondVersion  = errors.New("a condition needs a version of at least 1; use CondAbsent for a missing key")
 	errSeqZero      = errors.New("a command in a session needs a request number of at least 1")
 	errSeqNoSession = errors.New("a request number needs a session")
 
 	errTxn = errors.New("the part of a transaction is incomplete")
 
-	errRestoreZero    = errors.New("a restore needs an id of at least 1")
-	errRestoreVersion = errors.New("a restored key needs a version of at least 1")
+	errRestoreZero = errors.New("a restore needs an id of at least 1")
 )
 
 // Check returns why a command gets StatusInvalid, nil if it does not. Callers use it to refuse
@@ -111,31 +111,12 @@ func (l *Limits) Check(c *Command) error {
 		return errSeqNoSession
 	}
 	for i := range c.Ops {
-		if err := l.checkOp(&c.Ops[i]); err != nil {
+		if err := c.Ops[i].Check(l.OpLimits()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l *Limits) checkOp(op *Op) error {
-	switch {
-	case len(op.Key) == 0:
-		return errKeyEmpty
-	case len(op.Key) > l.MaxKey:
-		return fmt.Errorf("the key has %d bytes, the limit is %d", len(op.Key), l.MaxKey)
-	case len(op.Value) > l.MaxValue:
-		return fmt.Errorf("the value has %d bytes, the limit is %d", len(op.Value), l.MaxValue)
-	case len(op.CondValue) > l.MaxValue:
-		return fmt.Errorf("the expected value has %d bytes, the limit is %d", len(op.CondValue), l.MaxValue)
-	case op.Cond == CondVersion && op.CondVersion == 0:
-		return errCondVersion
-	case op.Kind == OpRestore && op.Version == 0:
-		return errRestoreVersion
-	case op.Kind == OpRestore && (op.TTL < 0 || op.TTL > MaxTTL):
-		return fmt.Errorf("the TTL of a restored key is %v, the limit is %v", op.TTL, MaxTTL)
-	case op.Kind >= OpLeasedPut:
-		return op.checkLease()
-	}
-	return nil
-}
+// OpLimits returns the limits that apply to each operation.
+func (l *Limits) OpLimits() kvop.Limits { return kvop.Limits{MaxKey: l.MaxKey, MaxValue: l.MaxValue} }

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // lock is what the promises of transactions hold of a key.
@@ -17,14 +19,14 @@ type lock struct {
 }
 
 // locked yields each key that operations touch once, and whether they write it.
-func locked(ops []Op) iter.Seq2[[]byte, bool] {
+func locked(ops []kvop.Op) iter.Seq2[[]byte, bool] {
 	return func(yield func(key []byte, written bool) bool) {
 		for i := range ops {
 			key, written, first := ops[i].Key, false, true
 			for j := range ops {
 				if bytes.Equal(ops[j].Key, key) {
 					first = first && j >= i
-					written = written || ops[j].writes()
+					written = written || changesKey(&ops[j])
 				}
 			}
 			if first && !yield(key, written) {
@@ -35,7 +37,7 @@ func locked(ops []Op) iter.Seq2[[]byte, bool] {
 }
 
 // lock locks the keys of operations, or unlocks them.
-func (t *txns) lock(ops []Op, hold bool) {
+func (t *txns) lock(ops []kvop.Op, hold bool) {
 	for key, written := range locked(ops) {
 		l := t.locks[string(key)]
 		switch {
@@ -55,15 +57,15 @@ func (t *txns) lock(ops []Op, hold bool) {
 }
 
 // blocks reports whether a promise is in the way of operations.
-func (t *txns) blocks(ops []Op) bool {
+func (t *txns) blocks(ops []kvop.Op) bool {
 	if len(t.locks) == 0 {
 		return false
 	}
 	for i := range ops {
 		op := &ops[i]
-		if l := t.locks[string(op.Key)]; l.written && op.Kind < OpLease || l.read > 0 && op.writes() {
+		if l := t.locks[string(op.Key)]; l.written && op.Kind < kvop.GrantLease || l.read > 0 && changesKey(op) {
 			return true
-		} else if op.Kind == OpExpire && l != (lock{}) {
+		} else if op.Kind == kvop.Expire && l != (lock{}) {
 			return true
 		}
 	}
@@ -72,9 +74,9 @@ func (t *txns) blocks(ops []Op) bool {
 
 // blocksConditions reports whether a prepared transaction will write the key of a condition. This
 // adds only the operations on leases to blocks: they do not use their key, unless they have one.
-func (t *txns) blocksConditions(ops []Op) bool {
-	return len(t.locks) > 0 && slices.ContainsFunc(ops, func(op Op) bool {
-		return op.Cond != CondNone && t.locks[string(op.Key)].written
+func (t *txns) blocksConditions(ops []kvop.Op) bool {
+	return len(t.locks) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
+		return op.Cond != kvop.CondNone && t.locks[string(op.Key)].written
 	})
 }
 

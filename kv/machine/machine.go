@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -21,7 +22,7 @@ type Machine struct {
 	failed error // a final error of an earlier call
 
 	meta     meta
-	feature  feature
+	feature  levelState
 	restore  restore
 	sessions table
 	leases   leases
@@ -101,7 +102,7 @@ func newMachine(keys layout, engine env.Engine, limits Limits) *Machine {
 		keys:     keys,
 		engine:   engine,
 		limits:   limits,
-		feature:  feature{level: LevelFirst},
+		feature:  levelState{level: feature.LevelFirst},
 		sessions: table{byID: make(map[uint64]*session)},
 		overlay:  overlay{newest: make(map[uint64]int32)},
 		expiries: map[string]expiry{},

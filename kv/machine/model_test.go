@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -180,7 +181,7 @@ func (m *model) left(key []byte) time.Duration {
 }
 
 // store writes a value, which ends as the operation says.
-func (m *model) store(op *machine.Op, value string, version uint64) {
+func (m *model) store(op *kvop.Op, value string, version uint64) {
 	v := modelValue{lease: op.Lease}
 	if op.Expiry {
 		v = m.data[string(op.Key)]
@@ -191,12 +192,12 @@ func (m *model) store(op *machine.Op, value string, version uint64) {
 	m.data[string(op.Key)] = v
 }
 
-func (m *model) expire(op *machine.Op, version uint64) machine.OpResult {
+func (m *model) expire(op *kvop.Op, version uint64) machine.OpResult {
 	const never = time.Duration(1 << 62)
 	is, from, to := m.look(op.Key), cmp.Or(m.left(op.Key), never), cmp.Or(op.TTL, never)
 	if !is.Found || from == never && to == never ||
-		op.If&machine.IfNoTTL != 0 && from != never || op.If&machine.IfTTL != 0 && from == never ||
-		op.If&machine.IfLonger != 0 && to <= from || op.If&machine.IfShorter != 0 && to >= from {
+		op.If&kvop.IfNoTTL != 0 && from != never || op.If&kvop.IfTTL != 0 && from == never ||
+		op.If&kvop.IfLonger != 0 && to <= from || op.If&kvop.IfShorter != 0 && to >= from {
 		return machine.OpResult{Found: is.Found}
 	}
 	m.store(op, string(is.Value), version)
@@ -204,16 +205,16 @@ func (m *model) expire(op *machine.Op, version uint64) machine.OpResult {
 }
 
 // lease executes an operation on a lease, and reports whether that is possible.
-func (m *model) lease(op *machine.Op) bool {
+func (m *model) lease(op *kvop.Op) bool {
 	l, there := m.leases[op.Lease]
 	ended := there && l.ends <= m.leased // by OpEndLease: it stays until time passes
 	switch op.Kind {
-	case machine.OpEndLease:
+	case kvop.RevokeLease:
 		if there {
 			m.leases[op.Lease] = modelLease{l.ttl, min(l.ends, m.leased)}
 		}
 		return true
-	case machine.OpLease:
+	case kvop.GrantLease:
 		if ended {
 			return false
 		}
@@ -223,13 +224,13 @@ func (m *model) lease(op *machine.Op) bool {
 			return false
 		}
 	}
-	if op.Kind != machine.OpLeasedPut {
+	if op.Kind != kvop.LeasedPut {
 		m.leases[op.Lease] = modelLease{l.ttl, m.leased + l.ttl + 1e9}
 	}
 	return true
 }
 
-func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machine.OpResult) {
+func (m *model) execute(index uint64, ops []kvop.Op) (machine.Status, []machine.OpResult) {
 	if m.restored && index > m.begun {
 		index += drawnBase
 	}
@@ -237,12 +238,12 @@ func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machi
 	status := machine.StatusOK
 	for i, op := range ops {
 		is := m.look(op.Key)
-		ok := map[machine.CondKind]bool{
-			machine.CondNone:    true,
-			machine.CondAbsent:  !is.Found,
-			machine.CondExists:  is.Found,
-			machine.CondVersion: is.Found && is.Version == op.CondVersion,
-			machine.CondValue:   is.Found && string(is.Value) == string(op.CondValue),
+		ok := map[kvop.CondKind]bool{
+			kvop.CondNone:    true,
+			kvop.CondAbsent:  !is.Found,
+			kvop.CondExists:  is.Found,
+			kvop.CondVersion: is.Found && is.Version == op.CondVersion,
+			kvop.CondValue:   is.Found && string(is.Value) == string(op.CondValue),
 		}[op.Cond]
 		if !ok {
 			status = machine.StatusConditionFailed
@@ -257,7 +258,7 @@ func (m *model) execute(index uint64, ops []machine.Op) (machine.Status, []machi
 }
 
 // executeAll executes operations whose conditions hold.
-func (m *model) executeAll(index uint64, ops []machine.Op, out []machine.OpResult) (machine.Status, []machine.OpResult) {
+func (m *model) executeAll(index uint64, ops []kvop.Op, out []machine.OpResult) (machine.Status, []machine.OpResult) {
 	before, leases := maps.Clone(m.data), maps.Clone(m.leases)
 	undo := func() (machine.Status, []machine.OpResult) {
 		m.data, m.leases = before, leases
@@ -266,20 +267,20 @@ func (m *model) executeAll(index uint64, ops []machine.Op, out []machine.OpResul
 	for i, op := range ops {
 		is := m.look(op.Key)
 		switch op.Kind {
-		case machine.OpPut:
+		case kvop.Put:
 			m.store(&op, string(op.Value), index)
 			out[i] = machine.OpResult{Version: index}
-		case machine.OpErase:
+		case kvop.Delete:
 			delete(m.data, string(op.Key))
 			out[i] = machine.OpResult{Found: is.Found, Version: index}
-		case machine.OpGet:
+		case kvop.Get:
 			if out[i] = is; op.Expiry {
 				out[i].TTL = m.left(op.Key)
 			}
-		case machine.OpExpire:
+		case kvop.Expire:
 			out[i] = m.expire(&op, index)
 			continue
-		case machine.OpIncrement:
+		case kvop.Increment:
 			sum := new(big.Int)
 			if _, ok := sum.SetString(string(is.Value), 10); is.Found && !ok || is.Found && sum.String() != string(is.Value) || !sum.IsInt64() ||
 				!sum.Add(sum, big.NewInt(op.Delta)).IsInt64() {
@@ -291,14 +292,14 @@ func (m *model) executeAll(index uint64, ops []machine.Op, out []machine.OpResul
 			m.store(&op, sum.String(), index)
 			out[i] = machine.OpResult{Version: index, Value: []byte(sum.String())}
 		}
-		if op.Kind >= machine.OpLeasedPut {
+		if op.Kind >= kvop.LeasedPut {
 			if op.Lease != 0 && !m.lease(&op) {
 				status, out := undo()
 				is.Version, is.CondFailed = m.look(op.Key).Version, true
 				out[i] = is
 				return status, out
 			}
-			if op.Kind == machine.OpLeasedPut {
+			if op.Kind == kvop.LeasedPut {
 				m.store(&op, string(op.Value), index)
 				out[i] = machine.OpResult{Version: index}
 			}

@@ -18,7 +18,7 @@ type Observer interface {
 // AppliedEntry is a log entry and its effect.
 type AppliedEntry struct {
 	Entry *raft.Entry
-	// Command is nil if the entry has no valid command. An OpExpire that changes its key appears as
+	// Command is nil if the entry has no valid command. An kvop.Expire that changes its key appears as
 	// a put.
 	Command *Command
 	Result  Result

@@ -2,7 +2,10 @@ package machine
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 // record is one pair of an image, its key without the group and the image's bit.
@@ -20,7 +23,7 @@ func (r *record) check(index uint64, restored *restore) error {
 		if err := r.wantKey(0); err != nil {
 			return err
 		}
-		_, err := decodeFeature(r.value, MaxLevel)
+		_, err := decodeFeature(r.value, feature.MaxLevel)
 		return err
 	case kindMeta:
 		if err := r.wantKey(0); err != nil {
@@ -117,7 +120,7 @@ func (r *record) checkSaved(index uint64) error {
 // checkData checks a key in a state whose newest version is known.
 func (r *record) checkData(newest uint64) error {
 	if len(r.rest) == 0 {
-		return errKeyEmpty
+		return errors.New("the key is empty")
 	}
 	version, _, err := decodeValue(r.value)
 	if err != nil {

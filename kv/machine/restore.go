@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -93,7 +95,7 @@ func (m *Machine) runRestore(c *Command, res *Result) error {
 	case is.id == c.Session && is.finished:
 		res.Status = StatusRestored
 		return nil
-	case is.finished && c.Kind == CmdBeginRestore && m.feature.level >= LevelBounds:
+	case is.finished && c.Kind == CmdBeginRestore && m.feature.level >= feature.LevelBounds:
 		return m.beginRestore(c, res)
 	case is.id != c.Session && (is.id != 0 || c.Kind != CmdBeginRestore),
 		is.id != 0 && c.Kind == CmdBeginRestore && c.Seq != 0 && c.Seq != is.base:
@@ -121,12 +123,9 @@ func (m *Machine) runRestore(c *Command, res *Result) error {
 	return nil
 }
 
-// restoresTTL reports whether the operation restores a key that expires.
-func (op *Op) restoresTTL() bool { return op.Kind == OpRestore && op.TTL != 0 }
-
-// restoreKey executes an OpRestore. A repetition leaves the key the expiry that it got first.
-func (m *Machine) restoreKey(op *Op) error {
-	if op.restoresTTL() {
+// restoreKey executes an kvop.Restore. A repetition leaves the key the expiry that it got first.
+func (m *Machine) restoreKey(op *kvop.Op) error {
+	if op.RestoresTTL() {
 		now, err := m.read(op.Key)
 		if err != nil || now.Version == op.Version {
 			return err
@@ -141,7 +140,7 @@ func (m *Machine) restoreKey(op *Op) error {
 
 // endRestore ends a restore. It may have begun long ago, so the versions are raised once more.
 func (m *Machine) endRestore(c *Command, res *Result) {
-	if m.feature.level >= LevelBounds {
+	if m.feature.level >= feature.LevelBounds {
 		if m.runRaise(min(c.Seq, MaxRestoreBase), res); res.Status != StatusOK {
 			return
 		}

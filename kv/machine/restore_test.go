@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -18,8 +20,8 @@ func begin(id, base uint64) machine.Command {
 }
 
 func restored(id uint64, key, value string, version uint64) machine.Command {
-	return machine.Command{Kind: machine.CmdRestore, Session: id, Ops: []machine.Op{
-		{Kind: machine.OpRestore, Key: []byte(key), Value: []byte(value), Version: version},
+	return machine.Command{Kind: machine.CmdRestore, Session: id, Ops: []kvop.Op{
+		{Kind: kvop.Restore, Key: []byte(key), Value: []byte(value), Version: version},
 	}}
 }
 
@@ -35,17 +37,17 @@ func TestARestoreIsTheBeginning(t *testing.T) {
 		t.Helper()
 		require.Equal(t, want, r.do(c).Status)
 	}
-	r.do(raise(machine.LevelClusterID, 9))
+	r.do(raise(feature.LevelClusterID, 9))
 	r.now = 5
 	status(machine.StatusInvalid, begin(1, 100))
 	require.EqualValues(t, 1, r.m.LogTime(), "an older program does not understand it")
-	r.do(raise(machine.LevelRestore, 0))
+	r.do(raise(feature.LevelRestore, 0))
 
 	status(machine.StatusOK, put(0, 0, "a", "mine"))
 	status(machine.StatusNotEmpty, begin(1, 0))
 	status(machine.StatusNotEmpty, begin(1, 100))
 	status(machine.StatusOtherRestore, restored(1, "a", "old", 7))
-	status(machine.StatusOK, apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("a")}))
+	status(machine.StatusOK, apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")}))
 	s := r.openSession()
 	status(machine.StatusInvalid, begin(0, 100))
 	status(machine.StatusInvalid, begin(1, machine.MaxRestoreBase+1))
@@ -115,7 +117,7 @@ func (l *life) do(c machine.Command) machine.Result {
 func (l *life) found() {
 	l.e = openEngine(l.t, vfs.NewMem(), 0)
 	l.m, l.index = open(l.t, l.e, tinyLimits()), 0
-	l.do(raise(machine.LevelRestore, 9))
+	l.do(raise(feature.LevelRestore, 9))
 }
 
 // wrote notes a write, whose version must be higher than all that the key ever had.
@@ -173,12 +175,12 @@ func TestVersionsNeverGoBack(t *testing.T) {
 			case 2:
 				l.m = open(t, l.e, tinyLimits())
 			case 3, 4:
-				l.wrote(key, l.do(apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte(key)})))
+				l.wrote(key, l.do(apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte(key)})))
 				delete(l.present, key)
 			default:
 				c := put(0, 0, key, fmt.Sprint(i))
 				if there {
-					c.Ops[0].Cond, c.Ops[0].CondVersion = machine.CondVersion, was.version
+					c.Ops[0].Cond, c.Ops[0].CondVersion = kvop.CondVersion, was.version
 				}
 				l.wrote(key, l.do(c))
 				l.present[key] = modelValue{value: fmt.Sprint(i), version: l.newest[key]}
@@ -196,9 +198,9 @@ func TestVersionsNeverGoBack(t *testing.T) {
 // Goal: a restore is refused by the keys there are, wherever in a batch they were written (MACH-8).
 // Method: the same log in one Apply and entry by entry.
 func TestARestoreSeesTheKeysOfItsBatch(t *testing.T) {
-	erase := apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("a")})
-	commands := []machine.Command{raise(machine.LevelRestore, 9), put(0, 0, "a", "1"), begin(1, 9), erase, put(0, 0, "b", "1"), begin(1, 9)}
-	erase.Ops = []machine.Op{{Kind: machine.OpErase, Key: []byte("b")}}
+	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
+	commands := []machine.Command{raise(feature.LevelRestore, 9), put(0, 0, "a", "1"), begin(1, 9), erase, put(0, 0, "b", "1"), begin(1, 9)}
+	erase.Ops = []kvop.Op{{Kind: kvop.Delete, Key: []byte("b")}}
 	commands = append(commands, erase, begin(1, 9))
 	var entries []raft.Entry
 	for i := range commands {

@@ -75,21 +75,21 @@ func (s Status) String() string {
 
 // OpResult is the result of one Op, or of a read.
 type OpResult struct {
-	// Found: for OpGet and OpExpire, whether there is a value; for OpErase, whether there was one;
-	// with CondFailed, whether the key has one. OpPut does not set it.
+	// Found: for kvop.Get and kvop.Expire, whether there is a value; for kvop.Delete, whether there
+	// was one; with CondFailed, whether the key has one. kvop.Put does not set it.
 	Found bool
 	// Applied: the operation was executed.
 	Applied bool
 	// CondFailed: this operation's condition did not hold; Found, Version and Value are the actual
-	// ones, for OpIncrement those that it would have changed.
+	// ones, for kvop.Increment those that it would have changed.
 	CondFailed bool
-	// Version is the version of the write (MACH-3): of OpPut and OpErase itself, or of the value
-	// that was read; 0 if not found.
+	// Version is the version of the write (MACH-3): of kvop.Put and kvop.Delete itself, or of the
+	// value that was read; 0 if not found.
 	Version uint64
-	// Value is the value that was read, or the sum of OpIncrement. It may share memory with the
+	// Value is the value that was read, or the sum of kvop.Increment. It may share memory with the
 	// entries given to Apply.
 	Value []byte
-	// TTL, for OpGet with Expiry, is how long the key has left: 0 if it does not expire.
+	// TTL, for kvop.Get with Expiry, is how long the key has left: 0 if it does not expire.
 	TTL time.Duration
 }
 
@@ -108,6 +108,7 @@ type Result struct {
 	Session uint64
 	// Ops has the result of each Op, in order, if the command was executed or a condition failed.
 	Ops []OpResult
-	// Changes is nil if the entry changed what its operations say. Otherwise it has what did change.
+	// Changes is nil if the entry changed what its operations say. Otherwise it has what did
+	// change.
 	Changes *[]Change
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -15,23 +16,23 @@ import (
 func TestResultsAreBounded(t *testing.T) {
 	r := newRig(t, machine.DefaultLimits())
 	value := bytes.Repeat([]byte("v"), machine.DefaultLimits().MaxValue)
-	var gets, fails []machine.Op
+	var gets, fails []kvop.Op
 	for i := range 40 {
 		key := fmt.Sprintf("k%d", i)
 		r.do(put(0, 0, key, string(value)))
-		gets = append(gets, machine.Op{Kind: machine.OpGet, Key: []byte(key)})
-		fails = append(fails, machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: value[:1], Cond: machine.CondAbsent})
+		gets = append(gets, kvop.Op{Kind: kvop.Get, Key: []byte(key)})
+		fails = append(fails, kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: value[:1], Cond: kvop.CondAbsent})
 	}
-	other := machine.Op{Kind: machine.OpPut, Key: []byte("other"), Value: []byte("x")}
-	status := func(ops ...machine.Op) machine.Status { return r.do(apply(0, 0, ops...)).Status }
-	require.Equal(t, machine.StatusInvalid, status(append([]machine.Op{other}, gets...)...))
+	other := kvop.Op{Kind: kvop.Put, Key: []byte("other"), Value: []byte("x")}
+	status := func(ops ...kvop.Op) machine.Status { return r.do(apply(0, 0, ops...)).Status }
+	require.Equal(t, machine.StatusInvalid, status(append([]kvop.Op{other}, gets...)...))
 	require.False(t, r.get("other").Found, "nothing is done of a command that is refused")
 	require.Equal(t, machine.StatusInvalid, status(fails...))
-	require.Equal(t, machine.StatusOK, status(append([]machine.Op{other}, gets[:32]...)...))
+	require.Equal(t, machine.StatusOK, status(append([]kvop.Op{other}, gets[:32]...)...))
 	require.Equal(t, machine.StatusConditionFailed, status(fails[:32]...))
-	own := []machine.Op{{Kind: machine.OpPut, Key: []byte("new"), Value: value}}
+	own := []kvop.Op{{Kind: kvop.Put, Key: []byte("new"), Value: value}}
 	for range 33 {
-		own = append(own, machine.Op{Kind: machine.OpGet, Key: []byte("new")})
+		own = append(own, kvop.Op{Kind: kvop.Get, Key: []byte("new")})
 	}
 	require.Equal(t, machine.StatusInvalid, status(own...))
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -20,13 +21,13 @@ func TestVersionsAreLogIndexes(t *testing.T) {
 	r.do(put(0, 0, "a", "2"))
 	require.Equal(t, machine.OpResult{Found: true, Version: 2, Value: []byte("2")}, r.get("a"))
 
-	erase := apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("a")})
+	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
 	require.Equal(t, []machine.OpResult{{Found: true, Applied: true, Version: 3}}, r.do(erase).Ops)
 	require.Equal(t, []machine.OpResult{{Applied: true, Version: 4}}, r.do(erase).Ops)
 	require.False(t, r.get("a").Found)
 
 	absent := put(0, 0, "a", "5")
-	absent.Ops[0].Cond = machine.CondAbsent
+	absent.Ops[0].Cond = kvop.CondAbsent
 	require.Equal(t, uint64(5), r.do(absent).Ops[0].Version)
 	res = r.do(absent)
 	require.Equal(t, machine.StatusConditionFailed, res.Status)
@@ -38,17 +39,17 @@ func TestVersionsAreLogIndexes(t *testing.T) {
 func TestConditions(t *testing.T) {
 	for _, c := range []struct {
 		name            string
-		op              machine.Op
+		op              kvop.Op
 		present, absent bool
 	}{
-		{"none", machine.Op{}, true, true},
-		{"absent", machine.Op{Cond: machine.CondAbsent}, false, true},
-		{"exists", machine.Op{Cond: machine.CondExists}, true, false},
-		{"version", machine.Op{Cond: machine.CondVersion, CondVersion: 1}, true, false},
-		{"other version", machine.Op{Cond: machine.CondVersion, CondVersion: 2}, false, false},
-		{"value", machine.Op{Cond: machine.CondValue, CondValue: []byte("old")}, true, false},
-		{"other value", machine.Op{Cond: machine.CondValue, CondValue: []byte("new")}, false, false},
-		{"empty value", machine.Op{Cond: machine.CondValue}, false, false},
+		{"none", kvop.Op{}, true, true},
+		{"absent", kvop.Op{Cond: kvop.CondAbsent}, false, true},
+		{"exists", kvop.Op{Cond: kvop.CondExists}, true, false},
+		{"version", kvop.Op{Cond: kvop.CondVersion, CondVersion: 1}, true, false},
+		{"other version", kvop.Op{Cond: kvop.CondVersion, CondVersion: 2}, false, false},
+		{"value", kvop.Op{Cond: kvop.CondValue, CondValue: []byte("old")}, true, false},
+		{"other value", kvop.Op{Cond: kvop.CondValue, CondValue: []byte("new")}, false, false},
+		{"empty value", kvop.Op{Cond: kvop.CondValue}, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for key, holds := range map[string]bool{"present": c.present, "absent": c.absent} {
@@ -56,7 +57,7 @@ func TestConditions(t *testing.T) {
 				r.do(put(0, 0, "present", "old"))
 				before := r.get(key)
 				op := c.op
-				op.Kind, op.Key, op.Value = machine.OpPut, []byte(key), []byte("new")
+				op.Kind, op.Key, op.Value = kvop.Put, []byte(key), []byte("new")
 				res := r.do(apply(0, 0, op))
 				if holds {
 					require.Equal(t, machine.StatusOK, res.Status)
@@ -77,18 +78,18 @@ func TestConditions(t *testing.T) {
 func TestCommandsAreAtomic(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	k := func(s string) []byte { return []byte(s) }
-	ops := []machine.Op{
-		{Kind: machine.OpPut, Key: k("a"), Value: k("1")},
-		{Kind: machine.OpPut, Key: k("b"), Value: k("1"), Cond: machine.CondExists},
-		{Kind: machine.OpGet, Key: k("a"), Cond: machine.CondAbsent},
+	ops := []kvop.Op{
+		{Kind: kvop.Put, Key: k("a"), Value: k("1")},
+		{Kind: kvop.Put, Key: k("b"), Value: k("1"), Cond: kvop.CondExists},
+		{Kind: kvop.Get, Key: k("a"), Cond: kvop.CondAbsent},
 	}
 	res := r.do(apply(0, 0, ops...))
 	require.Equal(t, machine.StatusConditionFailed, res.Status)
 	require.Equal(t, []machine.OpResult{{}, {CondFailed: true}, {}}, res.Ops)
 	require.False(t, r.get("a").Found)
 
-	ops[1].Cond = machine.CondNone
-	res = r.do(apply(0, 0, append(ops, machine.Op{Kind: machine.OpErase, Key: k("a")})...))
+	ops[1].Cond = kvop.CondNone
+	res = r.do(apply(0, 0, append(ops, kvop.Op{Kind: kvop.Delete, Key: k("a")})...))
 	require.Equal(t, machine.StatusOK, res.Status)
 	require.Equal(t, []machine.OpResult{
 		{Applied: true, Version: 2},
@@ -103,9 +104,9 @@ func TestCommandsAreAtomic(t *testing.T) {
 // Goal: entries see earlier writes of the same Apply. Method: dependent commands in one call.
 func TestEntriesOfOneApplySeeEachOther(t *testing.T) {
 	cas := put(0, 0, "a", "2")
-	cas.Ops[0].Cond, cas.Ops[0].CondVersion = machine.CondVersion, 1
-	erase := apply(0, 0, machine.Op{Kind: machine.OpErase, Key: []byte("a")})
-	get := apply(0, 0, machine.Op{Kind: machine.OpGet, Key: []byte("a")})
+	cas.Ops[0].Cond, cas.Ops[0].CondVersion = kvop.CondVersion, 1
+	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
+	get := apply(0, 0, kvop.Op{Kind: kvop.Get, Key: []byte("a")})
 	r := newRig(t, tinyLimits())
 	var entries []raft.Entry
 	for i, c := range []machine.Command{put(0, 0, "a", "1"), cas, get, erase, get} {
@@ -152,15 +153,15 @@ func TestNoOpEntries(t *testing.T) {
 
 // Goal: invalid payloads get the same result everywhere and change no key. Method: a table.
 func TestInvalidCommands(t *testing.T) {
-	op := func(key, value string) machine.Op {
-		return machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte(value)}
+	op := func(key, value string) kvop.Op {
+		return kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: []byte(value)}
 	}
 	encode := func(c machine.Command) []byte { return machine.AppendCommand(nil, &c) }
 	big := string(make([]byte, 4<<10+1))
 	zero := op("a", "b")
-	zero.Cond = machine.CondVersion
+	zero.Cond = kvop.CondVersion
 	wide := op("a", "b")
-	wide.Cond, wide.CondValue = machine.CondValue, []byte(big)
+	wide.Cond, wide.CondValue = kvop.CondValue, []byte(big)
 	for name, data := range map[string][]byte{
 		"empty":             {},
 		"garbage":           []byte("garbage"),

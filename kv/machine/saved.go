@@ -41,7 +41,7 @@ func (r *OpResult) flags() byte {
 	return f
 }
 
-// plainPut is the saved result of the most common command: one successful OpPut.
+// plainPut is the saved result of the most common command: one successful kvop.Put.
 var plainPut = []byte{byte(StatusOK), 1, flagApplied | flagOwnVersion}
 
 // AppendResult appends status and results of a command, for DecodeResult.

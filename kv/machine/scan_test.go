@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -28,7 +29,7 @@ func TestPagesOfAScanCoverThePrefix(t *testing.T) {
 		versions := map[string]uint64{}
 		for i, k := range keys {
 			index := uint64(i + 1)
-			c := apply(0, 0, machine.Op{Kind: machine.OpPut, Key: []byte(k), Value: fmt.Appendf(nil, "v%d", index)})
+			c := apply(0, 0, kvop.Op{Kind: kvop.Put, Key: []byte(k), Value: fmt.Appendf(nil, "v%d", index)})
 			_, err := m.Apply([]raft.Entry{{Index: index, Term: 1, Data: machine.AppendCommand(nil, &c)}}, nil)
 			require.NoError(t, err)
 			versions[k] = index

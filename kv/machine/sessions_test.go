@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -22,14 +23,14 @@ func TestARetryGetsTheFirstResult(t *testing.T) {
 	}
 	run(put(s, 1, "a", "1"))
 	cas := put(s, 2, "a", "2")
-	cas.Ops[0].Cond, cas.Ops[0].CondValue = machine.CondValue, []byte("1")
+	cas.Ops[0].Cond, cas.Ops[0].CondValue = kvop.CondValue, []byte("1")
 	run(cas)
 	cas.Seq = 3
 	run(cas)
 	require.Equal(t, machine.StatusConditionFailed, first[3].Status)
 	run(put(s, 4, "big", strings.Repeat("x", 3000)))
-	run(apply(s, 5, machine.Op{Kind: machine.OpGet, Key: []byte("big")}))
-	run(apply(s, 6, machine.Op{Kind: machine.OpErase, Key: []byte("big")}))
+	run(apply(s, 5, kvop.Op{Kind: kvop.Get, Key: []byte("big")}))
+	run(apply(s, 6, kvop.Op{Kind: kvop.Delete, Key: []byte("big")}))
 
 	check := func() {
 		r.do(put(0, 0, "a", "later"))
@@ -160,7 +161,7 @@ func TestTheLongestSilentSessionIsEvicted(t *testing.T) {
 	}
 	r.do(put(0, 0, "big", strings.Repeat("x", 2000)))
 	for _, id := range ids[:2] {
-		r.do(apply(id, 1, machine.Op{Kind: machine.OpGet, Key: []byte("big")}))
+		r.do(apply(id, 1, kvop.Op{Kind: kvop.Get, Key: []byte("big")}))
 	}
 	r.reopen(l)
 	for _, want := range []uint64{ids[2], ids[3], ids[0], ids[1]} {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -75,7 +76,7 @@ func TestABadChunkIsRefused(t *testing.T) {
 		"other image":             {chunk(0, "\x80", "\x01"), "0x80"},
 		"group record":            {chunk(0, "\x70", "\x01"), "0x70"},
 		"unknown kind":            {chunk(0, "\x11", "\x01"), "0x11"},
-		"newer feature level":     {chunk(0, format, string(rune(machine.MaxLevel+1))), "start the newer version"},
+		"newer feature level":     {chunk(0, format, string(rune(feature.MaxLevel+1))), "start the newer version"},
 		"level without cluster":   {chunk(0, format, "\x02"), "damaged"},
 		"another position":        {chunk(0, format, "\x01", meta, metaRecord(other)), "entry 8"},
 		"broken position":         {chunk(0, meta, "x"), "ends early"},

@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -49,7 +51,7 @@ func drawRestore(t *rapid.T, index uint64) *machine.Command {
 	case c.Kind == machine.CmdRestore:
 		for range rapid.IntRange(1, 3).Draw(t, "ops") {
 			key, version := rapid.IntRange('a', 'd').Draw(t, "key"), rapid.IntRange(1, drawnBase).Draw(t, "version")
-			c.Ops = append(c.Ops, machine.Op{Kind: machine.OpRestore, Key: []byte{byte(key)}, Value: []byte("restored"), Version: uint64(version)})
+			c.Ops = append(c.Ops, kvop.Op{Kind: kvop.Restore, Key: []byte{byte(key)}, Value: []byte("restored"), Version: uint64(version)})
 		}
 	}
 	return c
@@ -70,7 +72,7 @@ var raisedSessions = sync.OnceValue(func() map[uint64]uint64 {
 	for index := uint64(1); index <= 100; index++ {
 		c := machine.Command{Kind: machine.CmdOpenSession}
 		if index == 1 {
-			c = raise(machine.MaxLevel, 9)
+			c = raise(feature.MaxLevel, 9)
 		}
 		out, err := m.Apply([]raft.Entry{{Index: index, Data: machine.AppendCommand(nil, &c)}}, nil)
 		require.NoError(panicking{}, err)
@@ -85,12 +87,12 @@ type panicking struct{}
 func (panicking) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 func (panicking) FailNow()                          {}
 
-func drawOp(t *rapid.T, index uint64, raised bool) machine.Op {
-	op := machine.Op{
-		Kind: rapid.SampledFrom([]machine.OpKind{machine.OpPut, machine.OpPut, machine.OpGet, machine.OpErase}).Draw(t, "op"),
-		Cond: rapid.SampledFrom([]machine.CondKind{
-			machine.CondNone, machine.CondNone, machine.CondNone,
-			machine.CondAbsent, machine.CondExists, machine.CondVersion, machine.CondValue,
+func drawOp(t *rapid.T, index uint64, raised bool) kvop.Op {
+	op := kvop.Op{
+		Kind: rapid.SampledFrom([]kvop.Kind{kvop.Put, kvop.Put, kvop.Get, kvop.Delete}).Draw(t, "op"),
+		Cond: rapid.SampledFrom([]kvop.CondKind{
+			kvop.CondNone, kvop.CondNone, kvop.CondNone,
+			kvop.CondAbsent, kvop.CondExists, kvop.CondVersion, kvop.CondValue,
 		}).Draw(t, "cond"),
 		Key: []byte{byte(rapid.IntRange('a', 'd').Draw(t, "key"))},
 	}
@@ -98,7 +100,7 @@ func drawOp(t *rapid.T, index uint64, raised bool) machine.Op {
 		size := rapid.SampledFrom([]int{0, 1, 1, 40, 2000}).Draw(t, "size")
 		return bytes.Repeat([]byte{byte(rapid.IntRange('x', 'y').Draw(t, "value"))}, size)
 	}
-	if op.Kind == machine.OpPut {
+	if op.Kind == kvop.Put {
 		op.Value = value()
 	}
 	if raised {
@@ -107,57 +109,57 @@ func drawOp(t *rapid.T, index uint64, raised bool) machine.Op {
 		drawExpiry(t, &op)
 	}
 	switch op.Cond {
-	case machine.CondVersion:
+	case kvop.CondVersion:
 		op.CondVersion = max(1, index-uint64(rapid.IntRange(0, 8).Draw(t, "age")))
 		if rapid.Bool().Draw(t, "restored") {
 			op.CondVersion += drawnBase
 		}
-	case machine.CondValue:
+	case kvop.CondValue:
 		op.CondValue = value()
 	}
 	return op
 }
 
 // drawCounter turns some operations into increments and some values into numbers.
-func drawCounter(t *rapid.T, op *machine.Op) {
+func drawCounter(t *rapid.T, op *kvop.Op) {
 	switch rapid.IntRange(0, 4).Draw(t, "counter") {
 	case 0:
-		op.Kind, op.Value = machine.OpIncrement, nil
+		op.Kind, op.Value = kvop.Increment, nil
 		op.Delta = rapid.SampledFrom([]int64{0, 1, -1, 5, math.MaxInt64, math.MinInt64}).Draw(t, "delta")
 	case 1:
-		if op.Kind == machine.OpPut {
+		if op.Kind == kvop.Put {
 			op.Value = []byte(rapid.SampledFrom([]string{"0", "-7", "-0", "007", "+1", "", "9223372036854775807", "9223372036854775808"}).Draw(t, "number"))
 		}
 	}
 }
 
 // drawLeased gives some operations a lease or a time.
-func drawLeased(t *rapid.T, op *machine.Op) {
+func drawLeased(t *rapid.T, op *kvop.Op) {
 	kind := rapid.IntRange(0, 12).Draw(t, "leased")
 	if kind > 4 {
 		return
 	}
 	op.Delta = 0
-	if op.Kind = machine.OpLeasedPut + machine.OpKind(max(0, kind-1)); op.Kind != machine.OpLeasedPut {
+	if op.Kind = kvop.LeasedPut + kvop.Kind(max(0, kind-1)); op.Kind != kvop.LeasedPut {
 		op.Value = nil
 	}
 	if kind > 0 {
-		op.Lease = machine.LeaseBit | uint64(rapid.IntRange(1, 3).Draw(t, "lease"))
+		op.Lease = kvop.LeaseBit | uint64(rapid.IntRange(1, 3).Draw(t, "lease"))
 	}
-	if kind == 0 || op.Kind == machine.OpLease {
+	if kind == 0 || op.Kind == kvop.GrantLease {
 		op.TTL = time.Duration(rapid.IntRange(1, 3).Draw(t, "ttl")) * time.Second
 	}
 }
 
 // drawExpiry lets some operations tell, keep or change the time of their key.
-func drawExpiry(t *rapid.T, op *machine.Op) {
+func drawExpiry(t *rapid.T, op *kvop.Op) {
 	switch rapid.IntRange(0, 5).Draw(t, "expiry") {
 	case 0, 1, 2:
-		op.Expiry = op.Kind == machine.OpPut || op.Kind == machine.OpGet || op.Kind == machine.OpIncrement
+		op.Expiry = op.Kind == kvop.Put || op.Kind == kvop.Get || op.Kind == kvop.Increment
 	case 3:
-		*op = machine.Op{Kind: machine.OpExpire, Key: op.Key, Cond: op.Cond}
+		*op = kvop.Op{Kind: kvop.Expire, Key: op.Key, Cond: op.Cond}
 		op.TTL = time.Duration(rapid.IntRange(0, 3).Draw(t, "ttl")) * time.Second
-		op.If = machine.ExpireIf(max(0, rapid.IntRange(-10, 15).Draw(t, "if")))
+		op.If = kvop.ExpireIf(max(0, rapid.IntRange(-10, 15).Draw(t, "if")))
 	}
 }
 
@@ -168,7 +170,7 @@ func drawLog(t *rapid.T) drawn {
 	opened := []uint64{0, 999}
 	now, term := int64(0), uint64(1)
 	if d.raised = rapid.Bool().Draw(t, "raised"); d.raised {
-		c := raise(machine.MaxLevel, 9)
+		c := raise(feature.MaxLevel, 9)
 		d.add(raft.Entry{Index: 1, Term: term}, &c)
 	}
 	n := rapid.IntRange(len(d.entries)+1, 80).Draw(t, "entries")

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
 // TxnID names a transaction: by the session and the number of its request in its home partition. A
 // repetition keeps it.
 type TxnID struct {
-	Home         raft.GroupID
+	Coordinator  raft.GroupID
 	Session, Seq uint64
 }
 
@@ -26,8 +28,8 @@ func (a Attempt) Before(b Attempt) bool {
 	return a.Term < b.Term || a.Term == b.Term && a.Count < b.Count
 }
 
-// PromiseRef names a promise by its place: a partition, and the index of the entry that made it.
-type PromiseRef struct {
+// PreparedRef names a promise by its place: a partition, and the index of the entry that made it.
+type PreparedRef struct {
 	Group raft.GroupID
 	Index uint64
 	// Decision is the index of the decision that names the promise. Only CmdForget needs it.
@@ -36,14 +38,15 @@ type PromiseRef struct {
 
 // TxnPart is what the commands of transactions have besides Session, Seq, Acked and Ops.
 type TxnPart struct {
-	// Home is the home partition, for CmdPrepare and CmdDrop.
-	Home    raft.GroupID
-	Attempt Attempt
-	// Index is that of the promise, for CmdFinish, and for CmdDrop if it names one.
+	// Home is the home partition, for CmdPrepare and CmdAbortPrepared.
+	Coordinator raft.GroupID
+	Attempt     Attempt
+	// Index is that of the promise, for CmdCommitPrepared, and for CmdAbortPrepared if it names
+	// one.
 	Index uint64
-	// Refs are the promises that CmdCommit relies on, the one that CmdSettle asks for, or those
-	// that CmdForget removes.
-	Refs []PromiseRef
+	// Refs are the promises that CmdCommit relies on, the one that CmdQueryDecision asks for, or
+	// those that CmdForget removes.
+	Refs []PreparedRef
 	// Status of CmdCommit is StatusOK, or the reason why the transaction is not executed.
 	Status Status
 	// Results are those of the operations in other partitions, for CmdCommit.
@@ -74,7 +77,7 @@ type txns struct {
 	// ended counts the promises that have ended, since the start.
 	ended uint64
 	// decisions has, by the index of a commit, the promises that may be unfinished.
-	decisions map[uint64][]PromiseRef
+	decisions map[uint64][]PreparedRef
 }
 
 // promise is a part of a transaction that will be executed if its home commits it.
@@ -82,17 +85,17 @@ type promise struct {
 	index   uint64
 	id      TxnID
 	attempt Attempt
-	ops     []Op
+	ops     []kvop.Op
 	results []OpResult
 	size    int
-	// readBytes is the size of the values in its results. released is set once these values are only
-	// in the engine.
+	// readBytes is the size of the values in its results. released is set once these values are
+	// only in the engine.
 	readBytes int
 	released  bool
 }
 
 func newTxns() txns {
-	return txns{promises: map[uint64]*promise{}, byID: map[TxnID]*promise{}, locks: map[string]lock{}, decisions: map[uint64][]PromiseRef{}}
+	return txns{promises: map[uint64]*promise{}, byID: map[TxnID]*promise{}, locks: map[string]lock{}, decisions: map[uint64][]PreparedRef{}}
 }
 
 func (t *txns) add(p *promise) {
@@ -119,13 +122,13 @@ func (m *Machine) runTxn(c *Command, res *Result) error {
 	switch c.Kind {
 	case CmdPrepare:
 		return m.prepareTxn(c, res)
-	case CmdFinish:
+	case CmdCommitPrepared:
 		return m.finishTxn(c, res)
-	case CmdDrop:
+	case CmdAbortPrepared:
 		m.dropTxn(c)
 	case CmdCommit:
 		return m.commitTxn(c, res)
-	case CmdSettle:
+	case CmdQueryDecision:
 		m.settleTxn(c, res)
 	case CmdForget:
 		for _, r := range c.Txn.Refs {
@@ -140,7 +143,7 @@ func (m *Machine) runTxn(c *Command, res *Result) error {
 // prepareTxn executes CmdPrepare: it promises to execute the operations, and locks their keys.
 // ResultIndex is that of the promise.
 func (m *Machine) prepareTxn(c *Command, res *Result) (err error) {
-	id := TxnID{c.Txn.Home, c.Session, c.Seq}
+	id := TxnID{c.Txn.Coordinator, c.Session, c.Seq}
 	old := m.txns.byID[id]
 	if old != nil && !old.attempt.Before(c.Txn.Attempt) {
 		if old.attempt != c.Txn.Attempt {
@@ -156,7 +159,7 @@ func (m *Machine) prepareTxn(c *Command, res *Result) (err error) {
 		m.txns.remove(old)
 	}
 	full := len(m.txns.promises) >= maxPromises || m.txns.bytes > 0 && m.txns.bytes+p.size > maxPromisedBytes
-	full = full || m.feature.level >= LevelBounds && m.txns.readBytes >= maxPromisedBytes && c.returnsValues()
+	full = full || m.feature.level >= feature.LevelBounds && m.txns.readBytes >= maxPromisedBytes && c.returnsValues()
 	if full || m.txns.blocks(c.Ops) {
 		res.Status = StatusBlocked
 	} else if err := m.check(c, res); err != nil {
@@ -172,7 +175,7 @@ func (m *Machine) prepareTxn(c *Command, res *Result) (err error) {
 		return err
 	}
 	p.ops, p.results, p.readBytes = cloneOps(c.Ops), cloneResults(res.Ops), valueBytes(res.Ops)
-	p.size = c.size() // with the values of OpExpire, as after a restart
+	p.size = c.size() // with the values of kvop.Expire, as after a restart
 	if old != nil {
 		m.batch.Delete(m.keys.indexed(nil, kindPromise, old.index))
 		m.chain.note(effectDropped, old.index, 0)
@@ -184,36 +187,36 @@ func (m *Machine) prepareTxn(c *Command, res *Result) (err error) {
 }
 
 // promiseResults fills in what the operations will have done.
-func (m *Machine) promiseResults(ops []Op, res *Result) error {
+func (m *Machine) promiseResults(ops []kvop.Op, res *Result) error {
 	version := m.restore.version(res.Index)
 	for i := range ops {
 		op, r := &ops[i], &res.Ops[i]
-		if op.Kind == OpGet || op.Kind == OpErase {
+		if op.Kind == kvop.Get || op.Kind == kvop.Delete {
 			now, err := m.readAfter(ops[:i], res.Ops, op.Key)
 			if err != nil {
 				return err
 			}
-			if op.Kind == OpErase {
+			if op.Kind == kvop.Delete {
 				now.Value = nil
 			}
 			if !now.Found {
 				now = OpResult{}
-			} else if slices.ContainsFunc(ops[:i], func(o Op) bool { return o.writes() && bytes.Equal(o.Key, op.Key) }) {
+			} else if slices.ContainsFunc(ops[:i], func(o kvop.Op) bool { return changesKey(&o) && bytes.Equal(o.Key, op.Key) }) {
 				now.Version = version
 			}
 			now.TTL = r.TTL
 			*r = now
 		}
-		if op.writes() {
+		if changesKey(op) {
 			r.Version = version
 		}
-		r.Applied = op.Kind != OpExpire
+		r.Applied = op.Kind != kvop.Expire
 	}
 	return nil
 }
 
-// finishTxn executes CmdFinish: what was promised, if it has not been done. The home has committed
-// the transaction.
+// finishTxn executes CmdCommitPrepared: what was promised, if it has not been done. The home has
+// committed the transaction.
 func (m *Machine) finishTxn(c *Command, res *Result) error {
 	res.Changes = noChanges
 	p := m.txns.promises[c.Txn.Index]
@@ -229,11 +232,11 @@ func (m *Machine) finishTxn(c *Command, res *Result) error {
 	}
 	for i := range p.ops {
 		switch op := &p.ops[i]; op.Kind {
-		case OpPut, OpLeasedPut:
+		case kvop.Put, kvop.LeasedPut:
 			m.put(op.Key, op.Value, version)
-		case OpIncrement:
+		case kvop.Increment:
 			m.put(op.Key, p.results[i].Value, version)
-		case OpErase:
+		case kvop.Delete:
 			m.erase(op.Key)
 		default:
 		}
@@ -251,12 +254,12 @@ func (m *Machine) removePromise(p *promise) {
 	m.chain.note(effectDropped, p.index, 0)
 }
 
-// dropTxn executes CmdDrop: it removes a promise by its index, or that of a transaction if its
-// attempt is not later than the command's.
+// dropTxn executes CmdAbortPrepared: it removes a promise by its index, or that of a transaction if
+// its attempt is not later than the command's.
 func (m *Machine) dropTxn(c *Command) {
 	p := m.txns.promises[c.Txn.Index]
 	if c.Txn.Index == 0 {
-		p = m.txns.byID[TxnID{c.Txn.Home, c.Session, c.Seq}]
+		p = m.txns.byID[TxnID{c.Txn.Coordinator, c.Session, c.Seq}]
 		if p != nil && c.Txn.Attempt.Before(p.attempt) {
 			return
 		}
@@ -316,22 +319,22 @@ func (m *Machine) saveDecision(index uint64) {
 }
 
 // forget removes a finished promise from the decision that names it.
-func (m *Machine) forget(r PromiseRef) {
+func (m *Machine) forget(r PreparedRef) {
 	refs := m.txns.decisions[r.Decision]
-	i := slices.IndexFunc(refs, func(x PromiseRef) bool { return x.Group == r.Group && x.Index == r.Index })
+	i := slices.IndexFunc(refs, func(x PreparedRef) bool { return x.Group == r.Group && x.Index == r.Index })
 	if i >= 0 {
 		m.txns.decisions[r.Decision] = slices.Delete(refs, i, i+1)
 		m.saveDecision(r.Decision)
 	}
 }
 
-// settleTxn executes CmdSettle in the home: whether a promise is to be finished. StatusOK with the
-// index of the decision as ResultIndex says so. Otherwise it never will be (StatusAborted): the
-// number is used, or is from now on.
+// settleTxn executes CmdQueryDecision in the home: whether a promise is to be finished. StatusOK
+// with the index of the decision as ResultIndex says so. Otherwise it never will be
+// (StatusAborted): the number is used, or is from now on.
 func (m *Machine) settleTxn(c *Command, res *Result) {
 	ref := c.Txn.Refs[0]
 	for index, refs := range m.txns.decisions {
-		if slices.ContainsFunc(refs, func(x PromiseRef) bool { return x.Group == ref.Group && x.Index == ref.Index }) {
+		if slices.ContainsFunc(refs, func(x PreparedRef) bool { return x.Group == ref.Group && x.Index == ref.Index }) {
 			res.ResultIndex = index
 			return
 		}
@@ -350,31 +353,31 @@ func (m *Machine) settleTxn(c *Command, res *Result) {
 
 // TxnState says what is unfinished in a partition.
 type TxnState struct {
-	Promises, Decisions int
+	Prepared, Decisions int
 	// Ended changes whenever a promise has ended.
 	Ended uint64
 }
 
 // Any reports whether something is.
-func (s TxnState) Any() bool { return s.Promises > 0 || s.Decisions > 0 }
+func (s TxnState) Any() bool { return s.Prepared > 0 || s.Decisions > 0 }
 
 // Txns returns the state of the transactions at the applied index.
 func (m *Machine) Txns() TxnState {
 	return TxnState{len(m.txns.promises), len(m.txns.decisions), m.txns.ended}
 }
 
-// OpenPromise is a promise that is neither finished nor dropped.
-type OpenPromise struct {
+// PreparedTxn is a promise that is neither finished nor dropped.
+type PreparedTxn struct {
 	Index   uint64
 	ID      TxnID
 	Attempt Attempt
 }
 
 // Open returns the promises, and the references of the decisions, ascending by index.
-func (m *Machine) Open() (promises []OpenPromise, decided []PromiseRef) {
+func (m *Machine) PendingTxns() (promises []PreparedTxn, decided []PreparedRef) {
 	for _, index := range sortedKeys(m.txns.promises) {
 		p := m.txns.promises[index]
-		promises = append(promises, OpenPromise{p.index, p.id, p.attempt})
+		promises = append(promises, PreparedTxn{p.index, p.id, p.attempt})
 	}
 	for _, index := range sortedKeys(m.txns.decisions) {
 		for _, r := range m.txns.decisions[index] {
@@ -401,10 +404,10 @@ func (c *Command) validTxn() bool {
 	t := c.Txn
 	switch c.Kind {
 	case CmdPrepare:
-		return t.Home != 0 && c.Session != 0 && c.Seq != 0 && !slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Lease != 0 })
+		return t.Coordinator != 0 && c.Session != 0 && c.Seq != 0 && !slices.ContainsFunc(c.Ops, func(op kvop.Op) bool { return op.Lease != 0 })
 	case CmdCommit:
 		return c.Session != 0 && c.Seq != 0
-	case CmdSettle:
+	case CmdQueryDecision:
 		return len(t.Refs) == 1
 	}
 	return true

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 
@@ -17,63 +19,63 @@ const home raft.GroupID = 9
 // newTxnRig is a rig at the feature level of transactions.
 func newTxnRig(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
-	require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5}).Status)
+	require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5}).Status)
 	return r
 }
 
-func prepare(seq, count uint64, ops ...machine.Op) machine.Command {
+func prepare(seq, count uint64, ops ...kvop.Op) machine.Command {
 	return machine.Command{
 		Kind: machine.CmdPrepare, Session: 1, Seq: seq, Ops: ops,
-		Txn: &machine.TxnPart{Home: home, Attempt: machine.Attempt{Term: 2, Count: count}},
+		Txn: &machine.TxnPart{Coordinator: home, Attempt: machine.Attempt{Term: 2, Count: count}},
 	}
 }
 
 func finish(index uint64) machine.Command {
-	return machine.Command{Kind: machine.CmdFinish, Txn: &machine.TxnPart{Index: index}}
+	return machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: index}}
 }
 
 func dropUpTo(seq, count uint64) machine.Command {
 	return machine.Command{
-		Kind: machine.CmdDrop, Session: 1, Seq: seq,
-		Txn: &machine.TxnPart{Home: home, Attempt: machine.Attempt{Term: 2, Count: count}},
+		Kind: machine.CmdAbortPrepared, Session: 1, Seq: seq,
+		Txn: &machine.TxnPart{Coordinator: home, Attempt: machine.Attempt{Term: 2, Count: count}},
 	}
 }
 
-func commit(session, seq, term uint64, refs []machine.PromiseRef, ops ...machine.Op) machine.Command {
+func commit(session, seq, term uint64, refs []machine.PreparedRef, ops ...kvop.Op) machine.Command {
 	return machine.Command{
 		Kind: machine.CmdCommit, Session: session, Seq: seq, Ops: ops,
 		Txn: &machine.TxnPart{Attempt: machine.Attempt{Term: term, Count: 1}, Refs: refs, Results: make([]machine.OpResult, len(refs))},
 	}
 }
 
-func settle(session, seq uint64, ref machine.PromiseRef) machine.Command {
-	return machine.Command{Kind: machine.CmdSettle, Session: session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{ref}}}
+func settle(session, seq uint64, ref machine.PreparedRef) machine.Command {
+	return machine.Command{Kind: machine.CmdQueryDecision, Session: session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}}
 }
 
-func opPut(key, value string) machine.Op {
-	return machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte(value)}
+func opPut(key, value string) kvop.Op {
+	return kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: []byte(value)}
 }
 
-func opGet(key string) machine.Op { return machine.Op{Kind: machine.OpGet, Key: []byte(key)} }
+func opGet(key string) kvop.Op { return kvop.Op{Kind: kvop.Get, Key: []byte(key)} }
 
 // Goal: MACH-17, no condition is checked against a value that a committed transaction may replace.
 // Older levels keep their behaviour, since their replicas must agree with older programs. Method:
 // each operation on a lease, with and without a condition on a locked key.
 func TestConditionsOfLeaseOperationsWaitForLocks(t *testing.T) {
-	for level, conditional := range map[uint64]machine.Status{machine.LevelExpiry: machine.StatusOK, machine.LevelBounds: machine.StatusBlocked} {
+	for level, conditional := range map[uint64]machine.Status{feature.LevelExpiry: machine.StatusOK, feature.LevelBounds: machine.StatusBlocked} {
 		r := newRig(t, tinyLimits())
 		require.Equal(t, machine.StatusOK, r.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: level, Session: 5}).Status)
 		require.Equal(t, machine.StatusOK, r.do(prepare(1, 1, opPut("w", "new"), opGet("r"))).Status)
-		for _, op := range []machine.Op{{Kind: machine.OpLease, TTL: 1e9}, {Kind: machine.OpKeepLease}, {Kind: machine.OpEndLease}} {
-			op.Lease = machine.LeaseBit
-			with := func(key string, cond machine.CondKind) machine.Status {
-				r.do(apply(0, 0, machine.Op{Kind: machine.OpLease, Key: []byte("k"), Lease: op.Lease, TTL: 1e9}))
+		for _, op := range []kvop.Op{{Kind: kvop.GrantLease, TTL: 1e9}, {Kind: kvop.RenewLease}, {Kind: kvop.RevokeLease}} {
+			op.Lease = kvop.LeaseBit
+			with := func(key string, cond kvop.CondKind) machine.Status {
+				r.do(apply(0, 0, kvop.Op{Kind: kvop.GrantLease, Key: []byte("k"), Lease: op.Lease, TTL: 1e9}))
 				op.Key, op.Cond = []byte(key), cond
 				return r.do(apply(0, 0, op)).Status
 			}
-			require.Equal(t, machine.StatusOK, with("w", machine.CondNone))
-			require.Equal(t, machine.StatusOK, with("r", machine.CondAbsent))
-			require.Equal(t, conditional, with("w", machine.CondAbsent), "operation %d at level %d", op.Kind, level)
+			require.Equal(t, machine.StatusOK, with("w", kvop.CondNone))
+			require.Equal(t, machine.StatusOK, with("r", kvop.CondAbsent))
+			require.Equal(t, conditional, with("w", kvop.CondAbsent), "operation %d at level %d", op.Kind, level)
 		}
 	}
 }
@@ -84,13 +86,13 @@ func TestPromisedKeysAreLockedUntilTheFinish(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(put(0, 0, "read", "1"))
 	r.do(put(0, 0, "both", "1"))
-	p := r.do(prepare(1, 1, opGet("read"), opPut("a", "new"), opGet("a"), machine.Op{Kind: machine.OpErase, Key: []byte("both")}))
+	p := r.do(prepare(1, 1, opGet("read"), opPut("a", "new"), opGet("a"), kvop.Op{Kind: kvop.Delete, Key: []byte("both")}))
 	require.Equal(t, machine.StatusOK, p.Status)
 	require.Equal(t, "new", string(p.Ops[2].Value))
 	require.Equal(t, p.Index, p.Ops[2].Version)
 	require.True(t, p.Ops[3].Found)
 	require.False(t, r.get("a").Found)
-	require.Equal(t, machine.TxnState{Promises: 1}, r.m.Txns())
+	require.Equal(t, machine.TxnState{Prepared: 1}, r.m.Txns())
 
 	require.True(t, r.m.ReadBlocked([]byte("a")))
 	require.False(t, r.m.ReadBlocked([]byte("read")))
@@ -99,7 +101,7 @@ func TestPromisedKeysAreLockedUntilTheFinish(t *testing.T) {
 	session := r.openSession()
 	for _, c := range []machine.Command{
 		put(session, 1, "read", "2"), put(session, 1, "a", "2"), apply(session, 1, opGet("a")),
-		apply(session, 1, opPut("c", "x"), machine.Op{Kind: machine.OpGet, Cond: machine.CondAbsent, Key: []byte("a")}),
+		apply(session, 1, opPut("c", "x"), kvop.Op{Kind: kvop.Get, Cond: kvop.CondAbsent, Key: []byte("a")}),
 		prepare(2, 1, opGet("a")), prepare(2, 1, opPut("read", "x")), commit(session, 1, 3, nil, opPut("a", "x")),
 	} {
 		require.Equal(t, machine.StatusBlocked, r.do(c).Status)
@@ -132,9 +134,9 @@ func TestOnlyTheNewestAttemptCounts(t *testing.T) {
 	require.Equal(t, renewed.Index, renewed.ResultIndex)
 	r.do(finish(first.Index))
 	r.do(dropUpTo(1, 2))
-	require.Equal(t, 1, r.m.Txns().Promises)
+	require.Equal(t, 1, r.m.Txns().Prepared)
 	failing := opPut("a", "2")
-	failing.Cond = machine.CondExists
+	failing.Cond = kvop.CondExists
 	require.Equal(t, machine.StatusConditionFailed, r.do(prepare(1, 4, failing)).Status)
 	require.True(t, r.m.ReadBlocked([]byte("a")), "a failed renewal changes nothing")
 	r.do(dropUpTo(1, 4))
@@ -147,30 +149,30 @@ func TestOnlyTheNewestAttemptCounts(t *testing.T) {
 func TestTheHomeDecidesOnce(t *testing.T) {
 	r := newTxnRig(t)
 	session := r.openSession()
-	ref := machine.PromiseRef{Group: 4, Index: 17}
-	require.Equal(t, machine.StatusSuperseded, r.do(commit(session, 1, 2, []machine.PromiseRef{ref}, opPut("a", "1"))).Status)
+	ref := machine.PreparedRef{Group: 4, Index: 17}
+	require.Equal(t, machine.StatusSuperseded, r.do(commit(session, 1, 2, []machine.PreparedRef{ref}, opPut("a", "1"))).Status)
 	require.False(t, r.get("a").Found)
-	done := r.do(commit(session, 1, 3, []machine.PromiseRef{ref}, opPut("a", "1")))
+	done := r.do(commit(session, 1, 3, []machine.PreparedRef{ref}, opPut("a", "1")))
 	require.Equal(t, machine.StatusOK, done.Status)
 	require.Len(t, done.Ops, 2)
-	again := r.do(commit(session, 1, 3, []machine.PromiseRef{{Group: 4, Index: 18}}, opPut("a", "1")))
+	again := r.do(commit(session, 1, 3, []machine.PreparedRef{{Group: 4, Index: 18}}, opPut("a", "1")))
 	require.True(t, again.Duplicate)
 	require.Equal(t, machine.TxnState{Decisions: 1}, r.m.Txns())
-	other := r.do(settle(session, 1, machine.PromiseRef{Group: 4, Index: 18}))
+	other := r.do(settle(session, 1, machine.PreparedRef{Group: 4, Index: 18}))
 	require.Equal(t, machine.StatusAborted, other.Status, "it was committed, but with another promise")
 
 	r.do(machine.Command{Kind: machine.CmdCloseSession, Session: session})
 	require.Equal(t, done.Index, r.do(settle(session, 1, ref)).ResultIndex, "it outlives the session")
-	require.Equal(t, machine.StatusAborted, r.do(settle(session, 1, machine.PromiseRef{Group: 4, Index: 18})).Status)
+	require.Equal(t, machine.StatusAborted, r.do(settle(session, 1, machine.PreparedRef{Group: 4, Index: 18})).Status)
 	ref.Decision = done.Index
-	r.do(machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{ref}}})
+	r.do(machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}})
 	require.False(t, r.m.Txns().Any())
 
 	session = r.openSession()
 	require.True(t, r.m.Unused(session, 100))
 	require.Equal(t, machine.StatusAborted, r.do(settle(session, 100, ref)).Status, "also beyond the window")
 	require.False(t, r.m.Unused(session, 100))
-	late := r.do(commit(session, 100, 3, []machine.PromiseRef{ref}, opPut("a", "2")))
+	late := r.do(commit(session, 100, 3, []machine.PreparedRef{ref}, opPut("a", "2")))
 	require.Equal(t, machine.StatusAborted, late.Status)
 	require.Equal(t, "1", string(r.get("a").Value))
 }
@@ -179,7 +181,7 @@ func TestTheHomeDecidesOnce(t *testing.T) {
 // while it is locked.
 func TestLockedKeysExpireAfterwards(t *testing.T) {
 	r := newTxnRig(t)
-	r.do(apply(0, 0, machine.Op{Kind: machine.OpLeasedPut, Key: []byte("a"), Value: []byte("1"), TTL: 1}))
+	r.do(apply(0, 0, kvop.Op{Kind: kvop.LeasedPut, Key: []byte("a"), Value: []byte("1"), TTL: 1}))
 	p := r.do(prepare(1, 1, opGet("a")))
 	advance := machine.Command{Kind: machine.CmdAdvance, Seq: uint64(machine.MaxAdvance)}
 	r.do(advance)
@@ -194,10 +196,10 @@ func TestLockedKeysExpireAfterwards(t *testing.T) {
 
 // randomTxnCommand draws a command, mostly one of a transaction, after n entries.
 func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
-	ops := func() (ops []machine.Op) {
+	ops := func() (ops []kvop.Op) {
 		for range rapid.IntRange(1, 3).Draw(t, "ops") {
-			ops = append(ops, machine.Op{
-				Kind: rapid.SampledFrom([]machine.OpKind{machine.OpPut, machine.OpErase, machine.OpGet, machine.OpIncrement}).Draw(t, "kind"),
+			ops = append(ops, kvop.Op{
+				Kind: rapid.SampledFrom([]kvop.Kind{kvop.Put, kvop.Delete, kvop.Get, kvop.Increment}).Draw(t, "kind"),
 				Key:  []byte{byte('a' + rapid.IntRange(0, 4).Draw(t, "key"))}, Value: []byte("5"), Delta: 2,
 			})
 			drawExpiry(t, &ops[len(ops)-1])
@@ -205,7 +207,7 @@ func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
 		return ops
 	}
 	seq, count := rapid.Uint64Range(1, 5).Draw(t, "seq"), rapid.Uint64Range(1, 3).Draw(t, "count")
-	ref := machine.PromiseRef{Group: 4, Index: rapid.Uint64Range(1, 5).Draw(t, "ref"), Decision: rapid.Uint64Range(1, uint64(n)+1).Draw(t, "decision")}
+	ref := machine.PreparedRef{Group: 4, Index: rapid.Uint64Range(1, 5).Draw(t, "ref"), Decision: rapid.Uint64Range(1, uint64(n)+1).Draw(t, "decision")}
 	switch rapid.IntRange(0, 8).Draw(t, "command") {
 	case 0, 1:
 		return prepare(seq, count, ops()...)
@@ -214,11 +216,11 @@ func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
 	case 4:
 		return dropUpTo(seq, count)
 	case 5:
-		return commit(session, seq, 3, []machine.PromiseRef{{Group: 4, Index: ref.Index}}, ops()...)
+		return commit(session, seq, 3, []machine.PreparedRef{{Group: 4, Index: ref.Index}}, ops()...)
 	case 6:
 		return settle(session, seq, ref)
 	case 7:
-		return machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{ref}}}
+		return machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}}
 	}
 	return apply(session, seq+3, ops()...)
 }
@@ -234,7 +236,7 @@ func TestTransactionsSurviveRestarts(t *testing.T) {
 		var log []raft.Entry
 		session := uint64(0)
 		for n := range rapid.IntRange(5, 60).Draw(rt, "entries") {
-			c := machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5}
+			c := machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5}
 			if n == 1 {
 				c = machine.Command{Kind: machine.CmdOpenSession}
 			} else if n > 1 {

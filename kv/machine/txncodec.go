@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
@@ -27,7 +28,7 @@ func KindOf(command []byte) CommandKind {
 }
 
 func appendTxn(dst []byte, t *TxnPart) []byte {
-	for _, v := range [...]uint64{uint64(t.Home), t.Attempt.Term, t.Attempt.Count, t.Index} {
+	for _, v := range [...]uint64{uint64(t.Coordinator), t.Attempt.Term, t.Attempt.Count, t.Index} {
 		dst = binary.AppendUvarint(dst, v)
 	}
 	return appendSaved(appendRefs(dst, t.Refs), &Result{Status: t.Status, Ops: t.Results}, 0)
@@ -35,7 +36,7 @@ func appendTxn(dst []byte, t *TxnPart) []byte {
 
 func decodeTxn(r *canon.Reader) (*TxnPart, error) {
 	t := &TxnPart{
-		Home: raft.GroupID(r.Uvarint()), Attempt: Attempt{Term: r.Uvarint(), Count: r.Uvarint()},
+		Coordinator: raft.GroupID(r.Uvarint()), Attempt: Attempt{Term: r.Uvarint(), Count: r.Uvarint()},
 		Index: r.Uvarint(), Refs: decodeRefs(r),
 	}
 	if err := r.Err(); err != nil {
@@ -49,7 +50,7 @@ func decodeTxn(r *canon.Reader) (*TxnPart, error) {
 	return t, nil
 }
 
-func appendRefs(dst []byte, refs []PromiseRef) []byte {
+func appendRefs(dst []byte, refs []PreparedRef) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(refs)))
 	for _, x := range refs {
 		dst = binary.AppendUvarint(dst, uint64(x.Group))
@@ -59,9 +60,9 @@ func appendRefs(dst []byte, refs []PromiseRef) []byte {
 	return dst
 }
 
-func decodeRefs(r *canon.Reader) (refs []PromiseRef) {
+func decodeRefs(r *canon.Reader) (refs []PreparedRef) {
 	for range count(r) {
-		refs = append(refs, PromiseRef{Group: raft.GroupID(r.Uvarint()), Index: r.Uvarint(), Decision: r.Uvarint()})
+		refs = append(refs, PreparedRef{Group: raft.GroupID(r.Uvarint()), Index: r.Uvarint(), Decision: r.Uvarint()})
 	}
 	return refs
 }
@@ -75,11 +76,11 @@ func (c *Command) size() (n int) {
 }
 
 // cloneOps copies operations that outlive the log entry.
-func cloneOps(ops []Op) []Op {
-	out := make([]Op, len(ops))
+func cloneOps(ops []kvop.Op) []kvop.Op {
+	out := make([]kvop.Op, len(ops))
 	for i := range ops {
 		op := &ops[i]
-		out[i] = Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL}
+		out[i] = kvop.Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL}
 	}
 	return out
 }
@@ -119,7 +120,7 @@ func decodePromise(index, own uint64, record []byte) (*promise, error) {
 		return nil, errors.New("it has not one result for each operation")
 	}
 	return &promise{
-		index: index, id: TxnID{c.Txn.Home, c.Session, c.Seq}, attempt: c.Txn.Attempt,
+		index: index, id: TxnID{c.Txn.Coordinator, c.Session, c.Seq}, attempt: c.Txn.Attempt,
 		ops: cloneOps(c.Ops), results: cloneResults(res.Ops), size: c.size(), readBytes: valueBytes(res.Ops),
 	}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -138,7 +139,7 @@ func (m *Machine) RaiseVersions(floor uint64) error {
 	switch {
 	case m.failed != nil:
 		return m.failed
-	case m.feature.level < LevelBounds || floor > MaxRestoreBase:
+	case m.feature.level < feature.LevelBounds || floor > MaxRestoreBase:
 		return fmt.Errorf("machine: partition %d: cannot raise versions to %d at feature level %d", m.keys.group, floor, m.feature.level)
 	case m.restore.version(m.meta.index+1) > floor:
 		return nil

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -17,10 +19,10 @@ func (r *rig) nextVersion() uint64 { return r.do(put(0, 0, "next", "")).Ops[0].V
 // Goal: MACH-3, a raise moves later versions above its floor and never lowers them.
 func TestVersionsOnlyGrow(t *testing.T) {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.LevelExpiry, 5))
+	r.do(raise(feature.LevelExpiry, 5))
 	require.Equal(t, machine.StatusInvalid, r.do(raiseVersions(1000)).Status, "older replicas cannot decode it")
 	require.Error(t, r.m.RaiseVersions(1000))
-	r.do(raise(machine.LevelBounds, 5))
+	r.do(raise(feature.LevelBounds, 5))
 	require.Equal(t, machine.StatusInvalid, r.do(raiseVersions(machine.MaxRestoreBase+1)).Status)
 	require.Equal(t, machine.StatusOK, r.do(raiseVersions(1000)).Status)
 	require.EqualValues(t, 1001, r.nextVersion())
@@ -37,10 +39,10 @@ func TestVersionsOnlyGrow(t *testing.T) {
 // Goal: a restore keeps an earlier raise, and its end is another one from LevelBounds on.
 func TestRaisesAndRestoresCombine(t *testing.T) {
 	for _, c := range []struct{ level, before, atEnd, want uint64 }{
-		{machine.LevelExpiry, 0, 5000, 107},
-		{machine.LevelBounds, 0, 5000, 5001},
-		{machine.LevelBounds, 1000, 0, 1005},
-		{machine.LevelBounds, 50, 0, 107},
+		{feature.LevelExpiry, 0, 5000, 107},
+		{feature.LevelBounds, 0, 5000, 5001},
+		{feature.LevelBounds, 1000, 0, 1005},
+		{feature.LevelBounds, 50, 0, 107},
 	} {
 		r := newRig(t, tinyLimits())
 		r.do(raise(c.level, 5))
@@ -59,7 +61,7 @@ func TestRaisesAndRestoresCombine(t *testing.T) {
 // many raises follow, and the memory for raises is bounded.
 func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
 	r := newRig(t, tinyLimits())
-	r.do(raise(machine.LevelBounds, 5))
+	r.do(raise(feature.LevelBounds, 5))
 	s, floor := r.openSession(), uint64(0)
 	raiseAgain := func() machine.Status {
 		floor += 1000
@@ -68,7 +70,7 @@ func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
 	raiseAgain()
 	saved := r.do(put(s, 1, "a", "1"))
 	raiseAgain()
-	prepared := r.do(prepare(1, 1, onLease(machine.OpPut, "b", 0, 0)))
+	prepared := r.do(prepare(1, 1, onLease(kvop.Put, "b", 0, 0)))
 	for raiseAgain() == machine.StatusOK {
 		require.Less(t, floor, uint64(2_000_000), "raises are not bounded")
 	}
@@ -96,13 +98,13 @@ func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
 func TestAnEmptyGroupIsRestoredAgain(t *testing.T) {
 	for _, atEnd := range []uint64{0, 5000} {
 		r := newRig(t, tinyLimits())
-		r.do(raise(machine.LevelBounds, 5))
+		r.do(raise(feature.LevelBounds, 5))
 		r.do(begin(1, 1000))
 		r.do(machine.Command{Kind: machine.CmdEndRestore, Session: 1, Seq: atEnd})
 		s := r.openSession()
 		saved := r.do(put(s, 1, "a", "1"))
 		require.Equal(t, machine.StatusNotEmpty, r.do(begin(2, 100)).Status)
-		r.do(apply(0, 0, onLease(machine.OpErase, "a", 0, 0)))
+		r.do(apply(0, 0, onLease(kvop.Delete, "a", 0, 0)))
 		require.Equal(t, machine.StatusRestored, r.do(begin(1, 1000)).Status)
 		require.Equal(t, machine.StatusOK, r.do(begin(2, 100)).Status)
 		require.Equal(t, machine.StatusOtherRestore, r.do(restored(1, "b", "late", 7)).Status)

@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // addTTLs sets TTL and Leased of the pairs of a page, in either direction, that expire.
@@ -34,7 +37,7 @@ func (v *View) addTTLs(pairs []Pair) error {
 		if err != nil {
 			return err
 		}
-		pairs[i].TTL, pairs[i].Leased = timeLeft(ends, v.clock), owner >= LeaseBit
+		pairs[i].TTL, pairs[i].Leased = timeLeft(ends, v.clock), owner >= kvop.LeaseBit
 	}
 	return nil
 }
@@ -43,7 +46,7 @@ func (v *View) addTTLs(pairs []Pair) error {
 // they are not indexed by key, so it has to read all of them.
 func (v *View) eachExpiry(first, last []byte, fn func(key []byte, e expiry)) error {
 	keys := v.machine.keys
-	if v.machine.feature.level < LevelExpiry {
+	if v.machine.feature.level < feature.LevelExpiry {
 		at := len(keys.key(nil, kindAttached))
 		return v.snapshot.Scan(keys.key(nil, kindAttached), keys.key(nil, kindAttached+1), func(record, value []byte) bool {
 			version, _ := binary.Uvarint(value)
@@ -65,7 +68,7 @@ func (v *View) eachExpiry(first, last []byte, fn func(key []byte, e expiry)) err
 
 // endOf returns the lease time at which the keys of an owner expire.
 func (v *View) endOf(owner uint64) (int64, error) {
-	if owner < LeaseBit {
+	if owner < kvop.LeaseBit {
 		return int64(owner), nil
 	}
 	key := v.machine.keys.lease(nil, owner)

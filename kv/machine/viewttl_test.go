@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -33,18 +35,18 @@ func remainingIn(t *testing.T, v *machine.View, page machine.Page) map[string]re
 // Goal: a view reports the TTLs that keys had when it was taken, at each level with TTLs, in both
 // directions, and also for keys whose values it omits.
 func TestAViewReportsTTLs(t *testing.T) {
-	for _, level := range []uint64{machine.LevelLeases, machine.LevelTxn, machine.LevelExpiry, machine.MaxLevel} {
+	for _, level := range []uint64{feature.LevelLeases, feature.LevelTxn, feature.LevelExpiry, feature.MaxLevel} {
 		r := newRig(t, tinyLimits())
 		r.do(raise(level, 5))
 		r.do(apply(0, 0, timed("a", time.Minute), timed("b", time.Minute), timed("c", time.Minute), timed("d", time.Minute)))
-		r.do(apply(0, 0, onLease(machine.OpPut, "b", 0, 0), timed("c", time.Hour), onLease(machine.OpErase, "d", 0, 0)))
-		r.do(apply(0, 0, onLease(machine.OpLease, "e", lease, 9*time.Second), onLease(machine.OpLeasedPut, "e", lease, 0)))
-		r.do(apply(0, 0, onLease(machine.OpLease, "f", lease+1, time.Hour), onLease(machine.OpLeasedPut, "f", lease+1, 0)))
+		r.do(apply(0, 0, onLease(kvop.Put, "b", 0, 0), timed("c", time.Hour), onLease(kvop.Delete, "d", 0, 0)))
+		r.do(apply(0, 0, onLease(kvop.GrantLease, "e", lease, 9*time.Second), onLease(kvop.LeasedPut, "e", lease, 0)))
+		r.do(apply(0, 0, onLease(kvop.GrantLease, "f", lease+1, time.Hour), onLease(kvop.LeasedPut, "f", lease+1, 0)))
 		r.pass(2 * time.Second)
-		r.do(apply(0, 0, onLease(machine.OpEndLease, "f", lease+1, 0), onLease(machine.OpPut, "g", 0, 0)))
+		r.do(apply(0, 0, onLease(kvop.RevokeLease, "f", lease+1, 0), onLease(kvop.Put, "g", 0, 0)))
 		v, err := r.m.View()
 		require.NoError(t, err)
-		r.do(apply(0, 0, onLease(machine.OpKeepLease, "e", lease, 0), timed("g", time.Hour)))
+		r.do(apply(0, 0, onLease(kvop.RenewLease, "e", lease, 0), timed("g", time.Hour)))
 		r.pass(3 * time.Second)
 
 		want := map[string]remaining{
@@ -63,15 +65,15 @@ func TestARestoredKeyExpires(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	expiring := restored(1, "a", "old", 7)
 	expiring.Ops[0].TTL = 5 * time.Second
-	r.do(raise(machine.LevelExpiry, 5))
+	r.do(raise(feature.LevelExpiry, 5))
 	r.do(begin(1, 100))
 	require.Equal(t, machine.StatusInvalid, r.do(expiring).Status, "older replicas cannot decode it")
-	r.do(raise(machine.LevelBounds, 5))
+	r.do(raise(feature.LevelBounds, 5))
 	require.Equal(t, machine.StatusOK, r.do(expiring).Status)
 	r.do(restored(1, "b", "old", 8))
 	r.pass(2 * time.Second)
 	require.Equal(t, machine.StatusOK, r.do(expiring).Status)
-	expiring.Ops[0].TTL = machine.MaxTTL + 1
+	expiring.Ops[0].TTL = kvop.MaxTTL + 1
 	require.Equal(t, machine.StatusInvalid, r.do(expiring).Status)
 	require.True(t, r.m.Restoring())
 	r.do(end(1))

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
-	"github.com/holdfastdb/holdfast/kv/users"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -395,7 +396,7 @@ func (d *driverState) foundCluster(now env.Instant, x *placement.Node) {
 	}
 	cluster := placement.Cluster{
 		Name: cfg.ClusterName, Partitions: cfg.Sharding.Partitions, Replicas: cfg.Sharding.Replicas, Seed: d.agent.node.deps.Seed,
-		Level: machine.LevelFirst,
+		Level: feature.LevelFirst,
 	}
 	keyTags := cfg.Sharding.KeyTags
 	switch {

@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -17,7 +18,7 @@ func (q *request) dropUserBelowQuotas() {
 	if q.req.User == "" {
 		return
 	}
-	if level, _ := q.replica.LevelOfMembers(); level < machine.LevelBounds {
+	if level, _ := q.replica.LevelOfMembers(); level < feature.LevelBounds {
 		q.req.User = ""
 	}
 }

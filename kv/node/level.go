@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -72,7 +72,7 @@ func (l *levels) init(n *Node) {
 func (l *levels) supported() uint64 { return l.node.cfg.Limits.MaxLevel }
 
 // supportsLevels reports whether this program supports more than the first level.
-func (l *levels) supportsLevels() bool { return l.supported() > machine.LevelFirst }
+func (l *levels) supportsLevels() bool { return l.supported() > feature.LevelFirst }
 
 // own is the readiness of this node.
 func (l *levels) own() readiness {
@@ -188,7 +188,7 @@ func (l *levels) unready(nodes []placement.Replica, level uint64) (missing []pla
 // unconfirmed is why a node cannot become a member at this level yet, "" if it can: its program may
 // not understand the data.
 func (l *levels) unconfirmed(id env.NodeID, store, level uint64) string {
-	if level <= machine.LevelFirst || l.isReady(id, store, level) {
+	if level <= feature.LevelFirst || l.isReady(id, store, level) {
 		return ""
 	}
 	l.ask([]placement.Replica{{Node: uint64(id)}}, level)
@@ -252,7 +252,7 @@ func (l *levels) isFounding() bool {
 	}
 	unwritten, _ := r.Unwritten()
 	level, _ := r.Level()
-	l.founding.over = !unwritten || level > machine.LevelFirst // neither is ever undone
+	l.founding.over = !unwritten || level > feature.LevelFirst // neither is ever undone
 	return !l.founding.over
 }
 
@@ -324,7 +324,7 @@ func (a *agent) raiseGroups() {
 // raiseGroup raises one group.
 func (n *Node) raiseGroup(g *group) {
 	t := n.agent.table
-	if t == nil || t.Cluster.Level <= machine.LevelFirst {
+	if t == nil || t.Cluster.Level <= feature.LevelFirst {
 		return
 	}
 	if level, _ := g.replica.Level(); level < t.Cluster.Level && (g.id != placement.MetaGroup || n.levels.foundersReady(g.replica, t.Cluster.Level)) {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -18,11 +20,11 @@ func needs(req *kvpb.Request) (what string, level uint64) {
 	for _, op := range req.Ops {
 		switch {
 		case op.Kind > kvpb.OpKind_END_LEASE:
-			return usingTTL, machine.LevelExpiry
+			return usingTTL, feature.LevelExpiry
 		case op.Kind == kvpb.OpKind_INCREMENT:
-			what, level = "an increment", machine.LevelLeases
+			what, level = "an increment", feature.LevelLeases
 		case op.Kind > kvpb.OpKind_INCREMENT:
-			what, level = "a key that expires", machine.LevelLeases
+			what, level = "a key that expires", feature.LevelLeases
 		}
 	}
 	return what, level
@@ -60,13 +62,13 @@ func (q *request) supports(what string, needed uint64) bool {
 
 // checkLease returns what is wrong with the lease of an operation, or "".
 func checkLease(op *kvpb.Op) string {
-	most := uint64(machine.MaxTTL / time.Millisecond)
+	most := uint64(kvop.MaxTTL / time.Millisecond)
 	timed := op.Kind == kvpb.OpKind_LEASE || op.Kind == kvpb.OpKind_LEASED_PUT && op.Lease == 0
 	switch {
 	case op.Kind < kvpb.OpKind_LEASED_PUT:
 		return ""
-	case op.Kind == kvpb.OpKind_EXPIRE && (op.TtlMs > most || op.Lease != 0 || op.ExpireIf > uint32(machine.AllExpireIfs)):
-		return fmt.Sprintf("EXPIRE has a time of 0 to %d ms, conditions up to %d, and no lease", most, machine.AllExpireIfs)
+	case op.Kind == kvpb.OpKind_EXPIRE && (op.TtlMs > most || op.Lease != 0 || op.ExpireIf > uint32(kvop.AllExpireIfs)):
+		return fmt.Sprintf("EXPIRE has a time of 0 to %d ms, conditions up to %d, and no lease", most, kvop.AllExpireIfs)
 	case op.Kind == kvpb.OpKind_EXPIRE, op.Kind > kvpb.OpKind_END_LEASE && op.TtlMs == 0 && op.Lease == 0:
 		return ""
 	case op.Kind > kvpb.OpKind_END_LEASE:
@@ -75,7 +77,7 @@ func checkLease(op *kvpb.Op) string {
 		return fmt.Sprintf("the TTL must be between 1 and %d ms, got %d", most, op.TtlMs)
 	case !timed && op.TtlMs != 0:
 		return "ttl_ms cannot be set on an operation that uses an existing lease"
-	case op.Lease < machine.LeaseBit && (op.Lease != 0 || op.Kind != kvpb.OpKind_LEASED_PUT):
+	case op.Lease < kvop.LeaseBit && (op.Lease != 0 || op.Kind != kvpb.OpKind_LEASED_PUT):
 		return "the id of a lease is a random number whose highest bit is set"
 	}
 	return ""
@@ -101,8 +103,8 @@ func impossible(req *kvpb.Request, res *machine.Result) string {
 		op, is := req.Ops[i], &res.Ops[i]
 		switch {
 		case !is.CondFailed || !conditionHolds(op, is):
-		case opKinds[op.Kind] == machine.OpIncrement:
-			return machine.Uncounted(op.Key, is.Value)
+		case opKinds[op.Kind] == kvop.Increment:
+			return machine.IncrementError(op.Key, is.Value)
 		case op.Kind == kvpb.OpKind_LEASE:
 			return noLeaseMessage
 		case op.Kind > kvpb.OpKind_INCREMENT:

@@ -6,8 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 func incrementing(key string, delta int64) *kvpb.Request {
@@ -17,7 +18,7 @@ func incrementing(key string, delta int64) *kvpb.Request {
 // leveled is a node that leads a cluster of one node, with all features.
 func leveled(t *testing.T) *rig {
 	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = machine.MaxLevel
+	r.cfg.Limits.MaxLevel = feature.MaxLevel
 	require.NoError(t, r.start())
 	r.lead()
 	return r
@@ -51,7 +52,7 @@ func TestIncrementReturnsTheSum(t *testing.T) {
 // its time passes as fast as the leader's clock (REP-20). Method: a lease from its begin to its
 // end.
 func TestLeasesEndKeys(t *testing.T) {
-	const id = machine.LeaseBit | 7
+	const id = kvop.LeaseBit | 7
 	leased := func(kind kvpb.OpKind, lease, ttl uint64) *kvpb.Request {
 		return writing(&kvpb.Op{Kind: kind, Key: []byte("k"), Lease: lease, TtlMs: ttl})
 	}

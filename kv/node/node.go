@@ -343,7 +343,7 @@ func (n *Node) Turn() {
 			n.writeAddresses(now, r)
 			r.Turn(now)
 			if r.Txns().Any() {
-				n.txns.Open(g.id)
+				n.txns.NotePending(g.id)
 			}
 			n.continueDestroy(g)
 		}

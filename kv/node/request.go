@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -167,8 +168,8 @@ func checkRequest(req *kvpb.Request, limits *machine.Limits) string {
 	if req.Kind == kvpb.RequestKind_WRITE && req.Session == 0 && req.Seq != 0 {
 		return "a sequence number needs a session: open one, or omit the number"
 	}
-	if len(req.User) > machine.MaxLeaseUser {
-		return fmt.Sprintf("the name of the user has %d bytes, the limit is %d", len(req.User), machine.MaxLeaseUser)
+	if len(req.User) > kvop.MaxLeaseUser {
+		return fmt.Sprintf("the name of the user has %d bytes, the limit is %d", len(req.User), kvop.MaxLeaseUser)
 	}
 	for _, op := range req.Ops {
 		if message := checkOp(op, req.Kind, limits); message != "" {
@@ -206,16 +207,16 @@ func checkOp(op *kvpb.Op, kind kvpb.RequestKind, limits *machine.Limits) string 
 }
 
 var (
-	opKinds = [...]machine.OpKind{
-		kvpb.OpKind_PUT: machine.OpPut, kvpb.OpKind_ERASE: machine.OpErase, kvpb.OpKind_GET: machine.OpGet,
-		kvpb.OpKind_INCREMENT: machine.OpIncrement, kvpb.OpKind_LEASED_PUT: machine.OpLeasedPut,
-		kvpb.OpKind_LEASE: machine.OpLease, kvpb.OpKind_KEEP_LEASE: machine.OpKeepLease, kvpb.OpKind_END_LEASE: machine.OpEndLease,
-		kvpb.OpKind_PUT_KEEP_TTL: machine.OpPut, kvpb.OpKind_INCREMENT_KEEP_TTL: machine.OpIncrement, kvpb.OpKind_GET_TTL: machine.OpGet,
-		kvpb.OpKind_EXPIRE: machine.OpExpire,
+	opKinds = [...]kvop.Kind{
+		kvpb.OpKind_PUT: kvop.Put, kvpb.OpKind_ERASE: kvop.Delete, kvpb.OpKind_GET: kvop.Get,
+		kvpb.OpKind_INCREMENT: kvop.Increment, kvpb.OpKind_LEASED_PUT: kvop.LeasedPut,
+		kvpb.OpKind_LEASE: kvop.GrantLease, kvpb.OpKind_KEEP_LEASE: kvop.RenewLease, kvpb.OpKind_END_LEASE: kvop.RevokeLease,
+		kvpb.OpKind_PUT_KEEP_TTL: kvop.Put, kvpb.OpKind_INCREMENT_KEEP_TTL: kvop.Increment, kvpb.OpKind_GET_TTL: kvop.Get,
+		kvpb.OpKind_EXPIRE: kvop.Expire,
 	}
-	conditions = [...]machine.CondKind{
-		kvpb.Condition_NONE: machine.CondNone, kvpb.Condition_ABSENT: machine.CondAbsent,
-		kvpb.Condition_VERSION_IS: machine.CondVersion, kvpb.Condition_VALUE_IS: machine.CondValue,
+	conditions = [...]kvop.CondKind{
+		kvpb.Condition_NONE: kvop.CondNone, kvpb.Condition_ABSENT: kvop.CondAbsent,
+		kvpb.Condition_VERSION_IS: kvop.CondVersion, kvpb.Condition_VALUE_IS: kvop.CondValue,
 	}
 	commandKinds = [...]machine.CommandKind{
 		kvpb.RequestKind_WRITE: machine.CmdApply, kvpb.RequestKind_TXN: machine.CmdApply,
@@ -240,13 +241,13 @@ func command(req *kvpb.Request, wall int64) machine.Command {
 	return cmd
 }
 
-func machineOps(req *kvpb.Request) []machine.Op {
-	out := make([]machine.Op, len(req.Ops))
+func machineOps(req *kvpb.Request) []kvop.Op {
+	out := make([]kvop.Op, len(req.Ops))
 	for i, op := range req.Ops {
-		out[i] = machine.Op{
+		out[i] = kvop.Op{
 			Kind: opKinds[op.Kind], Key: op.Key, Value: op.Value, Delta: op.Delta,
 			Lease: op.Lease, TTL: time.Duration(op.TtlMs) * time.Millisecond,
-			Expiry: op.Kind >= kvpb.OpKind_PUT_KEEP_TTL && op.Kind <= kvpb.OpKind_GET_TTL, If: machine.ExpireIf(op.ExpireIf),
+			Expiry: op.Kind >= kvpb.OpKind_PUT_KEEP_TTL && op.Kind <= kvpb.OpKind_GET_TTL, If: kvop.ExpireIf(op.ExpireIf),
 			Cond: conditions[op.Cond], CondVersion: op.CondVersion, CondValue: op.CondValue,
 		}
 		if op.Kind == kvpb.OpKind_LEASE {

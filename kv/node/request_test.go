@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -183,7 +184,7 @@ func TestWritesCarryTheWallClock(t *testing.T) {
 	r := newRig(t, 1)
 	cmd := command(putting("k", "v"), 4711)
 	require.Equal(t, int64(4711), cmd.Time)
-	require.Equal(t, []machine.Op{{Kind: machine.OpPut, Key: []byte("k"), Value: []byte("v")}}, cmd.Ops)
+	require.Equal(t, []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("v")}}, cmd.Ops)
 	require.Nil(t, command(&kvpb.Request{Kind: kvpb.RequestKind_KEEP_ALIVE, Session: 3, Ops: putting("k", "v").Ops}, 1).Ops)
 	require.NoError(t, r.n.Failed())
 }

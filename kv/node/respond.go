@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -94,7 +95,7 @@ func (q *request) Read(m *machine.Machine) (size int) {
 		if op.Kind != kvpb.OpKind_GET_TTL {
 			continue
 		}
-		if m.Level() < machine.LevelExpiry {
+		if m.Level() < feature.LevelExpiry {
 			q.lowLevel = m.Level()
 		} else if q.values[i].TTL, q.err = m.TTL(op.Key); q.err != nil {
 			return size
@@ -105,7 +106,7 @@ func (q *request) Read(m *machine.Machine) (size int) {
 
 // blocked reports whether a transaction may have changed what the request reads.
 func (q *request) blocked(m *machine.Machine) bool {
-	if m.Txns().Promises == 0 {
+	if m.Txns().Prepared == 0 {
 		return false
 	}
 	if q.req.Kind == kvpb.RequestKind_SCAN {
@@ -131,7 +132,7 @@ func (q *request) ReadDone(index uint64) {
 		return
 	}
 	if q.lowLevel != 0 {
-		q.belowLevel(usingTTL, machine.LevelExpiry, q.lowLevel)
+		q.belowLevel(usingTTL, feature.LevelExpiry, q.lowLevel)
 		return
 	}
 	if message := q.unreadable(); message != "" {
@@ -160,7 +161,7 @@ func (q *request) dropped(why replica.Drop) {
 		q.refuse(kvpb.Code_OUTCOME_UNKNOWN, fmt.Sprintf("node %d lost leadership before it knew whether the write was committed", q.node.cfg.ID))
 	case replica.Locked:
 		q.refuse(kvpb.Code_UNAVAILABLE, "a transaction has locked a key for too long: try again")
-	case replica.GateOpened:
+	case replica.BarrierLifted:
 		q.refuse(kvpb.Code_SNAPSHOT_GONE, "the snapshot timed out or the leader changed: take a new one")
 	default:
 		panic(fmt.Sprintf("node: request dropped for reason %d", why))

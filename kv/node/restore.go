@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -22,11 +24,11 @@ func restores(req *kvpb.Request) bool {
 func restoreNeeds(req *kvpb.Request) (what string, level uint64) {
 	switch {
 	case req.Kind == kvpb.RequestKind_RAISE_VERSIONS:
-		return "raising versions", machine.LevelBounds
+		return "raising versions", feature.LevelBounds
 	case slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.GetKind() == kvpb.OpKind_LEASED_PUT }):
-		return "restoring keys with a TTL", machine.LevelBounds
+		return "restoring keys with a TTL", feature.LevelBounds
 	}
-	return "a restore", machine.LevelRestore
+	return "a restore", feature.LevelRestore
 }
 
 // restorable reports whether an operation may be part of a RESTORE_PUT.
@@ -59,9 +61,9 @@ func restoreCommand(req *kvpb.Request, wall int64) machine.Command {
 	case kvpb.RequestKind_RAISE_VERSIONS:
 		cmd.Kind, cmd.Seq = machine.CmdRaiseVersions, req.VersionFloor
 	default:
-		cmd.Kind, cmd.Ops = machine.CmdRestore, make([]machine.Op, len(req.Ops))
+		cmd.Kind, cmd.Ops = machine.CmdRestore, make([]kvop.Op, len(req.Ops))
 		for i, op := range req.Ops {
-			cmd.Ops[i] = machine.Op{Kind: machine.OpRestore, Key: op.Key, Value: op.Value, Version: op.Version}
+			cmd.Ops[i] = kvop.Op{Kind: kvop.Restore, Key: op.Key, Value: op.Value, Version: op.Version}
 			if op.Kind == kvpb.OpKind_LEASED_PUT {
 				cmd.Ops[i].TTL = time.Duration(op.TtlMs) * time.Millisecond
 			}

@@ -5,8 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 func restoring(kind kvpb.RequestKind, ops ...*kvpb.Op) *kvpb.Request {
@@ -34,7 +35,7 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	require.Contains(t, refused.answers[0].Message, "holdfast cluster upgrade")
 
 	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = machine.MaxLevel
+	r.cfg.Limits.MaxLevel = feature.MaxLevel
 	require.NoError(t, r.start())
 	r.lead()
 	answer := func(code kvpb.Code, req *kvpb.Request) *kvpb.Response {
@@ -47,7 +48,7 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	conditional, erase := restored("k", 5), restored("k", 5)
 	conditional.Cond, erase.Kind = kvpb.Condition_ABSENT, kvpb.OpKind_ERASE
 	leased, endless := expiring("k", 0), expiring("k", 1<<63)
-	leased.Lease = machine.LeaseBit
+	leased.Lease = kvop.LeaseBit
 	for _, req := range []*kvpb.Request{
 		{Kind: begin},
 		{Kind: begin, Restore: 7, RestoreBase: 1 << 63},
@@ -93,7 +94,7 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 // step, and never reach the log.
 func TestTTLsAndRaisesRequireTheirLevel(t *testing.T) {
 	r := newRig(t, 1)
-	r.cfg.Limits.MaxLevel = machine.LevelExpiry
+	r.cfg.Limits.MaxLevel = feature.LevelExpiry
 	require.NoError(t, r.start())
 	r.lead()
 	for _, req := range []*kvpb.Request{

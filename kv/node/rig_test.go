@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -53,7 +54,7 @@ func (r *rig) message(m raft.Message) []byte       { return appendRaft(nil, &m) 
 func newRig(t require.TestingT, members int) *rig {
 	r := &rig{t: t, cfg: DefaultConfig(), disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
 	r.cfg.ApplyDelay = 0 // the tests watch single entries
-	r.cfg.Limits.MaxLevel = machine.LevelFirst
+	r.cfg.Limits.MaxLevel = feature.LevelFirst
 	r.cfg.ID, r.cfg.Cluster, r.cfg.ClusterName, r.cfg.Version = 1, 9, "test", "v0"
 	r.cfg.Start = StartBootstrap
 	for i := range members {

@@ -173,7 +173,7 @@ func (s *snapshots) scans(q *request) bool {
 		v.over = true
 		s.sweep()
 		if r := s.node.Replica(raft.GroupID(partition)); r != nil {
-			s.node.use(r).OpenGate(q.req.Snapshot)
+			s.node.use(r).LiftBarrier(q.req.Snapshot)
 		}
 		q.respond(&kvpb.Response{Code: kvpb.Code_OK, Partition: partition})
 	default:

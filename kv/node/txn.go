@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -23,7 +24,7 @@ func (n *Node) beginTxn(q *request) {
 	case len(parts) == 1: // an ordinary write
 		n.write(q)
 		return
-	case !q.supports("a transaction over several partitions", machine.LevelTxn):
+	case !q.supports("a transaction over several partitions", feature.LevelTxn):
 		return
 	}
 	for i, p := range parts {
@@ -31,7 +32,7 @@ func (n *Node) beginTxn(q *request) {
 		if i == 0 {
 			c.Kind = machine.CmdCommit
 		}
-		if level := c.Level(); level > machine.LevelTxn && !q.supports("a transaction with the times of keys in several partitions", level) {
+		if level := c.Level(); level > feature.LevelTxn && !q.supports("a transaction with the times of keys in several partitions", level) {
 			return
 		}
 	}
@@ -126,7 +127,7 @@ func (n txnNode) Write(g raft.GroupID, command []byte, w replica.Writer) {
 		w.WriteDropped(replica.NotLeader)
 		return
 	}
-	if level, known := r.LevelOfMembers(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < max(machine.LevelTxn, n.level())) {
+	if level, known := r.LevelOfMembers(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < max(feature.LevelTxn, n.level())) {
 		w.WriteDropped(replica.Overloaded)
 		return
 	}

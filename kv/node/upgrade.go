@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -188,5 +188,5 @@ func (n *Node) level() uint64 {
 		level, _ := r.Level()
 		return level
 	}
-	return machine.LevelFirst
+	return feature.LevelFirst
 }

@@ -5,14 +5,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 // An upgrade is not done while the nodes report different levels, since the lower report may be out
 // of date. It is done when the replicas of all nodes have the highest level.
 func TestUpgradeIsOnlyDoneAtTheHighestLevel(t *testing.T) {
-	const old, current = machine.LevelFirst, machine.MaxLevel
+	const old, current = feature.LevelFirst, feature.MaxLevel
 	r := newRig(t, 2).lead()
 	upgrade := func(peer readiness) (resp *kvpb.UpgradeResponse) {
 		peer.store = r.n.Replica(TheGroup).Raft().Configuration().Members[1].Store

@@ -1,9 +1,9 @@
 package node
 
 import (
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // OnUsers calls f, now and on the loop, with the users in the node's newest table. It is not called

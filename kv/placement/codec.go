@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -37,7 +37,7 @@ func AppendCluster(dst []byte, c *Cluster) []byte {
 
 // encoding is the version of the record.
 func (c *Cluster) encoding() byte {
-	if c.Level > machine.LevelFirst {
+	if c.Level > feature.LevelFirst {
 		return levelVersion
 	}
 	return recordVersion
@@ -194,14 +194,14 @@ func (r *reader) nodes() (nodes []uint64) {
 
 func (r *reader) cluster() Cluster {
 	c := Cluster{
-		Level:      machine.LevelFirst,
+		Level:      feature.LevelFirst,
 		Partitions: int(r.Upto(MaxPartitions)), Replicas: int(r.Upto(MaxReplicas)),
 		VirtualNodes: int(r.Upto(1 << 16)), Seed: r.Number(), Name: r.Text(MaxName),
 	}
 	if r.version == recordVersion {
 		return c
 	}
-	if c.Level = r.Upto(machine.MaxLevel); r.Err() == nil && c.Level <= machine.LevelFirst {
+	if c.Level = r.Upto(feature.MaxLevel); r.Err() == nil && c.Level <= feature.LevelFirst {
 		r.Fail(errForm)
 	}
 	flags := r.Byte()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
@@ -19,7 +19,7 @@ func samplePartition() Partition {
 }
 
 func sampleCluster() Cluster {
-	return Cluster{Name: "test", Partitions: 1024, Replicas: 9, Seed: 1<<64 - 1, VirtualNodes: 64, Level: machine.MaxLevel, KeyTags: true, Recovered: 1<<64 - 1}
+	return Cluster{Name: "test", Partitions: 1024, Replicas: 9, Seed: 1<<64 - 1, VirtualNodes: 64, Level: feature.MaxLevel, KeyTags: true, Recovered: 1<<64 - 1}
 }
 
 // Goal: records survive their encodings. Method: large values in every field.
@@ -67,14 +67,14 @@ func TestImpossibleRecordsAreRefused(t *testing.T) {
 		"many virtual":   func(c *Cluster) { c.VirtualNodes = 1025 },
 		"too many parts": func(c *Cluster) { c.Partitions = 1025 },
 		"no level":       func(c *Cluster) { c.Level = 0 },
-		"high level":     func(c *Cluster) { c.Level = machine.MaxLevel + 1 },
+		"high level":     func(c *Cluster) { c.Level = feature.MaxLevel + 1 },
 		"early key tags": func(c *Cluster) { c.Level = 1 },
 		"long name":      func(c *Cluster) { c.Name = strings.Repeat("x", MaxName+1) },
 	} {
 		c := sampleCluster()
 		spoil(&c)
 		require.ErrorIs(t, c.check(), errCluster, name)
-		if c.Level > machine.LevelFirst { // below, the encoding has no place for what is wrong
+		if c.Level > feature.LevelFirst { // below, the encoding has no place for what is wrong
 			_, err := DecodeCluster(AppendCluster(nil, &c))
 			require.Error(t, err, name)
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/hashing"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 // ErrRefused is a command that cannot be done as requested. The text says what to do instead.
@@ -27,7 +27,7 @@ func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
 	if c.VirtualNodes == 0 {
 		c.VirtualNodes = hashing.DefaultVirtualNodes
 	}
-	c.Level = max(c.Level, machine.LevelFirst)
+	c.Level = max(c.Level, feature.LevelFirst)
 	if s.Bootstrapped() {
 		c.Level, c.KeyTags = s.Cluster.Level, s.Cluster.KeyTags
 		if c.Version = s.Cluster.Version; c != s.Cluster {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 func requireRefused(t *testing.T, err error, because string) {
@@ -178,7 +178,7 @@ func TestRemovalIsRefusedUntilItIsSafe(t *testing.T) {
 // Goal: at the first feature level the record of the cluster has the bytes of older programs;
 // above, they refuse it.
 func TestRecordOfTheFirstLevelIsThatOfOlderPrograms(t *testing.T) {
-	c := Cluster{Name: "old", Partitions: 16, Replicas: 3, Seed: 300, VirtualNodes: 64, Level: machine.LevelFirst}
+	c := Cluster{Name: "old", Partitions: 16, Replicas: 3, Seed: 300, VirtualNodes: 64, Level: feature.LevelFirst}
 	released := []byte{1, 16, 3, 64, 0xac, 2, 3, 'o', 'l', 'd'}
 	require.Equal(t, released, AppendCluster(nil, &c))
 	got, err := DecodeCluster(released)
@@ -220,22 +220,22 @@ func TestRecordsCanBeWrittenAgain(t *testing.T) {
 
 // Goal: NODE-17, the level rises only when every node in service is ready, and never falls.
 func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: machine.LevelFirst}, 1, 2, 3, 4)
+	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3, 4)
 	l.do(Remove(l.state(), 4, true, Evidence{Dead: true}))
 	ready := map[uint64]bool{}
 	is := func(node, _ uint64) bool { return ready[node] }
 	for id := uint64(1); id <= 3; id++ {
-		_, err := RaiseLevel(l.state(), machine.MaxLevel, is)
+		_, err := RaiseLevel(l.state(), feature.MaxLevel, is)
 		require.ErrorIs(t, err, ErrRefused)
-		require.EqualValues(t, machine.LevelFirst, l.state().Cluster.Level)
+		require.EqualValues(t, feature.LevelFirst, l.state().Cluster.Level)
 		ready[id] = true
 	}
-	l.do(RaiseLevel(l.state(), machine.MaxLevel, is))
-	require.EqualValues(t, machine.MaxLevel, l.state().Cluster.Level)
-	txn, err := RaiseLevel(l.state(), machine.LevelFirst, is)
+	l.do(RaiseLevel(l.state(), feature.MaxLevel, is))
+	require.EqualValues(t, feature.MaxLevel, l.state().Cluster.Level)
+	txn, err := RaiseLevel(l.state(), feature.LevelFirst, is)
 	require.NoError(t, err)
 	require.True(t, txn.Empty())
-	_, err = RaiseLevel(l.state(), machine.MaxLevel+1, is)
+	_, err = RaiseLevel(l.state(), feature.MaxLevel+1, is)
 	require.ErrorIs(t, err, ErrRefused)
 
 	table := l.state()
@@ -247,10 +247,10 @@ func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
 // Goal: a forced drain is recorded until Undrain, also if a plain one follows; not at the first
 // level.
 func TestForcedDrainIsRecorded(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: machine.LevelFirst}, 1, 2, 3)
+	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3)
 	_, err := Drain(l.state(), 3, true)
 	requireRefused(t, err, "holdfast cluster upgrade")
-	l.do(RaiseLevel(l.state(), machine.MaxLevel, func(_, _ uint64) bool { return true }))
+	l.do(RaiseLevel(l.state(), feature.MaxLevel, func(_, _ uint64) bool { return true }))
 	l.do(Drain(l.state(), 3, true))
 	txn, err := Drain(l.state(), 3, false)
 	requireNothing(t, txn, err)

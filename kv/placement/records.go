@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/hashing"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
@@ -132,12 +132,12 @@ func (c *Cluster) check() error {
 		return fmt.Errorf("%w: %d replicas: it must be 1 to %d", errCluster, c.Replicas, MaxReplicas)
 	case c.VirtualNodes < 1 || c.VirtualNodes > hashing.MaxVirtualNodes:
 		return fmt.Errorf("%w: %d virtual nodes: it must be 1 to %d", errCluster, c.VirtualNodes, hashing.MaxVirtualNodes)
-	case c.Level < machine.LevelFirst || c.Level > machine.MaxLevel:
-		return fmt.Errorf("%w: feature level %d: it must be %d to %d", errCluster, c.Level, machine.LevelFirst, machine.MaxLevel)
+	case c.Level < feature.LevelFirst || c.Level > feature.MaxLevel:
+		return fmt.Errorf("%w: feature level %d: it must be %d to %d", errCluster, c.Level, feature.LevelFirst, feature.MaxLevel)
 	case c.KeyTags && c.Level < levelKeyTags:
 		return fmt.Errorf("%w: key tags need feature level %d, not %d", errCluster, levelKeyTags, c.Level)
-	case c.Recovered != 0 && c.Level < machine.LevelClusterID:
-		return fmt.Errorf("%w: an id needs feature level %d, not %d", errCluster, machine.LevelClusterID, c.Level)
+	case c.Recovered != 0 && c.Level < feature.LevelClusterID:
+		return fmt.Errorf("%w: an id needs feature level %d, not %d", errCluster, feature.LevelClusterID, c.Level)
 	case len(c.Name) > MaxName:
 		return fmt.Errorf("%w: a name of %d bytes: the limit is %d", errCluster, len(c.Name), MaxName)
 	}

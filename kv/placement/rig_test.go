@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -148,11 +149,11 @@ func (l *ledger) commit(txn Txn) bool {
 	for _, op := range txn.MachineOps() {
 		old, ok := l.pairs[string(op.Key)]
 		switch op.Cond {
-		case machine.CondAbsent:
+		case kvop.CondAbsent:
 			if ok {
 				return false
 			}
-		case machine.CondVersion:
+		case kvop.CondVersion:
 			if old.Version != op.CondVersion {
 				return false
 			}
@@ -161,7 +162,7 @@ func (l *ledger) commit(txn Txn) bool {
 		}
 	}
 	for _, op := range txn.MachineOps() {
-		require.Equal(l.t, machine.OpPut, op.Kind)
+		require.Equal(l.t, kvop.Put, op.Kind)
 		l.pairs[string(op.Key)] = Pair{Key: op.Key, Value: op.Value, Version: l.index}
 	}
 	return true
@@ -205,7 +206,7 @@ func plains(ids ...uint64) (nodes []Node) {
 // founded is a ledger with a cluster of these nodes, founded by the first three.
 func founded(t require.TestingT, c Cluster, ids ...uint64) *ledger {
 	l := newLedger(t)
-	c.Level = cmp.Or(c.Level, machine.MaxLevel)
+	c.Level = cmp.Or(c.Level, feature.MaxLevel)
 	founders := min(len(ids), 3)
 	l.do(Bootstrap(l.state(), c, plains(ids[:founders]...)))
 	for _, id := range ids[founders:] {

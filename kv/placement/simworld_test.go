@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -82,7 +82,7 @@ func newSim(t require.TestingT, seed uint64, c Cluster, ids ...uint64) *simWorld
 	for _, id := range founders {
 		w.nodes[id].begin(MetaGroup)
 	}
-	c.Level = machine.MaxLevel
+	c.Level = feature.MaxLevel
 	w.ledger.do(Bootstrap(w.ledger.state(), c, plains(founders...)))
 	for _, id := range ids[len(founders):] {
 		w.ledger.do(Join(w.ledger.state(), plain(id), false, Evidence{}))

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 )
 
 // Pair is a key of the metadata group with its value and version.

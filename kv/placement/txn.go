@@ -3,8 +3,8 @@ package placement
 import (
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // maxOps is the limit of operations in one command (machine.DefaultLimits).
@@ -30,12 +30,12 @@ type Txn struct {
 func (t *Txn) Empty() bool { return len(t.Ops) == 0 }
 
 // MachineOps returns the transaction as the operations of one command (machine.CmdApply).
-func (t *Txn) MachineOps() []machine.Op {
-	ops := make([]machine.Op, len(t.Ops))
+func (t *Txn) MachineOps() []kvop.Op {
+	ops := make([]kvop.Op, len(t.Ops))
 	for i, op := range t.Ops {
-		ops[i] = machine.Op{Kind: machine.OpPut, Key: op.Key, Value: op.Value, Cond: machine.CondAbsent}
+		ops[i] = kvop.Op{Kind: kvop.Put, Key: op.Key, Value: op.Value, Cond: kvop.CondAbsent}
 		if op.IfVersion != 0 {
-			ops[i].Cond, ops[i].CondVersion = machine.CondVersion, op.IfVersion
+			ops[i].Cond, ops[i].CondVersion = kvop.CondVersion, op.IfVersion
 		}
 	}
 	return ops

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 const (
 	usersKey = "users"
 	// levelUsers is the first feature level whose programs all know the record of the users.
-	levelUsers = machine.LevelExpiry
+	levelUsers = feature.LevelExpiry
 )
 
 // ChangeUsers changes who may do what.

@@ -16,6 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -56,7 +58,7 @@ func stoppedNode(t *testing.T, files env.FS) {
 		entries := []raft.Entry{{Index: 1, Term: 1, Kind: raft.EntryConfig, Data: voters1to3(1).Append(nil)}}
 		for i := uint64(2); i <= lastEntry; i++ {
 			entries = append(entries, raft.Entry{Index: i, Term: 2, Data: machine.AppendCommand(nil, &machine.Command{
-				Kind: machine.CmdApply, Time: int64(i), Ops: []machine.Op{{Kind: machine.OpPut, Key: fmt.Append(nil, g), Value: fmt.Append(nil, i)}},
+				Kind: machine.CmdApply, Time: int64(i), Ops: []kvop.Op{{Kind: kvop.Put, Key: fmt.Append(nil, g), Value: fmt.Append(nil, i)}},
 			})})
 		}
 		b := wal.NewBatch()
@@ -138,7 +140,7 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 	owner, err := datadir.ReadIdentity(files, newDir)
 	require.NoError(t, err)
 	require.True(t, owner.Ready())
-	require.Equal(t, datadir.Identity{Cluster: 8, ClusterName: "new", Node: 1, Sharded: true, Level: machine.MaxLevel}, owner.Identity)
+	require.Equal(t, datadir.Identity{Cluster: 8, ClusterName: "new", Node: 1, Sharded: true, Level: feature.MaxLevel}, owner.Identity)
 	closed, err := datadir.WasClosed(files, newDir)
 	require.NoError(t, err)
 	require.True(t, closed)
@@ -183,7 +185,7 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 		require.Equal(t, fmt.Sprint(lastEntry), string(value.Value))
 		require.EqualValues(t, lastEntry, value.Version)
 		results, err := m.Apply([]raft.Entry{{Index: lastEntry + 1, Term: 4, Data: machine.AppendCommand(nil, &machine.Command{
-			Kind: machine.CmdApply, Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte("1")}},
+			Kind: machine.CmdApply, Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("1")}},
 		})}}, nil)
 		require.NoError(t, err)
 		require.EqualValues(t, now.UnixMicro()+1, results[0].Ops[0].Version, "RECO-7")

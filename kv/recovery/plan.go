@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/hashing"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 	"github.com/holdfastdb/holdfast/raft/quorum"
@@ -40,7 +40,7 @@ type Plan struct {
 // Check rejects a plan that this version of Decide cannot have made.
 func (p *Plan) Check() error {
 	const next = "make a new plan, and use the same version of holdfast for all steps"
-	if p.Version != Version || p.Level < machine.LevelBounds || p.Level > machine.MaxLevel {
+	if p.Version != Version || p.Level < feature.LevelBounds || p.Level > feature.MaxLevel {
 		return refused(next, "this program does not know such a plan")
 	}
 	continues := func(id uint64) bool { return slices.ContainsFunc(p.Nodes, func(x Node) bool { return x.ID == id }) }
@@ -124,7 +124,7 @@ func Decide(nodes []Inspection, o Options) (*Plan, error) {
 		return nil, err
 	}
 	d := decision{nodes: nodes, load: map[uint64]int{}, Plan: Plan{
-		Version: Version, From: nodes[0].Cluster, Cluster: o.Cluster, ID: o.Draw(), Sharded: nodes[0].Sharded, Level: machine.MaxLevel,
+		Version: Version, From: nodes[0].Cluster, Cluster: o.Cluster, ID: o.Draw(), Sharded: nodes[0].Sharded, Level: feature.MaxLevel,
 	}}
 	groups := []uint64{1}
 	complete := true

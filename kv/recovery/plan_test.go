@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/placement"
-	"github.com/holdfastdb/holdfast/kv/users"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -114,7 +114,7 @@ func TestMajorityNeedsNoRecovery(t *testing.T) {
 // removed.
 func oldTable(version uint64) *placement.State {
 	s := &placement.State{Index: version, Version: version, Cluster: placement.Cluster{
-		Name: "old", Partitions: 4, Replicas: 3, Seed: 77, VirtualNodes: 64, Level: machine.LevelFirst, Version: version,
+		Name: "old", Partitions: 4, Replicas: 3, Seed: 77, VirtualNodes: 64, Level: feature.LevelFirst, Version: version,
 	}}
 	for _, n := range []uint64{1, 2, 3, 4, 5, 9} {
 		x := placement.Node{ID: n, Address: "table:1", Store: 100 * n, Weight: uint32(10 * n), Zone: "z", State: placement.Up, Version: 1}
@@ -178,7 +178,7 @@ func TestPlanWithPartitions(t *testing.T) {
 	require.Equal(t, "new", s.Cluster.Name)
 	require.EqualValues(t, 77, s.Cluster.Seed)
 	require.Equal(t, p.ID, s.Cluster.ID())
-	require.EqualValues(t, machine.MaxLevel, s.Cluster.Level)
+	require.EqualValues(t, feature.MaxLevel, s.Cluster.Level)
 	for _, n := range s.Nodes {
 		at := slices.IndexFunc(p.Nodes, func(x Node) bool { return x.ID == n.ID })
 		require.Equal(t, n.ID == 1 || n.ID == 5, at >= 0)
@@ -247,7 +247,7 @@ func TestPlanRefusals(t *testing.T) {
 // keys.
 func TestUsersAreRecovered(t *testing.T) {
 	old := oldTable(9)
-	old.Cluster.Level, old.UsersVersion = machine.MaxLevel, 7
+	old.Cluster.Level, old.UsersVersion = feature.MaxLevel, 7
 	old.Users = &users.List{Key: string(make([]byte, users.KeyBytes)), Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app"}}}
 	o := options()
 	o.AcceptEmpty = true

@@ -5,17 +5,17 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/placement"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // Goal: the users do not come from the table of a removed node, which has no grants or secrets.
 func TestUsersAreNotRecoveredFromRemovedNodes(t *testing.T) {
 	member, removed := oldTable(9), oldTable(10)
-	member.Cluster.Level, member.UsersVersion = machine.MaxLevel, 7
+	member.Cluster.Level, member.UsersVersion = feature.MaxLevel, 7
 	member.Users = &users.List{Key: string(make([]byte, users.KeyBytes)), Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app"}}}
-	removed.Cluster.Level, removed.UsersVersion, removed.Users = machine.MaxLevel, 7, member.Users.Withhold()
+	removed.Cluster.Level, removed.UsersVersion, removed.Users = feature.MaxLevel, 7, member.Users.Withhold()
 	o := options()
 	o.AcceptEmpty = true
 	nodes := []Inspection{sharded(1, member, copyOf(1, 1, 2, 20, config(7, []uint64{1, 2, 3}))), sharded(2, removed)}

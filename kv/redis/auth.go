@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -32,7 +32,7 @@ const strangerCommands = 32
 type Caller struct {
 	// Anyone: it may do everything without a proof.
 	Anyone bool
-	Proof  *access.Proof
+	Proof  *auth.Proof
 }
 
 // identity is the user whom the caller has proven to be. All callers without a proof share the zero
@@ -94,10 +94,10 @@ func (c *conn) login(name string, secret []byte) (wrong string) {
 		who, err = guard.Password(ctx, name, secret)
 	}
 	switch {
-	case errors.Is(err, access.ErrNoList), errors.Is(err, access.ErrBusy):
+	case errors.Is(err, auth.ErrNoList), errors.Is(err, auth.ErrBusy):
 		return unavailable + err.Error()
 	case err != nil, who.Role != secure.User, name != defaultUser && name != who.Name:
-		guard.Refused(nil, c.raw.RemoteAddr().String(), access.BadSecret)
+		guard.Refused(nil, c.raw.RemoteAddr().String(), auth.BadSecret)
 		return errWrongPass
 	}
 	c.become(Caller{Proof: who})
@@ -105,7 +105,7 @@ func (c *conn) login(name string, secret []byte) (wrong string) {
 }
 
 // forbidden is the reply if the client's present rights do not pass a check, else "".
-func (c *conn) forbidden(check func(*access.Permit) error) string {
+func (c *conn) forbidden(check func(*auth.Permit) error) string {
 	if c.caller.Anyone {
 		return ""
 	}
@@ -117,30 +117,30 @@ func (c *conn) forbidden(check func(*access.Permit) error) string {
 	switch {
 	case err == nil:
 		return ""
-	case errors.Is(err, access.ErrNoList):
+	case errors.Is(err, auth.ErrNoList):
 		return unavailable + err.Error()
-	case errors.Is(err, access.ErrSecret):
-		guard.Refused(c.caller.Proof, c.raw.RemoteAddr().String(), access.BadSecret)
+	case errors.Is(err, auth.ErrSecret):
+		guard.Refused(c.caller.Proof, c.raw.RemoteAddr().String(), auth.BadSecret)
 		return "NOAUTH " + err.Error()
 	}
-	guard.Refused(c.caller.Proof, c.raw.RemoteAddr().String(), access.NoRights)
+	guard.Refused(c.caller.Proof, c.raw.RemoteAddr().String(), auth.NoRights)
 	return "NOPERM " + err.Error()
 }
 
 // allowed says why a caller may not execute the plan. The rights are those that gRPC asks for.
-func (p *plan) allowed(permit *access.Permit) error {
+func (p *plan) allowed(permit *auth.Permit) error {
 	for _, key := range p.reads {
-		if err := permit.Key(key, access.Data); err != nil {
+		if err := permit.Key(key, auth.Data); err != nil {
 			return err
 		}
 	}
 	for i := range p.items {
-		needs := access.Data
+		needs := auth.Data
 		switch p.items[i].Kind {
 		case client.KindGet:
-			needs = access.Read
+			needs = auth.Read
 		case client.KindPut, client.KindErase:
-			needs = access.Write
+			needs = auth.Write
 		default:
 		}
 		if err := permit.Key(p.items[i].Key, needs); err != nil {
@@ -151,9 +151,9 @@ func (p *plan) allowed(permit *access.Permit) error {
 }
 
 // allowed checks the commands again at EXEC, which may come much later.
-func (t *transaction) allowed(permit *access.Permit) error {
+func (t *transaction) allowed(permit *auth.Permit) error {
 	for i := range t.watched {
-		if err := permit.Key(t.watched[i].Key, access.Read); err != nil {
+		if err := permit.Key(t.watched[i].Key, auth.Read); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -27,7 +28,7 @@ func lifetime(number []byte, option, command string) (ttl time.Duration, wrong s
 			ttl = time.Until(time.Unix(0, int64(ttl)))
 		}
 	}
-	if ttl <= 0 || ttl > machine.MaxTTL {
+	if ttl <= 0 || ttl > kvop.MaxTTL {
 		return 0, fmt.Sprintf("ERR invalid expire time in '%s' command: it must be in the next 10 years", strings.ToLower(command))
 	}
 	return ttl, ""
@@ -176,7 +177,7 @@ func planExpire(a [][]byte) (*plan, string) {
 	case cond == 0:
 		return planDel(a[:2])
 	}
-	return eraseIf(a[1], machine.ExpireIf(cond)), ""
+	return eraseIf(a[1], kvop.ExpireIf(cond)), ""
 }
 
 func applied(r *reply, it *client.ItemResult) { r.truth(it.Applied) }
@@ -188,7 +189,7 @@ func isPast(number []byte, option string) bool {
 }
 
 // eraseIf is EXPIRE with options and a time that is over.
-func eraseIf(key []byte, cond machine.ExpireIf) *plan {
+func eraseIf(key []byte, cond kvop.ExpireIf) *plan {
 	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
 		var now client.ItemResult
 		if err := read(tx, &client.Item{Key: key, ReadTTL: true}, &now); err != nil {

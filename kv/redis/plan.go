@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -248,7 +249,7 @@ func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
 		now.Found, now.Value = true, sum
 		tx.PutKeepTTL(it.Key, sum)
 	case client.KindExpire:
-		now.Applied = now.Found && machine.ExpireIf(it.ExpireIf).Holds(now.TTL, it.TTL) && (now.TTL != 0 || it.TTL != 0)
+		now.Applied = now.Found && kvop.ExpireIf(it.ExpireIf).Holds(now.TTL, it.TTL) && (now.TTL != 0 || it.TTL != 0)
 		if now.Applied {
 			tx.PutWithTTL(it.Key, now.Value, it.TTL)
 		}

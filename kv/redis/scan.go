@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -64,7 +64,7 @@ func (c *conn) scan(a [][]byte, r *reply) {
 	o, wrong := readScanOptions(a[2:])
 	prefix, user := literal(o.pattern), c.caller.identity()
 	if wrong == "" {
-		wrong = c.forbidden(func(p *access.Permit) error { return p.Prefix(prefix) })
+		wrong = c.forbidden(func(p *auth.Permit) error { return p.Prefix(prefix) })
 	}
 	if wrong != "" {
 		r.fail(wrong)

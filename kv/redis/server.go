@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 )
 
 const (
@@ -33,7 +33,7 @@ type Config struct {
 	// everybody.
 	Admit func(net.Conn) (net.Conn, Caller, error)
 	// Guard judges the callers that Admit returns; nil without that.
-	Guard *access.Guard
+	Guard *auth.Guard
 	// Client says how to reach the cluster. Its timeouts are replaced.
 	Client client.Config
 	// Version is that of the program, for INFO.

@@ -3,8 +3,8 @@ package redis
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -116,7 +116,7 @@ func (c *conn) watch(args [][]byte, r *reply) {
 		r.fail("ERR too many keys: at most 128 can be watched")
 		return
 	}
-	if wrong := c.forbidden(func(p *access.Permit) error { return p.Watch(keys, nil) }); wrong != "" {
+	if wrong := c.forbidden(func(p *auth.Permit) error { return p.Watch(keys, nil) }); wrong != "" {
 		c.txn.unsure = true
 		r.fail(wrong)
 		return

@@ -59,7 +59,7 @@ func (r *Replica) View(now env.Instant, snapshot uint64, v Reader) {
 // all.
 func (r *Replica) takeView(index uint64, entries []raft.Entry, into []Reader) []Reader {
 	prepares := func(e raft.Entry) bool { return machine.KindOf(e.Data) == machine.CmdPrepare }
-	if r.gate.view == nil || index < r.gate.last || r.txns.Promises > 0 || slices.ContainsFunc(entries, prepares) {
+	if r.gate.view == nil || index < r.gate.last || r.txns.Prepared > 0 || slices.ContainsFunc(entries, prepares) {
 		return into
 	}
 	into = append(into, r.gate.view)
@@ -91,12 +91,12 @@ func (r *Replica) openGate() {
 	view := g.view
 	r.gate = gate{until: env.Never, rest: r.now.Add(gateRest * r.now.Sub(g.closed))}
 	if view != nil {
-		view.ReadDropped(GateOpened)
+		view.ReadDropped(BarrierLifted)
 	}
 }
 
-// OpenGate opens the gate before its time if this snapshot closed it.
-func (r *Replica) OpenGate(snapshot uint64) {
+// LiftBarrier opens the gate before its time if this snapshot closed it.
+func (r *Replica) LiftBarrier(snapshot uint64) {
 	if r.gate.snapshot == snapshot {
 		r.openGate()
 	}
@@ -106,7 +106,7 @@ func (r *Replica) OpenGate(snapshot uint64) {
 // after this call. Then it opens the gate.
 func (r *Replica) Confirm(snapshot uint64, c Reader) {
 	if leads := !r.stopped && r.raft.Role() == raft.Leader; leads && (r.gate.snapshot != snapshot || r.gate.view != nil) {
-		c.ReadDropped(GateOpened)
+		c.ReadDropped(BarrierLifted)
 		return
 	}
 	r.Read(&confirmation{Reader: c, replica: r, snapshot: snapshot, term: r.gate.term})
@@ -127,7 +127,7 @@ func (c *confirmation) Read(*machine.Machine) int { return 0 }
 func (c *confirmation) ReadDone(index uint64) {
 	r := c.replica
 	if g := &r.gate; g.snapshot != c.snapshot || g.term != c.term || r.raft.Role() != raft.Leader || r.raft.Term() != c.term {
-		c.Reader.ReadDropped(GateOpened)
+		c.Reader.ReadDropped(BarrierLifted)
 		return
 	}
 	r.openGate()

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/transfer"
@@ -486,7 +487,7 @@ func (rd *read) ReadDropped(why Drop) { rd.dropped(why) }
 
 func command(key, value string) []byte {
 	return machine.AppendCommand(nil, &machine.Command{
-		Kind: machine.CmdApply, Time: 1, Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte(key), Value: []byte(value)}},
+		Kind: machine.CmdApply, Time: 1, Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte(key), Value: []byte(value)}},
 	})
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -15,7 +15,7 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 	for _, added := range []bool{false, true} {
 		g, first := settled(t, 3, nil)
 		g.alone[1] = true
-		first.r.RaiseLevelOfMembers(machine.MaxLevel, 7)
+		first.r.RaiseLevelOfMembers(feature.MaxLevel, 7)
 		first.turn()
 		g.settle()
 
@@ -29,21 +29,21 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 		g.beat(2)
 		require.False(t, first.leads())
 		level, _ := first.r.Level()
-		require.EqualValues(t, machine.LevelFirst, level)
+		require.EqualValues(t, feature.LevelFirst, level)
 
 		g.elect(1)
-		want := uint64(machine.MaxLevel)
+		want := uint64(feature.MaxLevel)
 		if added {
-			want = machine.LevelFirst
+			want = feature.LevelFirst
 		}
 		level, _ = first.r.Level()
 		require.Equal(t, want, level)
 
 		// A new request, which covers the new member, is carried out.
-		first.r.RaiseLevelOfMembers(machine.MaxLevel, 7)
+		first.r.RaiseLevelOfMembers(feature.MaxLevel, 7)
 		first.turn()
 		g.settle()
 		level, _ = first.r.Level()
-		require.EqualValues(t, machine.MaxLevel, level)
+		require.EqualValues(t, feature.MaxLevel, level)
 	}
 }

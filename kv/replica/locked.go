@@ -121,7 +121,7 @@ func (r *Replica) holdBack() (commands [][]byte, writers []Writer) {
 	for i, command := range r.proposals {
 		w := r.proposers[i]
 		switch machine.KindOf(command) {
-		case machine.CmdFinish, machine.CmdDrop, machine.CmdSettle, machine.CmdForget:
+		case machine.CmdCommitPrepared, machine.CmdAbortPrepared, machine.CmdQueryDecision, machine.CmdForget:
 			r.proposals[pass], r.proposers[pass] = command, w
 			pass++
 		case machine.CmdCommit:

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -31,15 +33,15 @@ func (h *home) send(c machine.Command) *write {
 func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
-	l.send(machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.LevelTxn, Session: 5})
+	l.send(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelTxn, Session: 5})
 	settle := func() {
 		l.turn()
 		g.settle()
 	}
 	promise := func(seq uint64) *write {
 		w := l.send(machine.Command{
-			Kind: machine.CmdPrepare, Session: 1, Seq: seq, Txn: &machine.TxnPart{Home: 9, Attempt: machine.Attempt{Term: 1, Count: seq}},
-			Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte("k"), Value: []byte("promised")}},
+			Kind: machine.CmdPrepare, Session: 1, Seq: seq, Txn: &machine.TxnPart{Coordinator: 9, Attempt: machine.Attempt{Term: 1, Count: seq}},
+			Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("promised")}},
 		})
 		settle()
 		require.Equal(t, machine.StatusOK, w.res.Status)
@@ -51,7 +53,7 @@ func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 	l.r.Read(rd)
 	settle()
 	require.Zero(t, later.ends+rd.ends)
-	l.send(machine.Command{Kind: machine.CmdFinish, Txn: &machine.TxnPart{Index: p.res.Index}})
+	l.send(machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: p.res.Index}})
 	settle()
 	require.Equal(t, machine.StatusOK, later.res.Status)
 	require.Equal(t, 1, rd.ends)

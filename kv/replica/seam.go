@@ -19,8 +19,8 @@ const (
 	Unknown
 	// Stopped: not applied; the replica has stopped.
 	Stopped
-	// GateOpened: writes were not held back all the time.
-	GateOpened
+	// BarrierLifted: writes were not held back all the time.
+	BarrierLifted
 	// Locked: not applied; a transaction holds a key.
 	Locked
 )

@@ -15,9 +15,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -244,7 +244,7 @@ func TestRedisClientsLogIn(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, 1)
 	token := g.token()
-	g.act(kvpb.AccessAction_ACCESS_SET_PASSWORD, "user", "app", access.HashPassword([]byte("sesame")))
+	g.act(kvpb.AccessAction_ACCESS_SET_PASSWORD, "user", "app", auth.HashPassword([]byte("sesame")))
 	r, large := g.redisWith(g.keys, ""), strings.Repeat("x", 20<<10)
 	r.converse(`
 		GET a/1 => -NOAUTH

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/redis"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -78,7 +78,7 @@ const redisTLS = "connect with TLS and ca.crt, and with a token or the tls.crt a
 // admitRedisClient encrypts a connection, and looks at its certificate if it has one.
 func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Caller, error) {
 	conn, encrypted, err := secure.Begin(raw)
-	refuse := func(who *access.Proof, reason access.Reason, reply string) (net.Conn, redis.Caller, error) {
+	refuse := func(who *auth.Proof, reason auth.Reason, reply string) (net.Conn, redis.Caller, error) {
 		s.guard.Refused(who, raw.RemoteAddr().String(), reason)
 		return conn, redis.Caller{}, errors.New(reply)
 	}
@@ -88,17 +88,17 @@ func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Caller, error) 
 	case !encrypted && s.secure.Optional:
 		return conn, redis.Caller{Anyone: true}, nil
 	case !encrypted:
-		return refuse(nil, access.NoTLS, "NOAUTH this cluster needs certificates: "+redisTLS)
+		return refuse(nil, auth.NoTLS, "NOAUTH this cluster needs certificates: "+redisTLS)
 	}
 	conn, caller, err := s.secure.Credentials.Answer(conn)
-	who := &access.Proof{Identity: caller.Identity}
+	who := &auth.Proof{Identity: caller.Identity}
 	switch {
 	case err != nil, caller.NoCertificate:
 		return conn, redis.Caller{}, err
 	case caller.Stranger != "":
-		return refuse(nil, access.BadCertificate, "NOAUTH "+caller.Stranger+"; "+redisTLS)
-	case access.Of(caller.Role)&access.Data != access.Data:
-		return refuse(who, access.NoRights, "NOPERM "+who.String()+" may not read and write keys: use the certificate of a user")
+		return refuse(nil, auth.BadCertificate, "NOAUTH "+caller.Stranger+"; "+redisTLS)
+	case auth.Of(caller.Role)&auth.Data != auth.Data:
+		return refuse(who, auth.NoRights, "NOPERM "+who.String()+" may not read and write keys: use the certificate of a user")
 	}
 	return conn, redis.Caller{Proof: who}, nil
 }

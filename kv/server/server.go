@@ -18,13 +18,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/redis"
@@ -70,7 +70,7 @@ type Server struct {
 	conns *grpcio.Conns
 	// secure and guard are nil if the node is open to everybody.
 	secure     *dial.Secure
-	guard      *access.Guard
+	guard      *auth.Guard
 	watches    watches
 	endRefresh context.CancelFunc
 	recent     *recent.Samples
@@ -147,7 +147,7 @@ func (s *Server) openData() (err error) {
 		FS: s.cfg.FS, Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
 		Identity: datadir.Identity{
 			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, Founders: founders,
-			Sharded: s.cfg.Partitions > 0, Level: machine.MaxLevel,
+			Sharded: s.cfg.Partitions > 0, Level: feature.MaxLevel,
 		},
 	})
 	if err != nil {

@@ -48,15 +48,15 @@ type coordination struct {
 
 type side struct {
 	answered bool
-	ref      machine.PromiseRef
+	ref      machine.PreparedRef
 	results  []machine.OpResult
 }
 
 // Begin executes a transaction whose home this node leads. w gets the result like that of an
 // ordinary write: the results of the operations are in the order of the parts.
 func (m *Manager) Begin(t Txn, w replica.Writer) {
-	id := machine.TxnID{Home: t.Parts[0].Group, Session: t.Session, Seq: t.Seq}
-	term := m.node.Leads(id.Home)
+	id := machine.TxnID{Coordinator: t.Parts[0].Group, Session: t.Session, Seq: t.Seq}
+	term := m.node.Leads(id.Coordinator)
 	switch c := m.running[id]; {
 	case term == 0:
 		w.WriteDropped(replica.NotLeader)
@@ -79,7 +79,7 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 		m.observer.Began(id, t.Parts[1:])
 	}
 	unused := false
-	m.node.Read(id.Home, func(machine *machine.Machine) { unused = machine.Unused(t.Session, t.Seq) }, func(ok bool) {
+	m.node.Read(id.Coordinator, func(machine *machine.Machine) { unused = machine.Unused(t.Session, t.Seq) }, func(ok bool) {
 		switch {
 		case c.phase != checking:
 		case !ok:
@@ -124,7 +124,7 @@ func (c *coordination) sendPrepares() {
 		}
 		command := machine.Command{
 			Kind: machine.CmdPrepare, Time: m.node.WallNow(), Session: c.Session, Seq: c.Seq, Ops: p.Ops,
-			Txn: &machine.TxnPart{Home: c.id.Home, Attempt: c.attempt},
+			Txn: &machine.TxnPart{Coordinator: c.id.Coordinator, Attempt: c.attempt},
 		}
 		m.send(c.sent, &message{kind: prepare, group: p.Group, id: c.id, attempt: c.attempt, body: machine.AppendCommand(nil, &command)})
 	}
@@ -157,7 +157,7 @@ func (m *Manager) promised(msg *message) bool {
 	}
 	switch res.Status {
 	case machine.StatusOK:
-		c.sides[i] = side{answered: true, ref: machine.PromiseRef{Group: msg.side, Index: msg.index}, results: res.Ops}
+		c.sides[i] = side{answered: true, ref: machine.PreparedRef{Group: msg.side, Index: msg.index}, results: res.Ops}
 		c.hold(res.Ops)
 		switch {
 		case c.held > machine.MaxTxnRead:
@@ -198,7 +198,7 @@ func (c *coordination) decide(status machine.Status, failed *side) {
 	c.phase, c.next = deciding, env.Never
 	c.releaseResults()
 	m := c.manager
-	m.node.Write(c.id.Home, machine.AppendCommand(nil, &machine.Command{
+	m.node.Write(c.id.Coordinator, machine.AppendCommand(nil, &machine.Command{
 		Kind: machine.CmdCommit, Time: m.node.WallNow(), Session: c.Session, Seq: c.Seq, Acked: c.Acked, Ops: c.Parts[0].Ops, Txn: t,
 	}), (*decision)(c))
 }
@@ -219,7 +219,7 @@ func (d *decision) Written(res *machine.Result) {
 	case res.Status == machine.StatusOK && !res.Duplicate:
 		for _, s := range c.sides {
 			s.ref.Decision = res.Index
-			c.manager.open.finish(c.id.Home, s.ref, 0)
+			c.manager.open.finish(c.id.Coordinator, s.ref, 0)
 		}
 	default:
 		c.dropPromises()
@@ -293,7 +293,7 @@ func (m *Manager) turnRunning(now env.Instant) {
 	for _, c := range slices.Clone(m.order) {
 		switch {
 		case c.phase == over || c.phase == deciding:
-		case m.node.Leads(c.id.Home) != c.term:
+		case m.node.Leads(c.id.Coordinator) != c.term:
 			c.drop(replica.NotLeader)
 		case c.next > now:
 			m.next = min(m.next, c.next)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -31,7 +32,7 @@ type Node interface {
 // Part is the part of a transaction in one partition.
 type Part struct {
 	Group raft.GroupID
-	Ops   []machine.Op
+	Ops   []kvop.Op
 }
 
 // Txn is a transaction over several partitions. The first part is that in its home.
@@ -138,23 +139,23 @@ func (m *Manager) execute(msg *message) bool {
 	switch msg.kind {
 	case prepare:
 		var err error
-		if command, err = machine.DecodeCommand(msg.body); err != nil || command.Kind != machine.CmdPrepare || command.Txn.Home != msg.id.Home {
+		if command, err = machine.DecodeCommand(msg.body); err != nil || command.Kind != machine.CmdPrepare || command.Txn.Coordinator != msg.id.Coordinator {
 			return false
 		}
 		then = func(res *machine.Result) {
 			m.answer(msg, message{
-				kind: promised, group: msg.id.Home, side: msg.group, id: msg.id, attempt: msg.attempt,
+				kind: promised, group: msg.id.Coordinator, side: msg.group, id: msg.id, attempt: msg.attempt,
 				index: res.ResultIndex, body: machine.AppendResult(nil, res),
 			})
 		}
 	case finish:
-		command.Kind, command.Txn = machine.CmdFinish, &machine.TxnPart{Index: msg.index}
+		command.Kind, command.Txn = machine.CmdCommitPrepared, &machine.TxnPart{Index: msg.index}
 		then = func(*machine.Result) {
-			m.answer(msg, message{kind: finished, group: msg.id.Home, side: msg.group, index: msg.index, decision: msg.decision})
+			m.answer(msg, message{kind: finished, group: msg.id.Coordinator, side: msg.group, index: msg.index, decision: msg.decision})
 		}
 	default:
-		command.Kind, command.Session, command.Seq = machine.CmdDrop, msg.id.Session, msg.id.Seq
-		command.Txn = &machine.TxnPart{Home: msg.id.Home, Attempt: msg.attempt, Index: msg.index}
+		command.Kind, command.Session, command.Seq = machine.CmdAbortPrepared, msg.id.Session, msg.id.Seq
+		command.Txn = &machine.TxnPart{Coordinator: msg.id.Coordinator, Attempt: msg.attempt, Index: msg.index}
 	}
 	m.propose(proposal{msg.kind, msg.group, msg.id, msg.attempt, msg.index}, msg.group, &command, then)
 	return true

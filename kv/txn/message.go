@@ -45,7 +45,7 @@ type message struct {
 func (m *message) append(dst []byte) []byte {
 	dst = append(dst, byte(m.kind))
 	for _, v := range [...]uint64{
-		uint64(m.group), uint64(m.from), m.hops, uint64(m.id.Home), m.id.Session, m.id.Seq,
+		uint64(m.group), uint64(m.from), m.hops, uint64(m.id.Coordinator), m.id.Session, m.id.Seq,
 		m.attempt.Term, m.attempt.Count, uint64(m.side), m.index, m.decision,
 	} {
 		dst = binary.AppendUvarint(dst, v)
@@ -57,7 +57,7 @@ func decode(b []byte) (m message, err error) {
 	r := canon.NewReader(b)
 	m.kind = messageKind(r.Byte())
 	m.group, m.from, m.hops = raft.GroupID(r.Number()), env.NodeID(r.Number()), r.Number()
-	m.id = machine.TxnID{Home: raft.GroupID(r.Number()), Session: r.Number(), Seq: r.Number()}
+	m.id = machine.TxnID{Coordinator: raft.GroupID(r.Number()), Session: r.Number(), Seq: r.Number()}
 	m.attempt = machine.Attempt{Term: r.Number(), Count: r.Number()}
 	m.side, m.index, m.decision = raft.GroupID(r.Number()), r.Number(), r.Number()
 	m.body = r.Rest()

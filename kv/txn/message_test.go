@@ -13,7 +13,7 @@ import (
 func FuzzDecode(f *testing.F) {
 	for kind := prepare; kind <= ask; kind++ {
 		m := message{
-			kind: kind, group: 3, from: 2, hops: 1, id: machine.TxnID{Home: 4, Session: 1 << 63, Seq: 5},
+			kind: kind, group: 3, from: 2, hops: 1, id: machine.TxnID{Coordinator: 4, Session: 1 << 63, Seq: 5},
 			attempt: machine.Attempt{Term: 6, Count: 7}, side: 8, index: 9, decision: 10, body: []byte{0, 1},
 		}
 		f.Add(m.append(nil))

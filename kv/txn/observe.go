@@ -17,16 +17,16 @@ type Observer interface {
 	PrepareSent(id machine.TxnID, attempt machine.Attempt)
 	// CommitProposed reports the proposal of a commit decision that names these prepared parts.
 	// Either CommitApplied or CommitDropped may follow, with what the coordinator learns of it.
-	CommitProposed(id machine.TxnID, attempt machine.Attempt, votes []machine.PromiseRef)
+	CommitProposed(id machine.TxnID, attempt machine.Attempt, votes []machine.PreparedRef)
 	CommitApplied(id machine.TxnID, attempt machine.Attempt, res *machine.Result)
 	CommitDropped(id machine.TxnID, attempt machine.Attempt, why replica.Drop)
 	// CommitSent reports a request to commit a prepared part, and CommitAcknowledged the response.
-	CommitSent(part machine.PromiseRef)
-	CommitAcknowledged(part machine.PromiseRef)
+	CommitSent(part machine.PreparedRef)
+	CommitAcknowledged(part machine.PreparedRef)
 	// AbortSent reports a request to abort what an attempt or an earlier one has prepared.
 	AbortSent(id machine.TxnID, attempt machine.Attempt)
 	// AbortPartSent reports a request to abort one prepared part.
-	AbortPartSent(part machine.PromiseRef)
+	AbortPartSent(part machine.PreparedRef)
 }
 
 // Observe sets the observer of a new manager. Production has none.
@@ -60,13 +60,13 @@ func (n observedNode) report(payload []byte) {
 	case msg.kind == prepare:
 		n.observer.PrepareSent(msg.id, msg.attempt)
 	case msg.kind == finish:
-		n.observer.CommitSent(machine.PromiseRef{Group: msg.group, Index: msg.index})
+		n.observer.CommitSent(machine.PreparedRef{Group: msg.group, Index: msg.index})
 	case msg.kind == finished:
-		n.observer.CommitAcknowledged(machine.PromiseRef{Group: msg.side, Index: msg.index})
+		n.observer.CommitAcknowledged(machine.PreparedRef{Group: msg.side, Index: msg.index})
 	case msg.kind == drop && msg.index == 0:
 		n.observer.AbortSent(msg.id, msg.attempt)
 	case msg.kind == drop:
-		n.observer.AbortPartSent(machine.PromiseRef{Group: msg.group, Index: msg.index})
+		n.observer.AbortPartSent(machine.PreparedRef{Group: msg.group, Index: msg.index})
 	}
 }
 
@@ -74,7 +74,7 @@ func (n observedNode) report(payload []byte) {
 func (n observedNode) Write(g raft.GroupID, command []byte, w replica.Writer) {
 	if machine.KindOf(command) == machine.CmdCommit {
 		if c, err := machine.DecodeCommand(command); err == nil && c.Txn.Status == machine.StatusOK {
-			id := machine.TxnID{Home: g, Session: c.Session, Seq: c.Seq}
+			id := machine.TxnID{Coordinator: g, Session: c.Session, Seq: c.Seq}
 			n.observer.CommitProposed(id, c.Txn.Attempt, c.Txn.Refs)
 			w = &observedCommit{w, n.observer, id, c.Txn.Attempt}
 		}

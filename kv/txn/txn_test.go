@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -63,7 +64,7 @@ func TestARefusedRepetitionAsksForNoPromises(t *testing.T) {
 			w.step()
 		}
 		require.Equal(t, machine.StatusOK, c.res.Status)
-		require.Equal(t, 1, w.partitions[1].machine.Txns().Promises)
+		require.Equal(t, 1, w.partitions[1].machine.Txns().Prepared)
 		w.mail, w.refusals = nil, 1
 		c.res, c.next = nil, 0
 		for range 100_000 {
@@ -83,7 +84,7 @@ func TestHeavyTransactionsComplete(t *testing.T) {
 		w := newWorld(t, seed)
 		w.heavy = true
 		for _, p := range w.partitions {
-			w.propose(p, &machine.Command{Kind: machine.CmdApply, Ops: []machine.Op{{Kind: machine.OpPut, Key: []byte("big"), Value: make([]byte, 32<<10)}}}, nil)
+			w.propose(p, &machine.Command{Kind: machine.CmdApply, Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("big"), Value: make([]byte, 32<<10)}}}, nil)
 			w.commit(p, 1)
 		}
 		w.run()

@@ -38,9 +38,9 @@ type openGroup struct {
 	look    env.Instant
 	looking bool
 	// since is when something was seen first.
-	since map[machine.PromiseRef]env.Instant
+	since map[machine.PreparedRef]env.Instant
 	// done are finished promises of decisions, forgetAt is when to forget them.
-	done     []machine.PromiseRef
+	done     []machine.PreparedRef
 	forgetAt env.Instant
 }
 
@@ -58,7 +58,7 @@ func (u *unfinished) group(id raft.GroupID) *openGroup {
 }
 
 // Open tells that a partition has promises or decisions. Only its leader does something about them.
-func (m *Manager) Open(id raft.GroupID) {
+func (m *Manager) NotePending(id raft.GroupID) {
 	term := m.node.Leads(id)
 	if term == 0 {
 		return
@@ -100,10 +100,10 @@ func (u *unfinished) turn(now env.Instant) env.Instant {
 
 // lookAt reads what is open.
 func (u *unfinished) lookAt(g *openGroup) {
-	var promises []machine.OpenPromise
-	var decided []machine.PromiseRef
+	var promises []machine.PreparedTxn
+	var decided []machine.PreparedRef
 	g.look, g.looking = env.Never, true
-	u.manager.node.Read(g.id, func(m *machine.Machine) { promises, decided = m.Open() }, func(ok bool) {
+	u.manager.node.Read(g.id, func(m *machine.Machine) { promises, decided = m.PendingTxns() }, func(ok bool) {
 		if u.groups[g.id] != g {
 			return
 		}
@@ -118,10 +118,10 @@ func (u *unfinished) lookAt(g *openGroup) {
 }
 
 // found repeats what has been open for some time.
-func (u *unfinished) found(g *openGroup, promises []machine.OpenPromise, decided []machine.PromiseRef) {
+func (u *unfinished) found(g *openGroup, promises []machine.PreparedTxn, decided []machine.PreparedRef) {
 	now, first := u.manager.node.Now(), g.since == nil
-	since := make(map[machine.PromiseRef]env.Instant, len(promises)+len(decided))
-	age := func(ref machine.PromiseRef) time.Duration {
+	since := make(map[machine.PreparedRef]env.Instant, len(promises)+len(decided))
+	age := func(ref machine.PreparedRef) time.Duration {
 		at, known := g.since[ref]
 		if !known {
 			at = now
@@ -135,9 +135,9 @@ func (u *unfinished) found(g *openGroup, promises []machine.OpenPromise, decided
 		}
 	}
 	for _, p := range promises {
-		if old := age(machine.PromiseRef{Group: g.id, Index: p.Index}); old >= askAfter {
+		if old := age(machine.PreparedRef{Group: g.id, Index: p.Index}); old >= askAfter {
 			u.manager.send(int((old-askAfter)/lookEvery), &message{
-				kind: ask, group: p.ID.Home, id: p.ID, attempt: p.Attempt, side: g.id, index: p.Index,
+				kind: ask, group: p.ID.Coordinator, id: p.ID, attempt: p.Attempt, side: g.id, index: p.Index,
 			})
 		}
 	}
@@ -145,9 +145,9 @@ func (u *unfinished) found(g *openGroup, promises []machine.OpenPromise, decided
 }
 
 // finish asks a side to execute a promise that a decision of the home names.
-func (u *unfinished) finish(home raft.GroupID, ref machine.PromiseRef, try int) {
+func (u *unfinished) finish(home raft.GroupID, ref machine.PreparedRef, try int) {
 	u.manager.send(try, &message{
-		kind: finish, group: ref.Group, id: machine.TxnID{Home: home}, index: ref.Index, decision: ref.Decision,
+		kind: finish, group: ref.Group, id: machine.TxnID{Coordinator: home}, index: ref.Index, decision: ref.Decision,
 	})
 }
 
@@ -159,10 +159,10 @@ func (u *unfinished) finished(msg *message) {
 	}
 	g, now := u.group(msg.group), u.manager.node.Now()
 	if g.term != term {
-		u.manager.Open(msg.group)
+		u.manager.NotePending(msg.group)
 		return
 	}
-	g.done = append(g.done, machine.PromiseRef{Group: msg.side, Index: msg.index, Decision: msg.decision})
+	g.done = append(g.done, machine.PreparedRef{Group: msg.side, Index: msg.index, Decision: msg.decision})
 	if len(g.done) >= maxForget {
 		g.forgetAt = now
 	}
@@ -173,7 +173,7 @@ func (u *unfinished) finished(msg *message) {
 func (u *unfinished) forget(g *openGroup) {
 	refs := g.done
 	g.done, g.forgetAt = nil, env.Never
-	slices.SortFunc(refs, func(a, b machine.PromiseRef) int {
+	slices.SortFunc(refs, func(a, b machine.PreparedRef) int {
 		return cmp.Or(cmp.Compare(a.Decision, b.Decision), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Index, b.Index))
 	})
 	u.manager.node.Write(g.id, machine.AppendCommand(nil, &machine.Command{
@@ -184,7 +184,7 @@ func (u *unfinished) forget(g *openGroup) {
 // settle answers the question of a side, as leader of the home (TPC-7).
 func (m *Manager) settle(msg *message) {
 	side := message{kind: drop, group: msg.side, id: msg.id}
-	if c := m.running[msg.id]; c != nil && c.term == m.node.Leads(msg.id.Home) {
+	if c := m.running[msg.id]; c != nil && c.term == m.node.Leads(msg.id.Coordinator) {
 		switch active := c.phase == preparing || c.phase == deciding; {
 		case c.attempt == msg.attempt && active || c.phase == checking || c.attempt.Before(msg.attempt):
 		default:
@@ -193,13 +193,13 @@ func (m *Manager) settle(msg *message) {
 		}
 		return
 	}
-	ref := machine.PromiseRef{Group: msg.side, Index: msg.index}
-	m.propose(proposal{kind: ask, group: msg.side, index: msg.index}, msg.id.Home, &machine.Command{
-		Kind: machine.CmdSettle, Time: m.node.WallNow(), Session: msg.id.Session, Seq: msg.id.Seq,
-		Txn: &machine.TxnPart{Refs: []machine.PromiseRef{ref}},
+	ref := machine.PreparedRef{Group: msg.side, Index: msg.index}
+	m.propose(proposal{kind: ask, group: msg.side, index: msg.index}, msg.id.Coordinator, &machine.Command{
+		Kind: machine.CmdQueryDecision, Time: m.node.WallNow(), Session: msg.id.Session, Seq: msg.id.Seq,
+		Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}},
 	}, func(res *machine.Result) {
 		if ref.Decision = res.ResultIndex; res.Status == machine.StatusOK {
-			m.open.finish(msg.id.Home, ref, 0)
+			m.open.finish(msg.id.Coordinator, ref, 0)
 			return
 		}
 		side.index = msg.index

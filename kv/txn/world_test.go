@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/storage"
@@ -96,7 +98,7 @@ func newWorld(t require.TestingT, seed uint64) *world {
 		p := &partition{id: raft.GroupID(i + 1), machine: m}
 		w.partitions = append(w.partitions, p)
 		w.elect(p)
-		w.propose(p, &machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.LevelTxn, Session: 5}, nil)
+		w.propose(p, &machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.LevelTxn, Session: 5}, nil)
 		w.propose(p, &machine.Command{Kind: machine.CmdOpenSession}, &opened{p})
 		w.commit(p, 3)
 	}
@@ -136,7 +138,7 @@ func (w *world) commit(p *partition, n int) {
 	}
 	for _, n := range w.nodes {
 		if p.machine.Txns().Any() {
-			n.manager.Open(p.id)
+			n.manager.NotePending(p.id)
 		}
 	}
 }
@@ -284,10 +286,10 @@ func (c *client) step() {
 	home := c.w.partitions[c.home]
 	t := txn.Txn{Session: home.session, Seq: c.seq}
 	for _, p := range c.over {
-		t.Parts = append(t.Parts, txn.Part{Group: raft.GroupID(p + 1), Ops: []machine.Op{{Kind: machine.OpIncrement, Key: []byte("n"), Delta: c.delta()}}})
+		t.Parts = append(t.Parts, txn.Part{Group: raft.GroupID(p + 1), Ops: []kvop.Op{{Kind: kvop.Increment, Key: []byte("n"), Delta: c.delta()}}})
 	}
 	if last := &t.Parts[len(t.Parts)-1]; c.w.heavy {
-		last.Ops = append(last.Ops, machine.Op{Kind: machine.OpGet, Key: []byte("big")})
+		last.Ops = append(last.Ops, kvop.Op{Kind: kvop.Get, Key: []byte("big")})
 	}
 	c.w.nodes[home.leader].manager.Begin(t, c)
 }
@@ -318,7 +320,7 @@ func (w *world) atRest() bool {
 func (w *world) check() {
 	var now [numPartitions]int64
 	for i, p := range w.partitions {
-		require.Equal(w.t, [2]int{}, [2]int{p.machine.Txns().Promises, p.machine.Txns().Decisions}, "partition %d at rest", p.id)
+		require.Equal(w.t, [2]int{}, [2]int{p.machine.Txns().Prepared, p.machine.Txns().Decisions}, "partition %d at rest", p.id)
 		if v, err := p.machine.Get([]byte("n")); err == nil && v.Found {
 			now[i] = counter(w.t, v.Value)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/spec"
@@ -45,7 +46,7 @@ var accepted = []struct {
 	}, map[string]int64{"LearnCommitFailed": 1, "ReplacePrepared": 1, "AbortPrepared": 0, "CommitPrepared": 1}},
 	{"a blocked commit leaves the transaction undecided", func(r *rig) {
 		r.apply(home, machine.Command{
-			Kind: machine.CmdPrepare, Session: 9, Seq: 9, Ops: []machine.Op{put("h")}, Txn: &machine.TxnPart{Home: side, Attempt: first},
+			Kind: machine.CmdPrepare, Session: 9, Seq: 9, Ops: []kvop.Op{put("h")}, Txn: &machine.TxnPart{Coordinator: side, Attempt: first},
 		})
 		r.commit(first)
 		r.prepare(second)
@@ -92,7 +93,7 @@ var accepted = []struct {
 	{"a key expires in the batch that wrote it", func(r *rig) {
 		r.machines[side] = r.newReplica(side) // without an observer, so that the batch comes first
 		r.replay(r.machines[side], r.logs[side]...)
-		r.apply(side, plain(machine.Op{Kind: machine.OpLeasedPut, Key: []byte("k"), TTL: time.Millisecond}))
+		r.apply(side, plain(kvop.Op{Kind: kvop.LeasedPut, Key: []byte("k"), TTL: time.Millisecond}))
 		r.apply(side, machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Second)})
 		r.apply(side, machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Second)})
 		m := r.newReplica(side)
@@ -159,7 +160,7 @@ func TestAxiomsHoldForTheBackground(t *testing.T) {
 func TestAConditionalLeaseOperationWaitsForACommittedWrite(t *testing.T) {
 	r := newRig(t)
 	r.commit(first)
-	res := r.apply(side, plain(machine.Op{Kind: machine.OpEndLease, Key: []byte("w"), Lease: machine.LeaseBit, Cond: machine.CondAbsent}, put("k")))
+	res := r.apply(side, plain(kvop.Op{Kind: kvop.RevokeLease, Key: []byte("w"), Lease: kvop.LeaseBit, Cond: kvop.CondAbsent}, put("k")))
 	r.requireAccepted()
 	require.Equal(t, machine.StatusBlocked, res.Status)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func (c *Checker) aboutAttempt(id machine.TxnID, attempt machine.Attempt) subject {
-	return subject{partition: id.Home, txn: c.transaction(id), attempt: attempt}
+	return subject{partition: id.Coordinator, txn: c.transaction(id), attempt: attempt}
 }
 
 // Began implements txn.Observer. The specification assumes that a retry has the participants of the
@@ -25,7 +25,7 @@ func (c *Checker) Began(id machine.TxnID, participants []txn.Part) {
 	if t.participants == nil {
 		t.participants = groups
 	} else if !slices.Equal(t.participants, groups) {
-		c.reject("State/participants", subject{partition: id.Home, txn: t}, "a retry has other participants than the first request")
+		c.reject("State/participants", subject{partition: id.Coordinator, txn: t}, "a retry has other participants than the first request")
 	}
 }
 
@@ -40,7 +40,7 @@ func (c *Checker) PrepareSent(id machine.TxnID, attempt machine.Attempt) {
 
 // CommitProposed implements txn.Observer. The votes that a coordinator has counted are those that
 // its proposal names.
-func (c *Checker) CommitProposed(id machine.TxnID, attempt machine.Attempt, votes []machine.PromiseRef) {
+func (c *Checker) CommitProposed(id machine.TxnID, attempt machine.Attempt, votes []machine.PreparedRef) {
 	about, a := c.aboutAttempt(id, attempt), attemptValue(attempt)
 	for _, ref := range votes {
 		vote := about
@@ -76,15 +76,17 @@ func (c *Checker) AbortSent(id machine.TxnID, attempt machine.Attempt) {
 }
 
 // CommitSent implements txn.Observer.
-func (c *Checker) CommitSent(part machine.PromiseRef) { c.takeForPart(sendCommit, part) }
+func (c *Checker) CommitSent(part machine.PreparedRef) { c.takeForPart(sendCommit, part) }
 
 // CommitAcknowledged implements txn.Observer.
-func (c *Checker) CommitAcknowledged(part machine.PromiseRef) { c.takeForPart(acknowledgeCommit, part) }
+func (c *Checker) CommitAcknowledged(part machine.PreparedRef) {
+	c.takeForPart(acknowledgeCommit, part)
+}
 
 // AbortPartSent implements txn.Observer.
-func (c *Checker) AbortPartSent(part machine.PromiseRef) { c.takeForPart(sendAbortPart, part) }
+func (c *Checker) AbortPartSent(part machine.PreparedRef) { c.takeForPart(sendAbortPart, part) }
 
-func (c *Checker) takeForPart(s step, ref machine.PromiseRef) {
+func (c *Checker) takeForPart(s step, ref machine.PreparedRef) {
 	entry := entryValue(ref.Group, ref.Index)
 	c.take(s, subject{partition: ref.Group, part: entry}, entry)
 }

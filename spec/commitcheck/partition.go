@@ -19,7 +19,7 @@ type partition struct {
 	// hold: those that this partition has prepared, and those in its commit decisions. Both are in
 	// the order of the entries that added them.
 	prepared []*part
-	recorded []machine.PromiseRef
+	recorded []machine.PreparedRef
 	// locksChanged is the last entry that changed prepared.
 	locksChanged uint64
 	// history has the state after each entry that changed prepared or recorded.
@@ -83,7 +83,7 @@ func (a *application) translate() {
 		a.prepare()
 	case a.is(machine.CmdCommit):
 		a.decide()
-	case a.is(machine.CmdSettle):
+	case a.is(machine.CmdQueryDecision):
 		a.answerQuery()
 	}
 	a.readKeys()
@@ -97,7 +97,7 @@ func (a *application) translate() {
 func (a *application) releaseParts() {
 	p := a.partition
 	p.prepared = slices.DeleteFunc(p.prepared, func(old *part) bool {
-		if slices.Contains(a.after.prepared, old.OpenPromise) {
+		if slices.Contains(a.after.prepared, old.PreparedTxn) {
 			return false
 		}
 		about := a.about()
@@ -107,7 +107,7 @@ func (a *application) releaseParts() {
 			attempt = attemptValue(a.Command.Txn.Attempt)
 		}
 		switch {
-		case a.is(machine.CmdFinish):
+		case a.is(machine.CmdCommitPrepared):
 			a.finished = old
 			a.take(commitPrepared, about, old.entry)
 			a.requireWrites(old, about)
@@ -133,7 +133,7 @@ func (a *application) requireWrites(committed *part, about subject) {
 
 // forgetParts takes a step for each part that has left the record of a commit decision.
 func (a *application) forgetParts() {
-	a.partition.recorded = slices.DeleteFunc(a.partition.recorded, func(ref machine.PromiseRef) bool {
+	a.partition.recorded = slices.DeleteFunc(a.partition.recorded, func(ref machine.PreparedRef) bool {
 		if slices.Contains(a.after.recorded, ref) {
 			return false
 		}
@@ -165,7 +165,7 @@ func (a *application) prepare() {
 // aboutDecision returns the subject of a command in the coordinator partition.
 func (a *application) aboutDecision() subject {
 	about := a.about()
-	about.txn = a.transaction(machine.TxnID{Home: a.partition.id, Session: a.Command.Session, Seq: a.Command.Seq})
+	about.txn = a.transaction(machine.TxnID{Coordinator: a.partition.id, Session: a.Command.Session, Seq: a.Command.Seq})
 	about.attempt = a.Command.Txn.Attempt
 	return about
 }
@@ -181,7 +181,7 @@ func (a *application) decide() {
 	a.take(commit, about, t.value, attempt)
 	for _, participant := range t.participants {
 		vote := a.state.Get(a.program.vote, t.value, attempt, participant)
-		p.recorded = append(p.recorded, machine.PromiseRef{Group: partitionOf(vote), Index: indexOf(vote), Decision: p.applied})
+		p.recorded = append(p.recorded, machine.PreparedRef{Group: partitionOf(vote), Index: indexOf(vote), Decision: p.applied})
 	}
 	a.changed = true
 }
@@ -195,7 +195,8 @@ func (a *application) abortIfUsed(about subject) {
 	}
 }
 
-// answerQuery translates CmdSettle. The answer "commit" changes nothing, and SendCommit checks it.
+// answerQuery translates CmdQueryDecision. The answer "commit" changes nothing, and SendCommit
+// checks it.
 func (a *application) answerQuery() {
 	about := a.aboutDecision()
 	a.abortIfUsed(about)

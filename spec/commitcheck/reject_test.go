@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/spec"
 )
 
-func votes(parts ...machine.PromiseRef) []machine.PromiseRef { return parts }
+func votes(parts ...machine.PreparedRef) []machine.PreparedRef { return parts }
 
 // rejected has faulty executions, by the step and guard that must reject them. A remark may follow
 // after a space.
@@ -49,7 +49,7 @@ var rejected = map[string]func(r *rig){
 	},
 	"ReceiveVote/vote-sent": func(r *rig) {
 		r.PrepareSent(r.id, first)
-		r.CommitProposed(r.id, first, votes(machine.PromiseRef{Group: side, Index: 1}))
+		r.CommitProposed(r.id, first, votes(machine.PreparedRef{Group: side, Index: 1}))
 	},
 	"ReceiveVote/same-attempt": func(r *rig) {
 		part := r.prepare(first)
@@ -158,7 +158,7 @@ func TestFaultsAreRejectedByTheirGuard(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
 			run(r)
-			r.CommitSent(machine.PromiseRef{Group: side, Index: 99}) // a second fault
+			r.CommitSent(machine.PreparedRef{Group: side, Index: 99}) // a second fault
 			require.Len(t, r.rejections, 1)
 			want, _, _ := strings.Cut(name, " ")
 			require.Equal(t, want, r.rejections[0].Rule, r.rejections[0].Message)

@@ -6,6 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -46,9 +48,9 @@ func newRig(t *testing.T) *rig {
 	for _, g := range []raft.GroupID{home, side} {
 		r.machines[g] = r.newReplica(g)
 		r.machines[g].Observe(r)
-		r.apply(g, machine.Command{Kind: machine.CmdRaiseLevel, Seq: machine.MaxLevel, Session: 5})
+		r.apply(g, machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5})
 	}
-	r.id = machine.TxnID{Home: home, Session: r.apply(home, machine.Command{Kind: machine.CmdOpenSession}).Session, Seq: 1}
+	r.id = machine.TxnID{Coordinator: home, Session: r.apply(home, machine.Command{Kind: machine.CmdOpenSession}).Session, Seq: 1}
 	r.Began(r.id, []txn.Part{{Group: side}})
 	return r
 }
@@ -92,12 +94,12 @@ func (r *rig) apply(g raft.GroupID, c machine.Command) machine.Result {
 	return r.replay(r.machines[g], e)[0]
 }
 
-func put(key string) machine.Op {
-	return machine.Op{Kind: machine.OpPut, Key: []byte(key), Value: []byte("v")}
+func put(key string) kvop.Op {
+	return kvop.Op{Kind: kvop.Put, Key: []byte(key), Value: []byte("v")}
 }
-func get(key string) machine.Op { return machine.Op{Kind: machine.OpGet, Key: []byte(key)} }
+func get(key string) kvop.Op { return kvop.Op{Kind: kvop.Get, Key: []byte(key)} }
 
-func plain(ops ...machine.Op) machine.Command {
+func plain(ops ...kvop.Op) machine.Command {
 	return machine.Command{Kind: machine.CmdApply, Ops: ops}
 }
 
@@ -108,36 +110,36 @@ func (r *rig) elect() {
 }
 
 // deliverPrepare applies a prepare request of the transaction with the sequence number seq.
-func (r *rig) deliverPrepare(seq uint64, a machine.Attempt, ops ...machine.Op) machine.PromiseRef {
+func (r *rig) deliverPrepare(seq uint64, a machine.Attempt, ops ...kvop.Op) machine.PreparedRef {
 	res := r.apply(side, machine.Command{
-		Kind: machine.CmdPrepare, Session: r.id.Session, Seq: seq, Ops: ops, Txn: &machine.TxnPart{Home: home, Attempt: a},
+		Kind: machine.CmdPrepare, Session: r.id.Session, Seq: seq, Ops: ops, Txn: &machine.TxnPart{Coordinator: home, Attempt: a},
 	})
-	return machine.PromiseRef{Group: side, Index: res.ResultIndex}
+	return machine.PreparedRef{Group: side, Index: res.ResultIndex}
 }
 
 // prepare starts an attempt, whose part reads the key "r" and writes the key "w".
-func (r *rig) prepare(a machine.Attempt) machine.PromiseRef {
+func (r *rig) prepare(a machine.Attempt) machine.PreparedRef {
 	r.PrepareSent(r.id, a)
 	return r.deliverPrepare(r.id.Seq, a, get("r"), put("w"))
 }
 
 // propose prepares an attempt and proposes its commit.
-func (r *rig) propose(a machine.Attempt) machine.PromiseRef {
+func (r *rig) propose(a machine.Attempt) machine.PreparedRef {
 	part := r.prepare(a)
-	r.CommitProposed(r.id, a, []machine.PromiseRef{part})
+	r.CommitProposed(r.id, a, []machine.PreparedRef{part})
 	return part
 }
 
 // decide applies CmdCommit.
-func (r *rig) decide(a machine.Attempt, status machine.Status, votes ...machine.PromiseRef) machine.Result {
+func (r *rig) decide(a machine.Attempt, status machine.Status, votes ...machine.PreparedRef) machine.Result {
 	return r.apply(home, machine.Command{
-		Kind: machine.CmdCommit, Session: r.id.Session, Seq: r.id.Seq, Ops: []machine.Op{put("h")},
+		Kind: machine.CmdCommit, Session: r.id.Session, Seq: r.id.Seq, Ops: []kvop.Op{put("h")},
 		Txn: &machine.TxnPart{Attempt: a, Status: status, Refs: votes},
 	})
 }
 
 // commit takes an attempt to its commit point.
-func (r *rig) commit(a machine.Attempt) machine.PromiseRef {
+func (r *rig) commit(a machine.Attempt) machine.PreparedRef {
 	part := r.propose(a)
 	res := r.decide(a, machine.StatusOK, part)
 	r.CommitApplied(r.id, a, &res)
@@ -145,33 +147,33 @@ func (r *rig) commit(a machine.Attempt) machine.PromiseRef {
 	return part
 }
 
-func (r *rig) finish(part machine.PromiseRef) {
-	r.apply(side, machine.Command{Kind: machine.CmdFinish, Txn: &machine.TxnPart{Index: part.Index}})
+func (r *rig) finish(part machine.PreparedRef) {
+	r.apply(side, machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: part.Index}})
 }
 
-func (r *rig) forget(part machine.PromiseRef) {
-	r.apply(home, machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{part}}})
+func (r *rig) forget(part machine.PreparedRef) {
+	r.apply(home, machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{part}}})
 }
 
 // complete runs the second phase for a committed part.
-func (r *rig) complete(part machine.PromiseRef) {
+func (r *rig) complete(part machine.PreparedRef) {
 	r.CommitSent(part)
 	r.finish(part)
 	r.CommitAcknowledged(part)
 	r.forget(part)
 }
 
-// drop applies CmdDrop for the attempts up to a or, if index is not 0, for that part.
+// drop applies CmdAbortPrepared for the attempts up to a or, if index is not 0, for that part.
 func (r *rig) drop(a machine.Attempt, index uint64) {
 	r.apply(side, machine.Command{
-		Kind: machine.CmdDrop, Session: r.id.Session, Seq: r.id.Seq, Txn: &machine.TxnPart{Home: home, Attempt: a, Index: index},
+		Kind: machine.CmdAbortPrepared, Session: r.id.Session, Seq: r.id.Seq, Txn: &machine.TxnPart{Coordinator: home, Attempt: a, Index: index},
 	})
 }
 
-// query applies CmdSettle for a part of the transaction with the sequence number seq.
-func (r *rig) query(seq uint64, part machine.PromiseRef) machine.Status {
+// query applies CmdQueryDecision for a part of the transaction with the sequence number seq.
+func (r *rig) query(seq uint64, part machine.PreparedRef) machine.Status {
 	return r.apply(home, machine.Command{
-		Kind: machine.CmdSettle, Session: r.id.Session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PromiseRef{part}},
+		Kind: machine.CmdQueryDecision, Session: r.id.Session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{part}},
 	}).Status
 }
 

@@ -12,9 +12,9 @@ import (
 // txnState is what a partition knows of transactions after the entry at index.
 type txnState struct {
 	index    uint64
-	prepared []machine.OpenPromise
+	prepared []machine.PreparedTxn
 	// recorded is ordered by decision, then by participant.
-	recorded []machine.PromiseRef
+	recorded []machine.PreparedRef
 	locks    []machine.KeyLock
 }
 
@@ -22,8 +22,8 @@ func stateOf(m *machine.Machine) txnState {
 	s := txnState{locks: m.Locks()}
 	s.index, _ = m.Applied()
 	if m.Txns().Any() {
-		s.prepared, s.recorded = m.Open()
-		slices.SortFunc(s.recorded, func(a, b machine.PromiseRef) int {
+		s.prepared, s.recorded = m.PendingTxns()
+		slices.SortFunc(s.recorded, func(a, b machine.PreparedRef) int {
 			return cmp.Or(cmp.Compare(a.Decision, b.Decision), cmp.Compare(a.Group, b.Group))
 		})
 	}
@@ -34,7 +34,7 @@ func stateOf(m *machine.Machine) txnState {
 func (p *partition) expected() txnState {
 	s := txnState{index: p.applied, recorded: slices.Clone(p.recorded)}
 	for _, part := range p.prepared {
-		s.prepared = append(s.prepared, part.OpenPromise)
+		s.prepared = append(s.prepared, part.PreparedTxn)
 		for i, name := range part.names {
 			at, found := slices.BinarySearchFunc(s.locks, name, func(l machine.KeyLock, key string) int { return cmp.Compare(l.Key, key) })
 			if !found {

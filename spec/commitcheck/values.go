@@ -6,6 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/interp"
@@ -47,7 +48,7 @@ type transaction struct {
 
 // String formats the transaction's id.
 func (t *transaction) String() string {
-	return fmt.Sprintf("transaction %d of session %d in partition %d", t.id.Seq, t.id.Session, t.id.Home)
+	return fmt.Sprintf("transaction %d of session %d in partition %d", t.id.Seq, t.id.Session, t.id.Coordinator)
 }
 
 func (c *Checker) transaction(id machine.TxnID) *transaction {
@@ -61,7 +62,7 @@ func (c *Checker) transaction(id machine.TxnID) *transaction {
 
 // part is the content of an entry that has prepared a part.
 type part struct {
-	machine.OpenPromise
+	machine.PreparedTxn
 	entry interp.Value
 	txn   *transaction
 	// names are the keys that the part uses, each once, and keys their values in the same order.
@@ -71,9 +72,9 @@ type part struct {
 }
 
 func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command) *part {
-	id := machine.TxnID{Home: command.Txn.Home, Session: command.Session, Seq: command.Seq}
+	id := machine.TxnID{Coordinator: command.Txn.Coordinator, Session: command.Session, Seq: command.Seq}
 	p := &part{
-		OpenPromise: machine.OpenPromise{Index: index, ID: id, Attempt: command.Txn.Attempt},
+		PreparedTxn: machine.PreparedTxn{Index: index, ID: id, Attempt: command.Txn.Attempt},
 		entry:       entryValue(g, index), txn: c.transaction(id),
 	}
 	for i := range command.Ops {
@@ -93,14 +94,14 @@ func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command
 func (p *part) uses(key interp.Value) bool   { return slices.Contains(p.keys, key) }
 func (p *part) writes(key interp.Value) bool { return slices.Contains(p.written, key) }
 
-func changesKey(op *machine.Op) bool {
-	return op.Kind == machine.OpPut || op.Kind == machine.OpLeasedPut || op.Kind == machine.OpErase || op.Kind == machine.OpIncrement
+func changesKey(op *kvop.Op) bool {
+	return op.Kind == kvop.Put || op.Kind == kvop.LeasedPut || op.Kind == kvop.Delete || op.Kind == kvop.Increment
 }
 
 // readsKey reports whether the result of an operation depends on the value of its key.
-func readsKey(op *machine.Op) bool {
-	return op.Cond != machine.CondNone ||
-		op.Kind == machine.OpGet || op.Kind == machine.OpExpire || op.Kind == machine.OpErase || op.Kind == machine.OpIncrement
+func readsKey(op *kvop.Op) bool {
+	return op.Cond != kvop.CondNone ||
+		op.Kind == kvop.Get || op.Kind == kvop.Expire || op.Kind == kvop.Delete || op.Kind == kvop.Increment
 }
 
 // background implements the functions of the specification. An entry that has prepared no part
@@ -115,7 +116,7 @@ func (c *Checker) background() interp.Background {
 	}
 	return interp.Background{
 		Functions: map[string]interp.Function{
-			"coordinatorPartition": func(x, _, _ interp.Value) interp.Value { return interp.Value(c.transactions[x].id.Home) },
+			"coordinatorPartition": func(x, _, _ interp.Value) interp.Value { return interp.Value(c.transactions[x].id.Coordinator) },
 			"participant": func(x, p, _ interp.Value) interp.Value {
 				return interp.Bool(slices.Contains(c.transactions[x].participants, p))
 			},

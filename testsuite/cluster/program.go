@@ -1,8 +1,8 @@
 package cluster
 
 import (
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 // Install makes a node run today's program, or the old one, from its next start on.
@@ -14,12 +14,12 @@ func (c *Cluster) Old(number int) bool { return c.old[number] }
 // maxLevel is the highest feature level that the program of a node supports.
 func (c *Cluster) maxLevel(number int) uint64 {
 	if c.old[number] {
-		return machine.LevelFirst
+		return feature.LevelFirst
 	}
-	return machine.MaxLevel
+	return feature.MaxLevel
 }
 
 // Upgrade hands an operator's request to a node that runs, as one of its inputs.
 func (c *Cluster) Upgrade(number int, reply func(*kvpb.UpgradeResponse)) {
-	c.inject(number, func(m *Member) { m.Node.Upgrade(&kvpb.UpgradeRequest{Level: machine.MaxLevel}, reply) })
+	c.inject(number, func(m *Member) { m.Node.Upgrade(&kvpb.UpgradeRequest{Level: feature.MaxLevel}, reply) })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -65,7 +66,7 @@ func newPast(c *cluster.Cluster, group raft.GroupID) *past {
 
 // erasedBy is the version of the erasures in a command: that of the promise if it finishes one.
 func (p *past) erasedBy(e *raft.Entry) uint64 {
-	if c, err := machine.DecodeCommand(e.Data); err == nil && c.Kind == machine.CmdFinish {
+	if c, err := machine.DecodeCommand(e.Data); err == nil && c.Kind == machine.CmdCommitPrepared {
 		return c.Txn.Index + p.machine.VersionBase()
 	}
 	return p.machine.Newest()
@@ -80,7 +81,7 @@ func (p *past) keep(index uint64, at env.Instant, e *raft.Entry) {
 	}
 	if n := len(p.states); n > 0 {
 		changed := p.noteChanges(p.states[n-1].pairs, pairs, p.erasedBy(e))
-		if kind := machine.KindOf(e.Data); !changed && kind >= machine.CmdFinish && kind != machine.CmdCommit {
+		if kind := machine.KindOf(e.Data); !changed && kind >= machine.CmdCommitPrepared && kind != machine.CmdCommit {
 			return
 		}
 	}
@@ -90,7 +91,7 @@ func (p *past) keep(index uint64, at env.Instant, e *raft.Entry) {
 // addTTLs looks up the TTL of each pair as a client's read does, which a snapshot does not. It
 // reports whether the feature level allows that.
 func (p *past) addTTLs(pairs []machine.Pair) bool {
-	if p.machine.Level() < machine.LevelExpiry {
+	if p.machine.Level() < feature.LevelExpiry {
 		return false
 	}
 	for i := range pairs {

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -56,9 +57,9 @@ func describeEntry(group raft.GroupID, e *raft.Entry) (text string, client bool)
 	var ops []string
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; op.Kind {
-		case machine.OpPut:
+		case kvop.Put:
 			ops = append(ops, show(op.Key)+" = "+show(op.Value))
-		case machine.OpErase:
+		case kvop.Delete:
 			ops = append(ops, "delete "+show(op.Key))
 		default:
 			ops = append(ops, "read "+show(op.Key))

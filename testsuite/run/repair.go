@@ -61,7 +61,7 @@ func (r *runner) unfinished() string {
 	for _, group := range r.cluster.Groups() {
 		if leader := r.cluster.LeaderOf(group); leader != 0 {
 			if left := r.cluster.Member(leader).Replica(group).Txns(); left.Any() {
-				return fmt.Sprintf("group %d still has %d promises and %d decisions of transactions", group, left.Promises, left.Decisions)
+				return fmt.Sprintf("group %d still has %d promises and %d decisions of transactions", group, left.Prepared, left.Decisions)
 			}
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
@@ -70,7 +70,7 @@ func (r *runner) behindLevel(config *confchange.Config) string {
 			}
 		}
 		for rep := range m.Replicas() {
-			if level, _ := rep.Level(); level < machine.MaxLevel {
+			if level, _ := rep.Level(); level < feature.MaxLevel {
 				return fmt.Sprintf("group %d has feature level %d on node %d", rep.Group(), level, number)
 			}
 		}

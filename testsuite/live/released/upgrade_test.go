@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
@@ -149,7 +149,7 @@ func upgrade(t *testing.T, s set, old, binary string) {
 	m.restart(ctx, t, 2, binary, m.Stop)
 	raised := m.raise(ctx, t, binary)
 	require.Zero(t, raised.Code, raised)
-	require.Contains(t, raised.Stdout, fmt.Sprintf("feature level %d.", machine.MaxLevel))
+	require.Contains(t, raised.Stdout, fmt.Sprintf("feature level %d.", feature.MaxLevel))
 	m.requireRefused(ctx, t, 3, old)
 	m.settle(ctx, t)
 	m.work(ctx, t)

@@ -8,4 +8,4 @@ edits:
   - package: kv/machine
     func: Machine.runOnce
     old: 'if done {'
-    new: 'if done && c.Level() < LevelLeases {'
+    new: 'if done && c.Level() < feature.LevelLeases {'

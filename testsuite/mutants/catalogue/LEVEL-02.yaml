@@ -7,5 +7,5 @@ quick: true
 edits:
   - package: kv/machine
     func: Machine.sessionID
-    old: 'if m.feature.level < LevelClusterID {'
-    new: 'if m.limits.MaxLevel < LevelClusterID {'
+    old: 'if m.feature.level < feature.LevelClusterID {'
+    new: 'if m.limits.MaxLevel < feature.LevelClusterID {'

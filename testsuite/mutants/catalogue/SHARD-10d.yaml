@@ -9,8 +9,8 @@ edits:
   - package: kv/placement
     func: Txn.MachineOps
     old: |
-      Value: op.Value, Cond: machine.CondAbsent}
+      Value: op.Value, Cond: kvop.CondAbsent}
       if op.IfVersion != 0 {
-      	ops[i].Cond, ops[i].CondVersion = machine.CondVersion, op.IfVersion
+      	ops[i].Cond, ops[i].CondVersion = kvop.CondVersion, op.IfVersion
       }
     new: 'Value: op.Value}'

@@ -7,5 +7,5 @@ oracles: [liveness]
 edits:
   - package: kv/machine
     func: Machine.ownerAfter
-    old: 'case !op.writes() || op.Expiry || !bytes.Equal(op.Key, key):'
-    new: 'case !op.writes() || !bytes.Equal(op.Key, key):'
+    old: 'case !changesKey(op) || op.Expiry || !bytes.Equal(op.Key, key):'
+    new: 'case !changesKey(op) || !bytes.Equal(op.Key, key):'

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/txn
     func: unfinished.found
-    old: 'kind: ask, group: p.ID.Home, id: p.ID,'
+    old: 'kind: ask, group: p.ID.Coordinator, id: p.ID,'
     new: 'kind: drop, group: g.id, id: p.ID,'

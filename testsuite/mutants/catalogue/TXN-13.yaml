@@ -11,5 +11,5 @@ specification:
 edits:
   - package: kv/replica
     func: Replica.takeView
-    old: 'r.txns.Promises > 0 ||'
+    old: 'r.txns.Prepared > 0 ||'
     new: ''

@@ -11,5 +11,5 @@ specification:
 edits:
   - package: kv/machine
     func: txns.blocks
-    old: 'if l := t.locks[string(op.Key)]; l.written && op.Kind < OpLease || l.read > 0 && op.writes() {'
-    new: 'if l := t.locks[string(op.Key)]; op.writes() && (l.written || l.read > 0) {'
+    old: 'if l := t.locks[string(op.Key)]; l.written && op.Kind < kvop.GrantLease || l.read > 0 && changesKey(op) {'
+    new: 'if l := t.locks[string(op.Key)]; changesKey(op) && (l.written || l.read > 0) {'

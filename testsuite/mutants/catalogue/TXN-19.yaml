@@ -1,7 +1,7 @@
 id: TXN-19
 title: the home does not remember an abort if the window of the session is full
 origin: own
-source: "package machine, CmdSettle"
+source: "package machine, CmdQueryDecision"
 sharded: true
 directed:
   package: ./kv/machine

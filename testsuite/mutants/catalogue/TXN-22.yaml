@@ -1,7 +1,7 @@
 id: TXN-22
 title: a decision is looked for after the session of its transaction
 origin: own
-source: "package machine, CmdSettle"
+source: "package machine, CmdQueryDecision"
 sharded: true
 directed:
   package: ./kv/machine

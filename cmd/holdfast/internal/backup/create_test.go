@@ -19,9 +19,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // model is a cluster with three partitions in memory.

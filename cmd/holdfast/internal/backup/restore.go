@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 const (
@@ -252,9 +252,9 @@ func (r *restoration) prepare(ctx context.Context, found contents, changed func(
 		if err != nil {
 			return nil, err
 		}
-		if t.level < machine.LevelBounds {
+		if t.level < feature.LevelBounds {
 			return nil, refusal(fmt.Sprintf("the backup has %s with a TTL, which requires feature level %d, and the cluster has level %d",
-				expiring, machine.LevelBounds, max(t.level, machine.LevelFirst)), upgradeHint+"; --skip-ttls restores these keys as permanent ones")
+				expiring, feature.LevelBounds, max(t.level, feature.LevelFirst)), upgradeHint+"; --skip-ttls restores these keys as permanent ones")
 		}
 	}
 	return r.planUsers(ctx, changed)

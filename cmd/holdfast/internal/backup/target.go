@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/backup"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 // retryPause is the time between two attempts to get a response from the nodes.
@@ -86,7 +86,7 @@ func statusOf(reports []store.NodeReport) (t *targetStatus, ready bool) {
 		}
 		hasTable = hasTable || s.TableVersion != 0
 	}
-	return t, t != nil && (hasTable || !t.sharded && (t.level > machine.LevelFirst || t.supported <= machine.LevelFirst))
+	return t, t != nil && (hasTable || !t.sharded && (t.level > feature.LevelFirst || t.supported <= feature.LevelFirst))
 }
 
 // refusal is an error about the target that repeating the command does not fix.

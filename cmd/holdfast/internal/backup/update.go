@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 const (
@@ -47,13 +47,13 @@ func (r *restoration) update(ctx context.Context) error {
 		return err
 	}
 	if err := r.client.RaiseVersions(ctx, h.Newest()); errors.Is(err, client.ErrInvalid) {
-		r.warn("the cluster is below feature level %d, so its versions and fencing tokens may be lower than in the old cluster", machine.LevelBounds)
+		r.warn("the cluster is below feature level %d, so its versions and fencing tokens may be lower than in the old cluster", feature.LevelBounds)
 	} else if err != nil {
 		return err
 	}
 	u := &updater{
 		client: r.client, live: r.streams.Live(), began: time.Now(), backupTime: h.Time,
-		ttls: h.TTLs && !r.skipTTLs && r.status.level >= machine.LevelExpiry,
+		ttls: h.TTLs && !r.skipTTLs && r.status.level >= feature.LevelExpiry,
 	}
 	defer u.live.End()
 	if history == nil {

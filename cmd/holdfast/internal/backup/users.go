@@ -15,12 +15,12 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // exportTimeout bounds the call to one node, so that a silent node does not hold up the others.
@@ -221,7 +221,7 @@ func (r *restoration) planUsers(ctx context.Context, changed func(role, name str
 			"whoever can reach it may read and write all keys"}}, nil
 	case !t.sharded:
 		return nil, refusal("the backup has users, which an unsharded cluster cannot enforce", "restore into a sharded cluster; "+skipUsersHint)
-	case t.supported < machine.LevelBounds || t.level < machine.LevelExpiry:
+	case t.supported < feature.LevelBounds || t.level < feature.LevelExpiry:
 		return nil, refusal("the backup has users, and the cluster is too old to restore them", upgradeHint+"; "+skipUsersHint)
 	}
 	current, err := r.exportUsers(ctx, t.addresses)

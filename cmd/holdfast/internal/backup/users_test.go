@@ -16,11 +16,11 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 var password = strings.Repeat("p", users.PasswordBytes)

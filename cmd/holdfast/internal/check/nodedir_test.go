@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/storage"
@@ -72,7 +73,7 @@ func (d *nodeDir) write(n int, apply bool) *nodeDir {
 	for range n {
 		d.last++
 		e := raft.Entry{Index: d.last, Term: 2, Data: machine.AppendCommand(nil, &machine.Command{
-			Kind: machine.CmdApply, Time: 1, Ops: []machine.Op{{Kind: machine.OpPut, Key: fmt.Appendf(nil, "key%03d", d.last), Value: value}},
+			Kind: machine.CmdApply, Time: 1, Ops: []kvop.Op{{Kind: kvop.Put, Key: fmt.Appendf(nil, "key%03d", d.last), Value: value}},
 		})}
 		d.commit(&raft.Persist{State: raft.HardState{Term: 2, Vote: 1, Commit: d.last}, Entries: []raft.Entry{e}})
 		if apply {

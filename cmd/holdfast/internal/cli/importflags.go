@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // importFlags are the flags of `import` that describe its input.
@@ -54,8 +54,8 @@ func (f *importFlags) source(name string) (s importSource, err error) {
 		return s, exit.Usagef("use only one of them", "--header and --no-header contradict each other")
 	case f.skipLines < 0:
 		return s, exit.Usagef("example: --skip-lines 2", "--skip-lines must not be negative, got %d", f.skipLines)
-	case f.set.Changed("lease-ttl") && (f.leaseTTL < time.Millisecond || f.leaseTTL > machine.MaxTTL):
-		return s, exit.Usagef("example: --lease-ttl 60s", "--lease-ttl must be between 1ms and %v, got %v", machine.MaxTTL, f.leaseTTL)
+	case f.set.Changed("lease-ttl") && (f.leaseTTL < time.Millisecond || f.leaseTTL > kvop.MaxTTL):
+		return s, exit.Usagef("example: --lease-ttl 60s", "--lease-ttl must be between 1ms and %v, got %v", kvop.MaxTTL, f.leaseTTL)
 	case f.noHeader:
 		o.Header = pairfile.No
 	}

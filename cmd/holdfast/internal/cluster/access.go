@@ -20,10 +20,10 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
-	"github.com/holdfastdb/holdfast/kv/grpcio/access"
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 const maxPassword = 1024
@@ -151,7 +151,7 @@ func (s *commands) accessPassword() *cobra.Command {
 		if err != nil {
 			return exit.Usagef("", "--file: %w", err)
 		}
-		req.Hash = access.HashPassword(password)
+		req.Hash = auth.HashPassword(password)
 		return s.changeAccess(c.Context(), "set the password", req, nil, "The password is set.")
 	}
 	return c

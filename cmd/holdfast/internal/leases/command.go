@@ -16,8 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
 // commands holds what the commands share.
@@ -203,7 +203,7 @@ func parseIDs(args []string) (map[uint64]bool, error) {
 	ids := map[uint64]bool{}
 	for _, arg := range args {
 		id, err := strconv.ParseUint(strings.TrimPrefix(arg, "0x"), 16, 64)
-		if err != nil || id < machine.LeaseBit {
+		if err != nil || id < kvop.LeaseBit {
 			return nil, exit.Usagef("`holdfast lease list` shows the ids", "%.40q is not the id of a lease, which has 16 hexadecimal digits", arg)
 		}
 		ids[id] = true

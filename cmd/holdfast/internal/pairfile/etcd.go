@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // maxLeases bounds the leases of etcd that are remembered.
@@ -49,7 +49,7 @@ func (d *etcdDump) addLease(fields object) error {
 		d.leases = map[int64]time.Duration{}
 	}
 	// etcd rounds down, so 0 means less than a second.
-	d.leases[id] = time.Duration(min(max(seconds, 1), int64(machine.MaxTTL/time.Second))) * time.Second
+	d.leases[id] = time.Duration(min(max(seconds, 1), int64(kvop.MaxTTL/time.Second))) * time.Second
 	return nil
 }
 

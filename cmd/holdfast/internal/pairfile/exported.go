@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Exported is one line of an export. The format has no other kind of line, so that tools such as jq
@@ -70,8 +70,8 @@ func exportedPair(fields object, layout *Layout) (p Pair, err error) {
 func readExpiry(fields object, p *Pair) error {
 	var ms int64
 	if raw := fields["ttl_ms"]; raw != nil {
-		if json.Unmarshal(raw, &ms) != nil || ms < 0 || ms > machine.MaxTTL.Milliseconds() {
-			return fmt.Errorf("ttl_ms must be a whole number between 0 (no expiry) and %d, got %.40s", machine.MaxTTL.Milliseconds(), raw)
+		if json.Unmarshal(raw, &ms) != nil || ms < 0 || ms > kvop.MaxTTL.Milliseconds() {
+			return fmt.Errorf("ttl_ms must be a whole number between 0 (no expiry) and %d, got %.40s", kvop.MaxTTL.Milliseconds(), raw)
 		}
 	}
 	p.TTL = time.Duration(ms) * time.Millisecond

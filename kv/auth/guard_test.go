@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"log/slog"
@@ -8,9 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 var app = &Proof{Identity: secure.Identity{Role: secure.User, Name: "app"}}

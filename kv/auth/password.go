@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/crypto/argon2"
 
-	"github.com/holdfastdb/holdfast/kv/users"
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 )
 
 const (

@@ -1,4 +1,4 @@
-// Package access says what callers of a closed cluster may do, through gRPC and as Redis clients.
+// Package auth says what callers of a closed cluster may do, through gRPC and as Redis clients.
 //
 // A caller shows a certificate, a token or a password once, which gives it a Proof. For each call,
 // batch or command the node's Guard makes a Permit of that, from the newest list of users. What a
@@ -16,4 +16,4 @@
 //	ACCESS-5  A user with rights to only some keys uses only sessions that it opened, and opens a
 //	          bounded number of them each second.
 //	ACCESS-6  The audit log has no key, value or secret, and a bounded number of lines each second.
-package access
+package auth

@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"log/slog"
@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 // A removed node sends users away with the real reason, and still lets operators look at it.

@@ -1,4 +1,4 @@
-package access
+package auth
 
 import (
 	"errors"
@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/secure"
-	"github.com/holdfastdb/holdfast/kv/users"
 )
 
 var (
