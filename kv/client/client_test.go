@@ -37,7 +37,7 @@ func TestOperationsReturnWhatTheStoreDid(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, res.ConditionFailed)
 	require.Equal(t, "1", string(res.Value))
-	res, err = c.Batch(ctx, []Item{{Kind: KindPut, Key: []byte("x"), Value: []byte("3")}, {Kind: KindErase, Key: []byte("y")}})
+	res, err = c.Batch(ctx, []Item{{Kind: KindPut, Key: []byte("x"), Value: []byte("3")}, {Kind: KindDelete, Key: []byte("y")}})
 	require.NoError(t, err)
 	require.Len(t, res.Items, 2)
 	_, err = c.Put(ctx, nil, []byte("v"))

@@ -18,11 +18,11 @@ func (c *Client) MultiGet(ctx context.Context, keys [][]byte, opts ...Option) ([
 	return c.multi(ctx, &Op{Kind: core.MultiGet, Items: items}, opts)
 }
 
-// MultiPut executes puts and erases (KindPut, KindErase) of distinct keys, in any partitions. It is
-// NOT atomic: some may be applied and others not, and others see them at different times; use Batch
-// for atomic changes. Each item is applied at most once. The results are in the order of the items.
-// If err is not nil, the Outcome and Err of each result tell whether that item is ok, failed or
-// unknown; err is Failed only if all are.
+// MultiPut executes puts and erases (KindPut, KindDelete) of distinct keys, in any partitions. It
+// is NOT atomic: some may be applied and others not, and others see them at different times; use
+// Batch for atomic changes. Each item is applied at most once. The results are in the order of the
+// items. If err is not nil, the Outcome and Err of each result tell whether that item is ok, failed
+// or unknown; err is Failed only if all are.
 func (c *Client) MultiPut(ctx context.Context, items []Item, opts ...Option) ([]ItemResult, error) {
 	return c.multi(ctx, &Op{Kind: core.MultiPut, Items: items}, opts)
 }

@@ -29,7 +29,7 @@ type Pair = core.Pair
 const (
 	KindPut         = core.Put
 	KindGet         = core.Get
-	KindErase       = core.Erase
+	KindDelete      = core.Delete
 	KindCASVersion  = core.CASVersion
 	KindCASValue    = core.CASValue
 	KindPutIfAbsent = core.PutIfAbsent
@@ -47,6 +47,9 @@ const (
 	KindRequireValue   = core.RequireValue
 	KindRequireAbsent  = core.RequireAbsent
 )
+
+// KindErase is an alias of KindDelete.
+const KindErase = KindDelete
 
 // Option modifies an operation.
 type Option uint8
@@ -104,9 +107,14 @@ func (c *Client) Get(ctx context.Context, key []byte, opts ...Option) (Result, e
 	return c.do(ctx, &Op{Kind: core.Get, Key: key}, opts)
 }
 
-// Erase deletes key. Result.Found tells whether it existed.
+// Delete removes key. Result.Found reports whether it existed.
+func (c *Client) Delete(ctx context.Context, key []byte, opts ...Option) (Result, error) {
+	return c.do(ctx, &Op{Kind: core.Delete, Key: key}, opts)
+}
+
+// Erase is an alias of Delete.
 func (c *Client) Erase(ctx context.Context, key []byte, opts ...Option) (Result, error) {
-	return c.do(ctx, &Op{Kind: core.Erase, Key: key}, opts)
+	return c.Delete(ctx, key, opts...)
 }
 
 // CompareAndSetVersion stores value if the version of key is version (at least 1). Otherwise

@@ -177,8 +177,11 @@ func (tx *Tx) TTL(key []byte) (time.Duration, error) {
 	return res.TTL, nil
 }
 
-// Erase deletes key.
-func (tx *Tx) Erase(key []byte) { tx.state.Erase(key) }
+// Delete removes key.
+func (tx *Tx) Delete(key []byte) { tx.state.Delete(key) }
+
+// Erase is an alias of Delete.
+func (tx *Tx) Erase(key []byte) { tx.Delete(key) }
 
 // Increment adds delta to the integer under key, as Client.Increment does. The key need not be read
 // for that, so that concurrent increments do not conflict. The sum cannot be read in the same

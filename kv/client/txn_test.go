@@ -29,7 +29,7 @@ func TestTransfersKeepTheSum(t *testing.T) {
 	for p := 1; p <= 3; p++ {
 		accounts = append(accounts, f.keyIn(p))
 	}
-	_, err := open(t, Config{}, f.nodes[0]).TxnOnce(patient(t), []Item{{Kind: KindPut, Key: accounts[0], Value: []byte("100")}, {Kind: KindErase, Key: accounts[1]}})
+	_, err := open(t, Config{}, f.nodes[0]).TxnOnce(patient(t), []Item{{Kind: KindPut, Key: accounts[0], Value: []byte("100")}, {Kind: KindDelete, Key: accounts[1]}})
 	require.NoError(t, err)
 	var wg sync.WaitGroup
 	for i := range 3 {

@@ -20,10 +20,13 @@ type EventKind = core.EventKind
 // The kinds of events.
 const (
 	EventPut    = core.EventPut
-	EventErase  = core.EventErase
+	EventDelete = core.EventDelete
 	EventReset  = core.EventReset
 	EventSynced = core.EventSynced
 )
+
+// EventErase is an alias of EventDelete.
+const EventErase = EventDelete
 
 // Changes are events that came together.
 type Changes struct {

@@ -76,7 +76,7 @@ func (m *WatchedMap) apply(e *Event) {
 			m.erase(key)
 		}
 		delete(m.stale, e.Partition)
-	case EventErase:
+	case EventDelete:
 		m.erase(key)
 	case EventPut:
 		delete(m.stale[e.Partition], key)

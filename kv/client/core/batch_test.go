@@ -23,13 +23,13 @@ func TestHomeHasMostWrites(t *testing.T) {
 	leased := across(3, Put, Put, Put)
 	leased.Items[1].TTL = time.Second
 	twice := across(3, Put, RequireVersion, Put)
-	twice.Items = append(twice.Items, Item{Kind: Erase, Key: keyIn(3, 3, 1)})
+	twice.Items = append(twice.Items, Item{Kind: Delete, Key: keyIn(3, 3, 1)})
 	for _, c := range []struct {
 		name string
 		op   Op
 		home uint64
 	}{
-		{"all equal", across(3, Put, Erase, Increment), 1},
+		{"all equal", across(3, Put, Delete, Increment), 1},
 		{"conditions are no writes", across(3, RequireVersion, Get, PutIfAbsent), 3},
 		{"conditions only", across(3, RequireVersion, RequireAbsent, RequireValue), 1},
 		{"two writes", twice, 3},

@@ -221,11 +221,11 @@ func (l *Lock) nextOp(now env.Instant) Op {
 		return Op{Kind: Get, Key: l.key}
 	case l.abandoned:
 		return Op{Kind: Batch, Items: []Item{
-			{Kind: RequireVersion, Key: l.before.Key, ExpectVersion: l.before.Version}, {Kind: Erase, Key: l.before.Key},
+			{Kind: RequireVersion, Key: l.before.Key, ExpectVersion: l.before.Version}, {Kind: Delete, Key: l.before.Key},
 		}}
 	default: // The condition of the batch is that the lease exists. It leaves no key behind.
 		probe := l.place("probe")
-		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: leaseOf(l.before.Value)}, {Kind: Erase, Key: probe}}}
+		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: leaseOf(l.before.Value)}, {Kind: Delete, Key: probe}}}
 	}
 }
 
@@ -383,5 +383,5 @@ func (l *Lock) fail(err error) {
 // that tells the cluster, unless that cannot know of the client.
 func (l *Lock) Leave() (op Op, needed bool) {
 	l.enter(lockEnded, env.Never)
-	return Op{Kind: Batch, Items: []Item{{Kind: Erase, Key: l.key}, {Kind: EndLease, Key: l.key, Lease: l.spec.Lease.ID}}}, l.placed
+	return Op{Kind: Batch, Items: []Item{{Kind: Delete, Key: l.key}, {Kind: EndLease, Key: l.key, Lease: l.spec.Lease.ID}}}, l.placed
 }

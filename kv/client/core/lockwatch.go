@@ -38,13 +38,13 @@ func (w *lockWatch) update(tag any, r *Result) error {
 		switch {
 		case e.Kind == EventReset:
 			w.sawOwn, w.sawPrevious = false, false
-		case e.Kind == EventSynced && !w.sawOwn, own && (e.Kind == EventErase || e.Version != w.token):
+		case e.Kind == EventSynced && !w.sawOwn, own && (e.Kind == EventDelete || e.Version != w.token):
 			return ErrLockKeyLost
 		case e.Kind == EventSynced:
 			w.previousGone = w.previousGone || w.previous != nil && !w.sawPrevious
 		case own:
 			w.sawOwn = true
-		case e.Kind == EventErase:
+		case e.Kind == EventDelete:
 			w.previousGone = true
 		case e.Kind == EventPut:
 			w.sawPrevious, w.previousVersion = true, e.Version

@@ -105,7 +105,7 @@ func TestTryingALockFailsOnlyForALiveClient(t *testing.T) {
 	q.queue(2, 3, 5)
 	q.done(q.op(Batch), &Result{ConditionFailed: true}) // the lease of 3 does not exist
 	remove := q.op(Batch)
-	require.Equal(t, Item{Kind: Erase, Key: q.key(3)}, remove.Items[1])
+	require.Equal(t, Item{Kind: Delete, Key: q.key(3)}, remove.Items[1])
 	q.done(remove, &Result{})
 	q.queue(2, 5)
 	q.done(q.op(Batch), &Result{})

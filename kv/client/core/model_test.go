@@ -47,7 +47,7 @@ func (w *world) submit() {
 	}
 	op.Follower = !op.Stale && rapid.Bool().Draw(w.t, "follower")
 	switch kind {
-	case Erase:
+	case Delete:
 		op.Key = []byte(tag)
 	case Batch:
 		op.Items = []Item{

@@ -19,8 +19,8 @@ const (
 	Put Kind = iota + 1
 	// Get reads Key.
 	Get
-	// Erase deletes Key.
-	Erase
+	// Delete deletes Key.
+	Delete
 	// CASVersion stores Value if the key's version is ExpectVersion (not 0).
 	CASVersion
 	// CASValue stores Value if the key's value equals ExpectValue.
@@ -61,6 +61,9 @@ const (
 	Expire
 )
 
+// Erase is an alias of Delete.
+const Erase = Delete
+
 // ExpireIf says which keys Expire changes. All bits that are set must hold.
 type ExpireIf uint8
 
@@ -80,7 +83,7 @@ func (k Kind) String() string {
 		return "put"
 	case Get:
 		return "get"
-	case Erase:
+	case Delete:
 		return "erase"
 	case CASVersion:
 		return "compare-and-set by version"
@@ -116,7 +119,7 @@ func (k Kind) String() string {
 
 // Item is one item of a batch, a MultiGet or a MultiPut. In a batch, Kind is any of Put to
 // PutIfAbsent, or one from Increment on, and a batch of Gets only is a read; in a MultiGet it is
-// Get, in a MultiPut Put or Erase.
+// Get, in a MultiPut Put or Delete.
 type Item struct {
 	Kind          Kind
 	Key           []byte

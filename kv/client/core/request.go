@@ -79,7 +79,7 @@ func fillOp(p *kvpb.Op, kind Kind, key, value []byte, expectVersion uint64, expe
 	case Get:
 		p.Kind = kvpb.OpKind_GET
 		return
-	case Erase:
+	case Delete:
 		p.Kind = kvpb.OpKind_ERASE
 		return
 	case Increment:

@@ -247,7 +247,7 @@ func TestBatchBytesAreBounded(t *testing.T) {
 // Errors say what was tried, how often, and what the last answer was.
 func TestErrorText(t *testing.T) {
 	s := withSession(t, 1, nil)
-	s.submit(Op{Kind: Erase, Key: []byte("k"), Deadline: s.now.Add(2 * time.Millisecond)})
+	s.submit(Op{Kind: Delete, Key: []byte("k"), Deadline: s.now.Add(2 * time.Millisecond)})
 	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_OVERLOADED, Message: "too busy"})
 	s.wait(time.Second / 100)
 	require.Equal(t, "erase: failed, not applied: deadline exceeded (attempts: 1, last answer: OVERLOADED: too busy)",

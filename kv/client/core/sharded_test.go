@@ -210,7 +210,7 @@ func (w *shardWorld) verifyOne(tag string, op *Op, d *Completion) {
 func (w *shardWorld) verifyBatch(op *Op, d *Completion) {
 	if op.Items[0].Kind != Get {
 		for _, it := range op.Items {
-			if it.Kind != Erase {
+			if it.Kind != Delete {
 				require.Equal(w.t, w.times(string(op.Items[0].Value)), w.times(string(it.Value)), "half of a batch")
 			}
 		}

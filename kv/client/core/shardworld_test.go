@@ -122,7 +122,7 @@ func (w *shardWorld) spec(tag string) Op {
 		op.Kind, op.NoSession = Batch, false
 	}
 	switch op.Kind {
-	case Erase:
+	case Delete:
 		op.Key = []byte(tag)
 	case Batch:
 		op.Items = []Item{it, w.write(tag + "+")}
@@ -140,7 +140,7 @@ func (w *shardWorld) spec(tag string) Op {
 			it := Item{Kind: Put, Key: keyNamed(i), Value: []byte(value)}
 			w.keyOf[value] = string(it.Key)
 			if rapid.IntRange(0, 3).Draw(w.t, "erase") == 0 {
-				it.Kind, it.Key = Erase, []byte(value)
+				it.Kind, it.Key = Delete, []byte(value)
 			}
 			op.Items = append(op.Items, it)
 		}
@@ -151,7 +151,7 @@ func (w *shardWorld) spec(tag string) Op {
 // onTwins are items that write two keys together, or read them.
 func (w *shardWorld) onTwins(tag string, first Item) []Item {
 	items := []Item{{Kind: Get, Key: []byte("twin1")}, {Kind: Get, Key: []byte("twin2")}}
-	kind := rapid.SampledFrom([]Kind{Get, Put, Erase}).Draw(w.t, "onTwins")
+	kind := rapid.SampledFrom([]Kind{Get, Put, Delete}).Draw(w.t, "onTwins")
 	if kind == Get {
 		return items
 	}

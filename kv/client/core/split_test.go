@@ -125,7 +125,7 @@ func TestPartsAreWritesLikeOthers(t *testing.T) {
 	s.ok(s.putIn(3, 1))
 	s.ok(s.putIn(3, 2))
 	op := Op{Kind: MultiPut, Items: []Item{
-		{Kind: Put, Key: keyIn(3, 1, 0), Value: []byte("v")}, {Kind: Erase, Key: keyIn(3, 2, 0)}, {Kind: Put, Key: keyIn(3, 3, 0)},
+		{Kind: Put, Key: keyIn(3, 1, 0), Value: []byte("v")}, {Kind: Delete, Key: keyIn(3, 2, 0)}, {Kind: Put, Key: keyIn(3, 3, 0)},
 	}}
 	id := s.submit(op)
 	first, second, open := s.next(), s.next(), s.next()
@@ -216,12 +216,12 @@ func TestPartsFitIntoRequests(t *testing.T) {
 func TestMultiLimitsAreCheckedFirst(t *testing.T) {
 	s := newScript(t, 1, func(c *Config) { c.MaxItems = 2 })
 	put, get := Item{Kind: Put, Key: []byte("k")}, Item{Kind: Get, Key: []byte("k")}
-	other := Item{Kind: Erase, Key: []byte("l")}
+	other := Item{Kind: Delete, Key: []byte("l")}
 	for _, op := range []Op{
 		{Kind: MultiPut},
 		{Kind: MultiGet},
 		{Kind: MultiPut, Items: []Item{put, other, {Kind: Put, Key: []byte("m")}}},
-		{Kind: MultiPut, Items: []Item{put, {Kind: Erase, Key: []byte("k")}}},
+		{Kind: MultiPut, Items: []Item{put, {Kind: Delete, Key: []byte("k")}}},
 		{Kind: MultiPut, Items: []Item{get}},
 		{Kind: MultiPut, Items: []Item{{Kind: PutIfAbsent, Key: []byte("k")}}},
 		{Kind: MultiPut, Items: []Item{{Kind: MultiPut, Key: []byte("k")}}},

@@ -126,12 +126,15 @@ func (t *Tx) Put(key, value []byte, ttl time.Duration) {
 	k.writes = []Item{{Kind: Put, Key: k.key, Value: k.value, TTL: ttl}}
 }
 
-// Erase deletes key.
-func (t *Tx) Erase(key []byte) {
+// Delete removes key.
+func (t *Tx) Delete(key []byte) {
 	k := t.at(key)
 	k.value, k.known = nil, true
-	k.writes = []Item{{Kind: Erase, Key: k.key}}
+	k.writes = []Item{{Kind: Delete, Key: k.key}}
 }
+
+// Erase is an alias of Delete.
+func (t *Tx) Erase(key []byte) { t.Delete(key) }
 
 // Increment adds delta to the integer under key, which need not be read for that.
 func (t *Tx) Increment(key []byte, delta int64) {

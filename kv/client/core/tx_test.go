@@ -27,10 +27,10 @@ func TestTxBecomesABatch(t *testing.T) {
 		{"reads only", func(tx *Tx) { tx.Read(a, there("1", 7)) }, nil},
 		{"read and put", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Put(a, v, 0) }, []Item{{Kind: CASVersion, Key: a, Value: v, ExpectVersion: 7}}},
 		{"absent and put", func(tx *Tx) { tx.Read(a, absent); tx.Put(a, v, time.Second) }, []Item{{Kind: PutIfAbsent, Key: a, Value: v, TTL: time.Second}}},
-		{"read and erased", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Erase(a) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Erase, Key: a}}},
+		{"read and erased", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Delete(a) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Delete, Key: a}}},
 		{"read, another put", func(tx *Tx) { tx.Read(b, absent); tx.Put(a, v, 0) }, []Item{{Kind: RequireAbsent, Key: b}, {Kind: Put, Key: a, Value: v}}},
 		{"put twice", func(tx *Tx) { tx.Put(a, b, 0); tx.Put(a, v, 0) }, []Item{{Kind: Put, Key: a, Value: v}}},
-		{"put and erased", func(tx *Tx) { tx.Put(a, b, 0); tx.Erase(a) }, []Item{{Kind: Erase, Key: a}}},
+		{"put and erased", func(tx *Tx) { tx.Put(a, b, 0); tx.Delete(a) }, []Item{{Kind: Delete, Key: a}}},
 		{"incremented and put", func(tx *Tx) { tx.Increment(a, 1); tx.Put(a, v, 0) }, []Item{{Kind: Put, Key: a, Value: v}}},
 		{"read and incremented", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Increment(a, 2) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Increment, Key: a, Delta: 2}}},
 		{
@@ -38,8 +38,8 @@ func TestTxBecomesABatch(t *testing.T) {
 			[]Item{{Kind: CASVersion, Key: a, Value: v, ExpectVersion: 7}, {Kind: Increment, Key: a, Delta: 2}},
 		},
 		{
-			"required", func(tx *Tx) { _ = tx.Require(Item{Kind: RequireVersion, Key: b, ExpectVersion: 3}); tx.Erase(a) },
-			[]Item{{Kind: RequireVersion, Key: b, ExpectVersion: 3}, {Kind: Erase, Key: a}},
+			"required", func(tx *Tx) { _ = tx.Require(Item{Kind: RequireVersion, Key: b, ExpectVersion: 3}); tx.Delete(a) },
+			[]Item{{Kind: RequireVersion, Key: b, ExpectVersion: 3}, {Kind: Delete, Key: a}},
 		},
 		{"required only", func(tx *Tx) { _ = tx.Require(Item{Kind: RequireAbsent, Key: b}) }, nil},
 	} {
@@ -78,7 +78,7 @@ func TestTxSeesItsOwnWrites(t *testing.T) {
 	sees([]byte("v"))
 	tx.Put([]byte("k"), nil, 0)
 	sees([]byte{})
-	tx.Erase([]byte("k"))
+	tx.Delete([]byte("k"))
 	sees(nil)
 	tx.Increment([]byte("k"), 1)
 	_, _, err = tx.Get([]byte("k"))

@@ -71,7 +71,7 @@ func (c *Core) validateMulti(o *Op) string {
 			}
 			continue
 		}
-		if it.Kind != Put && it.Kind != Erase {
+		if it.Kind != Put && it.Kind != Delete {
 			return fmt.Sprintf("item %d: a multi-put cannot contain a %s: send it separately or in a batch", i, it.Kind)
 		}
 		if before, twice := seen[string(it.Key)]; twice {

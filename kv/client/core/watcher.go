@@ -35,14 +35,17 @@ type EventKind uint8
 const (
 	// EventPut: Key has a new value. Between EventReset and EventSynced it may have had it before.
 	EventPut EventKind = iota + 1
-	// EventErase: Key has no value any more.
-	EventErase
+	// EventDelete: Key has no value any more.
+	EventDelete
 	// EventReset: the present state of a partition follows, as puts. The changes since the last
 	// event of the partition are not known one by one.
 	EventReset
 	// EventSynced: the state is complete. Keys of the partition that were not in it do not exist.
 	EventSynced
 )
+
+// EventErase is an alias of EventDelete.
+const EventErase = EventDelete
 
 // Event is a change of a key, or says something about a partition.
 type Event struct {
@@ -365,7 +368,7 @@ func (p *watchedPart) follow(r *Result) {
 			continue
 		}
 		if c.Erased {
-			p.event(&Event{Kind: EventErase, Key: c.Key, Version: c.Version})
+			p.event(&Event{Kind: EventDelete, Key: c.Key, Version: c.Version})
 		} else {
 			p.put(c.Key, c.Value, c.Version)
 		}

@@ -45,7 +45,7 @@ func TestWatcherGoesFromStateToChanges(t *testing.T) {
 	}}})
 	require.Empty(t, w.Ops(), "one partition is busy, and events of the other one wait")
 	events, token = w.Take()
-	require.Equal(t, []EventKind{EventErase}, kindsOf(events))
+	require.Equal(t, []EventKind{EventDelete}, kindsOf(events))
 
 	for cluster, after := range map[uint64]uint64{7: 13, 8: 0} {
 		again, err := started(t, WatchSpec{Token: token}, cluster)

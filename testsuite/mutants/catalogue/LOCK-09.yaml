@@ -8,5 +8,5 @@ directed:
 edits:
   - package: kv/client/core
     func: lockWatch.update
-    old: 'own && (e.Kind == EventErase || e.Version != w.token)'
-    new: 'own && e.Kind == EventErase'
+    old: 'own && (e.Kind == EventDelete || e.Version != w.token)'
+    new: 'own && e.Kind == EventDelete'
