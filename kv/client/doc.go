@@ -8,7 +8,7 @@
 // kv/client/core decides: where a request goes, what may be retried, sessions, and outcomes. This
 // package carries that out: one goroutine owns the core and takes batches of events from a mailbox;
 // each endpoint has a bidirectional stream with one goroutine that sends all queued requests in one
-// message and one that receives. The retries and the validation of Txn are decided here.
+// message and one that receives.
 //
 // Every operation ends in one of three ways: err is nil; err is an *Error with the Outcome Failed,
 // which certainly was not applied; or its Outcome is Unknown (errors.Is(err, ErrOutcomeUnknown)):

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,108 +10,93 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// ErrConditionFailed: what a transaction requires does not hold. It was not applied.
+// ErrConditionFailed means that a condition of Tx.Require did not hold, so the transaction was not
+// applied.
 var ErrConditionFailed = errors.New("a required condition does not hold, not applied")
 
-// The pause after a conflict is random, up to a bound that doubles from one to the other.
-const (
-	minConflictPause = 2 * time.Millisecond
-	maxConflictPause = 256 * time.Millisecond
-)
+var errTxFinished = errors.New("client: a Tx cannot be used after its function has returned")
 
-// TxnOnce is another name of Batch: a transaction whose conditions and operations are all known
-// before it begins.
+// TxnOnce is an alias of Batch: a transaction whose conditions and operations are all known in
+// advance.
 func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Result, error) {
 	return c.Batch(ctx, items, opts...)
 }
 
-// Txn executes a transaction over keys in any partitions. The function reads and writes through Tx.
-// Its writes are applied all at once after it returned nil, if nothing that it read has changed.
-// Otherwise it is called again, until ctx ends, also beyond Config.RequestTimeout. So it should
-// change nothing but tx, and variables that it sets again each time.
+// Txn runs f as an optimistic transaction over keys in any partitions. f reads and writes through
+// tx. When f returns nil, its writes are applied atomically, provided that none of the keys it read
+// has changed. Otherwise Txn calls f again, and keeps retrying until ctx ends, even beyond
+// Config.RequestTimeout. f should therefore have no side effects other than on tx and on variables
+// that it resets in each attempt.
 //
-// An error of the function ends the transaction without effect, and is returned as it is. An error
-// of the cluster is an *Error, as of other writes: after ErrOutcomeUnknown the transaction may have
-// been applied, and it is not repeated.
+// If f returns an error, the transaction has no effect and Txn returns that error unchanged. Errors
+// from the cluster are of type *Error, as for other writes. After ErrOutcomeUnknown the transaction
+// may have been applied, and Txn does not retry it.
 //
-// Transactions are strictly serializable, together with all other operations. But as nothing is
-// locked while the function runs, a run that will be repeated may see values that never were there
-// together. It must end then, too; its error does not count.
+// Transactions are strictly serializable, with each other and with all other operations. No keys
+// are locked while f runs, however, so an attempt that is later retried may read inconsistent
+// values. Its writes and its error are discarded, but f must not loop forever or panic on them.
 //
-// All keys that are read, and all operations, together are at most Config.MaxBatch; a key that is
-// read and then put counts once. A transaction that writes nothing costs no write in the cluster.
+// The number of keys read plus the number of writes and conditions must not exceed Config.MaxBatch;
+// a key that is read and then put counts once. A read-only transaction normally writes nothing in
+// the cluster.
 func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
-	for limit := minConflictPause; ; limit = min(2*limit, maxConflictPause) {
-		conflict, err := c.tryTxn(ctx, f)
-		if !conflict {
-			return err
-		}
-		select {
-		case <-time.After(rand.N(limit)):
-		case <-ctx.Done():
-			return c.errorOf(&core.Error{
-				Kind: core.Batch, Outcome: Failed, Reason: core.ReasonCanceled, LastEndpoint: -1,
-				Message: "other writes changed what the transaction had read",
-			}, ctx.Err())
+	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64()}) // ctx provides the deadline
+	for step := run.Begin(c.now()); ; {
+		switch step.Action {
+		case core.TxnExecute:
+			tx := &Tx{client: c, ctx: ctx, run: run, state: run.Tx()}
+			err := f(tx)
+			tx.run = nil
+			step = run.Finish(err)
+		case core.TxnBackOff:
+			select {
+			case <-time.After(step.Until.Sub(c.now())):
+				step = run.Begin(c.now())
+			case <-ctx.Done():
+				step = run.Cancel()
+			}
+		case core.TxnDone:
+			return c.txnError(ctx, run.Result())
+		default:
+			step, _ = c.doTxnOp(ctx, run, &step.Op) // the result of the run includes the error
 		}
 	}
 }
 
-// tryTxn runs the function once. With a conflict it must run again.
-func (c *Client) tryTxn(ctx context.Context, f func(tx *Tx) error) (conflict bool, err error) {
-	tx := &Tx{client: c, ctx: ctx}
-	own := f(tx)
-	if tx.failed != nil { // nothing can be said about its reads
-		if own == nil {
-			own = tx.failed
-		}
-		return false, own
+// doTxnOp executes an operation of a transaction. It returns the next step and the operation's
+// error.
+func (c *Client) doTxnOp(ctx context.Context, run *core.TxnRun, op *Op) (core.TxnStep, error) {
+	res, err := c.do(ctx, op, nil)
+	done := core.Completion{Outcome: OK, Result: res}
+	if errors.As(err, &done.Err) { // every error of do wraps a core.Error
+		done.Outcome = done.Err.Outcome
 	}
-	items := tx.state.Items()
-	tried := own == nil && items != nil
-	if tried {
-		res, err := c.Batch(ctx, items)
-		switch {
-		case err != nil || !res.ConditionFailed:
-			return false, err
-		case res.Message != "":
-			own = c.errorOf(&core.Error{Kind: core.Batch, Outcome: Failed, Reason: core.ReasonInvalid, Message: res.Message, LastEndpoint: -1}, nil)
-		case !tx.required:
-			return true, nil
-		}
-	}
-	gets := tx.state.Gets(tried)
-	if gets == nil {
-		return false, own
-	}
-	res, err := c.Batch(ctx, gets)
-	if err != nil {
-		return false, err
-	}
-	changed, failed := tx.state.Check(res.Items)
+	return run.Completed(c.now(), &done), err
+}
+
+func (c *Client) txnError(ctx context.Context, res core.TxnResult) error {
 	switch {
-	case changed:
-		return true, nil
-	case own != nil:
-		return false, own
-	case failed != nil:
-		return false, fmt.Errorf("client: the condition on %q: %w", failed.Key, ErrConditionFailed)
+	case res.Err != nil:
+		return c.errorOf(res.Err, ctx.Err())
+	case res.FailedCondition != nil:
+		return fmt.Errorf("client: the condition on %q: %w", res.FailedCondition.Key, ErrConditionFailed)
 	}
-	return tried, nil // what had changed is as before
+	return res.FuncErr
 }
 
-// Tx is a transaction in progress. It is only valid in the function that got it, and not safe for
-// concurrent use. Keys and values may be changed after each call.
+// Tx is one attempt of a transaction. It is valid only until the function that received it returns,
+// and is not safe for concurrent use. It copies keys and values, so callers may reuse their
+// buffers.
 type Tx struct {
-	client   *Client
-	ctx      context.Context
-	state    core.Tx
-	required bool
-	// failed is the first error of a read.
-	failed error
+	client *Client
+	ctx    context.Context
+	// run is nil once the function has returned.
+	run   *core.TxnRun
+	state *core.Tx
 }
 
-// Get returns the value of key, nil if it does not exist. It sees the writes of the transaction.
+// Get returns the value of key, or nil if the key does not exist. It sees the transaction's own
+// writes.
 func (tx *Tx) Get(key []byte) ([]byte, error) {
 	values, err := tx.MultiGet([][]byte{key})
 	if err != nil {
@@ -121,61 +105,55 @@ func (tx *Tx) Get(key []byte) ([]byte, error) {
 	return values[0], nil
 }
 
-// MultiGet returns the values of several keys, as Get does, in the time of one.
+// MultiGet is like Get for several keys, which it reads in parallel.
 func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
+	if tx.run == nil {
+		return nil, errTxFinished
+	}
+	step, err := tx.run.Read(keys...)
+	if err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
+	if err := tx.fetch(&step); err != nil {
+		return nil, err
+	}
 	values := make([][]byte, len(keys))
-	var unknown [][]byte
 	for i, key := range keys {
-		value, known, err := tx.state.Get(key)
-		if err != nil {
-			return nil, fmt.Errorf("client: %w", err)
-		}
-		if values[i] = value; !known {
-			unknown = append(unknown, key)
-		}
-	}
-	if len(unknown) > 0 {
-		results, err := tx.client.MultiGet(tx.ctx, unknown)
-		if err != nil {
-			if tx.failed == nil {
-				tx.failed = err
-			}
-			return nil, err
-		}
-		for i := range results {
-			tx.state.Read(unknown[i], &results[i])
-		}
-	}
-	for i, key := range keys {
-		if values[i] == nil {
-			values[i], _, _ = tx.state.Get(key)
-		}
+		values[i], _, _ = tx.state.Get(key)
 	}
 	return values, nil
 }
 
-// Put stores value under key.
-func (tx *Tx) Put(key, value []byte) { tx.state.Put(key, value, 0) }
-
-// PutWithTTL stores value under key for a time, as Client.PutWithTTL does.
-func (tx *Tx) PutWithTTL(key, value []byte, ttl time.Duration) { tx.state.Put(key, value, ttl) }
-
-// PutKeepTTL stores value under key, which keeps its time or lease.
-func (tx *Tx) PutKeepTTL(key, value []byte) { tx.state.PutKeepTTL(key, value) }
-
-// TTL returns how long key has left, 0 if it does not exist or does not expire.
+// TTL returns the remaining TTL of key, or 0 if the key does not exist or does not expire.
 func (tx *Tx) TTL(key []byte) (time.Duration, error) {
-	if ttl, known := tx.state.TTL(key); known {
-		return ttl, nil
+	if tx.run == nil {
+		return 0, errTxFinished
 	}
-	res, err := tx.client.TTL(tx.ctx, key)
-	if err != nil {
-		tx.failed = cmp.Or(tx.failed, err)
+	step := tx.run.ReadTTL(key)
+	if err := tx.fetch(&step); err != nil {
 		return 0, err
 	}
-	tx.state.ReadTTL(key, &res.ItemResult)
-	return res.TTL, nil
+	ttl, _ := tx.state.TTL(key)
+	return ttl, nil
 }
+
+// fetch executes the read that step asks for, if any.
+func (tx *Tx) fetch(step *core.TxnStep) error {
+	if step.Action != core.TxnRead {
+		return nil
+	}
+	_, err := tx.client.doTxnOp(tx.ctx, tx.run, &step.Op)
+	return err
+}
+
+// Put stores value under key, and clears the key's TTL or lease.
+func (tx *Tx) Put(key, value []byte) { tx.state.Put(key, value, 0) }
+
+// PutWithTTL stores value under key with a TTL, like Client.PutWithTTL.
+func (tx *Tx) PutWithTTL(key, value []byte, ttl time.Duration) { tx.state.Put(key, value, ttl) }
+
+// PutKeepTTL stores value under key, and preserves the key's TTL or lease.
+func (tx *Tx) PutKeepTTL(key, value []byte) { tx.state.PutKeepTTL(key, value) }
 
 // Delete removes key.
 func (tx *Tx) Delete(key []byte) { tx.state.Delete(key) }
@@ -183,17 +161,16 @@ func (tx *Tx) Delete(key []byte) { tx.state.Delete(key) }
 // Erase is an alias of Delete.
 func (tx *Tx) Erase(key []byte) { tx.Delete(key) }
 
-// Increment adds delta to the integer under key, as Client.Increment does. The key need not be read
-// for that, so that concurrent increments do not conflict. The sum cannot be read in the same
-// transaction.
+// Increment adds delta to the integer under key, like Client.Increment. It does not read the key,
+// so concurrent increments do not conflict. The transaction cannot read the sum.
 func (tx *Tx) Increment(key []byte, delta int64) { tx.state.Increment(key, delta) }
 
-// Require lets the transaction fail with ErrConditionFailed unless a condition holds: that of
-// Lock.Guard, or an item of the kind KindRequireVersion, KindRequireValue or KindRequireAbsent.
+// Require makes the transaction fail with ErrConditionFailed unless condition holds. The condition
+// is the result of Lock.Guard, or an Item of kind KindRequireVersion, KindRequireValue or
+// KindRequireAbsent.
 func (tx *Tx) Require(condition Item) error {
 	if err := tx.state.Require(condition); err != nil {
 		return fmt.Errorf("client: %w", err)
 	}
-	tx.required = true
 	return nil
 }

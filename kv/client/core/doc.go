@@ -139,4 +139,8 @@
 //	        proved by a second round of reads, begun after the first one ended, that finds the same
 //	        versions; for an absent key also no erasure in its partition since the first round.
 //	        After maxRounds it becomes a transaction, which locks the keys.
+//	CORE-27 A TxnRun commits only on the condition that every key that the attempt read is
+//	        unchanged. It reports the function's error, a failed condition or the success of a
+//	        read-only attempt only if the attempt's reads were consistent. It retries only attempts
+//	        that certainly had no effect, and a retry reads every key again.
 package core

@@ -53,14 +53,19 @@ func (t *Tx) at(key []byte) *txKey {
 // Get returns the value of a key, nil if it is absent. If known is false it must be read from the
 // cluster first, for Read.
 func (t *Tx) Get(key []byte) (value []byte, known bool, err error) {
+	if known, err = t.knows(key); known {
+		value = bytes.Clone(t.byName[string(key)].value)
+	}
+	return value, known, err
+}
+
+// knows is Get without the copy of the value.
+func (t *Tx) knows(key []byte) (bool, error) {
 	k := t.byName[string(key)]
-	if k == nil {
-		return nil, false, nil
+	if k != nil && !k.known {
+		return false, fmt.Errorf("the value of %q is not known after an increment: read it first", key)
 	}
-	if !k.known {
-		return nil, false, fmt.Errorf("the value of %q is not known after an increment: read it before", key)
-	}
-	return bytes.Clone(k.value), true, nil
+	return k != nil, nil
 }
 
 // Read notes what the cluster has under a key that Get did not know.

@@ -1,5 +1,5 @@
 id: TXN-10
-title: a client that met a conflict writes again without reading again
+title: after a conflict, a client retries its writes without reading again
 origin: external
 source: "TiDB 2.1.7, by Jepsen"
 sharded: true
@@ -10,15 +10,12 @@ specification:
   class: outside
   reason: The specification does not include the client's retries and its validation of reads.
 edits:
-  - package: kv/client
-    func: Client.tryTxn
-    old: |
-      case !tx.required:
-      	return true, nil
+  - package: kv/client/core
+    func: TxnRun.committed
+    old: 'return r.backOff(now)'
     new: |
-      case !tx.required:
-      	for i := range items {
-      		items[i].Kind, items[i].ExpectVersion = KindPut, 0
-      	}
-      	_, err := c.Batch(ctx, items)
-      	return false, err
+      items := a.tx.Items()
+      for i := range items {
+      	items[i].Kind, items[i].ExpectVersion = Put, 0
+      }
+      return r.submit(TxnCommit, Op{Kind: Batch, Items: items})
