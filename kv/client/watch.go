@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"iter"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
@@ -114,16 +113,10 @@ func (w *watching) next(ctx context.Context) (*Changes, error) {
 	}
 }
 
-// unknownRequest begins the answer of nodes that have no watches.
-const unknownRequest = "request kind"
-
 // pass hands a result to the watcher.
 func (w *watching) pass(r *flightResult) error {
-	if err := r.Err; err != nil {
-		if strings.HasPrefix(err.Message, unknownRequest) {
-			err.Message += " (nodes of older versions have no watches)"
-		}
-		return w.client.errorOf(err, nil)
+	if r.Err != nil {
+		return w.client.errorOf(r.Err, nil)
 	}
 	w.account.pass(&r.Result)
 	if err := w.watcher.Done(r.tag, &r.Result); err != nil {

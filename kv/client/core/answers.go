@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -236,7 +235,10 @@ func (c *Core) refused(now env.Instant, o *op, ep int, resp *kvpb.Response, a at
 			return
 		}
 		message := resp.Message
-		if o.txn && strings.Contains(message, ofOnePartition) {
+		switch reason := resp.RejectionReason(); {
+		case o.spec.Kind == Watch && reason == kvpb.Reason_UNSUPPORTED_REQUEST:
+			message += " (nodes of older versions have no watches)"
+		case o.txn && reason == kvpb.Reason_KEY_IN_OTHER_PARTITION:
 			message = "a node has a version without transactions over several partitions: upgrade all, and then run `holdfast cluster upgrade`"
 		}
 		c.giveUp(now, o, ReasonInvalid, message)

@@ -223,7 +223,7 @@ func TestWhatATransactionCannotBe(t *testing.T) {
 	s.c.routes.cluster = 0 // as in the first versions
 	s.submit(across(3, Put, Put))
 	s.open(100)
-	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_INVALID, Message: "key k is in partition 2, not in partition 1: " + ofOnePartition})
+	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_INVALID, Message: "key k is in partition 2, not in partition 1: the keys of a request must be of one partition"})
 	require.Contains(t, s.done[0].Err.Message, "holdfast cluster upgrade")
 	s.ended(Failed, ReasonInvalid)
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -96,9 +95,6 @@ func (c *Core) Unreachable(now env.Instant, ep int) {
 	c.advance(now)
 }
 
-// ofOnePartition is in the answer of a node that finds a key in another partition than the request.
-const ofOnePartition = "the keys of a request must be of one partition"
-
 // fromAnotherCluster tells whether the answer proves that the node belongs to another cluster.
 func (c *Core) fromAnotherCluster(o *op, resp *kvpb.Response) bool {
 	switch resp.Code {
@@ -106,8 +102,9 @@ func (c *Core) fromAnotherCluster(o *op, resp *kvpb.Response) bool {
 		return true
 	case kvpb.Code_INVALID:
 		// Nodes from before there were cluster ids: the partition of a key never changes.
+		reason := resp.RejectionReason()
 		return c.sharded() && c.routes.cluster == 0 &&
-			(strings.Contains(resp.Message, ofOnePartition) && !o.txn || strings.Contains(resp.Message, "there is no partition "))
+			(reason == kvpb.Reason_KEY_IN_OTHER_PARTITION && !o.txn || reason == kvpb.Reason_NO_SUCH_PARTITION)
 	}
 	return false
 }

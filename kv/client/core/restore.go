@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -185,21 +184,20 @@ func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason
 	}
 }
 
-// rejected handles an INVALID response, with the results of Answered. It matches the texts of
-// released nodes, which have no codes for these cases.
+// rejected handles an INVALID response, with the results of Answered.
 func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	const tooOld = " requires feature level 7, which this node does not support: update all nodes, and run `holdfast cluster upgrade`"
-	switch req := q.request; {
+	switch req, rejection := q.request, resp.RejectionReason(); {
 	case resp.Denied:
 		return true, ReasonRefused, resp.Message
-	case req.RestoreBase != 0 && strings.Contains(resp.Message, "restored from another backup"):
+	case req.RestoreBase != 0 && rejection == kvpb.Reason_OTHER_RESTORE:
 		// The base comes from the clock, so a restore that is resumed has another one. A request
 		// without a base succeeds where this restore has begun.
 		q.request = q.restorer.request(q.part, &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN}).request
 		return false, 0, resp.Message
-	case req.Kind == kvpb.RequestKind_RAISE_VERSIONS && strings.HasSuffix(resp.Message, " is not known"):
+	case req.Kind == kvpb.RequestKind_RAISE_VERSIONS && rejection == kvpb.Reason_UNSUPPORTED_REQUEST:
 		return true, ReasonInvalid, "raising versions" + tooOld
-	case strings.HasPrefix(resp.Message, "a restore only has PUT operations") && slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.TtlMs != 0 }):
+	case rejection == kvpb.Reason_UNSUPPORTED_RESTORE_OP && slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.TtlMs != 0 }):
 		return true, ReasonInvalid, "restoring keys with a TTL" + tooOld
 	}
 	return true, ReasonInvalid, resp.Message

@@ -1,9 +1,6 @@
 package core
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -31,9 +28,6 @@ type routes struct {
 	// failing: operations made no progress since the last request, so the table may be outdated.
 	failing bool
 }
-
-// unknownKind is the answer of a server from before there were routing tables.
-var unknownKind = fmt.Sprintf("request kind %d is not known", kvpb.RequestKind_TABLE)
 
 func (c *Core) sharded() bool { return c.routes.partitions > 0 }
 
@@ -109,7 +103,7 @@ func (c *Core) tableIn(resp *kvpb.Response) (table, string) {
 	switch {
 	case resp.Code == kvpb.Code_OK:
 		return readTable(resp.Table)
-	case resp.Code == kvpb.Code_INVALID && strings.Contains(resp.Message, unknownKind) && !c.routes.known:
+	case resp.Code == kvpb.Code_INVALID && resp.RejectionReason() == kvpb.Reason_UNSUPPORTED_REQUEST && !c.routes.known:
 		return table{}, ""
 	case resp.Message == "":
 		return table{}, resp.Code.String()
