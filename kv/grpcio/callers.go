@@ -72,12 +72,12 @@ func callerOf(ctx context.Context) *Caller {
 // mayBeNode tells whether the caller is a node, or did not have to prove it.
 func (c *Caller) mayBeNode() bool { return c.Anyone || c.Role == secure.Node }
 
-// impostor says why the caller is not the node that it says it is, or "".
-func (c *Caller) impostor(from uint64) string {
+// authorizeNode returns an error if the caller is not the node that it says it is.
+func (c *Caller) authorizeNode(from uint64) error {
 	if c.Anyone || c.NodeID() == from {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("your certificate is that of %s, and you say that you are node %d: give each node its own --tls-dir", c.Identity, from)
+	return fmt.Errorf("your certificate is that of %s, and you say that you are node %d: give each node its own --tls-dir", c.Identity, from)
 }
 
 // needsTLS tells callers without TLS why they are refused.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
@@ -29,7 +30,7 @@ func startGuarded(t *testing.T, limit int) *guarded {
 	g := &guarded{log: &output.Buffer{}}
 	g.conns = NewConns(limit, slog.New(slog.NewTextHandler(g.log, nil)))
 	g.service = startService(t, &fakeNode{id: 1}, KVConfig{Conns: g.conns})
-	peers, err := NewPeers(PeersConfig{Self: 1, Cluster: 99, Logger: slog.New(slog.DiscardHandler)})
+	peers, err := peer.New(peer.Config{Self: 1, Cluster: 99, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	peers.Start(g.loop, func(env.NodeID, []byte) {})
@@ -37,7 +38,7 @@ func startGuarded(t *testing.T, limit int) *guarded {
 	g.address = l.Addr().String()
 	serve(t, g.conns.Listen(l), func(srv *grpc.Server) {
 		kvpb.RegisterKVServer(srv, g.kv)
-		kvpb.RegisterPeerServer(srv, peers)
+		kvpb.RegisterPeerServer(srv, NewPeerService(peers))
 	})
 	return g
 }
@@ -45,6 +46,17 @@ func startGuarded(t *testing.T, limit int) *guarded {
 func (g *guarded) put(t *testing.T) error {
 	_, err := kvpb.NewKVClient(connect(t, g.address)).Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})
 	return err
+}
+
+// connectPeer opens a stream as node 2, and requires that it is accepted.
+func (g *guarded) connectPeer(t *testing.T) {
+	stream, err := kvpb.NewPeerClient(connect(t, g.address)).Connect(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{Protocol: peer.Protocol, Cluster: 99, From: 2, To: 1}}))
+	response, err := stream.Recv()
+	require.NoError(t, err)
+	require.Empty(t, response.Hello.Refused)
+	require.NoError(t, stream.Send(&kvpb.PeerFrame{Payloads: [][]byte{[]byte("x")}}))
 }
 
 func rawConn(t *testing.T, address string) net.Conn {
@@ -67,7 +79,7 @@ func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 	}
 	require.ErrorIs(t, err, io.EOF, "the oldest is closed")
 	require.NoError(t, g.put(t))
-	stranger(t, kvpb.NewPeerClient(connect(t, g.address)), &kvpb.Hello{From: 2, To: 1})
+	g.connectPeer(t)
 	clients, others := g.conns.Count()
 	require.Equal(t, 1, clients)
 	require.LessOrEqual(t, others, 7)
@@ -83,7 +95,7 @@ func TestClientConnectionsAreBounded(t *testing.T) {
 	}
 	err := g.put(t)
 	require.ErrorContains(t, err, "not applied: this node has too many client connections")
-	stranger(t, kvpb.NewPeerClient(connect(t, g.address)), &kvpb.Hello{From: 2, To: 1})
+	g.connectPeer(t)
 	g.conns.mu.Lock()
 	g.conns.noneIdle = 0
 	for c := range g.conns.clients {
@@ -102,7 +114,7 @@ func TestClientConnectionsAreBounded(t *testing.T) {
 func TestNothingIdleDelaysAStop(t *testing.T) {
 	conns, health := NewConns(8, slog.New(slog.DiscardHandler)), NewHealth()
 	s := startService(t, &fakeNode{id: 1}, KVConfig{Conns: conns})
-	peers, err := NewPeers(PeersConfig{Self: 1})
+	peers, err := peer.New(peer.Config{Self: 1})
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	srv := NewServer(Services{KV: s.kv, Cluster: NewCluster(s.loop, s.node), Peers: peers, Health: health})

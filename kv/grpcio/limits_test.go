@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 )
 
 // startLimited runs all services with their real limits over an in-memory network, so that it also
@@ -28,7 +29,7 @@ func startLimited(t *testing.T, node *fakeNode, cfg KVConfig) (s *service, conne
 	cfg.Loop, cfg.Backend = s.loop, node
 	s.kv = NewKV(cfg)
 	t.Cleanup(s.kv.Close)
-	peers, err := NewPeers(PeersConfig{Self: 1})
+	peers, err := peer.New(peer.Config{Self: 1})
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	health, l := NewHealth(), bufconn.Listen(1<<20)

@@ -3,10 +3,14 @@ package grpcio
 import (
 	"context"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
+
+// errClosing ends calls when the node stops.
+var errClosing = status.Error(codes.Unavailable, "the node is stopping")
 
 // Loop is the event loop of the node; *osio.Loop implements it.
 type Loop interface {

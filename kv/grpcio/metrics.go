@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -22,7 +20,7 @@ type Metrics struct {
 
 // NewMetrics registers the metrics of the client service and, if peers is not nil, of the
 // transport.
-func NewMetrics(reg prometheus.Registerer, peers *Peers) *Metrics {
+func NewMetrics(reg prometheus.Registerer) *Metrics {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_requests_total", Help: "Client requests received, by kind.",
 	}, []string{"kind"})
@@ -39,9 +37,6 @@ func NewMetrics(reg prometheus.Registerer, peers *Peers) *Metrics {
 		requests:  byNumber(kvpb.RequestKind_name, requests.WithLabelValues),
 		responses: byNumber(kvpb.Code_name, responses.WithLabelValues),
 		latencies: byNumber(kvpb.RequestKind_name, latencies.WithLabelValues),
-	}
-	if peers != nil {
-		reg.MustRegister(&peerCollector{peers: peers})
 	}
 	return m
 }
@@ -108,50 +103,4 @@ func known(i, n int) int {
 		return 0
 	}
 	return i
-}
-
-// peerCollector reports the transport's counters on each scrape.
-type peerCollector struct{ peers *Peers }
-
-var peerMetrics = []struct {
-	desc  *prometheus.Desc
-	kind  prometheus.ValueType
-	value func(PeerStats) float64
-}{
-	{peerDesc("connected", "1 while there is an outgoing stream to the peer."), prometheus.GaugeValue, func(s PeerStats) float64 {
-		if s.Connected {
-			return 1
-		}
-		return 0
-	}},
-	{peerDesc("connects_total", "Outgoing streams opened."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.Connects) }},
-	{peerDesc("sent_messages_total", "Messages sent."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.SentMessages) }},
-	{peerDesc("sent_bytes_total", "Bytes of messages sent."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.SentBytes) }},
-	{peerDesc("sent_frames_total", "Frames sent; each carries one or more messages."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.SentFrames) }},
-	{peerDesc("received_messages_total", "Messages received."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.ReceivedMessages) }},
-	{peerDesc("received_bytes_total", "Bytes of messages received."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.ReceivedBytes) }},
-	{peerDesc("dropped_messages_total", "Messages dropped: the queue was full or the connection broke."), prometheus.CounterValue, func(s PeerStats) float64 { return float64(s.Dropped) }},
-	{peerDesc("queued_messages", "Messages waiting to be sent."), prometheus.GaugeValue, func(s PeerStats) float64 { return float64(s.QueuedMessages) }},
-	{peerDesc("queued_bytes", "Bytes of messages waiting to be sent."), prometheus.GaugeValue, func(s PeerStats) float64 { return float64(s.QueuedBytes) }},
-}
-
-func peerDesc(name, help string) *prometheus.Desc {
-	return prometheus.NewDesc("holdfast_peer_"+name, help, []string{"peer", "channel"}, nil)
-}
-
-func (c *peerCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, m := range peerMetrics {
-		ch <- m.desc
-	}
-}
-
-func (c *peerCollector) Collect(ch chan<- prometheus.Metric) {
-	for _, id := range c.peers.members() {
-		for channel := range env.NumChannels {
-			s := c.peers.Stats(id, channel)
-			for _, m := range peerMetrics {
-				ch <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(s), strconv.FormatUint(uint64(id), 10), channel.String())
-			}
-		}
-	}
 }

@@ -17,7 +17,7 @@ import (
 type Services struct {
 	KV      *KV
 	Cluster *Cluster
-	Peers   *Peers
+	Peers   PeerTransport
 	// Health is set to SERVING. Its owner reports when that ends.
 	Health *Health
 	// Gate decides who may call them; nil means everybody.
@@ -41,7 +41,7 @@ func NewServer(s Services) *grpc.Server {
 	srv := intake.NewServer(cfg, options...)
 	kvpb.RegisterKVServer(srv, s.KV)
 	kvpb.RegisterClusterServer(srv, s.Cluster)
-	kvpb.RegisterPeerServer(srv, s.Peers)
+	kvpb.RegisterPeerServer(srv, NewPeerService(s.Peers))
 	healthpb.RegisterHealthServer(srv, s.Health)
 	reflection.Register(srv)
 	for _, service := range []string{"", kvpb.KV_ServiceDesc.ServiceName, kvpb.Cluster_ServiceDesc.ServiceName} {
@@ -55,10 +55,6 @@ const (
 	greetWithin = 5 * time.Second
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
-	// bulkDeadAfter replaces dial.DeadAfter for connections that carry log entries and snapshots,
-	// where acknowledgements are late on a slow link. The control stream ends them earlier if the
-	// peer is gone.
-	bulkDeadAfter = 20 * time.Second
 )
 
 // ServerOptions are the settings of a node's gRPC server.

@@ -10,7 +10,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 )
 
 // writes makes a batch of puts with ids from first on.
@@ -246,10 +248,11 @@ func TestStreamEndsWithClient(t *testing.T) {
 // numbers.
 func TestMetricsCount(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	peers, err := NewPeers(PeersConfig{Self: 1, Addresses: addresses(t, 2)})
+	peers, err := peer.New(peer.Config{Self: 1, Addresses: map[env.NodeID]string{2: "127.0.0.1:1"}})
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
-	s := startService(t, &fakeNode{}, KVConfig{Metrics: NewMetrics(reg, peers)})
+	reg.MustRegister(peers.Collector())
+	s := startService(t, &fakeNode{}, KVConfig{Metrics: NewMetrics(reg)})
 	stream, err := s.client.Stream(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(writes(1, 5, nil)))

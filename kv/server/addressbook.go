@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/peer"
 )
 
 // addressBook follows the members of the cluster. The transport gets their addresses at once. The
@@ -18,7 +18,7 @@ import (
 type addressBook struct {
 	fs    env.FS
 	dir   *datadir.Dir
-	peers *grpcio.Peers
+	peers *peer.Transport
 	log   *slog.Logger
 	// wake has a token when there is something to write.
 	wake chan struct{}
@@ -32,14 +32,14 @@ type addressBook struct {
 // progressEvery is how often the progress of the peers' logs is saved.
 const progressEvery = time.Minute
 
-func newAddressBook(fs env.FS, dir *datadir.Dir, peers *grpcio.Peers, log *slog.Logger) *addressBook {
+func newAddressBook(fs env.FS, dir *datadir.Dir, peers *peer.Transport, log *slog.Logger) *addressBook {
 	return &addressBook{fs: fs, dir: dir, peers: peers, log: log, wake: make(chan struct{}, 1), ends: make(chan struct{})}
 }
 
 // changed takes the members' addresses, on the loop, without waiting for the disk. Members without
 // an address keep the one they had.
 func (b *addressBook) changed(addresses map[env.NodeID]string) {
-	known := b.peers.Known()
+	known := b.peers.Addresses()
 	addresses = maps.Clone(addresses)
 	for id, address := range addresses {
 		if address != "" {

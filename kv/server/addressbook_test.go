@@ -12,8 +12,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
@@ -27,7 +27,7 @@ func TestAddressBookFollowsTheMembers(t *testing.T) {
 	})
 	require.NoError(t, err)
 	defer dir.Close()
-	peers, err := grpcio.NewPeers(grpcio.PeersConfig{Self: 1, Cluster: 1})
+	peers, err := peer.New(peer.Config{Self: 1, Cluster: 1})
 	require.NoError(t, err)
 	defer peers.Close()
 	book := newAddressBook(fs, dir, peers, slog.New(slog.DiscardHandler))
@@ -41,7 +41,7 @@ func TestAddressBookFollowsTheMembers(t *testing.T) {
 		return written[2] == "127.0.0.1:2"
 	})
 	book.changed(map[env.NodeID]string{1: "127.0.0.1:1", 2: "", 3: "127.0.0.1:3", 4: ""})
-	require.Equal(t, map[env.NodeID]string{2: "127.0.0.1:2", 3: "127.0.0.1:3"}, peers.Known())
+	require.Equal(t, map[env.NodeID]string{2: "127.0.0.1:2", 3: "127.0.0.1:3"}, peers.Addresses())
 	book.end()
 	<-ended
 	written, err := datadir.ReadPeers(fs, "/data")

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -47,10 +47,10 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	require.NoError(t, err)
 
 	node := dialNode(t, c.members[1], removed.opener(secure.Node, "2"))
-	peer, err := kvpb.NewPeerClient(node).Connect(t.Context())
+	peerStream, err := kvpb.NewPeerClient(node).Connect(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, peer.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{Protocol: grpcio.Protocol, Cluster: ClusterID("test"), From: 2, To: 1}}))
-	hello, err := peer.Recv()
+	require.NoError(t, peerStream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{Protocol: peer.Protocol, Cluster: ClusterID("test"), From: 2, To: 1}}))
+	hello, err := peerStream.Recv()
 	require.NoError(t, err)
 	require.Empty(t, hello.Hello.Refused)
 
@@ -58,7 +58,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	s.secure.Credentials.Refresh()
 	_, err = stream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err), err)
-	_, err = peer.Recv()
+	_, err = peerStream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err), err)
 	for err = nil; err == nil; { // responses may have been on their way
 		_, err = watch.Recv()

@@ -22,7 +22,7 @@
 //	       and the node waits without a replica until the others replace it (package boot). Damage
 //	       found while running is handled at the next start.
 //	SRV-8  Each start is recorded before the node talks to others, and so are the newest runs of its
-//	       peers. They distinguish nodes from copies and old disks (GRPC-11).
+//	       peers. They distinguish nodes from copies and old disks (PEER-11).
 //	SRV-9  A node that accepted only callers with certificates does not start open to everybody,
 //	       unless the operator says that this is meant.
 //	SRV-10 /livez and /readyz answer from the beginning of Start to the end of Stop. /livez is true

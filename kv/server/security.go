@@ -82,7 +82,7 @@ func (s *Server) openGate() *grpcio.Gate {
 			"`holdfast certs create` makes certificates and --tls-dir uses them, --insecure says that this is meant", "address", s.Addr())
 	}
 	if s.secure != nil {
-		s.guard = auth.NewGuard(func(id uint64) bool { return s.peers.Member(env.NodeID(id)) }, s.log, denied)
+		s.guard = auth.NewGuard(func(id uint64) bool { return s.peers.IsMember(env.NodeID(id)) }, s.log, denied)
 		s.node.OnUsers(s.guard.SetUsers)
 		gauge("holdfast_certificate_expiry_seconds", "When the certificate of this node expires, or a CA in its chain if that is earlier, in seconds since 1970.",
 			func() float64 { return float64(s.secure.Credentials.Expires().Unix()) })

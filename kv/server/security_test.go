@@ -15,9 +15,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -164,7 +164,7 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 		stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
 		require.NoError(t, err)
 		require.NoError(t, stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{
-			Protocol: grpcio.Protocol, Cluster: ClusterID("test"), From: from, To: 1, Address: "127.0.0.1:1",
+			Protocol: peer.Protocol, Cluster: ClusterID("test"), From: from, To: 1, Address: "127.0.0.1:1",
 		}}))
 		frame, err := stream.Recv()
 		require.NoError(t, err)

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/redis"
 	"github.com/holdfastdb/holdfast/kv/server/recent"
 	"github.com/holdfastdb/holdfast/kv/storage"
@@ -58,7 +59,7 @@ type Server struct {
 
 	loop  *osio.Loop
 	host  *timedHost
-	peers *grpcio.Peers
+	peers *peer.Transport
 	// addresses are those known at the start, of all nodes.
 	addresses map[env.NodeID]string
 	book      *addressBook
@@ -158,7 +159,7 @@ func (s *Server) openData() (err error) {
 	}
 	s.addresses = s.knownAddresses()
 	s.peers.SetPeers(s.addresses)
-	s.peers.SetFounders(s.dir.Founders())
+	s.peers.SetInitialMembers(s.dir.Founders())
 	data, err := s.dir.Start(datadir.StartOptions{
 		Log: wal.Options{Store: rand.Uint64() | 1, TailBytes: tailBytes}, OpenEngine: s.openEngine, NewNode: s.newNode,
 	})
@@ -233,10 +234,10 @@ func (s *Server) engineFailed(engine env.Engine, err error) {
 }
 
 func (s *Server) openLoop() (err error) {
-	s.peers, err = grpcio.NewPeers(grpcio.PeersConfig{
+	s.peers, err = peer.New(peer.Config{
 		Self: s.cfg.Node, Cluster: ClusterID(s.cfg.ClusterName), Address: s.cfg.Members[s.cfg.Node],
 		Addresses: s.cfg.Members, Hints: s.cfg.Members, Seeds: s.cfg.Seeds, Dial: s.cfg.Dial, Secure: s.secure, Logger: s.log,
-		Founding:  &kvpb.Founding{Partitions: uint32(s.cfg.Partitions), Replicas: uint32(cmp.Or(s.cfg.Replicas, defaultReplicas))},
+		Bootstrap: &kvpb.Founding{Partitions: uint32(s.cfg.Partitions), Replicas: uint32(cmp.Or(s.cfg.Replicas, defaultReplicas))},
 		OnPeerRun: func() { s.book.write() }, // not before serve
 		OnRefused: func(id env.NodeID) { s.node.PeerRefused(id) },
 	})
@@ -256,7 +257,8 @@ func (s *Server) openLoop() (err error) {
 // serve starts all goroutines.
 func (s *Server) serve() {
 	s.conns, s.watches.cfg = grpcio.NewConns(s.cfg.files().clients, s.log), &s.cfg
-	metrics := grpcio.NewMetrics(s.registry, s.peers)
+	s.registry.MustRegister(s.peers.Collector())
+	metrics := grpcio.NewMetrics(s.registry)
 	s.keepSamples(metrics)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
@@ -269,7 +271,7 @@ func (s *Server) serve() {
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)
-	s.node.LocateBy(s.peers.Told)
+	s.node.LocateBy(s.peers.AdvertisedAddress)
 	s.running.Go(s.book.run)
 	s.peers.Start(s.loop, s.node.Receive)
 	s.loop.Post(func() {}) // the node's first turn

@@ -1,4 +1,4 @@
-package grpcio
+package peer
 
 import (
 	"slices"
@@ -17,8 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
-// hellosRun is a run in the form of a Hello.
-func hellosRun(r datadir.Runs) *kvpb.Run {
+// wireRun is a run in the form of a Hello.
+func wireRun(r datadir.Runs) *kvpb.Run {
 	c := r.Current
 	return &kvpb.Run{History: c.History, Number: c.Number, Id: c.ID, Durable: c.Durable}
 }
@@ -45,8 +45,8 @@ func TestOnlyCopiesAreRefused(t *testing.T) {
 				durable += uint64(n % 2)
 				now = start()
 			}
-			is := compareRuns(&known, hellosRun(now), now.Past)
-			require.False(t, is.proven())
+			is := compareRuns(&known, wireRun(now), now.Past)
+			require.False(t, is.isCopy())
 			require.Equal(t, n > datadir.KeptRuns, is == unclear)
 			known = hear(now)
 		}
@@ -57,7 +57,7 @@ func TestOnlyCopiesAreRefused(t *testing.T) {
 		}
 		disk, durable = old, before
 		restored := start()
-		require.True(t, compareRuns(&known, hellosRun(restored), restored.Past).proven())
+		require.True(t, compareRuns(&known, wireRun(restored), restored.Past).isCopy())
 	})
 }
 
@@ -77,13 +77,13 @@ func TestOldLogIsProven(t *testing.T) {
 
 // process is one start of a node with its data directory.
 type process struct {
-	*station
+	*testNode
 	fs      env.FS
 	durable *atomic.Uint64
 }
 
-// startProcess starts a station on the data in fs, as kv/server does.
-func startProcess(t *testing.T, fs env.FS, store uint64, cfg PeersConfig, address string) *process {
+// startProcess starts a testNode on the data in fs, as kv/server does.
+func startProcess(t *testing.T, fs env.FS, store uint64, cfg Config, address string) *process {
 	t.Helper()
 	p := &process{fs: fs, durable: &atomic.Uint64{}}
 	cfg.Address = address
@@ -91,7 +91,7 @@ func startProcess(t *testing.T, fs env.FS, store uint64, cfg PeersConfig, addres
 	require.NoError(t, err)
 	known, err := datadir.ReadPeerRuns(fs, "")
 	require.NoError(t, err)
-	p.station = prepareStation(t, cfg, func(peers *Peers) {
+	p.testNode = prepareNode(t, cfg, func(peers *Transport) {
 		peers.SetStore(store)
 		peers.SetRun(runs, moved, p.durable.Load)
 		peers.SetPeerRuns(known)
@@ -116,19 +116,19 @@ func (p *process) copyData(t *testing.T) env.FS {
 	return fs
 }
 
-func (s *station) connectedTo(id env.NodeID) bool {
+func (s *testNode) connectedTo(id env.NodeID) bool {
 	return s.peers.Stats(id, env.ChannelControl).Connected
 }
 
 // quick are settings that do not wait long.
-func quick(self env.NodeID, addresses map[env.NodeID]string) PeersConfig {
-	return PeersConfig{
-		Self: self, Addresses: addresses, RefusedPause: 5 * time.Millisecond,
-		movedPause: time.Millisecond, admitPatience: time.Millisecond, reportDurable: time.Millisecond,
+func quick(self env.NodeID, addresses map[env.NodeID]string) Config {
+	return Config{
+		Self: self, Addresses: addresses, RejectedPause: 5 * time.Millisecond,
+		movedPause: time.Millisecond, acceptTimeout: time.Millisecond, reportInterval: time.Millisecond,
 	}
 }
 
-// GRPC-11: the copy of a node's data is refused while the node runs and after it restarted, on both
+// PEER-11: the copy of a node's data is refused while the node runs and after it restarted, on both
 // sides with a reason. The original continues.
 func TestCopyOfANodeIsRefused(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
@@ -173,7 +173,7 @@ func TestReportsDoNotBlockMessages(t *testing.T) {
 	eventually(t, func() bool { return len(b.deliveries(t)) == 1 })
 }
 
-// GRPC-11: a node with a restored old disk is refused by a peer that knows its later state, even if
+// PEER-11: a node with a restored old disk is refused by a peer that knows its later state, even if
 // the peer restarted, whichever side dials. A damaged one, or one with a new log, is accepted.
 func TestOldDiskIsRefused(t *testing.T) {
 	addr := addresses(t, 2)
@@ -218,11 +218,11 @@ func TestDurableFramesAreReported(t *testing.T) {
 // moved too.
 func TestMovedPeerIsAcceptedLater(t *testing.T) {
 	addr := addresses(t, 4)
-	a := startProcess(t, storage.Files(vfs.NewMem()), 11, PeersConfig{Self: 1, Addresses: map[env.NodeID]string{2: addr[2]}, movedPause: 100 * time.Millisecond}, addr[1])
+	a := startProcess(t, storage.Files(vfs.NewMem()), 11, Config{Self: 1, Addresses: map[env.NodeID]string{2: addr[2]}, movedPause: 100 * time.Millisecond}, addr[1])
 	b := startProcess(t, storage.Files(vfs.NewMem()), 12, quick(2, map[env.NodeID]string{1: addr[1]}), addr[3])
 	eventually(t, func() bool { return a.connectedTo(2) && b.connectedTo(1) })
 	a.stopProcess(t)
-	patient := PeersConfig{Self: 1, Addresses: map[env.NodeID]string{2: addr[2]}, movedPause: time.Hour, admitPatience: time.Hour}
+	patient := Config{Self: 1, Addresses: map[env.NodeID]string{2: addr[2]}, movedPause: time.Hour, acceptTimeout: time.Hour}
 	a = startProcess(t, a.fs, 11, patient, addr[4])
 	b.peers.SetPeers(map[env.NodeID]string{1: addr[4]})
 	eventually(t, func() bool { return a.connectedTo(2) && b.connectedTo(1) })
@@ -231,7 +231,7 @@ func TestMovedPeerIsAcceptedLater(t *testing.T) {
 // Nodes that all have new addresses find each other through seeds.
 func TestSeedsAreFound(t *testing.T) {
 	addr := addresses(t, 4)
-	config := func(self, other env.NodeID) PeersConfig {
+	config := func(self, other env.NodeID) Config {
 		cfg := quick(self, map[env.NodeID]string{other: addr[other]})
 		cfg.Seeds = []string{addr[3], addr[4], "127.0.0.1:1"}
 		return cfg
@@ -244,10 +244,10 @@ func TestSeedsAreFound(t *testing.T) {
 
 // A node that finds no peer logs what to do. A node remembers where its peers were, whatever the
 // records say.
-func TestAloneNodeSaysWhatToDo(t *testing.T) {
+func TestIsolatedNodeLogsAdvice(t *testing.T) {
 	addr := addresses(t, 4)
 	cfg := quick(1, map[env.NodeID]string{2: addr[2]})
-	cfg.alonePatience = time.Millisecond
+	cfg.isolatedWarningAfter = time.Millisecond
 	a := startProcess(t, storage.Files(vfs.NewMem()), 11, cfg, addr[1])
 	eventually(t, func() bool { return strings.Contains(a.log.String(), "give the new ones with --join or --peers") })
 	b := startProcess(t, storage.Files(vfs.NewMem()), 12, quick(2, map[env.NodeID]string{1: addr[1]}), addr[3])
@@ -258,18 +258,18 @@ func TestAloneNodeSaysWhatToDo(t *testing.T) {
 	eventually(t, func() bool { return a.connectedTo(2) })
 }
 
-// Nodes started for clusters of different kinds refuse each other. Founders with other settings
-// cause a warning.
-func TestFoundingSettingsAreCompared(t *testing.T) {
+// Nodes started for clusters of different kinds refuse each other. Initial members with different
+// settings cause a warning.
+func TestBootstrapSettingsAreCompared(t *testing.T) {
 	addr := addresses(t, 3)
-	start := func(id env.NodeID, partitions, replicas uint32) *station {
+	start := func(id env.NodeID, partitions, replicas uint32) *testNode {
 		cfg := quick(id, addr)
-		cfg.Founding = &kvpb.Founding{Partitions: partitions, Replicas: replicas}
-		return prepareStation(t, cfg, func(p *Peers) { p.SetFounders([]env.NodeID{1, 2, 3}) }, addr[id])
+		cfg.Bootstrap = &kvpb.Founding{Partitions: partitions, Replicas: replicas}
+		return prepareNode(t, cfg, func(p *Transport) { p.SetInitialMembers([]env.NodeID{1, 2, 3}) }, addr[id])
 	}
 	a, b, c := start(1, 16, 3), start(2, 32, 3), start(3, 0, 3)
 	eventually(t, func() bool { return a.connectedTo(2) && b.connectedTo(1) })
-	for _, s := range []*station{a, b} {
+	for _, s := range []*testNode{a, b} {
 		eventually(t, func() bool { return strings.Contains(s.log.String(), "different --partitions or --replicas") })
 	}
 	eventually(t, func() bool { return strings.Contains(c.log.String(), "node 3 was started with --partitions 0") })

@@ -1,4 +1,4 @@
-package grpcio
+package peer
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -24,10 +25,10 @@ type received struct {
 	payload string
 }
 
-// station is one node's transport with its loop and server.
-type station struct {
+// testNode is one node's transport with its loop and server.
+type testNode struct {
 	id    env.NodeID
-	peers *Peers
+	peers *Transport
 	loop  *osio.Loop
 	log   *output.Buffer
 	// got belongs to the loop.
@@ -35,20 +36,20 @@ type station struct {
 	stop func()
 }
 
-func startStation(t *testing.T, cfg PeersConfig, address string) *station {
+func startNode(t *testing.T, cfg Config, address string) *testNode {
 	t.Helper()
-	return prepareStation(t, cfg, func(*Peers) {}, address)
+	return prepareNode(t, cfg, func(*Transport) {}, address)
 }
 
-// prepareStation starts a station after calling prepare.
-func prepareStation(t *testing.T, cfg PeersConfig, prepare func(*Peers), address string) *station {
+// prepareNode starts a testNode after calling prepare.
+func prepareNode(t *testing.T, cfg Config, prepare func(*Transport), address string) *testNode {
 	t.Helper()
-	s := &station{id: cfg.Self, log: &output.Buffer{}}
+	s := &testNode{id: cfg.Self, log: &output.Buffer{}}
 	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
 	if cfg.Cluster == 0 {
 		cfg.Cluster = 99
 	}
-	peers, err := NewPeers(cfg)
+	peers, err := New(cfg)
 	require.NoError(t, err)
 	s.peers = peers
 	prepare(peers)
@@ -61,7 +62,7 @@ func prepareStation(t *testing.T, cfg PeersConfig, prepare func(*Peers), address
 	if cfg.deadAfter > 0 {
 		more = append(more, grpc.KeepaliveParams(keepalive.ServerParameters{Timeout: cfg.deadAfter}))
 	}
-	stopServer := serve(t, listen(t, address), func(srv *grpc.Server) { kvpb.RegisterPeerServer(srv, peers) }, more...)
+	stopServer := serve(t, listen(t, address), func(srv *grpc.Server) { kvpb.RegisterPeerServer(srv, grpcio.NewPeerService(peers)) }, more...)
 	s.stop = sync.OnceFunc(func() {
 		peers.Close()
 		stopServer()
@@ -71,12 +72,12 @@ func prepareStation(t *testing.T, cfg PeersConfig, prepare func(*Peers), address
 	return s
 }
 
-func (s *station) send(t *testing.T, to env.NodeID, payloads ...string) {
+func (s *testNode) send(t *testing.T, to env.NodeID, payloads ...string) {
 	t.Helper()
 	s.sendOn(t, to, env.ChannelControl, payloads...)
 }
 
-func (s *station) sendOn(t *testing.T, to env.NodeID, channel env.Channel, payloads ...string) {
+func (s *testNode) sendOn(t *testing.T, to env.NodeID, channel env.Channel, payloads ...string) {
 	t.Helper()
 	require.NoError(t, s.loop.Call(t.Context(), func() {
 		for _, p := range payloads {
@@ -85,7 +86,7 @@ func (s *station) sendOn(t *testing.T, to env.NodeID, channel env.Channel, paylo
 	}))
 }
 
-func (s *station) deliveries(t *testing.T) (got []received) {
+func (s *testNode) deliveries(t *testing.T) (got []received) {
 	require.NoError(t, s.loop.Call(t.Context(), func() { got = append(got, s.got...) }))
 	return got
 }
@@ -93,7 +94,7 @@ func (s *station) deliveries(t *testing.T) (got []received) {
 // Messages that are encoded when they are sent arrive in order with the others, several in a frame.
 func TestLateMessagesArriveInOrder(t *testing.T) {
 	addr := addresses(t, 2)
-	a, b := startStation(t, PeersConfig{Self: 1, Addresses: addr}, addr[1]), startStation(t, PeersConfig{Self: 2}, addr[2])
+	a, b := startNode(t, Config{Self: 1, Addresses: addr}, addr[1]), startNode(t, Config{Self: 2}, addr[2])
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelLog).Connected })
 	require.NoError(t, a.loop.Call(t.Context(), func() {
 		for i := range byte(30) {
@@ -122,15 +123,15 @@ func addresses(t *testing.T, n int) map[env.NodeID]string {
 	return m
 }
 
-// ENV-5, GRPC-2: payloads reach the right node, unaltered and in order, between all pairs.
+// ENV-5, PEER-2: payloads reach the right node, unaltered and in order, between all pairs.
 func TestPeersDeliverInOrder(t *testing.T) {
 	const each = 500
 	addr := addresses(t, 3)
-	stations := map[env.NodeID]*station{}
+	nodes := map[env.NodeID]*testNode{}
 	for id := range addr {
-		stations[id] = startStation(t, PeersConfig{Self: id, Addresses: addr}, addr[id])
+		nodes[id] = startNode(t, Config{Self: id, Addresses: addr}, addr[id])
 	}
-	for _, s := range stations {
+	for _, s := range nodes {
 		for to := range addr {
 			if to != s.id {
 				eventually(t, func() bool { return s.peers.Stats(to, env.ChannelControl).Connected })
@@ -141,7 +142,7 @@ func TestPeersDeliverInOrder(t *testing.T) {
 		b := binary.BigEndian.AppendUint64([]byte{byte(from), byte(to)}, uint64(i))
 		return string(append(b, make([]byte, i)...))
 	}
-	for from, s := range stations {
+	for from, s := range nodes {
 		require.NoError(t, s.loop.Call(t.Context(), func() {
 			for i := range each {
 				for to := range addr {
@@ -152,7 +153,7 @@ func TestPeersDeliverInOrder(t *testing.T) {
 			}
 		}))
 	}
-	for to, s := range stations {
+	for to, s := range nodes {
 		eventually(t, func() bool { return len(s.deliveries(t)) == 2*each })
 		next := map[env.NodeID]int{}
 		for _, r := range s.deliveries(t) {
@@ -165,8 +166,8 @@ func TestPeersDeliverInOrder(t *testing.T) {
 // Messages of one turn travel in few frames, and frames stay bounded however much is queued.
 func TestPeersBatch(t *testing.T) {
 	addr := addresses(t, 2)
-	a := startStation(t, PeersConfig{Self: 1, Addresses: addr}, addr[1])
-	b := startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+	a := startNode(t, Config{Self: 1, Addresses: addr}, addr[1])
+	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).Connected })
 	small := make([]string, 4000)
 	for i := range small {
@@ -188,12 +189,12 @@ func TestPeersBatch(t *testing.T) {
 	require.Equal(t, frames+8, a.peers.Stats(2, env.ChannelControl).SentFrames, "two of these payloads do not fit into one frame")
 }
 
-// GRPC-1: while the peer is down the queue stays within its limits, the newest messages are kept,
+// PEER-1: while the peer is down the queue stays within its limits, the newest messages are kept,
 // and the others are counted. Send does not block.
 func TestQueueIsBoundedWhilePeerIsDown(t *testing.T) {
 	addr := addresses(t, 2)
-	cfg := PeersConfig{Self: 1, Addresses: addr, Queues: [env.NumChannels]QueueBounds{{Messages: 64 * disconnectedShare, Bytes: 1 << 20}}}
-	a := startStation(t, cfg, addr[1])
+	cfg := Config{Self: 1, Addresses: addr, Queues: [env.NumChannels]QueueBounds{{Messages: 64 * disconnectedShare, Bytes: 1 << 20}}}
+	a := startNode(t, cfg, addr[1])
 	for i := range 1000 {
 		a.send(t, 2, string(binary.BigEndian.AppendUint64(nil, uint64(i))))
 	}
@@ -203,15 +204,15 @@ func TestQueueIsBoundedWhilePeerIsDown(t *testing.T) {
 	require.Positive(t, s.QueuedMessages)
 	require.Equal(t, uint64(1000), s.Dropped+uint64(s.QueuedMessages))
 
-	b := startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	eventually(t, func() bool { return len(b.deliveries(t)) == s.QueuedMessages })
 	got := b.deliveries(t)
 	require.Equal(t, uint64(999), binary.BigEndian.Uint64([]byte(got[len(got)-1].payload)))
 }
 
-// GRPC-1: while connected a full queue drops the newest message and keeps the earlier ones.
+// PEER-1: while connected a full queue drops the newest message and keeps the earlier ones.
 func TestConnectedQueueDropsNewest(t *testing.T) {
-	q := newPeerQueue(QueueBounds{3, 100})
+	q := newSendQueue(QueueBounds{3, 100})
 	q.connect()
 	for _, p := range []string{"a", "b", "c", "d"} {
 		q.put([]byte(p))
@@ -235,8 +236,8 @@ func TestConnectedQueueDropsNewest(t *testing.T) {
 func TestStuckLoopIsNotFlooded(t *testing.T) {
 	const total = maxFramesWaiting + 4 // what is above the bound fits into the stream's window
 	addr := addresses(t, 2)
-	a := startStation(t, PeersConfig{Self: 1, Addresses: addr}, addr[1])
-	b := startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+	a := startNode(t, Config{Self: 1, Addresses: addr}, addr[1])
+	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelLog).Connected })
 	release := make(chan struct{})
 	unstick := sync.OnceFunc(func() { close(release) })
@@ -256,9 +257,9 @@ func TestStuckLoopIsNotFlooded(t *testing.T) {
 // A node that returns at the same address is connected to again, and gets later messages.
 func TestPeersReconnect(t *testing.T) {
 	addr := addresses(t, 2)
-	a := startStation(t, PeersConfig{Self: 1, Addresses: addr}, addr[1])
+	a := startNode(t, Config{Self: 1, Addresses: addr}, addr[1])
 	for round := range 3 {
-		b := startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+		b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 		eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).Connects == uint64(round+1) })
 		a.send(t, 2, "hello again")
 		eventually(t, func() bool { return len(b.deliveries(t)) == 1 })
@@ -267,24 +268,24 @@ func TestPeersReconnect(t *testing.T) {
 	}
 }
 
-// GRPC-3: each kind of mismatch is refused with its reason, nothing is delivered, and both sides
+// PEER-3: each kind of mismatch is refused with its reason, nothing is delivered, and both sides
 // log it.
 func TestHelloRefusals(t *testing.T) {
 	cases := []struct {
 		name   string
-		a, b   PeersConfig
+		a, b   Config
 		reason string
 	}{
-		{"cluster", PeersConfig{Self: 1, Cluster: 5}, PeersConfig{Self: 2}, "you belong to cluster 0000000000000005"},
-		{"swapped address", PeersConfig{Self: 1}, PeersConfig{Self: 3}, "this is node 3, you asked for node 2"},
+		{"cluster", Config{Self: 1, Cluster: 5}, Config{Self: 2}, "you belong to cluster 0000000000000005"},
+		{"swapped address", Config{Self: 1}, Config{Self: 3}, "this is node 3, you asked for node 2"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			addr := addresses(t, 3)
 			c.b.Addresses = addr
-			b := startStation(t, c.b, addr[2])
+			b := startNode(t, c.b, addr[2])
 			c.a.Addresses = map[env.NodeID]string{2: addr[2]}
-			a := startStation(t, c.a, addr[1])
+			a := startNode(t, c.a, addr[1])
 			a.send(t, 2, "must not arrive")
 			eventually(t, func() bool { return bytes.Contains([]byte(a.log.String()), []byte(c.reason)) })
 			eventually(t, func() bool { return bytes.Contains([]byte(b.log.String()), []byte("refused a peer")) })
@@ -294,10 +295,10 @@ func TestHelloRefusals(t *testing.T) {
 	}
 }
 
-// GRPC-3: other protocol versions and streams without a Hello are refused in the answer.
+// PEER-3: other protocol versions and streams without a Hello are refused in the response.
 func TestForeignStreamsAreRefused(t *testing.T) {
 	addr := addresses(t, 2)
-	b := startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	client := kvpb.NewPeerClient(connect(t, addr[2]))
 	for reason, frame := range map[string]*kvpb.PeerFrame{
 		"you use 1":               {Hello: &kvpb.Hello{Protocol: 1, Cluster: 99, From: 1, To: 2}},
@@ -310,9 +311,9 @@ func TestForeignStreamsAreRefused(t *testing.T) {
 		stream, err := client.Connect(t.Context())
 		require.NoError(t, err)
 		require.NoError(t, stream.Send(frame))
-		answer, err := stream.Recv()
+		response, err := stream.Recv()
 		require.NoError(t, err)
-		require.Contains(t, answer.Hello.Refused, reason)
+		require.Contains(t, response.Hello.Refused, reason)
 		_, err = stream.Recv()
 		require.Error(t, err, "the stream ends after a refusal")
 	}
@@ -323,10 +324,10 @@ func TestForeignStreamsAreRefused(t *testing.T) {
 // cause is gone.
 func TestRefusedPeerComesBack(t *testing.T) {
 	addr := addresses(t, 2)
-	b := startStation(t, PeersConfig{Self: 2, Cluster: 1, Addresses: addr}, addr[2])
-	a := startStation(t, PeersConfig{Self: 1, Addresses: addr, RefusedPause: 20 * time.Millisecond}, addr[1])
+	b := startNode(t, Config{Self: 2, Cluster: 1, Addresses: addr}, addr[2])
+	a := startNode(t, Config{Self: 1, Addresses: addr, RejectedPause: 20 * time.Millisecond}, addr[1])
 	eventually(t, func() bool { return bytes.Count([]byte(a.log.String()), []byte("peer refuses")) > 1 })
 	b.stop()
-	startStation(t, PeersConfig{Self: 2, Addresses: addr}, addr[2])
+	startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
 	eventually(t, func() bool { return a.peers.Stats(2, env.ChannelControl).Connected })
 }

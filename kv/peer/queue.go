@@ -1,19 +1,21 @@
-package grpcio
+package peer
 
 import (
 	"context"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
-// peerQueue holds the payloads that wait for one peer on one channel. Any goroutine may add, one
-// takes.
+// sendQueue holds the messages that wait to be sent to one peer on one channel (PEER-1). Any
+// goroutine may add messages, and one goroutine takes them.
 //
-// A full queue drops the newest message while connected, so that a series of appends has no gap.
-// While disconnected it drops the old ones, as only recent messages are useful when the peer
-// returns, and the queue is much smaller.
-type peerQueue struct {
+// While the peer is connected, a full queue drops the newest message, so that a series of appends
+// has no gap. While it is disconnected, the queue is much smaller and drops the old messages,
+// because only recent ones are useful when the peer returns.
+type sendQueue struct {
 	maxMessages int
 	maxBytes    int
 	// wake has a token when there may be something to take.
@@ -22,41 +24,45 @@ type peerQueue struct {
 	drained chan struct{}
 
 	mu        sync.Mutex
-	payloads  []queued
+	payloads  []message
 	bytes     int
 	connected bool
 	dropped   uint64
 }
 
-// queued is a payload, or the function that encodes it when it is sent.
-type queued struct {
+// message is a payload, or a function that encodes the payload when it is sent.
+type message struct {
 	payload []byte
 	encode  func(dst []byte) []byte
 	size    int
 }
 
 // bytes returns the payload. If it must be encoded first, it is appended to scratch.
-func (q *queued) bytes(scratch *[]byte) []byte {
-	if q.encode == nil {
-		return q.payload
+func (m *message) bytes(scratch *[]byte) []byte {
+	if m.encode == nil {
+		return m.payload
 	}
 	start := len(*scratch)
-	*scratch = q.encode(slices.Grow(*scratch, q.size))
+	*scratch = m.encode(slices.Grow(*scratch, m.size))
 	return (*scratch)[start:]
 }
+
+// MaxPayloadBytes is the size of the largest payload that is sent. Larger payloads are dropped.
+const MaxPayloadBytes = dial.MaxRequestBytes - 64
 
 // disconnectedShare divides the limits of the queue while there is no connection.
 const disconnectedShare = 32
 
-func newPeerQueue(b QueueBounds) *peerQueue {
-	return &peerQueue{
+func newSendQueue(b QueueBounds) *sendQueue {
+	return &sendQueue{
 		maxMessages: b.Messages, maxBytes: b.Bytes, wake: make(chan struct{}, 1), drained: make(chan struct{}, 1),
 	}
 }
 
-// add queues a payload or drops one. The caller signals wake afterwards, once for all it has added.
-// An empty queue accepts a payload that is larger than its limit.
-func (q *peerQueue) add(p queued) {
+// add queues a message, or drops it if it does not fit. An empty queue accepts a message that
+// exceeds its limit. The caller signals wake afterwards, once for all the messages that it has
+// added.
+func (q *sendQueue) add(p message) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if p.size > MaxPayloadBytes {
@@ -79,9 +85,9 @@ func (q *peerQueue) add(p queued) {
 	q.bytes += p.size
 }
 
-// take removes the oldest payloads: at least one if there is any, and more up to maxBytes. The
-// result is valid until the next take.
-func (q *peerQueue) take(into []queued, maxBytes int) []queued {
+// take removes and returns the oldest messages, up to maxBytes, but at least one if there is any.
+// The result is valid until the next call.
+func (q *sendQueue) take(into []message, maxBytes int) []message {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	clear(into)
@@ -104,8 +110,8 @@ func (q *peerQueue) take(into []queued, maxBytes int) []queued {
 	return into
 }
 
-// awaitEmpty waits until the queue is empty, at most for d, and reports whether ctx is still alive.
-func (q *peerQueue) awaitEmpty(ctx context.Context, d time.Duration) bool {
+// awaitEmpty waits at most d for the queue to become empty. It returns false if ctx has ended.
+func (q *sendQueue) awaitEmpty(ctx context.Context, d time.Duration) bool {
 	if messages, _, _ := q.stats(); messages == 0 {
 		return ctx.Err() == nil
 	}
@@ -125,29 +131,30 @@ func (q *peerQueue) awaitEmpty(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// connect and disconnect record the state of the connection. What is queued when it breaks is
-// dropped (GRPC-2).
-func (q *peerQueue) connect() {
+// connect and disconnect record the state of the connection. Messages that are queued when it
+// breaks are dropped (PEER-2).
+func (q *sendQueue) connect() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.connected = true
 }
 
-func (q *peerQueue) disconnect() {
+func (q *sendQueue) disconnect() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.connected = false
 	q.clear()
 }
 
-func (q *peerQueue) clear() {
+func (q *sendQueue) clear() {
 	q.dropped += uint64(len(q.payloads))
 	clear(q.payloads)
 	q.payloads, q.bytes = q.payloads[:0], 0
 }
 
-// stats returns what is waiting and how many payloads were dropped so far.
-func (q *peerQueue) stats() (messages, bytes int, dropped uint64) {
+// stats returns the number and size of the waiting messages, and the number of messages dropped so
+// far.
+func (q *sendQueue) stats() (messages, bytes int, dropped uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.payloads), q.bytes, q.dropped

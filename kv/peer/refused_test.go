@@ -1,4 +1,4 @@
-package grpcio
+package peer
 
 import (
 	"context"
@@ -15,32 +15,34 @@ import (
 
 // refusals collects reports of refused connections on the loop.
 type refusals struct {
-	station *station
-	by      []env.NodeID
+	testNode *testNode
+	by       []env.NodeID
 }
 
 func (r *refusals) add(id env.NodeID) { r.by = append(r.by, id) }
 
 func (r *refusals) all(t *testing.T) (by []env.NodeID) {
-	require.NoError(t, r.station.loop.Call(t.Context(), func() { by = append(by, r.by...) }))
+	require.NoError(t, r.testNode.loop.Call(t.Context(), func() { by = append(by, r.by...) }))
 	return by
 }
 
-// startNoting starts node 1, which notes refusals. It connects to node 2.
-func startNoting(t *testing.T, addr map[env.NodeID]string, dial dial.Func) *refusals {
+// startRecording starts node 1, which records refused connections, and waits until it is connected
+// to node 2.
+func startRecording(t *testing.T, addr map[env.NodeID]string, dial dial.Func) *refusals {
 	r := &refusals{}
-	r.station = startStation(t, PeersConfig{Self: 1, Addresses: addr, OnRefused: r.add, Dial: dial}, addr[1])
-	eventually(t, func() bool { return r.station.peers.Stats(2, env.ChannelControl).Connected })
+	r.testNode = startNode(t, Config{Self: 1, Addresses: addr, OnRefused: r.add, Dial: dial}, addr[1])
+	eventually(t, func() bool { return r.testNode.peers.Stats(2, env.ChannelControl).Connected })
 	return r
 }
 
-// ENV-6, GRPC-13: when the process of a peer ends, its kernel refuses the next connection, and the
-// node is told who it was. Another address at which nobody ever answered is no sign.
+// ENV-6, PEER-13: when a peer's process exits, its kernel refuses the next connection, and the
+// transport reports that peer. A refusal by an address at which the peer never responded is not
+// reported.
 func TestEndOfAPeerIsReported(t *testing.T) {
 	addr := addresses(t, 3) // nobody listens as node 3
-	b := startStation(t, PeersConfig{Self: 2}, addr[2])
-	a := startNoting(t, addr, nil)
-	eventually(t, func() bool { return a.station.peers.lookup(3).failures.Load() > 2 })
+	b := startNode(t, Config{Self: 2}, addr[2])
+	a := startRecording(t, addr, nil)
+	eventually(t, func() bool { return a.testNode.peers.directory.lookup(3).failures.Load() > 2 })
 	require.Empty(t, a.all(t))
 	b.stop()
 	eventually(t, func() bool { return len(a.all(t)) > 1 })
@@ -77,25 +79,25 @@ func (b *breaking) breakAll(fail error) {
 	b.conns, b.fail = nil, fail
 }
 
-// GRPC-13: neither a broken connection, nor one that cannot be opened for another reason, nor a
+// PEER-13: neither a broken connection, nor one that cannot be opened for another reason, nor a
 // refusal by another address says that the peer's process has ended. Method: each of them, while
 // the peer lives; at last a refusal by its address.
 func TestOnlyARefusalByThePeersAddressIsReported(t *testing.T) {
 	addr := addresses(t, 2)
-	startStation(t, PeersConfig{Self: 2}, addr[2])
+	startNode(t, Config{Self: 2}, addr[2])
 	b := &breaking{}
-	a := startNoting(t, addr, b.dial)
-	peers := a.station.peers
+	a := startRecording(t, addr, b.dial)
+	peers := a.testNode.peers
 	failed := func(address string, err error) error {
 		at, resolveErr := net.ResolveTCPAddr("tcp", address)
 		require.NoError(t, resolveErr)
 		return &net.OpError{Op: "dial", Net: "tcp", Addr: at, Err: err}
 	}
 	for _, err := range []error{nil, failed(addr[2], syscall.ETIMEDOUT), failed(addr[2], syscall.ECONNRESET), failed(addr[1], syscall.ECONNREFUSED)} {
-		connects, failures := peers.Stats(2, env.ChannelControl).Connects, peers.lookup(2).failures.Load()
+		connects, failures := peers.Stats(2, env.ChannelControl).Connects, peers.directory.lookup(2).failures.Load()
 		b.breakAll(err)
 		if err != nil {
-			eventually(t, func() bool { return peers.lookup(2).failures.Load() > failures+1 })
+			eventually(t, func() bool { return peers.directory.lookup(2).failures.Load() > failures+1 })
 			b.breakAll(nil)
 		}
 		eventually(t, func() bool { return peers.Stats(2, env.ChannelControl).Connects > connects })

@@ -1,4 +1,4 @@
-package grpcio
+package peer
 
 import (
 	"context"
@@ -137,18 +137,18 @@ func (l *slowLink) full() (n int) {
 	return n
 }
 
-// GRPC-7: a control message needs only its own bytes of a slow link, even while an entry of 60 MiB
+// PEER-7: a control message needs only its own bytes of a slow link, even while an entry of 60 MiB
 // and a snapshot are being sent to the same peer. Both are stuck in full send buffers. Each round
 // passes 16 KiB per connection, and the round's control message must arrive. The buffers stay full
-// to the end, and a message behind the entry does not arrive, which shows that there was something
-// to wait for.
+// to the end, and a message queued after the entry does not arrive, which shows that there was
+// something to wait for.
 func TestBulkDelaysNoControlMessage(t *testing.T) {
 	const rounds = 50 // fewer bytes in all than a piece of the snapshot has
 	addr := addresses(t, 2)
 	slow := newSlowLink()
 	const deadAfter = time.Hour // pings wait in the buffers, too
-	a := startStation(t, PeersConfig{Self: 1, Addresses: addr, Dial: slow.dial, deadAfter: deadAfter}, addr[1])
-	b := startStation(t, PeersConfig{Self: 2, deadAfter: deadAfter}, addr[2])
+	a := startNode(t, Config{Self: 1, Addresses: addr, Dial: slow.dial, deadAfter: deadAfter}, addr[1])
+	b := startNode(t, Config{Self: 2, deadAfter: deadAfter}, addr[2])
 	eventually(t, func() bool {
 		return a.peers.Stats(2, env.ChannelControl).Connected && a.peers.Stats(2, env.ChannelLog).Connected && a.peers.Stats(2, env.ChannelSnapshot).Connected
 	})
@@ -156,7 +156,7 @@ func TestBulkDelaysNoControlMessage(t *testing.T) {
 	a.sendOn(t, 2, env.ChannelLog, string(make([]byte, 60<<20)))
 	a.sendOn(t, 2, env.ChannelSnapshot, slices.Repeat([]string{string(make([]byte, 1<<20))}, 8)...)
 	eventually(t, func() bool { return slow.full() == 2 })
-	a.sendOn(t, 2, env.ChannelLog, "behind the entry")
+	a.sendOn(t, 2, env.ChannelLog, "after the entry")
 	for i := range rounds {
 		a.send(t, 2, fmt.Sprint("heartbeat ", i))
 		slow.grant(roundBytes)
@@ -172,7 +172,7 @@ func TestBulkDelaysNoControlMessage(t *testing.T) {
 
 // Snapshots let log entries go first.
 func TestSnapshotWaitsForLog(t *testing.T) {
-	q := newPeerQueue(DefaultQueues[env.ChannelLog])
+	q := newSendQueue(DefaultQueues[env.ChannelLog])
 	q.connect()
 	require.True(t, q.awaitEmpty(t.Context(), 0), "nothing to wait for")
 	q.put([]byte("x"))
@@ -185,16 +185,16 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 	q.take(nil, 1)
 	require.Zero(t, <-waited)
 	q.put([]byte("x"))
-	require.True(t, q.awaitEmpty(t.Context(), 0), "patience ends")
+	require.True(t, q.awaitEmpty(t.Context(), 0), "the wait times out")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.False(t, q.awaitEmpty(ctx, helloTimeout*1000))
 }
 
-// GRPC-1: a payload that no peer would accept is dropped and counted instead of breaking the
+// PEER-1: a payload that no peer would accept is dropped and counted instead of breaking the
 // connection. The largest that is sent is accepted.
 func TestOversizedPayloadIsDropped(t *testing.T) {
-	q := newPeerQueue(DefaultQueues[env.ChannelLog])
+	q := newSendQueue(DefaultQueues[env.ChannelLog])
 	q.connect()
 	largest := make([]byte, MaxPayloadBytes)
 	q.put(make([]byte, MaxPayloadBytes+1))
@@ -205,4 +205,4 @@ func TestOversizedPayloadIsDropped(t *testing.T) {
 	require.LessOrEqual(t, proto.Size(&kvpb.PeerFrame{Payloads: [][]byte{largest}}), dial.MaxRequestBytes)
 }
 
-func (q *peerQueue) put(payload []byte) { q.add(queued{payload: payload, size: len(payload)}) }
+func (q *sendQueue) put(payload []byte) { q.add(message{payload: payload, size: len(payload)}) }
