@@ -1,43 +1,53 @@
-// Package txn executes transactions over several partitions, by two-phase commit over their logs.
+// Package txn executes transactions that span partitions, by two-phase commit over the Raft logs of
+// those partitions.
 //
-// A transaction is a number in a client's session in one partition, its home. The leader of the
-// home coordinates. It has all other partitions promise their part, which locks the keys, and then
-// writes one entry into the log of the home: that entry decides. It names the promises, by their
-// places in their logs. Each of them is then finished. Nothing else is needed to recover: a new
-// leader of the home finds the decisions in its state machine, and a partition that has held a
-// promise for long asks the home what became of it.
+// A transaction is identified by a sequence number in a client's session in one partition, its
+// coordinator partition. The leader of that partition is the coordinator, and the other partitions
+// are the participants. The coordinator asks each participant to prepare its part, which checks the
+// conditions and locks the keys. It then appends one entry, the decision, to the log of the
+// coordinator partition. The decision lists the prepared parts by their log positions, and each
+// participant is then told to commit its part.
 //
-//	home                                 another partition
-//	  │── prepare ─────────────────────────►│ entry j: check conditions, lock keys
-//	  │◄───────────────────── promised at j ─│
-//	entry d: check own conditions, write,
-//	         note the promise at j
-//	  │── finish j ────────────────────────►│ entry: write with version j, unlock
-//	  │◄─────────────────────────── finished ─│
-//	entry, for many transactions: forget j
+//	coordinator                            participant
+//	  │── prepare ──────────────────────────►│ entry j: check conditions, lock keys
+//	  │◄─────────────── vote: prepared at j ─│
+//	entry d, the decision: check conditions,
+//	  write, and record the prepared part j
+//	  │── commit j ─────────────────────────►│ entry: write with version j, unlock
+//	  │◄──────────────────────── commit ack ─│
+//	entry, shared by many transactions:
+//	  forget the prepared part j
 //
-// Package machine has the entries. This package decides what to send and to propose; it is
-// deterministic, and called by kv/node on its event loop. Messages may be lost, repeated and late.
+// Recovery needs no other state. A new leader of the coordinator partition finds the decisions in
+// its state machine and resends their commit requests. A participant that has held a prepared
+// transaction for a long time queries the coordinator partition for the decision.
 //
-// A transaction that meets the lock of another one lets go of its own locks, and begins again after
-// a random pause. So nothing waits that holds a lock, and there is no deadlock.
+// Package machine applies the log entries. This package decides which messages to send and which
+// commands to propose. It is deterministic, and kv/node calls it on the event loop. Messages may be
+// lost, duplicated and delayed.
 //
-// spec/commit.spec specifies this protocol and has the proof of its safety. Through an Observer,
-// tests check each message and proposal against that specification.
+// A transaction that runs into another transaction's key lock releases its own locks, and retries
+// after a random backoff. No transaction waits while it holds a lock, so there are no deadlocks.
 //
-// Invariants:
+// spec/commit.spec specifies this protocol and proves its safety. Tests use an Observer to check
+// each message and proposal against that specification.
 //
-//	TPC-1 One entry of the home decides a transaction, once (MACH-16).
-//	TPC-2 A partition writes only what the home has committed, exactly once.
-//	TPC-3 A coordinator belongs to one term of the home's leader. It begins when the home's state
-//	      has everything from earlier terms, and only if the number is unused there: so no older
-//	      commit can follow that names promises of an earlier attempt.
-//	TPC-4 Only promises of the present attempt count, and only those that the commit names are
-//	      finished.
-//	TPC-5 Once a commit is proposed, nothing is dropped until it is known that it was not executed.
-//	TPC-6 A decision is kept until all promises that it names are finished.
-//	TPC-7 Time only decides when a partition asks. What becomes of a promise is always read from the
-//	      log of the home.
-//	TPC-8 The values that a coordinator holds are bounded, and transactions that read large values
-//	      still complete when there are more of them than fit.
+// # Invariants
+//
+//	TPC-1 A transaction is decided exactly once, by one entry in the log of its coordinator
+//	      partition (MACH-16).
+//	TPC-2 A participant writes its part only if the transaction was committed, and exactly once.
+//	TPC-3 A coordinator belongs to one term of the coordinator partition. It starts only after the
+//	      state machine has applied all entries of earlier terms, and prepares only if the sequence
+//	      number is unused. So no older decision can be applied later and refer to the prepared
+//	      parts of an earlier attempt.
+//	TPC-4 Only votes of the current attempt count, and only the prepared parts that the decision
+//	      lists are committed.
+//	TPC-5 Once a commit decision is proposed, no prepared part is aborted until the coordinator
+//	      knows that the decision did not commit the transaction.
+//	TPC-6 A decision is kept until all participants have acknowledged their commit.
+//	TPC-7 Timeouts only determine when a participant queries the decision. The outcome of a prepared
+//	      transaction always comes from the log of the coordinator partition.
+//	TPC-8 A coordinator holds a bounded amount of values that participants have read. Transactions
+//	      that read large values still complete when they do not all fit at once.
 package txn

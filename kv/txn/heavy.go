@@ -6,62 +6,80 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// A transaction is heavy if it reads large values, which is only known after its first attempt has
-// begun. Heavy transactions that exceed the memory of their coordinator or of a participant start
-// over. If all of them did so at once, each would take room from the others and none would
-// complete, so only a few are admitted to a further attempt at a time (TPC-8).
+// A transaction is heavy if it reads large values, which is only known once its first attempt has
+// begun. A heavy transaction that exceeds the memory limit of its coordinator or of a participant
+// aborts its attempt and retries. If all heavy transactions retried at once, they would keep taking
+// memory from each other and none would complete, so only a few are admitted at a time (TPC-8).
 const (
 	// largeResult is the size of a participant's result that makes a transaction heavy.
 	largeResult = 32 << 10
-	// maxHeld bounds the values that transactions hold while they wait for other participants. Above
-	// it, a heavy transaction that was not admitted starts over.
+	// maxHeld bounds the values that transactions hold while they wait for further votes. Above
+	// this limit, a heavy transaction that was not admitted retries.
 	maxHeld = 4 * machine.MaxTxnRead
-	// maxHeavy bounds the admitted transactions. The others ask again after heavyPause.
-	maxHeavy   = 4
-	heavyPause = 20 * time.Millisecond
+	// maxAdmitted bounds the admitted transactions. The others try again after heavyBackoff.
+	maxAdmitted  = 4
+	heavyBackoff = 20 * time.Millisecond
 )
 
+// readMemory accounts for the values that participants have read and that the coordinators of a
+// node hold in memory, and admits heavy transactions.
+type readMemory struct {
+	// heavy contains the undecided heavy transactions. An entry outlives its coordination, because
+	// the client may retry the request.
+	heavy map[machine.TxnID]bool
+	// held and admitted are the totals of readUsage over all transactions.
+	held, admitted int
+}
+
+// readUsage is one transaction's share of a readMemory.
+type readUsage struct {
+	// held is the size of the values in the transaction's votes.
+	held     int
+	admitted bool
+}
+
 // noteHeavy records that a transaction is heavy.
-func (m *Manager) noteHeavy(id machine.TxnID) {
-	if len(m.heavy) >= maxRunning { // mostly transactions that their clients gave up
-		clear(m.heavy)
+func (r *readMemory) noteHeavy(id machine.TxnID) {
+	if len(r.heavy) >= maxRunning { // most of these were abandoned by their clients
+		clear(r.heavy)
 	}
-	m.heavy[id] = true
+	r.heavy[id] = true
 }
 
 // admit reports whether a transaction may begin its next attempt.
-func (c *coordination) admit() bool {
-	if !c.manager.heavy[c.id] {
+func (r *readMemory) admit(id machine.TxnID, u *readUsage) bool {
+	if !r.heavy[id] {
 		return true
 	}
-	if c.admitted = c.manager.admitted < maxHeavy; c.admitted {
-		c.manager.admitted++
+	if u.admitted = r.admitted < maxAdmitted; u.admitted {
+		r.admitted++
 	}
-	return c.admitted
+	return u.admitted
 }
 
-// hold counts the values that a participant has read.
-func (c *coordination) hold(results []machine.OpResult) {
+// leave returns a transaction's admission, if it has one.
+func (r *readMemory) leave(u *readUsage) {
+	if u.admitted {
+		u.admitted = false
+		r.admitted--
+	}
+}
+
+// mustYield reports whether a transaction has to abort its attempt to free memory for others.
+func (r *readMemory) mustYield(id machine.TxnID, u *readUsage) bool {
+	return r.held > maxHeld && r.heavy[id] && !u.admitted
+}
+
+// hold accounts for the values in a vote.
+func (r *readMemory) hold(u *readUsage, results []machine.OpResult) {
 	for i := range results {
-		c.held += len(results[i].Value)
-		c.manager.held += len(results[i].Value)
+		u.held += len(results[i].Value)
+		r.held += len(results[i].Value)
 	}
 }
 
-// releaseResults lets go of the values that the participants have read.
-func (c *coordination) releaseResults() {
-	for i := range c.sides {
-		c.sides[i].results = nil
-	}
-	c.manager.held -= c.held
-	c.held = 0
-}
-
-// endAttempt releases the memory of an attempt, and its admission.
-func (c *coordination) endAttempt() {
-	c.releaseResults()
-	if c.admitted {
-		c.admitted = false
-		c.manager.admitted--
-	}
+// release undoes all calls of hold for a transaction.
+func (r *readMemory) release(u *readUsage) {
+	r.held -= u.held
+	u.held = 0
 }

@@ -3,6 +3,7 @@ package txn
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -10,34 +11,44 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
+// messageKind is the type of a message. The numbers are part of the protocol between nodes.
 type messageKind byte
 
 const (
-	// prepare has the command as its body. promised answers it, with the result as its body.
-	prepare messageKind = iota + 1
-	promised
-	// finish asks to execute the promise at Index, named by Decision. finished answers it.
-	finish
-	finished
-	// drop asks to remove the promise at Index or, if that is 0, of the transaction and its
-	// attempts up to this one.
-	drop
-	// ask asks the home what became of the promise at Index in Side.
-	ask
+	// msgPrepare asks a participant to prepare its part. The body is the CmdPrepare command.
+	msgPrepare messageKind = 1
+	// msgVote responds to msgPrepare. The body is the result of the command, and index is the log
+	// index of the prepared part.
+	msgVote messageKind = 2
+	// msgCommit asks a participant to commit the part that it prepared at index. decision is the
+	// log index of the decision that lists this part.
+	msgCommit messageKind = 3
+	// msgCommitAck responds to msgCommit.
+	msgCommitAck messageKind = 4
+	// msgAbort asks a participant to abort the part that it prepared at index. If index is 0, it
+	// aborts the part of transaction id that this attempt or an earlier one has prepared.
+	msgAbort messageKind = 5
+	// msgQuery asks the coordinator partition for the decision about the part that a participant
+	// prepared at index. The response is a msgCommit or a msgAbort.
+	msgQuery messageKind = 6
 )
 
-// message is one between nodes. The receiver leads Group, or knows who does, unless it is an
-// answer.
+var messageKinds = []messageKind{msgPrepare, msgVote, msgCommit, msgCommitAck, msgAbort, msgQuery}
+
+// message is a message between nodes.
 type message struct {
-	kind  messageKind
+	kind messageKind
+	// group is the destination partition. A node that does not lead it forwards requests to the
+	// presumed leader.
 	group raft.GroupID
-	// from is the node that gets the answer; hops counts how often the message was passed on.
+	// from is the node that receives the response. hops counts how often the request was forwarded.
 	from env.NodeID
 	hops uint64
 
-	id              machine.TxnID
-	attempt         machine.Attempt
-	side            raft.GroupID
+	id      machine.TxnID
+	attempt machine.Attempt
+	// participant is the sending partition of a message to the coordinator partition.
+	participant     raft.GroupID
 	index, decision uint64
 	body            []byte
 }
@@ -46,7 +57,7 @@ func (m *message) append(dst []byte) []byte {
 	dst = append(dst, byte(m.kind))
 	for _, v := range [...]uint64{
 		uint64(m.group), uint64(m.from), m.hops, uint64(m.id.Coordinator), m.id.Session, m.id.Seq,
-		m.attempt.Term, m.attempt.Count, uint64(m.side), m.index, m.decision,
+		m.attempt.Term, m.attempt.Count, uint64(m.participant), m.index, m.decision,
 	} {
 		dst = binary.AppendUvarint(dst, v)
 	}
@@ -59,10 +70,10 @@ func decode(b []byte) (m message, err error) {
 	m.group, m.from, m.hops = raft.GroupID(r.Number()), env.NodeID(r.Number()), r.Number()
 	m.id = machine.TxnID{Coordinator: raft.GroupID(r.Number()), Session: r.Number(), Seq: r.Number()}
 	m.attempt = machine.Attempt{Term: r.Number(), Count: r.Number()}
-	m.side, m.index, m.decision = raft.GroupID(r.Number()), r.Number(), r.Number()
+	m.participant, m.index, m.decision = raft.GroupID(r.Number()), r.Number(), r.Number()
 	m.body = r.Rest()
-	if r.Err() == nil && (m.kind < prepare || m.kind > ask || m.group == 0) {
-		return m, fmt.Errorf("unknown kind %d of a message about transactions", m.kind)
+	if r.Err() == nil && (!slices.Contains(messageKinds, m.kind) || m.group == 0) {
+		return m, fmt.Errorf("invalid transaction message of kind %d for partition %d", m.kind, m.group)
 	}
 	return m, r.Err()
 }

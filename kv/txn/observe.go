@@ -9,7 +9,7 @@ import (
 
 // Observer is notified of what a Manager sends and proposes, before that can have an effect, so
 // that a test can check each step. Repeated messages are reported again, forwarded ones are not. An
-// observer must change nothing and keep none of its arguments.
+// observer must not modify or retain its arguments.
 type Observer interface {
 	// Began reports a transaction that the manager coordinates, with the parts of its participants.
 	Began(id machine.TxnID, participants []Part)
@@ -30,7 +30,7 @@ type Observer interface {
 }
 
 // Observe sets the observer of a new manager. Production has none.
-func (m *Manager) Observe(o Observer) { m.node, m.observer = observedNode{m.node, o}, o }
+func (m *Manager) Observe(o Observer) { m.outbox.node, m.observer = observedNode{m.outbox.node, o}, o }
 
 // observedNode decodes everything that leaves a manager. The observer thus sees what the manager
 // does, whichever code path caused it.
@@ -57,15 +57,15 @@ func (n observedNode) report(payload []byte) {
 		return
 	}
 	switch {
-	case msg.kind == prepare:
+	case msg.kind == msgPrepare:
 		n.observer.PrepareSent(msg.id, msg.attempt)
-	case msg.kind == finish:
+	case msg.kind == msgCommit:
 		n.observer.CommitSent(machine.PreparedRef{Group: msg.group, Index: msg.index})
-	case msg.kind == finished:
-		n.observer.CommitAcknowledged(machine.PreparedRef{Group: msg.side, Index: msg.index})
-	case msg.kind == drop && msg.index == 0:
+	case msg.kind == msgCommitAck:
+		n.observer.CommitAcknowledged(machine.PreparedRef{Group: msg.participant, Index: msg.index})
+	case msg.kind == msgAbort && msg.index == 0:
 		n.observer.AbortSent(msg.id, msg.attempt)
-	case msg.kind == drop:
+	case msg.kind == msgAbort:
 		n.observer.AbortPartSent(machine.PreparedRef{Group: msg.group, Index: msg.index})
 	}
 }

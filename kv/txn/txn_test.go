@@ -9,7 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// run runs some transactions in a world, and lets it come to rest.
+// run executes random transactions under faults, then stops the faults and waits until all
+// transactions are resolved.
 func (w *world) run() {
 	seqs := [numPartitions]uint64{}
 	for range 1500 {
@@ -17,10 +18,10 @@ func (w *world) run() {
 		if len(w.clients) < 30 && w.rng.IntN(30) == 0 {
 			over := w.rng.Perm(numPartitions)[:2+w.rng.IntN(2)]
 			seqs[over[0]]++
-			w.clients = append(w.clients, &client{w: w, bit: len(w.clients), home: over[0], over: over, seq: seqs[over[0]], called: w.now})
+			w.clients = append(w.clients, &client{w: w, bit: len(w.clients), coordinator: over[0], over: over, seq: seqs[over[0]], called: w.now})
 		}
 	}
-	w.calm = true
+	w.healed = true
 	for range 100_000 {
 		if w.step(); w.atRest() {
 			break
@@ -30,9 +31,10 @@ func (w *world) run() {
 }
 
 // Goal: TPC-1, TPC-2, TPC-3, TPC-4, TPC-5, TPC-6 and TPC-7, each transaction is executed once in
-// all its partitions or in none, in one order everywhere, its client learns which, and nothing is
-// left of it. Method: random transactions while leaders change and messages are lost, late and
-// doubled. The specification checks each step, and every step of the protocol must occur.
+// all its partitions or in none, all partitions agree on the order, the client learns the true
+// outcome, and no state is left behind. Method: random transactions while leaders change and
+// messages are lost, delayed and duplicated. The specification checks each step, and every step of
+// the protocol must occur.
 func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 	steps := map[string]int64{}
 	for seed := range uint64(150) {
@@ -51,13 +53,13 @@ func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 	}
 }
 
-// Goal: TPC-3, a repetition of a committed transaction leaves its promises alone, also if the home
-// first refuses the entry that fetches the answer. Method: the side hears nothing of the commit,
-// the client asks again, and the home is overloaded once.
-func TestARefusedRepetitionAsksForNoPromises(t *testing.T) {
+// Goal: TPC-3, a retry of a committed transaction leaves its prepared parts alone, even if the
+// coordinator partition first rejects the entry that fetches the saved result. Method: the commit
+// request is lost, the client retries, and the coordinator partition is overloaded once.
+func TestARejectedRetryDoesNotPrepareAgain(t *testing.T) {
 	for seed := range uint64(20) {
 		w := newWorld(t, seed)
-		w.calm = true
+		w.healed = true
 		c := &client{w: w, over: []int{0, 1}, seq: 1}
 		w.clients = append(w.clients, c)
 		for c.res == nil {
@@ -65,14 +67,14 @@ func TestARefusedRepetitionAsksForNoPromises(t *testing.T) {
 		}
 		require.Equal(t, machine.StatusOK, c.res.Status)
 		require.Equal(t, 1, w.partitions[1].machine.Txns().Prepared)
-		w.mail, w.refusals = nil, 1
+		w.inFlight, w.rejections = nil, 1
 		c.res, c.next = nil, 0
 		for range 100_000 {
 			if w.step(); w.atRest() {
 				break
 			}
 		}
-		require.Zero(t, w.refusals)
+		require.Zero(t, w.rejections)
 		w.check()
 	}
 }

@@ -29,23 +29,23 @@ type world struct {
 	now        env.Instant
 	nodes      []*node
 	partitions []*partition
-	mail       []letter
+	inFlight   []packet
 	todo       []func()
-	calm       bool
+	healed     bool
 	clients    []*client
-	// refusals is how many of the next commits are refused.
-	refusals int
+	// rejections is how many of the next commits are rejected.
+	rejections int
 	// heavy makes each transaction also read the key "big".
 	heavy bool
 	// slowClients repeat a request so late that its participants have asked for the decision.
 	slowClients bool
-	// checker holds each step to the specification.
+	// checker checks each step against the specification.
 	checker *commitcheck.Checker
 }
 
 var specification = commitcheck.Compile()
 
-type letter struct {
+type packet struct {
 	to      int
 	payload []byte
 }
@@ -108,7 +108,7 @@ func newWorld(t require.TestingT, seed uint64) *world {
 	return w
 }
 
-// opened takes the id of a session.
+// opened records the ID of a new session.
 type opened struct{ p *partition }
 
 func (o *opened) Written(res *machine.Result) { o.p.session = res.Session }
@@ -174,12 +174,12 @@ func (n *node) Write(g raft.GroupID, command []byte, writer replica.Writer) {
 		writer.WriteDropped(replica.NotLeader)
 		return
 	}
-	if n.rng.IntN(20) == 0 && !n.calm {
+	if n.rng.IntN(20) == 0 && !n.healed {
 		writer.WriteDropped(replica.Overloaded)
 		return
 	}
-	if n.refusals > 0 && machine.KindOf(command) == machine.CmdCommit {
-		n.refusals--
+	if n.rejections > 0 && machine.KindOf(command) == machine.CmdCommit {
+		n.rejections--
 		writer.WriteDropped(replica.Overloaded)
 		return
 	}
@@ -208,7 +208,7 @@ func (n *node) Send(g raft.GroupID, try int, payload []byte) {
 }
 
 func (n *node) Answer(to env.NodeID, payload []byte) {
-	n.mail = append(n.mail, letter{int(to) - 1, payload})
+	n.inFlight = append(n.inFlight, packet{int(to) - 1, payload})
 }
 
 // step lets one thing happen.
@@ -217,13 +217,13 @@ func (w *world) step() {
 	switch x := w.rng.IntN(100); {
 	case len(w.todo) > 0 && x < 40:
 		w.do()
-	case len(w.mail) > 0 && x < 70:
+	case len(w.inFlight) > 0 && x < 70:
 		w.deliver()
 	case x < 90:
 		w.commit(p, 1+w.rng.IntN(3))
-	case x < 92 && !w.calm:
+	case x < 92 && !w.healed:
 		w.elect(p)
-	case w.calm && len(w.todo)+len(w.mail) > 0:
+	case w.healed && len(w.todo)+len(w.inFlight) > 0:
 	default:
 		w.now = w.now.Add(time.Duration(w.rng.Int64N(int64(20 * time.Millisecond))))
 		for _, n := range w.nodes {
@@ -243,14 +243,14 @@ func (w *world) do() {
 
 // deliver delivers a random message, or loses it, or keeps a copy for later.
 func (w *world) deliver() {
-	i := w.rng.IntN(len(w.mail))
-	x := w.mail[i]
+	i := w.rng.IntN(len(w.inFlight))
+	x := w.inFlight[i]
 	fate := w.rng.IntN(10)
-	if w.calm {
+	if w.healed {
 		fate = 9
 	}
 	if fate > 1 {
-		w.mail = slices.Delete(w.mail, i, i+1)
+		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}
 	if fate > 0 && fate != 2 {
 		require.True(w.t, w.nodes[x.to].manager.Receive(slices.Clone(x.payload)))
@@ -258,18 +258,18 @@ func (w *world) deliver() {
 }
 
 // client executes one transaction: it adds its own bit to the counter of each of its partitions, so
-// that each counter tells which transactions were executed, and how often. It repeats the request
-// until it has an answer.
+// that each counter shows which transactions were executed, and how often. It retries the request
+// until it has a result.
 type client struct {
-	w    *world
-	bit  int
-	home int
-	over []int
-	seq  uint64
-	next env.Instant
-	res  *machine.Result
-	// told is when the result came, called when the first request was sent.
-	called, told env.Instant
+	w           *world
+	bit         int
+	coordinator int
+	over        []int
+	seq         uint64
+	next        env.Instant
+	res         *machine.Result
+	// returned is when the result came, called when the first request was sent.
+	called, returned env.Instant
 }
 
 func (c *client) delta() int64 { return 1 << c.bit }
@@ -278,26 +278,26 @@ func (c *client) step() {
 	if c.res != nil || c.w.now < c.next {
 		return
 	}
-	// Some repetitions come before the sides have heard of the commit.
+	// Some retries arrive before the participants have heard of the commit.
 	c.next = c.w.now.Add(5 * time.Millisecond << c.w.rng.IntN(7))
 	if c.w.slowClients {
 		c.next = c.next.Add(2 * time.Second)
 	}
-	home := c.w.partitions[c.home]
-	t := txn.Txn{Session: home.session, Seq: c.seq}
+	coordinator := c.w.partitions[c.coordinator]
+	t := txn.Txn{Session: coordinator.session, Seq: c.seq}
 	for _, p := range c.over {
 		t.Parts = append(t.Parts, txn.Part{Group: raft.GroupID(p + 1), Ops: []kvop.Op{{Kind: kvop.Increment, Key: []byte("n"), Delta: c.delta()}}})
 	}
 	if last := &t.Parts[len(t.Parts)-1]; c.w.heavy {
 		last.Ops = append(last.Ops, kvop.Op{Kind: kvop.Get, Key: []byte("big")})
 	}
-	c.w.nodes[home.leader].manager.Begin(t, c)
+	c.w.nodes[coordinator.leader].manager.Begin(t, c)
 }
 
 // Written implements replica.Writer.
 func (c *client) Written(res *machine.Result) {
 	if c.res == nil {
-		c.res, c.told = res, c.w.now
+		c.res, c.returned = res, c.w.now
 	}
 }
 
@@ -310,13 +310,13 @@ func counter(t require.TestingT, value []byte) int64 {
 	return n
 }
 
-// atRest reports whether all clients have an answer, and nothing is left of a transaction.
+// atRest reports whether all clients have a result, and no transaction is pending.
 func (w *world) atRest() bool {
 	return !slices.ContainsFunc(w.clients, func(c *client) bool { return c.res == nil }) &&
 		!slices.ContainsFunc(w.partitions, func(p *partition) bool { return p.machine.Txns().Any() })
 }
 
-// check holds the counters against what the clients were told.
+// check compares the counters with the results that the clients received.
 func (w *world) check() {
 	var now [numPartitions]int64
 	for i, p := range w.partitions {
@@ -345,8 +345,8 @@ func (w *world) check() {
 	}
 }
 
-// checkOrder requires that a transaction saw another one in all partitions that both have or in
-// none, and those that had ended before.
+// checkOrder requires that a transaction saw each other transaction in all their common partitions
+// or in none, and that it saw every transaction that had returned before it was called.
 func (w *world) checkOrder(c *client) {
 	for _, other := range w.clients {
 		if other == c || other.res.Status != machine.StatusOK {
@@ -359,6 +359,6 @@ func (w *world) checkOrder(c *client) {
 			}
 		}
 		require.False(w.t, saw[true] > 0 && saw[false] > 0, "transaction %d saw half of %d", c.bit, other.bit)
-		require.False(w.t, other.told < c.called && saw[false] > 0, "transaction %d did not see %d, which had ended", c.bit, other.bit)
+		require.False(w.t, other.returned < c.called && saw[false] > 0, "transaction %d did not see %d, which had ended", c.bit, other.bit)
 	}
 }

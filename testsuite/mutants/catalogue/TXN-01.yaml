@@ -1,5 +1,5 @@
 id: TXN-01
-title: the answers to an earlier attempt of a transaction count for the next one
+title: the votes of an earlier attempt of a transaction count for the next one
 origin: external
 source: "cockroach#46596"
 sharded: true
@@ -9,6 +9,6 @@ specification:
   rule: ReceiveVote/same-attempt
 edits:
   - package: kv/txn
-    func: Manager.promised
+    func: Manager.receiveVote
     old: 'c.phase != preparing || c.attempt != msg.attempt {'
     new: 'c.phase != preparing {'

@@ -1,5 +1,5 @@
 id: TXN-02
-title: a coordinator that does not know whether its commit was executed drops the promises
+title: a coordinator that does not know whether its commit was executed aborts the prepared parts
 origin: external
 source: "cockroach#48301"
 sharded: true
@@ -10,6 +10,6 @@ specification:
   rule: SendAbort/no-commit-in-doubt
 edits:
   - package: kv/txn
-    func: coordination.drop
+    func: coordination.giveUp
     old: 'if why != replica.Unknown {'
     new: 'if true {'

@@ -1,5 +1,5 @@
 id: TXN-11
-title: a partition that has held a promise for long takes the silence of the home for an abort
+title: a participant aborts a prepared transaction after a timeout, without querying the decision
 origin: external
 source: "yugabyte-db#30555"
 sharded: true
@@ -9,6 +9,6 @@ specification:
   rule: SendAbortPart/query-rejected
 edits:
   - package: kv/txn
-    func: unfinished.found
-    old: 'kind: ask, group: p.ID.Coordinator, id: p.ID,'
-    new: 'kind: drop, group: g.id, id: p.ID,'
+    func: resolver.resolve
+    old: 'kind: msgQuery, group: p.ID.Coordinator, id: p.ID,'
+    new: 'kind: msgAbort, group: g.id, id: p.ID,'

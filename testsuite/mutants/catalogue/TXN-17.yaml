@@ -1,5 +1,5 @@
 id: TXN-17
-title: a coordinator asks for promises again without looking whether the transaction was committed
+title: a coordinator prepares again without checking whether the transaction was committed
 origin: own
 source: "package txn, TPC-3"
 sharded: true

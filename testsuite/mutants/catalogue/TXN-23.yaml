@@ -1,17 +1,17 @@
 id: TXN-23
-title: a repetition of a committed transaction that the home first refuses asks for promises again
+title: a retry of a committed transaction prepares again after the coordinator partition rejected it once
 origin: own
 source: "package txn, TPC-3; a bug of Holdfast, which lost the writes in other partitions"
 sharded: true
 directed:
   package: ./kv/txn
-  run: TestARefusedRepetitionAsksForNoPromises
+  run: TestARejectedRetryDoesNotPrepareAgain
 specification:
   class: covered
   rule: StartAttempt/not-committed
-  test: {package: ./kv/txn, run: TestARefusedRepetitionAsksForNoPromises}
+  test: {package: ./kv/txn, run: TestARejectedRetryDoesNotPrepareAgain}
 edits:
   - package: kv/txn
     func: Manager.turnRunning
-    old: 'c.try()'
+    old: 'c.startAttempt()'
     new: 'c.prepare()'

@@ -10,8 +10,8 @@ specification:
   rule: AcknowledgeCommit/no-longer-prepared
 edits:
   - package: kv/txn
-    func: Manager.execute
+    func: participate
     old: 'default:'
     new: |
-      defer then(nil)
+      defer applied(nil)
       default:

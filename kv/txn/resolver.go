@@ -1,0 +1,177 @@
+package txn
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+const (
+	// scanEvery is how often a leader scans its partition for pending transactions.
+	scanEvery = 250 * time.Millisecond
+	// queryAfter is how long a participant holds a prepared transaction before it queries the
+	// decision.
+	queryAfter = time.Second
+	// Acknowledged commits are collected for forgetAfter, or until there are maxForget of them, and
+	// are then removed from their decisions by a single log entry.
+	forgetAfter = 10 * time.Millisecond
+	maxForget   = 256
+)
+
+// resolver completes the pending transactions of the partitions that the node leads, including
+// those that earlier leaders left behind. For a decision it resends the commit requests until all
+// participants have acknowledged them. For a prepared transaction it queries the decision.
+type resolver struct {
+	outbox *outbox
+	groups map[raft.GroupID]*pendingGroup
+	// next is the earliest deadline of the groups.
+	next env.Instant
+}
+
+// pendingGroup is the resolver's state for one partition during one term.
+type pendingGroup struct {
+	id   raft.GroupID
+	term uint64
+	// scanAt is the time of the next scan. scanning is set while a scan is in progress.
+	scanAt   env.Instant
+	scanning bool
+	// firstSeen records when a scan first found each pending part. It is nil before the first scan.
+	firstSeen map[machine.PreparedRef]env.Instant
+	// acked lists the parts whose commit was acknowledged. They are forgotten at forgetAt.
+	acked    []machine.PreparedRef
+	forgetAt env.Instant
+}
+
+func (r *resolver) group(id raft.GroupID) *pendingGroup {
+	g := r.groups[id]
+	if g == nil {
+		g = &pendingGroup{id: id, scanAt: env.Never, forgetAt: env.Never}
+		r.groups[id] = g
+	}
+	return g
+}
+
+// notePending schedules a scan of a partition if this node leads it.
+func (r *resolver) notePending(id raft.GroupID) {
+	term := r.outbox.node.Leads(id)
+	if term == 0 {
+		return
+	}
+	g, now := r.group(id), r.outbox.node.Now()
+	switch {
+	case g.term != term: // a new leader resumes the work of its predecessor immediately
+		*g = pendingGroup{id: id, term: term, scanAt: now, forgetAt: env.Never}
+	case g.scanAt == env.Never && !g.scanning:
+		g.scanAt = now.Add(scanEvery)
+	default:
+		return
+	}
+	r.next = min(r.next, g.scanAt)
+}
+
+// turn does the work that is due, and returns the next deadline.
+func (r *resolver) turn(now env.Instant) env.Instant {
+	if now < r.next {
+		return r.next
+	}
+	r.next = env.Never
+	for _, id := range slices.Sorted(maps.Keys(r.groups)) {
+		g := r.groups[id]
+		if r.outbox.node.Leads(id) != g.term {
+			delete(r.groups, id)
+			continue
+		}
+		if g.scanAt <= now {
+			r.scan(g)
+		}
+		if g.forgetAt <= now {
+			r.forget(g)
+		}
+		r.next = min(r.next, g.scanAt, g.forgetAt)
+	}
+	return r.next
+}
+
+// scan reads the pending transactions from the state machine, and schedules another scan if there
+// are any.
+func (r *resolver) scan(g *pendingGroup) {
+	var prepared []machine.PreparedTxn
+	var decided []machine.PreparedRef
+	g.scanAt, g.scanning = env.Never, true
+	r.outbox.node.Read(g.id, func(m *machine.Machine) { prepared, decided = m.PendingTxns() }, func(ok bool) {
+		if r.groups[g.id] != g {
+			return
+		}
+		if g.scanning = false; ok {
+			r.resolve(g, prepared, decided)
+		}
+		if len(prepared)+len(decided) > 0 || !ok {
+			g.scanAt = r.outbox.node.Now().Add(scanEvery)
+			r.next = min(r.next, g.scanAt)
+		}
+	})
+}
+
+// resolve sends commit requests and queries for the parts that have been pending for too long.
+func (r *resolver) resolve(g *pendingGroup, prepared []machine.PreparedTxn, decided []machine.PreparedRef) {
+	now, firstScan := r.outbox.node.Now(), g.firstSeen == nil
+	firstSeen := make(map[machine.PreparedRef]env.Instant, len(prepared)+len(decided))
+	ageOf := func(ref machine.PreparedRef) time.Duration {
+		at, known := g.firstSeen[ref]
+		if !known {
+			at = now
+		}
+		firstSeen[ref] = at
+		return now.Sub(at)
+	}
+	for _, ref := range decided {
+		if age := ageOf(ref); firstScan || age >= scanEvery {
+			r.outbox.sendCommit(g.id, ref, int(age/scanEvery))
+		}
+	}
+	for _, p := range prepared {
+		if age := ageOf(machine.PreparedRef{Group: g.id, Index: p.Index}); age >= queryAfter {
+			r.outbox.send(int((age-queryAfter)/scanEvery), &message{
+				kind: msgQuery, group: p.ID.Coordinator, id: p.ID, attempt: p.Attempt, participant: g.id, index: p.Index,
+			})
+		}
+	}
+	g.firstSeen = firstSeen
+}
+
+// receiveCommitAck records that a participant has committed its part (TPC-6).
+func (r *resolver) receiveCommitAck(msg *message) {
+	term := r.outbox.node.Leads(msg.group)
+	if term == 0 {
+		return // the next leader resends the commit request
+	}
+	g, now := r.group(msg.group), r.outbox.node.Now()
+	if g.term != term {
+		r.notePending(msg.group)
+		return
+	}
+	g.acked = append(g.acked, machine.PreparedRef{Group: msg.participant, Index: msg.index, Decision: msg.decision})
+	if len(g.acked) >= maxForget {
+		g.forgetAt = now
+	}
+	g.forgetAt = min(g.forgetAt, now.Add(forgetAfter))
+	r.next = min(r.next, g.forgetAt)
+}
+
+// forget proposes to remove the acknowledged parts from their decisions. If the proposal is lost,
+// the next scan finds those parts again.
+func (r *resolver) forget(g *pendingGroup) {
+	refs := g.acked
+	g.acked, g.forgetAt = nil, env.Never
+	slices.SortFunc(refs, func(a, b machine.PreparedRef) int {
+		return cmp.Or(cmp.Compare(a.Decision, b.Decision), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Index, b.Index))
+	})
+	r.outbox.node.Write(g.id, machine.AppendCommand(nil, &machine.Command{
+		Kind: machine.CmdForget, Time: r.outbox.node.WallNow(), Txn: &machine.TxnPart{Refs: slices.Compact(refs)},
+	}), &callbacks{func(*machine.Result) {}, func() {}})
+}
