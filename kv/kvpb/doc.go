@@ -1,6 +1,7 @@
-// Package kvpb is what clients, operators and peers say to a node: the messages
-// and gRPC services of kvpb.proto, and the Go code generated from it. The .proto
-// file documents them; there is no hand-written code here.
+// Package kvpb is the wire interface of a node for clients, operators and peers:
+// the messages and gRPC services of kvpb.proto, and the Go code generated from it.
+// The .proto file documents them. The only hand-written code derives the Reason
+// of a rejection from the messages of older nodes.
 //
 // Contract, by number:
 //

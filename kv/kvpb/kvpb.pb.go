@@ -49,20 +49,20 @@ const (
 	Code_SEQUENCE_TOO_OLD Code = 8
 	// WINDOW_FULL: not applied. The session has too many unacknowledged requests.
 	Code_WINDOW_FULL Code = 9
-	// INVALID: not applied. The request breaks the rule named in message.
+	// INVALID: not applied. The request breaks the rule that message names. See also Response.reason.
 	Code_INVALID Code = 10
 	// WRONG_PARTITION: not applied. The node has no replica of that partition.
 	Code_WRONG_PARTITION Code = 11
 	// WRONG_CLUSTER: not applied. The request has the cluster_id of another cluster.
 	Code_WRONG_CLUSTER Code = 12
-	// SNAPSHOT_GONE: the node does not have this snapshot, or writes were not held back while it was
-	// taken. Take another one.
+	// SNAPSHOT_GONE: the node no longer has this cluster snapshot, or writes did not stay paused
+	// while it was taken. Take a new snapshot.
 	Code_SNAPSHOT_GONE Code = 13
-	// HISTORY_GONE: the node does not know all changes after watch_after. Read the present state, and
-	// watch from its index on.
+	// HISTORY_GONE: the node no longer has all changes after watch_after. Read the current state, and
+	// watch from its index.
 	Code_HISTORY_GONE Code = 14
-	// ABORTED: the transaction was not applied, and this seq never will be. Send it again with another
-	// one.
+	// ABORTED: the transaction was not applied, and never will be under this seq. Retry it with a new
+	// seq.
 	Code_ABORTED Code = 20
 )
 
@@ -224,18 +224,18 @@ const (
 	RequestKind_SCAN RequestKind = 6
 	// TABLE returns the node's routing table, of all partitions.
 	RequestKind_TABLE RequestKind = 7
-	// SNAPSHOT_TAKE holds back the writes of a partition, for 200 ms at most, and keeps its state
-	// under the id snapshot. SNAPSHOT_CONFIRM, sent when all partitions have answered, lets writes
-	// pass again. If it succeeds everywhere, there was a moment at which all partitions had the states
-	// that are kept. Only leaders answer.
+	// SNAPSHOT_TAKE pauses the writes of a partition, for at most 200 ms, and keeps its state under
+	// the ID in snapshot. SNAPSHOT_CONFIRM, which the client sends once all partitions have
+	// responded, resumes the writes. If it succeeds in all partitions, the kept states form a
+	// point-in-time snapshot of the cluster. Only leaders serve these requests.
 	RequestKind_SNAPSHOT_TAKE    RequestKind = 8
 	RequestKind_SNAPSHOT_CONFIRM RequestKind = 9
-	// SNAPSHOT_SCAN reads a page of such a state, like SCAN, from the node that keeps it.
+	// SNAPSHOT_SCAN reads a page of a snapshot, like SCAN, from the node that keeps it.
 	RequestKind_SNAPSHOT_SCAN RequestKind = 10
-	// RESTORE_BEGIN begins to restore a backup into a partition without keys. From then on until
-	// RESTORE_END the partition answers everything else with UNAVAILABLE. The three requests may be
-	// repeated at any time: once the restore has ended they change nothing (Response.restored). It
-	// needs feature level 3. From level 7 on, another restore may follow one that has ended, if the
+	// RESTORE_BEGIN starts to restore a backup into a partition that has no keys. Until RESTORE_END,
+	// the partition rejects all other requests with UNAVAILABLE. The three restore requests may be
+	// repeated at any time: once the restore has ended, they change nothing (Response.restored). They
+	// require feature level 3. From level 7 on, a new restore may follow a completed restore if the
 	// partition has no keys.
 	RequestKind_RESTORE_BEGIN RequestKind = 11
 	// RESTORE_PUT writes the keys in ops, which are PUTs with a version. From feature level 7 on they
@@ -243,16 +243,18 @@ const (
 	RequestKind_RESTORE_PUT RequestKind = 12
 	RequestKind_RESTORE_END RequestKind = 13
 	// WATCH returns the changes of watch_keys, or of all keys that begin with scan_prefix, in one
-	// partition after the log index watch_after: as soon as there are some, or none after
-	// watch_wait_ms. To go on, repeat it with the index of the response. Only leaders answer. With
-	// watch_credit one request on a Stream gets many responses, all but the last one with watching.
+	// partition after the log index watch_after. It responds as soon as there are changes, or without
+	// changes after watch_wait_ms. To continue, repeat the request with the index of the response.
+	// Only leaders serve watches. With watch_credit, one request on a Stream gets a series of
+	// responses, and all but the last have watching set.
 	RequestKind_WATCH RequestKind = 14
 	// RAISE_VERSIONS makes the versions of all later writes in a partition exceed version_floor. It may
 	// be repeated. It requires feature level 7, and permission to read and write all keys.
 	RequestKind_RAISE_VERSIONS RequestKind = 15
-	// TXN is a WRITE whose ops may be in different partitions. partition, session and seq belong to one
-	// of them, the home of the transaction, whose leader coordinates it. It needs a session and feature
-	// level 5. Keys that end with a lease must be in the home, and below level 6 those with a time.
+	// TXN is a WRITE whose ops may be in different partitions. partition, session and seq refer to
+	// one of them, the coordinator partition, whose leader runs the two-phase commit. It requires a
+	// session and feature level 5. Keys that use a lease must be in the coordinator partition, and so
+	// must keys with a TTL below level 6.
 	RequestKind_TXN RequestKind = 20
 	// LIST_LEASES returns the leases of one partition whose ids are greater than lease_after, in
 	// ascending order: at most scan_limit. It is for operators.
@@ -337,26 +339,28 @@ const (
 	OpKind_PUT            OpKind = 1
 	OpKind_ERASE          OpKind = 2
 	OpKind_GET            OpKind = 3
-	// INCREMENT adds delta to the decimal integer under the key, 0 if there is none, and returns the
-	// sum as the value. If the value is something else, or the sum has more than 64 bits, nothing in
-	// the request is done: CONDITION_FAILED. It needs feature level 4.
+	// INCREMENT adds delta to the decimal integer under the key, and returns the sum as the value. A
+	// missing key counts as 0. If the value is not an integer, or the sum overflows 64 bits, the
+	// whole request fails with CONDITION_FAILED. It requires feature level 4.
 	OpKind_INCREMENT OpKind = 4
-	// What follows needs feature level 4. LEASED_PUT is a PUT for a value that ends with a lease, or,
-	// if lease is 0, after ttl_ms. LEASE begins a lease, or renews it; KEEP_LEASE only renews it;
-	// END_LEASE ends it. For these three the key only says in which partition the lease is. If an
-	// operation needs a lease that has ended, nothing in the request is done: CONDITION_FAILED.
+	// LEASED_PUT is a PUT whose key expires with a lease or, if lease is 0, after ttl_ms. LEASE
+	// grants or renews a lease, KEEP_LEASE only renews it, and END_LEASE revokes it. For these three,
+	// the key only selects the partition of the lease. If an operation needs a lease that has expired
+	// or was revoked, the whole request fails with CONDITION_FAILED. All four require feature level
+	// 4.
 	OpKind_LEASED_PUT OpKind = 5
 	OpKind_LEASE      OpKind = 6
 	OpKind_KEEP_LEASE OpKind = 7
 	OpKind_END_LEASE  OpKind = 8
-	// What follows needs feature level 6. PUT_KEEP_TTL and INCREMENT_KEEP_TTL leave the key its time or
-	// lease, which PUT and INCREMENT remove. GET_TTL is a GET whose result has ttl_ms.
+	// PUT_KEEP_TTL and INCREMENT_KEEP_TTL preserve the key's TTL or lease, which PUT and INCREMENT
+	// clear. GET_TTL is a GET whose result includes ttl_ms. All three require feature level 6.
 	OpKind_PUT_KEEP_TTL       OpKind = 9
 	OpKind_INCREMENT_KEEP_TTL OpKind = 10
 	OpKind_GET_TTL            OpKind = 11
-	// EXPIRE writes the key's value again, to end after ttl_ms, or never if that is 0. It is not applied,
-	// though the rest of the request is, if there is no value, no time to remove, or expire_if does not
-	// hold.
+	// EXPIRE sets the key's TTL to ttl_ms, or removes the TTL if ttl_ms is 0. This gives the key a
+	// new version. If the key is missing, if there is no TTL to remove, or if expire_if does not
+	// hold, this operation is skipped and the rest of the request is still applied. It requires
+	// feature level 6.
 	OpKind_EXPIRE OpKind = 12
 )
 
@@ -482,10 +486,10 @@ const (
 	WatchEventKind_WATCH_EVENT_UNSPECIFIED WatchEventKind = 0
 	// CHANGED: the key has a new value.
 	WatchEventKind_CHANGED WatchEventKind = 1
-	// ERASED: the key has no value any more.
+	// ERASED: the key was deleted, or has expired.
 	WatchEventKind_ERASED WatchEventKind = 2
-	// RESET: not all changes of the partition are known any more. The keys that it has now follow, as
-	// CHANGED, up to SYNCED. Other keys of the partition do not exist.
+	// RESET: some changes of the partition are no longer available. Its current keys follow as
+	// CHANGED events, up to a SYNCED event. Any other keys of the partition no longer exist.
 	WatchEventKind_RESET  WatchEventKind = 3
 	WatchEventKind_SYNCED WatchEventKind = 4
 )
@@ -589,12 +593,12 @@ func (MemberRole) EnumDescriptor() ([]byte, []int) {
 	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
 }
 
-// Health tells whether the data on the node's disk can be trusted.
+// Health says whether the data on the node's disk can be trusted.
 type Health int32
 
 const (
 	Health_SOUND Health = 0
-	// DAMAGED: it cannot. The node neither votes nor acknowledges.
+	// DAMAGED: the data cannot be trusted. The node neither votes nor acknowledges entries.
 	Health_DAMAGED Health = 1
 	// REJOINING: the damaged data was set aside, and the node waits for new replicas.
 	Health_REJOINING Health = 2
@@ -708,14 +712,16 @@ type AccessAction int32
 const (
 	// ACCESS_LIST changes nothing.
 	AccessAction_ACCESS_LIST AccessAction = 0
-	// ACCESS_GRANT sets read and write for each of prefixes; with neither it removes their grants.
+	// ACCESS_GRANT sets the read and write permissions for each of prefixes. If neither is set, it
+	// removes the grants for those prefixes.
 	AccessAction_ACCESS_GRANT AccessAction = 1
-	// ACCESS_ADD_TOKEN adds a token; the newest two are valid. ACCESS_REPLACE_TOKENS makes it the only one.
+	// ACCESS_ADD_TOKEN adds a token, and the newest two tokens are valid. ACCESS_REPLACE_TOKENS makes
+	// the new token the only valid one.
 	AccessAction_ACCESS_ADD_TOKEN      AccessAction = 2
 	AccessAction_ACCESS_REPLACE_TOKENS AccessAction = 3
 	// ACCESS_SET_PASSWORD sets the password for Redis clients or, without a hash, removes it.
 	AccessAction_ACCESS_SET_PASSWORD AccessAction = 4
-	// ACCESS_REVOKE ends all access, also by certificate.
+	// ACCESS_REVOKE revokes all access, including access by certificate.
 	AccessAction_ACCESS_REVOKE AccessAction = 5
 	// ACCESS_EXPORT changes nothing, and returns the users in AccessResponse.list, for a backup.
 	AccessAction_ACCESS_EXPORT AccessAction = 6
@@ -784,14 +790,15 @@ type Op struct {
 	CondValue   []byte                 `protobuf:"bytes,6,opt,name=cond_value,json=condValue,proto3" json:"cond_value,omitempty"`
 	// version, for RESTORE_PUT, is the version that the key has in the backup.
 	Version uint64 `protobuf:"varint,20,opt,name=version,proto3" json:"version,omitempty"`
-	// delta belongs to INCREMENT.
+	// delta is the amount that INCREMENT adds.
 	Delta int64 `protobuf:"zigzag64,40,opt,name=delta,proto3" json:"delta,omitempty"`
-	// lease is the id of a lease, which the client draws at random, with the highest bit set.
+	// lease is the ID of a lease. The client chooses it at random, and sets its highest bit.
 	Lease uint64 `protobuf:"fixed64,41,opt,name=lease,proto3" json:"lease,omitempty"`
-	// ttl_ms, for LEASE, LEASED_PUT and EXPIRE, is a time in milliseconds.
+	// ttl_ms is the TTL in milliseconds, for LEASE, LEASED_PUT and EXPIRE.
 	TtlMs uint64 `protobuf:"varint,42,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	// expire_if, for EXPIRE, is a sum of conditions. 1: the key does not expire. 2: it does. 4: it will
-	// last longer than before. 8: less long.
+	// expire_if is a bit mask of conditions for EXPIRE, which must all hold. 1: the key has no TTL.
+	// 2: the key has a TTL. 4: the new TTL is longer than the remaining TTL. 8: the new TTL is
+	// shorter.
 	ExpireIf      uint32 `protobuf:"varint,43,opt,name=expire_if,json=expireIf,proto3" json:"expire_if,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -906,15 +913,16 @@ func (x *Op) GetExpireIf() uint32 {
 
 type OpResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// found tells whether the key had a value, before the op if it is a put or an erase. It is only
-	// set for gets, erases and ops with a condition.
+	// found reports whether the key existed. For a put or a delete, it refers to the state before the
+	// op. It is only set for gets, deletes and ops with a condition.
 	Found bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	// version of the value that was read or written or, if the condition failed, of the actual value.
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Value   []byte `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	// applied is set if the op changed the store.
 	Applied bool `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
-	// ttl_ms, for GET_TTL, is how long the key has left, to about a second; 0 if it does not expire.
+	// ttl_ms, for GET_TTL, is the key's remaining TTL, accurate to about a second. It is 0 if the key
+	// does not expire.
 	TtlMs         uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -992,29 +1000,30 @@ type Request struct {
 	Kind RequestKind `protobuf:"varint,2,opt,name=kind,proto3,enum=holdfast.v1.RequestKind" json:"kind,omitempty"`
 	// partition is the Raft group; 0 means the only one.
 	Partition uint64 `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
-	// session and seq make a write exactly-once; session 0 means no session. The client has received
-	// the answers to all requests with seq <= acked.
+	// session and seq make a write take effect exactly once. A session of 0 means no session. acked
+	// confirms that the client has received the responses to all requests with seq <= acked.
 	Session uint64 `protobuf:"varint,4,opt,name=session,proto3" json:"session,omitempty"`
 	Seq     uint64 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`
 	Acked   uint64 `protobuf:"varint,6,opt,name=acked,proto3" json:"acked,omitempty"`
 	Ops     []*Op  `protobuf:"bytes,7,rep,name=ops,proto3" json:"ops,omitempty"`
-	// stale: any replica may answer the read from what it has applied.
+	// stale lets any replica serve the read from the state that it has applied.
 	Stale bool `protobuf:"varint,8,opt,name=stale,proto3" json:"stale,omitempty"`
-	// follower: a node that is not the leader answers a linearizable read itself, with the leader's
-	// read index.
+	// follower lets a node that is not the leader serve a linearizable read itself, after it has
+	// obtained a read index from the leader.
 	Follower   bool   `protobuf:"varint,9,opt,name=follower,proto3" json:"follower,omitempty"`
 	ScanPrefix []byte `protobuf:"bytes,10,opt,name=scan_prefix,json=scanPrefix,proto3" json:"scan_prefix,omitempty"`
 	// scan_after is the last key of the previous page, empty for the first page.
 	ScanAfter []byte `protobuf:"bytes,11,opt,name=scan_after,json=scanAfter,proto3" json:"scan_after,omitempty"`
 	// scan_limit bounds the pairs of the page; 0 leaves it to the node. The node may return fewer.
 	ScanLimit uint32 `protobuf:"varint,12,opt,name=scan_limit,json=scanLimit,proto3" json:"scan_limit,omitempty"`
-	// cluster_id is RoutingTable.cluster_id. A node of another cluster refuses the request with
-	// WRONG_CLUSTER. 0 is not checked.
+	// cluster_id is RoutingTable.cluster_id. A node of another cluster rejects the request with
+	// WRONG_CLUSTER. 0 disables the check.
 	ClusterId uint64 `protobuf:"varint,13,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// snapshot identifies a snapshot; the client draws it at random.
+	// snapshot is the ID of a cluster snapshot. The client chooses it at random.
 	Snapshot uint64 `protobuf:"fixed64,14,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
-	// For SNAPSHOT_SCAN: scan_backward reads in descending order. Keys with the version scan_since or
-	// a lower one come without their values. end: this client needs the state no longer.
+	// The next three fields are for SNAPSHOT_SCAN. scan_backward reads in descending order. Keys
+	// whose version is at most scan_since are returned without their values. snapshot_end releases
+	// the snapshot after this page.
 	ScanBackward bool   `protobuf:"varint,15,opt,name=scan_backward,json=scanBackward,proto3" json:"scan_backward,omitempty"`
 	ScanSince    uint64 `protobuf:"varint,16,opt,name=scan_since,json=scanSince,proto3" json:"scan_since,omitempty"`
 	SnapshotEnd  bool   `protobuf:"varint,17,opt,name=snapshot_end,json=snapshotEnd,proto3" json:"snapshot_end,omitempty"`
@@ -1023,21 +1032,24 @@ type Request struct {
 	// restore is the id of a restore, which the client chooses: not 0, and the same in all its
 	// requests.
 	Restore uint64 `protobuf:"varint,20,opt,name=restore,proto3" json:"restore,omitempty"`
-	// restore_base, for RESTORE_BEGIN, is a version that none in the backup exceeds. Every later write
-	// gets a higher one. With 0 the request changes nothing, and only tells whether the restore could
-	// begin or continue.
+	// restore_base, for RESTORE_BEGIN, is at least the highest version in the backup. Every later
+	// write gets a higher version. If it is 0, the request changes nothing, and only checks whether
+	// the restore could begin or resume.
 	RestoreBase uint64 `protobuf:"varint,21,opt,name=restore_base,json=restoreBase,proto3" json:"restore_base,omitempty"`
-	// version_floor belongs to RAISE_VERSIONS, and is at most 2^62. From feature level 7 on, RESTORE_END
-	// raises the versions in the same way; below that level it ignores the field.
+	// version_floor is the argument of RAISE_VERSIONS, and is at most 2^62. From feature level 7 on,
+	// RESTORE_END raises the versions in the same way. Below that level it ignores the field.
 	VersionFloor uint64   `protobuf:"varint,22,opt,name=version_floor,json=versionFloor,proto3" json:"version_floor,omitempty"`
 	WatchKeys    [][]byte `protobuf:"bytes,30,rep,name=watch_keys,json=watchKeys,proto3" json:"watch_keys,omitempty"`
-	// watch_after is an index of the partition's log; 0 asks for the present one, to begin with.
+	// watch_after is an index in the partition's log. 0 returns the current index, from which a new
+	// watch can start.
 	WatchAfter  uint64 `protobuf:"varint,31,opt,name=watch_after,json=watchAfter,proto3" json:"watch_after,omitempty"`
 	WatchWaitMs uint32 `protobuf:"varint,32,opt,name=watch_wait_ms,json=watchWaitMs,proto3" json:"watch_wait_ms,omitempty"`
-	// watch_credit lets the node respond again and again, until watch_wait_ms is over or the keys and
-	// values in the responses have that many bytes. Nodes of versions without it respond once.
+	// watch_credit lets the node send a series of responses, until watch_wait_ms has passed or the
+	// keys and values in the responses add up to this many bytes. Nodes of older versions respond
+	// only once.
 	WatchCredit uint32 `protobuf:"varint,33,opt,name=watch_credit,json=watchCredit,proto3" json:"watch_credit,omitempty"`
-	// ticket is the one that came with the session. Users with rights to only some keys must send it.
+	// ticket is the Response.ticket of the session. Users whose permissions cover only some keys must
+	// send it.
 	Ticket uint64 `protobuf:"fixed64,40,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	// user is the name of the user whose quota new leases count against. The node that authenticates
 	// the client sets it, and replaces what the client sent.
@@ -1289,42 +1301,44 @@ type Response struct {
 	// session is the id of the new session.
 	Session uint64      `protobuf:"varint,8,opt,name=session,proto3" json:"session,omitempty"`
 	Results []*OpResult `protobuf:"bytes,9,rep,name=results,proto3" json:"results,omitempty"`
-	// duplicate: this is the saved result of the first attempt of this request.
+	// duplicate is set if the request was executed before, and this is its saved result.
 	Duplicate bool `protobuf:"varint,10,opt,name=duplicate,proto3" json:"duplicate,omitempty"`
 	// lag_ms, for a stale read, is the time in milliseconds since the replica last knew that it was
 	// up to date. It is very large if that never happened since the replica started, and 0 on the
 	// leader and for linearizable reads.
 	LagMs uint64 `protobuf:"varint,11,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	Node  uint64 `protobuf:"varint,12,opt,name=node,proto3" json:"node,omitempty"`
-	// pairs are one page of a scan. more: the partition has further pairs.
+	// pairs is one page of a scan. more is set if the partition has further pairs.
 	Pairs []*Pair `protobuf:"bytes,13,rep,name=pairs,proto3" json:"pairs,omitempty"`
 	More  bool    `protobuf:"varint,14,opt,name=more,proto3" json:"more,omitempty"`
-	// table is the answer to TABLE.
+	// table is the result of TABLE.
 	Table *RoutingTable `protobuf:"bytes,15,opt,name=table,proto3" json:"table,omitempty"`
 	// table_version is the version of the node's routing table, in every NOT_LEADER and
 	// WRONG_PARTITION. A client with an older table should request the new one.
 	TableVersion uint64 `protobuf:"varint,16,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
-	// newest, for SNAPSHOT_TAKE, is a version that no key of the state exceeds. Later writes have
-	// higher ones.
+	// newest, for SNAPSHOT_TAKE, is at least the highest version in the snapshot. Later writes get
+	// higher versions.
 	Newest uint64 `protobuf:"varint,17,opt,name=newest,proto3" json:"newest,omitempty"`
 	// has_ttls, for SNAPSHOT_TAKE, says that the node supports scan_ttl. For SNAPSHOT_SCAN with scan_ttl
 	// it confirms that the pairs have their TTLs. Nodes of older versions do not set it.
 	HasTtls bool `protobuf:"varint,18,opt,name=has_ttls,json=hasTtls,proto3" json:"has_ttls,omitempty"`
-	// restored: the restore has ended in this partition, and the request changed nothing.
+	// restored is set if the restore had already ended in this partition, so the request changed
+	// nothing.
 	Restored bool `protobuf:"varint,20,opt,name=restored,proto3" json:"restored,omitempty"`
-	// changes, for WATCH, are all after the log index changes_after up to index, in the order of the
-	// log. changes_after is the index of the response before, at first watch_after.
+	// changes, for WATCH, lists all changes after the log index changes_after, up to and including
+	// index, in log order. changes_after is the index of the previous response, or watch_after in the
+	// first response.
 	Changes      []*Change `protobuf:"bytes,30,rep,name=changes,proto3" json:"changes,omitempty"`
 	ChangesAfter uint64    `protobuf:"varint,31,opt,name=changes_after,json=changesAfter,proto3" json:"changes_after,omitempty"`
-	// watching: there will be another response to the same request.
+	// watching is set if another response to the same request will follow.
 	Watching bool `protobuf:"varint,32,opt,name=watching,proto3" json:"watching,omitempty"`
-	// erased, for READ, is an index such that no key of the partition was erased between it and index.
-	// A key that is absent in two reads, the second with an erased up to the index of the first, was
-	// absent all the time in between.
+	// erased, for READ, is a log index such that no key of the partition was deleted after it, up to
+	// index. If a key is missing in two reads, and erased of the second read is at most index of the
+	// first, then the key was missing the whole time in between.
 	Erased uint64 `protobuf:"varint,40,opt,name=erased,proto3" json:"erased,omitempty"`
-	// ticket, for OPEN_SESSION, proves that this caller opened the session.
+	// ticket, for OPEN_SESSION, proves in later requests that this client opened the session.
 	Ticket uint64 `protobuf:"fixed64,50,opt,name=ticket,proto3" json:"ticket,omitempty"`
-	// denied, with INVALID: the caller lacks the rights for the request.
+	// denied is set, with INVALID, if the client lacks the permissions for the request.
 	Denied bool `protobuf:"varint,51,opt,name=denied,proto3" json:"denied,omitempty"`
 	// leases are one page of LIST_LEASES. more is set if the partition has further leases.
 	Leases []*LeaseInfo `protobuf:"bytes,60,rep,name=leases,proto3" json:"leases,omitempty"`
@@ -1637,12 +1651,13 @@ func (x *LeaseInfo) GetKey() []byte {
 
 type WatchRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// keys are those to watch. Without any it is all keys that begin with prefix.
+	// keys are the keys to watch. If it is empty, all keys that begin with prefix are watched.
 	Keys   [][]byte `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
 	Prefix []byte   `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
-	// state begins with the present keys. Otherwise the watch begins with the changes from now on.
+	// state makes the watch begin with the current keys and values. Otherwise it only reports future
+	// changes.
 	State bool `protobuf:"varint,3,opt,name=state,proto3" json:"state,omitempty"`
-	// token continues an earlier watch of the same keys, after the response that had it.
+	// token resumes an earlier watch of the same keys, after the response that contained the token.
 	Token         []byte `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1711,7 +1726,8 @@ type WatchResponse struct {
 	Events []*WatchEvent          `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	// token resumes the watch. A response without events reports the position at which it began.
 	Token []byte `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
-	// synced: the watch has begun everywhere, and no state is incomplete.
+	// synced is set once the watch has started in all partitions, and no partition is still sending
+	// its current state.
 	Synced        bool `protobuf:"varint,3,opt,name=synced,proto3" json:"synced,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1771,7 +1787,7 @@ func (x *WatchResponse) GetSynced() bool {
 type WatchEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Kind  WatchEventKind         `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.WatchEventKind" json:"kind,omitempty"`
-	// partition is 0 in an unsharded cluster. A key is always in the same one.
+	// partition is 0 in an unsharded cluster. A key never changes its partition.
 	Partition uint32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	Key       []byte `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	Value     []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
@@ -1850,10 +1866,10 @@ func (x *WatchEvent) GetVersion() uint64 {
 type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// value is the new one. version grows with each change of the key.
+	// value is the new value. version grows with each change of the key.
 	Value   []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Version uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	// erased: the key has no value any more.
+	// erased is set if the key was deleted, or has expired.
 	Erased bool `protobuf:"varint,4,opt,name=erased,proto3" json:"erased,omitempty"`
 	// index is the position of the change in the partition's log.
 	Index         uint64 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
@@ -1932,8 +1948,8 @@ type Pair struct {
 	Key     []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value   []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Version uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
-	// ttl_ms, with scan_ttl, is how long the key has left; 0 if it does not expire. leased is set if
-	// the key expires with a lease, and ttl_ms then is the remaining time of that lease.
+	// ttl_ms, with scan_ttl, is the key's remaining TTL, or 0 if the key does not expire. leased is
+	// set if the key expires with a lease, and ttl_ms is then the remaining TTL of that lease.
 	TtlMs         uint64 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	Leased        bool   `protobuf:"varint,5,opt,name=leased,proto3" json:"leased,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2018,8 +2034,8 @@ type RoutingTable struct {
 	Seed   uint64              `protobuf:"varint,3,opt,name=seed,proto3" json:"seed,omitempty"`
 	Nodes  []*RoutingNode      `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	Places []*RoutingPartition `protobuf:"bytes,5,rep,name=places,proto3" json:"places,omitempty"`
-	// cluster_id is a random number drawn when the cluster was founded. It distinguishes clusters
-	// with the same name and nodes. 0 means unknown.
+	// cluster_id is a random number that is chosen when the cluster is bootstrapped. It distinguishes
+	// clusters with the same name and nodes. 0 means unknown.
 	ClusterId uint64 `protobuf:"varint,6,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// key_tags: a key with a non-empty {tag} is in the partition of the tag
 	// (hashing.TaggedPartition).
@@ -2609,7 +2625,7 @@ func (x *EraseRequest) GetKey() []byte {
 
 type EraseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// found tells whether there was a value to erase.
+	// found reports whether the key existed.
 	Found         bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2953,7 +2969,8 @@ type GroupMember struct {
 	Promote bool `protobuf:"varint,6,opt,name=promote,proto3" json:"promote,omitempty"`
 	// priority: voters with a higher one are preferred as leader.
 	Priority uint32 `protobuf:"varint,7,opt,name=priority,proto3" json:"priority,omitempty"`
-	// store is the id of the log for which the replica was added, 0 for the founders of the group.
+	// store is the ID of the log for which the replica was added, or 0 for the group's initial
+	// members.
 	Store uint64 `protobuf:"varint,8,opt,name=store,proto3" json:"store,omitempty"`
 	// also_outgoing: a voter of both halves of a joint configuration.
 	AlsoOutgoing bool `protobuf:"varint,9,opt,name=also_outgoing,json=alsoOutgoing,proto3" json:"also_outgoing,omitempty"`
@@ -3063,7 +3080,7 @@ func (x *GroupMember) GetThenLearner() bool {
 	return false
 }
 
-// SnapshotProgress is a snapshot being transferred.
+// SnapshotProgress describes a Raft snapshot that is being transferred.
 type SnapshotProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// peer is the node that receives or sends it.
@@ -3186,7 +3203,7 @@ type GroupStatus struct {
 	SnapIndex uint64 `protobuf:"varint,17,opt,name=snap_index,json=snapIndex,proto3" json:"snap_index,omitempty"`
 	First     uint64 `protobuf:"varint,18,opt,name=first,proto3" json:"first,omitempty"`
 	LogBytes  uint64 `protobuf:"varint,19,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
-	// lease: the leader currently answers reads under a lease.
+	// lease is set if the leader currently serves reads under a read lease.
 	Lease bool `protobuf:"varint,20,opt,name=lease,proto3" json:"lease,omitempty"`
 	// removed: this replica knows that it was permanently removed from its group.
 	Removed   bool                `protobuf:"varint,21,opt,name=removed,proto3" json:"removed,omitempty"`
@@ -3196,7 +3213,7 @@ type GroupStatus struct {
 	HealthReason string `protobuf:"bytes,24,opt,name=health_reason,json=healthReason,proto3" json:"health_reason,omitempty"`
 	// replica is this replica's id, 0 if the node has no replica of the group.
 	Replica uint64 `protobuf:"varint,25,opt,name=replica,proto3" json:"replica,omitempty"`
-	// generation is the highest one of any replica that was ever a member.
+	// generation is the highest generation of any replica that was ever a member.
 	Generation uint32 `protobuf:"varint,26,opt,name=generation,proto3" json:"generation,omitempty"`
 	// restoring is set while a restore of the partition has begun and not ended. The partition serves
 	// no other request until then.
@@ -3513,9 +3530,9 @@ type NodeStatus struct {
 	// 0 if it has none.
 	Sharded      bool   `protobuf:"varint,12,opt,name=sharded,proto3" json:"sharded,omitempty"`
 	TableVersion uint64 `protobuf:"varint,13,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
-	// refused says why the cluster refuses the node; empty if it does not.
+	// refused says why the cluster rejects the node. It is empty if the node is accepted.
 	Refused string `protobuf:"bytes,14,opt,name=refused,proto3" json:"refused,omitempty"`
-	// cluster_id is that of RoutingTable; 0 means unknown.
+	// cluster_id is RoutingTable.cluster_id. 0 means unknown.
 	ClusterId uint64 `protobuf:"varint,15,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// level is the cluster's feature level as known to the node. max_level is the highest one that
 	// the node's program supports. 0 means level 1, from before there were levels.
@@ -3686,14 +3703,14 @@ func (x *NodeStatus) GetSecurity() *Security {
 // Security says who may call a node.
 type Security struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// tls: connections are encrypted, and callers need a certificate. optional: callers without TLS
-	// are accepted, too.
+	// tls is set if connections are encrypted, and clients must authenticate. optional is set if
+	// clients without TLS are accepted as well.
 	Tls      bool `protobuf:"varint,1,opt,name=tls,proto3" json:"tls,omitempty"`
 	Optional bool `protobuf:"varint,2,opt,name=optional,proto3" json:"optional,omitempty"`
-	// exposed: the node accepts everybody at an address that other machines may reach, and was not
-	// started with --insecure.
+	// exposed is set if the node accepts unauthenticated clients at an address that other machines
+	// may reach, and was not started with --insecure.
 	Exposed bool `protobuf:"varint,3,opt,name=exposed,proto3" json:"exposed,omitempty"`
-	// certificate_expires is when the node's certificate ends, in seconds since 1970.
+	// certificate_expires is the time at which the node's certificate expires, in seconds since 1970.
 	CertificateExpires int64 `protobuf:"varint,4,opt,name=certificate_expires,json=certificateExpires,proto3" json:"certificate_expires,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -4376,14 +4393,14 @@ func (x *TransferLeaderResponse) GetLeaderAddress() string {
 	return ""
 }
 
-// Hello opens a peer stream. The other side answers with its own Hello.
+// Hello opens a peer stream. The receiving node responds with its own Hello.
 type Hello struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Protocol uint32                 `protobuf:"varint,1,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	Cluster  uint64                 `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
 	From     uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
 	To       uint64                 `protobuf:"varint,4,opt,name=to,proto3" json:"to,omitempty"`
-	// refused is set in an answer that ends the stream, and says why.
+	// refused is set in a response that ends the stream, and says why.
 	Refused string `protobuf:"bytes,5,opt,name=refused,proto3" json:"refused,omitempty"`
 	// address is where the sender listens, host:port; "" if it does not say.
 	Address string `protobuf:"bytes,7,opt,name=address,proto3" json:"address,omitempty"`
@@ -4391,9 +4408,9 @@ type Hello struct {
 	Store uint64 `protobuf:"varint,8,opt,name=store,proto3" json:"store,omitempty"`
 	// channel says what the stream carries: 0 control, 1 log, 2 snapshot.
 	Channel uint32 `protobuf:"varint,9,opt,name=channel,proto3" json:"channel,omitempty"`
-	// founders_hash is the hash of the ids of the cluster's founders, as given to the sender when it
-	// was created: xxhash64 of the sorted ids, 8 bytes each, big endian. It is 0 for a node that
-	// joined later.
+	// founders_hash is the hash of the IDs of the cluster's initial members, as given to the sender
+	// when it was created: xxhash64 of the sorted IDs, 8 bytes each, big endian. It is 0 for a node
+	// that joined later.
 	FoundersHash uint64 `protobuf:"varint,10,opt,name=founders_hash,json=foundersHash,proto3" json:"founders_hash,omitempty"`
 	// run is the current run of the sender's data directory. It is unset if the sender's version has
 	// no runs, or if the sender could not record it.
@@ -4404,7 +4421,7 @@ type Hello struct {
 	// sender is connected to it now.
 	PeerRun       *Run `protobuf:"bytes,13,opt,name=peer_run,json=peerRun,proto3" json:"peer_run,omitempty"`
 	PeerConnected bool `protobuf:"varint,14,opt,name=peer_connected,json=peerConnected,proto3" json:"peer_connected,omitempty"`
-	// founding has the settings that apply when a cluster is founded.
+	// founding contains the settings that apply when a cluster is bootstrapped.
 	Founding *Founding `protobuf:"bytes,15,opt,name=founding,proto3" json:"founding,omitempty"`
 	// durable is the number of the newest frame of the sender's log that is on disk. It never
 	// decreases while store stays the same. Later frames of the control stream may have a Hello with
@@ -4633,7 +4650,7 @@ func (x *Run) GetStore() uint64 {
 	return 0
 }
 
-// Founding has the settings for a new cluster with which a node was started.
+// Founding contains the bootstrap settings with which a node was started.
 type Founding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// partitions is 0 for an unsharded cluster.
@@ -4822,7 +4839,7 @@ func (x *ManageNodeRequest) GetZone() string {
 type ManageNodeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// code is OK (recorded, or already in effect), NOT_LEADER (ask leader_node), OVERLOADED (retry),
-	// UNAVAILABLE, or INVALID (refused: message says why and what to do).
+	// UNAVAILABLE, or INVALID (message says why and what to do).
 	Code          Code   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
 	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	LeaderNode    uint64 `protobuf:"varint,3,opt,name=leader_node,json=leaderNode,proto3" json:"leader_node,omitempty"`
@@ -4930,8 +4947,8 @@ type PlacementResponse struct {
 	// code is OK or UNAVAILABLE.
 	Code    Code   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// driver: the answering node drives the placement and knows what is in progress. Otherwise
-	// leader_node does, as far as known.
+	// driver is set if the responding node is the placement driver, and knows which moves are in
+	// progress. Otherwise leader_node is the driver, as far as this node knows.
 	Driver        bool   `protobuf:"varint,3,opt,name=driver,proto3" json:"driver,omitempty"`
 	LeaderNode    uint64 `protobuf:"varint,4,opt,name=leader_node,json=leaderNode,proto3" json:"leader_node,omitempty"`
 	LeaderAddress string `protobuf:"bytes,5,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
@@ -5222,8 +5239,8 @@ type PlacedGroup struct {
 	BytesTotal uint64 `protobuf:"varint,9,opt,name=bytes_total,json=bytesTotal,proto3" json:"bytes_total,omitempty"`
 	// copies is the number of replicas still to be created to reach the target.
 	Copies uint32 `protobuf:"varint,10,opt,name=copies,proto3" json:"copies,omitempty"`
-	// behind are the nodes in holds that the leader does not hear from, or that lack entries
-	// committed some time ago. Only the driver sets it.
+	// behind lists the nodes in holds that the leader does not hear from, or that lack entries that
+	// were committed some time ago. Only the driver sets it.
 	Behind        []uint64 `protobuf:"varint,11,rep,packed,name=behind,proto3" json:"behind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5384,7 +5401,7 @@ func (x *UpgradeRequest) GetLevel() uint32 {
 type UpgradeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// code is OK (accepted or already in effect: see done), NOT_LEADER (ask leader_node), OVERLOADED
-	// (retry), UNAVAILABLE, or INVALID (refused: message says why and what to do).
+	// (retry), UNAVAILABLE, or INVALID (message says why and what to do).
 	Code          Code   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
 	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	LeaderNode    uint64 `protobuf:"varint,3,opt,name=leader_node,json=leaderNode,proto3" json:"leader_node,omitempty"`
@@ -5587,14 +5604,14 @@ func (x *RecentResponse) GetCommitBounds() []float64 {
 // Sample is what a node measured in about 10 s. Zeros at the end of the lists are left out.
 type Sample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// age_ms is the time since the end of the sample, and length_ms the time from its begin to its
-	// end, in milliseconds.
+	// age_ms is the time since the end of the sample, and length_ms is the sample's duration, both in
+	// milliseconds.
 	AgeMs    uint64 `protobuf:"varint,1,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	LengthMs uint64 `protobuf:"varint,2,opt,name=length_ms,json=lengthMs,proto3" json:"length_ms,omitempty"`
 	// responses counts the client requests answered, by the number of their Code.
 	Responses []uint32 `protobuf:"varint,3,rep,packed,name=responses,proto3" json:"responses,omitempty"`
-	// latencies counts reads, writes and transactions by the time to their answer; of streams one
-	// request per batch. commits counts the commits of the log by the time that they took.
+	// latencies is a histogram of the response times of reads, writes and transactions. On streams,
+	// one request per batch is measured. commits is a histogram of the durations of log commits.
 	Latencies     []uint32 `protobuf:"varint,4,rep,packed,name=latencies,proto3" json:"latencies,omitempty"`
 	Commits       []uint32 `protobuf:"varint,5,rep,packed,name=commits,proto3" json:"commits,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -5675,7 +5692,7 @@ type AccessRequest struct {
 	Prefixes [][]byte `protobuf:"bytes,4,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	Read     bool     `protobuf:"varint,5,opt,name=read,proto3" json:"read,omitempty"`
 	Write    bool     `protobuf:"varint,6,opt,name=write,proto3" json:"write,omitempty"`
-	// hash is that of the token or password (docs/formats.md).
+	// hash is the hash of the token or password (docs/formats.md).
 	Hash []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
 	// list, for ACCESS_RESTORE, is an encoded list of users (docs/formats.md).
 	List          []byte `protobuf:"bytes,8,opt,name=list,proto3" json:"list,omitempty"`
@@ -5771,14 +5788,16 @@ func (x *AccessRequest) GetList() []byte {
 
 type AccessResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// code and what follows are as in ManageNodeResponse.
+	// The first four fields are as in ManageNodeResponse.
 	Code          Code   `protobuf:"varint,1,opt,name=code,proto3,enum=holdfast.v1.Code" json:"code,omitempty"`
 	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	LeaderNode    uint64 `protobuf:"varint,3,opt,name=leader_node,json=leaderNode,proto3" json:"leader_node,omitempty"`
 	LeaderAddress string `protobuf:"bytes,4,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
-	// table_version: nodes with this routing table or a newer one judge by these users.
+	// table_version is the routing table version from which on nodes authorize requests with these
+	// users.
 	TableVersion uint64 `protobuf:"varint,5,opt,name=table_version,json=tableVersion,proto3" json:"table_version,omitempty"`
-	// restricted: users need grants. Before the first grant they may read and write all keys.
+	// restricted is set if users need grants. Until the first grant, every user may read and write
+	// all keys.
 	Restricted bool          `protobuf:"varint,6,opt,name=restricted,proto3" json:"restricted,omitempty"`
 	Users      []*AccessUser `protobuf:"bytes,7,rep,name=users,proto3" json:"users,omitempty"`
 	// list, for ACCESS_EXPORT, is the encoded list of users, with the hashes of their tokens and
@@ -5880,7 +5899,7 @@ type AccessUser struct {
 	Name    string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Revoked bool                   `protobuf:"varint,3,opt,name=revoked,proto3" json:"revoked,omitempty"`
 	Grants  []*AccessGrant         `protobuf:"bytes,4,rep,name=grants,proto3" json:"grants,omitempty"`
-	// tokens is their number, password whether there is one.
+	// tokens is the number of valid tokens. password is set if the user has a password.
 	Tokens        uint32 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
 	Password      bool   `protobuf:"varint,6,opt,name=password,proto3" json:"password,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -40,22 +40,23 @@ const (
 // everything over one Stream.
 //
 // Every call has one of three outcomes, distinguished by Code: applied (OK, CONDITION_FAILED),
-// certainly not applied, or outcome unknown (OUTCOME_UNKNOWN, or no answer at all).
+// certainly not applied, or outcome unknown (OUTCOME_UNKNOWN, or no response at all).
 //
-// Do answers with a Response. Put, Get, Erase and CompareAndSet report every Code but OK and
+// Do returns a Response. Put, Get, Erase and CompareAndSet report every Code but OK and
 // CONDITION_FAILED as a gRPC error, and attach the Response as a detail of its google.rpc.Status.
 // Only that Response proves that a write was not applied. The status code does not: gRPC itself
 // also ends calls with UNAVAILABLE, for example if the connection breaks after the request was
 // sent, and with RESOURCE_EXHAUSTED. A write that ends with an error without a Response may or may
 // not have been applied. (INVALID_ARGUMENT never comes from gRPC.)
 //
-// In a closed cluster callers have a certificate, or send the metadata "authorization: Bearer TOKEN".
+// In a secure cluster, a client presents a certificate, or sends the metadata "authorization:
+// Bearer TOKEN".
 type KVClient interface {
 	// Put stores value under key and returns its new version.
 	Put(ctx context.Context, in *PutRequest, opts ...grpc.CallOption) (*PutResponse, error)
 	// Get reads key, linearizably unless stale is set.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
-	// Erase removes key.
+	// Erase deletes key.
 	Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error)
 	// CompareAndSet stores value if the key is as expected.
 	CompareAndSet(ctx context.Context, in *CompareAndSetRequest, opts ...grpc.CallOption) (*CompareAndSetResponse, error)
@@ -63,7 +64,8 @@ type KVClient interface {
 	Do(ctx context.Context, in *Request, opts ...grpc.CallOption) (*Response, error)
 	// Stream carries many requests at once. Responses come in any order and are matched by id.
 	Stream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[RequestBatch, ResponseBatch], error)
-	// Watch returns the changes of keys in all partitions, from any node, until the caller ends it.
+	// Watch streams the changes of keys in all partitions, from any node, until the client cancels
+	// it.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 }
 
@@ -165,22 +167,23 @@ type KV_WatchClient = grpc.ServerStreamingClient[WatchResponse]
 // everything over one Stream.
 //
 // Every call has one of three outcomes, distinguished by Code: applied (OK, CONDITION_FAILED),
-// certainly not applied, or outcome unknown (OUTCOME_UNKNOWN, or no answer at all).
+// certainly not applied, or outcome unknown (OUTCOME_UNKNOWN, or no response at all).
 //
-// Do answers with a Response. Put, Get, Erase and CompareAndSet report every Code but OK and
+// Do returns a Response. Put, Get, Erase and CompareAndSet report every Code but OK and
 // CONDITION_FAILED as a gRPC error, and attach the Response as a detail of its google.rpc.Status.
 // Only that Response proves that a write was not applied. The status code does not: gRPC itself
 // also ends calls with UNAVAILABLE, for example if the connection breaks after the request was
 // sent, and with RESOURCE_EXHAUSTED. A write that ends with an error without a Response may or may
 // not have been applied. (INVALID_ARGUMENT never comes from gRPC.)
 //
-// In a closed cluster callers have a certificate, or send the metadata "authorization: Bearer TOKEN".
+// In a secure cluster, a client presents a certificate, or sends the metadata "authorization:
+// Bearer TOKEN".
 type KVServer interface {
 	// Put stores value under key and returns its new version.
 	Put(context.Context, *PutRequest) (*PutResponse, error)
 	// Get reads key, linearizably unless stale is set.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
-	// Erase removes key.
+	// Erase deletes key.
 	Erase(context.Context, *EraseRequest) (*EraseResponse, error)
 	// CompareAndSet stores value if the key is as expected.
 	CompareAndSet(context.Context, *CompareAndSetRequest) (*CompareAndSetResponse, error)
@@ -188,7 +191,8 @@ type KVServer interface {
 	Do(context.Context, *Request) (*Response, error)
 	// Stream carries many requests at once. Responses come in any order and are matched by id.
 	Stream(grpc.BidiStreamingServer[RequestBatch, ResponseBatch]) error
-	// Watch returns the changes of keys in all partitions, from any node, until the caller ends it.
+	// Watch streams the changes of keys in all partitions, from any node, until the client cancels
+	// it.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	mustEmbedUnimplementedKVServer()
 }
@@ -423,11 +427,11 @@ type ClusterClient interface {
 	// ChangeMembers requests one change of the members. It is idempotent: a change already in effect
 	// is answered OK. Callers repeat it until done is set.
 	ChangeMembers(ctx context.Context, in *ChangeMembersRequest, opts ...grpc.CallOption) (*ChangeMembersResponse, error)
-	// TransferLeader asks the leader to transfer its leadership. The answer comes when another node
-	// leads or the attempt was abandoned.
+	// TransferLeader asks the leader to transfer its leadership. It returns when another node leads,
+	// or when the attempt was abandoned.
 	TransferLeader(ctx context.Context, in *TransferLeaderRequest, opts ...grpc.CallOption) (*TransferLeaderResponse, error)
-	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent. The
-	// answer comes when the change is recorded.
+	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent, and
+	// returns when the change is recorded.
 	ManageNode(ctx context.Context, in *ManageNodeRequest, opts ...grpc.CallOption) (*ManageNodeResponse, error)
 	// Placement returns where partitions are and where they should be. The node that drives the
 	// placement knows more than the others.
@@ -435,11 +439,11 @@ type ClusterClient interface {
 	// Upgrade raises the feature level of the cluster when all nodes support it. It is idempotent:
 	// repeat it until done is set.
 	Upgrade(ctx context.Context, in *UpgradeRequest, opts ...grpc.CallOption) (*UpgradeResponse, error)
-	// Recent returns what the node measured in the last hour. Nodes of older versions do not know the
-	// call.
+	// Recent returns what the node measured in the last hour. Nodes of older versions do not
+	// implement it.
 	Recent(ctx context.Context, in *RecentRequest, opts ...grpc.CallOption) (*RecentResponse, error)
-	// Access shows or changes who may do what in a sharded cluster with certificates. It is idempotent.
-	// The answer comes when the change is recorded.
+	// Access lists or changes the users and their permissions in a secure, sharded cluster. It is
+	// idempotent, and returns when the change is recorded.
 	Access(ctx context.Context, in *AccessRequest, opts ...grpc.CallOption) (*AccessResponse, error)
 }
 
@@ -543,11 +547,11 @@ type ClusterServer interface {
 	// ChangeMembers requests one change of the members. It is idempotent: a change already in effect
 	// is answered OK. Callers repeat it until done is set.
 	ChangeMembers(context.Context, *ChangeMembersRequest) (*ChangeMembersResponse, error)
-	// TransferLeader asks the leader to transfer its leadership. The answer comes when another node
-	// leads or the attempt was abandoned.
+	// TransferLeader asks the leader to transfer its leadership. It returns when another node leads,
+	// or when the attempt was abandoned.
 	TransferLeader(context.Context, *TransferLeaderRequest) (*TransferLeaderResponse, error)
-	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent. The
-	// answer comes when the change is recorded.
+	// ManageNode changes the target state of a node in a sharded cluster. It is idempotent, and
+	// returns when the change is recorded.
 	ManageNode(context.Context, *ManageNodeRequest) (*ManageNodeResponse, error)
 	// Placement returns where partitions are and where they should be. The node that drives the
 	// placement knows more than the others.
@@ -555,11 +559,11 @@ type ClusterServer interface {
 	// Upgrade raises the feature level of the cluster when all nodes support it. It is idempotent:
 	// repeat it until done is set.
 	Upgrade(context.Context, *UpgradeRequest) (*UpgradeResponse, error)
-	// Recent returns what the node measured in the last hour. Nodes of older versions do not know the
-	// call.
+	// Recent returns what the node measured in the last hour. Nodes of older versions do not
+	// implement it.
 	Recent(context.Context, *RecentRequest) (*RecentResponse, error)
-	// Access shows or changes who may do what in a sharded cluster with certificates. It is idempotent.
-	// The answer comes when the change is recorded.
+	// Access lists or changes the users and their permissions in a secure, sharded cluster. It is
+	// idempotent, and returns when the change is recorded.
 	Access(context.Context, *AccessRequest) (*AccessResponse, error)
 	mustEmbedUnimplementedClusterServer()
 }
@@ -819,8 +823,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Peer carries consensus messages between nodes. The dialling side sends, and the other side only
-// answers the Hello, so that each direction has its own stream.
+// Peer carries consensus messages between nodes. The node that dials sends the messages, and the
+// other node only responds to the Hello, so each direction has its own stream.
 type PeerClient interface {
 	Connect(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PeerFrame, PeerFrame], error)
 }
@@ -850,8 +854,8 @@ type Peer_ConnectClient = grpc.BidiStreamingClient[PeerFrame, PeerFrame]
 // All implementations must embed UnimplementedPeerServer
 // for forward compatibility.
 //
-// Peer carries consensus messages between nodes. The dialling side sends, and the other side only
-// answers the Hello, so that each direction has its own stream.
+// Peer carries consensus messages between nodes. The node that dials sends the messages, and the
+// other node only responds to the Hello, so each direction has its own stream.
 type PeerServer interface {
 	Connect(grpc.BidiStreamingServer[PeerFrame, PeerFrame]) error
 	mustEmbedUnimplementedPeerServer()
