@@ -1,46 +1,45 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// applyJob applies entries and then serves reads, off the event loop. There is one per replica; it
+// applyJob applies entries and then serves reads, off the event loop. Each replica has one, which
 // owns the state machine while it runs.
 type applyJob struct {
 	replica *Replica
 	entries []raft.Entry
 	readers []Reader
-	// export is the sending that needs the state after the entries; install the reception whose
-	// state replaces it, without entries and readers.
-	export  *sending
+	// export is an outgoing Raft snapshot that needs the state after the entries.
+	export *outgoingSnapshot
+	// install is work on an incoming Raft snapshot. A job that has it has no entries or readers.
 	install *installation
-	// leads: clients read here what the entries write.
+	// leads is set on a leader, where clients are likely to read what the entries write.
 	leads bool
-	// served is the number of readers that have read, blocked are those of them that could not.
+	// served is the number of readers that were called, and blocked are those that returned
+	// Blocked.
 	served  int
 	blocked []Reader
 
-	// results may be fewer than entries: then the job runs again for the rest, before it serves its
-	// readers. produced is the size of the values that the last run applied and read.
+	// results may be shorter than entries. The job then runs again for the remaining entries before
+	// it serves its readers. produced is the size of the values that the last run applied and read.
 	results  []machine.Result
 	produced int
 	state    machineState
 	err      error
 }
 
-// producedPerApplied times MaxApplyBytes is how much the entries of one run of a job may produce.
-// Small entries can have large results, which stay in memory until the run is done (REP-22).
+// producedPerApplied times MaxApplyBytes bounds the results of one run of an apply job. Small
+// entries can have large results, which stay in memory until the run is done (REP-22).
 const producedPerApplied = 4
 
-// maxReadBytes is how much the readers of one job may find before the others wait for the next job:
-// the results stay in memory until they are sent.
+// maxReadBytes is how much the readers of one job may read before the remaining readers wait for
+// the next job. Their results stay in memory until they are sent.
 const maxReadBytes = 4 << 20
 
 // Run implements env.Job.
@@ -85,7 +84,7 @@ func (j *applyJob) Done() {
 	if j.err != nil {
 		j.discard()
 		r.node.Fail(fmt.Errorf("partition %d: applying entries from %d on: %w; "+
-			"the node stops serving; restart it to recover from its log", r.Group(), r.applied+1, j.err))
+			"the node stops serving; restart it to recover from its log", r.group, r.applied+1, j.err))
 		return
 	}
 	if r.stopped {
@@ -96,23 +95,26 @@ func (j *applyJob) Done() {
 		j.resume()
 		return
 	}
-	// The others were granted an index that is reached.
+	// The readers that were not served have reached their read index, so they need no new grant.
 	r.reads.stale = append(r.reads.stale, readers[j.served:]...)
 	r.reads.waiting += len(readers) - j.served
 	for _, rd := range j.blocked {
-		r.waitToRead(rd)
+		r.lockWait.addRead(rd)
 	}
 	j.blocked = nil
-	ended := j.adoptState()
+	txnEnded := j.adoptState()
 	if in := j.install; in != nil {
 		j.install = nil
-		r.finished(in)
-		r.watches.history.restart(r.applied)
+		if r.receiver.finish(in) {
+			r.fetched = nil
+			r.compactor.restartAt(in.request.Mark.Index)
+		}
+		r.watches.ForgetThrough(r.applied)
 	}
-	r.tellApplied()
+	r.reportApplied()
 	if s := j.export; s != nil {
 		j.export = nil
-		r.exported(s)
+		r.sender.start(s)
 	}
 	j.completeWrites()
 	for _, rd := range readers[:j.served] {
@@ -120,79 +122,78 @@ func (j *applyJob) Done() {
 			rd.ReadDone(r.applied)
 		}
 	}
-	if ended {
-		r.unlocked()
+	if txnEnded {
+		r.lockWait.retryAll()
 	}
 	clear(j.entries)
 	clear(j.readers)
 	j.entries, j.readers = j.entries[:0], j.readers[:0]
 	if r.applied%HashEvery == 0 && len(j.results) > 0 {
-		r.passedHashPoint()
+		r.hashes.reached(r.applied, r.hash)
 	}
 }
 
-// resume ends a run that applied only the first entries, and submits the job again for the others.
-// Its readers and its export need the state after all of them.
+// resume finishes a run that applied only some of the entries, and submits the job again for the
+// rest. The readers and the export keep waiting, because they need the state after all entries.
 func (j *applyJob) resume() {
 	r := j.replica
 	r.applying, r.applySince = true, r.now
 	r.reads.waiting += len(j.readers)
-	ended := j.adoptState()
-	r.tellApplied()
+	txnEnded := j.adoptState()
+	r.reportApplied()
 	j.completeWrites()
-	if ended {
-		r.unlocked()
+	if txnEnded {
+		r.lockWait.retryAll()
 	}
 	j.entries = slices.Delete(j.entries, 0, len(j.results))
 	r.node.Submit(r, env.LaneApply, j)
 }
 
-// adoptState makes the state after the run that of the replica. It reports whether a prepared
+// adoptState publishes the state after the run to the event loop. It reports whether a prepared
 // transaction has ended.
-func (j *applyJob) adoptState() (ended bool) {
+func (j *applyJob) adoptState() (txnEnded bool) {
 	r := j.replica
-	ended = r.txns.Ended != j.state.txns.Ended
-	if r.versionBase != j.state.versionBase { // a restore: older entries had other versions
-		r.watches.history.restart(j.state.applied)
+	txnEnded = r.txns.Ended != j.state.txns.Ended
+	if r.restoreBase != j.state.restoreBase { // a restore changed the versions of older entries
+		r.watches.ForgetThrough(j.state.applied)
 	}
 	r.machineState = j.state
 	for i := range j.results {
-		r.compaction.total += j.entries[i].Size()
+		r.compactor.add(j.entries[i].Size())
 	}
-	return ended
+	return txnEnded
 }
 
-// completeWrites passes the results of the run to the history and to their writers.
+// completeWrites passes the results of the run to the watches and to the writers.
 func (j *applyJob) completeWrites() {
 	r := j.replica
-	r.catchUp()
+	r.freshness.update(r.raft, r.applied)
 	for i := range j.results {
-		r.watches.history.add(&j.results[i])
+		r.watches.Record(&j.results[i])
 		r.complete(&j.results[i], j.entries[i].Data)
 	}
 	clear(j.results) // an idle replica must not keep their values
 }
 
-// tellApplied reports the applied index to the core, up to what it knows to be applicable: a
-// snapshot that was installed while this replica was elected may be ahead of that.
-func (r *Replica) tellApplied() {
+// reportApplied reports the applied index to the Raft core, but no further than the core considers
+// applicable. The state machine can be ahead of that if the replica was elected while it installed
+// a Raft snapshot.
+func (r *Replica) reportApplied() {
 	if at := min(r.applied, r.raft.Applicable()); at > r.raft.Applied() {
 		r.raft.SetApplied(at)
 	}
 }
 
-// discard ends a job of a replica that has stopped or is about to.
+// discard ends the job of a replica that has stopped or is about to stop.
 func (j *applyJob) discard() {
 	r := j.replica
-	if in := j.install; in != nil {
+	if j.install != nil {
 		j.install = nil
-		r.reception.busy = false
+		r.receiver.abandonInstallation()
 	}
 	if s := j.export; s != nil {
 		j.export = nil
-		s.asked = s.sender != nil
-		s.over = true
-		r.sendings.sweep()
+		r.sender.abandonExport(s)
 	}
 	for _, rd := range append(j.readers, j.blocked...) {
 		if rd != nil {
@@ -204,28 +205,8 @@ func (j *applyJob) discard() {
 	j.readers = j.readers[:0]
 }
 
-// complete ends the wait for the entry's write, if this replica proposed it (REP-3).
-func (r *Replica) complete(res *machine.Result, command []byte) {
-	for r.appended.len() > 0 && r.appended.front().index <= res.Index {
-		a := r.appended.pop()
-		r.writeBytes -= a.size
-		switch {
-		case a.index == res.Index && a.term == res.Term && res.Status == machine.StatusBlocked && machine.KindOf(command) == machine.CmdApply:
-			r.waitToWrite(command, a.writer)
-		case a.index == res.Index && a.term == res.Term:
-			a.writer.Written(res)
-		case a.index == res.Index:
-			// Another leader's entry is committed at this index, so the one proposed here never
-			// will be (§5.4.3, State Machine Safety).
-			a.writer.WriteDropped(NotLeader)
-		default:
-			panic(fmt.Sprintf("replica: entry %d was applied before the write of entry %d was completed",
-				res.Index, a.index))
-		}
-	}
-}
-
-// Applying returns how many operations the present apply job has, 0 without one.
+// Applying returns the number of entries and reads in the current apply job. It returns at least 1
+// if there is a job, and 0 otherwise.
 func (r *Replica) Applying() int {
 	if !r.applying {
 		return 0
@@ -237,43 +218,48 @@ func (r *Replica) Applying() int {
 // on the job's lane, after its Run.
 func (r *Replica) Produced() int { return r.job.produced }
 
-// machinePatience times ElectionTimeout is how long an apply job may take before the state machine
-// counts as hanging.
-const machinePatience = 10
+// hangTimeouts is how many election timeouts an apply job may take before the state machine is
+// considered to hang.
+const hangTimeouts = 10
 
-// machineHangs reports whether a hanging state machine makes this replica useless as a leader
+// machineHangs reports whether the state machine hangs, which makes the replica unfit to lead
 // (REP-9).
 func (r *Replica) machineHangs(now env.Instant) bool {
-	return r.applying && now.Sub(r.applySince) > machinePatience*r.cfg.Raft.ElectionTimeout
+	return r.applying && now.Sub(r.applySince) > hangTimeouts*r.electionTimeout
 }
 
-// startApply passes committed, durable entries (REP-1) and reads to the state machine, if it is
-// idle.
+// startApply passes committed, durable entries (REP-1) and pending reads to the state machine, if
+// it is idle.
 func (r *Replica) startApply(now env.Instant) {
 	if r.applying || r.stopped {
 		return
 	}
 	if r.nothingToApply() {
-		r.gatherUntil = env.Never
+		r.applyDelay.until = env.Never
 		return
 	}
 	j := &r.job
-	if j.install = r.takeInstallation(); j.install != nil {
+	if j.install = r.receiver.takeInstallation(r.applied); j.install != nil {
 		r.applying, r.applySince = true, now
 		r.node.Submit(r, env.LaneApply, j)
 		return
 	}
 	j.entries = j.entries[:0]
-	if !r.gathers(now) {
+	if !r.applyDelay.holds(now, r.applied, r.reads.waiting > 0) {
 		j.entries = r.takeEntries(j.entries)
 	}
 	j.leads = r.raft.Role() == raft.Leader
-	reach := r.applied
+	last := r.applied
 	if n := len(j.entries); n > 0 {
-		reach = j.entries[n-1].Index
+		last = j.entries[n-1].Index
 	}
-	j.readers = r.reads.ready(reach, r.takeView(reach, j.entries, j.readers[:0]))
-	j.export = r.sendings.nextExport()
+	j.readers = j.readers[:0]
+	if view := r.barrier.takeView(last, j.entries); view != nil {
+		j.readers = append(j.readers, view)
+		r.reads.waiting++
+	}
+	j.readers = r.reads.ready(last, j.readers)
+	j.export = r.sender.nextExport()
 	if len(j.entries) == 0 && len(j.readers) == 0 && j.export == nil {
 		return
 	}
@@ -283,11 +269,11 @@ func (r *Replica) startApply(now env.Instant) {
 
 // nothingToApply reports whether nothing waits for the state machine, as in most turns.
 func (r *Replica) nothingToApply() bool {
-	return r.applied >= r.raft.Applicable() && r.reads.waiting == 0 && r.gate.view == nil && r.reception.pending == nil && len(r.sendings.list) == 0
+	return r.applied >= r.raft.Applicable() && r.reads.waiting == 0 && r.barrier.view == nil && r.receiver.pending == nil && len(r.sender.outgoing) == 0
 }
 
-// takeEntries returns the next entries to apply. It stops at hash points, so that all replicas
-// compare the same states.
+// takeEntries appends the next entries to apply, or starts to read them from the log. It stops at
+// each multiple of HashEvery, so that all replicas compare the same states.
 func (r *Replica) takeEntries(into []raft.Entry) []raft.Entry {
 	lo, hi := r.applied+1, r.raft.Applicable()
 	if stop := (r.applied/HashEvery + 1) * HashEvery; hi > stop {
@@ -307,102 +293,4 @@ func (r *Replica) takeEntries(into []raft.Entry) []raft.Entry {
 	r.fetching = true
 	r.node.Submit(r, env.LaneFetch, &applyFetch{replica: r, lo: lo, hi: hi})
 	return into
-}
-
-// applyFetch reads entries to apply back from the log, as after a restart.
-type applyFetch struct {
-	replica *Replica
-	lo, hi  uint64
-	entries []raft.Entry
-	err     error
-}
-
-func (f *applyFetch) Run() {
-	r := f.replica
-	f.entries, f.err = r.log.ReadEntries(r.Group(), f.lo, f.hi, r.cfg.MaxApplyBytes)
-	if f.err == nil && (len(f.entries) == 0 || f.entries[0].Index != f.lo) {
-		f.err = fmt.Errorf("the log has no entry %d", f.lo)
-	}
-}
-
-func (f *applyFetch) Done() {
-	r := f.replica
-	r.fetching = false
-	if r.stopped || f.lo != r.applied+1 {
-		return // a snapshot was installed meanwhile
-	}
-	if f.err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: reading committed entries %d to %d back: %w; the node stops serving",
-			r.Group(), f.lo, f.hi, f.err))
-		return
-	}
-	r.fetched = f.entries
-}
-
-// peerFetch reads older entries for a follower that is behind, for one leadership: after that the
-// log may have been rewritten meanwhile, and neither the entries nor an error mean anything.
-type peerFetch struct {
-	replica *Replica
-	term    uint64
-	fetch   raft.Fetch
-	entries []raft.Entry
-	err     error
-}
-
-func (f *peerFetch) Run() {
-	r := f.replica
-	f.entries, f.err = r.log.ReadEntries(r.Group(), f.fetch.Lo, f.fetch.Hi, f.fetch.MaxBytes)
-}
-
-func (f *peerFetch) Done() {
-	r := f.replica
-	if r.stopped || r.raft.Role() != raft.Leader || r.raft.Term() != f.term {
-		return
-	}
-	if errors.Is(f.err, wal.ErrCompacted) {
-		f.entries, f.err = nil, nil // the follower gets a snapshot instead
-	}
-	if f.err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: reading entries %d to %d for a follower: %w; the node stops serving",
-			r.Group(), f.fetch.Lo, f.fetch.Hi, f.err))
-		return
-	}
-	r.raft.Fetched(f.fetch.Peer, f.fetch.Lo, f.entries)
-}
-
-// gatherEntries and gatherBytes are the size at which a follower's gathered entries are applied.
-const (
-	gatherEntries = 128
-	gatherBytes   = 256 << 10
-)
-
-// gathers reports whether committed entries wait for more (REP-17). Each engine batch also has the
-// position and the sessions, so it costs about the same for one entry as for many.
-func (r *Replica) gathers(now env.Instant) bool {
-	committed := r.raft.Applicable()
-	if r.applied >= committed || r.raft.Role() == raft.Leader || r.reads.waiting > 0 {
-		r.gatherUntil = env.Never
-		return false
-	}
-	if r.applied < r.gathered {
-		return false // the rest of what has waited: one job takes MaxApplyBytes at most
-	}
-	if r.gatherUntil == env.Never {
-		r.gatherUntil = now.Add(min(r.cfg.ApplyDelay, r.cfg.Raft.ElectionTimeout))
-	}
-	if now < r.gatherUntil && !r.crowded(committed) {
-		return true
-	}
-	r.gatherUntil, r.gathered = env.Never, committed
-	return false
-}
-
-// crowded reports whether enough has gathered, or not all of it is in memory any more.
-func (r *Replica) crowded(committed uint64) bool {
-	waiting := committed - r.applied
-	if waiting >= gatherEntries || r.cfg.ApplyDelay <= 0 {
-		return true
-	}
-	entries, ok := r.raft.Slice(r.applied+1, committed, gatherBytes)
-	return !ok || uint64(len(entries)) < waiting
 }

@@ -38,7 +38,7 @@ func TestFollowerLetsEntriesGatherForTheDelay(t *testing.T) {
 	f.turn()
 	g.settle()
 	require.Equal(t, committed, f.r.applied)
-	require.Equal(t, env.Never, f.r.gatherUntil)
+	require.Equal(t, env.Never, f.r.applyDelay.until)
 }
 
 // Goal: many or large entries, and pending reads, end the delay. Method: each, with no time
@@ -46,14 +46,14 @@ func TestFollowerLetsEntriesGatherForTheDelay(t *testing.T) {
 func TestGatheringEndsEarly(t *testing.T) {
 	for name, do := range map[string]func(l, f *home) *read{
 		"many entries": func(l, _ *home) *read {
-			for range gatherEntries {
+			for range applyBatchEntries {
 				l.put("k", "v")
 			}
 			return nil
 		},
 		"large entries": func(l, _ *home) *read {
-			l.put("k", string(make([]byte, gatherBytes/2)))
-			l.put("k", string(make([]byte, gatherBytes/2)))
+			l.put("k", string(make([]byte, applyBatchBytes/2)))
+			l.put("k", string(make([]byte, applyBatchBytes/2)))
 			return nil
 		},
 		"a stale read": func(l, f *home) *read {

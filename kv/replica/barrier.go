@@ -9,113 +9,149 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// gate holds back the writes of a leader, so that the states of all partitions at one moment can be
-// read (REP-18). Writes that arrive meanwhile wait, and are proposed when it opens.
+// Barrier is the write barrier. It pauses a leader's writes so that a cluster snapshot can capture
+// all partitions at one point in time (REP-18). Writes that arrive meanwhile wait, and are proposed
+// when the barrier is lifted.
 //
-// Whoever takes a snapshot of all partitions closes their gates, waits until each has its view, and
-// then confirms them all. There was a moment between the last view and the first confirmation. At
-// that moment each partition had the state of its view: nothing was proposed since, and no other
-// leader can have committed anything, or the confirmation, which needs a majority, would fail.
-type gate struct {
-	// snapshot is the id of the snapshot that closed the gate, 0 if it is open.
+// A client that takes a cluster snapshot calls View on every partition, waits until each has taken
+// its view, and then calls Confirm on all of them. At any instant between the last view and the
+// first confirmation, each partition was in the state of its view: its leader had proposed nothing
+// since, and no other leader can have committed anything, or the confirmation, which needs a
+// majority, would have failed.
+type Barrier struct {
+	*core
+	state *machineState
+	reads leaderReads
+	pause
+	// cooldownUntil is the earliest time at which writes may be paused again.
+	cooldownUntil env.Instant
+}
+
+// leaderReads serves linearizable reads on a leader.
+type leaderReads interface{ Read(rd Reader) }
+
+// pause describes the current pause of writes.
+type pause struct {
+	// snapshot is the id of the cluster snapshot that paused writes, or 0 if they are not paused.
 	snapshot uint64
-	// until is when the gate opens by itself, Never if it is open.
-	until env.Instant
-	// term is that of the leader, last the newest entry of its log when the gate closed.
-	term, last uint64
-	// view waits for the state after that entry; nil once it has been passed on.
+	// since is when the pause began. until is when it times out, or Never without a pause.
+	since, until env.Instant
+	// term and lastIndex are the leader's term and last log index when the pause began.
+	term, lastIndex uint64
+	// view waits for the state after lastIndex. It is nil once the apply job has taken it.
 	view Reader
-	// closed is when the gate closed, rest until when it may not close again.
-	closed, rest env.Instant
 }
 
 const (
-	// gateTime bounds how long writes wait.
-	gateTime = 200 * time.Millisecond
-	// gateRest times the time that the gate was closed is how long it then stays open: snapshots
-	// take at most a fifth of the time from writes.
-	gateRest = 4
+	// maxPause bounds how long writes wait.
+	maxPause = 200 * time.Millisecond
+	// cooldownFactor is how many times longer than a pause writes then run undisturbed. So cluster
+	// snapshots pause writes for at most a fifth of the time.
+	cooldownFactor = 4
 )
 
-// View closes the gate and lets v read the state with all commands in the log.
-func (r *Replica) View(now env.Instant, snapshot uint64, v Reader) {
-	g := &r.gate
+// View pauses writes for a cluster snapshot, and lets v read the state once all commands in the log
+// are applied.
+func (b *Barrier) View(now env.Instant, snapshot uint64, v Reader) {
 	switch {
-	case r.stopped:
+	case b.stopped:
 		v.ReadDropped(Stopped)
-	case r.raft.Role() != raft.Leader:
+	case b.raft.Role() != raft.Leader:
 		v.ReadDropped(NotLeader)
-	case g.snapshot != 0 || now < g.rest:
+	case b.active() || now < b.cooldownUntil:
 		v.ReadDropped(Overloaded)
 	default:
-		r.gate = gate{
-			snapshot: snapshot, until: now.Add(gateTime), term: r.raft.Term(), last: r.raft.LastIndex(), view: v, closed: now,
+		b.pause = pause{
+			snapshot: snapshot, since: now, until: now.Add(maxPause), term: b.raft.Term(), lastIndex: b.raft.LastIndex(), view: v,
 		}
 	}
 }
 
-// takeView adds the reader of the view, if the state machine can serve it after entries that lead
-// to index. It waits until no promise is left: then the view has each transaction whole or not at
-// all.
-func (r *Replica) takeView(index uint64, entries []raft.Entry, into []Reader) []Reader {
+// active reports whether the barrier is in place.
+func (b *Barrier) active() bool { return b.snapshot != 0 }
+
+// takeView returns the reader of the view if it may read after entries, which end at index, are
+// applied; otherwise nil. The view waits until no prepared transaction is left, so that it contains
+// each transaction either completely or not at all.
+func (b *Barrier) takeView(index uint64, entries []raft.Entry) Reader {
 	prepares := func(e raft.Entry) bool { return machine.KindOf(e.Data) == machine.CmdPrepare }
-	if r.gate.view == nil || index < r.gate.last || r.txns.Prepared > 0 || slices.ContainsFunc(entries, prepares) {
-		return into
+	if b.view == nil || index < b.lastIndex || b.state.txns.Prepared > 0 || slices.ContainsFunc(entries, prepares) {
+		return nil
 	}
-	into = append(into, r.gate.view)
-	r.gate.view = nil
-	r.reads.waiting++
-	return into
+	view := b.view
+	b.view = nil
+	return view
 }
 
-// holdsWrites tells whether the gate is closed. It opens it if that is due, or if another leader
-// may accept writes.
-func (r *Replica) holdsWrites(now env.Instant) bool {
-	g := &r.gate
-	if g.snapshot == 0 {
+// pausesWrites reports whether writes must wait. It lifts the barrier if the pause has timed out,
+// or if another leader may be accepting writes.
+func (b *Barrier) pausesWrites(now env.Instant) bool {
+	if !b.active() {
 		return false
 	}
-	if now < g.until && r.raft.Role() == raft.Leader && r.raft.Term() == g.term {
+	if now < b.until && b.leadsIn(b.term) {
 		return true
 	}
-	r.openGate()
+	b.lift()
 	return false
 }
 
-// openGate lets writes pass again.
-func (r *Replica) openGate() {
-	g := &r.gate
-	if g.snapshot == 0 {
+// takePaused removes the writes that must wait for the barrier from the queue, and returns them.
+// Commands that resolve transactions stay queued, because the view waits for a state without
+// prepared transactions. A commit is rejected, so that its prepared transactions are aborted.
+func takePaused(q *writeQueue) (commands [][]byte, writers []Writer) {
+	kept := 0
+	for i, command := range q.commands {
+		w := q.writers[i]
+		switch machine.KindOf(command) {
+		case machine.CmdCommitPrepared, machine.CmdAbortPrepared, machine.CmdQueryDecision, machine.CmdForget:
+			q.commands[kept], q.writers[kept] = command, w
+			kept++
+		case machine.CmdCommit:
+			q.pendingBytes -= len(command)
+			w.WriteDropped(Overloaded)
+		default:
+			commands, writers = append(commands, command), append(writers, w)
+		}
+	}
+	q.truncate(kept)
+	return commands, writers
+}
+
+// lift resumes writes, and starts the cooldown.
+func (b *Barrier) lift() {
+	if !b.active() {
 		return
 	}
-	view := g.view
-	r.gate = gate{until: env.Never, rest: r.now.Add(gateRest * r.now.Sub(g.closed))}
+	view := b.view
+	b.cooldownUntil = b.now.Add(cooldownFactor * b.now.Sub(b.since))
+	b.pause = pause{until: env.Never}
 	if view != nil {
 		view.ReadDropped(BarrierLifted)
 	}
 }
 
-// LiftBarrier opens the gate before its time if this snapshot closed it.
-func (r *Replica) LiftBarrier(snapshot uint64) {
-	if r.gate.snapshot == snapshot {
-		r.openGate()
+// Lift resumes writes early, if this cluster snapshot paused them.
+func (b *Barrier) Lift(snapshot uint64) {
+	if b.snapshot == snapshot {
+		b.lift()
 	}
 }
 
-// Confirm tells c whether the gate has been closed since the view was taken, and until a moment
-// after this call. Then it opens the gate.
-func (r *Replica) Confirm(snapshot uint64, c Reader) {
-	if leads := !r.stopped && r.raft.Role() == raft.Leader; leads && (r.gate.snapshot != snapshot || r.gate.view != nil) {
+// Confirm checks that writes have been paused from the time of the view until some instant after
+// this call. If so, it lifts the barrier and calls c.ReadDone; otherwise it calls c.ReadDropped.
+func (b *Barrier) Confirm(snapshot uint64, c Reader) {
+	if b.runningLeader() && (b.snapshot != snapshot || b.view != nil) {
 		c.ReadDropped(BarrierLifted)
 		return
 	}
-	r.Read(&confirmation{Reader: c, replica: r, snapshot: snapshot, term: r.gate.term})
+	b.reads.Read(&confirmation{Reader: c, barrier: b, snapshot: snapshot, term: b.term})
 }
 
-// confirmation waits for a majority to confirm the leader.
+// confirmation is an empty linearizable read, which waits for a majority to confirm the leader.
 type confirmation struct {
 	Reader
-	replica  *Replica
+	barrier  *Barrier
 	snapshot uint64
 	term     uint64
 }
@@ -125,11 +161,11 @@ func (c *confirmation) Read(*machine.Machine) int { return 0 }
 
 // ReadDone implements Reader.
 func (c *confirmation) ReadDone(index uint64) {
-	r := c.replica
-	if g := &r.gate; g.snapshot != c.snapshot || g.term != c.term || r.raft.Role() != raft.Leader || r.raft.Term() != c.term {
+	b := c.barrier
+	if b.snapshot != c.snapshot || b.term != c.term || !b.leadsIn(c.term) {
 		c.Reader.ReadDropped(BarrierLifted)
 		return
 	}
-	r.openGate()
+	b.lift()
 	c.Reader.ReadDone(index)
 }

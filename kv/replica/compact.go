@@ -7,42 +7,65 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// compaction bounds the log. After each CompactBytes of applied entries the engine is flushed, and
-// the log is compacted up to the flush before, so that followers which are a little behind still
-// find their entries.
+// Compactor bounds the log (REP-10). Whenever Config.CompactBytes of entries have been applied, it
+// flushes the engine and compacts the log up to the previous flush, so that followers that lag a
+// little still find their entries.
 //
-// A group whose entries stay below CompactBytes is never flushed, and retains up to that much of
-// the node's log with its segments. A node with many groups flushes the engine for all of them
-// together (Config.SharedFlush): otherwise the few bytes of an idle group would retain all later
-// segments.
-type compaction struct {
-	// total is the size of the entries applied so far, from the first point on.
-	total int
-	// points are where flushes began, ascending: the first is the start of the log or shortly
-	// before, the last that of the newest flush.
-	points []logPoint
-	// flushing is set while a flush runs.
+// A group that applies less than that is never flushed, and its entries keep their segments of the
+// node's shared log from being deleted. A node with many groups therefore flushes the engine for
+// all of them together (Config.SharedFlush). Otherwise the few bytes of an idle group would retain
+// all later segments.
+type Compactor struct {
+	*core
+	state     *machineState
+	host      jobHost
+	engine    flusher
+	snapshots logPinner
+	// interval is Config.CompactBytes, and sharedFlush is Config.SharedFlush.
+	interval    int
+	sharedFlush bool
+
+	logUsage
+	// flushing is set while a flush is in progress.
 	flushing bool
-	// flushed is the engine's durable index.
+}
+
+// flusher makes the applied state durable. Flush is called off the event loop.
+type flusher interface{ Flush() error }
+
+// logPinner needs the entries after an index to stay in the log, if ok is true.
+type logPinner interface {
+	pin() (index uint64, ok bool)
+}
+
+// maxPinnedIntervals times Config.CompactBytes is the largest log that a leader keeps for active
+// followers that lag (REP-11). Followers that lag further need a Raft snapshot.
+const maxPinnedIntervals = 8
+
+// logUsage tracks the size of the applied entries in the log, and where the engine was flushed.
+type logUsage struct {
+	// total is the running total of the sizes of applied entries.
+	total int
+	// points are the positions at which flushes began, in ascending order. The first is at or
+	// shortly before the start of the log, and the last belongs to the newest flush.
+	points []logPoint
+	// flushed is the index up to which the engine is durable.
 	flushed uint64
 }
 
-// logPoint is a position in the log: total bytes of entries were applied up to index.
+// logPoint is a position in the log, with the value that logUsage.total had there.
 type logPoint struct {
 	index uint64
 	total int
 }
 
-// pinPatience times CompactBytes is the maximum log size that is kept for active followers that are
-// behind. Beyond it they need a snapshot.
-const pinPatience = 8
-
-// newCompaction starts with the log of earlier runs. Its size is estimated from its newest entries.
-// If it is too long, because no run lasted until a flush, the next flush is due at once.
-func newCompaction(startsAfter, applied uint64, newest []raft.Entry, compactBytes int) compaction {
-	c := compaction{flushed: applied, points: []logPoint{{index: startsAfter}}}
+// newLogUsage accounts for the log that earlier runs of the process left, and estimates its size
+// from its newest entries. If the log is too long, because no run lasted until a flush, the next
+// flush is due immediately.
+func newLogUsage(startsAfter, applied uint64, newest []raft.Entry, compactBytes int) logUsage {
+	u := logUsage{flushed: applied, points: []logPoint{{index: startsAfter}}}
 	if applied <= startsAfter {
-		return c
+		return u
 	}
 	size, n := 0, len(newest)
 	for i := range newest {
@@ -51,122 +74,131 @@ func newCompaction(startsAfter, applied uint64, newest []raft.Entry, compactByte
 	if n == 0 {
 		size, n = (&raft.Entry{}).Size(), 1
 	}
-	c.total = int(applied-startsAfter) * (size / n)
-	began := c.total
-	if began > 2*compactBytes {
-		began -= compactBytes
+	u.total = int(applied-startsAfter) * (size / n)
+	atLastFlush := u.total
+	if atLastFlush > 2*compactBytes {
+		atLastFlush -= compactBytes
 	}
-	c.points = append(c.points, logPoint{index: applied, total: began})
-	return c
+	u.points = append(u.points, logPoint{index: applied, total: atLastFlush})
+	return u
 }
 
-// installed restarts after a durable snapshot.
-func (c *compaction) installed(index uint64) {
-	c.flushed = max(c.flushed, index)
-	c.points = append(c.points[:0], logPoint{index: index, total: c.total})
+// add counts an applied entry.
+func (u *logUsage) add(size int) { u.total += size }
+
+// restartAt records that a Raft snapshot at index was installed durably.
+func (u *logUsage) restartAt(index uint64) {
+	u.flushed = max(u.flushed, index)
+	u.points = append(u.points[:0], logPoint{index: index, total: u.total})
 }
 
-// held is the approximate size of the applied entries in the log.
-func (c *compaction) held() int { return c.total - c.points[0].total }
+// retained returns the approximate size of the applied entries in the log.
+func (u *logUsage) retained() int { return u.total - u.points[0].total }
 
-// startsAfter records the new start of the log.
-func (c *compaction) startsAfter(index uint64) {
+// lastFlush returns the position at which the newest flush began.
+func (u *logUsage) lastFlush() *logPoint { return &u.points[len(u.points)-1] }
+
+// compacted records that the log now starts after index.
+func (u *logUsage) compacted(index uint64) {
 	n := 0
-	for n+1 < len(c.points) && c.points[n+1].index <= index {
+	for n+1 < len(u.points) && u.points[n+1].index <= index {
 		n++
 	}
-	c.points = append(c.points[:0], c.points[n:]...)
+	u.points = append(u.points[:0], u.points[n:]...)
 }
 
-// flushJob flushes the engine. It runs beside applying.
-type flushJob struct {
-	replica *Replica
-	// at is the applied position when the flush was requested.
-	at  logPoint
-	err error
-}
+// AppliedBytes returns a running total of the sizes of applied entries.
+func (c *Compactor) AppliedBytes() int { return c.total }
 
-// startFlush starts a flush when enough has been applied.
-func (r *Replica) startFlush() {
-	c := &r.compaction
-	newest := c.points[len(c.points)-1]
-	if r.stopped || r.cfg.CompactBytes <= 0 || r.cfg.SharedFlush || c.flushing || c.total-newest.total < r.cfg.CompactBytes {
-		return
-	}
-	c.flushing = true
-	r.node.Submit(r, env.LaneSnapshot, &flushJob{replica: r, at: logPoint{index: r.applied, total: c.total}})
-}
+// LogBytes returns the approximate size of the applied entries in the log.
+func (c *Compactor) LogBytes() int { return c.retained() }
 
-// Run implements env.Job.
-func (j *flushJob) Run() { j.err = j.replica.machine.Flush() }
-
-// Done implements env.Job.
-func (j *flushJob) Done() { j.replica.flushed(j.at, j.err) }
+// idle reports whether no flush is in progress.
+func (c *Compactor) idle() bool { return !c.flushing }
 
 // FlushPoint is a replica's applied position at the start of a flush.
 type FlushPoint struct{ at logPoint }
 
-// AppliedBytes returns the size of the entries applied since the start.
-func (r *Replica) AppliedBytes() int { return r.compaction.total }
-
-// BeginFlush prepares a flush of the engine for all replicas of the node; EndFlush must follow.
-// needed is false if nothing was applied since the last flush, or one is in progress.
-func (r *Replica) BeginFlush() (p FlushPoint, needed bool) {
-	c := &r.compaction
-	if r.stopped || c.flushing || r.applied <= c.points[len(c.points)-1].index {
-		return p, false
-	}
-	c.flushing = true
-	return FlushPoint{logPoint{index: r.applied, total: c.total}}, true
+// flushJob flushes the engine. It may run concurrently with the apply job.
+type flushJob struct {
+	compactor *Compactor
+	point     FlushPoint
+	err       error
 }
 
-// EndFlush reports the end of the flush: everything up to the point is durable, unless err is set.
-func (r *Replica) EndFlush(p FlushPoint, err error) { r.flushed(p.at, err) }
+// Run implements env.Job.
+func (j *flushJob) Run() { j.err = j.compactor.engine.Flush() }
 
-// flushed handles the end of a flush.
-func (r *Replica) flushed(at logPoint, err error) {
-	c := &r.compaction
+// Done implements env.Job.
+func (j *flushJob) Done() { j.compactor.EndFlush(j.point, j.err) }
+
+// startFlush starts a flush if enough has been applied, unless the node does the flushing.
+func (c *Compactor) startFlush() {
+	if c.stopped || c.interval <= 0 || c.sharedFlush || c.flushing || c.total-c.lastFlush().total < c.interval {
+		return
+	}
+	c.host.Submit(env.LaneSnapshot, &flushJob{compactor: c, point: c.begin()})
+}
+
+// BeginFlush announces that the node is about to flush the engine for all its replicas. If needed
+// is true, EndFlush must follow. It is false if nothing was applied since the last flush, or if a
+// flush is in progress.
+func (c *Compactor) BeginFlush() (p FlushPoint, needed bool) {
+	if c.stopped || c.flushing || c.state.applied <= c.lastFlush().index {
+		return p, false
+	}
+	return c.begin(), true
+}
+
+func (c *Compactor) begin() FlushPoint {
+	c.flushing = true
+	return FlushPoint{logPoint{index: c.state.applied, total: c.total}}
+}
+
+// EndFlush reports the end of a flush. Unless err is set, everything up to p is durable, and the
+// log is compacted up to the previous flush.
+func (c *Compactor) EndFlush(p FlushPoint, err error) {
 	c.flushing = false
-	if r.stopped {
+	if c.stopped {
 		return
 	}
 	if err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: flushing the storage engine: %w; the node stops serving", r.Group(), err))
+		c.host.Fail(fmt.Errorf("partition %d: flushing the storage engine: %w; the node stops serving", c.group, err))
 		return
 	}
-	before := c.flushed
-	c.flushed = max(c.flushed, at.index)
-	if newest := &c.points[len(c.points)-1]; at.index > newest.index {
-		c.points = append(c.points, at)
+	previous := c.flushed
+	c.flushed = max(c.flushed, p.at.index)
+	if last := c.lastFlush(); p.at.index > last.index {
+		c.points = append(c.points, p.at)
 	} else {
-		newest.total = max(newest.total, at.total)
+		last.total = max(last.total, p.at.total)
 	}
-	r.compactTo(before)
+	c.compactTo(previous)
 }
 
-// compactTo compacts the log up to index, as far as the engine holds it durably (SNAP-11, SNAP-19).
-func (r *Replica) compactTo(index uint64) {
-	c := &r.compaction
-	if r.stopped || index > c.flushed {
+// compactTo compacts the log up to index, provided that the engine holds that index durably
+// (mutants SNAP-11, SNAP-19).
+func (c *Compactor) compactTo(index uint64) {
+	if c.stopped || index > c.flushed {
 		return
 	}
-	if pin, ok := r.pin(); ok && c.held() < pinPatience*r.cfg.CompactBytes {
+	if pin, ok := c.followerPin(); ok && c.retained() < maxPinnedIntervals*c.interval {
 		index = min(index, pin)
 	}
-	r.raft.Compact(min(index, r.raft.Applied()))
-	c.startsAfter(r.raft.FirstIndex() - 1)
+	c.raft.Compact(min(index, c.raft.Applied()))
+	c.compacted(c.raft.FirstIndex() - 1)
 }
 
-// pin is the oldest index after which a leader should keep the log: for followers that are
-// receiving a snapshot, and for active ones that get entries.
-func (r *Replica) pin() (index uint64, ok bool) {
-	if r.raft.Role() != raft.Leader {
+// followerPin returns the index after which a leader should keep the log for its followers: those
+// that are receiving a Raft snapshot, and the active ones that can still catch up from the log.
+func (c *Compactor) followerPin() (index uint64, ok bool) {
+	if c.raft.Role() != raft.Leader {
 		return 0, false
 	}
-	index, ok = r.sendings.pin()
-	for _, p := range r.raft.Status().Peers {
-		behind := p.NeedsSnapshot || p.Match+1 < r.raft.FirstIndex()
-		if behind || p.SinceHeard >= r.cfg.Raft.ElectionTimeout {
+	index, ok = c.snapshots.pin()
+	for _, p := range c.raft.Status().Peers {
+		needsSnapshot := p.NeedsSnapshot || p.Match+1 < c.raft.FirstIndex()
+		if needsSnapshot || p.SinceHeard >= c.electionTimeout {
 			continue
 		}
 		if !ok || p.Match < index {
@@ -175,6 +207,3 @@ func (r *Replica) pin() (index uint64, ok bool) {
 	}
 	return index, ok
 }
-
-// LogBytes returns the approximate size of the applied entries in the log.
-func (r *Replica) LogBytes() int { return r.compaction.held() }

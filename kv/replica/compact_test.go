@@ -46,8 +46,8 @@ func TestLogStaysBounded(t *testing.T) {
 		g.settle()
 		for _, h := range g.at {
 			require.Less(t, h.logBytes(), 3*size, "write %d", i)
-			require.LessOrEqual(t, len(h.r.compaction.points), 4)
-			require.InDelta(t, h.logBytes(), h.r.LogBytes(), size, "what is told of it is about right")
+			require.LessOrEqual(t, len(h.r.compactor.points), 4)
+			require.InDelta(t, h.logBytes(), h.r.Compactor().LogBytes(), size, "what is told of it is about right")
 		}
 	}
 	g.beat(1)
@@ -145,12 +145,12 @@ func TestLeaderKeepsTheLogForWhoAnswersWithinBounds(t *testing.T) {
 		}
 		slow.now = slow.now.Add(1)
 		longest = max(longest, l.logBytes())
-		if l.logBytes() < (pinPatience-1)*size && l.mark.Index > behind {
-			require.Greater(t, longest, (pinPatience-1)*size, "the log was cut before it was long")
+		if l.logBytes() < (maxPinnedIntervals-1)*size && l.mark.Index > behind {
+			require.Greater(t, longest, (maxPinnedIntervals-1)*size, "the log was cut before it was long")
 		}
 	}
 	require.Greater(t, l.mark.Index, behind, "not permanently")
-	require.Less(t, longest, (pinPatience+3)*size)
+	require.Less(t, longest, (maxPinnedIntervals+3)*size)
 
 	silent := newGroup(t, 3, compacting(size))
 	l = silent.elect(1)
@@ -199,8 +199,8 @@ func TestCompactionBeginsWithWhatIsLeft(t *testing.T) {
 		{5, 15, []raft.Entry{entry, entry}, 1000, 0},
 		{0, 30, []raft.Entry{entry, entry}, 3000, 1000},
 	} {
-		got := newCompaction(c.start, c.applied, c.tail, 1000)
-		require.Equal(t, c.held, got.held(), "%+v", c)
+		got := newLogUsage(c.start, c.applied, c.tail, 1000)
+		require.Equal(t, c.held, got.retained(), "%+v", c)
 		require.Equal(t, c.due, got.total-got.points[len(got.points)-1].total, "%+v", c)
 		require.Equal(t, c.applied, got.flushed)
 	}

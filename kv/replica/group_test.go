@@ -182,7 +182,7 @@ func (h *home) SendHash(to raft.ReplicaID, r *Replica, index, hash uint64) {
 		h.reports = append(h.reports, hashReport{index, hash})
 	}
 	if other := h.g.home(to); other != nil && !h.g.alone[h.id] && !h.g.alone[to] {
-		other.r.PeerHash(h.id, index, hash)
+		other.r.Hashes().Receive(h.id, index, hash)
 	}
 }
 
@@ -306,17 +306,17 @@ func (h *home) turn() {
 // checkWriteBytes checks REP-8, counting again.
 func (h *home) checkWriteBytes() {
 	r := h.r
-	sum, waiting := 0, len(r.proposals)+r.appended.len()+r.locked.writes.len()
-	for _, command := range r.proposals {
+	sum, waiting := 0, len(r.writes.commands)+r.appended.len()+r.lockWait.writes.len()
+	for _, command := range r.writes.commands {
 		sum += len(command)
 	}
 	for _, a := range r.appended.items[r.appended.head:] {
 		sum += a.size
 	}
-	for _, w := range r.locked.writes.items[r.locked.writes.head:] {
+	for _, w := range r.lockWait.writes.items[r.lockWait.writes.head:] {
 		sum += len(w.command)
 	}
-	require.Equal(h.g.t, sum, r.writeBytes, "REP-8: the count is wrong")
+	require.Equal(h.g.t, sum, r.writes.pendingBytes, "REP-8: the count is wrong")
 	require.True(h.g.t, sum <= 2*r.cfg.Raft.MaxUncommittedBytes || waiting == 1, "REP-8: %d writes hold %d bytes", waiting, sum)
 }
 
@@ -340,11 +340,11 @@ func (g *group) carry() bool {
 	case len(g.acks) > 0:
 		a := g.acks[0]
 		g.acks = g.acks[1:]
-		from, to, hand = a.From, a.To, func(h *home) { h.r.TransferAck(g.now, &a) }
+		from, to, hand = a.From, a.To, func(h *home) { h.r.SnapshotSender().Ack(g.now, &a) }
 	case len(g.chunks) > 0:
 		c := g.chunks[0]
 		g.chunks = g.chunks[1:]
-		from, to, hand = c.From, c.To, func(h *home) { h.r.TransferChunk(g.now, &c) }
+		from, to, hand = c.From, c.To, func(h *home) { h.r.SnapshotReceiver().Chunk(g.now, &c) }
 	default:
 		return false
 	}

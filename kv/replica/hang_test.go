@@ -11,8 +11,8 @@ import (
 // Goal: REP-9, an apply job hangs after ten election timeouts. Method: times around the bound.
 func TestMachineHangsAfterItsPatience(t *testing.T) {
 	r := &Replica{applySince: 1000}
-	r.cfg.Raft.ElectionTimeout = 200
-	bound := env.Instant(1000 + machinePatience*200)
+	r.electionTimeout = 200
+	bound := env.Instant(1000 + hangTimeouts*200)
 	require.False(t, r.machineHangs(bound+1), "no job runs")
 	r.applying = true
 	require.False(t, r.machineHangs(bound))

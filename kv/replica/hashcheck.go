@@ -6,19 +6,36 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// hashWindow has the state hashes of the last hash points: the replica's own, and those of its
-// peers, which may be ahead.
+// HashEvery is the number of log entries between two comparisons of state hashes.
+const HashEvery = 1024
+
+// HashChecker detects replicas whose states have diverged. At every multiple of HashEvery, called a
+// hash point, it exchanges the state hash with the other members (REP-7).
+type HashChecker struct {
+	*core
+	host   hashHost
+	window hashWindow
+}
+
+// hashHost sends state hashes, and stops the node if they differ.
+type hashHost interface {
+	SendHash(to raft.ReplicaID, index, hash uint64)
+	Fail(err error)
+}
+
+// hashWindow holds the state hashes of the most recent hash points: the replica's own, and those of
+// its peers, which may be ahead.
 type hashWindow [hashPoints]hashPoint
 
-// hashPoints bounds the memory; a peer further apart is not compared.
+// hashPoints is the size of the window. A peer that is further ahead or behind is not compared.
 const hashPoints = 16
 
 type hashPoint struct {
 	index uint64
-	// own is this replica's hash, if passed.
-	own    uint64
-	passed bool
-	peers  []peerHash
+	// own is this replica's hash. It is valid if reached is set.
+	own     uint64
+	reached bool
+	peers   []peerHash
 }
 
 type peerHash struct {
@@ -26,7 +43,8 @@ type peerHash struct {
 	hash uint64
 }
 
-// point returns the slot of an index, cleared if it was an older one's; nil if it is a newer one's.
+// point returns the slot for an index, and clears it if it held an older index. It returns nil if
+// the slot already holds a newer index.
 func (w *hashWindow) point(index uint64) *hashPoint {
 	p := &w[index/HashEvery%hashPoints]
 	switch {
@@ -38,50 +56,50 @@ func (w *hashWindow) point(index uint64) *hashPoint {
 	return p
 }
 
-// passedHashPoint checks and sends the hash at applied, a multiple of HashEvery.
-func (r *Replica) passedHashPoint() {
-	if p := r.hashes.point(r.applied); p != nil {
-		p.own, p.passed = r.hash, true
-		r.checkHash(p)
+// reached checks this replica's state hash at a hash point, and sends it to the other members.
+func (h *HashChecker) reached(index, hash uint64) {
+	if p := h.window.point(index); p != nil {
+		p.own, p.reached = hash, true
+		h.check(p)
 	}
-	config := r.raft.Configuration()
+	config := h.raft.Configuration()
 	for i := range config.Members {
-		if id := raft.ReplicaID(config.Members[i].ID); id != r.ID() {
-			r.node.SendHash(id, r, r.applied, r.hash)
+		if id := raft.ReplicaID(config.Members[i].ID); id != h.id {
+			h.host.SendHash(id, index, hash)
 		}
 	}
 }
 
-// PeerHash handles a peer's hash.
-func (r *Replica) PeerHash(from raft.ReplicaID, index, hash uint64) {
-	_, isMember := r.raft.Configuration().Member(uint64(from))
-	if index == 0 || index%HashEvery != 0 || r.stopped || from == r.ID() || !isMember {
+// Receive handles a peer's state hash at index.
+func (h *HashChecker) Receive(from raft.ReplicaID, index, hash uint64) {
+	_, isMember := h.raft.Configuration().Member(uint64(from))
+	if index == 0 || index%HashEvery != 0 || h.stopped || from == h.id || !isMember {
 		return
 	}
-	p := r.hashes.point(index)
+	p := h.window.point(index)
 	if p == nil {
 		return
 	}
 	for i := range p.peers {
 		if p.peers[i].peer == from {
 			p.peers[i].hash = hash
-			r.checkHash(p)
+			h.check(p)
 			return
 		}
 	}
 	p.peers = append(p.peers, peerHash{from, hash})
-	r.checkHash(p)
+	h.check(p)
 }
 
-// checkHash stops the node if its replica's state is wrong (REP-7): a majority has another state,
-// or all have reported and no majority has this one. A corrupt replica must not stop the others; if
-// it is unclear which one is corrupt, none may continue. A state that a majority contradicts is
-// damaged: the next start discards it, and the group replaces the replica.
-func (r *Replica) checkHash(p *hashPoint) {
-	if !p.passed {
+// check stops the node if its replica's state is wrong (REP-7): either a majority agrees on another
+// state, or all members have reported and no majority has this state. A corrupt replica must not
+// stop the others, but if it is unclear which replica is corrupt, none may continue. A replica that
+// a majority contradicts is damaged: the next start discards its data, and the group replaces it.
+func (h *HashChecker) check(p *hashPoint) {
+	if !p.reached {
 		return
 	}
-	config := r.raft.Configuration()
+	config := h.raft.Configuration()
 	members := len(config.Members)
 	same := 1
 	for _, a := range p.peers {
@@ -103,13 +121,13 @@ func (r *Replica) checkHash(p *hashPoint) {
 		switch {
 		case a.hash == p.own:
 		case agree > members/2:
-			r.node.Fail(damaged(r.Group(), "its state at entry %d differs from a majority's (hash %016x here, %016x there); "+
+			h.host.Fail(damaged(h.group, "its state at entry %d differs from a majority's (hash %016x here, %016x there); "+
 				"the node stops serving", p.index, p.own, a.hash))
 			return
 		case !undecided:
-			r.node.Fail(fmt.Errorf("partition %d: the replicas' states at entry %d differ without a majority (hash %016x here, "+
+			h.host.Fail(fmt.Errorf("partition %d: the replicas' states at entry %d differ without a majority (hash %016x here, "+
 				"%016x there): the node stops serving; find out which state is correct before restarting it",
-				r.Group(), p.index, p.own, a.hash))
+				h.group, p.index, p.own, a.hash))
 			return
 		}
 	}

@@ -10,22 +10,19 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// check is a Node that only hears of failures.
-type judge struct {
-	Node
-	failure error
-}
+// failureRecorder is a hashHost that only records a failure.
+type failureRecorder struct{ failure error }
 
-func (j *judge) SendHash(raft.ReplicaID, *Replica, uint64, uint64) {}
-func (j *judge) Fail(err error)                                    { j.failure = err }
+func (*failureRecorder) SendHash(raft.ReplicaID, uint64, uint64) {}
+func (f *failureRecorder) Fail(err error)                        { f.failure = err }
 
-// passes returns a replica of a group of that size that passed the first hash point with hash 7.
-func passes(t *testing.T, voters int) (*Replica, *judge) {
-	j := new(judge)
-	r := newGroup(t, voters, nil).at[0].r
-	r.node, r.applied, r.hash = j, HashEvery, 7
-	r.passedHashPoint()
-	return r, j
+// atFirstHashPoint returns the checker of a replica in a group of the given size, which has reached
+// the first hash point with hash 7.
+func atFirstHashPoint(t *testing.T, voters int) (*HashChecker, *failureRecorder) {
+	host := new(failureRecorder)
+	checker := &HashChecker{core: &newGroup(t, voters, nil).at[0].r.core, host: host}
+	checker.reached(HashEvery, 7)
+	return checker, host
 }
 
 // Goal: REP-7, a replica stops iff a majority contradicts it, or all reported without a majority
@@ -51,35 +48,34 @@ func TestReplicaThatAMajorityContradictsStops(t *testing.T) {
 		{5, []uint64{8, 8, 8}, true},
 		{5, []uint64{7, 7, 8, 8}, false},
 	} {
-		r, j := passes(t, c.voters)
+		checker, host := atFirstHashPoint(t, c.voters)
 		for i, hash := range c.reports {
-			r.PeerHash(raft.ReplicaID(i+2), HashEvery, hash)
+			checker.Receive(raft.ReplicaID(i+2), HashEvery, hash)
 		}
-		require.Equal(t, c.stops, j.failure != nil, "%+v", c)
+		require.Equal(t, c.stops, host.failure != nil, "%+v", c)
 	}
 }
 
 // Goal: REP-7, peers' hashes count once and for their own index only. Method: early, repeated,
 // unaligned reports, and indexes that share a slot.
 func TestReportsCountOnceAndForTheirPoint(t *testing.T) {
-	early, j := passes(t, 3)
+	early, host := atFirstHashPoint(t, 3)
 	for _, peer := range []raft.ReplicaID{2, 3} {
-		early.PeerHash(peer, 2*HashEvery, 8)
+		early.Receive(peer, 2*HashEvery, 8)
 	}
-	require.NoError(t, j.failure)
-	early.applied = 2 * HashEvery
-	early.passedHashPoint()
-	require.ErrorContains(t, j.failure, fmt.Sprintf("state at entry %d", 2*HashEvery))
+	require.NoError(t, host.failure)
+	early.reached(2*HashEvery, 7)
+	require.ErrorContains(t, host.failure, fmt.Sprintf("state at entry %d", 2*HashEvery))
 
-	r, j := passes(t, 3)
-	r.PeerHash(2, HashEvery, 8)
-	r.PeerHash(2, HashEvery, 8)
-	r.PeerHash(3, HashEvery+1, 8)
-	r.PeerHash(3, 0, 8)
-	require.NoError(t, j.failure)
-	r.PeerHash(3, (1+hashPoints)*HashEvery, 8) // the same slot, far ahead
-	r.PeerHash(3, HashEvery, 8)                // forgotten by now
-	require.NoError(t, j.failure)
+	checker, host := atFirstHashPoint(t, 3)
+	checker.Receive(2, HashEvery, 8)
+	checker.Receive(2, HashEvery, 8)
+	checker.Receive(3, HashEvery+1, 8)
+	checker.Receive(3, 0, 8)
+	require.NoError(t, host.failure)
+	checker.Receive(3, (1+hashPoints)*HashEvery, 8) // the same slot, far ahead
+	checker.Receive(3, HashEvery, 8)                // forgotten by now
+	require.NoError(t, host.failure)
 }
 
 // Goal: REP-7, a corrupt replica only stops itself. Method: flip a bit in one of three engines.

@@ -8,60 +8,61 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// LagUnknown is the lag of a replica that was never up to date since its start.
+// LagUnknown is the lag of a replica that has not been up to date since it started.
 const LagUnknown time.Duration = math.MaxInt64
 
 // freshness measures how recently a follower had applied everything that its leader had committed.
-// It follows one message of the leader at a time: once its commit index is applied, the replica was
-// up to date when it arrived.
+// It samples one message from the leader at a time. Once that message's commit index is applied,
+// the replica's state is at least as fresh as the arrival of the message.
 type freshness struct {
-	// heard is the highest commit index of any leader.
-	heard uint64
-	// watched is the commit index of the followed message, 0 without one, with its term and time.
-	watched   uint64
+	// maxCommit is the highest commit index received from any leader.
+	maxCommit uint64
+	// sampled is the commit index of the sampled message, or 0 if there is none. term and sampledAt
+	// are the message's term and arrival time.
+	sampled   uint64
 	term      uint64
-	watchedAt env.Instant
-	// upToDate is only valid if known.
+	sampledAt env.Instant
+	// upToDate is the arrival time of the last sample that was applied. It is valid if known is
+	// set.
 	upToDate env.Instant
 	known    bool
 }
 
-// hear handles a message of the current leader. One without a commit index, or with a lower one,
-// was overtaken.
-func (f *freshness) hear(now env.Instant, m *raft.Message) {
-	if m.Commit < f.heard {
+// observe handles a message from the current leader. It ignores a message that has no commit index,
+// or that a newer message has overtaken.
+func (f *freshness) observe(now env.Instant, m *raft.Message) {
+	if m.Commit < f.maxCommit {
 		return
 	}
-	f.heard = m.Commit
-	if f.watched == 0 {
-		f.watched, f.term, f.watchedAt = m.Commit, m.Term, now
+	f.maxCommit = m.Commit
+	if f.sampled == 0 {
+		f.sampled, f.term, f.sampledAt = m.Commit, m.Term, now
 	}
 }
 
-// catchUp checks whether the followed message's commit index is applied.
-func (r *Replica) catchUp() {
-	f := &r.fresh
-	if f.watched == 0 || r.applied < f.watched {
+// update completes the sample if its commit index is applied.
+func (f *freshness) update(rf *raft.Raft, applied uint64) {
+	if f.sampled == 0 || applied < f.sampled {
 		return
 	}
 	// A leader whose commit index is of an earlier term may not know all commits of its predecessor
 	// (§5.4.2).
-	if term, ok := r.raft.TermAt(f.watched); ok && term == f.term {
-		f.upToDate, f.known = f.watchedAt, true
+	if term, ok := rf.TermAt(f.sampled); ok && term == f.term {
+		f.upToDate, f.known = f.sampledAt, true
 	}
-	f.watched = 0
+	f.sampled = 0
 }
 
-// Lag returns the time since the replica was last known to be up to date: since the arrival of a
-// leader's message whose commit index is applied now. It is 0 on a leader and LagUnknown without
-// such a message.
+// Lag returns how long ago the replica was last known to be up to date: the time since the arrival
+// of a leader's message whose commit index has been applied. It is 0 on a leader, and LagUnknown if
+// there was no such message.
 func (r *Replica) Lag(now env.Instant) time.Duration {
 	switch {
 	case r.raft.Role() == raft.Leader:
 		return 0
-	case !r.fresh.known:
+	case !r.freshness.known:
 		return LagUnknown
 	default:
-		return now.Sub(r.fresh.upToDate)
+		return now.Sub(r.freshness.upToDate)
 	}
 }

@@ -8,73 +8,78 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// advanceEvery is how often a leader adds the time that has passed to the lease time, if the group
-// has leases. It is half of what one command can add, so that nothing is lost to short delays.
-const advanceEvery = machine.MaxAdvance / 2
+const (
+	// advanceInterval is how often a leader advances the lease time while the group has key leases
+	// or keys with a TTL. It is half of what one command can add, so short delays lose no time.
+	advanceInterval = machine.MaxAdvance / 2
+	// overdueInterval replaces advanceInterval while more keys have expired than one command may
+	// delete.
+	overdueInterval = 10 * time.Millisecond
+)
 
-// overdueEvery is how often it does so while there is more to delete than one command may.
-const overdueEvery = 10 * time.Millisecond
+// leaseClock drives the state machine's lease time, by which key leases and TTLs expire. The leader
+// measures the elapsed time on its own clock, and proposes it as a command (REP-20).
+type leaseClock struct {
+	*core
+	state *machineState
+	measured
+}
 
-// measured is the time that a leader has measured (REP-20).
+// measured is how far the leader of a term has accounted for the time.
 type measured struct {
-	// term is that of the leadership, and until the time up to which it was proposed.
-	term  uint64
+	term uint64
+	// until is the end of the last interval that was proposed.
 	until env.Instant
-	// proposed: a command is on its way.
+	// proposed is set while a command is in flight.
 	proposed bool
 }
 
-// HasLeases reports whether the group has leases.
-func (r *Replica) HasLeases() bool { return r.leases.Any }
-
-// advanceAt is when the lease time must advance.
-func (r *Replica) advanceAt() env.Instant {
-	switch m := &r.measured; {
-	case r.raft.Role() != raft.Leader || !r.leases.Any || m.proposed && m.term == r.raft.Term() || r.gate.snapshot != 0:
+// deadline returns when the lease time must next advance. It cannot advance while the write barrier
+// pauses writes.
+func (c *leaseClock) deadline(paused bool) env.Instant {
+	switch {
+	case c.raft.Role() != raft.Leader || !c.state.leases.Any || c.proposed && c.term == c.raft.Term() || paused:
 		return env.Never
+	case c.state.leases.Overdue:
+		return c.until.Add(overdueInterval)
 	default:
-		return m.until.Add(r.advancePause())
+		return c.until.Add(advanceInterval)
 	}
 }
 
-func (r *Replica) advancePause() time.Duration {
-	if r.leases.Overdue {
-		return overdueEvery
-	}
-	return advanceEvery
-}
-
-// proposeAdvance proposes the time that has passed since the last time, in this leadership.
-func (r *Replica) proposeAdvance(now env.Instant) {
-	if r.raft.Role() != raft.Leader {
+// propose queues a command with the time that has elapsed in this leadership since the previous
+// command, if one is due. Writes must not be paused.
+func (c *leaseClock) propose(now env.Instant, q *writeQueue) {
+	if c.raft.Role() != raft.Leader {
 		return
 	}
-	m, term := &r.measured, r.raft.Term()
-	if m.term != term {
-		*m = measured{term: term, until: now}
+	term := c.raft.Term()
+	if c.term != term {
+		c.measured = measured{term: term, until: now}
 	}
-	if now < r.advanceAt() {
+	if now < c.deadline(false) {
 		return
 	}
-	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdAdvance, Seq: uint64(now.Sub(m.until))})
-	m.until, m.proposed = now, true
-	r.writeBytes += len(cmd)
-	r.proposals = append(r.proposals, cmd)
-	r.proposers = append(r.proposers, advancing{r, term})
+	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdAdvance, Seq: uint64(now.Sub(c.until))})
+	c.until, c.proposed = now, true
+	q.pushBack(cmd, advanceWriter{c, term})
 }
 
-// advancing waits for the command.
-type advancing struct {
-	replica *Replica
-	term    uint64
+// advanceWriter waits for a command that advances the lease time.
+type advanceWriter struct {
+	clock *leaseClock
+	term  uint64
 }
 
 // Written implements Writer.
-func (w advancing) Written(*machine.Result) { w.WriteDropped(0) }
+func (w advanceWriter) Written(*machine.Result) { w.finish() }
 
-// WriteDropped implements Writer. Time that was not added is lost: leases then last longer.
-func (w advancing) WriteDropped(Drop) {
-	if m := &w.replica.measured; m.term == w.term {
-		m.proposed = false
+// WriteDropped implements Writer. The time in a dropped command is lost, which only makes key
+// leases last longer.
+func (w advanceWriter) WriteDropped(Drop) { w.finish() }
+
+func (w advanceWriter) finish() {
+	if w.clock.term == w.term {
+		w.clock.proposed = false
 	}
 }

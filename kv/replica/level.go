@@ -8,115 +8,82 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// machineState is the state machine's position, with what the event loop needs of it.
-type machineState struct {
-	// applied is the last applied index, hash the state hash there.
-	applied, hash uint64
-	// sessions is the number of open sessions.
-	sessions int
-	// level is the group's feature level, cluster the id of its cluster.
+// Levels raises the group's feature level. It remembers the requested level, and proposes it
+// whenever this replica is the leader and the group is still below it.
+type Levels struct {
+	*core
+	state  *machineState
+	wanted levelRequest
+}
+
+// levelRequest is a request to raise the feature level.
+type levelRequest struct {
+	// level is 0 if there is no request. cluster is the id of the cluster.
 	level, cluster uint64
-	logTime        int64
-	// bases maps log indexes to versions, and versionBase is the base of the group's restore.
-	bases       machine.VersionBases
-	versionBase uint64
-	// restoring is set while the restore with restoreID has begun and not ended.
-	restoring bool
-	restoreID uint64
-	leases    machine.LeaseState
-	txns      machine.TxnState
+	// proposedIn is the term in which this replica proposed the level, or 0 if it has not.
+	proposedIn uint64
+	// supporters, if not nil, are the only members that are known to support the level. checkedIn
+	// is the last term in which this replica, as the leader, found no other members.
+	supporters []confchange.Member
+	checkedIn  uint64
 }
 
-func stateOf(m *machine.Machine) machineState {
-	applied, _ := m.Applied()
-	return machineState{
-		applied: applied, hash: m.Hash(), sessions: m.Sessions(),
-		level: m.Level(), cluster: m.ClusterID(), logTime: m.LogTime(),
-		bases: m.VersionBases(), versionBase: m.VersionBases().RestoreBase(),
-		restoring: m.Restoring(), restoreID: m.RestoreID(), leases: m.Leases(), txns: m.Txns(),
-	}
-}
-
-// raiseTo is the feature level that the group should have.
-type raiseTo struct {
-	// level is 0 if there is none; cluster is the id of the cluster.
-	level, cluster uint64
-	// proposed is the term in which this replica proposed it, 0 if it did not.
-	proposed uint64
-	// ready, if not nil, are the only members that are known to support the level. checked is the
-	// last term in which this replica became leader and found no others.
-	ready   []confchange.Member
-	checked uint64
-}
-
-// covers reports whether all of these members support the level.
-func (to *raiseTo) covers(members []confchange.Member) bool {
-	return to.ready == nil || !slices.ContainsFunc(members, func(m confchange.Member) bool {
-		return !slices.ContainsFunc(to.ready, func(x confchange.Member) bool { return x.ID == m.ID && x.Store == m.Store })
+// supportedBy reports whether all of these members support the level.
+func (req *levelRequest) supportedBy(members []confchange.Member) bool {
+	return req.supporters == nil || !slices.ContainsFunc(members, func(m confchange.Member) bool {
+		return !slices.ContainsFunc(req.supporters, func(x confchange.Member) bool { return x.ID == m.ID && x.Store == m.Store })
 	})
 }
 
-// Level returns the group's feature level at the applied index, and the id of its cluster, 0 if the
-// group has none.
-func (r *Replica) Level() (level, cluster uint64) { return r.level, r.cluster }
-
-// Restore returns the id of the group's last restore, 0 if there was none, and whether it is
-// unfinished at the applied index.
-func (r *Replica) Restore() (id uint64, unfinished bool) { return r.restoreID, r.restoring }
-
-// Unwritten reports whether no client has written to the group yet, as far as this replica knows;
-// settled, whether it has applied its whole log.
-func (r *Replica) Unwritten() (unwritten, settled bool) {
-	return r.logTime == 0, r.applied >= r.raft.LastIndex()
-}
-
-// RaiseLevel raises the group to a feature level as soon as this replica leads it, before any later
+// Raise raises the group to a feature level as soon as this replica leads it, before any later
 // write. The caller ensures that all nodes of the cluster support the level from now on.
-func (r *Replica) RaiseLevel(level, cluster uint64) {
-	if level > r.raise.level {
-		r.raise = raiseTo{level: level, cluster: cluster}
+func (l *Levels) Raise(level, cluster uint64) {
+	if level > l.wanted.level {
+		l.wanted = levelRequest{level: level, cluster: cluster}
 	}
 }
 
-// RaiseLevelOfMembers is RaiseLevel for a leader that only knows that the current members support
-// the level. Other leaders do not know of the request until its entry reaches them, and may add a
-// member with an older program. The request is void if this replica leads again after that.
-func (r *Replica) RaiseLevelOfMembers(level, cluster uint64) {
-	if level > r.raise.level {
-		r.raise = raiseTo{level: level, cluster: cluster, ready: slices.Clone(r.raft.Configuration().Members), checked: r.raft.Term()}
+// RaiseForMembers is Raise for a leader that only knows that the current members support the level.
+// Another leader does not know of the request until its entry arrives, and may add a member that
+// runs an older version. If this replica is elected again after that, it discards the request.
+func (l *Levels) RaiseForMembers(level, cluster uint64) {
+	if level > l.wanted.level {
+		l.wanted = levelRequest{
+			level: level, cluster: cluster, supporters: slices.Clone(l.raft.Configuration().Members), checkedIn: l.raft.Term(),
+		}
 	}
 }
 
-// LevelOfMembers returns the feature level that a new member must support. A leader only knows it
-// once it has applied an entry of its term, and so everything that earlier leaders proposed.
-func (r *Replica) LevelOfMembers() (level uint64, known bool) {
-	term, _ := r.raft.TermAt(r.applied)
-	return max(r.level, r.raise.level), term == r.raft.Term()
+// Required returns the feature level that every member, including a new one, must support: the
+// applied level, or a higher one that was requested. A leader knows it only once it has applied an
+// entry of its term, and therefore everything that earlier leaders proposed.
+func (l *Levels) Required() (level uint64, known bool) {
+	term, _ := l.raft.TermAt(l.state.applied)
+	return max(l.state.level, l.wanted.level), term == l.raft.Term()
 }
 
-// proposeLevel puts the command before the writes of this turn. Repeating it has no effect.
-func (r *Replica) proposeLevel() {
-	term := r.raft.Term()
-	if r.raft.Role() != raft.Leader || r.raise.level <= r.level || r.raise.proposed == term {
+// propose queues the command that raises the level before the other writes of this turn, if it is
+// needed. The command is idempotent.
+func (l *Levels) propose(q *writeQueue) {
+	req, term := &l.wanted, l.raft.Term()
+	if l.raft.Role() != raft.Leader || req.level <= l.state.level || req.proposedIn == term {
 		return
 	}
-	// Members that this replica adds itself must support the level (LevelOfMembers).
-	if r.raise.checked != term && !r.raise.covers(r.raft.Configuration().Members) {
-		r.raise = raiseTo{}
+	// One check per term is enough: members that this replica adds must support Required.
+	if req.checkedIn != term && !req.supportedBy(l.raft.Configuration().Members) {
+		*req = levelRequest{}
 		return
 	}
-	r.raise.proposed, r.raise.checked = term, term
-	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdRaiseLevel, Seq: r.raise.level, Session: r.raise.cluster})
-	r.writeBytes += len(cmd)
-	r.proposals = slices.Insert(r.proposals, 0, cmd)
-	r.proposers = slices.Insert(r.proposers, 0, Writer(raising{r}))
+	req.proposedIn, req.checkedIn = term, term
+	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdRaiseLevel, Seq: req.level, Session: req.cluster})
+	q.pushFront(cmd, levelWriter{l})
 }
 
-// raising waits for the command.
-type raising struct{ replica *Replica }
+// levelWriter waits for the command that raises the level.
+type levelWriter struct{ levels *Levels }
 
 // Written implements Writer.
-func (raising) Written(*machine.Result) {}
+func (levelWriter) Written(*machine.Result) {}
 
-// WriteDropped implements Writer: the next leader proposes the level again.
-func (w raising) WriteDropped(Drop) { w.replica.raise.proposed = 0 }
+// WriteDropped implements Writer. The level is proposed again in the next turn as the leader.
+func (w levelWriter) WriteDropped(Drop) { w.levels.wanted.proposedIn = 0 }

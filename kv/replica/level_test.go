@@ -15,7 +15,7 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 	for _, added := range []bool{false, true} {
 		g, first := settled(t, 3, nil)
 		g.alone[1] = true
-		first.r.RaiseLevelOfMembers(feature.MaxLevel, 7)
+		first.r.Levels().RaiseForMembers(feature.MaxLevel, 7)
 		first.turn()
 		g.settle()
 
@@ -40,7 +40,7 @@ func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 		require.Equal(t, want, level)
 
 		// A new request, which covers the new member, is carried out.
-		first.r.RaiseLevelOfMembers(feature.MaxLevel, 7)
+		first.r.Levels().RaiseForMembers(feature.MaxLevel, 7)
 		first.turn()
 		g.settle()
 		level, _ = first.r.Level()

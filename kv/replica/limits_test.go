@@ -179,7 +179,7 @@ func TestStopEndsEverything(t *testing.T) {
 	}
 	require.Equal(t, Stopped, fresh.drop, "never appended")
 	l.checkWriteBytes()
-	require.Zero(t, l.r.writeBytes)
+	require.Zero(t, l.r.writes.pendingBytes)
 	for name, rd := range map[string]*read{"granted": granted, "asked": asked, "fresh": freshRead, "stale": stale} {
 		require.Equal(t, Stopped, rd.drop, name)
 		require.Zero(t, rd.ranAt, name)
@@ -263,7 +263,7 @@ func TestWritesBehindAHangingStateMachineAreBounded(t *testing.T) {
 	for _, w := range accepted {
 		require.NotNil(t, w.res)
 	}
-	require.Zero(t, l.r.writeBytes)
+	require.Zero(t, l.r.writes.pendingBytes)
 	again := l.put("k", value)
 	l.turn()
 	g.settle()
@@ -290,7 +290,7 @@ func TestWritesOfOneTurnAreBounded(t *testing.T) {
 	l.turn()
 	g.settle()
 	require.Equal(t, 1, large.ends)
-	require.Zero(t, l.r.writeBytes)
+	require.Zero(t, l.r.writes.pendingBytes)
 }
 
 // Goal: Sessions and Group tell what is so. Method: open a session.

@@ -15,7 +15,7 @@ import (
 func (g *group) change(l *home, ch Change) (steps int) {
 	for range 200 {
 		before := l.r.Raft().ConfigIndex()
-		done, err := l.r.Change(g.now, ch)
+		done, err := l.r.Membership().Change(g.now, ch)
 		if err != nil {
 			require.ErrorIs(g.t, err, raft.ErrChangePending)
 		}
@@ -101,26 +101,26 @@ func TestChangesThatCannotBeAreRefused(t *testing.T) {
 		{Kind: AddNode, Node: 1, Address: "x", Learner: true},
 		{Kind: 99, Node: 1},
 	} {
-		done, err := l.r.Change(g.now, ch)
+		done, err := l.r.Membership().Change(g.now, ch)
 		require.False(t, done)
-		require.ErrorIs(t, err, ErrRefused, "%+v", ch)
+		require.ErrorIs(t, err, ErrRejected, "%+v", ch)
 	}
 	require.Equal(t, at, l.r.Raft().ConfigIndex())
-	require.ErrorIs(t, l.r.Transfer(g.now, 2), ErrRefused)
-	require.False(t, l.r.HandOver(g.now), "there is no other voter: nothing to wait for")
+	require.ErrorIs(t, l.r.Membership().TransferLeadership(g.now, 2), ErrRejected)
+	require.False(t, l.r.Membership().HandOver(g.now), "there is no other voter: nothing to wait for")
 	l.r.Stop()
-	_, err := l.r.Change(g.now, Change{Kind: RemoveNode, Node: 1})
+	_, err := l.r.Membership().Change(g.now, Change{Kind: RemoveNode, Node: 1})
 	require.ErrorIs(t, err, raft.ErrNotLeader)
 
 	g, l = settled(t, 3, nil)
 	f := g.at[1]
-	_, err = f.r.Change(g.now, Change{Kind: RemoveNode, Node: 9})
+	_, err = f.r.Membership().Change(g.now, Change{Kind: RemoveNode, Node: 9})
 	require.ErrorIs(t, err, raft.ErrNotLeader)
-	require.ErrorIs(t, f.r.Transfer(g.now, 9), raft.ErrNotLeader, "a follower may not know the members")
-	l.r.Rejoin(g.now, 9, 5, "x")
-	l.r.Rejoin(g.now, 1, 5, "x")
-	l.r.Rejoin(g.now, 2, 0, "x")
-	f.r.Rejoin(g.now, 3, 5, "x")
+	require.ErrorIs(t, f.r.Membership().TransferLeadership(g.now, 9), raft.ErrNotLeader, "a follower may not know the members")
+	l.r.Membership().Rejoin(g.now, 9, 5, "x")
+	l.r.Membership().Rejoin(g.now, 1, 5, "x")
+	l.r.Membership().Rejoin(g.now, 2, 0, "x")
+	f.r.Membership().Rejoin(g.now, 3, 5, "x")
 	require.Equal(t, uint64(1), l.r.Raft().ConfigIndex(), "a stranger, the leader itself, no store, not the leader")
 }
 
@@ -129,15 +129,15 @@ func TestChangesThatCannotBeAreRefused(t *testing.T) {
 func TestNoMemberWaitsForAPlaceThatIsNotThere(t *testing.T) {
 	g, l := settled(t, confchange.MaxVoters, nil)
 	full := Change{Kind: AddNode, Node: 10, Address: "a", Store: 7}
-	_, err := l.r.Change(g.now, full)
-	require.ErrorIs(t, err, ErrRefused)
+	_, err := l.r.Membership().Change(g.now, full)
+	require.ErrorIs(t, err, ErrRejected)
 	require.ErrorContains(t, err, "9 voters")
 	learner := full
 	learner.Learner = true
 	require.NoError(t, g.add(raft.MakeReplicaID(10, 1)).start())
 	g.change(l, learner)
-	_, err = l.r.Change(g.now, Change{Kind: PromoteNode, Node: 10})
-	require.ErrorIs(t, err, ErrRefused)
+	_, err = l.r.Membership().Change(g.now, Change{Kind: PromoteNode, Node: 10})
+	require.ErrorIs(t, err, ErrRejected)
 	g.change(l, Change{Kind: RemoveNode, Node: 9})
 	g.pass(l, time.Second)
 	g.change(l, Change{Kind: PromoteNode, Node: 10})
@@ -149,7 +149,7 @@ func TestNoMemberWaitsForAPlaceThatIsNotThere(t *testing.T) {
 func TestPromotionWaitsForTheLearnerAndSurvivesTheLeader(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	g.fill(l, 20)
-	_, err := l.r.Change(g.now, Change{Kind: AddNode, Node: 4, Address: "x", Store: 44})
+	_, err := l.r.Membership().Change(g.now, Change{Kind: AddNode, Node: 4, Address: "x", Store: 44})
 	require.NoError(t, err)
 	l.turn()
 	g.pass(l, 3*time.Second)
@@ -189,18 +189,18 @@ func TestRejoinReplacesOnce(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	g.change(l, Change{Kind: SetPriority, Node: 1, Priority: 9})
 	id := raft.MakeReplicaID(3, 1)
-	l.r.Rejoin(g.now, 3, 77, "there")
+	l.r.Membership().Rejoin(g.now, 3, 77, "there")
 	require.False(t, l.r.Raft().Configuration().Joint(), "the replica answers: it has lost nothing, and is not replaced")
 	g.alone[3] = true
 	g.pass(l, time.Second)
 	require.NoError(t, g.add(id).start())
-	l.r.Rejoin(g.now, 3, 77, "there")
+	l.r.Membership().Rejoin(g.now, 3, 77, "there")
 	require.True(t, l.r.Raft().Configuration().Joint())
 	l.turn()
-	l.r.Rejoin(g.now, 3, 77, "there")
+	l.r.Membership().Rejoin(g.now, 3, 77, "there")
 	for range 60 {
 		g.pass(l, 50*time.Millisecond)
-		l.r.Rejoin(g.now, 3, 77, "there")
+		l.r.Membership().Rejoin(g.now, 3, 77, "there")
 	}
 	m := l.member(3)
 	require.Equal(t, confchange.Member{ID: uint64(id), Voter: true, Store: 77, Info: "there"}, m)
@@ -208,7 +208,7 @@ func TestRejoinReplacesOnce(t *testing.T) {
 	require.Equal(t, uint32(1), l.r.Raft().Configuration().Generation)
 
 	g.change(l, Change{Kind: RemoveNode, Node: 3})
-	l.r.Rejoin(g.now, 3, 78, "there")
+	l.r.Membership().Rejoin(g.now, 3, 78, "there")
 	require.Zero(t, l.member(3).ID)
 }
 
@@ -217,7 +217,7 @@ func TestMissingAddressesAreFilledIn(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	known := map[env.NodeID]string{1: "one", 2: "two"}
 	for range 3 {
-		l.r.SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
+		l.r.Membership().SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
 		l.turn()
 		g.settle()
 		g.pass(l, 50*time.Millisecond)
@@ -225,7 +225,7 @@ func TestMissingAddressesAreFilledIn(t *testing.T) {
 	require.Equal(t, []string{"one", "two", ""}, []string{l.member(1).Info, l.member(2).Info, l.member(3).Info})
 	at := l.r.Raft().ConfigIndex()
 	known[1] = "another"
-	l.r.SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
+	l.r.Membership().SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
 	require.Equal(t, at, l.r.Raft().ConfigIndex(), "what is there stays")
 	require.Positive(t, g.at[1].configs)
 }
@@ -270,11 +270,11 @@ func TestFollowersServeLinearizableReads(t *testing.T) {
 func TestWritesDuringATransferAreRefused(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	g.alone[2] = true
-	require.NoError(t, l.r.Transfer(g.now, 2))
+	require.NoError(t, l.r.Membership().TransferLeadership(g.now, 2))
 	w := l.put("k", "v")
 	l.turn()
 	require.Equal(t, Overloaded, w.drop)
-	require.True(t, l.r.HandOver(g.now), "one is in progress")
+	require.True(t, l.r.Membership().HandOver(g.now), "one is in progress")
 	delete(g.alone, 2)
 	g.pass(l, time.Second)
 	require.False(t, l.proposed[string(w.payload)])

@@ -7,37 +7,40 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// readState has the reads until the state machine serves them: fresh (this turn), asked (waiting
-// for a grant), granted (waiting for the state machine).
+// readState holds the reads until the state machine serves them. A linearizable read is first fresh
+// (it arrived in this turn), then requested (it waits for the Raft core to grant a read index), and
+// then granted (it waits for the state machine to reach that index).
 type readState struct {
 	fresh  []Reader
 	nextID uint64
-	// asked has one batch for each turn with reads, ascending in id.
-	asked fifo[readBatch]
-	// granted is ascending in index, like the core's grants.
+	// requested has one batch for each turn with reads, sorted by id.
+	requested fifo[readBatch]
+	// granted is sorted by index, like the grants of the Raft core.
 	granted fifo[readBatch]
-	// stale reads need no grant.
+	// stale holds the reads that need no grant: stale reads, and reads that are retried after their
+	// read index was reached.
 	stale []Reader
-	// waiting counts the readers in all of the above.
+	// waiting counts all pending reads, including those in the apply job and those that wait for a
+	// key lock.
 	waiting int
 }
 
 type readBatch struct {
 	id    uint64
 	index uint64
-	// until is how long a follower waits for the entries up to the granted index.
+	// until is when a follower stops waiting for the entries up to the granted index.
 	until   env.Instant
 	readers []Reader
 }
 
-// grantPatience times ElectionTimeout is how long a follower's granted read waits for the entries
-// up to its index. They may never arrive: the follower may be isolated or removed.
-const grantPatience = 5
+// grantTimeouts is how many election timeouts a follower's granted read waits for the entries up to
+// its index. They may never arrive if the follower is isolated or has been removed.
+const grantTimeouts = 5
 
 // expireGranted drops a follower's reads that timed out waiting for entries.
 func (r *Replica) expireGranted(now env.Instant) {
 	if r.raft.Role() == raft.Leader {
-		return // it has all entries that it grants
+		return // a leader has all entries up to the indexes that it grants
 	}
 	rs := &r.reads
 	for rs.granted.len() > 0 && rs.granted.front().until <= now {
@@ -45,7 +48,7 @@ func (r *Replica) expireGranted(now env.Instant) {
 	}
 }
 
-// grantDeadline is when expireGranted is next due.
+// grantDeadline returns when the next granted read times out.
 func (r *Replica) grantDeadline() env.Instant {
 	if r.reads.granted.len() == 0 || r.raft.Role() == raft.Leader {
 		return env.Never
@@ -53,7 +56,7 @@ func (r *Replica) grantDeadline() env.Instant {
 	return r.reads.granted.front().until
 }
 
-// Read serves a linearizable read on the leader, with the core's read index (REP-5).
+// Read serves a linearizable read on the leader, using the ReadIndex protocol (REP-5).
 func (r *Replica) Read(rd Reader) {
 	if !r.stopped && r.raft.Role() != raft.Leader {
 		rd.ReadDropped(NotLeader)
@@ -62,39 +65,41 @@ func (r *Replica) Read(rd Reader) {
 	r.ReadHere(rd)
 }
 
-// ReadHere serves a linearizable read on any replica: a follower requests the read index from its
-// leader (READ-10).
+// ReadHere serves a linearizable read on any replica. A follower requests the read index from its
+// leader (mutant READ-10).
 func (r *Replica) ReadHere(rd Reader) {
 	if r.admit(rd) {
 		r.reads.fresh = append(r.reads.fresh, rd)
 	}
 }
 
-// ConfirmRound records that a peer had no newer term after a round of reads had begun
-// (raft.Raft.ConfirmRound).
+// ConfirmRound records that a peer knew no newer term after a round of leadership checks had begun
+// (see raft.Raft.ConfirmRound).
 func (r *Replica) ConfirmRound(now env.Instant, from raft.ReplicaID, term, round uint64) {
-	r.now = max(r.now, now)
+	r.advance(now)
 	if !r.stopped {
 		r.raft.ConfirmRound(time.Duration(now), from, term, round)
 	}
 }
 
-// AnnounceRound has heartbeats confirm the round of reads (raft.Raft.AnnounceRound).
+// AnnounceRound sends heartbeats to confirm the current round of leadership checks (see
+// raft.Raft.AnnounceRound).
 func (r *Replica) AnnounceRound(now env.Instant) {
-	r.now = max(r.now, now)
+	r.advance(now)
 	if !r.stopped {
 		r.raft.AnnounceRound(time.Duration(now))
 	}
 }
 
-// ReadStale serves a read from the applied state.
+// ReadStale serves a read from the applied state, which may lag behind the leader's.
 func (r *Replica) ReadStale(rd Reader) {
 	if r.admit(rd) {
 		r.reads.stale = append(r.reads.stale, rd)
 	}
 }
 
-// admit counts a read, or drops it if there are too many.
+// admit counts a read as pending and returns true, or drops the read if the replica has stopped or
+// has too many.
 func (r *Replica) admit(rd Reader) bool {
 	switch {
 	case r.stopped:
@@ -108,36 +113,36 @@ func (r *Replica) admit(rd Reader) bool {
 	return false
 }
 
-// askReads requests one grant for all reads of this turn.
-func (r *Replica) askReads(now env.Instant) {
+// requestReadIndex requests one read index for all reads of this turn.
+func (r *Replica) requestReadIndex(now env.Instant) {
 	if len(r.reads.fresh) == 0 {
 		return
 	}
 	r.reads.nextID++
-	r.reads.asked.push(readBatch{id: r.reads.nextID, readers: r.reads.fresh})
+	r.reads.requested.push(readBatch{id: r.reads.nextID, readers: r.reads.fresh})
 	r.reads.fresh = nil
 	r.raft.Read(time.Duration(now), r.reads.nextID)
 }
 
-// settleReads handles the core's grants and drops. Both are ascending in id, and together cover the
-// oldest requests.
+// settleReads handles the read requests that the Raft core has granted or dropped. Both lists are
+// sorted by id, and together they cover the oldest requests.
 func (r *Replica) settleReads(out *raft.Output) {
 	rs := &r.reads
 	grants, drops := out.Reads, out.DroppedReads
-	for rs.asked.len() > 0 && (len(grants) > 0 || len(drops) > 0) {
-		b := rs.asked.front()
+	for rs.requested.len() > 0 && (len(grants) > 0 || len(drops) > 0) {
+		b := rs.requested.front()
 		switch {
 		case len(grants) > 0 && grants[0].ID == b.id:
-			granted := rs.asked.pop()
+			granted := rs.requested.pop()
 			granted.index = grants[0].Index
-			granted.until = r.now.Add(grantPatience * r.cfg.Raft.ElectionTimeout)
+			granted.until = r.now.Add(grantTimeouts * r.electionTimeout)
 			if n := rs.granted.len(); n > 0 && rs.granted.items[len(rs.granted.items)-1].index > granted.index {
-				panic("replica: the index of read grants went back")
+				panic("replica: the index of read grants decreased")
 			}
 			rs.granted.push(granted)
 			grants = grants[1:]
 		case len(drops) > 0 && drops[0] == b.id:
-			batch := rs.asked.pop()
+			batch := rs.requested.pop()
 			rs.drop(batch.readers, NotLeader)
 			drops = drops[1:]
 		default:
@@ -153,7 +158,7 @@ func (rs *readState) drop(readers []Reader, why Drop) {
 	}
 }
 
-// ready returns the reads that a state machine at index can serve.
+// ready removes the reads that a state machine at index can serve, and appends them to into.
 func (rs *readState) ready(index uint64, into []Reader) []Reader {
 	into = append(into, rs.stale...)
 	clear(rs.stale)
@@ -164,45 +169,14 @@ func (rs *readState) ready(index uint64, into []Reader) []Reader {
 	return into
 }
 
-func (r *Replica) dropReads(why Drop) {
-	rs := &r.reads
+func (rs *readState) dropAll(why Drop) {
 	rs.drop(rs.fresh, why)
 	rs.drop(rs.stale, why)
 	rs.fresh, rs.stale = nil, nil
-	for rs.asked.len() > 0 {
-		rs.drop(rs.asked.pop().readers, why)
+	for rs.requested.len() > 0 {
+		rs.drop(rs.requested.pop().readers, why)
 	}
 	for rs.granted.len() > 0 {
 		rs.drop(rs.granted.pop().readers, why)
 	}
-}
-
-// fifo is a queue in one slice that reuses its space.
-type fifo[T any] struct {
-	items []T
-	head  int
-}
-
-func (q *fifo[T]) len() int { return len(q.items) - q.head }
-
-func (q *fifo[T]) push(v T) {
-	if q.head > 0 && q.head*2 >= len(q.items) && len(q.items) == cap(q.items) {
-		n := copy(q.items, q.items[q.head:])
-		clear(q.items[n:])
-		q.items, q.head = q.items[:n], 0
-	}
-	q.items = append(q.items, v)
-}
-
-func (q *fifo[T]) front() *T { return &q.items[q.head] }
-
-func (q *fifo[T]) pop() T {
-	var zero T
-	v := q.items[q.head]
-	q.items[q.head] = zero
-	q.head++
-	if q.head == len(q.items) {
-		q.items, q.head = q.items[:0], 0
-	}
-	return v
 }

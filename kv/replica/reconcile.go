@@ -8,18 +8,18 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// ErrDamaged means that a replica's log and state machine contradict each other: one of them lost
-// durable data. The replica must not vote or acknowledge any more; it must be replaced under a new
-// id.
+// ErrDamaged means that a replica's log and state machine contradict each other, so one of them has
+// lost durable data. The replica must never vote or acknowledge entries again, and must be replaced
+// under a new id.
 var ErrDamaged = errors.New("the replica is damaged")
 
 func damaged(group raft.GroupID, format string, args ...any) error {
 	return fmt.Errorf("partition %d: %w: %s", group, ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// reconcile compares the log and the state machine at the start, and completes restored. It returns
-// the mark of a snapshot that the engine installed and the log does not have yet, for the core to
-// restore.
+// reconcile checks the log against the state machine at startup, and fills in restored.Applied. If
+// the engine has installed a Raft snapshot that the log does not record yet, it returns the
+// snapshot's mark for the Raft core to restore.
 func reconcile(group raft.GroupID, restored *raft.Restored, m *machine.Machine) (*raft.Mark, error) {
 	applied, term := m.Applied()
 	mark, installed := m.Installed()
@@ -27,8 +27,8 @@ func reconcile(group raft.GroupID, restored *raft.Restored, m *machine.Machine) 
 		if applied != mark.Index {
 			return nil, damaged(group, "the log lacks the snapshot at entry %d, but entry %d is applied", mark.Index, applied)
 		}
-		// The crash was between the installation and the log's mark. The replica knew the
-		// snapshot's term, perhaps not durably.
+		// The node crashed after the installation, but before the log recorded the mark. The
+		// replica knew the snapshot's term, but may not have persisted it.
 		if hs := &restored.HardState; hs.Term < mark.Term {
 			hs.Term, hs.Vote = mark.Term, 0
 		}

@@ -34,7 +34,7 @@ func (g *group) pass(l *home, d time.Duration) {
 	for until := g.now.Add(d); g.now < until; {
 		g.now = g.now.Add(10 * time.Millisecond)
 		for _, h := range g.at {
-			if h.r.Deadline() <= g.now && (h == l || h.r.Raft().Role() != raft.Follower || h.r.reception.deadline() <= g.now) {
+			if h.r.Deadline() <= g.now && (h == l || h.r.Raft().Role() != raft.Follower || h.r.receiver.deadline() <= g.now) {
 				h.r.Tick(g.now)
 				h.turn()
 			}
@@ -96,33 +96,33 @@ func TestFollowerBehindTheLogGetsASnapshotWhileWritesGoOn(t *testing.T) {
 			writes = append(writes, l.put("k", fmt.Sprint(len(writes))))
 			l.turn()
 		}
-		_, n := h.r.Installed()
+		_, n := h.r.SnapshotReceiver().Installed()
 		return n > 0
 	})
-	mark, _ := h.r.Installed()
+	mark, _ := h.r.SnapshotReceiver().Installed()
 	require.NotEmpty(t, mark.Config)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	g.beat(1)
 	g.agree()
-	_, installs := h.r.Installed()
+	_, installs := h.r.SnapshotReceiver().Installed()
 	require.Equal(t, uint64(1), installs)
 	for _, w := range writes {
 		require.NotNil(t, w.res)
 	}
-	require.Empty(t, l.r.sendings.list, "the export is closed")
-	require.Nil(t, h.r.reception.stage)
+	require.Empty(t, l.r.sender.outgoing, "the export is closed")
+	require.Nil(t, h.r.receiver.stage)
 }
 
 // Goal: REP-12 (LIVE-04), a receiver that crashed resumes the transfer. Method: crash it in the
 // middle.
 func TestReceiverThatCrashesInTheMiddleResumes(t *testing.T) {
 	g, l, h := lost(t)
-	g.until(l, "half", func() bool { return h.r.reception.stage != nil && staged(h) >= 4 })
+	g.until(l, "half", func() bool { return h.r.receiver.stage != nil && staged(h) >= 4 })
 	require.NoError(t, h.engine.Flush())
 	half := staged(h)
 	require.NoError(t, h.crash())
 	sent := l.sentChunks
-	g.until(l, "resumed", func() bool { return h.r.reception.stage != nil })
+	g.until(l, "resumed", func() bool { return h.r.receiver.stage != nil })
 	require.GreaterOrEqual(t, staged(h), half)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	require.Greater(t, l.sentChunks, sent)
@@ -130,7 +130,7 @@ func TestReceiverThatCrashesInTheMiddleResumes(t *testing.T) {
 }
 
 func staged(h *home) uint64 {
-	n, _, _ := h.r.reception.stage.Next()
+	n, _, _ := h.r.receiver.stage.Next()
 	return n
 }
 
@@ -138,7 +138,7 @@ func staged(h *home) uint64 {
 func TestSnapshotSurvivesAChangeOfLeader(t *testing.T) {
 	for _, crash := range []bool{false, true} {
 		g, l, h := lost(t)
-		g.until(l, "half", func() bool { return h.r.reception.stage != nil && staged(h) >= 3 })
+		g.until(l, "half", func() bool { return h.r.receiver.stage != nil && staged(h) >= 3 })
 		g.chunks, g.acks = nil, nil
 		g.now = g.now.Add(time.Second)
 		if crash {
@@ -149,7 +149,7 @@ func TestSnapshotSurvivesAChangeOfLeader(t *testing.T) {
 		g.pass(next, 100*time.Millisecond)
 		g.agree()
 		require.False(t, l.leads())
-		require.Empty(t, l.r.sendings.list)
+		require.Empty(t, l.r.sender.outgoing)
 		require.True(t, l.r.Idle())
 	}
 }
@@ -160,10 +160,10 @@ func TestSendingThatDiesIsReported(t *testing.T) {
 	g.until(l, "sending", func() bool { return l.sentChunks > 2 })
 	g.alone[3] = true
 	g.pass(l, l.r.cfg.Snapshots.SilenceTimeout+time.Second)
-	require.Empty(t, l.r.sendings.list)
+	require.Empty(t, l.r.sender.outgoing)
 	delete(g.alone, 3)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
-	_, installs := h.r.Installed()
+	_, installs := h.r.SnapshotReceiver().Installed()
 	require.Equal(t, uint64(1), installs)
 	g.agree()
 }
@@ -175,10 +175,10 @@ func TestSendingsFollowTheCore(t *testing.T) {
 		for _, began := range []bool{false, true} {
 			r := newGroup(t, 3, nil).at[0].r
 			wanted := began
-			var old *sending
+			var old *outgoingSnapshot
 			if began {
-				r.updateSendings(&raft.Output{Snapshots: []raft.ReplicaID{2}})
-				old = r.sendings.live(2)
+				r.sender.update(&raft.Output{Snapshots: []raft.ReplicaID{2}})
+				old = r.sender.current(2)
 			}
 			out := raft.Output{Snapshots: []raft.ReplicaID{3}}
 			for range words {
@@ -189,12 +189,12 @@ func TestSendingsFollowTheCore(t *testing.T) {
 				}
 				wanted = !wanted
 			}
-			r.updateSendings(&out)
-			require.Equal(t, wanted, r.sendings.live(2) != nil, "%d words, %v", words, began)
+			r.sender.update(&out)
+			require.Equal(t, wanted, r.sender.current(2) != nil, "%d words, %v", words, began)
 			if words > 0 && began {
-				require.True(t, old.over)
+				require.True(t, old.ended)
 			}
-			require.NotNil(t, r.sendings.live(3))
+			require.NotNil(t, r.sender.current(3))
 		}
 	}
 }
@@ -204,7 +204,7 @@ func TestSendingsFollowTheCore(t *testing.T) {
 func TestExportOfALeadershipThatIsOverIsDropped(t *testing.T) {
 	g, l, _ := lost(t)
 	g.until(l, "export", func() bool {
-		return len(l.r.sendings.list) > 0 && l.r.sendings.list[0].asked && len(l.jobs[env.LaneApply]) > 0
+		return len(l.r.sender.outgoing) > 0 && l.r.sender.outgoing[0].exportRequested && len(l.jobs[env.LaneApply]) > 0
 	})
 	job := l.jobs[env.LaneApply][0]
 	l.jobs[env.LaneApply] = l.jobs[env.LaneApply][1:]
@@ -212,9 +212,9 @@ func TestExportOfALeadershipThatIsOverIsDropped(t *testing.T) {
 	l.r.Receive(g.now, raft.Message{Type: raft.MsgHeartbeat, Group: partition, From: 2, To: 1, Term: l.r.Raft().Term() + 1})
 	job.Done()
 	l.turn()
-	require.Empty(t, l.r.sendings.list)
+	require.Empty(t, l.r.sender.outgoing)
 	require.Zero(t, l.sentChunks)
-	require.True(t, l.r.sendings.idle())
+	require.True(t, l.r.sender.idle())
 }
 
 // Goal: a snapshot with an invalid configuration is refused before it is staged. Method: such a
@@ -226,9 +226,9 @@ func TestSnapshotWithADamagedConfigurationIsRefused(t *testing.T) {
 	require.Equal(t, raft.ReplicaID(3), c.To)
 	c.Mark.Config = []byte{255, 1, 2}
 	require.Equal(t, c.Term, h.r.Raft().Term())
-	h.r.TransferChunk(g.now, &c)
+	h.r.SnapshotReceiver().Chunk(g.now, &c)
 	h.turn()
-	require.Nil(t, h.r.reception.pending)
+	require.Nil(t, h.r.receiver.pending)
 	require.Equal(t, transfer.Refused, g.acks[len(g.acks)-1].Status)
 	require.NoError(t, h.failure)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
@@ -303,7 +303,7 @@ func TestFailedInstallationMovesNothing(t *testing.T) {
 	require.Less(t, applied, in.request.Mark.Index)
 	require.Less(t, h.r.Raft().Applied(), in.request.Mark.Index)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
-	require.Nil(t, h.r.reception.stage, "what was staged first was wiped")
+	require.Nil(t, h.r.receiver.stage, "what was staged first was wiped")
 	g.agree()
 }
 

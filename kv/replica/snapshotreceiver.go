@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -12,30 +12,42 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// reception is the state of receiving snapshots.
-type reception struct {
-	receiver *transfer.Receiver
-	// stage belongs to the job that works on it while busy is set.
+// SnapshotReceiver receives Raft snapshots. It executes the requests of a transfer.Receiver: it
+// writes the chunks to a staging area in the engine, has the apply job install that stage, and only
+// then informs the Raft core (REP-13).
+type SnapshotReceiver struct {
+	*core
+	host       receiverHost
+	protocol   *transfer.Receiver
+	chunkBytes int
+	// stage belongs to a job while busy is set.
 	stage *machine.Stage
 	busy  bool
-	// pending waits for the apply lane: opening a stage, or installing it.
+	// pending is the work that waits for the apply job, or nil.
 	pending *installation
-	// installs counts the snapshots installed since the start; installed is the newest one's mark.
+	// installs counts the snapshots installed since the start. installed is the mark of the newest.
 	installs  uint64
 	installed raft.Mark
 }
 
-// installation is work on a stage that needs exclusive access to the state machine.
+// receiverHost is what a SnapshotReceiver needs from the node.
+type receiverHost interface {
+	jobHost
+	SendAck(a *transfer.Ack)
+}
+
+// installation opens or installs a stage. Both need exclusive access to the state machine, so the
+// apply job runs them.
 type installation struct {
 	request transfer.Request
 	stage   *machine.Stage
 	err     error
-	// final: the machine is unusable.
-	final bool
+	// fatal is set if the state machine has become unusable.
+	fatal bool
 }
 
-// complete compares the stage with the sender's totals.
-func (in *installation) complete() error {
+// verify compares the stage with the sender's totals.
+func (in *installation) verify() error {
 	_, _, sum := in.stage.Next()
 	if pairs, _ := in.stage.Progress(); pairs != in.request.Pairs || sum != in.request.Sum {
 		return fmt.Errorf("%d pairs with sum %016x are staged, the sender has %d with sum %016x", pairs, sum, in.request.Pairs, in.request.Sum)
@@ -47,148 +59,167 @@ func (in *installation) run(m *machine.Machine) {
 	if in.request.Kind == transfer.Open {
 		id := in.request.Identity
 		in.stage, in.err = m.Stage(machine.StageID{Index: id.Index, Term: id.Term, Hash: id.StateHash})
-	} else if in.err = in.complete(); in.err == nil {
+	} else if in.err = in.verify(); in.err == nil {
 		in.err = m.Install(in.stage, in.request.Mark)
 		if errors.Is(in.err, machine.ErrSnapshotStale) {
-			// Useless; an error is the stage's own and appears again.
+			// The stage is useless now. If deleting it fails, that error will surface again.
 			_ = in.stage.Abort()
 		}
 	}
-	in.final = m.Failed() != nil
+	in.fatal = m.Failed() != nil
 }
 
-// Installed returns the mark of the newest installed snapshot, and how many were installed since
-// the start: a crash may have come between an installation and its record here.
-func (r *Replica) Installed() (raft.Mark, uint64) { return r.reception.installed, r.reception.installs }
+// Installed returns the mark of the newest installed Raft snapshot, and the number of snapshots
+// installed since the replica started. The mark comes from the engine, so it may be set although
+// the number is 0.
+func (r *SnapshotReceiver) Installed() (raft.Mark, uint64) { return r.installed, r.installs }
 
-// stop drops what waits for the apply lane.
-func (x *reception) stop() {
-	if x.pending != nil {
-		x.pending, x.busy = nil, false
+// StagedBytes returns the approximate size of the part of a Raft snapshot that has been received so
+// far, or 0 if none is being received.
+func (r *SnapshotReceiver) StagedBytes() uint64 {
+	_, chunks, ok := r.protocol.Receiving()
+	if !ok {
+		return 0
+	}
+	return chunks * uint64(r.chunkBytes)
+}
+
+// appendTransfer appends a description of the Raft snapshot that is being received, if any.
+func (r *SnapshotReceiver) appendTransfer(all []Transfer) []Transfer {
+	if mark, chunks, ok := r.protocol.Receiving(); ok {
+		all = append(all, Transfer{Peer: r.raft.Leader(), Mark: mark, Chunks: chunks})
+	}
+	return all
+}
+
+// stop drops the work that waits for the apply job.
+func (r *SnapshotReceiver) stop() {
+	if r.pending != nil {
+		r.pending, r.busy = nil, false
 	}
 }
 
-// idle reports whether no job works on a stage.
-func (x *reception) idle() bool { return !x.busy }
+// idle reports whether no job works on the stage.
+func (r *SnapshotReceiver) idle() bool { return !r.busy }
 
-func (x *reception) deadline() env.Instant { return x.receiver.Deadline() }
+// deadline returns when turn next has work to do.
+func (r *SnapshotReceiver) deadline() env.Instant { return r.protocol.Deadline() }
 
-// TransferChunk handles a part of a leader's state. One of an unknown term is too early: that
-// leader's heartbeat follows.
-func (r *Replica) TransferChunk(now env.Instant, c *transfer.Chunk) {
-	r.now = max(r.now, now)
+// Chunk handles a chunk of a Raft snapshot. It ignores a chunk of a term that the Raft core has not
+// seen yet: that leader's heartbeat will follow, and the sender retries.
+func (r *SnapshotReceiver) Chunk(now env.Instant, c *transfer.Chunk) {
+	r.advance(now)
 	if r.stopped || c.Term > r.raft.Term() || r.raft.Role() == raft.Leader {
 		return
 	}
-	r.updateReceiver()
-	r.reception.receiver.Chunk(r.now, c)
+	r.syncWithRaft()
+	r.protocol.Chunk(r.now, c)
 }
 
-// updateReceiver gives the receiver the core's term and commit index.
-func (r *Replica) updateReceiver() {
-	r.reception.receiver.SetTerm(r.raft.Term())
-	r.reception.receiver.SetHave(r.now, r.raft.Commit())
+// syncWithRaft passes the Raft core's term and commit index to the protocol.
+func (r *SnapshotReceiver) syncWithRaft() {
+	r.protocol.SetTerm(r.raft.Term())
+	r.protocol.SetHave(r.now, r.raft.Commit())
 }
 
-// turnReception executes the receiver's request and sends its answers.
-func (r *Replica) turnReception(now env.Instant) {
-	x := &r.reception
-	r.updateReceiver()
-	if x.receiver.Deadline() <= now {
-		x.receiver.Tick(now)
+// turn starts the protocol's next request, and sends its acknowledgements.
+func (r *SnapshotReceiver) turn(now env.Instant) {
+	r.syncWithRaft()
+	if r.protocol.Deadline() <= now {
+		r.protocol.Tick(now)
 	}
-	if !x.receiver.HasOutput() {
+	if !r.protocol.HasOutput() {
 		return
 	}
-	if request, ok := x.receiver.Request(); ok {
-		x.busy = true
+	if request, ok := r.protocol.Request(); ok {
+		r.busy = true
 		switch request.Kind {
 		case transfer.Open:
 			if _, err := confchange.Decode(request.Mark.Config); err != nil {
-				// The core could not restore it after the installation.
-				x.busy = false
-				x.receiver.Begun(r.now, transfer.Position{}, err)
+				// Reject it now: after the installation, the Raft core could not restore it.
+				r.busy = false
+				r.protocol.Begun(r.now, transfer.Position{}, err)
 				break
 			}
-			x.pending = &installation{request: request}
+			r.pending = &installation{request: request}
 		case transfer.Install:
-			x.pending = &installation{request: request, stage: x.stage}
+			r.pending = &installation{request: request, stage: r.stage}
 		default:
-			r.node.Submit(r, env.LaneSnapshot, &stageJob{replica: r, stage: x.stage, request: request})
+			r.host.Submit(env.LaneSnapshot, &stageJob{receiver: r, stage: r.stage, request: request})
 		}
 	}
-	acks := x.receiver.Acks()
+	acks := r.protocol.Acks()
 	for i := range acks {
-		r.node.SendAck(&acks[i])
+		r.host.SendAck(&acks[i])
 	}
 }
 
-// takeInstallation returns the work that waits for the apply lane, if any. A leader's log has
-// everything that a snapshot covers: one that was being received when the replica was elected waits
-// until it is stale, or until another replica leads.
-func (r *Replica) takeInstallation() *installation {
-	in := r.reception.pending
-	if in != nil && in.request.Kind == transfer.Install && r.raft.Role() == raft.Leader && in.request.Mark.Index > r.applied {
+// takeInstallation returns the work that waits for the apply job, or nil. The job must pass it to
+// finish or call abandonInstallation.
+//
+// A leader's log contains everything that a snapshot covers. So if the replica was elected while it
+// received a snapshot, the installation waits until it is stale or another replica leads.
+func (r *SnapshotReceiver) takeInstallation(applied uint64) *installation {
+	in := r.pending
+	if in != nil && in.request.Kind == transfer.Install && r.raft.Role() == raft.Leader && in.request.Mark.Index > applied {
 		return nil
 	}
-	r.reception.pending = nil
+	r.pending = nil
 	return in
 }
 
-// finished handles the end of such work.
-func (r *Replica) finished(in *installation) {
-	x := &r.reception
-	x.busy = false
-	if r.stopped {
-		return
-	}
-	if in.final {
-		r.stageFailed(in.err)
-		return
-	}
-	if in.request.Kind == transfer.Open {
-		x.stage = in.stage
-		if in.err != nil {
-			x.receiver.Begun(r.now, transfer.Position{}, in.err)
-			return
-		}
-		x.receiver.Begun(r.now, position(in.stage), nil)
-		return
-	}
+// abandonInstallation records that the apply job with the installation was discarded.
+func (r *SnapshotReceiver) abandonInstallation() { r.busy = false }
+
+// finish handles the outcome of an installation. It reports whether the snapshot has replaced the
+// state, and the Raft core has restored it.
+func (r *SnapshotReceiver) finish(in *installation) (restored bool) {
+	r.busy = false
 	switch {
+	case r.stopped:
+	case in.fatal:
+		r.fail(in.err)
+	case in.request.Kind == transfer.Open:
+		r.stage = in.stage
+		if in.err != nil {
+			r.protocol.Begun(r.now, transfer.Position{}, in.err)
+		} else {
+			r.protocol.Begun(r.now, position(in.stage), nil)
+		}
 	case in.err == nil:
-		x.stage = nil
-		r.restored(in.request.Mark)
-		x.receiver.Installed(r.now, nil)
+		r.stage = nil
+		restored = r.restoreRaft(in.request.Mark)
+		r.protocol.Installed(r.now, nil)
 	case errors.Is(in.err, machine.ErrSnapshotStale):
-		// Its entries were applied meanwhile.
-		x.stage = nil
-		x.receiver.Installed(r.now, nil)
+		// The entries that the snapshot covers were applied from the log meanwhile.
+		r.stage = nil
+		r.protocol.Installed(r.now, nil)
 	default:
-		x.receiver.Installed(r.now, in.err)
+		r.protocol.Installed(r.now, in.err)
 	}
+	return restored
 }
 
-// restored tells the core that the state machine is now at the mark.
-func (r *Replica) restored(mark raft.Mark) {
-	err := r.raft.Restore(r.instant(), mark)
+// restoreRaft informs the Raft core that the state machine is now at the mark. If the core rejects
+// that, it stops the node and returns false.
+func (r *SnapshotReceiver) restoreRaft(mark raft.Mark) bool {
+	err := r.raft.Restore(time.Duration(r.now), mark)
 	if term, _ := r.raft.TermAt(mark.Index); err != nil && r.raft.Role() == raft.Leader && term == mark.Term {
-		// It was elected during the job. Its log has the skipped entries; the core learns that they
-		// are applied once it knows that they are committed (tellApplied).
+		// The replica was elected during the job, so its log has the skipped entries. The core
+		// learns that they are applied once it knows that they are committed (reportApplied).
 		err = nil
 	}
 	if err != nil {
-		r.node.Fail(fmt.Errorf("partition %d: the snapshot at entry %d that was installed: %w", r.Group(), mark.Index, err))
-		return
+		r.host.Fail(fmt.Errorf("partition %d: the snapshot at entry %d that was installed: %w", r.group, mark.Index, err))
+		return false
 	}
-	r.fetched = nil
-	r.compaction.installed(mark.Index)
-	r.reception.installs++
-	r.reception.installed = mark
+	r.installs++
+	r.installed = mark
+	return true
 }
 
-func (r *Replica) stageFailed(err error) {
-	r.node.Fail(fmt.Errorf("partition %d: storing a snapshot: %w; the node stops serving", r.Group(), err))
+func (r *SnapshotReceiver) fail(err error) {
+	r.host.Fail(fmt.Errorf("partition %d: storing a snapshot: %w; the node stops serving", r.group, err))
 }
 
 func position(s *machine.Stage) transfer.Position {
@@ -196,12 +227,12 @@ func position(s *machine.Stage) transfer.Position {
 	return transfer.Position{Next: next, After: after, Sum: sum}
 }
 
-// stageJob writes one chunk, or deletes the stage.
+// stageJob writes one chunk to the stage, or deletes the stage.
 type stageJob struct {
-	replica *Replica
-	stage   *machine.Stage
-	request transfer.Request
-	err     error
+	receiver *SnapshotReceiver
+	stage    *machine.Stage
+	request  transfer.Request
+	err      error
 }
 
 // Run implements env.Job.
@@ -217,33 +248,18 @@ func (j *stageJob) Run() {
 
 // Done implements env.Job.
 func (j *stageJob) Done() {
-	r := j.replica
-	x := &r.reception
-	x.busy = false
+	r := j.receiver
+	r.busy = false
 	switch {
 	case r.stopped:
 	case j.err != nil && j.stage.Failed() != nil:
-		r.stageFailed(j.err)
+		r.fail(j.err)
 	case j.request.Kind == transfer.Write && j.err != nil:
-		x.receiver.Written(r.now, transfer.Position{}, j.err)
+		r.protocol.Written(r.now, transfer.Position{}, j.err)
 	case j.request.Kind == transfer.Write:
-		x.receiver.Written(r.now, position(j.stage), nil)
+		r.protocol.Written(r.now, position(j.stage), nil)
 	default:
-		x.stage = nil
-		x.receiver.Discarded()
+		r.stage = nil
+		r.protocol.Discarded()
 	}
-}
-
-// readExport reads the chunk that a sender requested.
-func readExport(x *machine.Export, req *transfer.ReadRequest) (res transfer.ReadResult) {
-	data, last, done, err := x.Read(req.At.After, req.MaxBytes)
-	if err != nil {
-		return transfer.ReadResult{Err: err}
-	}
-	res.Done = done
-	if res.Pairs, res.Sum, res.Err = x.Total(last); bytes.Equal(last, req.At.After) {
-		return res // no pair follows the key
-	}
-	res.Data, res.Last = data, last
-	return res
 }

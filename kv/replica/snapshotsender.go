@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 
@@ -10,53 +11,70 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// maxSendings bounds the snapshots that a replica sends at a time; others wait.
-const maxSendings = 2
+// SnapshotSender sends Raft snapshots to the followers for which the Raft core requests them
+// (REP-12). For each follower, the apply job exports the state, and a transfer.Sender streams it.
+type SnapshotSender struct {
+	*core
+	host   senderHost
+	limits transfer.Limits
+	// outgoing is in the order of the requests.
+	outgoing []*outgoingSnapshot
+	// seed and streams, the number of streams so far, determine the next transfer.Task.Stream.
+	seed, streams uint64
+}
 
-// sending is the transfer of a snapshot to one follower.
-type sending struct {
-	replica *Replica
-	to      raft.ReplicaID
-	// term is that of the leadership that requested it.
+// senderHost is what a SnapshotSender needs from the node.
+type senderHost interface {
+	jobHost
+	SendChunk(c *transfer.Chunk)
+}
+
+// maxOutgoing bounds the Raft snapshots that a replica sends concurrently. Further requests wait.
+const maxOutgoing = 2
+
+// outgoingSnapshot is the transfer of a Raft snapshot to one follower.
+type outgoingSnapshot struct {
+	to raft.ReplicaID
+	// term is the term in which the leader requested the transfer.
 	term uint64
-	// asked: the export was requested from the apply lane.
-	asked bool
-	// export and err belong to the job that makes them until exported is called.
+	// exportRequested is set once the apply job has been asked for the export.
+	exportRequested bool
+	// export and err belong to the apply job until SnapshotSender.start is called.
 	export *machine.Export
 	err    error
-	sender *transfer.Sender
-	// reading: a job reads from the export.
+	// stream is nil until the export exists.
+	stream *transfer.Sender
+	// reading is set while a job reads from the export.
 	reading bool
-	// over: it is no longer needed, and closed once no job uses it.
-	over bool
+	// ended is set when the transfer is no longer needed. Its export is closed once no job uses it.
+	ended bool
 }
 
-// sendings are a leader's transfers, in order of their requests.
-type sendings struct {
-	list []*sending
-	// streams numbers the senders of this replica (transfer.Task.Stream).
-	streams uint64
-}
+// busy reports whether a job uses the transfer.
+func (o *outgoingSnapshot) busy() bool { return o.reading || o.exportRequested && o.stream == nil }
 
-// updateSendings adds and cancels transfers as the core requests. Since the last output it may have
-// done both for one peer, several times in turns.
-func (r *Replica) updateSendings(out *raft.Output) {
+// streaming reports whether the transfer has started and not ended.
+func (o *outgoingSnapshot) streaming() bool { return o.stream != nil && !o.ended }
+
+// update adds and cancels transfers as the Raft core requests. Since its last output, the core may
+// have alternated between requesting and cancelling a transfer to the same peer.
+func (s *SnapshotSender) update(out *raft.Output) {
 	if len(out.Snapshots)+len(out.Cancelled) == 0 {
 		return
 	}
 	peers := append(slices.Clone(out.Cancelled), out.Snapshots...)
 	slices.Sort(peers)
 	for _, to := range slices.Compact(peers) {
-		asked, cancelled := count(out.Snapshots, to), count(out.Cancelled, to)
-		if old := r.sendings.live(to); old != nil {
-			asked++
-			old.over = cancelled > 0
-			if !old.over {
+		requested, cancelled := count(out.Snapshots, to), count(out.Cancelled, to)
+		if old := s.current(to); old != nil {
+			requested++
+			old.ended = cancelled > 0
+			if !old.ended {
 				continue
 			}
 		}
-		if asked > cancelled {
-			r.sendings.list = append(r.sendings.list, &sending{replica: r, to: to, term: r.raft.Term()})
+		if requested > cancelled {
+			s.outgoing = append(s.outgoing, &outgoingSnapshot{to: to, term: s.raft.Term()})
 		}
 	}
 }
@@ -70,224 +88,226 @@ func count(ids []raft.ReplicaID, id raft.ReplicaID) (n int) {
 	return n
 }
 
-// live is the peer's transfer that the core waits for, nil if there is none.
-func (s *sendings) live(to raft.ReplicaID) *sending {
-	for _, x := range s.list {
-		if x.to == to && !x.over {
-			return x
+// current returns the transfer to a peer that the Raft core is waiting for, or nil.
+func (s *SnapshotSender) current(to raft.ReplicaID) *outgoingSnapshot {
+	for _, o := range s.outgoing {
+		if o.to == to && !o.ended {
+			return o
 		}
 	}
 	return nil
 }
 
-// busy reports whether a job uses it.
-func (s *sending) busy() bool { return s.reading || s.asked && s.sender == nil }
-
-// idle reports whether no job uses any of them.
-func (s *sendings) idle() bool {
-	for _, x := range s.list {
-		if x.busy() {
-			return false
-		}
-	}
-	return true
+// idle reports whether no job uses any of the transfers.
+func (s *SnapshotSender) idle() bool {
+	return !slices.ContainsFunc(s.outgoing, (*outgoingSnapshot).busy)
 }
 
 // stop ends all transfers.
-func (s *sendings) stop() {
-	for _, x := range s.list {
-		x.over = true
+func (s *SnapshotSender) stop() {
+	for _, o := range s.outgoing {
+		o.ended = true
 	}
 	s.sweep()
 }
 
-// sweep removes transfers that are over and not used by a job.
-func (s *sendings) sweep() {
-	kept := s.list[:0]
-	for _, x := range s.list {
-		if !x.over || x.busy() {
-			kept = append(kept, x)
+// sweep removes the transfers that have ended and that no job uses, and closes their exports.
+func (s *SnapshotSender) sweep() {
+	kept := s.outgoing[:0]
+	for _, o := range s.outgoing {
+		if !o.ended || o.busy() {
+			kept = append(kept, o)
 			continue
 		}
-		if x.export != nil {
-			x.export.Close()
+		if o.export != nil {
+			o.export.Close()
 		}
 	}
-	clear(s.list[len(kept):])
-	s.list = kept
+	clear(s.outgoing[len(kept):])
+	s.outgoing = kept
 }
 
-// pin is the oldest index after which the log must be kept for followers that are receiving a
-// snapshot.
-func (s *sendings) pin() (index uint64, ok bool) {
-	for _, x := range s.list {
-		if x.sender == nil || x.over {
+// pin implements logPinner: a follower needs the entries after the snapshot that it is receiving.
+func (s *SnapshotSender) pin() (index uint64, ok bool) {
+	for _, o := range s.outgoing {
+		if !o.streaming() {
 			continue
 		}
-		if at := x.sender.Task().Mark.Index; !ok || at < index {
+		if at := o.stream.Task().Mark.Index; !ok || at < index {
 			index, ok = at, true
 		}
 	}
 	return index, ok
 }
 
-// nextExport returns a transfer that needs the state after the next entries.
-func (s *sendings) nextExport() *sending {
-	for i, x := range s.list {
-		if i < maxSendings && !x.asked && !x.over {
-			x.asked = true
-			return x
-		}
-	}
-	return nil
-}
-
-func (s *sendings) deadline() env.Instant {
+// deadline returns when turn next has work to do.
+func (s *SnapshotSender) deadline() env.Instant {
 	at := env.Never
-	for _, x := range s.list {
-		if x.sender != nil && !x.over {
-			at = min(at, x.sender.Deadline())
+	for _, o := range s.outgoing {
+		if o.streaming() {
+			at = min(at, o.stream.Deadline())
 		}
 	}
 	return at
 }
 
-// exported starts the transfer of a state, taken at the applied index.
-func (r *Replica) exported(s *sending) {
-	if s.err != nil {
-		s.asked, s.over = false, true
-		r.node.Fail(fmt.Errorf("partition %d: reading the state for a follower: %w; the node stops serving", r.Group(), s.err))
+// nextExport returns a transfer for which the next apply job should export the state, or nil. The
+// job must pass it to start or abandonExport.
+func (s *SnapshotSender) nextExport() *outgoingSnapshot {
+	for i, o := range s.outgoing {
+		if i < maxOutgoing && !o.exportRequested && !o.ended {
+			o.exportRequested = true
+			return o
+		}
+	}
+	return nil
+}
+
+// abandonExport ends a transfer whose apply job was discarded.
+func (s *SnapshotSender) abandonExport(o *outgoingSnapshot) {
+	o.exportRequested, o.ended = false, true
+	s.sweep()
+}
+
+// start begins to stream the state that the apply job has exported.
+func (s *SnapshotSender) start(o *outgoingSnapshot) {
+	if o.err != nil {
+		o.exportRequested, o.ended = false, true
+		s.host.Fail(fmt.Errorf("partition %d: reading the state for a follower: %w; the node stops serving", s.group, o.err))
 		return
 	}
-	index, _, hash := s.export.Position()
-	mark, ok := r.raft.MarkAt(index)
-	config := r.raft.Configuration()
-	member, isMember := config.Member(uint64(s.to))
-	if s.over || !ok || !isMember || r.raft.Role() != raft.Leader || r.raft.Term() != s.term {
-		if !s.over {
-			// It will not end otherwise; the core requests another if it is still needed.
-			r.raft.SnapshotEnded(s.to, false)
+	index, _, hash := o.export.Position()
+	mark, ok := s.raft.MarkAt(index)
+	config := s.raft.Configuration()
+	member, isMember := config.Member(uint64(o.to))
+	if o.ended || !ok || !isMember || !s.leadsIn(o.term) {
+		if !o.ended {
+			// The Raft core would wait forever. It requests another snapshot if it still needs one.
+			s.raft.SnapshotEnded(o.to, false)
 		}
-		s.asked, s.over = false, true
+		o.exportRequested, o.ended = false, true
 		return
 	}
 	task := transfer.Task{
-		Group: r.Group(), From: r.ID(), To: s.to, Term: r.raft.Term(), Mark: mark, StateHash: hash,
-		Stream: r.nextStream(),
+		Group: s.group, From: s.id, To: o.to, Term: s.raft.Term(), Mark: mark, StateHash: hash,
+		Stream: s.nextStream(),
 	}
 	if member.Learner {
 		task.Join = member.Store
 	}
-	s.sender = transfer.NewSender(r.now, task, r.cfg.Snapshots)
+	o.stream = transfer.NewSender(s.now, task, s.limits)
 }
 
-// nextStream returns a number that no sender of this replica had, in this run or another: the seed
-// differs between runs.
-func (r *Replica) nextStream() uint64 {
-	r.sendings.streams++
-	return r.cfg.Raft.Seed + r.sendings.streams*0x9e3779b97f4a7c15
+// nextStream returns a stream id that this replica has not used before, even before a restart: the
+// seed differs between runs.
+func (s *SnapshotSender) nextStream() uint64 {
+	s.streams++
+	return s.seed + s.streams*0x9e3779b97f4a7c15
 }
 
-// TransferAck handles a receiver's answer.
-func (r *Replica) TransferAck(now env.Instant, a *transfer.Ack) {
-	r.now = max(r.now, now)
-	for _, s := range r.sendings.list {
-		if s.to == a.From && s.sender != nil && !s.over {
-			s.sender.Ack(now, a)
+// Ack handles a follower's acknowledgement.
+func (s *SnapshotSender) Ack(now env.Instant, a *transfer.Ack) {
+	s.advance(now)
+	for _, o := range s.outgoing {
+		if o.to == a.From && o.streaming() {
+			o.stream.Ack(now, a)
 		}
 	}
 }
 
-// turnSendings lets the senders do what is due, and sends their messages.
-func (r *Replica) turnSendings(now env.Instant) {
-	if len(r.sendings.list) == 0 {
+// turn drives the streams: it starts their reads, sends their chunks, and reports to the Raft core
+// those that have ended.
+func (s *SnapshotSender) turn(now env.Instant) {
+	if len(s.outgoing) == 0 {
 		return
 	}
-	for _, s := range r.sendings.list {
-		if r.raft.Role() != raft.Leader || r.raft.Term() != s.term {
-			s.over = true
+	for _, o := range s.outgoing {
+		if !s.leadsIn(o.term) {
+			o.ended = true
 		}
-		if s.sender == nil || s.over {
+		if !o.streaming() {
 			continue
 		}
-		if s.sender.Deadline() <= now {
-			s.sender.Tick(now)
+		if o.stream.Deadline() <= now {
+			o.stream.Tick(now)
 		}
-		if request, ok := s.sender.Next(); ok {
-			s.reading = true
-			r.node.Submit(r, env.LaneSnapshot, &exportRead{sending: s, request: request})
+		if request, ok := o.stream.Next(); ok {
+			o.reading = true
+			s.host.Submit(env.LaneSnapshot, &exportRead{sender: s, snapshot: o, request: request})
 		}
-		chunks := s.sender.Output()
+		chunks := o.stream.Output()
 		for i := range chunks {
-			r.node.SendChunk(&chunks[i])
+			s.host.SendChunk(&chunks[i])
 		}
-		if state := s.sender.State(); state != transfer.Running {
-			s.over = true
-			r.raft.SnapshotEnded(s.to, state == transfer.Succeeded)
+		if state := o.stream.State(); state != transfer.Running {
+			o.ended = true
+			s.raft.SnapshotEnded(o.to, state == transfer.Succeeded)
 		}
 	}
-	r.sendings.sweep()
+	s.sweep()
 }
 
-// exportRead reads one chunk.
+// exportRead is the job that reads one chunk from an export.
 type exportRead struct {
-	sending *sending
-	request transfer.ReadRequest
-	result  transfer.ReadResult
+	sender   *SnapshotSender
+	snapshot *outgoingSnapshot
+	request  transfer.ReadRequest
+	result   transfer.ReadResult
 }
 
 // Run implements env.Job.
-func (j *exportRead) Run() { j.result = readExport(j.sending.export, &j.request) }
+func (j *exportRead) Run() { j.result = readExport(j.snapshot.export, &j.request) }
 
 // Done implements env.Job.
 func (j *exportRead) Done() {
-	s := j.sending
-	r := s.replica
-	s.reading = false
-	if j.result.Err != nil && !r.stopped {
-		r.node.Fail(fmt.Errorf("partition %d: reading the state for replica %d: %w; the node stops serving", r.Group(), s.to, j.result.Err))
+	s, o := j.sender, j.snapshot
+	o.reading = false
+	if j.result.Err != nil && !s.stopped {
+		s.host.Fail(fmt.Errorf("partition %d: reading the state for replica %d: %w; the node stops serving", s.group, o.to, j.result.Err))
 	}
-	if s.over || r.stopped {
-		r.sendings.sweep()
+	if o.ended || s.stopped {
+		s.sweep()
 		return
 	}
-	s.sender.Read(r.now, j.result)
+	o.stream.Read(s.now, j.result)
 }
 
-// Transfer is the state of a snapshot transfer, for monitoring.
+// readExport reads the chunk that a transfer.Sender requested.
+func readExport(x *machine.Export, req *transfer.ReadRequest) (res transfer.ReadResult) {
+	data, last, done, err := x.Read(req.At.After, req.MaxBytes)
+	if err != nil {
+		return transfer.ReadResult{Err: err}
+	}
+	res.Done = done
+	if res.Pairs, res.Sum, res.Err = x.Total(last); bytes.Equal(last, req.At.After) {
+		return res // no pair follows the key
+	}
+	res.Data, res.Last = data, last
+	return res
+}
+
+// Transfer describes a Raft snapshot in transit, for monitoring.
 type Transfer struct {
 	// Peer is the other replica.
 	Peer    raft.ReplicaID
 	Sending bool
 	Mark    raft.Mark
-	// Bytes and Chunks have arrived, as far as known here.
+	// Bytes and Chunks count what the receiver has staged, as far as this replica knows.
 	Bytes, Chunks uint64
-	// Resumed counts how often the receiver fell back.
+	// Resumed counts how often the receiver fell back to an earlier position.
 	Resumed uint64
 }
 
-// Transfers returns the snapshots that this replica sends and receives.
-func (r *Replica) Transfers() (all []Transfer) {
-	for _, s := range r.sendings.list {
-		if s.sender == nil || s.over {
+// transfers describes the Raft snapshots that are being streamed.
+func (s *SnapshotSender) transfers() (all []Transfer) {
+	for _, o := range s.outgoing {
+		if !o.streaming() {
 			continue
 		}
-		p := s.sender.Progress()
+		p := o.stream.Progress()
 		all = append(all, Transfer{
-			Peer: s.to, Sending: true, Mark: s.sender.Task().Mark, Bytes: p.AckedBytes, Chunks: p.At, Resumed: uint64(p.Restarts),
+			Peer: o.to, Sending: true, Mark: o.stream.Task().Mark, Bytes: p.AckedBytes, Chunks: p.At, Resumed: uint64(p.Restarts),
 		})
 	}
-	if mark, chunks, ok := r.reception.receiver.Receiving(); ok {
-		all = append(all, Transfer{Peer: r.raft.Leader(), Mark: mark, Chunks: chunks})
-	}
 	return all
-}
-
-// Bytes returns the approximate size of the received part of a snapshot, 0 without one.
-func (r *Replica) Bytes() uint64 {
-	_, chunks, ok := r.reception.receiver.Receiving()
-	if !ok {
-		return 0
-	}
-	return chunks * uint64(r.cfg.Snapshots.ChunkBytes)
 }

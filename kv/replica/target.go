@@ -8,50 +8,51 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// Target is the target membership of a partition: exactly these voters. Of two targets the one with
-// the higher epoch holds (CONF-6).
+// Target is the desired membership of a partition: exactly these voters. A target with a higher
+// epoch supersedes one with a lower epoch (CONF-6).
 type Target struct {
 	Epoch uint64
-	// Nodes begin with the preferred leader.
+	// Nodes lists the preferred leader first.
 	Nodes []TargetNode
 }
 
-// TargetNode is a node with its present store.
+// TargetNode is a node and its current store.
 type TargetNode struct {
 	Node  env.NodeID
 	Store uint64
-	// Replaced: the node had another store before, so a founder, whose store is not in the
-	// configuration, is not in this one.
+	// Replaced is set if the node had another store before. The configuration does not record the
+	// store of an initial member, so only this field shows that such a member's data is gone.
 	Replaced bool
 }
 
-func (x *TargetNode) is(m *confchange.Member) bool {
+// hosts reports whether a member on this node lives on the node's current store.
+func (x *TargetNode) hosts(m *confchange.Member) bool {
 	return m.Store == x.Store || m.Store == 0 && !x.Replaced
 }
 
-// Reach advances the group towards its target membership, if this replica leads it, and reports
-// whether that is reached. Each step only depends on the target and the configuration, so a new
-// leader continues, and nothing is done twice (REP-16):
+// Converge takes one step towards the target membership, if this replica is the leader, and reports
+// whether the target is reached. Each step depends only on the target and the configuration, so a
+// new leader continues the work, and nothing is done twice (REP-16):
 //
-//  1. each target node without a replica in its current log gets one, as a learner;
+//  1. each target node that has no replica on its current store gets one, as a learner;
 //  2. when all of them have caught up, one joint change makes the target's members the voters and
 //     removes the others. A leader that is not in the target transfers its leadership first, if
 //     possible.
 //
-// A target of an older epoch than the configuration's is ignored.
-func (r *Replica) Reach(now env.Instant, target *Target) bool {
-	if r.stopped || r.raft.Role() != raft.Leader || len(target.Nodes) == 0 {
+// A target with an older epoch than the configuration is ignored.
+func (ms *Membership) Converge(now env.Instant, target *Target) bool {
+	if !ms.runningLeader() || len(target.Nodes) == 0 {
 		return false
 	}
-	config := r.raft.Configuration()
+	config := ms.raft.Configuration()
 	if target.Epoch < config.Epoch {
 		return false
 	}
-	if config.Joint() || r.raft.ConfigIndex() > r.raft.Commit() || r.raft.Transferring() != 0 {
+	if config.Joint() || ms.raft.ConfigIndex() > ms.raft.Commit() || ms.raft.Transferring() != 0 {
 		return false
 	}
-	w := target.plan(&config)
-	changes, act := w.next(r)
+	p := target.plan(&config)
+	changes, act := p.next(ms)
 	if !act {
 		return false
 	}
@@ -59,18 +60,19 @@ func (r *Replica) Reach(now env.Instant, target *Target) bool {
 		changes = append(changes, confchange.Change{Kind: confchange.Advance, Epoch: target.Epoch})
 	}
 	if len(changes) == 0 {
-		return w.led(r)
+		return p.leaderSettled(ms)
 	}
-	// A refusal only means that it is too early; the caller repeats the call.
-	_, _, _ = r.raft.ProposeChange(time.Duration(now), changes)
+	// An error only means that it is too early for another change. The caller retries.
+	_, _, _ = ms.raft.ProposeChange(time.Duration(now), changes)
 	return false
 }
 
-// targetPlan compares the target with the configuration.
+// targetPlan is the difference between a target and the configuration.
 type targetPlan struct {
 	target *Target
 	config *confchange.Config
-	// kept are the target's members, in its order; absent its nodes without one.
+	// kept are the members that the target includes, in the target's order. absent are the target's
+	// nodes that have no such member.
 	kept   []confchange.Member
 	absent []TargetNode
 	// extra are the members that are not in the target.
@@ -78,60 +80,60 @@ type targetPlan struct {
 }
 
 func (target *Target) plan(config *confchange.Config) targetPlan {
-	w := targetPlan{target: target, config: config}
+	p := targetPlan{target: target, config: config}
 	keeps := map[uint64]bool{}
 	for _, x := range target.Nodes {
 		m, ok := config.OnNode(uint64(x.Node))
-		if ok && x.is(&m) {
-			w.kept = append(w.kept, m)
+		if ok && x.hosts(&m) {
+			p.kept = append(p.kept, m)
 			keeps[m.ID] = true
 		} else {
-			w.absent = append(w.absent, x)
+			p.absent = append(p.absent, x)
 		}
 	}
 	for _, m := range config.Members {
 		if !keeps[m.ID] {
-			w.extra = append(w.extra, m)
+			p.extra = append(p.extra, m)
 		}
 	}
-	return w
+	return p
 }
 
-// next returns the changes to propose now; act is false while something is pending.
-func (w *targetPlan) next(r *Replica) (changes []confchange.Change, act bool) {
-	if len(w.absent) > 0 {
-		return w.addMissing(), true
+// next returns the changes to propose now. act is false if the leader has to wait.
+func (p *targetPlan) next(ms *Membership) (changes []confchange.Change, act bool) {
+	if len(p.absent) > 0 {
+		return p.addMissing(), true
 	}
-	if w.voters() == len(w.kept) && len(w.extra) == 0 {
-		return w.prefer(), true
+	if p.voters() == len(p.kept) && len(p.extra) == 0 {
+		return p.setPriorities(), true
 	}
-	if !w.fit(r) || w.leaderGoes(r) && w.handOver(r) {
+	if !p.votersReady(ms) || p.removesLeader(ms) && p.handOver(ms) {
 		return nil, false
 	}
-	return w.swap(), true
+	return p.swapVoters(), true
 }
 
-// fit reports whether the group can work with the target's voters: a majority of them is active,
-// and the new ones have caught up (MEMB-12).
-func (w *targetPlan) fit(r *Replica) bool {
-	alive := 0
-	for _, m := range w.kept {
+// votersReady reports whether the group can work with the target's voters: a majority of them is
+// active, and the new voters have caught up (mutant MEMB-12).
+func (p *targetPlan) votersReady(ms *Membership) bool {
+	active := 0
+	for _, m := range p.kept {
 		id := raft.ReplicaID(m.ID)
 		switch {
-		case id == r.ID(), r.isActive(id):
-			alive++
+		case id == ms.id, ms.isActive(id):
+			active++
 		case !m.Voter:
 			return false
 		}
-		if !m.Voter && !r.raft.CaughtUp(id) {
+		if !m.Voter && !ms.raft.CaughtUp(id) {
 			return false
 		}
 	}
-	return alive > len(w.kept)/2
+	return active > len(p.kept)/2
 }
 
-func (w *targetPlan) voters() (n int) {
-	for _, m := range w.kept {
+func (p *targetPlan) voters() (n int) {
+	for _, m := range p.kept {
 		if m.Voter {
 			n++
 		}
@@ -139,13 +141,14 @@ func (w *targetPlan) voters() (n int) {
 	return n
 }
 
-// addMissing adds a learner on each target node without one. It replaces a member whose log is
-// lost: a node has only one, and that one never responds again.
-func (w *targetPlan) addMissing() []confchange.Change {
+// addMissing adds a learner on each target node that has no replica. It removes a member whose
+// store is lost in the same change, because a node has only one replica of a group, and the old
+// replica will never respond again.
+func (p *targetPlan) addMissing() []confchange.Change {
 	var changes []confchange.Change
-	generation := w.config.Generation
-	for _, x := range w.absent {
-		if m, ok := w.config.OnNode(uint64(x.Node)); ok {
+	generation := p.config.Generation
+	for _, x := range p.absent {
+		if m, ok := p.config.OnNode(uint64(x.Node)); ok {
 			changes = append(changes, confchange.Change{Kind: confchange.Remove, Member: confchange.Member{ID: m.ID}})
 		}
 		generation++
@@ -156,24 +159,25 @@ func (w *targetPlan) addMissing() []confchange.Change {
 	return changes
 }
 
-// swap makes the target's members the voters, and removes all others.
-func (w *targetPlan) swap() []confchange.Change {
+// swapVoters makes the target's members the voters, and removes all other members.
+func (p *targetPlan) swapVoters() []confchange.Change {
 	var changes []confchange.Change
-	for _, m := range w.kept {
+	for _, m := range p.kept {
 		if !m.Voter {
 			changes = append(changes, confchange.Change{Kind: confchange.Promote, Member: confchange.Member{ID: m.ID}})
 		}
 	}
-	for _, m := range w.extra {
+	for _, m := range p.extra {
 		changes = append(changes, confchange.Change{Kind: confchange.Remove, Member: confchange.Member{ID: m.ID}})
 	}
 	return changes
 }
 
-// prefer gives the preferred leader its priority (perform then transfers the leadership).
-func (w *targetPlan) prefer() []confchange.Change {
+// setPriorities gives the preferred leader the highest priority. Membership.turn then transfers the
+// leadership to it.
+func (p *targetPlan) setPriorities() []confchange.Change {
 	var changes []confchange.Change
-	for i, m := range w.kept {
+	for i, m := range p.kept {
 		priority := uint8(0)
 		if i == 0 {
 			priority = 1
@@ -186,26 +190,28 @@ func (w *targetPlan) prefer() []confchange.Change {
 	return changes
 }
 
-// leaderGoes reports whether this replica is not in the target.
-func (w *targetPlan) leaderGoes(r *Replica) bool {
-	for _, m := range w.extra {
-		if raft.ReplicaID(m.ID) == r.ID() {
+// removesLeader reports whether the target excludes this replica.
+func (p *targetPlan) removesLeader(ms *Membership) bool {
+	for _, m := range p.extra {
+		if raft.ReplicaID(m.ID) == ms.id {
 			return true
 		}
 	}
 	return false
 }
 
-// led reports whether the preferred leader leads, or is not active.
-func (w *targetPlan) led(r *Replica) bool {
-	id := raft.ReplicaID(w.kept[0].ID)
-	return id == r.ID() || !r.isActive(id)
+// leaderSettled reports whether the preferred leader is the leader, or is inactive and so cannot
+// be.
+func (p *targetPlan) leaderSettled(ms *Membership) bool {
+	id := raft.ReplicaID(p.kept[0].ID)
+	return id == ms.id || !ms.isActive(id)
 }
 
-// handOver transfers the leadership to a voter that stays, so that the group always has a leader.
-func (w *targetPlan) handOver(r *Replica) bool {
-	for _, m := range w.kept {
-		if m.Voter && r.isActive(raft.ReplicaID(m.ID)) && r.raft.Transfer(r.instant(), raft.ReplicaID(m.ID)) == nil {
+// handOver transfers the leadership to a voter that stays, so that the group is not left without a
+// leader. It reports whether a transfer has begun.
+func (p *targetPlan) handOver(ms *Membership) bool {
+	for _, m := range p.kept {
+		if m.Voter && ms.isActive(raft.ReplicaID(m.ID)) && ms.raft.Transfer(time.Duration(ms.now), raft.ReplicaID(m.ID)) == nil {
 			return true
 		}
 	}

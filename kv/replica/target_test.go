@@ -40,7 +40,7 @@ func (g *group) reach(target *Target) (swaps int) {
 		if l == nil {
 			l = g.elect(2)
 		}
-		if l.r.Reach(g.now, target) {
+		if l.r.Membership().Converge(g.now, target) {
 			return swaps
 		}
 		config := l.r.Raft().Configuration()
@@ -96,8 +96,8 @@ func TestAGroupReachesWhatIsWanted(t *testing.T) {
 		require.Len(t, l.r.Raft().Configuration().Members, len(step.nodes))
 		require.Equal(t, target.Epoch, l.r.Raft().Configuration().Epoch)
 		before := l.r.Raft().ConfigIndex()
-		require.True(t, l.r.Reach(g.now, target))
-		require.False(t, l.r.Reach(g.now, targetOf(uint64(i), 7, 8, 9)), "an older epoch")
+		require.True(t, l.r.Membership().Converge(g.now, target))
+		require.False(t, l.r.Membership().Converge(g.now, targetOf(uint64(i), 7, 8, 9)), "an older epoch")
 		require.Equal(t, before, l.r.Raft().ConfigIndex())
 	}
 }
@@ -111,7 +111,7 @@ func TestVotersStayUntilTheNewOnesHaveCaughtUp(t *testing.T) {
 	require.NoError(t, g.add(id).start())
 	g.alone[id] = true
 	for range 100 {
-		require.False(t, l.r.Reach(g.now, target))
+		require.False(t, l.r.Membership().Converge(g.now, target))
 		l.turn()
 		g.pass(l, 20*time.Millisecond)
 	}

@@ -14,7 +14,7 @@ edits:
   - package: kv/replica
     func: Replica.Turn
     old: |
-      if r.raft.Role() != raft.Leader || r.raft.Term() != r.ledTerm {
+      if !r.leadsIn(r.appendedTerm) {
       	r.abandonAppended()
       }
     new: ''

@@ -1,5 +1,5 @@
 id: HF-02
-title: entries read for a follower are used, or missed, after the leadership that asked for them has ended
+title: entries read for a follower are used, or their absence stops the node, after the leadership that requested them has ended
 origin: own
 source: Holdfast, found by a rapid schedule; the class of openraft#1795
 directed:
@@ -12,7 +12,7 @@ edits:
   - package: kv/replica
     func: peerFetch.Done
     old: |
-      if r.stopped || r.raft.Role() != raft.Leader || r.raft.Term() != f.term {
+      if r.stopped || !r.leadsIn(f.term) {
       	return
       }
     new: |

@@ -1,5 +1,5 @@
 id: HF-03
-title: a leader whose state machine hangs keeps sending heartbeats and answers no client
+title: a leader whose state machine hangs keeps sending heartbeats, but responds to no client
 origin: own
 source: Holdfast, found by review; the class of DISK-13
 oracles: [liveness]

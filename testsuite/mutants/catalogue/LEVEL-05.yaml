@@ -1,5 +1,5 @@
 id: LEVEL-05
-title: a leader that is elected again raises the feature level, although another leader has added a node with an older program
+title: a re-elected leader raises the feature level, although another leader has added a node that runs an older version
 origin: own
 source: Holdfast, testsuite/testdata/kept/level-raised-after-an-older-node-joined.json
 directed:
@@ -9,6 +9,6 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.proposeLevel
-    old: '!r.raise.covers(r.raft.Configuration().Members)'
+    func: Levels.propose
+    old: '!req.supportedBy(l.raft.Configuration().Members)'
     new: 'false'

@@ -1,5 +1,5 @@
 id: LIVE-04
-title: the sender of a snapshot keeps its offset although the receiver lost its data
+title: the sender of a Raft snapshot keeps its offset although the receiver lost its data
 origin: external
 source: "logcabin b883ea1 (#174); eBay/NuRaft 6ae69b0 (#657); willemt/raft PR#118.3"
 directed:

@@ -13,7 +13,7 @@ edits:
     old: 'case !r.committedInTerm() || r.ConfigIndex() > r.commit || r.latest().config.Joint():'
     new: 'case !r.committedInTerm() || r.latest().config.Joint():'
   - package: kv/replica
-    func: Replica.Change
+    func: Membership.Change
     old: |
       if !settled {
       	return false, raft.ErrChangePending

@@ -1,5 +1,5 @@
 id: MEMB-11b
-title: a founder whose log is lost counts as the wanted replica
+title: an initial member whose log is lost counts as the target replica
 origin: external
 source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
 directed:
@@ -9,6 +9,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/replica
-    func: TargetNode.is
+    func: TargetNode.hosts
     old: 'return m.Store == x.Store || m.Store == 0 && !x.Replaced'
     new: 'return m.Store == x.Store || m.Store == 0'

@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/replica
     func: Target.plan
-    old: 'if ok && x.is(&m) {'
+    old: 'if ok && x.hosts(&m) {'
     new: 'if ok {'

@@ -8,22 +8,22 @@ specification:
   class: not-safety
 edits:
   - package: kv/replica
-    func: targetPlan.swap
+    func: targetPlan.swapVoters
     old: |
-      for _, m := range w.kept {
+      for _, m := range p.kept {
       	if !m.Voter {
       		changes = append(changes, confchange.Change{Kind: confchange.Promote, Member: confchange.Member{ID: m.ID}})
       	}
       }
-      for _, m := range w.extra {
+      for _, m := range p.extra {
       	changes = append(changes, confchange.Change{Kind: confchange.Remove, Member: confchange.Member{ID: m.ID}})
       }
     new: |
-      for _, m := range w.extra {
+      for _, m := range p.extra {
       	changes = append(changes, confchange.Change{Kind: confchange.Remove, Member: confchange.Member{ID: m.ID}})
       }
-      for _, m := range w.kept {
-      	if !m.Voter && len(w.extra) == 0 {
+      for _, m := range p.kept {
+      	if !m.Voter && len(p.extra) == 0 {
       		changes = append(changes, confchange.Change{Kind: confchange.Promote, Member: confchange.Member{ID: m.ID}})
       	}
       }

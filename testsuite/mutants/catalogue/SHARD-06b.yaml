@@ -8,14 +8,14 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.Reach
+    func: Membership.Converge
     old: |
       if target.Epoch < config.Epoch {
       	return false
       }
     new: ''
   - package: kv/replica
-    func: Replica.Reach
+    func: Membership.Converge
     old: 'if target.Epoch > config.Epoch {'
     new: 'if target.Epoch != config.Epoch {'
   - package: raft/confchange

@@ -9,7 +9,7 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.Reach
+    func: Membership.Converge
     old: |
       if target.Epoch < config.Epoch {
       	return false

@@ -1,5 +1,5 @@
 id: SNAP-11
-title: the log is compacted before the engine has synced the entries
+title: the log is compacted before the engine has flushed the applied entries
 origin: external
 source: "camunda/camunda#13093 (compaction vs snapshot reference order); ALICE class"
 quick: true
@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/replica
     func: flushJob.Run
-    old: 'j.err = j.replica.machine.Flush() }'
+    old: 'j.err = j.compactor.engine.Flush() }'
     new: 'j.err = nil }'

@@ -9,9 +9,9 @@ specification:
   reason: The specification has neither compaction nor the durability of the state machine.
 edits:
   - package: kv/replica
-    func: Replica.compactTo
-    old: 'r.raft.Compact(min(index, r.raft.Applied()))'
-    new: 'r.raft.Compact(r.raft.Commit())'
+    func: Compactor.compactTo
+    old: 'c.raft.Compact(min(index, c.raft.Applied()))'
+    new: 'c.raft.Compact(c.raft.Commit())'
   - package: raft
     func: Raft.Compact
     old: 'if index > r.applied {'

@@ -1,5 +1,5 @@
 id: TTL-02
-title: after an election leases live forever
+title: key leases never expire after an election
 origin: external
 source: "etcd-io/etcd#9888"
 quick: true
@@ -8,6 +8,6 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.proposeAdvance
-    old: '*m = measured{term: term, until: now}'
-    new: '*m = measured{term: term, until: now, proposed: m.term != 0}'
+    func: leaseClock.propose
+    old: 'c.measured = measured{term: term, until: now}'
+    new: 'c.measured = measured{term: term, until: now, proposed: c.term != 0}'

@@ -1,5 +1,5 @@
 id: TTL-03
-title: a new leader also counts the time in which another one led
+title: a new leader adds the time of earlier leaderships to the lease time
 origin: external
 source: "etcd-io/etcd#15247"
 oracles: [leases, locks]
@@ -7,6 +7,6 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.proposeAdvance
-    old: '*m = measured{term: term, until: now}'
-    new: '*m = measured{term: term}'
+    func: leaseClock.propose
+    old: 'c.measured = measured{term: term, until: now}'
+    new: 'c.measured = measured{term: term}'

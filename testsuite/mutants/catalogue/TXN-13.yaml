@@ -1,7 +1,7 @@
 id: TXN-13
-title: a snapshot of all partitions is taken while transactions are half done
+title: a cluster snapshot is taken while transactions are prepared
 origin: own
-source: "the gate of kv/replica: the view waits until no promise is left"
+source: "the write barrier of kv/replica: the view waits until no prepared transaction is left"
 sharded: true
 seeds: 10000
 oracles: [serializability, snapshot]
@@ -10,6 +10,6 @@ specification:
   rule: ReadPartition/nothing-prepared
 edits:
   - package: kv/replica
-    func: Replica.takeView
-    old: 'r.txns.Prepared > 0 ||'
+    func: Barrier.takeView
+    old: 'b.state.txns.Prepared > 0 ||'
     new: ''

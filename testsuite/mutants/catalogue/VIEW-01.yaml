@@ -1,17 +1,17 @@
 id: VIEW-01
-title: a leader lets writes pass as soon as it has kept its state for a snapshot of all partitions
+title: a leader resumes writes as soon as it has taken its view for a cluster snapshot
 origin: own
-source: "the gate of kv/replica: writes must wait until all partitions have kept theirs"
+source: "the write barrier of kv/replica: writes must wait until all partitions have taken their views"
 sharded: true
 oracles: [snapshot/no-moment]
 specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.holdsWrites
+    func: Barrier.pausesWrites
     old: |
-      if now < g.until && r.raft.Role() == raft.Leader && r.raft.Term() == g.term {
+      if now < b.until && b.leadsIn(b.term) {
       	return true
     new: |
-      if now < g.until && r.raft.Role() == raft.Leader && r.raft.Term() == g.term {
-      	return g.view != nil
+      if now < b.until && b.leadsIn(b.term) {
+      	return b.view != nil

@@ -1,7 +1,7 @@
 id: VIEW-02
-title: a leader confirms its state of a snapshot without a majority
+title: a leader confirms its view for a cluster snapshot without a majority
 origin: external
-source: "stale reads of leaders, such as consul#54, in snapshots of all partitions"
+source: "stale reads of leaders, such as consul#54, in cluster snapshots"
 directed:
   package: ./kv/replica
   run: TestOldLeadersConfirmNoSnapshot
@@ -9,11 +9,11 @@ specification:
   class: other-layer
 edits:
   - package: kv/replica
-    func: Replica.Confirm
-    old: 'r.Read(&confirmation{Reader: c, replica: r, snapshot: snapshot, term: r.gate.term})'
+    func: Barrier.Confirm
+    old: 'b.reads.Read(&confirmation{Reader: c, barrier: b, snapshot: snapshot, term: b.term})'
     new: |
-      read := r.Read
-      if r.raft.Role() == raft.Leader {
-      	read = r.ReadStale
+      read := b.reads.Read
+      if b.raft.Role() == raft.Leader {
+      	read = b.reads.(*Replica).ReadStale
       }
-      read(&confirmation{Reader: c, replica: r, snapshot: snapshot, term: r.gate.term})
+      read(&confirmation{Reader: c, barrier: b, snapshot: snapshot, term: b.term})

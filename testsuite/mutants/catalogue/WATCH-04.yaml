@@ -1,5 +1,5 @@
 id: WATCH-04
-title: a node that was restarted claims to know what older entries changed
+title: a restarted node claims to know what older entries changed
 origin: own
 source: "REP-19: what entries changed is only kept in memory"
 quick: true
@@ -7,7 +7,7 @@ oracles: [watch]
 specification:
   class: other-layer
 edits:
-  - package: kv/replica
+  - package: kv/watch
     func: history.restart
     old: 'history{since: index + 1}'
     new: 'history{}'

@@ -1,5 +1,5 @@
 id: WATCH-08
-title: a leader that has applied less than the one before repeats changes
+title: a new leader that has applied less than its predecessor repeats changes to a watch
 origin: own
 source: "REP-19; a watch moves to a new leader with its position"
 quick: true
@@ -7,7 +7,7 @@ oracles: [watch]
 specification:
   class: other-layer
 edits:
-  - package: kv/replica
-    func: watchIndex.note
-    old: 'if c.Index <= w.After { // it has the change already'
+  - package: kv/watch
+    func: keyIndex.matchList
+    old: 'if c.Index <= w.After {'
     new: 'if c.Index <= 0 {'

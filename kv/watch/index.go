@@ -1,4 +1,4 @@
-package replica
+package watch
 
 import (
 	"bytes"
@@ -9,35 +9,36 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// watchIndex finds the watches of a key. The cost does not depend on how many there are of others,
-// and that of removing one not on how many there are of the same key.
+// keyIndex finds the watches of a key. The cost of a lookup does not depend on the number of
+// watches of other keys, and the cost of removing a watch does not depend on the number of watches
+// of the same key.
 //
-// It has no object for each key, since the garbage collector would visit them all, again and again.
-type watchIndex struct {
+// It allocates no object per key, because the garbage collector would scan them all in every cycle.
+type keyIndex struct {
 	all []*Watch
-	// keys and prefixes have the first link of a list for each hash of what is watched.
+	// keys and prefixes map the hash of a watched key or prefix to the first link of its list.
 	keys, prefixes map[uint64]linkID
-	// links has those of all lists. free is the first unused one.
+	// links holds the links of all lists, and free is the first unused link.
 	links []watchLink
 	free  linkID
-	// lengths has the number of watches for each length of a prefix.
+	// lengths counts the prefix watches by the length of their prefix.
 	lengths []int
 }
 
-// linkID is a position in watchIndex.links, plus one. 0 ends a list.
+// linkID is a position in keyIndex.links, plus one. 0 ends a list.
 type linkID int32
 
 // watchLink puts a watch into the list of one of its keys.
 type watchLink struct {
 	watch *Watch
-	// keyAt is the position of the key in Watch.packed.
+	// keyAt is the offset of the key in Watch.packed.
 	keyAt      int32
 	prev, next linkID
-	// sibling is the next link of the same watch, or the next unused one.
+	// sibling is the next link of the same watch, or the next unused link.
 	sibling linkID
 }
 
-// pack moves what is watched into one allocation: each key, or the prefix, behind its length.
+// pack copies the keys, or the prefix, into one allocation. Each is preceded by its length.
 func (w *Watch) pack() {
 	keys := w.Keys
 	if w.byPrefix = len(keys) == 0; w.byPrefix {
@@ -58,9 +59,9 @@ func (w *Watch) key(at int32) []byte {
 	return w.packed[at+4:][:binary.LittleEndian.Uint32(w.packed[at:])]
 }
 
-func (x *watchIndex) link(id linkID) *watchLink { return &x.links[id-1] }
+func (x *keyIndex) link(id linkID) *watchLink { return &x.links[id-1] }
 
-func (x *watchIndex) add(w *Watch) {
+func (x *keyIndex) add(w *Watch) {
 	w.at, w.links = len(x.all), 0
 	x.all = append(x.all, w)
 	if x.keys == nil {
@@ -78,7 +79,7 @@ func (x *watchIndex) add(w *Watch) {
 	}
 }
 
-func (x *watchIndex) enlist(lists map[uint64]linkID, w *Watch, keyAt int32) {
+func (x *keyIndex) enlist(lists map[uint64]linkID, w *Watch, keyAt int32) {
 	key := w.key(keyAt)
 	hash := xxhash.Sum64(key)
 	first := lists[hash]
@@ -99,7 +100,7 @@ func (x *watchIndex) enlist(lists map[uint64]linkID, w *Watch, keyAt int32) {
 	}
 }
 
-func (x *watchIndex) remove(w *Watch) {
+func (x *keyIndex) remove(w *Watch) {
 	last := x.all[len(x.all)-1]
 	x.all[w.at], last.at = last, w.at
 	x.all[len(x.all)-1] = nil
@@ -127,34 +128,36 @@ func (x *watchIndex) remove(w *Watch) {
 	}
 }
 
-// find notes changes in the watches that wait for them, and returns these.
-func (x *watchIndex) find(changes []machine.Change) (hit []*Watch) {
+// match appends each change to Watch.found of the watches that it matches, and returns those
+// watches.
+func (x *keyIndex) match(changes []machine.Change) (matched []*Watch) {
 	for i := range changes {
 		c := &changes[i]
-		hit = x.note(x.keys, c.Key, c, hit)
+		matched = x.matchList(x.keys, c.Key, c, matched)
 		for length, watches := range x.lengths[:min(len(x.lengths), len(c.Key)+1)] {
 			if watches > 0 {
-				hit = x.note(x.prefixes, c.Key[:length], c, hit)
+				matched = x.matchList(x.prefixes, c.Key[:length], c, matched)
 			}
 		}
 	}
-	return hit
+	return matched
 }
 
-// note gives a change to the watches of a key or prefix, and appends those that had none before.
-func (x *watchIndex) note(lists map[uint64]linkID, key []byte, c *machine.Change, hit []*Watch) []*Watch {
+// matchList adds a change to the watches of one key or prefix. It appends a watch to matched when
+// it gets its first change.
+func (x *keyIndex) matchList(lists map[uint64]linkID, key []byte, c *machine.Change, matched []*Watch) []*Watch {
 	for id := lists[xxhash.Sum64(key)]; id != 0; id = x.link(id).next {
 		w := x.link(id).watch
-		if c.Index <= w.After { // it has the change already
+		if c.Index <= w.After { // the watch has already seen this change
 			continue
 		}
 		if !bytes.Equal(w.key(x.link(id).keyAt), key) {
 			continue
 		}
 		if w.found == nil {
-			hit = append(hit, w)
+			matched = append(matched, w)
 		}
 		w.found = append(w.found, *c)
 	}
-	return hit
+	return matched
 }

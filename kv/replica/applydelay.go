@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// A follower stops delaying committed entries when they reach either of these sizes.
+const (
+	applyBatchEntries = 128
+	applyBatchBytes   = 256 << 10
+)
+
+// applyDelay lets a follower apply committed entries in larger batches (REP-17). Every engine batch
+// also writes the applied index and the sessions, so one entry costs about as much as many.
+type applyDelay struct {
+	*core
+	delay time.Duration
+	// until is when the delayed entries are applied, or Never if there are none.
+	until env.Instant
+	// released is the last entry that has waited long enough.
+	released uint64
+}
+
+// holds reports whether the committed entries after applied should wait for more.
+func (d *applyDelay) holds(now env.Instant, applied uint64, readsPending bool) bool {
+	committed := d.raft.Applicable()
+	if applied >= committed || d.raft.Role() == raft.Leader || readsPending {
+		d.until = env.Never
+		return false
+	}
+	if applied < d.released {
+		return false // the released entries exceeded MaxApplyBytes, and need another job
+	}
+	if d.until == env.Never {
+		d.until = now.Add(min(d.delay, d.electionTimeout))
+	}
+	if now < d.until && !d.batchFull(applied, committed) {
+		return true
+	}
+	d.until, d.released = env.Never, committed
+	return false
+}
+
+// batchFull reports whether enough entries are waiting, or some of them are no longer in memory.
+func (d *applyDelay) batchFull(applied, committed uint64) bool {
+	waiting := committed - applied
+	if waiting >= applyBatchEntries || d.delay <= 0 {
+		return true
+	}
+	entries, ok := d.raft.Slice(applied+1, committed, applyBatchBytes)
+	return !ok || uint64(len(entries)) < waiting
+}

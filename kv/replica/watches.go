@@ -1,0 +1,43 @@
+package replica
+
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/watch"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// watchSource implements watch.Log and watch.Host for a replica.
+type watchSource struct {
+	*core
+	state *machineState
+	log   LogReader
+	host  jobHost
+}
+
+func (s *watchSource) FirstIndex() uint64                 { return s.raft.FirstIndex() }
+func (s *watchSource) Applied() uint64                    { return s.state.applied }
+func (s *watchSource) VersionBases() machine.VersionBases { return s.state.bases }
+func (s *watchSource) IsLeader() bool                     { return s.raft.Role() == raft.Leader }
+func (s *watchSource) Now() env.Instant                   { return s.now }
+func (s *watchSource) Submit(job env.Job)                 { s.host.Submit(env.LaneFetch, job) }
+
+func (s *watchSource) Cached(lo, hi uint64, maxBytes int) ([]raft.Entry, bool) {
+	return s.raft.Slice(lo, hi, maxBytes)
+}
+
+func (s *watchSource) Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
+	return s.log.ReadEntries(s.group, lo, hi, maxBytes)
+}
+
+// DropOf returns the Drop that a read would get for the reason why a watch was dropped.
+func DropOf(why watch.Reason) Drop {
+	switch why {
+	case watch.NotLeader:
+		return NotLeader
+	case watch.NotReady:
+		return Overloaded
+	default:
+		return Stopped
+	}
+}

@@ -1,0 +1,114 @@
+package watch
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// maxDiskWatches bounds the watches that one job serves from disk, and so the memory for their
+// changes.
+const maxDiskWatches = 64
+
+// catchUpJob finds the changes for lagging watches in the entries lo to hi, off the event loop. It
+// reads at most maxReadBytes, so a watch may need many jobs.
+type catchUpJob struct {
+	hub     *Hub
+	watches []*Watch
+	lo, hi  uint64
+	// entries is nil until Run if they have to be read from disk.
+	entries []raft.Entry
+	effects []actualEffect
+	bases   machine.VersionBases
+
+	// last is the index of the last entry that Run decoded. known is false if the entries do not
+	// reveal what they changed.
+	last  uint64
+	known bool
+	err   error
+}
+
+// startCatchUp submits a job for some of the lagging watches. Watches whose next entry is in memory
+// alternate with those that need the disk, which may take many jobs (HUB-2).
+func (h *Hub) startCatchUp() {
+	var inMemory, onDisk []*Watch
+	for _, w := range h.lagging {
+		if w.After+1 < h.history.since {
+			w.Watcher.HistoryGone()
+		} else if _, cached := h.log.Cached(w.After+1, w.After+1, 0); cached {
+			inMemory = append(inMemory, w)
+		} else {
+			onDisk = append(onDisk, w)
+		}
+	}
+	h.lagging = nil
+	if len(inMemory)+len(onDisk) == 0 {
+		return
+	}
+	j := &catchUpJob{hub: h, lo: h.live.next, hi: h.live.next - 1, bases: h.log.VersionBases()}
+	if h.readDisk = len(onDisk) > 0 && (len(inMemory) == 0 || !h.readDisk); h.readDisk {
+		n := min(len(onDisk), maxDiskWatches)
+		j.watches, h.lagging = onDisk[:n:n], append(onDisk[n:], inMemory...)
+	} else {
+		j.watches, h.lagging = inMemory, onDisk
+	}
+	h.catchUp = j
+	h.jobs++
+	for _, w := range j.watches {
+		j.lo = min(j.lo, w.After+1)
+	}
+	j.effects = slices.Clone(h.history.between(j.lo, j.hi))
+	j.entries, _ = h.log.Cached(j.lo, j.hi, maxReadBytes)
+	h.host.Submit(j)
+}
+
+// Run implements env.Job.
+func (j *catchUpJob) Run() {
+	if j.entries == nil {
+		j.entries, j.err = j.hub.log.Read(j.lo, j.hi, maxReadBytes)
+	}
+	if j.err == nil && (len(j.entries) == 0 || j.entries[0].Index != j.lo) {
+		j.err = fmt.Errorf("the log has no entry %d", j.lo)
+	}
+	if j.err != nil {
+		return
+	}
+	j.last = j.entries[len(j.entries)-1].Index
+	var changes []machine.Change
+	changes, j.known = changesIn(j.entries, j.effects, j.bases)
+	var index keyIndex
+	for _, w := range j.watches {
+		index.add(w)
+	}
+	index.match(changes)
+}
+
+// Done implements env.Job.
+func (j *catchUpJob) Done() {
+	h := j.hub
+	h.jobs--
+	if h.catchUp != j {
+		return // its watches were dropped
+	}
+	h.catchUp = nil
+	for _, w := range j.watches {
+		switch {
+		case j.err != nil, !j.known && w.After < j.hi:
+			// Most likely the log was compacted meanwhile. The client reads the current state.
+			w.Watcher.HistoryGone()
+		case len(w.found) > 0:
+			if w.deliver(j.last) {
+				h.place(w)
+			}
+		default:
+			// Even an expired watch advances past these entries, so that the client makes progress.
+			if w.After = max(w.After, j.last); w.Until <= h.host.Now() {
+				w.Watcher.Changed(w.After, nil, false)
+			} else {
+				h.place(w)
+			}
+		}
+	}
+}

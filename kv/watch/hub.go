@@ -1,0 +1,243 @@
+package watch
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Log is a Hub's view of the Raft log of its replica.
+type Log interface {
+	// FirstIndex returns the index of the oldest entry that has not been compacted.
+	FirstIndex() uint64
+	// Applied returns the index of the last applied entry.
+	Applied() uint64
+	// VersionBases returns the mapping from the indexes of applied entries to versions of keys.
+	VersionBases() machine.VersionBases
+	// Cached returns the entries from lo to hi, inclusive, from memory: as many as fit in maxBytes,
+	// but at least one. It returns false if entry lo is not in memory.
+	Cached(lo, hi uint64, maxBytes int) ([]raft.Entry, bool)
+	// Read is like Cached, but reads from disk. It is the only method that is called off the event
+	// loop.
+	Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error)
+}
+
+// Host is the replica that drives a Hub.
+type Host interface {
+	// IsLeader reports whether the replica leads its partition.
+	IsLeader() bool
+	// Now returns the latest time that the replica was given.
+	Now() env.Instant
+	// Submit runs a job off the event loop. The Hub gets a Turn after the job's Done.
+	Submit(job env.Job)
+}
+
+const (
+	// maxReadBytes bounds the entries that are decoded at once.
+	maxReadBytes = 256 << 10
+	// expiryResolution is the resolution of Watch.Until.
+	expiryResolution = 250 * time.Millisecond
+)
+
+// Hub holds the watches of one replica. Its methods must be called on the event loop.
+type Hub struct {
+	log     Log
+	host    Host
+	pacer   *Pacer
+	history history
+	stopped bool
+	// jobs counts the catch-up jobs in progress, including those whose watches were dropped.
+	jobs int
+	registered
+}
+
+// registered is the part of a Hub's state that is reset when its watches are dropped.
+type registered struct {
+	live liveWatches
+	// lagging are the watches that wait for a catch-up job.
+	lagging []*Watch
+	// catchUp is the job that serves other lagging watches now, or nil.
+	catchUp *catchUpJob
+	// readDisk is set if the last catch-up job was for watches that needed entries from disk.
+	readDisk bool
+	// expireAt is when the next watch may expire, or Never if there are no watches.
+	expireAt env.Instant
+	// deliverAt is the earliest time at which the pacer allows the next delivery.
+	deliverAt env.Instant
+}
+
+// liveWatches are the watches that have seen all changes before index next.
+type liveWatches struct {
+	next uint64
+	keyIndex
+}
+
+// NewHub returns a Hub whose history begins after the log's applied index. The replicas of a node
+// share one pacer.
+func NewHub(log Log, host Host, pacer *Pacer) *Hub {
+	h := &Hub{log: log, host: host, pacer: pacer, registered: registered{expireAt: env.Never}}
+	h.history.restart(log.Applied())
+	return h
+}
+
+// Add starts a watch. Only a leader serves watches, because followers learn of commits later.
+func (h *Hub) Add(w *Watch) {
+	applied := h.log.Applied()
+	switch {
+	case h.stopped:
+		w.Watcher.WatchDropped(Stopped)
+	case !h.host.IsLeader():
+		w.Watcher.WatchDropped(NotLeader)
+	case applied == 0:
+		w.Watcher.WatchDropped(NotReady)
+	case w.After == 0:
+		w.Watcher.Changed(applied, nil, false)
+	case w.After+1 < max(h.history.since, h.log.FirstIndex()):
+		w.Watcher.HistoryGone()
+	default:
+		w.pack()
+		if len(h.live.all) == 0 {
+			h.live.next = applied + 1
+		}
+		// A renewed watch usually lags by a few entries. Rewinding the live watches saves it a
+		// catch-up job, and the other live watches skip the changes that they have already seen.
+		if w.After+1 < h.live.next && len(h.lagging) == 0 && h.catchUp == nil && h.cachedFrom(w.After+1) {
+			h.live.next = w.After + 1
+		}
+		h.expireAt = min(h.expireAt, w.Until)
+		h.place(w)
+	}
+}
+
+// cachedFrom reports whether the applied entries from index on are in memory and fit in one read.
+func (h *Hub) cachedFrom(index uint64) bool {
+	applied := h.log.Applied()
+	entries, cached := h.log.Cached(index, applied, maxReadBytes)
+	return cached && entries[len(entries)-1].Index == applied
+}
+
+// place registers a watch as live or as lagging, depending on its position.
+func (h *Hub) place(w *Watch) {
+	if l := &h.live; w.After+1 >= l.next {
+		l.add(w)
+	} else {
+		h.lagging = append(h.lagging, w)
+	}
+}
+
+// Record must be called with the result of every applied entry, in log order, whether or not there
+// are watches.
+func (h *Hub) Record(res *machine.Result) { h.history.add(res) }
+
+// ForgetThrough discards the history up to and including index. It must be called when the log no
+// longer explains the state there: after a Raft snapshot was installed, or a backup was restored.
+func (h *Hub) ForgetThrough(index uint64) { h.history.restart(index) }
+
+// Idle reports whether no job of the Hub is in progress.
+func (h *Hub) Idle() bool { return h.jobs == 0 }
+
+// Deadline returns when Turn next has work to do.
+func (h *Hub) Deadline() env.Instant {
+	if len(h.live.all) > 0 && h.live.next <= h.log.Applied() || len(h.lagging) > 0 && h.catchUp == nil {
+		return min(h.expireAt, h.deliverAt)
+	}
+	return h.expireAt
+}
+
+// Turn delivers new changes, ends expired watches, and starts a catch-up job if one is needed.
+func (h *Hub) Turn(now env.Instant) {
+	if h.expireAt == env.Never {
+		return
+	}
+	if !h.host.IsLeader() {
+		h.dropAll(NotLeader)
+		return
+	}
+	mayDeliver := now >= h.deliverAt
+	if mayDeliver {
+		h.deliverApplied(now)
+	}
+	if now >= h.expireAt {
+		h.expire(now)
+	}
+	if mayDeliver && len(h.lagging) > 0 && h.catchUp == nil {
+		h.startCatchUp()
+	}
+}
+
+// deliverApplied passes the changes of newly applied entries to the live watches.
+func (h *Hub) deliverApplied(now env.Instant) {
+	l, applied := &h.live, h.log.Applied()
+	for len(l.all) > 0 && l.next <= applied {
+		entries, known := h.log.Cached(l.next, applied, maxReadBytes)
+		var changes []machine.Change
+		if known = known && l.next >= h.history.since; known {
+			changes, known = changesIn(entries, h.history.between(l.next, applied), h.log.VersionBases())
+		}
+		if !known { // the changes are not available from memory, so the watches now lag
+			all, seen := l.all, l.next-1
+			h.live = liveWatches{next: applied + 1}
+			for _, w := range all {
+				w.After = max(w.After, seen)
+				h.place(w)
+			}
+			return
+		}
+		l.next = entries[len(entries)-1].Index + 1
+		if notified := l.notify(changes); notified > 0 {
+			h.deliverAt = h.pacer.record(now, notified)
+		}
+	}
+}
+
+// notify delivers the changes to the watches that they match, and returns the number of those
+// watches.
+func (l *liveWatches) notify(changes []machine.Change) int {
+	matched := l.match(changes)
+	for _, w := range matched {
+		if !w.deliver(l.next - 1) {
+			l.remove(w)
+		}
+	}
+	return len(matched)
+}
+
+// expire ends the live watches whose time is over. A lagging watch expires only after a catch-up
+// job has advanced it.
+func (h *Hub) expire(now env.Instant) {
+	next := env.Never
+	if len(h.lagging) > 0 || h.catchUp != nil {
+		next = now
+	}
+	for i := len(h.live.all) - 1; i >= 0; i-- { // backwards, as remove fills the gap from the end
+		if w := h.live.all[i]; w.Until <= now {
+			h.live.remove(w)
+			w.Watcher.Changed(max(w.After, h.live.next-1), nil, false)
+		} else {
+			next = min(next, w.Until)
+		}
+	}
+	if h.expireAt = env.Never; next != env.Never {
+		h.expireAt = max(next, now.Add(expiryResolution))
+	}
+}
+
+// Stop drops all watches, and makes Add drop later ones.
+func (h *Hub) Stop() {
+	h.stopped = true
+	h.dropAll(Stopped)
+}
+
+// dropAll ends all watches without a result.
+func (h *Hub) dropAll(why Reason) {
+	all := append(h.live.all, h.lagging...)
+	if h.catchUp != nil {
+		all = append(all, h.catchUp.watches...)
+	}
+	h.registered = registered{expireAt: env.Never}
+	for _, w := range all {
+		w.Watcher.WatchDropped(why)
+	}
+}
