@@ -16,22 +16,22 @@ const (
 	servers = 3
 	// connections is how many clients share the load: one could be the bottleneck.
 	connections = 4
-	// patience bounds each wait for a cluster.
-	patience = 2 * time.Minute
+	// clusterTimeout bounds each wait for a cluster.
+	clusterTimeout = 2 * time.Minute
 	// operationTimeout is longer than any election.
 	operationTimeout = 10 * time.Second
-	// restLimit bounds the wait for servers that always have something to do.
+	// restLimit bounds the wait for servers that never become idle.
 	restLimit = 10 * time.Second
 )
 
-// cluster is a store that runs.
+// cluster is a running store.
 type cluster struct {
 	store Store
 	dir   string
 	nodes []Node
 	// running has the process of each node.
 	running []*process
-	// shards are as of the last settle.
+	// shards is the layout that settle saw last.
 	shards []Shard
 	// value is what probes write.
 	value []byte
@@ -70,7 +70,7 @@ func (c *cluster) startAnother(ctx context.Context, name string) (*cluster, erro
 	return startCluster(ctx, c.store, dir, len(c.value))
 }
 
-// launch starts the server with an ID, on the data that it has.
+// launch starts the server with an ID, on its existing data.
 func (c *cluster) launch(id int) error {
 	p, err := startProcess(c.store.Command(c.nodes[id-1]), filepath.Join(c.dir, fmt.Sprintf("%d.log", id)))
 	if err == nil {
@@ -123,7 +123,7 @@ func (c *cluster) led() [servers]int {
 
 // retry repeats an attempt until it succeeds. It gives up when a server ends.
 func (c *cluster) retry(ctx context.Context, attempt func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for {
 		once, cancel := context.WithTimeout(ctx, operationTimeout)
@@ -174,7 +174,7 @@ func (c *cluster) connect(ctx context.Context) (clients []Client, disconnect fun
 	return clients, disconnect, nil
 }
 
-// fill writes keys, and waits until the servers are at rest.
+// fill writes keys, and waits until the servers are idle.
 func (c *cluster) fill(ctx context.Context, clients []Client, from, to int) error {
 	if err := fill(ctx, clients, from, to, len(c.value)); err != nil {
 		return err
@@ -182,7 +182,7 @@ func (c *cluster) fill(ctx context.Context, clients []Client, from, to int) erro
 	return c.rest(ctx)
 }
 
-// rest waits until the servers are done with what writes left behind, such as compactions.
+// rest waits until the servers have finished their background work, such as compactions.
 func (c *cluster) rest(ctx context.Context) error {
 	for begin := time.Now(); time.Since(begin) < restLimit && ctx.Err() == nil; {
 		before := readUsage(c.running, c.dir)

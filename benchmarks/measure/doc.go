@@ -1,7 +1,7 @@
-// Package measure measures key-value stores beside each other on one Linux machine.
+// Package measure compares key-value stores on one Linux machine.
 //
 // All stores have the same load: a closed loop, in which each of many clients sends its next
-// operation when the last one is answered. Keys have 16 B and are chosen at random; values cannot
+// operation when the previous one completes. Keys have 16 B and are chosen at random; values cannot
 // be compressed. Each store has three servers on loopback, with new data for each turn. They share
 // the machine with the clients and with whatever else runs there, so CPU for each operation says
 // more than operations per second, and only ratios within one round count.

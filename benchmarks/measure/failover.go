@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// probeEvery is how precisely writable tells when a shard is back.
+// probeEvery is the precision with which writable detects that a shard has recovered.
 const probeEvery = 10 * time.Millisecond
 
 // failover kills the server that leads the most shards, and measures how long it takes until every
@@ -43,15 +43,16 @@ func failover(ctx context.Context, c *cluster, _ Options, report func(Result)) e
 
 // writable waits until a write to each shard has succeeded.
 func (c *cluster) writable(ctx context.Context, client Client) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	return each(ctx, []Client{client}, len(c.shards), func(ctx context.Context, i int, client Client) error {
 		return firstWrite(ctx, client, c.shards[i].Key, c.value)
 	})
 }
 
-// firstWrite waits until a write to a key has succeeded. It begins one every probeEvery, without
-// waiting for the others, since one that was sent to a dead server may take seconds to fail.
+// firstWrite waits until a write to a key has succeeded. It starts a write every probeEvery,
+// without waiting for the others, since one that was sent to a dead server may take seconds to
+// fail.
 func firstWrite(ctx context.Context, client Client, key string, value []byte) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var probes sync.WaitGroup

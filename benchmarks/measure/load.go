@@ -16,7 +16,7 @@ const (
 	warmUp = time.Second
 	// fillers is how many batches are written at a time before a measurement.
 	fillers = 32
-	// fillAttempts is how often such a batch is tried.
+	// fillAttempts bounds the attempts to write such a batch.
 	fillAttempts = 5
 )
 
@@ -37,7 +37,7 @@ func each(ctx context.Context, clients []Client, n int, do func(ctx context.Cont
 	return context.Cause(ctx)
 }
 
-// pause waits, less if ctx ends.
+// pause sleeps, and returns early if ctx ends.
 func pause(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -70,7 +70,7 @@ func fill(ctx context.Context, clients []Client, from, to, valueSize int) error 
 	})
 }
 
-// putAll repeats a batch that fails: stores may refuse some of what they get at full speed.
+// putAll retries a batch that fails, because stores may reject writes at full speed.
 func putAll(ctx context.Context, c Client, pairs []Pair) (err error) {
 	for range fillAttempts {
 		once, cancel := context.WithTimeout(ctx, operationTimeout)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// memory is a store in memory, which refuses the first writes.
+// memory is a store in memory, which rejects the first writes.
 type memory struct {
 	mu      sync.Mutex
 	pairs   map[string][]byte
@@ -99,7 +99,7 @@ func TestPipelinesHaveSixteenOperations(t *testing.T) {
 	}
 }
 
-// Goal: a refused write is an error of a measurement (MEAS-3), but is repeated before it begins,
+// Goal: a rejected write is an error of a measurement (MEAS-3), but is retried before it begins,
 // and while a store is expected to be down.
 func TestRefusedWritesAreErrorsOfMeasurements(t *testing.T) {
 	m := &memory{pairs: map[string][]byte{}, refuses: 1}

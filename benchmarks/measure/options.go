@@ -34,7 +34,7 @@ type Options struct {
 	// Keys are the numbers of keys to measure with, ascending.
 	Keys      []int
 	ValueSize int
-	// Duration is that of one measurement.
+	// Duration is the length of one measurement.
 	Duration time.Duration
 	// JSON is the file for all results, "" for none.
 	JSON string
@@ -133,7 +133,7 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 		duration, warming = 5*time.Second, "after a twentieth of it"
 	}
 	f.DurationVar(&o.Duration, "duration", duration, "of each measurement, "+warming+" to warm up")
-	keys, clients := "number of `KEYS`", "`CLIENTS` that wait for an answer at the same time"
+	keys, clients := "number of `KEYS`", "`CLIENTS` that wait for a response at the same time"
 	if o.Command == Growth || o.Command == Size {
 		keys = "numbers of `KEYS`, ascending"
 	}

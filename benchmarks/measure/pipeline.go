@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Operations that clients send without waiting for the answer to each.
+// Operations that clients send without waiting for each response.
 const (
 	pipelinedPut = "puts in pipelines of 16"
 	pipelinedGet = "gets in pipelines of 16"

@@ -36,7 +36,7 @@ func startProcess(command []string, log string) (*process, error) {
 	}
 	started := make(chan error)
 	go func() {
-		// Pdeathsig comes when the thread that started the process ends, so it must stay.
+		// Pdeathsig is sent when the thread that started the process exits, so keep that thread.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := p.cmd.Start()

@@ -38,10 +38,11 @@ const (
 	flushesPerOp = "flushes_per_op"
 	// otherShare is the share of the CPUs that all other processes used.
 	otherShare = "other_cpu_share"
-	// downMillis is from a kill until all keys can be written, ledShare what the server led.
+	// downMillis is from a kill until all keys can be written, and ledShare is the share of the
+	// shards that the killed server led.
 	downMillis = "down_ms"
 	ledShare   = "led_share"
-	// memoryMB and diskMB are those of the largest server.
+	// memoryMB and diskMB are the memory and disk space of the largest server.
 	memoryMB = "resident_mb"
 	diskMB   = "disk_mb"
 	// startMillis is from the start of a server until it serves.
@@ -51,7 +52,8 @@ const (
 	// putRate and getRate are operations per second with many keys, relative to those with few.
 	putRate = "put_rate"
 	getRate = "get_rate"
-	// getMillis, putMillis and eventMillis are medians at rest; events count from the begin of a put.
+	// getMillis, putMillis and eventMillis are median latencies without load, from the start of a
+	// call.
 	getMillis   = "get_ms"
 	putMillis   = "put_ms"
 	eventMillis = "event_ms"

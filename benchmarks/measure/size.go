@@ -56,7 +56,7 @@ func size(ctx context.Context, many *cluster, o Options, report func(Result)) er
 }
 
 // rateOfSecond returns the operations per second of the second cluster, relative to the first. Work
-// that a turn leaves behind, such as compactions, is added to its time.
+// that outlasts a turn, such as compactions, is added to its time.
 func rateOfSecond(ctx context.Context, both [2]sized, operation string, turns int, o Options) (float64, error) {
 	var ops, seconds [2]float64
 	for range turns {

@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// Store tells how to run a store and how to talk to it.
+// Store describes how to run a store and how to talk to it.
 type Store struct {
 	// Name is what flags and tables call it.
 	Name string
-	// GetNote tells in tables how gets differ from linearizable ones.
+	// GetNote is shown in tables, and says how gets differ from linearizable ones.
 	GetNote string
 	// Command is the program and the arguments of a server, which runs until it is killed.
 	Command func(n Node) []string
@@ -42,7 +42,7 @@ type Client interface {
 
 // Transactor is a Client with transactions.
 type Transactor interface {
-	// PutTogether writes all pairs, or none.
+	// PutTogether writes all pairs atomically.
 	PutTogether(ctx context.Context, pairs []Pair) error
 }
 

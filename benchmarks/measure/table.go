@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// reference is the store that ratios are to.
+// reference is the store that the others are compared with.
 const reference = "holdfast"
 
 // column shows one figure of each store.

@@ -17,9 +17,9 @@ const ticksPerSecond = 100
 // usage is what has been used since the processes or the machine started.
 type usage struct {
 	at time.Time
-	// serverCPU, clientCPU and allCPU are in seconds; allCPU is that of all processes.
+	// serverCPU, clientCPU and allCPU are in seconds; allCPU covers all processes.
 	serverCPU, clientCPU, allCPU float64
-	// flushes are those of the whole disk, -1 if unknown.
+	// flushes counts the flushes of the whole disk, and is -1 if unknown.
 	flushes float64
 }
 

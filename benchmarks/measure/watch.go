@@ -13,24 +13,24 @@ const (
 	watchers = 1000
 	// turnsOfPuts is how often each round measures each kind of put.
 	turnsOfPuts = 20
-	// watchAge is how old the watches are when puts begin. New ones are renewed after 1, 2, 4, 8 and
-	// 16 s, and then each 30 s.
+	// watchAge is how old the watches are when puts begin. New ones are renewed after 1, 2, 4, 8
+	// and 16 s, and then each 30 s.
 	watchAge = 35 * time.Second
 	// atRest is the number of puts whose events are timed, one each restFor.
 	atRest  = 50
 	restFor = 30 * time.Millisecond
 )
 
-// Watcher is a Client of a store that tells of changes.
+// Watcher is a Client of a store that supports watches.
 type Watcher interface {
 	// Watch calls begun once, and changed for each key that is written after that, until ctx
 	// ends.
 	Watch(ctx context.Context, keys []string, begun func(), changed func(key string)) error
 }
 
-// watch measures what watches cost that share the first half of the keys: for puts to the other
+// watch measures the cost of watches that cover the first half of the keys: for puts to the other
 // half, and for puts to watched keys, each of which is delivered. A second cluster without watches
-// tells what puts cost there. They take turns many times, since other programs disturb.
+// is the baseline. The clusters alternate many times, to cancel out noise from other programs.
 func watch(ctx context.Context, c *cluster, o Options, report func(Result)) error {
 	without, err := c.startAnother(ctx, "without")
 	if err != nil {
@@ -85,7 +85,7 @@ func watch(ctx context.Context, c *cluster, o Options, report func(Result)) erro
 	return w.end()
 }
 
-// watches are those in progress.
+// watches are the running watches.
 type watches struct {
 	// first gets the time of each event of the key 0.
 	first chan time.Time
@@ -144,8 +144,8 @@ func (c *cluster) beginWatches(ctx context.Context, keys int) (*watches, error) 
 	return w, ctx.Err()
 }
 
-// timeEvents measures when events come at rest. A get takes two round trips: to the leader, and
-// from there to another server.
+// timeEvents measures the latency of events without load. A get takes two round trips: to the
+// leader, and from there to another server.
 func (w *watches) timeEvents(ctx context.Context, client Client, values map[string]float64) error {
 	took := map[string][]time.Duration{}
 	for range atRest {

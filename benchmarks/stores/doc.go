@@ -1,5 +1,5 @@
-// Package stores tells package measure how to run Holdfast, etcd, NATS JetStream and Redis, and how
-// to talk to them.
+// Package stores describes for package measure how to run Holdfast, etcd, NATS JetStream and Redis,
+// and how to talk to them.
 //
 // Holdfast and Redis run as their own programs. etcd and NATS are embedded: their servers are this
 // program, executed again. All have three servers on loopback with their default settings, except
@@ -7,5 +7,5 @@
 //
 // All acknowledge a write after a majority has synced it; for Redis that is the primary and the
 // replica for which WAIT waits. Gets are linearizable, unless the store's GetNote says otherwise:
-// the leaders of NATS and Redis answer them without asking the other servers.
+// the leaders of NATS and Redis serve them without contacting the other servers.
 package stores

@@ -70,7 +70,7 @@ func puts(pairs []measure.Pair) []client.Item {
 	return items
 }
 
-// Shards implements measure.Client. Answers tell the partition of a key and who leads it.
+// Shards implements measure.Client. Responses name the partition of a key and its leader.
 func (c holdfastClient) Shards(ctx context.Context) ([]measure.Shard, error) {
 	var shards []measure.Shard
 	seen := map[uint64]bool{}

@@ -83,7 +83,8 @@ func openNATS(ctx context.Context, addresses []string) (measure.Client, error) {
 	return c, nil
 }
 
-// openBucket sends gets to the leader: with AllowDirect, which is the default, any replica answers.
+// openBucket sends gets to the leader: with AllowDirect, which is the default, any replica
+// responds.
 func openBucket(ctx context.Context, js jetstream.JetStream) (jetstream.KeyValue, error) {
 	bucket, err := js.KeyValue(ctx, natsBucket)
 	if !errors.Is(err, jetstream.ErrBucketNotFound) {

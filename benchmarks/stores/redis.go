@@ -43,8 +43,8 @@ func ForRedisClients(program, server string) []measure.Store {
 	}
 }
 
-// holdfastForRedisClients has the port for Redis clients at the address for clients, and the other
-// one at peerAddresses.
+// holdfastForRedisClients serves Redis clients at the client address, and gRPC
+// at peerAddresses.
 func holdfastForRedisClients(program string) measure.Store {
 	s := holdfast("holdfast", program, 16)
 	command, open := s.Command, s.Open
