@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// The Go client: the README links to this. It is compiled by the tests and not run,
-// since it needs a cluster.
+// A complete program that uses the Go client. It needs the cluster of `holdfast dev`, so the tests
+// only compile it. The examples in kv/client run as tests.
 func Example() {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -25,16 +25,16 @@ func Example() {
 	res, err := c.Put(ctx, []byte("user1"), []byte("john"))
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		fmt.Println("perhaps stored, perhaps later, perhaps never: read the key")
+		fmt.Println("may have been stored, or may be stored later: read the key")
 	case err != nil:
-		fmt.Println("certainly not stored:", err)
+		fmt.Println("not stored:", err)
 	default:
 		fmt.Println("stored, version", res.Version)
 	}
 
 	res, err = c.CompareAndSetVersion(ctx, []byte("user1"), res.Version, []byte("jane"))
 	if err == nil && res.ConditionFailed {
-		fmt.Printf("somebody was faster: %s, version %d\n", res.Value, res.Version)
+		fmt.Printf("another client changed the key: %s, version %d\n", res.Value, res.Version)
 	}
 
 	res, err = c.Get(ctx, []byte("user1"))
