@@ -9,26 +9,26 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// gathering is a group whose first replica leads and whose followers let entries gather.
-func gathering(t *testing.T) (g *group, l, f *home) {
+// withApplyDelay returns a group whose first replica leads and whose followers delay applying.
+func withApplyDelay(t *testing.T) (g *group, l, f *testNode) {
 	g = newGroup(t, 3, func(c *Config) {
 		c.ApplyDelay = 20 * time.Millisecond
 		c.MaxApplyBytes, c.Raft.MaxAppendBytes, c.Raft.MaxInflightBytes = 1<<20, 1<<20, 1<<20
 	})
 	l = g.elect(1)
 	g.pass(l, 100*time.Millisecond)
-	g.agree()
-	return g, l, g.at[1]
+	g.requireConverged()
+	return g, l, g.nodes[1]
 }
 
 // Goal: REP-17, a follower applies entries after the delay, a leader at once. Method: write one
 // entry.
-func TestFollowerLetsEntriesGatherForTheDelay(t *testing.T) {
-	g, l, f := gathering(t)
+func TestFollowerDelaysApplying(t *testing.T) {
+	g, l, f := withApplyDelay(t)
 	w := l.put("k", "v")
 	l.turn()
 	g.settle()
-	g.beat(1)
+	g.heartbeat(1)
 	require.True(t, w.ends == 1, "the leader does not wait")
 	committed := f.r.Raft().Applicable()
 	require.Less(t, f.r.applied, committed, "the follower does")
@@ -43,51 +43,51 @@ func TestFollowerLetsEntriesGatherForTheDelay(t *testing.T) {
 
 // Goal: many or large entries, and pending reads, end the delay. Method: each, with no time
 // passing.
-func TestGatheringEndsEarly(t *testing.T) {
-	for name, do := range map[string]func(l, f *home) *read{
-		"many entries": func(l, _ *home) *read {
+func TestApplyDelayEndsEarly(t *testing.T) {
+	for name, do := range map[string]func(l, f *testNode) *read{
+		"many entries": func(l, _ *testNode) *read {
 			for range applyBatchEntries {
 				l.put("k", "v")
 			}
 			return nil
 		},
-		"large entries": func(l, _ *home) *read {
+		"large entries": func(l, _ *testNode) *read {
 			l.put("k", string(make([]byte, applyBatchBytes/2)))
 			l.put("k", string(make([]byte, applyBatchBytes/2)))
 			return nil
 		},
-		"a stale read": func(l, f *home) *read {
+		"a stale read": func(l, f *testNode) *read {
 			l.put("k", "v")
 			l.turn()
 			l.g.settle()
-			l.g.beat(1)
+			l.g.heartbeat(1)
 			require.Less(t, f.r.applied, l.r.applied)
 			return f.get("k", true)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, l, f := gathering(t)
+			g, l, f := withApplyDelay(t)
 			rd := do(l, f)
 			l.turn()
 			f.turn()
 			g.settle()
-			g.beat(1)
+			g.heartbeat(1)
 			require.Equal(t, l.r.applied, f.r.applied)
 			require.True(t, rd == nil || string(rd.value.Value) == "v")
 		})
 	}
 }
 
-// Goal: after the delay all gathered entries are applied at once. Method: jobs of one entry.
-func TestGatheredEntriesWaitOnlyOnce(t *testing.T) {
-	g, l, f := gathering(t)
+// Goal: after the delay all delayed entries are applied at once. Method: jobs of one entry.
+func TestDelayedEntriesWaitOnlyOnce(t *testing.T) {
+	g, l, f := withApplyDelay(t)
 	f.r.cfg.MaxApplyBytes = 1
 	for range 10 {
 		l.put("k", "v")
 	}
 	l.turn()
 	g.settle()
-	g.beat(1)
+	g.heartbeat(1)
 	require.Less(t, f.r.applied, l.r.applied)
 	g.now = f.r.Deadline()
 	f.r.Tick(g.now)

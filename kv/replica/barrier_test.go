@@ -6,19 +6,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Goal: a leader confirms its state of a snapshot only while it leads (REP-18). Method: take the
-// states of an old leader that does not know of its successor, and of the successor.
-func TestOldLeadersConfirmNoSnapshot(t *testing.T) {
+// Goal: a leader confirms its view for a cluster snapshot only while it leads (REP-18). Method:
+// take views on a deposed leader that does not know of its successor, and on the successor.
+func TestDeposedLeaderCannotConfirmItsView(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	old := g.elect(1)
-	g.alone[1] = true
+	g.isolated[1] = true
 	leader := g.elect(2)
 	w := leader.put("k", "v")
 	leader.turn()
 	g.settle()
 	require.NotNil(t, w.res)
 	require.True(t, old.leads())
-	for _, h := range []*home{old, leader} {
+	for _, h := range []*testNode{old, leader} {
 		view, confirmed := h.reader("k"), h.reader("k")
 		h.r.Barrier().View(g.now, 7, view)
 		h.turn()

@@ -12,13 +12,13 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// compacting returns the tuning of a group that forgets its log after so many bytes.
+// compacting returns the tuning of a group that compacts its log after size bytes.
 func compacting(size int) func(*Config) {
 	return func(c *Config) { c.CompactBytes, c.Raft.MaxCacheBytes = size, 1 }
 }
 
-// fill writes so many values of 40 bytes, and lets everything happen that follows.
-func (g *group) fill(l *home, n int) {
+// fill writes n values of 40 bytes, and settles the group after each.
+func (g *group) fill(l *testNode, n int) {
 	for i := range n {
 		l.put(fmt.Sprint("k", i%5), strings.Repeat("v", 40))
 		l.turn()
@@ -26,8 +26,8 @@ func (g *group) fill(l *home, n int) {
 	}
 }
 
-// logBytes is the size of the durable log.
-func (h *home) logBytes() (size int) {
+// logBytes returns the size of the durable log.
+func (h *testNode) logBytes() (size int) {
 	for i := range h.entries {
 		size += h.entries[i].Size()
 	}
@@ -44,30 +44,30 @@ func TestLogStaysBounded(t *testing.T) {
 		l.put(fmt.Sprint("k", i%5), strings.Repeat("v", 40))
 		l.turn()
 		g.settle()
-		for _, h := range g.at {
+		for _, h := range g.nodes {
 			require.Less(t, h.logBytes(), 3*size, "write %d", i)
 			require.LessOrEqual(t, len(h.r.compactor.points), 4)
-			require.InDelta(t, h.logBytes(), h.r.Compactor().LogBytes(), size, "what is told of it is about right")
+			require.InDelta(t, h.logBytes(), h.r.Compactor().LogBytes(), size, "the estimate is close")
 		}
 	}
-	g.beat(1)
-	g.agree()
-	for _, h := range g.at {
+	g.heartbeat(1)
+	g.requireConverged()
+	for _, h := range g.nodes {
 		require.Greater(t, h.mark.Index, uint64(2000))
 		require.Zero(t, h.sentChunks)
 	}
 }
 
-// Goal: REP-10 (SNAP-11, SNAP-19), only durable state is compacted. Method: delay the flush, crash
-// at each point around it, and restart.
-func TestLogForgetsOnlyWhatIsDurable(t *testing.T) {
+// Goal: REP-10 (mutants SNAP-11, SNAP-19), only durable state is compacted. Method: delay the
+// flush, crash at each point around it, and restart.
+func TestOnlyDurableStateIsCompacted(t *testing.T) {
 	g := newGroup(t, 1, compacting(500))
 	l := g.elect(1)
 	for i := range 200 {
 		l.put("k", fmt.Sprint(i, strings.Repeat("v", 40)))
 		l.turn()
-		for l.run(env.LaneApply) || len(l.handed) > 0 || l.run(env.LaneFetch) {
-			if len(l.handed) > 0 {
+		for l.run(env.LaneApply) || len(l.unsynced) > 0 || l.run(env.LaneFetch) {
+			if len(l.unsynced) > 0 {
 				l.persist()
 			}
 			durable := l.durableApplied()
@@ -78,7 +78,7 @@ func TestLogForgetsOnlyWhatIsDurable(t *testing.T) {
 			jobs[0].Run()
 			l.put("k", fmt.Sprint("meanwhile", i))
 			l.turn()
-			for len(l.handed) > 0 || l.run(env.LaneApply) || l.run(env.LaneFetch) {
+			for len(l.unsynced) > 0 || l.run(env.LaneApply) || l.run(env.LaneFetch) {
 				l.persist()
 			}
 			jobs[0].Done()
@@ -99,11 +99,11 @@ func TestLogForgetsOnlyWhatIsDurable(t *testing.T) {
 	require.Greater(t, l.mark.Index, uint64(100))
 }
 
-// durableApplied is what a machine finds that starts after a loss of power.
-func (h *home) durableApplied() uint64 {
+// durableApplied returns the applied index that would survive a power loss.
+func (h *testNode) durableApplied() uint64 {
 	disk := h.disk.Clone()
 	disk.PowerLoss()
-	other := &home{g: h.g, id: h.id, disk: disk}
+	other := &testNode{g: h.g, id: h.id, disk: disk}
 	other.openEngine()
 	m, err := openMachine(other)
 	require.NoError(h.g.t, err)
@@ -118,7 +118,7 @@ func TestFailedFlushStopsTheNode(t *testing.T) {
 	for len(l.jobs[env.LaneSnapshot]) == 0 {
 		l.put("k", strings.Repeat("v", 40))
 		l.turn()
-		for l.run(env.LaneApply) || l.run(env.LaneFetch) || len(l.handed) > 0 {
+		for l.run(env.LaneApply) || l.run(env.LaneFetch) || len(l.unsynced) > 0 {
 			l.persist()
 		}
 	}
@@ -130,33 +130,33 @@ func TestFailedFlushStopsTheNode(t *testing.T) {
 
 // Goal: REP-11, a leader keeps the log for active followers, up to a bound. Method: delay a
 // follower's disk, or isolate it, and write.
-func TestLeaderKeepsTheLogForWhoAnswersWithinBounds(t *testing.T) {
+func TestLeaderKeepsTheLogForActiveFollowersWithinBounds(t *testing.T) {
 	const size = 1000
 	slow := newGroup(t, 3, compacting(size))
 	l := slow.elect(1)
-	behind := slow.at[2].r.Raft().LastIndex()
+	behind := slow.nodes[2].r.Raft().LastIndex()
 	longest := 0
 	for range 400 {
 		l.put("k", strings.Repeat("v", 40))
 		l.turn()
-		for again := true; again; { // replica 3 hears all, but its disk does nothing
+		for again := true; again; { // replica 3 receives everything, but never syncs
 			slow.exchange(1, 2)
 			again = l.run(env.LaneApply) || l.run(env.LaneSnapshot) || l.run(env.LaneFetch)
 		}
 		slow.now = slow.now.Add(1)
 		longest = max(longest, l.logBytes())
 		if l.logBytes() < (maxPinnedIntervals-1)*size && l.mark.Index > behind {
-			require.Greater(t, longest, (maxPinnedIntervals-1)*size, "the log was cut before it was long")
+			require.Greater(t, longest, (maxPinnedIntervals-1)*size, "the log was compacted before it reached the bound")
 		}
 	}
-	require.Greater(t, l.mark.Index, behind, "not permanently")
+	require.Greater(t, l.mark.Index, behind, "the log is not kept forever")
 	require.Less(t, longest, (maxPinnedIntervals+3)*size)
 
 	silent := newGroup(t, 3, compacting(size))
 	l = silent.elect(1)
-	silent.alone[3] = true
+	silent.isolated[3] = true
 	silent.now = silent.now.Add(l.r.cfg.Raft.ElectionTimeout)
-	silent.beat(1)
+	silent.heartbeat(1)
 	for range 100 {
 		l.put("k", strings.Repeat("v", 40))
 		l.turn()
@@ -167,11 +167,11 @@ func TestLeaderKeepsTheLogForWhoAnswersWithinBounds(t *testing.T) {
 
 // Goal: runs without a flush do not let the log grow. Method: restart after a few writes,
 // repeatedly.
-func TestShortLivesDoNotGrowTheLog(t *testing.T) {
+func TestFrequentRestartsDoNotGrowTheLog(t *testing.T) {
 	const size = 2000
 	g := newGroup(t, 1, compacting(size))
 	g.tail = 3
-	l := g.at[0]
+	l := g.nodes[0]
 	for range 60 {
 		g.elect(1)
 		g.fill(l, 10)
@@ -184,13 +184,13 @@ func TestShortLivesDoNotGrowTheLog(t *testing.T) {
 
 // Goal: compaction starts with an estimate if the group's size is unknown. Method: all kinds of
 // starts.
-func TestCompactionBeginsWithWhatIsLeft(t *testing.T) {
+func TestLogUsageIsEstimatedAtStartup(t *testing.T) {
 	entry := raft.Entry{Data: make([]byte, 68)}
 	for _, c := range []struct {
 		start, applied uint64
 		tail           []raft.Entry
 		held           int
-		due            int // how much is applied since the newest flush, as it counts
+		due            int // the bytes that count as applied since the newest flush
 	}{
 		{0, 0, nil, 0, 0},
 		{5, 5, nil, 0, 0},
@@ -208,11 +208,11 @@ func TestCompactionBeginsWithWhatIsLeft(t *testing.T) {
 
 // Goal: REP-15, jobs of a stopped replica fail nothing, and it becomes idle. Method: failing jobs
 // on every lane.
-func TestJobsOfAStoppedReplicaFailNobody(t *testing.T) {
+func TestJobsOfAStoppedReplicaDoNotFailTheNode(t *testing.T) {
 	g, l := fallenBehind(t, 40)
 	l.turn()
-	g.beat(1)
-	h := newGroup(t, 1, compacting(100)).at[0]
+	g.heartbeat(1)
+	h := newGroup(t, 1, compacting(100)).nodes[0]
 	h.g.elect(1)
 	h.g.fill(h, 1)
 	term := l.r.Raft().Term()
@@ -222,8 +222,8 @@ func TestJobsOfAStoppedReplicaFailNobody(t *testing.T) {
 	l.r.Stop()
 	fetch.Done()
 	require.NoError(t, l.failure)
-	require.Equal(t, env.Never, l.r.Deadline(), "it wants nothing any more")
-	for _, x := range g.at {
+	require.Equal(t, env.Never, l.r.Deadline(), "it needs no more ticks")
+	for _, x := range g.nodes {
 		x.r.Stop()
 		for lane := range env.NumLanes {
 			for x.run(lane) {

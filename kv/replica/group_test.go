@@ -20,46 +20,47 @@ import (
 
 const partition raft.GroupID = 7
 
-// group is the replicas of one partition. A test decides which message arrives, which job runs and
-// which write becomes durable.
+// group holds the replicas of one partition. A test decides which message arrives, which job runs
+// and which write becomes durable.
 type group struct {
-	t    require.TestingT
-	now  env.Instant
-	at   []*home // the replica of node i+1 is at[i]
-	mail []raft.Message
-	// chunks and acks are the mail of transfers.
+	t        require.TestingT
+	now      env.Instant
+	nodes    []*testNode // the replica of node i+1 is nodes[i]
+	messages []raft.Message
+	// chunks and acks are the messages of snapshot transfers that are in flight.
 	chunks []transfer.Chunk
 	acks   []transfer.Ack
 	// tail is how many entries recovery returns.
 	tail int
-	// first is the entry that the group begins with.
+	// first is the entry that bootstraps the group.
 	first raft.Entry
-	// alone are the replicas that nothing reaches and that reach nobody.
-	alone map[raft.ReplicaID]bool
-	tune  func(*Config)
+	// isolated are the replicas that are cut off from all others.
+	isolated map[raft.ReplicaID]bool
+	tune     func(*Config)
 }
 
-// home is a node with one replica, and that replica's log and engine.
-type home struct {
+// testNode is a node with one replica, and that replica's log and engine.
+type testNode struct {
 	g  *group
 	id raft.ReplicaID
 	r  *Replica
 
-	// state, mark and the later entries are the durable log; handed is being written.
-	state   raft.HardState
-	mark    raft.Mark
-	entries []raft.Entry
-	handed  []raft.Persist
-	disk    *netsim.Disk
-	engine  env.Engine
+	// state, mark and entries are the durable log. unsynced are the writes that are not durable
+	// yet.
+	state    raft.HardState
+	mark     raft.Mark
+	entries  []raft.Entry
+	unsynced []raft.Persist
+	disk     *netsim.Disk
+	engine   env.Engine
 
 	jobs       [env.NumLanes][]env.Job
 	failure    error
 	reports    []hashReport
 	sent       int
-	reads      int // of the log
+	reads      int // counts the reads of the log
 	unreadable error
-	mute       bool // the log answers without entries
+	mute       bool // the log returns neither entries nor an error
 	// proposed are all payloads that were ever submitted here.
 	proposed map[string]bool
 	// configs counts calls of ConfigChanged, sentChunks those of SendChunk.
@@ -67,7 +68,7 @@ type home struct {
 }
 
 func newGroup(t require.TestingT, n int, tune func(*Config)) *group {
-	g := &group{t: t, alone: map[raft.ReplicaID]bool{}, tune: tune}
+	g := &group{t: t, isolated: map[raft.ReplicaID]bool{}, tune: tune}
 	var voters []uint64
 	for i := range n {
 		voters = append(voters, uint64(i+1))
@@ -81,22 +82,22 @@ func newGroup(t require.TestingT, n int, tune func(*Config)) *group {
 	return g
 }
 
-// add makes the home of a replica that has nothing, in the place of an older one on its node.
-func (g *group) add(id raft.ReplicaID) *home {
-	h := &home{g: g, id: id, proposed: map[string]bool{}}
-	if i := int(id.Node()) - 1; i < len(g.at) {
-		g.at[i] = h
+// add creates a node for a new, empty replica. It replaces an older replica with the same node id.
+func (g *group) add(id raft.ReplicaID) *testNode {
+	h := &testNode{g: g, id: id, proposed: map[string]bool{}}
+	if i := int(id.Node()) - 1; i < len(g.nodes) {
+		g.nodes[i] = h
 	} else {
-		g.at = append(g.at, h)
+		g.nodes = append(g.nodes, h)
 	}
 	h.newEngine()
 	return h
 }
 
-// home is where a replica lives, nil if it does not.
-func (g *group) home(id raft.ReplicaID) *home {
-	if i := int(id.Node()) - 1; i < len(g.at) && g.at[i].id == id {
-		return g.at[i]
+// node returns the node of a replica, or nil if the replica does not exist.
+func (g *group) node(id raft.ReplicaID) *testNode {
+	if i := int(id.Node()) - 1; i < len(g.nodes) && g.nodes[i].id == id {
+		return g.nodes[i]
 	}
 	return nil
 }
@@ -118,26 +119,26 @@ func (g *group) config(id raft.ReplicaID) Config {
 	return cfg
 }
 
-func (h *home) newEngine() {
+func (h *testNode) newEngine() {
 	h.disk = netsim.NewDisk(uint64(h.id), netsim.DiskConfig{})
 	h.openEngine()
 }
 
-func (h *home) openEngine() {
+func (h *testNode) openEngine() {
 	e, err := memory.Open(h.disk, "engine", memory.Options{})
 	require.NoError(h.g.t, err)
 	h.engine = e
 }
 
-// crash ends the replica as a loss of power does, and starts it again from what is durable.
-func (h *home) crash() error {
+// crash simulates a power loss, and restarts the replica from what is durable.
+func (h *testNode) crash() error {
 	h.disk.PowerLoss()
 	h.openEngine()
 	return h.start()
 }
 
 // start starts the replica from its durable log and its engine.
-func (h *home) start() error {
+func (h *testNode) start() error {
 	m, err := openMachine(h)
 	require.NoError(h.g.t, err)
 	restored := raft.Restored{
@@ -153,7 +154,7 @@ func (h *home) start() error {
 		}
 	}
 	restored.Tail = h.entries[max(0, len(h.entries)-h.g.tail):]
-	h.handed, h.jobs, h.failure = nil, [env.NumLanes][]env.Job{}, nil
+	h.unsynced, h.jobs, h.failure = nil, [env.NumLanes][]env.Job{}, nil
 	r, err := New(h.g.config(h.id), restored, m, h, h, h.g.now)
 	if err == nil {
 		h.r = r
@@ -162,34 +163,34 @@ func (h *home) start() error {
 }
 
 // Send implements Node.
-func (h *home) Send(m *raft.Message) {
+func (h *testNode) Send(m *raft.Message) {
 	h.sent++
-	if h.g.alone[h.id] || h.g.alone[m.To] {
+	if h.g.isolated[h.id] || h.g.isolated[m.To] {
 		return
 	}
 	copied, err := raft.DecodeMessage(raft.AppendMessage(nil, m))
 	require.NoError(h.g.t, err)
-	h.g.mail = append(h.g.mail, copied)
+	h.g.messages = append(h.g.messages, copied)
 }
 
-// hashReport is what a replica told its peers at a hash point.
+// hashReport is what a replica sent to its peers at a hash point.
 type hashReport struct{ index, hash uint64 }
 
 // SendHash implements Node.
-func (h *home) SendHash(to raft.ReplicaID, r *Replica, index, hash uint64) {
+func (h *testNode) SendHash(to raft.ReplicaID, r *Replica, index, hash uint64) {
 	require.Same(h.g.t, h.r, r)
 	if n := len(h.reports); n == 0 || h.reports[n-1].index != index {
 		h.reports = append(h.reports, hashReport{index, hash})
 	}
-	if other := h.g.home(to); other != nil && !h.g.alone[h.id] && !h.g.alone[to] {
+	if other := h.g.node(to); other != nil && !h.g.isolated[h.id] && !h.g.isolated[to] {
 		other.r.Hashes().Receive(h.id, index, hash)
 	}
 }
 
 // SendChunk implements Node.
-func (h *home) SendChunk(c *transfer.Chunk) {
+func (h *testNode) SendChunk(c *transfer.Chunk) {
 	h.sentChunks++
-	if h.g.alone[h.id] || h.g.alone[c.To] {
+	if h.g.isolated[h.id] || h.g.isolated[c.To] {
 		return
 	}
 	copied, err := transfer.DecodeChunk(transfer.AppendChunk(nil, c))
@@ -198,8 +199,8 @@ func (h *home) SendChunk(c *transfer.Chunk) {
 }
 
 // SendAck implements Node.
-func (h *home) SendAck(a *transfer.Ack) {
-	if h.g.alone[h.id] || h.g.alone[a.To] {
+func (h *testNode) SendAck(a *transfer.Ack) {
+	if h.g.isolated[h.id] || h.g.isolated[a.To] {
 		return
 	}
 	copied, err := transfer.DecodeAck(transfer.AppendAck(nil, a))
@@ -208,25 +209,25 @@ func (h *home) SendAck(a *transfer.Ack) {
 }
 
 // ConfigChanged implements Node.
-func (h *home) ConfigChanged(*Replica) { h.configs++ }
+func (h *testNode) ConfigChanged(*Replica) { h.configs++ }
 
 // Persist implements Node.
-func (h *home) Persist(r *Replica, p raft.Persist) {
+func (h *testNode) Persist(r *Replica, p raft.Persist) {
 	require.Same(h.g.t, h.r, r)
 	for _, e := range p.Entries {
 		h.proposed[string(e.Data)] = true
 	}
 	p.Entries = slices.Clone(p.Entries)
-	h.handed = append(h.handed, p)
+	h.unsynced = append(h.unsynced, p)
 }
 
 // Submit implements Node.
-func (h *home) Submit(_ *Replica, lane env.Lane, job env.Job) {
+func (h *testNode) Submit(_ *Replica, lane env.Lane, job env.Job) {
 	h.jobs[lane] = append(h.jobs[lane], job)
 }
 
 // Fail implements Node.
-func (h *home) Fail(err error) {
+func (h *testNode) Fail(err error) {
 	if h.failure == nil {
 		h.failure = err
 		h.r.Stop()
@@ -234,7 +235,7 @@ func (h *home) Fail(err error) {
 }
 
 // ReadEntries implements LogReader as kv/wal does.
-func (h *home) ReadEntries(_ raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
+func (h *testNode) ReadEntries(_ raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
 	h.reads++
 	if h.unreadable != nil || h.mute {
 		return nil, h.unreadable
@@ -257,9 +258,9 @@ func (h *home) ReadEntries(_ raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.
 }
 
 // write makes the oldest write durable, without a turn.
-func (h *home) write() {
-	p := h.handed[0]
-	h.handed = h.handed[1:]
+func (h *testNode) write() {
+	p := h.unsynced[0]
+	h.unsynced = h.unsynced[1:]
 	h.state = p.State
 	if m := p.Mark; m.Index > h.mark.Index {
 		at := m.Index - h.mark.Index
@@ -277,15 +278,15 @@ func (h *home) write() {
 }
 
 // persist makes all that was submitted durable.
-func (h *home) persist() {
-	for len(h.handed) > 0 {
+func (h *testNode) persist() {
+	for len(h.unsynced) > 0 {
 		h.write()
 	}
 	h.turn()
 }
 
 // run runs and completes the oldest job of the lane; it reports whether there was one.
-func (h *home) run(lane env.Lane) bool {
+func (h *testNode) run(lane env.Lane) bool {
 	if len(h.jobs[lane]) == 0 {
 		return false
 	}
@@ -297,14 +298,14 @@ func (h *home) run(lane env.Lane) bool {
 	return true
 }
 
-func (h *home) turn() {
+func (h *testNode) turn() {
 	h.checkWriteBytes()
 	h.r.Turn(h.g.now)
 	h.checkWriteBytes()
 }
 
-// checkWriteBytes checks REP-8, counting again.
-func (h *home) checkWriteBytes() {
+// checkWriteBytes checks REP-8 by recounting the pending writes.
+func (h *testNode) checkWriteBytes() {
 	r := h.r
 	sum, waiting := 0, len(r.writes.commands)+r.appended.len()+r.lockWait.writes.len()
 	for _, command := range r.writes.commands {
@@ -320,36 +321,37 @@ func (h *home) checkWriteBytes() {
 	require.True(h.g.t, sum <= 2*r.cfg.Raft.MaxUncommittedBytes || waiting == 1, "REP-8: %d writes hold %d bytes", waiting, sum)
 }
 
-func (h *home) leads() bool { return h.r.Raft().Role() == raft.Leader }
+func (h *testNode) leads() bool { return h.r.Raft().Role() == raft.Leader }
 
-// deliver transfers its leadership the i-th message in the mail.
+// deliver delivers the i-th message in flight.
 func (g *group) deliver(i int) {
-	m := g.mail[i]
-	g.mail = slices.Delete(g.mail, i, i+1)
-	if h := g.home(m.To); h != nil && h.failure == nil && !g.alone[m.To] && !g.alone[m.From] {
+	m := g.messages[i]
+	g.messages = slices.Delete(g.messages, i, i+1)
+	if h := g.node(m.To); h != nil && h.failure == nil && !g.isolated[m.To] && !g.isolated[m.From] {
 		h.r.Receive(g.now, m)
 		h.turn()
 	}
 }
 
-// carry delivers the oldest message of a transfer; it reports whether there was one.
-func (g *group) carry() bool {
+// deliverTransfer delivers the oldest message of a snapshot transfer, and reports whether there was
+// one.
+func (g *group) deliverTransfer() bool {
 	var from, to raft.ReplicaID
-	var hand func(h *home)
+	var receive func(h *testNode)
 	switch {
 	case len(g.acks) > 0:
 		a := g.acks[0]
 		g.acks = g.acks[1:]
-		from, to, hand = a.From, a.To, func(h *home) { h.r.SnapshotSender().Ack(g.now, &a) }
+		from, to, receive = a.From, a.To, func(h *testNode) { h.r.SnapshotSender().Ack(g.now, &a) }
 	case len(g.chunks) > 0:
 		c := g.chunks[0]
 		g.chunks = g.chunks[1:]
-		from, to, hand = c.From, c.To, func(h *home) { h.r.SnapshotReceiver().Chunk(g.now, &c) }
+		from, to, receive = c.From, c.To, func(h *testNode) { h.r.SnapshotReceiver().Chunk(g.now, &c) }
 	default:
 		return false
 	}
-	if h := g.home(to); h != nil && h.failure == nil && !g.alone[to] && !g.alone[from] {
-		hand(h)
+	if h := g.node(to); h != nil && h.failure == nil && !g.isolated[to] && !g.isolated[from] {
+		receive(h)
 		h.turn()
 	}
 	return true
@@ -359,26 +361,27 @@ func (g *group) carry() bool {
 func (g *group) exchange(with ...raft.ReplicaID) {
 	for again := true; again; {
 		again = false
-		for _, h := range g.at {
-			if len(h.handed) > 0 && (len(with) == 0 || slices.Contains(with, h.id)) {
+		for _, h := range g.nodes {
+			if len(h.unsynced) > 0 && (len(with) == 0 || slices.Contains(with, h.id)) {
 				h.persist()
 				again = true
 			}
 		}
-		for len(g.mail) > 0 {
+		for len(g.messages) > 0 {
 			g.deliver(0)
 			again = true
 		}
-		again = g.carry() || again
+		again = g.deliverTransfer() || again
 	}
 }
 
-// settle lets everything happen that waits to, at one instant.
+// settle delivers messages, syncs writes and runs jobs until nothing is left, without advancing the
+// time.
 func (g *group) settle() {
 	for again := true; again; {
 		g.exchange()
 		again = false
-		for _, h := range g.at {
+		for _, h := range g.nodes {
 			for lane := range env.NumLanes {
 				again = h.run(lane) || again
 			}
@@ -388,36 +391,37 @@ func (g *group) settle() {
 
 // campaign lets a replica's election timeout pass.
 func (g *group) campaign(id raft.ReplicaID) {
-	h := g.at[id-1]
+	h := g.nodes[id-1]
 	g.now = max(g.now, h.r.Deadline())
 	h.r.Tick(g.now)
 	h.turn()
 }
 
 // elect makes a replica the leader of a settled group.
-func (g *group) elect(id raft.ReplicaID) *home {
+func (g *group) elect(id raft.ReplicaID) *testNode {
 	for range 5 {
-		if g.at[id-1].leads() {
+		if g.nodes[id-1].leads() {
 			break
 		}
 		g.campaign(id)
 		g.settle()
 	}
-	require.True(g.t, g.at[id-1].leads())
+	require.True(g.t, g.nodes[id-1].leads())
 	g.settle()
-	return g.at[id-1]
+	return g.nodes[id-1]
 }
 
-// beat lets the leader's heartbeat go out, and all that follows from it happen.
-func (g *group) beat(id raft.ReplicaID) {
+// heartbeat lets the leader send a heartbeat, and settles the group.
+func (g *group) heartbeat(id raft.ReplicaID) {
 	g.campaign(id)
 	g.settle()
 }
 
-// agree checks that all replicas are in the same state, having applied all that is in their logs.
-func (g *group) agree() {
-	want, hash := g.at[0].r.Applied()
-	for _, h := range g.at {
+// requireConverged checks that all replicas have applied their whole logs and are in the same
+// state.
+func (g *group) requireConverged() {
+	want, hash := g.nodes[0].r.Applied()
+	for _, h := range g.nodes {
 		require.NoError(g.t, h.failure)
 		applied, got := h.r.Applied()
 		require.Equal(g.t, []uint64{want, hash}, []uint64{applied, got}, "replica %d", h.id)
@@ -425,27 +429,27 @@ func (g *group) agree() {
 	}
 }
 
-// waiting is what a write or read has come to.
-type waiting struct {
+// outcome records how a write or read has ended.
+type outcome struct {
 	t    require.TestingT
 	name string
 	ends int
 	drop Drop
 }
 
-func (w *waiting) end() {
+func (w *outcome) end() {
 	w.ends++
 	require.Equal(w.t, 1, w.ends, "REP-6: %s is completed twice", w.name)
 }
 
-func (w *waiting) dropped(why Drop) {
+func (w *outcome) dropped(why Drop) {
 	w.end()
 	w.drop = why
 }
 
-// write is a Writer that remembers.
+// write is a Writer that records its result.
 type write struct {
-	waiting
+	outcome
 	payload []byte
 	res     *machine.Result
 }
@@ -458,14 +462,14 @@ func (w *write) Written(res *machine.Result) {
 
 func (w *write) WriteDropped(why Drop) { w.dropped(why) }
 
-// read is a Reader that remembers.
+// read is a Reader that records its result.
 type read struct {
-	waiting
+	outcome
 	key   string
 	value machine.OpResult
-	// ranAt is the machine's index when it was read, doneAt the one that was told.
+	// ranAt is the machine's applied index during Read, and doneAt the index passed to ReadDone.
 	ranAt, doneAt uint64
-	// floor is what had been committed when the read came.
+	// floor is the highest commit index when the read began.
 	floor uint64
 }
 
@@ -491,15 +495,15 @@ func command(key, value string) []byte {
 	})
 }
 
-// put hands in a write, without a turn.
-func (h *home) put(key, value string) *write {
-	w := &write{waiting: waiting{t: h.g.t, name: fmt.Sprintf("put %s %s at %d", key, value, h.id)}, payload: command(key, value)}
+// put submits a write, without a turn.
+func (h *testNode) put(key, value string) *write {
+	w := &write{outcome: outcome{t: h.g.t, name: fmt.Sprintf("put %s %s at %d", key, value, h.id)}, payload: command(key, value)}
 	h.r.Write(w.payload, w)
 	return w
 }
 
-// get hands in a read, without a turn.
-func (h *home) get(key string, stale bool) *read {
+// get submits a read, without a turn.
+func (h *testNode) get(key string, stale bool) *read {
 	rd := h.reader(key)
 	if stale {
 		rd.floor = 0
@@ -510,15 +514,15 @@ func (h *home) get(key string, stale bool) *read {
 	return rd
 }
 
-func (h *home) reader(key string) *read {
-	rd := &read{waiting: waiting{t: h.g.t, name: fmt.Sprintf("get %s at %d", key, h.id)}, key: key}
-	for _, other := range h.g.at {
+func (h *testNode) reader(key string) *read {
+	rd := &read{outcome: outcome{t: h.g.t, name: fmt.Sprintf("get %s at %d", key, h.id)}, key: key}
+	for _, other := range h.g.nodes {
 		rd.floor = max(rd.floor, other.r.Raft().Commit())
 	}
 	return rd
 }
 
-// openMachine opens the state machine on the home's engine.
-func openMachine(h *home) (*machine.Machine, error) {
+// openMachine opens the state machine on the node's engine.
+func openMachine(h *testNode) (*machine.Machine, error) {
 	return machine.Open(partition, h.id, h.engine, machine.DefaultLimits())
 }

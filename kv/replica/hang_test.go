@@ -9,7 +9,7 @@ import (
 )
 
 // Goal: REP-9, an apply job hangs after ten election timeouts. Method: times around the bound.
-func TestMachineHangsAfterItsPatience(t *testing.T) {
+func TestMachineHangsAfterItsTimeout(t *testing.T) {
 	r := &Replica{applySince: 1000}
 	r.electionTimeout = 200
 	bound := env.Instant(1000 + hangTimeouts*200)

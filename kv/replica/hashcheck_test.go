@@ -20,7 +20,7 @@ func (f *failureRecorder) Fail(err error)                        { f.failure = e
 // the first hash point with hash 7.
 func atFirstHashPoint(t *testing.T, voters int) (*HashChecker, *failureRecorder) {
 	host := new(failureRecorder)
-	checker := &HashChecker{core: &newGroup(t, voters, nil).at[0].r.core, host: host}
+	checker := &HashChecker{core: &newGroup(t, voters, nil).nodes[0].r.core, host: host}
 	checker.reached(HashEvery, 7)
 	return checker, host
 }
@@ -35,7 +35,7 @@ func TestReplicaThatAMajorityContradictsStops(t *testing.T) {
 	}{
 		{1, nil, false},
 		{2, []uint64{7}, false},
-		{2, []uint64{8}, true}, // nobody can tell which of the two is right
+		{2, []uint64{8}, true}, // it is unknown which of the two is right
 		{3, []uint64{8}, false},
 		{3, []uint64{8, 7}, false},
 		{3, []uint64{7, 8}, false},
@@ -85,8 +85,8 @@ func TestOneCorruptReplicaStopsAlone(t *testing.T) {
 	l.put("k", "v")
 	l.turn()
 	g.settle()
-	g.beat(1)
-	h := g.at[2]
+	g.heartbeat(1)
+	h := g.nodes[2]
 	key := append(binary.BigEndian.AppendUint64(nil, uint64(partition)), 1)
 	meta, found, err := h.engine.Get(key)
 	require.NoError(t, err)
@@ -102,7 +102,7 @@ func TestOneCorruptReplicaStopsAlone(t *testing.T) {
 		l.turn()
 		g.settle()
 	}
-	require.NoError(t, g.at[0].failure)
-	require.NoError(t, g.at[1].failure)
+	require.NoError(t, g.nodes[0].failure)
+	require.NoError(t, g.nodes[1].failure)
 	require.ErrorIs(t, h.failure, ErrDamaged, "the next start replaces it")
 }

@@ -25,8 +25,8 @@ func TestEntryIsAppliedOnlyWhenDurableHere(t *testing.T) {
 	require.Len(t, l.jobs[env.LaneApply], 1)
 	g.settle()
 	require.NotNil(t, w.res)
-	g.beat(1)
-	g.agree()
+	g.heartbeat(1)
+	g.requireConverged()
 }
 
 // Goal: REP-2. Method: many writes and turns; there is one apply job at a time.
@@ -59,7 +59,7 @@ func TestWriteIsCompletedOnlyByItsOwnEntry(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	l := g.elect(1)
 	waiting := func(index, term uint64) *write {
-		w := &write{waiting: waiting{t: t, name: "w"}}
+		w := &write{outcome: outcome{t: t, name: "w"}}
 		l.r.appended.push(appendedWrite{index: index, term: term, writer: w})
 		return w
 	}
@@ -89,10 +89,10 @@ func TestAppendedWriteOfADeposedLeaderEndsAsUnknown(t *testing.T) {
 			l.turn()
 			l.persist()
 			g.deliver(0)
-			g.mail = nil
-			g.alone[1] = true
+			g.messages = nil
+			g.isolated[1] = true
 		} else {
-			g.alone[1] = true
+			g.isolated[1] = true
 			l.turn()
 		}
 		g.exchange(2, 3)
@@ -102,16 +102,16 @@ func TestAppendedWriteOfADeposedLeaderEndsAsUnknown(t *testing.T) {
 		g.settle()
 		require.NotNil(t, other.res)
 		require.Zero(t, w.ends)
-		late := l.put("late", "v") // it still believes to lead
+		late := l.put("late", "v") // it still believes that it is the leader
 		l.turn()
-		g.alone[1] = false
-		g.beat(2)
-		g.beat(2)
+		g.isolated[1] = false
+		g.heartbeat(2)
+		g.heartbeat(2)
 		require.False(t, l.leads())
 		require.Equal(t, []Drop{Unknown, Unknown}, []Drop{w.drop, late.drop})
-		refused := l.put("k", "w")
-		require.Equal(t, NotLeader, refused.drop, "refused at once, and truly")
-		g.agree()
+		rejected := l.put("k", "w")
+		require.Equal(t, NotLeader, rejected.drop, "rejected immediately, with a definite outcome")
+		g.requireConverged()
 		got := l.get("k", true)
 		l.turn()
 		g.settle()
@@ -169,7 +169,7 @@ func TestReadGrantedBeyondTheOwnDiskWaits(t *testing.T) {
 func TestDeposedLeaderServesNoRead(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
-	g.alone[1] = true
+	g.isolated[1] = true
 	rd, stale := l.get("k", false), l.get("k", true)
 	l.turn()
 	g.settle()
@@ -183,11 +183,11 @@ func TestDeposedLeaderServesNoRead(t *testing.T) {
 	require.NotNil(t, w.res)
 	late := l.get("k", false)
 	l.turn()
-	g.alone[1] = false
-	g.beat(2)
+	g.isolated[1] = false
+	g.heartbeat(2)
 	require.Equal(t, NotLeader, rd.drop)
 	require.Equal(t, NotLeader, late.drop)
-	require.Equal(t, NotLeader, l.get("k", false).drop, "a follower refuses at once")
+	require.Equal(t, NotLeader, l.get("k", false).drop, "a follower rejects it immediately")
 }
 
 // Goal: reads of one turn share a grant. Method: count the requests to the core.
@@ -211,7 +211,7 @@ func TestReadsOfATurnShareOneGrant(t *testing.T) {
 }
 
 // fill writes until the replica has applied at least index.
-func (h *home) fill(index uint64) {
+func (h *testNode) fill(index uint64) {
 	for {
 		require.NoError(h.g.t, h.failure)
 		applied, _ := h.r.Applied()
@@ -226,17 +226,17 @@ func (h *home) fill(index uint64) {
 	}
 }
 
-// Goal: REP-7, replicas report every hash point with the same state. Method: large batches past
-// two.
+// Goal: REP-7, replicas report every hash point with the same state. Method: large batches that
+// cross two hash points.
 func TestReplicasCompareHashesAtHashPoints(t *testing.T) {
 	g := newGroup(t, 3, func(c *Config) {
 		c.MaxApplyBytes, c.Raft.MaxInflightBytes, c.Raft.MaxAppendBytes = 1<<20, 1<<20, 1<<20
 	})
 	l := g.elect(1)
 	l.fill(2*HashEvery + 1)
-	g.beat(1)
-	g.agree()
-	for _, h := range g.at {
+	g.heartbeat(1)
+	g.requireConverged()
+	for _, h := range g.nodes {
 		require.Equal(t, l.reports, h.reports)
 		require.Len(t, h.reports, 2)
 		for i, p := range h.reports {

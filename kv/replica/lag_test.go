@@ -11,31 +11,31 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// hear hands a follower a message of a peer, without delivering any other.
-func (h *home) hear(from raft.ReplicaID, kind raft.MessageType, term, commit uint64) {
+// receive passes one message from a peer to a follower.
+func (h *testNode) receive(from raft.ReplicaID, kind raft.MessageType, term, commit uint64) {
 	h.r.Receive(h.g.now, raft.Message{Type: kind, Group: partition, From: from, To: h.id, Term: term, Commit: commit})
 }
 
 // Goal: Lag counts from the leader's last message whose commit index is applied. Method: messages
 // of others, of older terms, and with lower commit indexes.
-func TestLagCountsFromTheLastMessageThatIsAppliedWhole(t *testing.T) {
+func TestLagCountsFromTheLastMessageWhoseCommitIsApplied(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
 	l.fill(5)
-	g.beat(1)
-	f := g.at[1]
+	g.heartbeat(1)
+	f := g.nodes[1]
 	term, commit := f.r.Raft().Term(), f.r.Raft().Commit()
 	require.Zero(t, f.r.Lag(g.now))
 	require.Equal(t, 3*time.Second, f.r.Lag(g.now.Add(3*time.Second)))
 	require.Zero(t, l.r.Lag(g.now.Add(3*time.Second)))
 	g.now = g.now.Add(50 * time.Millisecond)
-	f.hear(3, raft.MsgHeartbeat, 0, commit)
-	f.hear(3, raft.MsgAppendResp, term, commit)
-	f.hear(1, raft.MsgAppendResp, term, 0)
-	f.hear(1, raft.MsgHeartbeat, term, commit-1)
-	f.hear(1, raft.MsgHeartbeat, term, 0)
+	f.receive(3, raft.MsgHeartbeat, 0, commit)
+	f.receive(3, raft.MsgAppendResp, term, commit)
+	f.receive(1, raft.MsgAppendResp, term, 0)
+	f.receive(1, raft.MsgHeartbeat, term, commit-1)
+	f.receive(1, raft.MsgHeartbeat, term, 0)
 	require.Equal(t, 50*time.Millisecond, f.r.Lag(g.now))
-	g.beat(1)
+	g.heartbeat(1)
 	require.Zero(t, f.r.Lag(g.now))
 }
 
@@ -47,9 +47,9 @@ func TestLagIsUnknownAfterARestart(t *testing.T) {
 	l.put("k", "old")
 	l.turn()
 	g.settle()
-	g.beat(1)
-	h := g.at[2]
-	g.alone[3] = true
+	g.heartbeat(1)
+	h := g.nodes[2]
+	g.isolated[3] = true
 	l.put("k", "new")
 	l.turn()
 	g.settle()
@@ -58,11 +58,11 @@ func TestLagIsUnknownAfterARestart(t *testing.T) {
 	require.NoError(t, h.start())
 	h.turn()
 	require.Equal(t, LagUnknown, h.r.Lag(g.now))
-	g.alone[3] = false
+	g.isolated[3] = false
 	for range 5 {
-		g.beat(1)
+		g.heartbeat(1)
 	}
-	g.agree()
+	g.requireConverged()
 	require.Zero(t, h.r.Lag(g.now))
 }
 
@@ -72,20 +72,20 @@ func TestLagIgnoresTheLeadersEarlierTerms(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
 	l.fill(5)
-	g.beat(1)
+	g.heartbeat(1)
 	first, commit := l.r.Raft().Term(), l.r.Raft().Commit()
 	g.elect(2)
-	g.beat(2)
+	g.heartbeat(2)
 	g.elect(1)
-	g.beat(1)
-	h := g.at[2]
+	g.heartbeat(1)
+	h := g.nodes[2]
 	require.NoError(t, h.start())
 	h.turn()
-	h.hear(1, raft.MsgHeartbeat, l.r.Raft().Term(), 0)
-	h.hear(1, raft.MsgHeartbeat, first, commit)
+	h.receive(1, raft.MsgHeartbeat, l.r.Raft().Term(), 0)
+	h.receive(1, raft.MsgHeartbeat, first, commit)
 	require.Equal(t, raft.ReplicaID(1), h.r.Raft().Leader())
 	require.Equal(t, LagUnknown, h.r.Lag(g.now))
-	h.hear(1, raft.MsgHeartbeat, l.r.Raft().Term(), l.r.Raft().Commit())
+	h.receive(1, raft.MsgHeartbeat, l.r.Raft().Term(), l.r.Raft().Commit())
 	require.Zero(t, h.r.Lag(g.now))
 }
 
@@ -93,8 +93,8 @@ func TestLagIgnoresTheLeadersEarlierTerms(t *testing.T) {
 func TestLagCountsTheBacklogOfTheStateMachine(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
-	g.beat(1)
-	h := g.at[1]
+	g.heartbeat(1)
+	h := g.nodes[1]
 	require.Zero(t, h.r.Lag(g.now))
 	for i := range 20 {
 		l.put("k", fmt.Sprint(i))
@@ -109,8 +109,8 @@ func TestLagCountsTheBacklogOfTheStateMachine(t *testing.T) {
 	}
 	require.GreaterOrEqual(t, h.r.Lag(g.now), 750*time.Millisecond)
 	g.settle()
-	require.Greater(t, h.r.Lag(g.now), 700*time.Millisecond, "what was heard first is applied; of later messages nothing is known")
-	g.beat(1)
+	require.Greater(t, h.r.Lag(g.now), 700*time.Millisecond, "the first sample is applied, and later messages were not sampled")
+	g.heartbeat(1)
 	require.Zero(t, h.r.Lag(g.now))
 }
 
@@ -119,11 +119,11 @@ func TestLagCountsTheBacklogOfTheStateMachine(t *testing.T) {
 func TestLagTrustsNoCommitOfAnEarlierTerm(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	g.elect(1)
-	g.beat(1)
-	f := g.at[1]
+	g.heartbeat(1)
+	f := g.nodes[1]
 	term, commit := f.r.Raft().Term(), f.r.Raft().Commit()
 	g.now = g.now.Add(time.Second)
-	f.hear(3, raft.MsgHeartbeat, term+1, commit)
+	f.receive(3, raft.MsgHeartbeat, term+1, commit)
 	require.Equal(t, raft.ReplicaID(3), f.r.Raft().Leader())
 	require.Equal(t, time.Second, f.r.Lag(g.now))
 	f.r.Receive(g.now, raft.Message{

@@ -14,19 +14,19 @@ import (
 func TestALostRaiseIsNotRepeatedForNewMembers(t *testing.T) {
 	for _, added := range []bool{false, true} {
 		g, first := settled(t, 3, nil)
-		g.alone[1] = true
+		g.isolated[1] = true
 		first.r.Levels().RaiseForMembers(feature.MaxLevel, 7)
 		first.turn()
 		g.settle()
 
 		second := g.elect(2)
-		g.alone[1] = false
+		g.isolated[1] = false
 		if added {
 			require.NoError(t, g.add(raft.MakeReplicaID(4, 1)).start())
 			g.change(second, Change{Kind: AddNode, Node: 4, Address: "here", Store: 44, Learner: true})
 		}
-		g.beat(2)
-		g.beat(2)
+		g.heartbeat(2)
+		g.heartbeat(2)
 		require.False(t, first.leads())
 		level, _ := first.r.Level()
 		require.EqualValues(t, feature.LevelFirst, level)

@@ -24,11 +24,11 @@ func TestEntriesAreReadBackFromTheLog(t *testing.T) {
 		l.turn()
 		g.settle()
 	}
-	g.beat(1)
-	g.agree()
+	g.heartbeat(1)
+	g.requireConverged()
 	require.Positive(t, l.reads)
 	applied, hash := l.r.Applied()
-	h := g.at[1]
+	h := g.nodes[1]
 	h.newEngine()
 	require.NoError(t, h.start())
 	h.reads = 0
@@ -36,7 +36,7 @@ func TestEntriesAreReadBackFromTheLog(t *testing.T) {
 	require.Zero(t, again)
 	h.turn()
 	for range 4 {
-		g.beat(1)
+		g.heartbeat(1)
 	}
 	again, hashAgain := h.r.Applied()
 	require.Equal(t, []uint64{applied, hash}, []uint64{again, hashAgain})
@@ -49,27 +49,27 @@ func TestEntriesAreReadBackFromTheLog(t *testing.T) {
 }
 
 // fallenBehind returns a group with a cache of one byte whose third replica missed many writes.
-func fallenBehind(t *testing.T, writes int) (*group, *home) {
+func fallenBehind(t *testing.T, writes int) (*group, *testNode) {
 	g := newGroup(t, 3, func(c *Config) { c.Raft.MaxCacheBytes = 1 })
 	l := g.elect(1)
-	g.alone[3] = true
+	g.isolated[3] = true
 	for range writes {
 		l.put("k", "some value")
 		l.turn()
 		g.settle()
 	}
-	g.alone[3] = false
+	g.isolated[3] = false
 	return g, l
 }
 
-// Goal: a follower that is behind gets entries from the log. Method: isolate it for a hundred
+// Goal: a lagging follower gets entries from the log. Method: isolate it for a hundred
 // writes.
 func TestFollowerFarBehindIsFedFromTheLog(t *testing.T) {
 	g, _ := fallenBehind(t, 100)
 	for range 5 {
-		g.beat(1)
+		g.heartbeat(1)
 	}
-	g.agree()
+	g.requireConverged()
 }
 
 // Goal: a log that cannot be read stops the node and ends all requests. Method: a failing log.
@@ -126,12 +126,12 @@ func TestEntriesReadInAnEarlierLeadershipAreIgnored(t *testing.T) {
 	require.NotEmpty(t, l.jobs[env.LaneFetch])
 	wanted := l.jobs[env.LaneFetch][0].(*peerFetch).fetch
 	stale.fetch = wanted
-	stale.entries = []raft.Entry{{Index: wanted.Lo, Term: l.r.Raft().Term() - 1, Data: []byte("of a log that was")}}
+	stale.entries = []raft.Entry{{Index: wanted.Lo, Term: l.r.Raft().Term() - 1, Data: []byte("of an overwritten log")}}
 	require.NotPanics(t, stale.Done)
 	for range 3 {
-		g.beat(1)
+		g.heartbeat(1)
 	}
-	g.agree()
+	g.requireConverged()
 }
 
 // Goal: a failing engine stops the node; reads are dropped, writes unknown. Method: close it under
@@ -168,7 +168,7 @@ func TestStopEndsEverything(t *testing.T) {
 	l.turn()
 	g.exchange()
 	require.Equal(t, 1, l.r.reads.granted.len())
-	g.alone[1] = true
+	g.isolated[1] = true
 	appended, asked := l.put("c", "v"), l.get("c", false)
 	l.turn()
 	fresh, freshRead, stale := l.put("d", "v"), l.get("d", false), l.get("d", true)
@@ -198,9 +198,9 @@ func TestStopEndsEverything(t *testing.T) {
 	require.False(t, l.r.applying)
 }
 
-// Goal: requests beyond the bounds are refused as Overloaded, until others end. Method: fill both
+// Goal: requests beyond the bounds are rejected as Overloaded, until others end. Method: fill both
 // bounds.
-func TestBoundsRefuseAsOverloaded(t *testing.T) {
+func TestRequestsBeyondTheBoundsAreOverloaded(t *testing.T) {
 	g := newGroup(t, 1, func(c *Config) {
 		c.MaxWaitingReads, c.Raft.MaxPendingReads, c.Raft.MaxUncommittedBytes = 3, 3, 200
 	})
@@ -224,8 +224,8 @@ func TestBoundsRefuseAsOverloaded(t *testing.T) {
 	}
 }
 
-// Goal: New refuses invalid arguments with the reason. Method: one of each.
-func TestNewRefuses(t *testing.T) {
+// Goal: New rejects invalid arguments with the reason. Method: one of each.
+func TestNewRejectsInvalidArguments(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	l := g.elect(1)
 	l.fill(5)
@@ -240,25 +240,25 @@ func TestNewRefuses(t *testing.T) {
 }
 
 // Goal: REP-8, committed writes count until they are applied. Method: commit without applying.
-func TestWritesBehindAHangingStateMachineAreBounded(t *testing.T) {
+func TestWritesWaitingForAHangingStateMachineAreBounded(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
 	var accepted []*write
-	value, refused := string(make([]byte, 100<<10)), 0
+	value, rejected := string(make([]byte, 100<<10)), 0
 	for range 50 {
 		w := l.put("k", value)
 		l.turn()
 		g.exchange()
 		require.Zero(t, l.r.Raft().Status().UncommittedBytes)
 		if w.drop == Overloaded {
-			refused++
+			rejected++
 		} else {
 			require.Zero(t, w.ends)
 			accepted = append(accepted, w)
 		}
 	}
 	require.Len(t, accepted, 20, "of 100 KiB, in twice 1 MiB")
-	require.Equal(t, 30, refused)
+	require.Equal(t, 30, rejected)
 	g.settle()
 	for _, w := range accepted {
 		require.NotNil(t, w.res)
@@ -275,13 +275,13 @@ func TestWritesBehindAHangingStateMachineAreBounded(t *testing.T) {
 func TestWritesOfOneTurnAreBounded(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
-	refused := 0
+	rejected := 0
 	for range 50 {
 		if l.put("k", string(make([]byte, 100<<10))).drop == Overloaded {
-			refused++
+			rejected++
 		}
 	}
-	require.Equal(t, 30, refused)
+	require.Equal(t, 30, rejected)
 	l.turn()
 	require.LessOrEqual(t, l.r.Raft().Status().UncommittedBytes, 2<<20)
 	g.settle()
@@ -293,12 +293,12 @@ func TestWritesOfOneTurnAreBounded(t *testing.T) {
 	require.Zero(t, l.r.writes.pendingBytes)
 }
 
-// Goal: Sessions and Group tell what is so. Method: open a session.
+// Goal: Sessions and Group return the right values. Method: open a session.
 func TestSessionsAreCounted(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
 	require.Zero(t, l.r.Sessions())
-	w := &write{waiting: waiting{t: t}}
+	w := &write{outcome: outcome{t: t}}
 	l.r.Write(machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdOpenSession, Time: 1}), w)
 	l.turn()
 	g.settle()

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// lockedGet is a linearizable read that looks at locks.
+// lockedGet is a linearizable read that respects key locks.
 type lockedGet struct{ *read }
 
 func (rd lockedGet) Read(m *machine.Machine) int {
@@ -20,16 +20,16 @@ func (rd lockedGet) Read(m *machine.Machine) int {
 	return rd.read.Read(m)
 }
 
-// send hands in any command.
-func (h *home) send(c machine.Command) *write {
-	w := &write{waiting: waiting{t: h.g.t, name: "a command"}, payload: machine.AppendCommand(nil, &c)}
+// send submits any command.
+func (h *testNode) send(c machine.Command) *write {
+	w := &write{outcome: outcome{t: h.g.t, name: "a command"}, payload: machine.AppendCommand(nil, &c)}
 	h.r.Write(w.payload, w)
 	return w
 }
 
-// Goal: REP-21, writes and reads that a transaction blocks take effect when it has ended, and a
-// leader that loses its office ends such writes without effect. Method: a promise that is finished,
-// and one that is not.
+// Goal: REP-21, writes and reads that a key lock blocks take effect when the transaction has ended,
+// and a deposed leader ends such writes without effect. Method: one prepared transaction that
+// commits, and one that stays prepared.
 func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 	g := newGroup(t, 3, nil)
 	l := g.elect(1)
@@ -38,16 +38,16 @@ func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 		l.turn()
 		g.settle()
 	}
-	promise := func(seq uint64) *write {
+	prepare := func(seq uint64) *write {
 		w := l.send(machine.Command{
 			Kind: machine.CmdPrepare, Session: 1, Seq: seq, Txn: &machine.TxnPart{Coordinator: 9, Attempt: machine.Attempt{Term: 1, Count: seq}},
-			Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("promised")}},
+			Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("prepared")}},
 		})
 		settle()
 		require.Equal(t, machine.StatusOK, w.res.Status)
 		return w
 	}
-	p := promise(1)
+	p := prepare(1)
 	later := l.put("k", "later")
 	rd := lockedGet{l.reader("k")}
 	l.r.Read(rd)
@@ -59,7 +59,7 @@ func TestLockedWritesAndReadsWaitForTheTransaction(t *testing.T) {
 	require.Equal(t, 1, rd.ends)
 	require.NotEmpty(t, rd.value.Value)
 
-	promise(2)
+	prepare(2)
 	never := l.put("k", "never")
 	settle()
 	require.Zero(t, never.ends)

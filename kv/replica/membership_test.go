@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// change asks until it is reached, and returns how often the configuration changed meanwhile.
-func (g *group) change(l *home, ch Change) (steps int) {
+// change repeats a request until it is done, and returns how often the configuration changed.
+func (g *group) change(l *testNode, ch Change) (steps int) {
 	for range 200 {
 		before := l.r.Raft().ConfigIndex()
 		done, err := l.r.Membership().Change(g.now, ch)
@@ -32,13 +32,13 @@ func (g *group) change(l *home, ch Change) (steps int) {
 	return 0
 }
 
-func (h *home) member(node uint64) confchange.Member {
+func (h *testNode) member(node uint64) confchange.Member {
 	m, _ := h.r.Raft().Configuration().OnNode(node)
 	return m
 }
 
 // settled returns a group whose leader has committed an entry of its term.
-func settled(t *testing.T, n int, tune func(*Config)) (*group, *home) {
+func settled(t *testing.T, n int, tune func(*Config)) (*group, *testNode) {
 	g := newGroup(t, n, tune)
 	return g, g.elect(1)
 }
@@ -73,7 +73,7 @@ func TestChangesAreIdempotent(t *testing.T) {
 		case DemoteNode:
 			require.True(t, m.Learner && !m.Promote)
 			g.pass(l, time.Second)
-			require.True(t, l.member(4).Learner, "what was demoted is not promoted by itself")
+			require.True(t, l.member(4).Learner, "a demoted voter is not promoted automatically")
 		case PromoteNode:
 			require.True(t, m.Voter)
 		case RemoveNode:
@@ -85,8 +85,8 @@ func TestChangesAreIdempotent(t *testing.T) {
 	require.Zero(t, g.change(l, Change{Kind: SetPriority, Node: 1, Priority: 7}))
 }
 
-// Goal: impossible changes are refused, and only the leader takes any. Method: one of each.
-func TestChangesThatCannotBeAreRefused(t *testing.T) {
+// Goal: impossible changes are rejected, and only the leader accepts changes. Method: one of each.
+func TestImpossibleChangesAreRejected(t *testing.T) {
 	g, l := settled(t, 1, nil)
 	at := l.r.Raft().ConfigIndex()
 	for _, ch := range []Change{
@@ -113,7 +113,7 @@ func TestChangesThatCannotBeAreRefused(t *testing.T) {
 	require.ErrorIs(t, err, raft.ErrNotLeader)
 
 	g, l = settled(t, 3, nil)
-	f := g.at[1]
+	f := g.nodes[1]
 	_, err = f.r.Membership().Change(g.now, Change{Kind: RemoveNode, Node: 9})
 	require.ErrorIs(t, err, raft.ErrNotLeader)
 	require.ErrorIs(t, f.r.Membership().TransferLeadership(g.now, 9), raft.ErrNotLeader, "a follower may not know the members")
@@ -121,12 +121,12 @@ func TestChangesThatCannotBeAreRefused(t *testing.T) {
 	l.r.Membership().Rejoin(g.now, 1, 5, "x")
 	l.r.Membership().Rejoin(g.now, 2, 0, "x")
 	f.r.Membership().Rejoin(g.now, 3, 5, "x")
-	require.Equal(t, uint64(1), l.r.Raft().ConfigIndex(), "a stranger, the leader itself, no store, not the leader")
+	require.Equal(t, uint64(1), l.r.Raft().ConfigIndex(), "not a member, the leader itself, no store, not the leader")
 }
 
 // Goal: a node that could never become a voter is not added. Method: a group with the maximum of
 // voters.
-func TestNoMemberWaitsForAPlaceThatIsNotThere(t *testing.T) {
+func TestVotersBeyondTheMaximumAreRejected(t *testing.T) {
 	g, l := settled(t, confchange.MaxVoters, nil)
 	full := Change{Kind: AddNode, Node: 10, Address: "a", Store: 7}
 	_, err := l.r.Membership().Change(g.now, full)
@@ -144,8 +144,8 @@ func TestNoMemberWaitsForAPlaceThatIsNotThere(t *testing.T) {
 	require.True(t, l.member(10).Voter)
 }
 
-// Goal: MEMB-12, a learner is promoted once it has caught up, also by a new leader. Method: add a
-// dead node; depose the leader; start the node.
+// Goal (mutant MEMB-12): a learner is promoted once it has caught up, also by a new leader. Method:
+// add a dead node; depose the leader; start the node.
 func TestPromotionWaitsForTheLearnerAndSurvivesTheLeader(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	g.fill(l, 20)
@@ -153,7 +153,7 @@ func TestPromotionWaitsForTheLearnerAndSurvivesTheLeader(t *testing.T) {
 	require.NoError(t, err)
 	l.turn()
 	g.pass(l, 3*time.Second)
-	require.True(t, l.member(4).Learner, "it never answered")
+	require.True(t, l.member(4).Learner, "it never responded")
 	next := g.elect(2)
 	g.pass(next, time.Second)
 	require.True(t, next.member(4).Learner)
@@ -163,24 +163,24 @@ func TestPromotionWaitsForTheLearnerAndSurvivesTheLeader(t *testing.T) {
 	}
 	require.True(t, next.member(4).Voter)
 	require.False(t, next.r.Raft().Configuration().Joint())
-	g.agree()
+	g.requireConverged()
 }
 
 // Goal: an up-to-date voter with a higher priority becomes leader. Method: prefer the third
 // replica.
 func TestLeadershipGoesToThePreferredVoter(t *testing.T) {
 	g, l := settled(t, 3, nil)
-	g.alone[3] = true
+	g.isolated[3] = true
 	g.change(l, Change{Kind: SetPriority, Node: 3, Priority: 9})
 	g.pass(l, time.Second)
-	require.True(t, l.leads(), "it is not there")
-	delete(g.alone, 3)
+	require.True(t, l.leads(), "the preferred voter is isolated")
+	delete(g.isolated, 3)
 	for range 100 {
 		g.pass(l, 50*time.Millisecond)
 	}
-	require.True(t, g.at[2].leads())
-	g.pass(g.at[2], time.Second)
-	require.True(t, g.at[2].leads(), "and keeps it")
+	require.True(t, g.nodes[2].leads())
+	g.pass(g.nodes[2], time.Second)
+	require.True(t, g.nodes[2].leads(), "and keeps it")
 }
 
 // Goal: a damaged node's replica is replaced once; a removed one does not return. Method: repeat
@@ -190,8 +190,8 @@ func TestRejoinReplacesOnce(t *testing.T) {
 	g.change(l, Change{Kind: SetPriority, Node: 1, Priority: 9})
 	id := raft.MakeReplicaID(3, 1)
 	l.r.Membership().Rejoin(g.now, 3, 77, "there")
-	require.False(t, l.r.Raft().Configuration().Joint(), "the replica answers: it has lost nothing, and is not replaced")
-	g.alone[3] = true
+	require.False(t, l.r.Raft().Configuration().Joint(), "the replica responds, so it has lost nothing, and is not replaced")
+	g.isolated[3] = true
 	g.pass(l, time.Second)
 	require.NoError(t, g.add(id).start())
 	l.r.Membership().Rejoin(g.now, 3, 77, "there")
@@ -204,7 +204,7 @@ func TestRejoinReplacesOnce(t *testing.T) {
 	}
 	m := l.member(3)
 	require.Equal(t, confchange.Member{ID: uint64(id), Voter: true, Store: 77, Info: "there"}, m)
-	g.agree()
+	g.requireConverged()
 	require.Equal(t, uint32(1), l.r.Raft().Configuration().Generation)
 
 	g.change(l, Change{Kind: RemoveNode, Node: 3})
@@ -212,7 +212,8 @@ func TestRejoinReplacesOnce(t *testing.T) {
 	require.Zero(t, l.member(3).ID)
 }
 
-// Goal: a leader fills in the addresses that are missing, and only these. Method: know some.
+// Goal: a leader fills in the addresses that are missing, and only these. Method: a node that knows
+// some of them.
 func TestMissingAddressesAreFilledIn(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	known := map[env.NodeID]string{1: "one", 2: "two"}
@@ -226,8 +227,8 @@ func TestMissingAddressesAreFilledIn(t *testing.T) {
 	at := l.r.Raft().ConfigIndex()
 	known[1] = "another"
 	l.r.Membership().SetAddresses(g.now, func(n env.NodeID) string { return known[n] })
-	require.Equal(t, at, l.r.Raft().ConfigIndex(), "what is there stays")
-	require.Positive(t, g.at[1].configs)
+	require.Equal(t, at, l.r.Raft().ConfigIndex(), "a known address stays")
+	require.Positive(t, g.nodes[1].configs)
 }
 
 // Goal: REP-5 on followers, reads see earlier commits. Method: write at the leader, read at each
@@ -239,7 +240,7 @@ func TestFollowersServeLinearizableReads(t *testing.T) {
 	g.exchange() // committed, and applied nowhere
 	require.Zero(t, w.ends)
 	var all []*read
-	for _, h := range g.at {
+	for _, h := range g.nodes {
 		rd := h.reader("k")
 		h.r.ReadHere(rd)
 		h.turn()
@@ -247,13 +248,13 @@ func TestFollowersServeLinearizableReads(t *testing.T) {
 	}
 	for range 5 {
 		g.settle()
-		g.beat(1)
+		g.heartbeat(1)
 	}
 	for _, rd := range all {
 		require.Equal(t, "new", string(rd.value.Value), rd.name)
 		require.GreaterOrEqual(t, rd.ranAt, rd.floor)
 	}
-	f := g.at[1]
+	f := g.nodes[1]
 	for range f.r.cfg.MaxWaitingReads {
 		f.r.ReadHere(f.reader("k"))
 	}
@@ -266,16 +267,16 @@ func TestFollowersServeLinearizableReads(t *testing.T) {
 	require.Equal(t, Stopped, late.drop)
 }
 
-// Goal: writes during a leadership transfer are refused and not applied. Method: write during one.
-func TestWritesDuringATransferAreRefused(t *testing.T) {
+// Goal: writes during a leadership transfer are rejected and not applied. Method: write during one.
+func TestWritesDuringATransferAreRejected(t *testing.T) {
 	g, l := settled(t, 3, nil)
-	g.alone[2] = true
+	g.isolated[2] = true
 	require.NoError(t, l.r.Membership().TransferLeadership(g.now, 2))
 	w := l.put("k", "v")
 	l.turn()
 	require.Equal(t, Overloaded, w.drop)
 	require.True(t, l.r.Membership().HandOver(g.now), "one is in progress")
-	delete(g.alone, 2)
+	delete(g.isolated, 2)
 	g.pass(l, time.Second)
 	require.False(t, l.proposed[string(w.payload)])
 }

@@ -8,44 +8,43 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// behind makes a group whose follower 3 lacks a committed entry.
-func behind(t *testing.T) (g *group, leader, follower *home) {
+// laggingFollower returns a group whose follower 3 lacks a committed entry.
+func laggingFollower(t *testing.T) (g *group, leader, follower *testNode) {
 	g, l := settled(t, 3, nil)
-	g.beat(1)
+	g.heartbeat(1)
 	l.put("k", "v")
 	l.turn()
 	for range 20 {
 		g.withholdAppends()
 		g.exchange()
 	}
-	require.Greater(t, l.r.Raft().Commit(), g.at[2].r.Raft().LastIndex())
-	return g, l, g.at[2]
+	require.Greater(t, l.r.Raft().Commit(), g.nodes[2].r.Raft().LastIndex())
+	return g, l, g.nodes[2]
 }
 
 func (g *group) withholdAppends() {
-	g.mail = slices.DeleteFunc(g.mail, func(m raft.Message) bool { return m.To == 3 && m.Type == raft.MsgAppend })
+	g.messages = slices.DeleteFunc(g.messages, func(m raft.Message) bool { return m.To == 3 && m.Type == raft.MsgAppend })
 }
 
 // Goal: a follower that lacks committed entries reports its lag. Method: heartbeats without
 // appends.
 func TestLagCountsWhatTheLogLacks(t *testing.T) {
-	g, l, f := behind(t)
+	g, l, f := laggingFollower(t)
 	began := g.now
 	for range 40 {
 		g.now = g.now.Add(50 * time.Millisecond)
 		l.r.Tick(g.now)
 		l.turn()
 		g.withholdAppends()
-		for _, h := range g.at {
+		for _, h := range g.nodes {
 			h.persist()
 		}
-		for len(g.mail) > 0 {
+		for len(g.messages) > 0 {
 			g.withholdAppends()
-			if len(g.mail) > 0 {
+			if len(g.messages) > 0 {
 				g.deliver(0)
 			}
 		}
@@ -56,18 +55,18 @@ func TestLagCountsWhatTheLogLacks(t *testing.T) {
 
 // Goal: a follower's granted read times out without its entry. Method: isolate the follower.
 func TestGrantedReadsOfAFollowerEnd(t *testing.T) {
-	g, _, f := behind(t)
+	g, _, f := laggingFollower(t)
 	rd := f.reader("k")
 	f.r.ReadHere(rd)
 	f.turn()
-	for len(g.mail) > 0 {
+	for len(g.messages) > 0 {
 		g.withholdAppends()
-		if len(g.mail) > 0 {
+		if len(g.messages) > 0 {
 			g.deliver(0)
 		}
 	}
 	require.Equal(t, 1, f.r.reads.granted.len())
-	g.alone[3] = true
+	g.isolated[3] = true
 	until := f.r.grantDeadline()
 	for f.r.grantDeadline() <= until {
 		require.LessOrEqual(t, f.r.Deadline(), until)

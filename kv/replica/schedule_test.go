@@ -19,13 +19,13 @@ type schedule struct {
 	rt     *rapid.T
 	writes []*write
 	reads  []*read
-	origin map[*write]*home
-	// running are jobs that have run but whose completion has not come yet, by home and lane.
-	running map[*home]*[env.NumLanes]env.Job
+	origin map[*write]*testNode
+	// running are jobs that have run but whose completion has not come yet, by node and lane.
+	running map[*testNode]*[env.NumLanes]env.Job
 }
 
-func (s *schedule) any(what string) *home {
-	return s.at[rapid.IntRange(0, len(s.at)-1).Draw(s.rt, what)]
+func (s *schedule) any(what string) *testNode {
+	return s.nodes[rapid.IntRange(0, len(s.nodes)-1).Draw(s.rt, what)]
 }
 
 func (s *schedule) step() {
@@ -39,17 +39,17 @@ func (s *schedule) step() {
 	case 4:
 		s.reads = append(s.reads, h.get("k0", true))
 	case 5, 6, 7:
-		if len(s.mail) > 0 {
-			s.deliver(rapid.IntRange(0, min(5, len(s.mail)-1)).Draw(s.rt, "message"))
+		if len(s.messages) > 0 {
+			s.deliver(rapid.IntRange(0, min(5, len(s.messages)-1)).Draw(s.rt, "message"))
 		}
 		return
 	case 8:
-		if len(s.mail) > 0 && rapid.IntRange(0, 3).Draw(s.rt, "lose") == 0 {
-			s.mail = s.mail[1:]
+		if len(s.messages) > 0 && rapid.IntRange(0, 3).Draw(s.rt, "lose") == 0 {
+			s.messages = s.messages[1:]
 		}
 		return
 	case 9:
-		if len(h.handed) > 0 {
+		if len(h.unsynced) > 0 {
 			h.write()
 		}
 	case 10, 11:
@@ -59,11 +59,11 @@ func (s *schedule) step() {
 		h.r.Tick(s.now)
 	case 13:
 		if rapid.IntRange(0, 5).Draw(s.rt, "cut") == 0 {
-			s.alone[h.id] = !s.alone[h.id]
+			s.isolated[h.id] = !s.isolated[h.id]
 		}
 		return
 	case 14:
-		if rapid.IntRange(0, 2).Draw(s.rt, "time-out") == 0 {
+		if rapid.IntRange(0, 2).Draw(s.rt, "timeout") == 0 {
 			s.campaign(h.id)
 		}
 		return
@@ -73,8 +73,8 @@ func (s *schedule) step() {
 	}
 }
 
-// work runs a job of the home, or completes one that has run.
-func (s *schedule) work(h *home) {
+// work runs a job of the node, or completes one that has run.
+func (s *schedule) work(h *testNode) {
 	lane := env.LaneApply
 	if len(h.jobs[env.LaneFetch]) > 0 || s.running[h][env.LaneFetch] != nil {
 		lane = env.LaneFetch
@@ -92,10 +92,10 @@ func (s *schedule) work(h *home) {
 	}
 }
 
-// heal lets everything come to an end under one leader.
+// heal ends all faults, and lets all requests finish under one leader.
 func (s *schedule) heal() {
-	clear(s.alone)
-	for _, h := range s.at {
+	clear(s.isolated)
+	for _, h := range s.nodes {
 		for lane, job := range s.running[h] {
 			if job != nil {
 				s.running[h][lane] = nil
@@ -105,8 +105,8 @@ func (s *schedule) heal() {
 		h.turn()
 	}
 	s.settle()
-	best := s.at[0]
-	for _, h := range s.at {
+	best := s.nodes[0]
+	for _, h := range s.nodes {
 		a, b := h.r.Raft().Status(), best.r.Raft().Status()
 		if a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex {
 			best = h
@@ -114,20 +114,20 @@ func (s *schedule) heal() {
 	}
 	l := s.elect(best.id)
 	for range 6 {
-		s.beat(l.id)
+		s.heartbeat(l.id)
 	}
 	last := l.put("last", "v")
 	l.turn()
 	s.settle()
 	require.NotNil(s.t, last.res)
-	s.beat(l.id)
-	s.agree()
+	s.heartbeat(l.id)
+	s.requireConverged()
 }
 
-// check checks that each answer was true, given what has been committed in the end.
-func (s *schedule) judge() {
+// check verifies each response against the log that was finally committed.
+func (s *schedule) check() {
 	committed := map[string]raft.Entry{}
-	log := s.at[0].entries
+	log := s.nodes[0].entries
 	for _, e := range log {
 		if e.Kind == raft.EntryNormal {
 			require.NotContains(s.t, committed, string(e.Data), "an entry is in the log twice")
@@ -141,10 +141,10 @@ func (s *schedule) judge() {
 		case w.res != nil:
 			require.True(s.t, is && w.res.Index == e.Index && w.res.Term == e.Term, "REP-3: %s", w.name)
 		case w.drop == Unknown:
-			require.True(s.t, s.origin[w].proposed[string(w.payload)], "%s was never appended, so its fate is known", w.name)
+			require.True(s.t, s.origin[w].proposed[string(w.payload)], "%s was never appended, so its outcome is known", w.name)
 		default:
 			require.Equal(s.t, NotLeader, w.drop)
-			require.False(s.t, is, "REP-4: %s is said not to be applied, but is", w.name)
+			require.False(s.t, is, "REP-4: %s was reported as not applied, but was applied", w.name)
 		}
 	}
 	for _, rd := range s.reads {
@@ -173,13 +173,13 @@ func newest(log []raft.Entry, key string) uint64 {
 // Goal: REP-1 to REP-6 in any order of events: each request ends once and truthfully, and no read
 // is stale. Method: random messages, losses, jobs and elections; the final log decides. All
 // outcomes must occur.
-func TestAnswersAreTrueUnderAnySchedule(t *testing.T) {
+func TestResponsesAreTrueUnderAnySchedule(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(rt *rapid.T) {
 		cache := rapid.SampledFrom([]int{1, 1 << 20}).Draw(rt, "cache")
 		g := newGroup(rt, 3, func(c *Config) { c.Raft.MaxCacheBytes, c.MaxApplyBytes = cache, 200 })
-		s := &schedule{group: g, rt: rt, origin: map[*write]*home{}, running: map[*home]*[env.NumLanes]env.Job{}}
-		for _, h := range g.at {
+		s := &schedule{group: g, rt: rt, origin: map[*write]*testNode{}, running: map[*testNode]*[env.NumLanes]env.Job{}}
+		for _, h := range g.nodes {
 			s.running[h] = &[env.NumLanes]env.Job{}
 		}
 		g.elect(raft.ReplicaID(rapid.IntRange(1, 3).Draw(rt, "first leader")))
@@ -187,7 +187,7 @@ func TestAnswersAreTrueUnderAnySchedule(t *testing.T) {
 			s.step()
 		}
 		s.heal()
-		s.judge()
+		s.check()
 		for _, w := range s.writes {
 			seen[fmt.Sprint("write ", w.drop)]++
 		}

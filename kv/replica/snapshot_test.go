@@ -15,25 +15,26 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// lost returns a group whose third replica was isolated until its next entry was compacted.
-func lost(t *testing.T) (*group, *home, *home) {
+// laggingPastCompaction returns a group whose third replica was isolated until its next entry was
+// compacted.
+func laggingPastCompaction(t *testing.T) (*group, *testNode, *testNode) {
 	g := newGroup(t, 3, compacting(1000))
 	l := g.elect(1)
-	g.alone[3] = true
+	g.isolated[3] = true
 	g.fill(l, 5)
 	g.pass(l, 200*time.Millisecond)
-	for l.mark.Index <= g.at[2].r.Raft().LastIndex() {
+	for l.mark.Index <= g.nodes[2].r.Raft().LastIndex() {
 		g.fill(l, 5)
 	}
-	delete(g.alone, 3)
-	return g, l, g.at[2]
+	delete(g.isolated, 3)
+	return g, l, g.nodes[2]
 }
 
 // pass lets time pass with heartbeats.
-func (g *group) pass(l *home, d time.Duration) {
+func (g *group) pass(l *testNode, d time.Duration) {
 	for until := g.now.Add(d); g.now < until; {
 		g.now = g.now.Add(10 * time.Millisecond)
-		for _, h := range g.at {
+		for _, h := range g.nodes {
 			if h.r.Deadline() <= g.now && (h == l || h.r.Raft().Role() != raft.Follower || h.r.receiver.deadline() <= g.now) {
 				h.r.Tick(g.now)
 				h.turn()
@@ -43,19 +44,19 @@ func (g *group) pass(l *home, d time.Duration) {
 	}
 }
 
-// until lets things happen bit by bit until the condition holds.
-func (g *group) until(l *home, what string, holds func() bool) {
+// until advances the group in small steps until the condition holds.
+func (g *group) until(l *testNode, what string, holds func() bool) {
 	for range 20000 {
 		if holds() {
 			return
 		}
-		moved := g.carry()
-		if len(g.mail) > 0 {
+		moved := g.deliverTransfer()
+		if len(g.messages) > 0 {
 			g.deliver(0)
 			moved = true
 		}
-		for _, h := range g.at {
-			if len(h.handed) > 0 {
+		for _, h := range g.nodes {
+			if len(h.unsynced) > 0 {
 				h.persist()
 				moved = true
 			}
@@ -69,16 +70,16 @@ func (g *group) until(l *home, what string, holds func() bool) {
 		if !moved {
 			g.now = g.now.Add(10 * time.Millisecond)
 			l.r.Tick(g.now)
-			for _, h := range g.at {
+			for _, h := range g.nodes {
 				h.turn()
 			}
 		}
 	}
-	require.Fail(g.t, "it never came to it: "+what)
+	require.Fail(g.t, "the condition never held: "+what)
 }
 
-func (g *group) caughtUp(l *home) bool {
-	for _, h := range g.at {
+func (g *group) caughtUp(l *testNode) bool {
+	for _, h := range g.nodes {
 		if at, _ := h.r.Applied(); at != l.r.Raft().LastIndex() {
 			return false
 		}
@@ -88,8 +89,8 @@ func (g *group) caughtUp(l *home) bool {
 
 // Goal: REP-12, a follower that needs compacted entries gets one snapshot. Method: write during
 // each step.
-func TestFollowerBehindTheLogGetsASnapshotWhileWritesGoOn(t *testing.T) {
-	g, l, h := lost(t)
+func TestLaggingFollowerGetsASnapshotWhileWritesContinue(t *testing.T) {
+	g, l, h := laggingPastCompaction(t)
 	var writes []*write
 	g.until(l, "installed", func() bool {
 		if len(writes) < 40 {
@@ -102,8 +103,8 @@ func TestFollowerBehindTheLogGetsASnapshotWhileWritesGoOn(t *testing.T) {
 	mark, _ := h.r.SnapshotReceiver().Installed()
 	require.NotEmpty(t, mark.Config)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
-	g.beat(1)
-	g.agree()
+	g.heartbeat(1)
+	g.requireConverged()
 	_, installs := h.r.SnapshotReceiver().Installed()
 	require.Equal(t, uint64(1), installs)
 	for _, w := range writes {
@@ -113,10 +114,10 @@ func TestFollowerBehindTheLogGetsASnapshotWhileWritesGoOn(t *testing.T) {
 	require.Nil(t, h.r.receiver.stage)
 }
 
-// Goal: REP-12 (LIVE-04), a receiver that crashed resumes the transfer. Method: crash it in the
-// middle.
+// Goal: REP-12 (mutant LIVE-04), a receiver that crashed resumes the transfer. Method: crash it in
+// the middle.
 func TestReceiverThatCrashesInTheMiddleResumes(t *testing.T) {
-	g, l, h := lost(t)
+	g, l, h := laggingPastCompaction(t)
 	g.until(l, "half", func() bool { return h.r.receiver.stage != nil && staged(h) >= 4 })
 	require.NoError(t, h.engine.Flush())
 	half := staged(h)
@@ -126,18 +127,18 @@ func TestReceiverThatCrashesInTheMiddleResumes(t *testing.T) {
 	require.GreaterOrEqual(t, staged(h), half)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	require.Greater(t, l.sentChunks, sent)
-	g.agree()
+	g.requireConverged()
 }
 
-func staged(h *home) uint64 {
+func staged(h *testNode) uint64 {
 	n, _, _ := h.r.receiver.stage.Next()
 	return n
 }
 
-// Goal: REP-12, a new leader continues the transfer. Method: depose the sender, and crash it.
+// Goal: REP-12, a new leader resumes the transfer. Method: depose the sender, and crash it.
 func TestSnapshotSurvivesAChangeOfLeader(t *testing.T) {
 	for _, crash := range []bool{false, true} {
-		g, l, h := lost(t)
+		g, l, h := laggingPastCompaction(t)
 		g.until(l, "half", func() bool { return h.r.receiver.stage != nil && staged(h) >= 3 })
 		g.chunks, g.acks = nil, nil
 		g.now = g.now.Add(time.Second)
@@ -147,33 +148,34 @@ func TestSnapshotSurvivesAChangeOfLeader(t *testing.T) {
 		next := g.elect(2)
 		g.until(next, "caught up", func() bool { return g.caughtUp(next) })
 		g.pass(next, 100*time.Millisecond)
-		g.agree()
+		g.requireConverged()
 		require.False(t, l.leads())
 		require.Empty(t, l.r.sender.outgoing)
 		require.True(t, l.r.Idle())
 	}
 }
 
-// Goal: REP-12 (LIVE-04), the core learns of every failed transfer. Method: a silent receiver.
-func TestSendingThatDiesIsReported(t *testing.T) {
-	g, l, h := lost(t)
+// Goal: REP-12 (mutant LIVE-04), the core learns of every failed transfer. Method: a silent
+// receiver.
+func TestFailedTransferIsReported(t *testing.T) {
+	g, l, h := laggingPastCompaction(t)
 	g.until(l, "sending", func() bool { return l.sentChunks > 2 })
-	g.alone[3] = true
+	g.isolated[3] = true
 	g.pass(l, l.r.cfg.Snapshots.SilenceTimeout+time.Second)
 	require.Empty(t, l.r.sender.outgoing)
-	delete(g.alone, 3)
+	delete(g.isolated, 3)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	_, installs := h.r.SnapshotReceiver().Installed()
 	require.Equal(t, uint64(1), installs)
-	g.agree()
+	g.requireConverged()
 }
 
 // Goal: transfers follow the core's cancellations and requests. Method: all sequences up to length
 // five.
-func TestSendingsFollowTheCore(t *testing.T) {
-	for words := range 6 {
+func TestTransfersFollowTheRaftCore(t *testing.T) {
+	for steps := range 6 {
 		for _, began := range []bool{false, true} {
-			r := newGroup(t, 3, nil).at[0].r
+			r := newGroup(t, 3, nil).nodes[0].r
 			wanted := began
 			var old *outgoingSnapshot
 			if began {
@@ -181,7 +183,7 @@ func TestSendingsFollowTheCore(t *testing.T) {
 				old = r.sender.current(2)
 			}
 			out := raft.Output{Snapshots: []raft.ReplicaID{3}}
-			for range words {
+			for range steps {
 				if wanted {
 					out.Cancelled = append(out.Cancelled, 2)
 				} else {
@@ -190,8 +192,8 @@ func TestSendingsFollowTheCore(t *testing.T) {
 				wanted = !wanted
 			}
 			r.sender.update(&out)
-			require.Equal(t, wanted, r.sender.current(2) != nil, "%d words, %v", words, began)
-			if words > 0 && began {
+			require.Equal(t, wanted, r.sender.current(2) != nil, "%d steps, %v", steps, began)
+			if steps > 0 && began {
 				require.True(t, old.ended)
 			}
 			require.NotNil(t, r.sender.current(3))
@@ -199,10 +201,10 @@ func TestSendingsFollowTheCore(t *testing.T) {
 	}
 }
 
-// Goal: REP-12, the state for a lost leadership is closed. Method: depose the leader during the
+// Goal: REP-12, the export for a lost leadership is closed. Method: depose the leader during the
 // export.
 func TestExportOfALeadershipThatIsOverIsDropped(t *testing.T) {
-	g, l, _ := lost(t)
+	g, l, _ := laggingPastCompaction(t)
 	g.until(l, "export", func() bool {
 		return len(l.r.sender.outgoing) > 0 && l.r.sender.outgoing[0].exportRequested && len(l.jobs[env.LaneApply]) > 0
 	})
@@ -217,10 +219,10 @@ func TestExportOfALeadershipThatIsOverIsDropped(t *testing.T) {
 	require.True(t, l.r.sender.idle())
 }
 
-// Goal: a snapshot with an invalid configuration is refused before it is staged. Method: such a
+// Goal: a snapshot with an invalid configuration is rejected before it is staged. Method: such a
 // chunk.
-func TestSnapshotWithADamagedConfigurationIsRefused(t *testing.T) {
-	g, l, h := lost(t)
+func TestSnapshotWithADamagedConfigurationIsRejected(t *testing.T) {
+	g, l, h := laggingPastCompaction(t)
 	g.until(l, "a chunk", func() bool { return len(g.chunks) > 0 })
 	c := g.chunks[0]
 	require.Equal(t, raft.ReplicaID(3), c.To)
@@ -229,21 +231,21 @@ func TestSnapshotWithADamagedConfigurationIsRefused(t *testing.T) {
 	h.r.SnapshotReceiver().Chunk(g.now, &c)
 	h.turn()
 	require.Nil(t, h.r.receiver.pending)
-	require.Equal(t, transfer.Refused, g.acks[len(g.acks)-1].Status)
+	require.Equal(t, transfer.Rejected, g.acks[len(g.acks)-1].Status)
 	require.NoError(t, h.failure)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 }
 
-// toInstall advances the third replica of a lost group to its Install job, and returns that.
-func toInstall(t *testing.T) (*group, *home, *home, env.Job) {
-	g, l, h := lost(t)
+// toInstall advances the third replica of such a group to its Install job, and returns that job.
+func toInstall(t *testing.T) (*group, *testNode, *testNode, env.Job) {
+	g, l, h := laggingPastCompaction(t)
 	g.until(l, "install", func() bool { return h.r.job.install != nil && h.r.job.install.request.Kind == transfer.Install })
 	job := h.jobs[env.LaneApply][0]
 	h.jobs[env.LaneApply] = h.jobs[env.LaneApply][1:]
 	return g, l, h, job
 }
 
-// Goal: REP-13 (SNAP-02, SNAP-12), a crash between the engine's swap and the log's mark is
+// Goal: REP-13 (mutants SNAP-02, SNAP-12), a crash between the engine's swap and the log's mark is
 // repaired. Method: crash at each point.
 func TestCrashBetweenInstallationAndMarkIsRepaired(t *testing.T) {
 	for step := range 4 {
@@ -255,7 +257,7 @@ func TestCrashBetweenInstallationAndMarkIsRepaired(t *testing.T) {
 		if step > 1 {
 			job.Done()
 			h.turn()
-			require.NotEmpty(t, h.handed)
+			require.NotEmpty(t, h.unsynced)
 		}
 		if step > 2 {
 			h.persist()
@@ -272,13 +274,13 @@ func TestCrashBetweenInstallationAndMarkIsRepaired(t *testing.T) {
 		}
 		h.turn()
 		g.until(l, "caught up", func() bool { return g.caughtUp(l) })
-		g.beat(1)
-		g.agree()
+		g.heartbeat(1)
+		g.requireConverged()
 	}
 }
 
-// Goal: REP-13 (SNAP-17), the core is only told of a successful installation. Method: a failing
-// disk, and an incomplete stage.
+// Goal: REP-13 (mutant SNAP-17), the core is only told of a successful installation. Method: a
+// failing disk, and an incomplete stage.
 func TestFailedInstallationMovesNothing(t *testing.T) {
 	_, _, h, job := toInstall(t)
 	before := h.r.Raft().Status()
@@ -304,7 +306,7 @@ func TestFailedInstallationMovesNothing(t *testing.T) {
 	require.Less(t, h.r.Raft().Applied(), in.request.Mark.Index)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	require.Nil(t, h.r.receiver.stage, "what was staged first was wiped")
-	g.agree()
+	g.requireConverged()
 }
 
 // Goal: REP-13, a replica that is elected during an installation continues. Method: send it the
@@ -314,9 +316,9 @@ func TestInstallationUnderALeaderIsNoFailure(t *testing.T) {
 		g, l, h, job := toInstall(t)
 		mark := h.r.job.install.request.Mark
 		prev, entries := h.mark.Index+uint64(len(h.entries)), []raft.Entry(nil)
-		g.alone[3] = true
+		g.isolated[3] = true
 		for i := prev + 1; i <= l.r.Raft().LastIndex(); i++ {
-			term, ok := g.at[1].r.Raft().TermAt(i)
+			term, ok := g.nodes[1].r.Raft().TermAt(i)
 			if !ok {
 				term = mark.Term
 			}
@@ -377,13 +379,13 @@ func TestStaleInstallationLeavesNothing(t *testing.T) {
 	_, _ = g, l
 }
 
-// Goal: SNAP-15, a state machine or a log that lost durable data is damaged. Method: all
+// Goal (mutant SNAP-15): a state machine or a log that lost durable data is damaged. Method: all
 // contradictions.
 func TestContradictionsAreDamage(t *testing.T) {
-	for name, breakIt := range map[string]func(h *home){
-		"it lost data":    func(h *home) { h.newEngine() },
-		"it lost entries": func(h *home) { h.entries = h.entries[:0] },
-		"in the log it has term 99": func(h *home) {
+	for name, breakIt := range map[string]func(h *testNode){
+		"it lost data":    func(h *testNode) { h.newEngine() },
+		"it lost entries": func(h *testNode) { h.entries = h.entries[:0] },
+		"in the log it has term 99": func(h *testNode) {
 			for i := range h.entries {
 				h.entries[i].Term = 99
 			}
@@ -406,7 +408,7 @@ func TestContradictionsAreDamage(t *testing.T) {
 	job.Done()
 	h.turn()
 	h.persist()
-	h.mark, h.entries = raft.Mark{}, h.g.at[0].entries[:0]
+	h.mark, h.entries = raft.Mark{}, h.g.nodes[0].entries[:0]
 	require.NoError(t, h.start(), "the engine's own record stands for the mark")
 	h.entries = nil
 	m, err := openMachine(h)

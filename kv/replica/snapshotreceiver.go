@@ -119,7 +119,7 @@ func (r *SnapshotReceiver) Chunk(now env.Instant, c *transfer.Chunk) {
 // syncWithRaft passes the Raft core's term and commit index to the protocol.
 func (r *SnapshotReceiver) syncWithRaft() {
 	r.protocol.SetTerm(r.raft.Term())
-	r.protocol.SetHave(r.now, r.raft.Commit())
+	r.protocol.SetCovered(r.now, r.raft.Commit())
 }
 
 // turn starts the protocol's next request, and sends its acknowledgements.
@@ -138,7 +138,7 @@ func (r *SnapshotReceiver) turn(now env.Instant) {
 			if _, err := confchange.Decode(request.Mark.Config); err != nil {
 				// Reject it now: after the installation, the Raft core could not restore it.
 				r.busy = false
-				r.protocol.Begun(r.now, transfer.Position{}, err)
+				r.protocol.Opened(r.now, transfer.Position{}, err)
 				break
 			}
 			r.pending = &installation{request: request}
@@ -182,9 +182,9 @@ func (r *SnapshotReceiver) finish(in *installation) (restored bool) {
 	case in.request.Kind == transfer.Open:
 		r.stage = in.stage
 		if in.err != nil {
-			r.protocol.Begun(r.now, transfer.Position{}, in.err)
+			r.protocol.Opened(r.now, transfer.Position{}, in.err)
 		} else {
-			r.protocol.Begun(r.now, position(in.stage), nil)
+			r.protocol.Opened(r.now, position(in.stage), nil)
 		}
 	case in.err == nil:
 		r.stage = nil

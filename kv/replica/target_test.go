@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// targetOf is a target with these nodes: 1 to 3 in their first log, node n above them in log 10*n.
+// targetOf returns a target with these nodes, where node n has store 10*n.
 func targetOf(epoch uint64, nodes ...env.NodeID) *Target {
 	w := &Target{Epoch: epoch}
 	for _, n := range nodes {
@@ -20,20 +20,20 @@ func targetOf(epoch uint64, nodes ...env.NodeID) *Target {
 	return w
 }
 
-// leader is the home that leads in the highest term, as far as it is not partitioned.
-func (g *group) leader() *home {
-	var best *home
-	for _, h := range g.at {
-		if h.leads() && !g.alone[h.id] && (best == nil || h.r.Raft().Term() > best.r.Raft().Term()) {
+// leader returns the leader with the highest term among the nodes that are not isolated.
+func (g *group) leader() *testNode {
+	var best *testNode
+	for _, h := range g.nodes {
+		if h.leads() && !g.isolated[h.id] && (best == nil || h.r.Raft().Term() > best.r.Raft().Term()) {
 			best = h
 		}
 	}
 	return best
 }
 
-// reach requests the target from the leader until it is reached, and returns the number of
+// converge requests the target from the leader until it is reached, and returns the number of
 // configurations with other voters.
-func (g *group) reach(target *Target) (swaps int) {
+func (g *group) converge(target *Target) (swaps int) {
 	var voters []env.NodeID
 	for range 400 {
 		l := g.leader()
@@ -45,7 +45,7 @@ func (g *group) reach(target *Target) (swaps int) {
 		}
 		config := l.r.Raft().Configuration()
 		for _, m := range config.Members {
-			if g.home(raft.ReplicaID(m.ID)) == nil {
+			if g.node(raft.ReplicaID(m.ID)) == nil {
 				require.NoError(g.t, g.add(raft.ReplicaID(m.ID)).start())
 			}
 		}
@@ -55,7 +55,7 @@ func (g *group) reach(target *Target) (swaps int) {
 			}
 			voters = v
 		}
-		for _, h := range g.at {
+		for _, h := range g.nodes {
 			h.turn()
 		}
 		g.pass(l, 20*time.Millisecond)
@@ -64,8 +64,8 @@ func (g *group) reach(target *Target) (swaps int) {
 	return 0
 }
 
-// voterNodes are the nodes that vote, ascending.
-func (h *home) voterNodes() (nodes []env.NodeID) {
+// voterNodes returns the nodes that vote, in ascending order.
+func (h *testNode) voterNodes() (nodes []env.NodeID) {
 	for _, m := range h.r.Raft().Configuration().Members {
 		if m.Voter {
 			nodes = append(nodes, env.NodeID(m.Node()))
@@ -76,7 +76,7 @@ func (h *home) voterNodes() (nodes []env.NodeID) {
 
 // Goal: REP-16, a group reaches its target by one exchange of voters, and ignores older epochs.
 // Method: replace one node, then all but one, then grow and shrink.
-func TestAGroupReachesWhatIsWanted(t *testing.T) {
+func TestGroupConvergesOnItsTarget(t *testing.T) {
 	g, _ := settled(t, 3, nil)
 	for i, step := range []struct {
 		nodes []env.NodeID
@@ -90,7 +90,7 @@ func TestAGroupReachesWhatIsWanted(t *testing.T) {
 		{[]env.NodeID{1, 5, 2}, 1},
 	} {
 		target := targetOf(uint64(i+1), step.nodes...)
-		require.LessOrEqual(t, g.reach(target), step.swaps, "%v", step.nodes)
+		require.LessOrEqual(t, g.converge(target), step.swaps, "%v", step.nodes)
 		l := g.leader()
 		require.ElementsMatch(t, step.nodes, l.voterNodes())
 		require.Len(t, l.r.Raft().Configuration().Members, len(step.nodes))
@@ -102,35 +102,35 @@ func TestAGroupReachesWhatIsWanted(t *testing.T) {
 	}
 }
 
-// Goal: MEMB-12, voters are not exchanged for inactive ones. Method: a target with an isolated
-// node.
+// Goal (mutant MEMB-12): voters are not exchanged for inactive ones. Method: a target with an
+// isolated node.
 func TestVotersStayUntilTheNewOnesHaveCaughtUp(t *testing.T) {
 	g, l := settled(t, 3, nil)
 	target := targetOf(1, 1, 2, 4)
 	id := raft.MakeReplicaID(4, 1)
 	require.NoError(t, g.add(id).start())
-	g.alone[id] = true
+	g.isolated[id] = true
 	for range 100 {
 		require.False(t, l.r.Membership().Converge(g.now, target))
 		l.turn()
 		g.pass(l, 20*time.Millisecond)
 	}
 	require.Equal(t, []env.NodeID{1, 2, 3}, l.voterNodes())
-	g.alone[id] = false
-	require.Equal(t, 1, g.reach(target))
+	g.isolated[id] = false
+	require.Equal(t, 1, g.converge(target))
 }
 
-// Goal: a node that lost its log gets a new replica; a founder only if it says so. Method: a target
-// with another log for node 3.
-func TestAReplicaInALostLogIsReplaced(t *testing.T) {
+// Goal: a node that lost its log gets a new replica. For an initial member, the target must say
+// that the store was replaced. Method: a target with another store for node 3.
+func TestReplicaOnALostStoreIsReplaced(t *testing.T) {
 	g, _ := settled(t, 3, nil)
-	g.reach(targetOf(1, 1, 2, 3))
+	g.converge(targetOf(1, 1, 2, 3))
 	old := g.leader().member(3)
-	g.alone[raft.ReplicaID(old.ID)] = true
+	g.isolated[raft.ReplicaID(old.ID)] = true
 	g.pass(g.leader(), 300*time.Millisecond)
 	target := targetOf(2, 1, 2, 3)
 	target.Nodes[2] = TargetNode{Node: 3, Store: 31, Replaced: true}
-	g.reach(target)
+	g.converge(target)
 	now := g.leader().member(3)
 	require.Equal(t, uint64(31), now.Store)
 	require.NotEqual(t, old.ID, now.ID)

@@ -38,7 +38,7 @@ func (s *recordingWatcher) HistoryGone()                  { s.ended, s.gone = tr
 func (s *recordingWatcher) WatchDropped(why watch.Reason) { s.ended, s.drop = true, DropOf(why) }
 
 // watch starts a watch without credit, which ends with its first result.
-func (h *home) watch(after uint64, keys ...string) *recordingWatcher {
+func (h *testNode) watch(after uint64, keys ...string) *recordingWatcher {
 	s := &recordingWatcher{}
 	w := &watch.Watch{After: after, Until: env.Never - 1, Watcher: s}
 	for _, key := range keys {
@@ -144,7 +144,7 @@ func TestWatchesLearnWhatWasForgotten(t *testing.T) {
 // that is deposed, and a leader that stops.
 func TestWatchesAreDroppedLikeReads(t *testing.T) {
 	g, l := settled(t, 3, nil)
-	require.Equal(t, NotLeader, g.at[1].watch(1, "k").drop)
+	require.Equal(t, NotLeader, g.nodes[1].watch(1, "k").drop)
 	deposed := l.watch(l.r.applied, "k")
 	next := g.elect(2)
 	require.Equal(t, NotLeader, deposed.drop)

@@ -10,20 +10,21 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// codecVersion is the first byte of every message. Unknown versions are refused.
+// codecVersion is the first byte of every message. Unknown versions are rejected.
 const codecVersion = 1
 
-// ackTag follows the version in an Ack, the Kind in a Chunk.
+// ackTag follows the version in an Ack. In a Chunk, the Kind takes its place.
 const ackTag = 0x80
 
 // maxNumber bounds the number of a chunk, so that sums cannot overflow.
 const maxNumber = 1 << 62
 
-// A message is version, tag, its fields in the order of the struct, and the CRC32C of everything
-// before. Numbers are unsigned varints in their shortest form, byte strings follow their length,
-// hashes and streams are eight bytes, little endian. Fields that its kind does not use are omitted.
+// A message consists of the version, the tag, its fields in the order of the struct, and the CRC32C
+// of all preceding bytes. Numbers are unsigned varints in their shortest form. Byte strings are
+// prefixed with their length. Hashes and stream ids are eight bytes, little endian. Fields that the
+// kind of message does not use are omitted.
 
-// Errors of decoding, besides those of package canon.
+// Decoding errors, in addition to the errors of package canon.
 var (
 	errVersion  = errors.New("unknown version of the message format")
 	errKind     = errors.New("unknown kind of message")
@@ -33,7 +34,7 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendChunk appends the encoding of c to dst. It panics if DecodeChunk would refuse c.
+// AppendChunk appends the encoding of c to dst. It panics if DecodeChunk would reject c.
 func AppendChunk(dst []byte, c *Chunk) []byte {
 	if err := c.check(); err != nil {
 		panic(fmt.Sprintf("transfer: encoding a malformed chunk: %v", err))
@@ -70,19 +71,19 @@ func DecodeChunk(b []byte) (Chunk, error) {
 	}
 	c.Group, c.From, c.To = raft.GroupID(r.Number()), raft.ReplicaID(r.Number()), raft.ReplicaID(r.Number())
 	c.Term, c.Join = r.Number(), r.Number()
-	c.Mark = raft.Mark{Index: r.Number(), Term: r.Number(), Config: text(&r, MaxConfig)}
+	c.Mark = raft.Mark{Index: r.Number(), Term: r.Number(), Config: byteString(&r, MaxConfig)}
 	c.StateHash, c.Stream, c.Try = r.Uint64(binary.LittleEndian), r.Uint64(binary.LittleEndian), r.Number()
 	if c.Kind != Probe {
-		c.Number, c.After = r.Number(), text(&r, MaxKey)
+		c.Number, c.After = r.Number(), byteString(&r, MaxKey)
 	}
 	switch c.Kind {
 	case Data:
-		c.Data = text(&r, MaxData)
+		c.Data = byteString(&r, MaxData)
 	case End:
 		c.Pairs, c.Sum = r.Number(), r.Uint64(binary.LittleEndian)
 	}
 	if err := end(&r, c.check); err != nil {
-		return Chunk{}, fmt.Errorf("transfer: chunk of a state: %w", err)
+		return Chunk{}, fmt.Errorf("transfer: snapshot chunk: %w", err)
 	}
 	return c, nil
 }
@@ -111,7 +112,7 @@ func (c *Chunk) check() error {
 	return nil
 }
 
-// AppendAck appends the encoding of a to dst. It panics if DecodeAck would refuse a.
+// AppendAck appends the encoding of a to dst. It panics if DecodeAck would reject a.
 func AppendAck(dst []byte, a *Ack) []byte {
 	if err := a.check(); err != nil {
 		panic(fmt.Sprintf("transfer: encoding a malformed ack: %v", err))
@@ -126,7 +127,7 @@ func AppendAck(dst []byte, a *Ack) []byte {
 	dst = binary.AppendUvarint(dst, a.Try)
 	dst = append(dst, byte(a.Status))
 	switch a.Status {
-	case Refused:
+	case Rejected:
 		dst = append(dst, byte(a.Reason))
 	case Accepting:
 		dst = binary.AppendUvarint(dst, a.At.Next)
@@ -150,14 +151,14 @@ func DecodeAck(b []byte) (Ack, error) {
 	a.Stream, a.Try = r.Uint64(binary.LittleEndian), r.Number()
 	a.Status = Status(r.Byte())
 	switch a.Status {
-	case Refused:
+	case Rejected:
 		a.Reason = Reason(r.Byte())
 	case Accepting:
-		a.At = Position{Next: r.Number(), After: text(&r, MaxKey), Sum: r.Uint64(binary.LittleEndian)}
+		a.At = Position{Next: r.Number(), After: byteString(&r, MaxKey), Sum: r.Uint64(binary.LittleEndian)}
 		a.Want = r.Number()
 	}
 	if err := end(&r, a.check); err != nil {
-		return Ack{}, fmt.Errorf("transfer: answer to a chunk: %w", err)
+		return Ack{}, fmt.Errorf("transfer: snapshot ack: %w", err)
 	}
 	return a, nil
 }
@@ -165,8 +166,8 @@ func DecodeAck(b []byte) (Ack, error) {
 // check returns an error if a field is not allowed for the ack's status, or too long.
 func (a *Ack) check() error {
 	ok := a.Group != 0 && a.From != 0 && a.To != 0 && a.Identity.Index != 0 && a.Try != 0 && a.At.Next <= maxNumber
-	ok = ok && a.Status >= Accepting && a.Status <= Refused
-	if a.Status == Refused {
+	ok = ok && a.Status >= Accepting && a.Status <= Rejected
+	if a.Status == Rejected {
 		ok = ok && a.Reason >= StaleTerm && a.Reason <= InstallFailed
 	} else {
 		ok = ok && a.Reason == 0
@@ -211,15 +212,15 @@ func open(b []byte) (r canon.Reader) {
 	return canon.NewReader(body[1:])
 }
 
-// text reads a byte string; an empty one is nil.
-func text(r *canon.Reader, most uint64) []byte {
-	if b := r.String(most); len(b) > 0 {
+// byteString reads a byte string, and returns nil if it is empty.
+func byteString(r *canon.Reader, maxLen uint64) []byte {
+	if b := r.String(maxLen); len(b) > 0 {
 		return b
 	}
 	return nil
 }
 
-// end returns what is wrong with the whole message.
+// end returns an error if decoding failed, if bytes are left over, or if check fails.
 func end(r *canon.Reader, check func() error) error {
 	if err := r.Done(); err != nil {
 		return err

@@ -50,7 +50,7 @@ func drawAck(t *rapid.T) Ack {
 		Status: Status(rapid.IntRange(1, 5).Draw(t, "status")),
 	}
 	switch a.Status {
-	case Refused:
+	case Rejected:
 		a.Reason = Reason(rapid.IntRange(1, 5).Draw(t, "reason"))
 	case Accepting:
 		if rapid.Bool().Draw(t, "not at the begin") {
@@ -79,8 +79,8 @@ func TestMessagesSurviveTheWire(t *testing.T) {
 	})
 }
 
-// Goal: damaged messages are refused. Method: flip a bit, cut bytes off, or append one.
-func TestDamagedMessagesAreRefused(t *testing.T) {
+// Goal: damaged messages are rejected. Method: flip a bit, cut bytes off, or append one.
+func TestDamagedMessagesAreRejected(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c, a := drawChunk(t), drawAck(t)
 		for i, b := range [][]byte{AppendChunk(nil, &c), AppendAck(nil, &a)} {
@@ -104,12 +104,12 @@ func TestDamagedMessagesAreRefused(t *testing.T) {
 	})
 }
 
-// resealed is a message body with the right checksum.
+// resealed returns a message body with a valid checksum.
 func resealed(body []byte) []byte { return seal(append([]byte(nil), body...), 0) }
 
-// Goal: malformed messages are refused with the reason. Method: one change each, with a valid
+// Goal: malformed messages are rejected with the reason. Method: one change each, with a valid
 // checksum.
-func TestMalformedMessagesAreRefusedWithTheReason(t *testing.T) {
+func TestMalformedMessagesAreRejectedWithTheReason(t *testing.T) {
 	c := Chunk{Kind: Data, Group: 1, From: 1, To: 2, Mark: raft.Mark{Index: 3}, Try: 1, Data: []byte("x")}
 	good := AppendChunk(nil, &c)
 	body := good[:len(good)-crc32.Size]

@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// Limits bound a transfer. Each side may have its own.
+// Limits bound a transfer. Sender and receiver may use different limits.
 type Limits struct {
-	// ChunkBytes is the target size of a chunk's data, 1 to MaxData.
+	// ChunkBytes is the target size of a chunk's data, between 1 and MaxData.
 	ChunkBytes int
-	// Window is the number of chunks in flight, at least 1.
+	// Window is the maximum number of chunks in flight, at least 1.
 	Window int
-	// BytesPerSecond throttles the sender's data, including retries; 0 does not. At least one chunk
-	// must pass within a quarter of StallTimeout.
+	// BytesPerSecond throttles the sender's data, including retransmissions; 0 means unlimited. The
+	// rate must allow at least one chunk within a quarter of StallTimeout.
 	BytesPerSecond int64
-	// RetryAfter is the time without progress before the sender probes the receiver; it doubles
-	// each time, up to MaxRetryAfter.
+	// RetryAfter is how long the sender waits without progress before it probes the receiver. The
+	// wait doubles after each probe, up to MaxRetryAfter.
 	RetryAfter, MaxRetryAfter time.Duration
-	// SilenceTimeout is how long the sender waits for any answer; more than MaxRetryAfter.
+	// SilenceTimeout is how long the sender waits for any ack. It must exceed MaxRetryAfter.
 	SilenceTimeout time.Duration
-	// StallTimeout is how long the sender waits for a new highest position, including the time to
-	// install the state; at least SilenceTimeout.
+	// StallTimeout is how long the sender waits for a new highest position, or for the installation
+	// of the snapshot. It must be at least SilenceTimeout.
 	StallTimeout time.Duration
-	// MaxRestarts is how often the receiver may fall back.
+	// MaxRestarts is how often the receiver may fall back to an earlier position.
 	MaxRestarts int
-	// IdleTimeout is the time without a chunk after which the receiver discards an incomplete
-	// state.
+	// IdleTimeout is how long the receiver waits for a chunk before it discards an incomplete
+	// snapshot.
 	IdleTimeout time.Duration
 }
 
-// DefaultLimits suit a local network.
+// DefaultLimits returns limits that suit a local network.
 func DefaultLimits() Limits {
 	return Limits{
 		ChunkBytes:     256 << 10,
@@ -43,7 +43,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-// Check returns the first invalid limit.
+// Check returns an error that describes the first invalid limit, or nil.
 func (l *Limits) Check() error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("transfer: limits: "+format, args...)

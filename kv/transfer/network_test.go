@@ -21,10 +21,10 @@ func testLimits() Limits {
 	return l
 }
 
-// Goal: only whole states are installed, newer after older ones (XFER-1, XFER-3), within the memory
-// of XFER-7; the leader's state arrives once the faults end (XFER-6). Method: random faults in a
-// simulated network with several leaders; a model checks each step.
-func TestOnlyWholeAndNewerStatesAreInstalledAndTheLastOneArrives(t *testing.T) {
+// Goal: only complete snapshots are installed, in ascending order (XFER-1, XFER-3), within the
+// memory of XFER-7; the leader's snapshot arrives once the faults end (XFER-6). Method: random
+// faults in a simulated network with several leaders; a model checks each step.
+func TestOnlyCompleteAndNewerSnapshotsAreInstalled(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limits := testLimits()
 		limits.Window = rapid.IntRange(1, 6).Draw(t, "window")
@@ -78,7 +78,7 @@ func TestOnlyWholeAndNewerStatesAreInstalledAndTheLastOneArrives(t *testing.T) {
 	})
 }
 
-// requireThrottled checks XFER-8 over every span of time of every sender.
+// requireThrottled checks XFER-8 over every time interval of every sender.
 func requireThrottled(t require.TestingT, w *world) {
 	if w.limits.BytesPerSecond == 0 {
 		return
@@ -137,9 +137,9 @@ func TestWithoutFaultsNothingIsSentTwice(t *testing.T) {
 	require.Zero(t, got.Restarts)
 }
 
-// Goal: a restarted receiver continues from its stage. Method: crash it in the middle; count what
+// Goal: a restarted receiver resumes from its stage. Method: crash it in the middle; count what
 // is sent.
-func TestARestartedReceiverGoesOnWhereItsStageStands(t *testing.T) {
+func TestRestartedReceiverResumesFromItsStage(t *testing.T) {
 	w := newWorld(5, testLimits())
 	p := w.lead(1, 1, makeState(5, 1, 400, 30))
 	require.True(t, w.run(time.Minute, func() bool { return len(w.disk.chunks) > 200 }))
@@ -150,8 +150,9 @@ func TestARestartedReceiverGoesOnWhereItsStageStands(t *testing.T) {
 	require.Less(t, p.Progress().Chunks, uint64(500), "of 401 chunks")
 }
 
-// Goal: a sender follows a receiver that lost its stage (LIVE-04). Method: wipe it in a crash.
-func TestASenderGoesBackWithAReceiverThatLostItsStage(t *testing.T) {
+// Goal: a sender follows a receiver that lost its stage (mutant LIVE-04). Method: wipe it in a
+// crash.
+func TestSenderRewindsWhenTheReceiverLosesItsStage(t *testing.T) {
 	w := newWorld(12, testLimits())
 	p := w.lead(1, 1, makeState(5, 1, 400, 30))
 	require.True(t, w.run(time.Minute, func() bool { return len(w.disk.chunks) > 200 }))
@@ -162,9 +163,9 @@ func TestASenderGoesBackWithAReceiverThatLostItsStage(t *testing.T) {
 	require.Equal(t, 1, p.Progress().Restarts)
 }
 
-// Goal: a new leader with the same state continues the stage. Method: its Sender only sends the
+// Goal: a new leader with the same snapshot resumes the stage. Method: its Sender only sends the
 // rest.
-func TestANewLeaderWithTheSameStateTakesTheStageOver(t *testing.T) {
+func TestNewLeaderResumesTheSameSnapshot(t *testing.T) {
 	w := newWorld(6, testLimits())
 	s := makeState(5, 1, 400, 30)
 	old := w.lead(1, 1, s)
@@ -176,9 +177,9 @@ func TestANewLeaderWithTheSameStateTakesTheStageOver(t *testing.T) {
 	require.Less(t, p.Progress().Chunks, uint64(300))
 }
 
-// Goal: a sender always ends (XFER-6, LIVE-04). Method: a dead network; a receiver that keeps
-// losing its stage, or never advances.
-func TestASenderEnds(t *testing.T) {
+// Goal: a sender always ends (XFER-6, mutant LIVE-04). Method: a dead network; a receiver that
+// keeps losing its stage, or never advances.
+func TestSenderAlwaysTerminates(t *testing.T) {
 	t.Run("silence", func(t *testing.T) {
 		w := newWorld(7, testLimits())
 		w.loss = 1

@@ -9,34 +9,34 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Task is what a Sender sends, and to whom.
+// Task describes the snapshot that a Sender sends, and its destination.
 type Task struct {
 	Group    raft.GroupID
 	From, To raft.ReplicaID
-	// Term is the term that From leads; a Sender does not outlive it.
+	// Term is the term in which From is the leader. A Sender does not outlive it.
 	Term uint64
 	// Join is the receiver's confchange.Member.Store if it is a learner.
 	Join      uint64
 	Mark      raft.Mark
 	StateHash uint64
-	// Stream must differ between the Senders of a leader; a random number.
+	// Stream is a random number that must differ between the Senders of a leader.
 	Stream uint64
 }
 
-// ReadRequest requests the pairs after At.After, about MaxBytes of them.
+// ReadRequest requests about MaxBytes of the key-value pairs that follow the key At.After.
 type ReadRequest struct {
 	At       Position
 	MaxBytes int
 }
 
-// ReadResult is the answer to a ReadRequest.
+// ReadResult is the result of a ReadRequest.
 type ReadResult struct {
-	// Data is one or more whole pairs, Last the key of the last one; both empty if there are none.
-	// The Sender keeps them.
+	// Data holds one or more complete pairs, and Last is the key of the last pair. Both are empty
+	// if there are no pairs. The Sender retains them.
 	Data, Last []byte
 	// Sum is the checksum after Data, continuing ReadRequest.At.Sum.
 	Sum uint64
-	// Done: no pairs follow. Pairs and Sum are then those of the whole state.
+	// Done is set if no pairs follow. Pairs and Sum then describe the whole snapshot.
 	Done  bool
 	Pairs uint64
 	// Err ends the transfer.
@@ -48,34 +48,34 @@ type State uint8
 
 const (
 	Running State = iota
-	// Succeeded: the receiver has the state, or a newer one.
+	// Succeeded means that the receiver has the snapshot's state, or a newer state.
 	Succeeded
-	// Failed: see Sender.Err. The receiver may have part of the state; another Sender of the same
-	// state continues from there.
+	// Failed means that the transfer has ended with Sender.Err. The receiver may have part of the
+	// snapshot, and another Sender of the same snapshot resumes from there.
 	Failed
 )
 
-// Progress has the statistics of a Sender.
+// Progress holds the statistics of a Sender.
 type Progress struct {
-	// Chunks and Bytes of data were sent, including retries.
+	// Chunks and Bytes count the data that was sent, including retransmissions.
 	Chunks, Bytes uint64
-	// AckedChunks and AckedBytes of this Sender's data are staged.
+	// AckedChunks and AckedBytes count this Sender's data that the receiver has staged.
 	AckedChunks, AckedBytes uint64
-	// Restarts is how often the receiver fell back.
+	// Restarts is how often the receiver fell back to an earlier position.
 	Restarts int
 	// At is the number of staged chunks, whoever sent them.
 	At uint64
 }
 
-// sent is a chunk in the window.
-type sent struct {
+// windowSlot is a chunk that has been read, but not staged yet.
+type windowSlot struct {
 	chunk Chunk
-	end   Position // after the chunk
-	try   uint64   // of its latest sending; 0: to be sent
+	end   Position // the position after the chunk
+	try   uint64   // the Try of its latest transmission, or 0 if it has to be sent
 }
 
-// Sender streams one state to one replica. In each turn: Ack and Read as they come, Tick if
-// Deadline has passed, then Output and Next.
+// Sender streams one snapshot to one replica. In each turn, call Ack and Read as acks and read
+// results arrive, call Tick if Deadline has passed, and then call Output and Next.
 type Sender struct {
 	task   Task
 	limits Limits
@@ -83,33 +83,33 @@ type Sender struct {
 	state State
 	err   error
 
-	known    bool     // base is the receiver's answer
-	base     Position // the receiver's stage, as far as known
-	highest  uint64   // the highest base.Next so far
-	window   []sent   // chunks from base.Next on
-	held     int      // bytes in window
-	read     Position // after what was read
+	known    bool         // set once the receiver has reported its position
+	base     Position     // the position of the receiver's stage, as far as known
+	highest  uint64       // the highest base.Next so far
+	window   []windowSlot // the chunks from base.Next on
+	held     int          // the bytes of data in window
+	read     Position     // the position after the last read
 	readDone bool
 	reading  bool
 	discard  bool // the current read is for an abandoned position
 
-	try  uint64 // of the latest message
-	echo uint64 // the highest try answered
-	want uint64 // Want of the latest answer
+	try      uint64 // the Try of the latest message
+	ackedTry uint64 // the highest Try that was acknowledged
+	want     uint64 // the Want of the latest ack
 
 	installing bool
 
 	backoff    time.Duration
-	retryAt    env.Instant // when to probe; Never if no answer is due
-	heardAt    env.Instant // latest answer, or start of the wait for one
+	retryAt    env.Instant // when to probe; Never if no ack is expected
+	heardAt    env.Instant // when the latest ack arrived, or the wait for an ack began
 	progressAt env.Instant
 	throttle   throttle
 	progress   Progress
 	out        []Chunk
 }
 
-// NewSender starts a transfer; its first output is a probe. It panics if the limits are invalid
-// (Limits.Check) or the task's ids are zero.
+// NewSender starts a transfer, whose first output is a probe. It panics if the limits are invalid
+// (see Limits.Check), or if the task's ids are zero.
 func NewSender(now env.Instant, task Task, limits Limits) *Sender {
 	limits.mustBeValid()
 	s := &Sender{
@@ -128,7 +128,7 @@ func NewSender(now env.Instant, task Task, limits Limits) *Sender {
 // State returns the state of the transfer.
 func (s *Sender) State() State { return s.state }
 
-// Err is why the transfer failed, or nil.
+// Err returns why the transfer failed, or nil.
 func (s *Sender) Err() error { return s.err }
 
 // Progress returns the statistics so far.
@@ -141,22 +141,22 @@ func (s *Sender) Progress() Progress {
 // Task returns the task.
 func (s *Sender) Task() Task { return s.task }
 
-// Next returns the next read, if one is needed. There is no other before its result is given to
-// Read.
+// Next returns the next read, if one is needed. It returns no further read until the result has
+// been passed to Read.
 func (s *Sender) Next() (ReadRequest, bool) {
 	room := len(s.window) < s.limits.Window && s.held < s.limits.Window*s.limits.ChunkBytes
 	if s.state != Running || !s.known || s.reading || s.readDone || s.installing || !room {
 		return ReadRequest{}, false
 	}
 	s.reading = true
-	most := min(s.limits.ChunkBytes, s.limits.Window*s.limits.ChunkBytes-s.held)
-	return ReadRequest{At: s.read.clone(), MaxBytes: most}, true
+	maxBytes := min(s.limits.ChunkBytes, s.limits.Window*s.limits.ChunkBytes-s.held)
+	return ReadRequest{At: s.read.clone(), MaxBytes: maxBytes}, true
 }
 
 // Read handles the result of a read that Next requested.
 func (s *Sender) Read(now env.Instant, res ReadResult) {
 	if !s.reading {
-		panic("transfer: the result of a read that nobody asked for")
+		panic("transfer: got the result of a read that was not requested")
 	}
 	s.reading = false
 	stale := s.discard
@@ -175,7 +175,7 @@ func (s *Sender) Read(now env.Instant, res ReadResult) {
 		s.fail(fmt.Errorf("the receiver claims to have staged %d chunks", s.read.Next))
 		return
 	case len(res.Data) == 0 && !res.Done, len(res.Data) > 0 && bytes.Equal(res.Last, s.read.After):
-		s.fail(fmt.Errorf("reading the state brought nothing behind chunk %d, and not its end", s.read.Next))
+		s.fail(fmt.Errorf("reading the state returned neither data for chunk %d nor the end", s.read.Next))
 		return
 	}
 	if len(res.Data) > 0 {
@@ -195,28 +195,28 @@ func (s *Sender) Read(now env.Instant, res ReadResult) {
 // queue appends a chunk at the read position to the window.
 func (s *Sender) queue(c Chunk, end Position) {
 	c.Number, c.After = s.read.Next, s.read.After
-	s.window = append(s.window, sent{chunk: c, end: end})
+	s.window = append(s.window, windowSlot{chunk: c, end: end})
 	s.held += len(c.Data)
 	s.read = end
 }
 
-// Ack handles an answer. One for another sender is ignored (XFER-4).
+// Ack handles an ack. It ignores an ack that is meant for another sender (XFER-4).
 func (s *Sender) Ack(now env.Instant, a *Ack) {
 	t := &s.task
 	id := Identity{Index: t.Mark.Index, Term: t.Mark.Term, StateHash: t.StateHash}
-	mine := a.Group == t.Group && a.From == t.To && a.To == t.From && a.Term == t.Term && a.Identity == id && a.Stream == t.Stream
-	if s.state != Running || !mine || a.check() != nil || a.Try > s.try || a.Try < s.echo {
+	matches := a.Group == t.Group && a.From == t.To && a.To == t.From && a.Term == t.Term && a.Identity == id && a.Stream == t.Stream
+	if s.state != Running || !matches || a.check() != nil || a.Try > s.try || a.Try < s.ackedTry {
 		return
 	}
-	fresh := a.Try > s.echo
-	s.echo, s.heardAt = a.Try, now
+	fresh := a.Try > s.ackedTry
+	s.ackedTry, s.heardAt = a.Try, now
 	switch a.Status {
 	case Done:
 		s.state, s.retryAt = Succeeded, env.Never
 		s.release()
 		return
-	case Refused:
-		s.fail(fmt.Errorf("replica %d refused: %v", t.To, a.Reason))
+	case Rejected:
+		s.fail(fmt.Errorf("replica %d rejected it: %v", t.To, a.Reason))
 		return
 	case Installing:
 		s.installing = true
@@ -229,8 +229,8 @@ func (s *Sender) Ack(now env.Instant, a *Ack) {
 	s.pump(now)
 }
 
-// accepted handles the receiver's position. Of the answers to one message, which may be reordered,
-// only one that is further ahead counts.
+// accepted handles the position that the receiver reports. Several acks may carry the same Try and
+// may be reordered, so unless the Try is fresh, an ack counts only if it is further ahead.
 func (s *Sender) accepted(now env.Instant, a *Ack, fresh bool) {
 	ahead := a.At.Next > s.base.Next || a.At.Next == s.base.Next && a.Want > s.want
 	if s.known && !fresh && (!ahead || s.installing) {
@@ -257,7 +257,8 @@ func (s *Sender) accepted(now env.Instant, a *Ack, fresh bool) {
 	s.resend()
 }
 
-// follows reports whether a position is that of the base, or after the n-th chunk of the window.
+// follows reports whether p is the base (n is 0), or the position after the n-th chunk of the
+// window.
 func (s *Sender) follows(p *Position) (n int, ok bool) {
 	if !s.known || p.Next < s.base.Next || p.Next-s.base.Next > uint64(len(s.window)) {
 		return 0, false
@@ -270,7 +271,7 @@ func (s *Sender) follows(p *Position) (n int, ok bool) {
 	return n, at.Next == p.Next && bytes.Equal(at.After, p.After)
 }
 
-// staged removes the first n chunks of the window: the receiver has them.
+// staged removes the first n chunks, which the receiver has staged, from the window.
 func (s *Sender) staged(now env.Instant, n int) {
 	if n == 0 {
 		return
@@ -282,8 +283,8 @@ func (s *Sender) staged(now env.Instant, n int) {
 		s.progress.AckedBytes += uint64(size)
 	}
 	s.base = s.window[n-1].end
-	// A new array releases the data of staged chunks.
-	s.window = append([]sent(nil), s.window[n:]...)
+	// Copying to a new array releases the data of staged chunks.
+	s.window = append([]windowSlot(nil), s.window[n:]...)
 	s.backoff = s.limits.RetryAfter
 	s.retryAt = env.Never
 	if s.inFlight() {
@@ -291,17 +292,18 @@ func (s *Sender) staged(now env.Instant, n int) {
 	}
 }
 
-// restart counts that the receiver fell back, and reports whether that is still allowed (XFER-6).
+// restart records that the receiver fell back, and reports whether the transfer may continue
+// (XFER-6).
 func (s *Sender) restart() bool {
 	s.progress.Restarts++
 	if s.progress.Restarts > s.limits.MaxRestarts {
-		s.fail(fmt.Errorf("replica %d fell back %d times: it loses what it has received", s.task.To, s.progress.Restarts))
+		s.fail(fmt.Errorf("replica %d fell back %d times: it keeps losing what it has received", s.task.To, s.progress.Restarts))
 		return false
 	}
 	return true
 }
 
-// jump continues at the receiver's position (XFER-2).
+// jump discards the window and resumes at the receiver's position (XFER-2).
 func (s *Sender) jump(to Position) {
 	s.release()
 	s.base = to.clone()
@@ -310,21 +312,21 @@ func (s *Sender) jump(to Position) {
 	s.discard = s.reading
 }
 
-// release frees the data.
+// release frees the data in the window.
 func (s *Sender) release() { s.window, s.held = nil, 0 }
 
-// resend marks the wanted chunk as unsent if it was sent before the answered message: it is lost or
-// late.
+// resend schedules the chunk that the receiver wants for retransmission, if it was sent before the
+// acknowledged message and is therefore lost or late.
 func (s *Sender) resend() {
 	if s.want < s.base.Next || s.want-s.base.Next >= uint64(len(s.window)) {
 		return
 	}
-	if w := &s.window[s.want-s.base.Next]; w.try < s.echo {
+	if w := &s.window[s.want-s.base.Next]; w.try < s.ackedTry {
 		w.try = 0
 	}
 }
 
-// pump sends what may be sent.
+// pump sends the unsent chunks of the window, as far as the throttle allows.
 func (s *Sender) pump(now env.Instant) {
 	if s.state != Running || s.installing {
 		return
@@ -346,12 +348,12 @@ func (s *Sender) pump(now env.Instant) {
 	}
 }
 
-// sendable is the number of chunks of the window that may be in flight: the end may be one too
-// many.
+// sendable returns how many chunks of the window may be in flight. The window can hold one more
+// than that, when the last read also queued the End chunk.
 func (s *Sender) sendable() int { return min(len(s.window), s.limits.Window) }
 
 // blocked returns the first chunk that only the throttle delays.
-func (s *Sender) blocked() (*sent, bool) {
+func (s *Sender) blocked() (*windowSlot, bool) {
 	if s.state != Running || s.installing {
 		return nil, false
 	}
@@ -363,7 +365,7 @@ func (s *Sender) blocked() (*sent, bool) {
 	return nil, false
 }
 
-// inFlight reports whether a chunk has no answer yet.
+// inFlight reports whether a chunk has been sent and not staged yet.
 func (s *Sender) inFlight() bool {
 	for i := range s.window {
 		if s.window[i].try != 0 {
@@ -376,7 +378,7 @@ func (s *Sender) inFlight() bool {
 // probe asks for the receiver's position.
 func (s *Sender) probe(now env.Instant) { s.send(now, s.chunk(Probe)) }
 
-// send sends a message and waits for its answer.
+// send sends a message, and starts to wait for an ack.
 func (s *Sender) send(now env.Instant, c Chunk) {
 	s.try++
 	c.Try = s.try
@@ -395,7 +397,7 @@ func (s *Sender) chunk(kind Kind) Chunk {
 	}
 }
 
-// Tick does what is due.
+// Tick handles timeouts, and sends the chunks that the throttle has delayed.
 func (s *Sender) Tick(now env.Instant) {
 	if s.state != Running {
 		return
@@ -415,7 +417,7 @@ func (s *Sender) Tick(now env.Instant) {
 	s.pump(now)
 }
 
-// Deadline is when the next Tick is due.
+// Deadline returns when the next Tick is due.
 func (s *Sender) Deadline() env.Instant {
 	if s.state != Running {
 		return env.Never
@@ -430,7 +432,7 @@ func (s *Sender) Deadline() env.Instant {
 	return at
 }
 
-// Output returns the messages since the last call. Their byte strings must not be modified.
+// Output returns the messages produced since the last call. Their byte slices must not be modified.
 func (s *Sender) Output() []Chunk {
 	out := s.out
 	s.out = nil
@@ -439,7 +441,7 @@ func (s *Sender) Output() []Chunk {
 
 func (s *Sender) fail(err error) {
 	s.state, s.retryAt = Failed, env.Never
-	s.err = fmt.Errorf("transfer: the state (index %d) of group %d was not sent to replica %d: %w",
+	s.err = fmt.Errorf("transfer: the snapshot (index %d) of group %d was not sent to replica %d: %w",
 		s.task.Mark.Index, s.task.Group, s.task.To, err)
 	s.release()
 	s.out = nil

@@ -20,8 +20,8 @@ func testTask() Task {
 	}
 }
 
-// answer is what the receiver says to the test task's sender.
-func answer(try uint64, status Status, next uint64, after string) *Ack {
+// ackFor returns an ack for the sender of the test task.
+func ackFor(try uint64, status Status, next uint64, after string) *Ack {
 	a := &Ack{
 		Group: testGroup, From: testSelf, To: 1, Term: 3, Identity: Identity{10, 2, 99}, Stream: 77,
 		Try: try, Status: status,
@@ -35,7 +35,8 @@ func answer(try uint64, status Status, next uint64, after string) *Ack {
 	return a
 }
 
-// fill answers the sender's reads with chunks with these keys; it returns the requested positions.
+// fill completes the sender's reads with chunks that end at these keys, and returns the requested
+// positions.
 func fill(s *Sender, keys ...string) (asked []uint64) {
 	for _, k := range keys {
 		req, ok := s.Next()
@@ -48,7 +49,7 @@ func fill(s *Sender, keys ...string) (asked []uint64) {
 	return asked
 }
 
-// numbers are those of the data sent.
+// numbers returns the numbers of the data chunks that were sent.
 func numbers(out []Chunk) (n []uint64) {
 	for _, c := range out {
 		if c.Kind == Data {
@@ -58,24 +59,24 @@ func numbers(out []Chunk) (n []uint64) {
 	return n
 }
 
-// Goal: the sender starts at the receiver's position and follows it back (XFER-2, LIVE-04). Method:
-// answers with a position ahead, then one behind.
-func TestTheSenderGoesWhereTheReceiverStands(t *testing.T) {
+// Goal: the sender starts at the receiver's position and follows it back (XFER-2, mutant LIVE-04).
+// Method: acks with a later position, and then with an earlier position.
+func TestSenderResumesAtTheReceiversPosition(t *testing.T) {
 	s := NewSender(0, testTask(), testLimits())
 	out := s.Output()
 	require.Len(t, out, 1)
 	require.Equal(t, Probe, out[0].Kind)
 	require.Equal(t, uint64(6), out[0].Join)
 	_, ok := s.Next()
-	require.False(t, ok, "nothing is read before the receiver has answered")
+	require.False(t, ok, "nothing is read before the receiver has acknowledged")
 
-	s.Ack(0, answer(1, Accepting, 5, "e"))
+	s.Ack(0, ackFor(1, Accepting, 5, "e"))
 	require.Equal(t, []uint64{5, 6}, fill(s, "f", "g"))
 	out = s.Output()
 	require.Equal(t, []uint64{5, 6}, numbers(out))
 	require.Equal(t, []string{"e", "f"}, []string{string(out[0].After), string(out[1].After)})
 
-	s.Ack(0, answer(3, Accepting, 2, "b"))
+	s.Ack(0, ackFor(3, Accepting, 2, "b"))
 	req, ok := s.Next()
 	require.True(t, ok)
 	require.Equal(t, Position{Next: 2, After: []byte("b")}, req.At)
@@ -83,30 +84,30 @@ func TestTheSenderGoesWhereTheReceiverStands(t *testing.T) {
 	require.Equal(t, []uint64{2}, numbers(s.Output()))
 	require.Equal(t, 1, s.Progress().Restarts)
 
-	s.Ack(0, answer(4, Accepting, 3, "other key"))
+	s.Ack(0, ackFor(4, Accepting, 3, "other key"))
 	req, _ = s.Next()
-	require.Equal(t, "other key", string(req.At.After), "the same number behind another key is another place")
+	require.Equal(t, "other key", string(req.At.After), "the same number after another key is another position")
 	require.Equal(t, 2, s.Progress().Restarts)
 }
 
-// Goal: an old answer does not set the sender back. Method: reordered and duplicate answers.
-func TestAnOldAnswerIsIgnored(t *testing.T) {
+// Goal: a delayed ack does not set the sender back. Method: reordered and duplicate acks.
+func TestDelayedAckIsIgnored(t *testing.T) {
 	s := NewSender(0, testTask(), testLimits())
-	s.Ack(0, answer(1, Accepting, 0, ""))
+	s.Ack(0, ackFor(1, Accepting, 0, ""))
 	fill(s, "a", "b", "c")
-	s.Ack(0, answer(3, Accepting, 2, "b"))
+	s.Ack(0, ackFor(3, Accepting, 2, "b"))
 	before := s.Progress()
-	s.Ack(0, answer(2, Accepting, 1, "a"))
-	s.Ack(0, answer(3, Accepting, 1, "a"))
-	s.Ack(0, answer(3, Accepting, 2, "b"))
-	s.Ack(0, answer(5, Accepting, 0, ""))
+	s.Ack(0, ackFor(2, Accepting, 1, "a"))
+	s.Ack(0, ackFor(3, Accepting, 1, "a"))
+	s.Ack(0, ackFor(3, Accepting, 2, "b"))
+	s.Ack(0, ackFor(5, Accepting, 0, ""))
 	require.Equal(t, before, s.Progress(), "5 was never sent")
 	require.Equal(t, uint64(2), before.AckedChunks)
 	require.Equal(t, Running, s.State())
 }
 
-// Goal: answers to other senders are ignored (XFER-4). Method: Done with one field changed each.
-func TestAnAnswerToAnotherSenderIsIgnored(t *testing.T) {
+// Goal: acks for other senders are ignored (XFER-4). Method: Done with one field changed each.
+func TestAckForAnotherSenderIsIgnored(t *testing.T) {
 	for name, change := range map[string]func(a *Ack){
 		"group":  func(a *Ack) { a.Group++ },
 		"from":   func(a *Ack) { a.From++ },
@@ -118,11 +119,11 @@ func TestAnAnswerToAnotherSenderIsIgnored(t *testing.T) {
 		"try":    func(a *Ack) { a.Try = 2 },
 	} {
 		s := NewSender(0, testTask(), testLimits())
-		a := answer(1, Done, 0, "")
+		a := ackFor(1, Done, 0, "")
 		change(a)
 		s.Ack(0, a)
 		require.Equal(t, Running, s.State(), name)
-		s.Ack(0, answer(1, Done, 0, ""))
+		s.Ack(0, ackFor(1, Done, 0, ""))
 		require.Equal(t, Succeeded, s.State())
 	}
 }
@@ -131,13 +132,13 @@ func TestAnAnswerToAnotherSenderIsIgnored(t *testing.T) {
 // acknowledgement; a large pair.
 func TestTheWindowIsBounded(t *testing.T) {
 	s := NewSender(0, testTask(), testLimits())
-	s.Ack(0, answer(1, Accepting, 0, ""))
+	s.Ack(0, ackFor(1, Accepting, 0, ""))
 	require.Len(t, fill(s, "a", "b", "c", "d", "e", "f"), 4)
 	require.Len(t, numbers(s.Output()), 4)
-	s.Ack(0, answer(5, Accepting, 1, "a"))
+	s.Ack(0, ackFor(5, Accepting, 1, "a"))
 	require.Equal(t, []uint64{4}, fill(s, "e", "f"))
 	s = NewSender(0, testTask(), testLimits())
-	s.Ack(0, answer(1, Accepting, 0, ""))
+	s.Ack(0, ackFor(1, Accepting, 0, ""))
 	req, _ := s.Next()
 	_, again := s.Next()
 	require.False(t, again, "one read at a time")
@@ -147,17 +148,17 @@ func TestTheWindowIsBounded(t *testing.T) {
 	require.False(t, ok, "300 bytes are more than 4 chunks of 64")
 }
 
-// Goal: a lost chunk is sent again after a later answer or a probe, with growing pauses. Method:
-// answers that want the second of three chunks; silence.
+// Goal: a lost chunk is retransmitted after a later ack or a probe, with backoff. Method:
+// acks that want the second of three chunks; silence.
 func TestALostChunkIsSentAgain(t *testing.T) {
 	s := NewSender(0, testTask(), testLimits())
-	s.Ack(0, answer(1, Accepting, 0, ""))
+	s.Ack(0, ackFor(1, Accepting, 0, ""))
 	fill(s, "a", "b", "c")
 	s.Output()
-	s.Ack(0, answer(4, Accepting, 1, "a"))
+	s.Ack(0, ackFor(4, Accepting, 1, "a"))
 	require.Equal(t, []uint64{1}, numbers(s.Output()))
-	s.Ack(0, answer(4, Accepting, 1, "a"))
-	require.Empty(t, s.Output(), "not again for the same answer")
+	s.Ack(0, ackFor(4, Accepting, 1, "a"))
+	require.Empty(t, s.Output(), "not again for the same ack")
 
 	var waits []time.Duration
 	now := env.Instant(0)
@@ -171,7 +172,7 @@ func TestALostChunkIsSentAgain(t *testing.T) {
 	}
 	ms := time.Millisecond
 	require.Equal(t, []time.Duration{60 * ms, 120 * ms, 240 * ms, 480 * ms, 500 * ms}, waits)
-	s.Ack(now, answer(s.try, Accepting, 1, "a"))
+	s.Ack(now, ackFor(s.try, Accepting, 1, "a"))
 	require.Equal(t, []uint64{1}, numbers(s.Output()))
 }
 
@@ -179,28 +180,28 @@ func TestALostChunkIsSentAgain(t *testing.T) {
 func TestASenderSaysWhyItFailed(t *testing.T) {
 	read := func(res ReadResult) func(s *Sender) {
 		return func(s *Sender) {
-			s.Ack(0, answer(1, Accepting, 0, ""))
+			s.Ack(0, ackFor(1, Accepting, 0, ""))
 			_, ok := s.Next()
 			require.True(t, ok)
 			s.Read(0, res)
 		}
 	}
-	refusal := func(why Reason) func(s *Sender) {
+	rejection := func(why Reason) func(s *Sender) {
 		return func(s *Sender) {
-			a := answer(1, Refused, 0, "")
+			a := ackFor(1, Rejected, 0, "")
 			a.Reason = why
 			s.Ack(0, a)
 		}
 	}
 	for want, act := range map[string]func(s *Sender){
-		"reading the state: disk":                      read(ReadResult{Err: errors.New("disk")}),
-		"brought nothing behind chunk 0":               read(ReadResult{}),
-		"a pair of the state is too large":             read(ReadResult{Data: make([]byte, MaxData+1), Last: []byte("k")}),
-		"refused: it knows a newer leader":             refusal(StaleTerm),
-		"refused: it takes in a newer state":           refusal(Older),
-		"refused: it was promised other contents":      refusal(Conflict),
-		"refused: it could not store a chunk":          refusal(StageFailed),
-		"refused: the state it received failed verifi": refusal(InstallFailed),
+		"reading the state: disk":                       read(ReadResult{Err: errors.New("disk")}),
+		"neither data for chunk 0":                      read(ReadResult{}),
+		"a pair of the state is too large":              read(ReadResult{Data: make([]byte, MaxData+1), Last: []byte("k")}),
+		"rejected it: it knows a newer leader":          rejection(StaleTerm),
+		"rejected it: it is receiving a newer snapshot": rejection(Older),
+		"rejected it: it is receiving different":        rejection(Conflict),
+		"rejected it: it could not store a chunk":       rejection(StageFailed),
+		"rejected it: the snapshot it received failed":  rejection(InstallFailed),
 	} {
 		s := NewSender(0, testTask(), testLimits())
 		act(s)
@@ -214,7 +215,8 @@ func TestASenderSaysWhyItFailed(t *testing.T) {
 	}
 }
 
-// Goal: a busy receiver delays the sender, but not forever. Method: answer all probes so.
+// Goal: a busy receiver delays the sender, but not forever. Method: respond to every probe that it
+// is busy.
 func TestABusyReceiverKeepsTheSenderWaitingForAWhile(t *testing.T) {
 	for _, status := range []Status{Waiting, Installing} {
 		s := NewSender(0, testTask(), testLimits())
@@ -222,7 +224,7 @@ func TestABusyReceiverKeepsTheSenderWaitingForAWhile(t *testing.T) {
 		for step := 0; s.State() == Running; step++ {
 			require.Less(t, step, 1000)
 			for _, c := range s.Output() {
-				s.Ack(now, answer(c.Try, status, 0, ""))
+				s.Ack(now, ackFor(c.Try, status, 0, ""))
 			}
 			now = s.Deadline()
 			s.Tick(now)
@@ -232,15 +234,15 @@ func TestABusyReceiverKeepsTheSenderWaitingForAWhile(t *testing.T) {
 	}
 }
 
-// Goal: no answer makes a sender panic, exceed its window, or run forever (XFER-6, XFER-7). Method:
-// random answers, reads and times.
+// Goal: no ack makes a sender panic, exceed its window, or run forever (XFER-6, XFER-7). Method:
+// random acks, reads and times.
 func TestAConfusedReceiverDoesNoHarm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := NewSender(0, testTask(), testLimits())
 		now := env.Instant(0)
 		for step := 0; s.State() == Running; step++ {
 			require.Less(t, step, 10_000)
-			a := answer(s.try-min(s.try-1, rapid.Uint64Range(0, 3).Draw(t, "old")), Accepting, 0, "")
+			a := ackFor(s.try-min(s.try-1, rapid.Uint64Range(0, 3).Draw(t, "old")), Accepting, 0, "")
 			a.At.Next = rapid.OneOf(rapid.Uint64Range(0, 12), rapid.SampledFrom([]uint64{maxNumber - 1, maxNumber, math.MaxUint64})).Draw(t, "next")
 			if a.At.Next > 0 {
 				a.At.After = rapid.SampledFrom([][]byte{nil, []byte("k"), []byte("kk")}).Draw(t, "after")
@@ -263,8 +265,8 @@ func TestAConfusedReceiverDoesNoHarm(t *testing.T) {
 	})
 }
 
-// Goal: invalid limits are refused with the reason. Method: change one each.
-func TestUnsoundLimitsAreRefused(t *testing.T) {
+// Goal: invalid limits are rejected with the reason. Method: change one each.
+func TestInvalidLimitsAreRejected(t *testing.T) {
 	for want, change := range map[string]func(l *Limits){
 		"ChunkBytes":     func(l *Limits) { l.ChunkBytes = 0 },
 		"Window":         func(l *Limits) { l.Window = 0 },

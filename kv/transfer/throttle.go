@@ -6,11 +6,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// throttle is a token bucket. Its unit is a billionth of a byte, so that the credit of a nanosecond
-// is an integer at any rate.
+// throttle is a token bucket. Its unit is a billionth of a byte, so that the credit earned in a
+// nanosecond is an integer at any rate.
 type throttle struct {
-	rate   int64 // bytes per second; 0: no bound
-	full   int64 // the bucket's size
+	rate   int64 // bytes per second; 0 means unlimited
+	full   int64 // the capacity of the bucket
 	credit int64 // negative after a chunk larger than the bucket
 	at     env.Instant
 }
@@ -22,7 +22,7 @@ func newThrottle(now env.Instant, bytesPerSecond int64, burst int) throttle {
 	return throttle{rate: bytesPerSecond, full: full, credit: full, at: now}
 }
 
-// refill adds the credit since the last call.
+// refill adds the credit earned since the last call.
 func (t *throttle) refill(now env.Instant) {
 	elapsed := int64(now.Sub(t.at))
 	if t.rate == 0 || elapsed <= 0 {
@@ -37,8 +37,8 @@ func (t *throttle) refill(now env.Instant) {
 	t.credit += elapsed * t.rate
 }
 
-// take spends n bytes if that is allowed now. A chunk larger than the bucket needs a full one and
-// leaves a debt.
+// take spends credit for n bytes, and reports whether that is allowed now. A chunk that is larger
+// than the bucket needs a full bucket, and leaves a debt.
 func (t *throttle) take(now env.Instant, n int) bool {
 	if t.rate == 0 {
 		return true
@@ -51,10 +51,10 @@ func (t *throttle) take(now env.Instant, n int) bool {
 	return true
 }
 
-// price is the credit needed to spend n bytes.
+// price returns the credit that is needed before n bytes may be sent.
 func (t *throttle) price(n int) int64 { return min(int64(n)*byteCredit, t.full) }
 
-// ready is when n bytes may be spent.
+// ready returns when n bytes may be sent.
 func (t *throttle) ready(n int) env.Instant {
 	lack := t.price(n) - t.credit
 	if t.rate == 0 || lack <= 0 {

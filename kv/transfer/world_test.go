@@ -35,7 +35,7 @@ func (s *state) id() Identity {
 	return Identity{Index: s.mark.Index, Term: s.mark.Term, StateHash: s.hash}
 }
 
-// makeState makes a state whose values tell its index.
+// makeState makes a state whose values contain its index.
 func makeState(index, term uint64, pairs, valueBytes int) *state {
 	s := &state{mark: raft.Mark{Index: index, Term: term, Config: []byte(fmt.Sprint("config ", index))}, hash: index*1000 + term}
 	for i := range pairs {
@@ -58,7 +58,7 @@ func addPair(sum uint64, p pair) uint64 {
 	return xxhash.Sum64(canon.AppendString(canon.AppendString(b, p.key), p.value))
 }
 
-// export reads the pairs behind a position, as the shell of a sender does.
+// export reads the pairs after a position, as the caller of a Sender does.
 func (s *state) export(req ReadRequest) ReadResult {
 	res := ReadResult{Sum: req.At.Sum}
 	i := 0
@@ -106,7 +106,7 @@ func parsePairs(data []byte) []pair {
 	var out []pair
 	r := canon.NewReader(data)
 	for len(r.Rest()) > 0 {
-		out = append(out, pair{text(&r, MaxKey), text(&r, MaxData)})
+		out = append(out, pair{byteString(&r, MaxKey), byteString(&r, MaxData)})
 	}
 	return out
 }
@@ -132,7 +132,7 @@ func (e *events) Pop() any {
 	return last
 }
 
-// peer is a sender with its shell.
+// peer is a Sender and the state that it reads.
 type peer struct {
 	*Sender
 	state *state
@@ -158,15 +158,15 @@ type world struct {
 	jobTime   time.Duration
 
 	states map[Identity]*state
-	peers  []*peer // the latest one of each leader last
+	peers  []*peer // each leader's latest sender comes last
 	recv   *Receiver
-	life   int // of the receiver: jobs of an earlier one are lost
+	life   int // the receiver's incarnation; jobs of earlier ones are lost
 	disk   *stage
 	term   uint64
 	have   *state // installed
 
 	installs []Identity
-	broken   []string // what went against a promise
+	broken   []string // violations of invariants
 }
 
 func newWorld(seed uint64, limits Limits) *world {
@@ -238,7 +238,7 @@ func (w *world) deliver(msg []byte) {
 	}
 }
 
-// turn carries out what senders and receiver ask for.
+// turn executes the requests of the senders and the receiver.
 func (w *world) turn() {
 	for _, p := range w.peers {
 		if p.Deadline() <= w.now {
@@ -272,7 +272,7 @@ func (w *world) turn() {
 	w.watchReceiver()
 }
 
-// largest is the most that one chunk can have.
+// largest returns the maximum size of a chunk.
 func (w *world) largest() int {
 	most := w.limits.ChunkBytes
 	for _, s := range w.states {
@@ -313,14 +313,14 @@ func (w *world) watchReceiver() {
 	}
 }
 
-// work does a request of the receiver on its disk.
+// work executes a request of the receiver on its disk.
 func (w *world) work(req *Request) {
 	switch req.Kind {
 	case Open:
 		if w.disk.id != req.Identity {
 			w.disk = &stage{id: req.Identity}
 		}
-		w.recv.Begun(w.now, w.disk.position(), nil)
+		w.recv.Opened(w.now, w.disk.position(), nil)
 	case Write:
 		w.write(req)
 		w.recv.Written(w.now, w.disk.position(), nil)
@@ -367,7 +367,7 @@ func (w *world) install(req *Request) error {
 	return nil
 }
 
-// crash ends the receiver's life and starts another on what its disk kept.
+// crash restarts the receiver from what its disk kept.
 func (w *world) crash() {
 	w.life++
 	if n := len(w.disk.chunks); n > 0 {
@@ -378,7 +378,7 @@ func (w *world) crash() {
 	w.recv = NewReceiver(testGroup, testSelf, w.limits)
 	w.recv.SetTerm(w.term)
 	if w.have != nil {
-		w.recv.SetHave(w.now, w.have.mark.Index)
+		w.recv.SetCovered(w.now, w.have.mark.Index)
 	}
 	w.recv.Found(w.now)
 }
@@ -386,7 +386,7 @@ func (w *world) crash() {
 // run lets time pass until the condition holds, at most for d; it reports whether it does.
 func (w *world) run(d time.Duration, until func() bool) bool {
 	end := w.now.Add(d)
-	for range 1_000_000 { // a bound on what is due again and again at one time
+	for range 1_000_000 { // bounds a livelock in which no time passes
 		w.turn()
 		if until() {
 			return true

@@ -4,7 +4,7 @@ origin: external
 source: "logcabin b883ea1 (#174); eBay/NuRaft 6ae69b0 (#657); willemt/raft PR#118.3"
 directed:
   package: ./kv/transfer
-  run: TestASenderGoesBackWithAReceiverThatLostItsStage
+  run: TestSenderRewindsWhenTheReceiverLosesItsStage
 edits:
   - package: kv/transfer
     func: Sender.jump

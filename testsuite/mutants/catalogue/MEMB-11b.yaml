@@ -4,7 +4,7 @@ origin: external
 source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
 directed:
   package: ./kv/replica
-  run: TestAReplicaInALostLogIsReplaced
+  run: TestReplicaOnALostStoreIsReplaced
 specification:
   class: not-safety
 edits:

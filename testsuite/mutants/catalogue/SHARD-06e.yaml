@@ -4,7 +4,7 @@ origin: external
 source: "tikv/tikv#6460"
 directed:
   package: ./kv/replica
-  run: TestAGroupReachesWhatIsWanted
+  run: TestGroupConvergesOnItsTarget
 specification:
   class: other-layer
 edits:

@@ -4,10 +4,10 @@ origin: external
 source: "canonical/raft 2a38d3d, #356; tikv/raft-rs 7e7322b (#417)"
 directed:
   package: ./kv/transfer
-  run: TestTheAnswerAfterAnInstallGoesToWhomItBelongs
+  run: TestDoneGoesToTheCurrentLeader
 edits:
   - package: kv/transfer
-    func: reception.hear
+    func: reception.recordSender
     old: |
       if from.term < c.peer.term {
       	return

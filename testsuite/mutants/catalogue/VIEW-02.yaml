@@ -4,7 +4,7 @@ origin: external
 source: "stale reads of leaders, such as consul#54, in cluster snapshots"
 directed:
   package: ./kv/replica
-  run: TestOldLeadersConfirmNoSnapshot
+  run: TestDeposedLeaderCannotConfirmItsView
 specification:
   class: other-layer
 edits:

@@ -1,0 +1,4 @@
+package transfer
+
+// Refused is the earlier name of Rejected.
+const Refused = Rejected
