@@ -8,7 +8,7 @@
 //	TREE-1  Each package imports only what its role allows (deps_test.go).
 //	TREE-2  Decisions are deterministic: no clocks, goroutines or global randomness
 //	        (purity_test.go).
-//	TREE-3  Files and functions are small, names tell what is inside, each package has a doc.go
+//	TREE-3  Files and functions are small, names say what is inside, each package has a doc.go
 //	        (tidy_test.go).
 //
 // The rules have no exceptions: if one makes the code worse, change the rule.

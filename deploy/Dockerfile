@@ -3,7 +3,7 @@
 #   docker build -f deploy/Dockerfile -t holdfast .
 #   docker run -v node1:/data -p 7001:7001 holdfast server --id 1 --peers 1=HOST:7001 --listen :7001 --data /data
 #
-# The program's version is that of the checkout. For sources without .git, set it with --build-arg VERSION=v1.2.3.
+# The program takes its version from the checkout. For sources without .git, set it with --build-arg VERSION=v1.2.3.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

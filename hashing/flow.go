@@ -94,7 +94,7 @@ func (n *network) reduced(from int32, a arc) int {
 }
 
 // findLevels sets the distance of the vertices from s over arcs with capacity and no reduced cost,
-// up to that of t, and reports whether t is reachable.
+// up to the distance of t, and reports whether t is reachable.
 func (n *network) findLevels(s, t int32) bool {
 	for v := range n.level {
 		n.level[v] = -1

@@ -81,7 +81,7 @@ func Moves(from, to Placement) int {
 }
 
 // MinimalMoves returns the least number of moves from current to any placement with RING-2 to
-// RING-4, which is that of Place. It panics where Place returns an error.
+// RING-4, which is the number of moves that Place makes. It panics where Place returns an error.
 func MinimalMoves(cfg Config, nodes []Node, current Placement) int {
 	t, err := newTask(cfg, nodes, current)
 	if err != nil {

@@ -44,7 +44,7 @@ type LinkConfig struct {
 	// a TCP connection. Otherwise independent delays reorder them. Messages of
 	// different channels may always overtake each other.
 	FIFO bool
-	// BytesPerSecond limits the rate at which each channel takes messages; 0 is no limit.
+	// BytesPerSecond limits the rate at which each channel takes messages; 0 means no limit.
 	BytesPerSecond int64
 	// MaxInFlight bounds the messages of each channel under way; more are dropped. 0 is
 	// no bound.

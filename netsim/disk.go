@@ -200,7 +200,7 @@ func (d *Disk) blow() {
 	p.Crash(PowerLoss)
 }
 
-// Wipe empties the disk for good, as if it was replaced.
+// Wipe empties the disk permanently, as if it was replaced.
 func (d *Disk) Wipe() {
 	d.epoch++
 	d.format()

@@ -78,7 +78,7 @@ func (d *Disk) LoseNewest(dir string, half bool) bool {
 
 // Rot inverts one bit at rest of a durable byte that is in use: of the files under a
 // directory whose names are durable, none of the zeros they end in. With old, what the
-// newest of all syncs of these files wrote is spared as well: damage there cannot be told
+// newest of all syncs of these files wrote is spared as well: damage there cannot be distinguished
 // from a write that a crash cut short. Each bit is equally likely; ok is false when there
 // is none.
 func (d *Disk) Rot(dir string, draw uint64, old bool) (name string, off int64, bit int, ok bool) {

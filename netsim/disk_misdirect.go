@@ -17,7 +17,7 @@ type Misdirection struct {
 	// Late lets reads see the write in its place, as a page cache does, until it and then
 	// a later write to a matching file were synced; only then both its place and where it
 	// landed are found changed. A crash before that leaves the write where it should be:
-	// the loss of the newest write cannot be told from a write that the crash cut short.
+	// the loss of the newest write cannot be distinguished from a write that the crash cut short.
 	Late bool
 	// Hits is 1 once a write has landed elsewhere.
 	Hits int

@@ -7,7 +7,7 @@ import (
 )
 
 // lane runs the jobs of one queue, in order and one at a time (ENV-3). What its jobs take, faults
-// and stats are those of the first lane of its kind.
+// and stats are shared with the first lane of its kind.
 type lane struct {
 	ident        identity
 	jobs         fifo[env.Job]

@@ -234,7 +234,7 @@ func (w *World) LinkStats(from, to env.NodeID) LinkStats { return w.link(from, t
 func (w *World) LinkConfig(from, to env.NodeID) LinkConfig { return *w.link(from, to).cfg }
 
 // SetDefaultLink changes the configuration of all links between nodes that have
-// none of their own; with clients that of links from and to clients.
+// none of their own; with clients, the configuration of links from and to clients.
 func (w *World) SetDefaultLink(cfg LinkConfig, clients bool) {
 	if clients {
 		w.cfg.ClientLink = &cfg

@@ -15,7 +15,7 @@ type World struct {
 	AfterEvent func()
 	// Sink receives the trace; nil writes none. It must not change anything.
 	Sink func(Event)
-	// OnPanic is told that a program panicked, or broke the contract of its Host.
+	// OnPanic is called when a program panicked, or broke the contract of its Host.
 	// Its process is down from then on. When nil, panics go through to the
 	// caller of Step.
 	OnPanic func(p *Process, value any, stack []byte)

@@ -129,7 +129,7 @@
 //	RAFT-11 Only a leader transfers its leadership, to another replica, for at most one
 //	        ElectionTimeout.
 //	RAFT-12 A leader that sent MsgTimeoutNow holds no lease for the rest of its term.
-//	RAFT-13 The configuration in effect is that of the newest configuration entry in the log, or the
+//	RAFT-13 The configuration in effect comes from the newest configuration entry in the log, or the
 //	        one where the log starts; the peers are its other members.
 //	RAFT-14 A leader has at most one uncommitted configuration of its own. Voters change only by a
 //	        joint configuration (CONF-5).

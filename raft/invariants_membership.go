@@ -44,7 +44,7 @@ func (r *Raft) checkHoldersOf(config *confchange.Config) error {
 	return nil
 }
 
-// checkMembership checks that the configuration in effect is that of the log. It looks at the whole
+// checkMembership checks that the configuration in effect matches the log. It looks at the whole
 // configuration only when it is new.
 func (r *Raft) checkMembership() error {
 	c := r.latest()

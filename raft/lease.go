@@ -16,9 +16,9 @@ import (
 // The leader's clock runs at least 1-d times as fast, so the lease ends, in true time, at most
 // ElectionTimeout/(1+d) after s, and s <= t. Any quorum that could elect another leader shares a
 // voter with the quorum that heard the round: of the same configuration, or of an adjacent one,
-// since only this leader can add configurations, one at a time (§6, CONF-5). The quorum is that of
-// the configuration in effect when the read is granted, joint ones in both halves; learners and
-// removed replicas do not count (LEASE-06).
+// since only this leader can add configurations, one at a time (§6, CONF-5). The quorum is taken
+// from the configuration in effect when the read is granted, joint ones in both halves; learners
+// and removed replicas do not count (LEASE-06).
 //
 // That voter keeps to this:
 //   - It answers no vote and no pre-vote meanwhile, of any candidate and term, also if it has since

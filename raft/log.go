@@ -161,8 +161,8 @@ func (l *raftLog) truncateFrom(index uint64) {
 	}
 }
 
-// startAfter moves the start of the log behind the mark, which is then to be persisted. Later
-// entries stay iff the log has the entry at the mark with its term.
+// startAfter moves the start of the log to just after the mark, which is then to be persisted.
+// Later entries stay iff the log has the entry at the mark with its term.
 func (l *raftLog) startAfter(m Mark) {
 	if !l.matches(m.Index, m.Term) {
 		l.reset(m)

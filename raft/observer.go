@@ -5,7 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft/quorum"
 )
 
-// Observer is told each step of a replica at the moment when it is taken. Tests use it to check the
+// Observer is notified of each step of a replica as it is taken. Tests use it to check the
 // core against its specification (docs/verification.md); production has none.
 type Observer interface {
 	// Observe must neither call the replica, nor modify or keep what the event refers to.
@@ -75,7 +75,7 @@ type ObservedState struct {
 	Role                        Role
 	Vote                        ReplicaID
 	LastIndex, LastTerm, Commit uint64
-	// Members are those of the configuration in effect.
+	// Members are the members of the configuration in effect.
 	Members []confchange.Member
 }
 

@@ -131,7 +131,7 @@ func (r *Raft) noteMessage(m *Message) {
 }
 
 // wakeOn wakes this replica for a message. A leader ignores responses that were in flight when it
-// quiesced. Round 0 is no response to a round but a follower's notification.
+// quiesced. Round 0 is not a response to a round but a follower's notification.
 func (r *Raft) wakeOn(m *Message) {
 	if r.role == Leader && m.Type == MsgHeartbeatResp && m.Term == r.term && m.Round > 0 && m.Round < r.leading.round {
 		return

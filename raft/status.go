@@ -134,7 +134,7 @@ func (r *Raft) Voters() []ReplicaID {
 }
 
 // PeerMatch returns the last index that the peer is known to have made durable; 0 if this replica
-// does not lead or the peer is no member.
+// does not lead or the peer is not a member.
 func (r *Raft) PeerMatch(id ReplicaID) uint64 {
 	p := r.peer(id)
 	if r.role != Leader || p == nil {

@@ -3,7 +3,7 @@ package raft
 import "time"
 
 // When a process ends, its kernel refuses new connections to its address. A shell that sees this
-// has strong evidence that the leader is gone, but no proof: the address may be that of a proxy,
+// has strong evidence that the leader is gone, but no proof: the address may belong to a proxy,
 // and the report may be late. So a follower first gives the leader the time to send the heartbeat
 // that is due. Any message of the leader ends the suspicion. Otherwise the follower no longer
 // refuses its vote to others, and soon campaigns.
@@ -13,10 +13,10 @@ import "time"
 //
 // The voters campaign one after the other, in an order that all know (before). So votes are not
 // split, which would cost more than all the rest. If one fails, the next one is a heartbeat
-// interval behind.
+// interval later.
 //
 // With leases, the leader may be serving reads that rely on this replica (mayBackLease). Then it
-// keeps its promise to the end, and campaigns only after that.
+// honours the lease until it expires, and campaigns only after that.
 
 // SuspectLeader tells a follower that the process of its leader has probably ended. Reports may be
 // false, late and repeated. A quiescent follower wakes, as by WakeSilent with the same heard, and

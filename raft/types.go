@@ -73,7 +73,7 @@ type TermRun struct {
 }
 
 // Mark is the start of a log: the state machine durably covers everything up to Index. The zero
-// Mark is that of a log that starts at 1.
+// Mark belongs to a log that starts at 1.
 type Mark struct {
 	Index, Term uint64
 	// Config is the encoded configuration in effect at Index (confchange.Config.Append).
@@ -89,8 +89,8 @@ type ConfigEntry struct {
 // Restored is the durable state that a replica starts from.
 type Restored struct {
 	HardState HardState
-	// SnapIndex and SnapTerm are those of the last compacted entry, 0 for a log that starts at 1.
-	// SnapConfig is the configuration at SnapIndex (Mark.Config), empty if SnapIndex is 0: then
+	// SnapIndex and SnapTerm identify the last compacted entry, and are 0 for a log that starts at
+	// 1. SnapConfig is the configuration at SnapIndex (Mark.Config), empty if SnapIndex is 0: then
 	// Config.Voters holds.
 	SnapIndex, SnapTerm uint64
 	SnapConfig          []byte
@@ -185,7 +185,7 @@ type Message struct {
 	//   - in MsgHeartbeat with Quiesce the leader's last one;
 	//   - in MsgHeartbeatResp the last one known to equal the leader's, durable or not;
 	//   - in a successful MsgAppendResp the last one known to be durable and to equal the leader's,
-	//     with LogTerm only if it is that of a snapshot, which may be from a later leader;
+	//     with LogTerm only if it comes from a snapshot, which may be from a later leader;
 	//   - in a rejecting MsgAppendResp the prevLogIndex.
 	LogIndex uint64
 	LogTerm  uint64
@@ -222,8 +222,9 @@ type Persist struct {
 	// earlier ones as durable.
 	Seq   uint64
 	State HardState
-	// Mark, if its Index is not 0, moves the start of the log behind Mark.Index. Later entries stay
-	// iff the log has the entry at the index with Mark.Term; otherwise the log is empty then.
+	// Mark, if its Index is not 0, moves the start of the log to just after Mark.Index. Later
+	// entries stay iff the log has the entry at the index with Mark.Term; otherwise the log is
+	// empty then.
 	Mark    Mark
 	Entries []Entry
 }
@@ -283,7 +284,7 @@ type Config struct {
 	// uses the member's id, or lost its state. If nil, the core panics, so that tests find bugs of
 	// the core itself.
 	OnViolation func(what string)
-	// Observer is told each step of the replica. It is nil except in tests.
+	// Observer is notified of each step of the replica. It is nil except in tests.
 	Observer Observer
 
 	// PreVote and CheckQuorum should be on (dissertation §9.6, §6.2). Tests of the paper's claims
@@ -295,9 +296,9 @@ type Config struct {
 	// documented there.
 	QuiesceAfter time.Duration
 
-	// HostConfirmsReads: the shell confirms the rounds that reads wait for (ReadRound, ConfirmRound),
-	// or lets AnnounceRound do so, instead of heartbeats for each batch. With LeaseReads it has no
-	// effect.
+	// HostConfirmsReads: the shell confirms the rounds that reads wait for (ReadRound,
+	// ConfirmRound), or lets AnnounceRound do so, instead of heartbeats for each batch. With
+	// LeaseReads it has no effect.
 	HostConfirmsReads bool
 	// LeaseReads lets a leader serve reads without a round for a while after a quorum responded
 	// (dissertation §6.4.1). It needs CheckQuorum and must be the same on all replicas of a group.

@@ -49,10 +49,10 @@ func (l *Log) Add(e Event) {
 	}
 }
 
-// Before are the events up to the gap, After those behind it; together they are all.
+// Before are the events up to the gap, After those after it; together they are all.
 func (l *Log) Before() []Event { return l.first }
 
-// After are the events behind the gap.
+// After are the events after the gap.
 func (l *Log) After() []Event {
 	return append(append([]Event{}, l.last[l.next:]...), l.last[:l.next]...)
 }

@@ -20,7 +20,7 @@
 //	       has arrived. Otherwise the checker is given false facts.
 //	HIS-5  A Reader returns exactly what a Writer wrote. Bad input gives an error that names the
 //	       line, never a panic; a truncated file is an error.
-//	HIS-6  A transaction that is OK did exactly its Ops, in their order and at one moment. If a
+//	HIS-6  A transaction that is OK did exactly its Ops, in their order and atomically. If a
 //	       condition did not hold, these are only what it has read.
 //
 // Only SyncRecorder may be used by more than one goroutine.

@@ -20,7 +20,7 @@ const (
 	Get Kind = iota + 1
 	// Put writes Value.
 	Put
-	// Erase removes the key.
+	// Erase deletes the key.
 	Erase
 	// CASVersion writes Value if the key's version is ExpectVersion.
 	CASVersion
@@ -107,7 +107,7 @@ type Result struct {
 	// Erase something was removed, for a conditional write that did not swap Value and Version are
 	// the key's actual ones.
 	Found bool
-	// FoundUnknown: the answer to an Erase does not say whether there was something to remove.
+	// FoundUnknown: the response to an Erase does not say whether there was something to remove.
 	FoundUnknown bool
 	// Swapped: the condition of a conditional write held, and it wrote.
 	Swapped bool
@@ -173,8 +173,8 @@ func Offset(ops []*Operation) uint64 {
 	return 0
 }
 
-// Known is the value and version that the key had, as far as the answer tells: what was written, or
-// what was read. ok is false if it tells neither.
+// Known is the value and version that the key had, as far as the response shows: what was written,
+// or what was read. ok is false if it shows neither.
 func (in *Input) Known(r *Result) (known Result, ok bool) {
 	if in.Kind == Erase {
 		return Result{}, false

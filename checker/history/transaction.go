@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Transaction is a list of operations that took effect at one moment, or should have.
+// Transaction is a list of operations that took effect atomically, or should have.
 type Transaction struct {
 	ID OpID
 	// Client is the process that issued the transaction, for display only.
@@ -39,10 +39,10 @@ type TxnOp struct {
 	List []string
 	// Found: a Get or an Erase has found the key.
 	Found bool
-	// FoundUnknown: the answer to an Erase does not say whether there was something to remove.
+	// FoundUnknown: the response to an Erase does not say whether there was something to remove.
 	FoundUnknown bool
-	// Version is that of what a Get has found, or the one that a write gave to the key; 0 if it is
-	// not known.
+	// Version is the version that a Get has found, or the version that a write gave to the key; 0
+	// if it is not known.
 	Version uint64
 	// Pairs are all keys that a Scan has found, in any order.
 	Pairs []Pair

@@ -230,8 +230,8 @@ func (o *Configurations) ObserveLeader(r Replica, configs []Membership) *verdict
 		"node %d became leader of group %d, but is a voter of none of %v", r.Node, r.Group, configs).On(r.Group, r.Node)
 }
 
-// ObserveExcluded records that a replica told another one that it was removed for good. The newest
-// committed configuration must lack it, since ids are never reused.
+// ObserveExcluded records that a replica notified another replica that it was permanently removed.
+// The newest committed configuration must lack it, since ids are never reused.
 func (o *Configurations) ObserveExcluded(r Replica, id uint64) *verdict.Violation {
 	newest := o.At(r.Group, math.MaxUint64)
 	if !newest.has(id) {

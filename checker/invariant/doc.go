@@ -1,7 +1,7 @@
 // Package invariant watches Raft replicas from outside and reports the first event that breaks a
 // property which Raft is proved to have.
 //
-// The oracles know nothing of the implementation: they are told plain facts (this replica became
+// The oracles know nothing of the implementation: they are given plain facts (this replica became
 // leader in that term, this replica applied that entry) and answer each with nil or a violation.
 // The caller sets the violation's time. An observation takes constant time unless documented
 // otherwise.
@@ -23,7 +23,7 @@
 //	Progress            term, commit, applied and match do not decrease
 //	StateHash           replicas at the same applied index have the same state
 //	Durability          an acknowledged write is on the disks of a majority
-//	Recovery            what a message promised survives a restart
+//	Recovery            the state that a message relied on survives a restart
 //	Configurations      §6, dissertation ch. 4: one history of legal steps, used when appended
 //
 // An oracle does not forget what it reported: the same fact again is the same violation again. The

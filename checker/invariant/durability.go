@@ -31,7 +31,7 @@ func majority(nodes []uint64, first uint64, has func(node uint64) bool) bool {
 	return false
 }
 
-// describe tells which nodes has is true for.
+// describe lists the nodes for which has is true.
 func (c Config) describe(has func(node uint64) bool) string {
 	text := describe(c.Voters, has)
 	if len(c.Outgoing) > 0 {

@@ -12,7 +12,7 @@ type Position struct {
 // follower's log (match) never goes back.
 //
 // After a restart they may be lower than they were in memory: what may not be lost is what a
-// message has promised, which Recovery checks.
+// message has acknowledged, which Recovery checks.
 type Progress struct {
 	positions map[Replica]Position
 	matches   map[follower]match

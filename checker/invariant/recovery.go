@@ -2,19 +2,19 @@ package invariant
 
 import "github.com/holdfastdb/holdfast/checker/verdict"
 
-// Recovery: what a message has promised to other nodes is there after a restart (Figure 2:
+// Recovery: the state that a message has reported to other nodes survives a restart (Figure 2:
 // "persistent state, updated on stable storage before responding to RPCs").
 //
-// Three things are promised: a term, by every message but a pre-vote; a vote in that term, by a
-// candidate's request and by a granted vote; and log entries, by a follower's acknowledgement and
-// by a leader counting itself.
+// A replica commits itself to three things: a term, by every message but a pre-vote; a vote in that
+// term, by a candidate's request and by a granted vote; and log entries, by a follower's
+// acknowledgement and by a leader counting itself.
 type Recovery struct {
 	promises map[Replica]*promise
 }
 
 type promise struct {
 	term, vote uint64
-	// index and entryTerm are the last entry promised to the leader of a term.
+	// index and entryTerm are the last entry acknowledged to the leader of a term.
 	index, entryTerm, leaderTerm uint64
 }
 
@@ -39,7 +39,7 @@ func (o *Recovery) of(r Replica) *promise {
 }
 
 // PromiseTerm records that a message with a term, and a vote in it or 0, has left the replica. It
-// fires when a second vote in one term is promised.
+// fires when a second vote in one term is reported.
 func (o *Recovery) PromiseTerm(r Replica, term, vote uint64) *verdict.Violation {
 	p := o.of(r)
 	switch {
@@ -68,8 +68,8 @@ func (o *Recovery) PromiseEntries(r Replica, leaderTerm, index, entryTerm uint64
 
 // ObserveTruncate records that a replica drops its entries from an index on because the leader of a
 // term has others there; prevTerm is the term of the entry before that index. A later leader
-// releases the replica from what it promised to an earlier one; within one term nothing promised
-// may be dropped.
+// releases the replica from what it acknowledged to an earlier leader; within one term no
+// acknowledged entry may be dropped.
 func (o *Recovery) ObserveTruncate(r Replica, leaderTerm, from, prevTerm uint64) *verdict.Violation {
 	p := o.of(r)
 	if from > p.index {
@@ -80,8 +80,8 @@ func (o *Recovery) ObserveTruncate(r Replica, leaderTerm, from, prevTerm uint64)
 			"node %d of group %d dropped entries from %d on in term %d, but had acknowledged up to %d in term %d",
 			r.Node, r.Group, from, leaderTerm, p.index, p.leaderTerm).On(r.Group, r.Node)
 	}
-	// What stays has passed this leader's consistency check, so it is promised to it;
-	// acknowledgements to earlier leaders that leave late count no more.
+	// What stays has passed this leader's consistency check, so it counts as acknowledged to this
+	// leader; acknowledgements to earlier leaders that leave late count no more.
 	p.leaderTerm, p.index, p.entryTerm = leaderTerm, from-1, prevTerm
 	return nil
 }

@@ -168,7 +168,7 @@ func NewLeaderCompleteness() *LeaderCompleteness {
 }
 
 // ObserveCommitted records that an entry is committed, by a replica whose current term is during.
-// It may be told more than once of an entry, by any replica; the first that learns of it is the
+// It may be called more than once for an entry, by any replica; the first that learns of it is the
 // leader that committed it.
 func (o *LeaderCompleteness) ObserveCommitted(r Replica, e Entry, during uint64) *verdict.Violation {
 	place, known := perGroup(o.groups, r.Group).at(e.Index)

@@ -97,7 +97,7 @@ func (f *File) push(op operation) *operation {
 func (f *File) function(op *operation) string { return f.functions.texts[op.function] }
 
 // position returns how messages refer to an event (EDN-8). If the file has no :index and its lines
-// do not tell events apart, the event gets the index that Jepsen would give it.
+// do not distinguish events, the event gets the index that Jepsen would give it.
 func (f *File) position(p place) history.Position {
 	switch {
 	case p.index >= 0 && !f.unordered:
@@ -137,7 +137,8 @@ func atLine(line int, err error) error {
 	return fmt.Errorf("jepsen: line %d: %w", line, err)
 }
 
-// notes tell the user how something ambiguous was read. Only the first note of each kind is kept.
+// notes explain to the user how something ambiguous was read. Only the first note of each kind is
+// kept.
 type notes []note
 
 type note struct {

@@ -54,7 +54,7 @@ func (f *File) Models() (models []objects.Model) {
 		}
 	}
 	if slices.Contains(models, objects.Set) {
-		// Every history of a set's inserts and reads can be read as comments, which promise less.
+		// Every history of a set's inserts and reads can be read as comments, which guarantee less.
 		models = slices.DeleteFunc(models, func(m objects.Model) bool { return m == objects.Comments })
 	}
 	return models

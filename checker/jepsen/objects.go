@@ -292,8 +292,8 @@ func (r *objectReader) answer(out *objects.Operation, op *operation, value form)
 	return err
 }
 
-// element returns the text of an element that was read. If its shape differs from that of every
-// added element, the file has batches or keys in a form that is not known, and reporting a
+// element returns the text of an element that was read. If its shape differs from the shape of
+// every added element, the file has batches or keys in a form that is not known, and reporting a
 // violation would be a guess.
 func (r *objectReader) element(f form) (string, error) {
 	switch composite := f.isComposite(); {

@@ -54,7 +54,7 @@ func splitTransaction(value form) (key, ops form) {
 }
 
 // isTransaction reports whether a value has micro-operations. Elle's examples have no :f, and
-// workloads such as long-fork have :read and :write, so the function does not tell.
+// workloads such as long-fork have :read and :write, so the function does not identify the model.
 func isTransaction(value form) bool {
 	_, ops := splitTransaction(value)
 	return isMicroOps(ops)
@@ -210,7 +210,7 @@ func (w *writer) microOps(t *history.Transaction, answered bool) [][]any {
 			ops = append(ops, []any{edn.Keyword("w"), key, fromBytes(op.Value)})
 		case op.Kind == history.Append:
 			ops = append(ops, []any{edn.Keyword("append"), key, fromBytes(op.Value)})
-		case !answered || !op.Found: // also an erasure that found nothing
+		case !answered || !op.Found: // also a delete that found nothing
 			ops = append(ops, []any{edn.Keyword("r"), key, nil})
 		case len(op.List) > 0:
 			list := make([]string, len(op.List))

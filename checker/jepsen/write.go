@@ -20,7 +20,7 @@ const (
 	// value], for jepsen.independent.
 	Knossos Form = iota + 1
 	// Elle: transactions for rw-register, or for list-append if the history has lists. Each value
-	// must be written once, so keys with an erasure that may have taken effect are left out.
+	// must be written once, so keys with a delete that may have taken effect are left out.
 	Elle
 )
 
@@ -34,7 +34,7 @@ type Dropped struct {
 	Keys int
 	// Transactions, for Knossos, which knows only single operations.
 	Transactions int
-	// Scans are those of transactions, since Elle knows only keys.
+	// Scans counts scans in transactions, since Elle knows only keys.
 	Scans int
 }
 
@@ -83,7 +83,7 @@ type step struct {
 	before, after *string
 }
 
-// absent is no value. To Knossos a read of nil says nothing.
+// absent stands for a missing value, because Knossos ignores a read of nil.
 const absent = edn.Keyword("absent")
 
 // Write writes a history.

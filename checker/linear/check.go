@@ -70,7 +70,7 @@ type Undecided struct {
 }
 
 // Check checks each key of a valid history. What cannot be decided is in Result.Undecided. A
-// history with transactions never is: checker/txn judges these.
+// history with transactions never is: checker/txn checks those.
 func Check(h *history.History, o Options) *Result {
 	return CheckContext(context.Background(), h, o)
 }

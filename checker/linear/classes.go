@@ -26,7 +26,7 @@ type classes struct {
 	blank int32
 	// replaced has the compare-and-sets that replaced a version.
 	replaced map[uint64]int32
-	// versioned: some step tells or expects a version.
+	// versioned: some step reports or expects a version.
 	versioned bool
 }
 
@@ -100,8 +100,8 @@ func (z *classes) sight() {
 	}
 }
 
-// inherit finds what replaced which value or version, and the versions of writes that others tell.
-// Values that nothing sees become one.
+// inherit finds what replaced which value or version, and the versions of writes that other
+// operations report. Values that nothing sees become one.
 func (z *classes) inherit() {
 	for i := range z.steps {
 		s := &z.steps[i]
@@ -126,7 +126,7 @@ func (z *classes) inherit() {
 }
 
 // number sorts the steps into classes. A write of a value that only it writes, and that only reads
-// see, does the same as one that nothing sees, once these are called: they take effect right behind
+// see, does the same as one that nothing sees, once these are called: they take effect right after
 // it, and leave a value that nothing to come can see. Together they must come before the first of
 // them returns.
 func (z *classes) number() {
@@ -177,8 +177,8 @@ type instant struct {
 	// reads and changes are the definite steps under way.
 	reads   []int32
 	changes []change // by class and deadline
-	// changing are the slots of the changes. reading are those of the reads, but for reads of values
-	// that only one step writes: these are done if that is.
+	// changing are the slots of the changes. reading are those of the reads, but for reads of
+	// values that only one step writes: these are done if that is.
 	reading, changing wideSlots
 	reached           map[bucket][]configuration
 }

@@ -31,7 +31,7 @@ type configuration struct {
 	register
 	// at is the next return, an index of classes.returns.
 	at int32
-	// unused: the value is that of a write of unknown outcome, and nothing has needed it yet.
+	// unused: the value comes from a write of unknown outcome, and nothing has needed it yet.
 	unused bool
 	// done are the definite steps under way that took effect.
 	done wideSlots

@@ -30,7 +30,7 @@ func (c *checking) decide(ops []*history.Operation, horizon int64) (result answe
 	return c.bySearch(ops, horizon), nil
 }
 
-// valuesRepeat reports whether a value is written again, and no answer tells a version.
+// valuesRepeat reports whether a value is written again, and no response reports a version.
 func valuesRepeat(ops []*history.Operation) bool {
 	written, repeat := make(map[string]bool), false
 	for _, op := range ops {

@@ -12,8 +12,8 @@
 //
 // The register. A key is absent at first, or has Options.Initial. A write gives it a value and a
 // version; versions of a key strictly increase in the order in which its writes took effect, across
-// erasures too. A read returns value and version, a conditional write whose condition fails returns
-// the actual value and version, an erasure says whether there was something to erase.
+// deletes too. A read returns value and version, a conditional write whose condition fails returns
+// the actual value and version, a delete says whether there was something to delete.
 //
 // Contract, by number:
 //
@@ -26,22 +26,22 @@
 //	       up to its return is not, anything shorter is. If a few operations contradict each other
 //	       by themselves, it lists them, and its picture shows only them.
 //	LIN-6  Stale reads take no part, except that what they saw must have been written.
-//	LIN-7  Every search stops promptly at the Timeout and at the end of the context. A violation that
-//	       is certain by then is reported, and is exempt from LIN-5 (Finding.Unminimized).
+//	LIN-7  Every search stops promptly at the Timeout and at the end of the context. A violation
+//	       that is certain by then is reported, and is exempt from LIN-5 (Finding.Unminimized).
 //
 // Both searches are given what can be inferred beforehand; without it a few dozen unknown outcomes
 // on one key would make them exponential:
 //
 //   - An unknown write whose unique value was seen took effect before the first answer that shows
-//     it, with the version that this tells.
-//   - An unknown write whose value nobody saw can only have been what an erasure found, so it is
+//     it, with the version that this response reports.
+//   - An unknown write whose value nobody saw can only have been what a delete found, so it is
 //     tried only right before one; if there is none it is left out.
-//   - An unknown erasure can only matter to an answer that shows the key absent, so it is tried
+//   - An unknown delete can only matter to an answer that shows the key absent, so it is tried
 //     only right before one.
-//   - Versions told by answers never decrease along any order.
+//   - The versions in responses never decrease along any order.
 //
 // Histories that the zones do not decide can still exceed the bounds if a hundred operations
-// overlap on one key, and values repeat or only some of the answers tell versions.
+// overlap on one key, and values repeat or only some of the responses report versions.
 //
 // Not checked here: transactions (checker/txn). A history that has any is undecided.
 package linear

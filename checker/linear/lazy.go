@@ -38,7 +38,7 @@ import (
 // A compare-and-set of unknown outcome whose condition does not hold has no effect, so it is not
 // tried there, but remains for later.
 //
-// If the answers tell their places in the log, these are tried first. Nothing is concluded from
+// If the responses report their places in the log, these are tried first. Nothing is concluded from
 // them.
 type lazy struct {
 	classes
@@ -137,7 +137,8 @@ func (z *lazy) settle(c *configuration) (alive, ok bool) {
 				continue
 			}
 			z.budget--
-			// A read that tells the version of a value that others write too may mean another one.
+			// A read that reports the version of a value that others write too may mean another
+			// one.
 			after, agrees := c.apply(&z.steps[i])
 			if agrees && (after.exact == c.exact || z.values[c.value].writers == 1) {
 				after.remaining = plenty
@@ -161,7 +162,7 @@ func (z *lazy) outlook(c *configuration) bool {
 	}
 	for _, i := range now.reads {
 		if z.steps[i].seen == c.value && !c.done.has(z.slot[i]) {
-			return v.writers > 1 // else it tells another version
+			return v.writers > 1 // else it reports another version
 		}
 	}
 	if !v.expected && v.last < now.limit {

@@ -97,7 +97,7 @@ func prepare(ops []*history.Operation, horizon int64, limits *budget.Budget) *pr
 	return p
 }
 
-// rank counts for each definite step how many others tell lower versions.
+// rank counts for each definite step how many others report lower versions.
 func (p *problem) rank() {
 	var told []uint64
 	for i := range p.steps {
@@ -221,9 +221,9 @@ func (a *sighting) note(ret int64, version uint64) {
 // dependents knows the last returns of operations that may have depended on a write without showing
 // its value.
 type dependents struct {
-	// erasure is that of an erasure that found something.
+	// erasure is the last return of a delete that found something.
 	erasure int64
-	// blind is that of a compare-and-set by a version that no answer explains.
+	// blind is the last return of a compare-and-set by a version that no answer explains.
 	blind int64
 }
 

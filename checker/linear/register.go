@@ -29,7 +29,7 @@ const (
 	owesNothing debt = iota
 	// owesAbsence: a step that needs the key to be absent.
 	owesAbsence
-	// owesErasure: an erasure that found something.
+	// owesErasure: a delete that found something.
 	owesErasure
 )
 
@@ -41,11 +41,11 @@ const (
 	definite role = iota
 	// free: open, and may take effect at any time after its call.
 	free
-	// eraser: an open erasure. It makes a difference only to the first step after it that needs
+	// eraser: an open delete. It makes a difference only to the first step after it that needs
 	// absence, so it is taken right before that or not at all. As all erasers are alike, they are
 	// used in the order of their calls.
 	eraser
-	// spare: an open write whose value nobody saw. It makes a difference only as what an erasure
+	// spare: an open write whose value nobody saw. It makes a difference only as what a delete
 	// found on a key that was absent otherwise, so it is taken right before that or not at all; in
 	// the order of calls too.
 	spare
@@ -62,10 +62,10 @@ type step struct {
 	// value is the id of what is written, expect of what CASValue expects, seen of what was read; 0
 	// if there is none.
 	value, expect, seen int32
-	// version is that of the answer, 0 if it is not known.
+	// version is the version in the response, or 0 if it is not known.
 	version uint64
-	// below counts the definite steps whose answers tell lower versions. These must come before:
-	// along any order the versions told never decrease.
+	// below counts the definite steps whose responses report lower versions. These must come
+	// before: along any order the reported versions never decrease.
 	below int32
 	// call and ret are twice the event numbers, so that an inferred return finds room between two
 	// events.

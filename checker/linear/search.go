@@ -176,7 +176,7 @@ func quote(s string) string {
 	return fmt.Sprintf("%q", s)
 }
 
-// Describe tells an operation and its outcome in one line.
+// Describe formats an operation and its outcome in one line.
 func Describe(op *history.Operation) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "client %d: %s", op.Client, op.Kind)

@@ -19,13 +19,13 @@ import (
 // Three things keep the set small. A read takes effect as soon as the state allows it. A write that
 // needs no condition may have taken effect unseen right before another such write, so it is then
 // optional: it can still take effect, but need not. And operations of unknown outcome that do the
-// same are counted, not told apart; of two states that differ only in these, the one that used
+// same are counted, not distinguished; of two states that differ only in these, the one that used
 // fewer is enough.
 
 type sweep struct {
 	names values
-	// moves has the operations under way, busy tells which, and blind those of them that write
-	// unconditionally.
+	// moves has the operations under way, busy marks the occupied slots, and blind those of them
+	// that write unconditionally.
 	moves       [maxSlots]move
 	busy, blind slots
 	// readers are those under way that only see a value, by value.
@@ -36,7 +36,7 @@ type sweep struct {
 	kinds  map[move]int
 	// endless: there are enough of each. That allows too much, so it can only refute.
 	endless bool
-	// versioned: answers tell versions, which are ignored here. That too can only refute.
+	// versioned: responses report versions, which are ignored here. That too can only refute.
 	versioned bool
 
 	// slack is how many more operations of unknown outcome a possibility may use than the one that

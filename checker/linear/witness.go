@@ -7,10 +7,10 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// A store that tells for each answer the place in its log at which it was decided (Result.Partition
-// and Index) thereby proposes a linear order. To verify an order is easy where to find one is not:
-// if the proposed order agrees with real time and with every answer, the key is linearizable,
-// whoever proposed it. If not, nothing is concluded and the search decides.
+// A store that reports for each response the place in its log at which it was decided
+// (Result.Partition and Index) thereby proposes a linear order. To verify an order is easy where to
+// find one is not: if the proposed order agrees with real time and with every answer, the key is
+// linearizable, whoever proposed it. If not, nothing is concluded and the search decides.
 
 // placed is an operation at its place in the proposed order.
 type placed struct {
@@ -101,16 +101,16 @@ type witnessState struct {
 	found   bool
 	value   string
 	version uint64
-	// last is the index of the last write, also of one that was erased since.
+	// last is the index of the last write, also of one that was deleted since.
 	last uint64
 	// called is the latest call so far: whatever comes next must return after it.
 	called int64
 	open   unplaced
 }
 
-// prepare lets an open operation take effect where the next answer needs one: an erasure before an
-// answer that tells of absence, a write before an erasure that found something. The earliest call
-// constrains the rest least.
+// prepare lets an open operation take effect where the next answer needs one: a delete before an
+// response that shows a missing key, a write before a delete that found something. The earliest
+// call constrains the rest least.
 func (s *witnessState) prepare(op *history.Operation) {
 	r := &op.Result
 	answered := op.Outcome == history.OK

@@ -27,7 +27,7 @@ type Options struct {
 	MaxSteps int
 	// MaxMemory roughly bounds the bytes that the search for each object uses.
 	MaxMemory int64
-	// Timeout bounds the search for each object in wall time; 0 is no bound. With a timeout, the
+	// Timeout bounds the search for each object in wall time; 0 means no bound. With a timeout, the
 	// result may depend on the machine.
 	Timeout time.Duration
 	// Progress, if not nil, is updated while the check runs.
@@ -61,10 +61,10 @@ type Result struct {
 	Findings []Finding
 	// Undecided are the objects for which the check stopped without a verdict.
 	Undecided []string
-	// Stopped has the reason for each undecided object: an error of the package budget, or the cause
-	// of the context.
+	// Stopped has the reason for each undecided object: an error of the package budget, or the
+	// cause of the context.
 	Stopped map[string]error
-	// Objects is the number of all objects, Answered that of answered operations.
+	// Objects is the number of all objects, and Answered the number of operations with a response.
 	Objects, Answered int
 	// Observed is the number of answered operations that returned something about an object: reads,
 	// dequeues, drains and attempts to acquire a lock. A history without any proves nothing.

@@ -27,8 +27,8 @@ func (c *checking) atLevel(linearizable, eventual func() decision) decision {
 	return d
 }
 
-// finalReads tells which reads of an object must show its converged state. These are the reads that
-// are marked Final. If no read is marked, the last read is final, provided that it is settled.
+// finalReads determines which reads of an object must show its converged state. These are the reads
+// that are marked Final. If no read is marked, the last read is final, provided that it is settled.
 type finalReads struct {
 	marked bool
 	// last is the read of the whole object that was called last, or nil.

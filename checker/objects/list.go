@@ -40,8 +40,8 @@ func checkList(_ *checking, ops []*Operation) decision {
 type listReplay struct {
 	ops    []*Operation
 	values map[string]*listValue
-	// appendsPlaced has the appends that are placed, by their index in ops. Reads are placed if they
-	// are shorter than length.
+	// appendsPlaced has the appends that are placed, by their index in ops. Reads are placed if
+	// they are shorter than length.
 	appendsPlaced []bool
 	length        int
 	// byReturn has the indexes of the answered operations, sorted by Return. It loses its first
@@ -156,7 +156,7 @@ func (l *listReplay) explain(early, next *Operation, reads []*Operation) decisio
 }
 
 // explainRepeated is explain for a value that was appended several times, where a sentence cannot
-// tell the appends apart by their value.
+// distinguish the appends by their value.
 func (l *listReplay) explainRepeated(early, next, witness *Operation) decision {
 	if next.Action == Read {
 		return violation(fmt.Sprintf("a read%s shows too few appends of %s: another one%s had completed before the read began",

@@ -113,7 +113,7 @@ func (s *lockSection) earliestEnd() int64 { return max(s.acquireFrom, s.releaseF
 
 // lockPairing is the critical sections that the answered operations imply.
 type lockPairing struct {
-	// certain sections exist in every valid order. likely sections are those of one plausible order.
+	// certain sections exist in every valid order. likely sections exist in one plausible order.
 	certain, likely []lockSection
 	// splittable is set if the owner of some section has an unknown release and an unknown acquire
 	// to spare, so that it might have let go of the lock in the middle of the section.

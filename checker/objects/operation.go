@@ -61,7 +61,7 @@ const (
 	Balances Action = "balances" // bank: answers Accounts
 )
 
-// actions are those of each model.
+// actions lists the operations of each model.
 var actions = map[Model][]Action{
 	Counter:  {Add, Count},
 	Set:      {Insert, Remove, Contains, Members},
@@ -73,7 +73,7 @@ var actions = map[Model][]Action{
 	String:   {Put, Append, Get},
 }
 
-// Has tells whether objects of the model know an action.
+// Has reports whether objects of the model know an action.
 func (m Model) Has(a Action) bool { return slices.Contains(actions[m], a) }
 
 // Never is the Return of an operation that was not answered.
@@ -112,10 +112,10 @@ type Account struct {
 	Missing bool
 }
 
-// answered tells whether the answer is known.
+// answered reports whether the answer is known.
 func (o *Operation) answered() bool { return o.Return != Never }
 
-// before tells whether the operation had ended when another one began.
+// before reports whether the operation had ended when another one began.
 func (o *Operation) before(other *Operation) bool { return o.Return < other.Call }
 
 // String describes the operation and its answer.

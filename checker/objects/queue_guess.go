@@ -6,7 +6,7 @@ import (
 )
 
 // queueGuess matches the enqueues and dequeues of repeated values. It uses the unique values and
-// the empty queues as landmarks, to tell which copies of a value a dequeue can have returned.
+// the empty queues as landmarks, to determine which copies of a value a dequeue can have returned.
 type queueGuess struct {
 	unique *queueTimeline
 	// landmarks are sorted by time, which is the call of the enqueue or of the operation that found

@@ -143,7 +143,7 @@ func (h *setHistory) noteMisses() {
 	}
 }
 
-// mergeElements visits the union of two sorted lists in order, and tells which lists have an
+// mergeElements visits the union of two sorted lists in order, and reports which lists have an
 // element.
 func mergeElements(a, b []int32, visit func(v int32, inA, inB bool)) {
 	for len(a) > 0 || len(b) > 0 {

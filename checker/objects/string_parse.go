@@ -15,8 +15,8 @@ type stringRules int
 const (
 	// stringTextual accepts any writes whose values concatenate to the text.
 	stringTextual stringRules = iota
-	// stringOrdered also requires that the writes differ, and that they and the read can take effect
-	// in this order.
+	// stringOrdered also requires that the writes differ, and that they and the read can take
+	// effect in this order.
 	stringOrdered
 	// stringTimely also requires that no other write must take effect between them.
 	stringTimely
@@ -166,7 +166,7 @@ func (p *stringParser) parse(read *Operation, rules stringRules, limit int64) (p
 
 // try continues the path at an offset of the text, with each write of a piece or of its prefixes
 // that runs at some time between from and to. called is the latest call on the path. It reports
-// whether the parser may go on.
+// whether the parser may continue.
 func (p *stringParser) try(piece *stringPiece, offset int, from, to, called int64) bool {
 	if p.rules == stringTextual {
 		from, to = p.writes[0].Call, Never
@@ -193,7 +193,7 @@ func (p *stringParser) try(piece *stringPiece, offset int, from, to, called int6
 }
 
 // take adds a write of a piece to the path, which then covers the text up to an offset, and
-// explores what can follow. It reports whether the parser may go on.
+// explores what can follow. It reports whether the parser may continue.
 func (p *stringParser) take(w int32, piece *stringPiece, offset int, called int64) (more bool) {
 	p.path, p.used[w], p.furthest = append(p.path, w), true, max(p.furthest, offset)
 	barrier := Never

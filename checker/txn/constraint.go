@@ -158,7 +158,7 @@ func (s *search) otherOffset(w int32) constraint {
 }
 
 // otherAppends requires that the set of transactions that append to a key before a node of t
-// changes. helps tells which of the appends can make the difference, and which should be tried
+// changes. helps reports which of the appends can make the difference, and which should be tried
 // first. Nearer appends are tried before farther ones.
 func (s *search) otherAppends(key, t, node int32, helps func(w int32, before bool) (possible, likely bool)) constraint {
 	type option struct {

@@ -15,11 +15,11 @@
 // order open and the replay fails, a solver (internal/order) repairs the order or proves that none
 // exists. After a violation, the weaker levels are decided in turn until one holds.
 //
-// Versions order the writes of a key, and reads tell which write they saw. Without versions, values
-// tell that if they are unique, and the order follows from transactions that read a key before they
-// wrote it, and from real time. Lists tell the order of their elements; if there are versions, too,
-// both must agree. A Scan is a read of every key with that prefix that the history writes, also of
-// those that it did not find, so a phantom is an ordinary rw fact.
+// Versions order the writes of a key, and reads report which write they saw. Without versions,
+// values show that if they are unique, and the order follows from transactions that read a key
+// before they wrote it, and from real time. Lists show the order of their elements; if there are
+// versions, too, both must agree. A Scan is a read of every key with that prefix that the history
+// writes, also of those that it did not find, so a phantom is an ordinary rw fact.
 //
 // Contract, by number:
 //

@@ -3,17 +3,17 @@ package txn
 import "github.com/holdfastdb/holdfast/checker/txn/internal/order"
 
 // In many stores, deleting a missing key writes nothing. That matters at snapshot isolation: such
-// an erasure conflicts with no other transaction, and does not remove what another transaction
-// inserts after the snapshot. If the history does not say whether an erasure found its key, the
+// a delete conflicts with no other transaction, and does not remove what another transaction
+// inserts after the snapshot. If the history does not say whether a delete found its key, the
 // replay therefore skips it whenever its snapshot lacks the key. This also admits every history of
-// a store in which each erasure is a write.
+// a store in which each delete is a write.
 
 // mayBeSkipped reports whether a write takes effect only if the snapshot has its key.
 func (s *search) mayBeSkipped(w int32) bool {
 	return s.level == snapshotIsolation && s.writes[s.final(w)].blind
 }
 
-// noteSnapshot remembers what the blind erasures of a transaction find.
+// noteSnapshot remembers what the blind deletes of a transaction find.
 func (s *search) noteSnapshot(t int32) {
 	for w := s.txns[t].writes; w < s.writesEnd(t); w++ {
 		if s.mayBeSkipped(w) {
@@ -22,7 +22,7 @@ func (s *search) noteSnapshot(t int32) {
 	}
 }
 
-// missing returns the read that an erasure amounts to if it is skipped.
+// missing returns the read that a delete amounts to if it is skipped.
 func (s *search) missing(w int32) *read {
 	return &read{txn: s.writes[w].txn, key: s.writes[w].key, item: absent, from: open}
 }
@@ -33,7 +33,7 @@ func (s *search) skipped(w int32) bool {
 }
 
 // earliest returns the node from which on the key of a committed write no longer has an older
-// value. After the snapshot of a blind erasure, the key is either missing already or locked.
+// value. After the snapshot of a blind delete, the key is either missing already or locked.
 func (s *search) earliest(w int32) int32 {
 	if s.mayBeSkipped(w) {
 		return s.snapshot(s.writes[w].txn)

@@ -27,8 +27,8 @@ var meanings = map[Anomaly]string{
 	NoOrder:           "no order of the transactions explains their reads",
 }
 
-// Explain tells a finding in a few lines: what is wrong, the transactions, and why each of a cycle
-// comes before the next one.
+// Explain describes a finding in a few lines: what is wrong, the transactions, and why each of a
+// cycle comes before the next one.
 func Explain(h *history.History, f *Finding) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", f.Name(), f.Meaning())
@@ -53,7 +53,7 @@ func Explain(h *history.History, f *Finding) string {
 // maxShown bounds how many operations of a transaction, and pairs of a scan, are shown.
 const maxShown = 8
 
-// Describe tells a transaction or a single operation in one line.
+// Describe formats a transaction or a single operation in one line.
 func Describe(h *history.History, id history.OpID) string {
 	if i := slices.IndexFunc(h.Operations, func(op history.Operation) bool { return op.ID == id }); i >= 0 {
 		return fmt.Sprintf("operation %s, %s", h.Ref(id), linear.Describe(&h.Operations[i]))

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// facts adds what the answers tell about the order of transactions to a graph.
+// facts adds what the responses show about the order of transactions to a graph.
 type facts struct {
 	*resolver
 	*graph
@@ -34,7 +34,7 @@ func gather(r *resolver) *graph {
 }
 
 // add notes a fact, unless it is the last one that was noted of its transaction: versions and lists
-// often tell the same.
+// often yield the same fact.
 func (f *facts) add(from, to int32, kind fact, key int32) {
 	if at := f.first[from]; at < 0 || f.edges[at].to != to || f.edges[at].fact != kind || f.edges[at].key != key {
 		f.graph.add(from, to, kind, key)
@@ -94,7 +94,7 @@ func (f *facts) key(key int32) {
 	f.unresolved(key)
 }
 
-// order adds the order of the writes that tell versions.
+// order adds the order of the writes that report versions.
 func (f *facts) order(key int32) {
 	for i, w := range f.chain {
 		f.place[w] = int32(i)
@@ -161,7 +161,7 @@ func (f *facts) listFacts(key int32, l *list) {
 	f.follow(key, before, later)
 }
 
-// unordered adds what is known about writes that tell no version.
+// unordered adds what is known about writes that report no version.
 func (f *facts) unordered(key int32) {
 	later := slices.Clone(f.rest)
 	if len(f.chain) > 0 {

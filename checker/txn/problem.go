@@ -8,7 +8,7 @@ import (
 )
 
 // problem is a history in arrays. Transactions are in the order of their calls, reads and writes in
-// that of their transactions. Positions in these arrays are their names.
+// the order of their transactions. Positions in these arrays are their names.
 type problem struct {
 	h      *history.History
 	txns   []txn
@@ -17,8 +17,8 @@ type problem struct {
 	items  []item
 	keys   []string
 	ids    map[string]int32 // of keys
-	// own is the last write of each key so far, which tells what the current transaction wrote, and
-	// highest the highest version that it told of these writes.
+	// own is the last write of each key so far, which shows what the current transaction wrote, and
+	// highest the highest version that it reported for these writes.
 	own     []int32
 	highest []uint64
 	// lastRead is the last read of each key so far, or -1.
@@ -80,7 +80,7 @@ type write struct {
 	kind     history.Kind // Put, Erase or Append
 	// listed is set if the longest list that was read has the element.
 	listed bool
-	// blind is set for an erasure that may have found nothing to remove, if the transaction has
+	// blind is set for a delete that may have found nothing to remove, if the transaction has
 	// done nothing else to the key.
 	blind bool
 	// next is the transaction's next write of the key, or -1.
@@ -340,7 +340,7 @@ func (p *problem) single(op *history.Operation) {
 	}
 	version := r.Version
 	if version == 0 && r.Index > 0 && answered {
-		version = r.Index + p.places // erasures tell only their place in the log
+		version = r.Index + p.places // deletes report only their place in the log
 	}
 	key := p.id(op.Key)
 	refused := answered && op.Kind.Conditional() && !r.Swapped
@@ -364,7 +364,7 @@ func (p *problem) single(op *history.Operation) {
 	}
 }
 
-// readsEnd and writesEnd are behind the reads and writes of a transaction.
+// readsEnd and writesEnd are the ends of the reads and writes of a transaction.
 func (p *problem) readsEnd(t int32) int32 {
 	if int(t)+1 < len(p.txns) {
 		return p.txns[t+1].reads

@@ -39,7 +39,7 @@ type resolver struct {
 	lists []*list
 	// mixed are keys that have both lists and other values.
 	mixed map[int32]bool
-	// byVersion are the writes of the current key that tell versions, in their order.
+	// byVersion are the writes of the current key that report versions, in their order.
 	byVersion []int32
 	// byValue is filled when it is first needed for the current key.
 	byValue map[string]origin
@@ -49,7 +49,7 @@ type resolver struct {
 // origin are the writes of one value to one key that may have taken effect.
 type origin struct {
 	first, n int32
-	// unversioned are those of them that tell no version.
+	// unversioned are the writes that report no version.
 	firstUnversioned, unversioned int32
 }
 
@@ -97,7 +97,7 @@ func (r *resolver) resolveKey(key int32) {
 	case appends:
 		r.resolveList(key)
 	default:
-		// Reads that tell a version may tell it of a write that does not.
+		// A read may report the version of a write that reported none itself.
 		for _, i := range r.readsOf.of(key) {
 			if it := r.itemOf(i); it != nil && it.version != 0 {
 				r.reads[i].from = r.origin(i, it)
@@ -228,7 +228,7 @@ func (r *resolver) fits(w int32, it *item) bool {
 	return x.kind == history.Put && x.version == it.version && (it.anything || x.value == it.value)
 }
 
-// learn notes the version of a write that a read has told.
+// learn notes the version of a write that a read has reported.
 func (r *resolver) learn(w int32, version uint64) {
 	r.writes[w].version = version
 	at, _ := slices.BinarySearchFunc(r.byVersion, version, func(w int32, v uint64) int { return cmp.Compare(r.writes[w].version, v) })

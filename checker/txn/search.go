@@ -30,7 +30,7 @@ type search struct {
 	undo  []change
 	// overwrittenBy has the write that replaced each write in the replay.
 	overwrittenBy []int32
-	// foundBy has the write that each blind erasure finds in its snapshot.
+	// foundBy has the write that each blind delete finds in its snapshot.
 	foundBy map[int32]int32
 	// candidates has an index of the writes of each key that had an ambiguous read.
 	candidates map[int32]*candidates
@@ -154,8 +154,8 @@ func (s *search) applies(g *graph, node int32, e edge) bool {
 }
 
 // preferred returns the commits in the order of their returns, which is close to the real order
-// even if the level does not promise that. A transaction with an unknown outcome waits at its call,
-// unless a read has seen it and so determines its place.
+// even if the level does not guarantee that. A transaction with an unknown outcome waits at its
+// call, unless a read has seen it and so determines its place.
 func (s *search) preferred() []int32 {
 	type event struct {
 		at   int64

@@ -91,7 +91,7 @@ func (f *facts) unresolved(key int32) {
 	}
 }
 
-// hidden reports whether there are erases and other writes of a key whose place is not known.
+// hidden reports whether there are deletes and other writes of a key whose place is not known.
 func (f *facts) hidden(key int32) (erases, puts bool) {
 	for _, w := range f.writesOf.of(key) {
 		if f.live(w) && (!f.txnOf(w).part || f.writes[w].version == 0) {

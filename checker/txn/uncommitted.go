@@ -19,7 +19,7 @@ type writers struct {
 type dirtyReads struct {
 	*resolver
 	byValue map[string]writers
-	// erases and puts are the writers of any erasure and of any value.
+	// erases and puts are the writers of any delete and of any value.
 	erases, puts writers
 }
 

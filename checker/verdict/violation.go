@@ -13,7 +13,7 @@ type Violation struct {
 	// Fingerprint says what kind of violation this is, independent of the run's nodes, times and
 	// values (VER-4). It starts with the oracle's name.
 	Fingerprint string `json:"fingerprint"`
-	// Message tells a person what was expected and what was seen.
+	// Message explains what was expected and what was seen.
 	Message string `json:"message"`
 	// At is the virtual time of the event in nanoseconds; 0 when not known. The observer of the
 	// oracle fills it in.
@@ -24,8 +24,8 @@ type Violation struct {
 	Group uint64 `json:"group,omitempty"`
 }
 
-// Violationf makes a violation of an oracle. The aspect tells different ways of violating the same
-// oracle apart; with the oracle's name it is the fingerprint.
+// Violationf makes a violation of an oracle. The aspect distinguishes different ways of violating
+// the same oracle; with the oracle's name it is the fingerprint.
 func Violationf(oracle, aspect, format string, args ...any) *Violation {
 	return &Violation{
 		Oracle:      oracle,

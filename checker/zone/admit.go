@@ -26,7 +26,7 @@ const none int32 = -1
 type item struct {
 	op *history.Operation
 	at int32 // its index in the history
-	// cluster is the own one of a write, and that of the write that was seen.
+	// cluster is a write's own cluster, or the cluster of the write that a read has seen.
 	cluster int32
 	// value is the id of what was written or seen, expect of what CASValue expects.
 	value, expect int32
@@ -35,7 +35,8 @@ type item struct {
 	open bool
 	// effective: took effect for certain.
 	effective bool
-	// version is the one told by the answer or inferred, 0 if it is not known.
+	// version is the version that the response reported or that was inferred, or 0 if it is not
+	// known.
 	version uint64
 	// ret is history.Never for open ones.
 	ret int64
@@ -52,14 +53,14 @@ type origin struct {
 
 // register is the problem of one key.
 type register struct {
-	// limits are those of the caller. The search has a step budget of its own, too.
+	// limits are the caller's limits. The search has a step budget of its own, too.
 	limits   *budget.Budget
 	ops      []*history.Operation
 	items    []item
 	ids      map[string]int32
 	origins  []origin // by value id
 	clusters []cluster
-	told     map[uint64]int32 // version to the write or erasure that has it
+	told     map[uint64]int32 // version to the write or delete that has it
 	blocks   []block
 	versions []int32 // items of known version that changed the key, sorted by it
 	// repeated are values that compare-and-sets expect and several operations write.
@@ -111,7 +112,7 @@ func (r *register) admit(horizon int64) *Result {
 	return nil
 }
 
-// refused: a conditional write that was told, perhaps after the horizon, that it did not write.
+// refused: a conditional write that learned, perhaps after the horizon, that it did not write.
 func refused(op *history.Operation) bool {
 	return op.Outcome == history.OK && op.Kind.Conditional() && !op.Result.Swapped
 }

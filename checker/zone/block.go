@@ -9,7 +9,7 @@ import (
 )
 
 // block is a run of clusters that nothing can come between: a write, what compare-and-sets made of
-// it, and the answers that show these. An erasure of known version is a block too.
+// it, and the answers that show these. A delete of known version is a block too.
 type block struct {
 	// first is the item that begins it.
 	first int32
@@ -179,7 +179,7 @@ func (r *register) sortVersions() *Result {
 
 // lineUp gives the blocks in the order of their versions.
 func (r *register) lineUp() (line []int32, j *Result) {
-	// A compare-and-set of which only the expected version is known stands right behind that one.
+	// A compare-and-set of which only the expected version is known stands right after that one.
 	type place struct {
 		version uint64
 		behind  bool
@@ -272,9 +272,9 @@ func (r *register) rejectPair(a, b *block) *Result {
 	return r.reject(RuleZones, "two writes, each with what was seen of it, must each come before the other one", a.late, a.early, b.late, b.early)
 }
 
-// compareAbsence checks the answers that show the key absent, and the erasures of unknown version,
+// compareAbsence checks the answers that show the key absent, and the deletes of unknown version,
 // one by one: not within the zone of a block, not before the first write, and absence not without
-// any erasure.
+// any delete.
 func (r *register) compareAbsence() *Result {
 	var zones []int32
 	firstWrite := none

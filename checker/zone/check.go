@@ -44,8 +44,8 @@ const (
 	RuleVersionGap  = "version-gap"  // versions against a chain of compare-and-sets
 	RuleZones       = "zones"        // two zones that each must come first
 	RuleAbsence     = "absence"      // absence inside of a zone
-	RuleEmpty       = "empty"        // something was erased before anything was written
-	RuleNoErasure   = "no-erasure"   // absence after a write, without any erasure
+	RuleEmpty       = "empty"        // something was deleted before anything was written
+	RuleNoErasure   = "no-erasure"   // absence after a write, without any delete
 	RuleSearch      = "search"       // all orders that matter were tried
 )
 

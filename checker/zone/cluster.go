@@ -8,7 +8,7 @@ type cluster struct {
 	// readers are the items that saw it, in the order of their calls: a part of one array of all
 	// clusters.
 	readers []int32
-	// version of the write, and the item that told it.
+	// version of the write, and the item that reported it.
 	version uint64
 	teller  int32
 	// follows is the cluster that this one's compare-and-set replaced, next the one that replaced
@@ -46,7 +46,7 @@ func (r *register) resolve() *Result {
 	return nil
 }
 
-// tell notes which versions the answers of writes and erasures tell.
+// tell notes which versions the responses to writes and deletes report.
 func (r *register) tell() *Result {
 	r.told = make(map[uint64]int32, len(r.clusters))
 	for i := range r.items {
@@ -96,7 +96,7 @@ func (r *register) attribute(reader int32) *Result {
 	return nil
 }
 
-// distinguish tells the writes of one value apart by the version that was seen.
+// distinguish separates the writes of one value by the version that was seen.
 func (r *register) distinguish(reader int32) (writer int32, j *Result) {
 	it := &r.items[reader]
 	if it.version == 0 {

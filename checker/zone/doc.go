@@ -1,23 +1,23 @@
 // Package zone decides fast whether the history of one register is linearizable, where values are
-// distinct or versions are told. Where they are not, it says that it does not decide, and
-// checker/linear continues with its search. The register is that of checker/linear; see there.
+// distinct or versions are reported. Where they are not, it says that it does not decide, and
+// checker/linear continues with its search. The register model is described in checker/linear.
 //
-// The method is that of Gibbons and Korach 1997 ("Testing Shared Memories", §4): a write that took
+// The method follows Gibbons and Korach 1997 ("Testing Shared Memories", §4): a write that took
 // effect and the answers that show its value form a cluster. Its zone lies between the earliest
 // return and the latest call in it. If the return comes first, the value was there all that time,
 // and no other cluster can be there too; else the cluster can be put at one point of its zone.
 // Added to this:
 //
-//   - A compare-and-set that took effect stands right behind the write that it replaced. Such
+//   - A compare-and-set that took effect stands right after the write that it replaced. Such
 //     chains are blocks, and a block is treated like a cluster.
 //   - An unknown write took effect if its value was seen, or if a compare-and-set that took effect
 //     replaced it. It gets the version under which it was seen. One that nobody saw is only needed
-//     where something was erased on a key that was absent otherwise, or where a compare-and-set
+//     where something was deleted on a key that was absent otherwise, or where a compare-and-set
 //     expects a version or a repeated value that no other write explains.
 //   - Versions that are known put their blocks in a line; a block is called no earlier than those
-//     before it in the line, and returns no later than those behind it.
-//   - Absence has no value of its own, so the answers that show it do not say which erasure they
-//     followed, and most erasures do not tell their version. A plan guesses where erasures go: a
+//     before it in the line, and returns no later than those after it.
+//   - Absence has no value of its own, so the answers that show it do not say which delete they
+//     followed, and most deletes do not report their version. A plan guesses where deletes go: a
 //     matching between them and the places between blocks, each as late as can be, changed where
 //     absence must be (matching.go). A search along the order of the zones finds an order. It goes
 //     straight ahead if the guesses are right. Where it is stuck, it jumps back to the last point

@@ -32,11 +32,11 @@ func (d *reduction) needed() map[string]bool {
 
 // matters says which forgotten or unknown operations can explain an answer that is kept; it is
 // asked in the order of calls, for indexes of such operations. One that was called after the last
-// answer cannot. A write whose value is needed may. Another write can only be what an erasure
+// answer cannot. A write whose value is needed may. Another write can only be what a delete
 // found, or what a compare-and-set by version replaced, each right before it, so not if a change
 // that is kept must come between; an order that has it elsewhere is one without it too. As any
 // write serves for that that needs no condition and was called earlier, the first puts suffice, as
-// many as there are such answers. In the same way an erasure only matters right before something
+// many as there are such answers. In the same way a delete only matters right before something
 // that needs absence, and the first ones suffice; a put-if-absent that may be such a write needs it
 // too.
 func (d *reduction) matters() func(int) bool {

@@ -143,7 +143,7 @@ func (s *search) forget(length int32) {
 	}
 }
 
-// crowd is the erasure to pull if an item has a version for which too many changes came before it:
+// crowd is the delete to pull if an item has a version for which too many changes came before it:
 // the last one since the last change of known version.
 func (s *search) crowd(u int32) int32 {
 	if it := &s.items[u]; it.role > erases || it.version == 0 {

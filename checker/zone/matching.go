@@ -7,16 +7,16 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// matching gives the erasures of a plan their slots.
+// matching gives the deletes of a plan their slots.
 type matching struct {
 	*search
 	plan *plan
-	// free are the slots at which an erasure may take effect, forced those of them at which one
+	// free are the slots at which a delete may take effect, forced those of them at which one
 	// must, absent those at which the key is absent without one.
 	free, forced, absent marks
 	windows              []window
 	erasures, misses     []*window // by from, and by to
-	// at is the erasure in a slot, kept the slots that something needs.
+	// at is the delete in a slot, kept the slots that something needs.
 	at   []*window
 	kept marks
 }
@@ -59,7 +59,7 @@ func (m *matching) run() {
 	}
 }
 
-// late matches the erasures, each as late as can be.
+// late matches the deletes, each as late as can be.
 func (m *matching) late() {
 	slices.SortFunc(m.erasures, func(a, b *window) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.item, b.item)) })
 	left := slices.Clone(m.free)
@@ -90,10 +90,10 @@ func (m *matching) put(w *window, slot int32) {
 	m.plan.erase.set(slot)
 }
 
-// move brings an erasure that nothing else needs, and that was called before an event, into a range
+// move brings a delete that nothing else needs, and that was called before an event, into a range
 // of slots; of those that it finds, the one that must come first.
 func (m *matching) move(from, to int32, before int64) bool {
-	const most = 256 // of the erasures that are looked at
+	const most = 256 // of the deletes that are looked at
 	high, _ := slices.BinarySearchFunc(m.erasures, to+1, func(w *window, slot int32) int { return cmp.Compare(w.from, slot) })
 	var best *window
 	var where int32

@@ -7,19 +7,19 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// plan guesses after which blocks there is an erasure of unknown version or outcome, given the
+// plan guesses after which blocks there is a delete of unknown version or outcome, given the
 // order of the blocks. It is only a guess: the search tries the other way too.
 //
-// The slots are the places between blocks, 0 is before the first. Each erasure, and each answer
-// that shows the key absent, has a window of slots that real time leaves it. A window of an erasure
-// needs a slot of its own, one of an answer any slot with an erasure, and a put-if-absent the slot
-// right before it. Which erasure goes where is found by a matching.
+// The slots are the places between blocks, 0 is before the first. Each delete, and each answer
+// that shows the key absent, has a window of slots that real time leaves it. A window of a delete
+// needs a slot of its own, one of an answer any slot with a delete, and a put-if-absent the slot
+// right before it. Which delete goes where is found by a matching.
 type plan struct {
 	position []int32 // of blocks: the slot after each
-	erase    marks   // slots at which an erasure is to take effect
+	erase    marks   // slots at which a delete is to take effect
 	// twice: a second one follows there, of a write that nobody saw.
 	twice marks
-	// witnessed: the answers of erasures tell where they took effect.
+	// witnessed: the responses to deletes report where they took effect.
 	witnessed bool
 }
 
@@ -27,7 +27,7 @@ type plan struct {
 type window struct {
 	from, to int32
 	erases   bool
-	// item is what it is of, slot where an erasure was put, none if nowhere.
+	// item is what it is of, slot where a delete was put, none if nowhere.
 	item, slot int32
 }
 
@@ -102,7 +102,7 @@ func (s *search) newPlan(order []int32) plan {
 	return p
 }
 
-// windows are those of the floating items, by their ends.
+// windows are the windows of the floating items, sorted by their ends.
 func (s *search) windows(order []int32, p *plan) []window {
 	n := len(order)
 	// called is the last call of the blocks up to one, returned the first return of those from one
@@ -134,8 +134,8 @@ func (s *search) windows(order []int32, p *plan) []window {
 	return list
 }
 
-// witness says in which slot an erasure was according to the place in the log that its answer
-// tells, none if it tells none. Nothing is concluded from that, so it need not be true.
+// witness says in which slot a delete was according to the place in the log that its response
+// reports, or none if it reports no place. Nothing is concluded from that, so it need not be true.
 func (s *search) witness(order []int32) func(*item) int32 {
 	// From the lowest version known of each block; one that has none counts as the one before.
 	versions := make([]uint64, len(order))

@@ -12,7 +12,7 @@ import (
 //
 //   - An answer that changed nothing is left out. An order of the whole history is one of the rest
 //     without it, so if the rest has none, the whole has none.
-//   - The answer of a write or an erasure is forgotten: its outcome becomes unknown. An order of
+//   - The answer of a write or a delete is forgotten: its outcome becomes unknown. An order of
 //     the whole is an order of this too, as an unknown outcome may be any. To leave the operation
 //     out would not do: it may be what another answer is explained by.
 //

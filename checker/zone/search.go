@@ -11,11 +11,11 @@ import (
 //
 //   - An answer that shows the state as it is, of an operation that may come now, comes now.
 //   - A block continues to its end once it has begun.
-//   - Of the erasures of unknown version that may come now, the one that returned first is taken,
+//   - Of the deletes of unknown version that may come now, the one that returned first is taken,
 //     one of unknown outcome only if there is no other: exchanging two of them in an order gives an
 //     order.
 //
-// The choices left are which block comes next, and whether an erasure comes before it. They are
+// The choices left are which block comes next, and whether a delete comes before it. They are
 // tried in the order of the blocks' moments, so that the first attempt is right if the zones alone
 // decide.
 type search struct {
@@ -34,7 +34,7 @@ type search struct {
 	budget   int64
 	// charged is the value of budget when the caller's limits were last charged.
 	charged int64
-	// eager is the first of two ways to guess when erasures come.
+	// eager is the first of two ways to guess when deletes come.
 	eager  bool
 	answer Answer
 	// farthest is the latest that earliest has been at a dead end.
@@ -46,8 +46,8 @@ type lists struct {
 	byReturn []int32 // answered items, by return
 	misses   []int32 // by call, as all that follow
 	floating []int32 // erasures of unknown version
-	lost     []int32 // erasures of unknown outcome
-	spares   []int32 // unknown writes that nobody saw, where only an erasure can have found one
+	lost     []int32 // deletes of unknown outcome
+	spares   []int32 // unknown writes that nobody saw, where only a delete can have found one
 	heads    []int32 // the first items of the blocks, by moment
 	byCall   []int32 // positions in heads, by call
 	extras   []int32 // the same, where a compare-and-set may have replaced one
@@ -56,12 +56,12 @@ type lists struct {
 
 // point is where the search is, apart from what is done.
 type point struct {
-	// cluster is that of the value, none if the key is absent.
+	// cluster is the cluster of the current value, or none if the key is absent.
 	cluster int32
 	// floor is a lower bound of the version of the last change, exact: it is that.
 	floor uint64
 	exact bool
-	// owes: an erasure of unknown outcome was used, so absence must be needed now.
+	// owes: a delete of unknown outcome was used, so absence must be needed now.
 	owes bool
 	// The first positions in the lists that are not done.
 	earliest, miss, float, lose, spare, head, called, version, quiet int32
@@ -75,7 +75,7 @@ type frame struct {
 	ordered int32 // len(order)
 	// next is the next choice.
 	next int32
-	// erased: an erasure was tried first.
+	// erased: a delete was tried first.
 	erased bool
 }
 
@@ -169,7 +169,7 @@ func compareBool(a, b bool) int {
 // what has no order is known at once.
 const few = 128
 
-// run searches in two ways, each with two ways to guess when erasures come: which one is better
+// run searches in two ways, each with two ways to guess when deletes come: which one is better
 // depends on how many clients there are. Each of the four has a budget of its own.
 func (s *search) run() *search {
 	thorough := func() bool { return s.attempt().answer != Undecided }

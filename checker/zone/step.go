@@ -9,7 +9,7 @@ import (
 // bound reports whether a compare-and-set must come next.
 func (s *search) bound() bool { return s.cluster != none && s.clusters[s.cluster].next != none }
 
-// prefersErasure guesses whether an erasure should come before the next block: by the plan, if the
+// prefersErasure guesses whether a delete should come before the next block: by the plan, if the
 // next block cannot come, and, for an eager search, if what must come next of all waits for one.
 func (s *search) prefersErasure(limit int64) bool {
 	if s.bound() {
@@ -68,7 +68,7 @@ func (s *search) begin(h int32) bool {
 	return s.follow()
 }
 
-// change applies a write or an erasure on top of a version.
+// change applies a write or a delete on top of a version.
 func (s *search) change(i int32, floor uint64) bool {
 	it := &s.items[i]
 	if it.version == 0 {
@@ -116,7 +116,7 @@ func (s *search) undo() bool {
 	return false
 }
 
-// erase lets an erasure of unknown version or outcome take effect.
+// erase lets a delete of unknown version or outcome take effect.
 func (s *search) erase(limit int64) bool {
 	if s.bound() || s.owes {
 		return false
@@ -161,7 +161,7 @@ func (s *search) useSpare(limit int64) bool {
 	return true
 }
 
-// eraseUnseen lets a write that nobody saw take effect, and the erasure that is the next change of
+// eraseUnseen lets a write that nobody saw take effect, and the delete that is the next change of
 // known version.
 func (s *search) eraseUnseen(limit int64) bool {
 	if s.cluster != none || s.owes || int(s.version) == len(s.versions) {
@@ -174,7 +174,7 @@ func (s *search) eraseUnseen(limit int64) bool {
 	return s.useSpare(limit) && s.change(next, s.floor) || s.undo()
 }
 
-// nextFloating finds, of the erasures of unknown version that may come now, the one that returned
+// nextFloating finds, of the deletes of unknown version that may come now, the one that returned
 // first.
 func (s *search) nextFloating(limit int64) int32 {
 	for int(s.float) < len(s.floating) && s.done[s.floating[s.float]] {

@@ -4,7 +4,7 @@ import "errors"
 
 // ErrCorrupt is wrapped by the errors of an Engine whose files are damaged: checksums that do not
 // match, contents that make no sense, missing files. A failing or full disk, or another version, is
-// none of that. A replica on such an engine has lost what it promised to keep, and restarting does
+// not damage. A replica on such an engine has lost durable state, and restarting does
 // not help.
 var ErrCorrupt = errors.New("the files are damaged")
 
@@ -54,7 +54,7 @@ type Engine interface {
 
 // Snapshot is a consistent read view of an Engine at one point in time. It may be read beside all
 // calls of the engine but Close, and holds up no flush; the engine keeps what it can see until
-// it is closed. A Scan that stopped is resumed by another one behind the last key.
+// it is closed. A Scan that stopped is resumed by another Scan that starts after the last key.
 type Snapshot interface {
 	Reader
 	// ScanBack is Scan in descending order.
@@ -62,7 +62,7 @@ type Snapshot interface {
 	Close() error
 }
 
-// Sizer is what an Engine also is that can tell how much it holds without reading it.
+// Sizer is implemented by engines that can estimate how much they hold without reading it.
 type Sizer interface {
 	// Size is about how many bytes the pairs in [lo, hi) take; what is not durable yet may be
 	// missing.
@@ -71,7 +71,7 @@ type Sizer interface {
 
 // Reclaimer is what an Engine also is that can be asked to give back disk space.
 type Reclaimer interface {
-	// Reclaim says that [lo, hi) was deleted for good. It returns at once; most of the space is
+	// Reclaim says that [lo, hi) was permanently deleted. It returns at once; most of the space is
 	// given back within half a minute.
 	Reclaim(lo, hi []byte)
 }

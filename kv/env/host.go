@@ -20,7 +20,7 @@ const Never Instant = 1<<63 - 1
 // is 1 to 1<<32-1, and is never given to another node of the same cluster.
 type NodeID uint64
 
-// Clock tells the time.
+// Clock provides the time.
 type Clock interface {
 	// Now is monotonic: it never goes back within one process.
 	Now() Instant

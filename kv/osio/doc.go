@@ -3,7 +3,7 @@
 // carries events in and effects out and decides nothing about the store.
 //
 // The event loop (Loop) is env.Host for production. Contract, by number; the
-// ENV rules are those of kv/env:
+// ENV rules are defined in kv/env:
 //
 //	OSIO-1  ENV-1..3: the program, posted functions and Job.Done run on one
 //	        goroutine, the one that called Run, one at a time. Host methods never block.

@@ -42,7 +42,7 @@ func (f realFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts 
 // OpenDir implements vfs.FS.
 func (f realFS) OpenDir(name string) (vfs.File, error) { return steady(f.FS.OpenDir(name)) }
 
-// Lock implements vfs.FS. Within a process vfs.Default tells locks apart by name, of which a
+// Lock implements vfs.FS. Within a process vfs.Default distinguishes locks by name, of which a
 // directory may have several.
 func (f realFS) Lock(name string) (lock io.Closer, err error) {
 	dir, err := filepath.Abs(filepath.Dir(name))

@@ -13,7 +13,7 @@ const (
 	// fullReads is how many bytes a second from disk count as a load of 100 percent. So many are
 	// read only where the data in use does not fit into memory.
 	fullReads = 16 << 20
-	// usualSpeed is that of a network interface which does not say it, in Mbit/s.
+	// usualSpeed is the assumed speed of a network interface that reports none, in Mbit/s.
 	usualSpeed = 1000
 )
 
@@ -46,7 +46,7 @@ func NewMeter(requested func() int64) *Meter {
 }
 
 // Load returns how much of its processors, its disk or its network the node has used since the last
-// call, whichever is most: 1 to 100 percent. It is 0 where the system does not tell.
+// call, whichever is most: 1 to 100 percent. It is 0 where the system does not report it.
 func (m *Meter) Load() int {
 	now := m.usage()
 	if now.processor == 0 {
@@ -93,7 +93,7 @@ func sentBytes(root fs.FS) map[string]int64 {
 	return sent
 }
 
-// speed is that of a network interface in Mbit/s.
+// speed returns the speed of a network interface in Mbit/s.
 func speed(root fs.FS, name string) int64 {
 	if s := value(root, "sys/class/net/"+name+"/speed", ""); s > 0 {
 		return s

@@ -66,7 +66,7 @@ func (m *mailbox[T]) recycle(items []T) {
 	m.mu.Unlock()
 }
 
-// isClosed tells whether close was called.
+// isClosed reports whether close was called.
 func (m *mailbox[T]) isClosed() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -24,7 +24,7 @@ func memoryIn(root fs.FS) int64 {
 	return least
 }
 
-// groupLimits returns the limits of the process's control groups. The formats are those of
+// groupLimits returns the limits of the process's control groups. The formats are described in
 // Documentation/admin-guide/cgroup-v1/memory.rst and cgroup-v2.rst of the kernel, and of proc(5).
 func groupLimits(root fs.FS) []int64 {
 	v1, v2 := ownGroups(root)

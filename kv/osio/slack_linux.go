@@ -28,7 +28,7 @@ func CoarseTimers() {
 		_ = os.Unsetenv(restarted)
 		return
 	}
-	runtime.LockOSThread() // the slack of this thread is that of the new program
+	runtime.LockOSThread() // the new program inherits the slack of this thread
 	defer runtime.UnlockOSThread()
 	slack, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
 	path, pathErr := os.Executable()

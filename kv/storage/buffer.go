@@ -14,7 +14,7 @@ import (
 // at all for the next key in order. And what each batch writes again, as the applied index and the
 // sessions, reaches it only once.
 //
-// Two tables take turns, so that writers go on while one is handed over.
+// Two tables take turns, so that writers continue while one is handed over.
 type writeBuffer struct {
 	// limit is the size at which a table is handed over.
 	limit int
@@ -44,7 +44,7 @@ func newWriteBuffer(db *pebble.DB, limit int, commit func(*pebble.Batch) error) 
 	}
 }
 
-// takes tells whether a batch without ranges is worth gathering.
+// takes reports whether a batch without ranges is worth gathering.
 func (w *writeBuffer) takes(b *pebble.Batch) bool { return b.Len() <= w.limit/4 }
 
 // add makes a batch of sets and deletes visible to get. It waits if both tables are full.

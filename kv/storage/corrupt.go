@@ -20,7 +20,7 @@ func (e *corruptError) Error() string   { return e.err.Error() }
 func (e *corruptError) Unwrap() []error { return []error{e.err, env.ErrCorrupt} }
 
 // damageTexts are parts of errors that Pebble gives no type, and that a damaged file leads to: of a
-// table whose size is not that of the manifest, and of an OPTIONS file, which has no checksum.
+// table whose size differs from the manifest, and of an OPTIONS file, which has no checksum.
 var damageTexts = []string{
 	"object size mismatch",
 	"name from file",

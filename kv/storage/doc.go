@@ -9,7 +9,7 @@
 //
 // Batches copy what they are given. A batch belongs to the engine that made it and is
 // used up by Apply; to use it again, or with another engine, panics. An empty range
-// (lo >= hi) is no write, and a Scan over it finds nothing.
+// (lo >= hi) writes nothing, and a Scan over it finds nothing.
 //
 // The first error of a write, a flush or of the engine's background work is final: it
 // is reported to OnFailure and returned by every later call. Reads report

@@ -2,6 +2,6 @@
 
 package storage
 
-// InHeap tells whether Go's heap holds the cache and the memtables. With cgo, Pebble allocates them
-// in C.
+// InHeap reports whether Go's heap holds the cache and the memtables. With cgo, Pebble allocates
+// them in C.
 const InHeap = false

@@ -271,7 +271,7 @@ func (p *Pebble) Apply(batch env.Batch) error {
 	return nil
 }
 
-// write passes a batch to the buffer, or else to Pebble, behind all that the buffer has (STO-2).
+// write passes a batch to the buffer, or else to Pebble, after everything in the buffer (STO-2).
 func (p *Pebble) write(b *pebbleBatch) error {
 	if b.err != nil {
 		return b.err

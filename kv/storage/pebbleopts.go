@@ -150,7 +150,7 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	select {}
 }
 
-// isOpening tells whether the caller runs below openHere, where a panic is caught, and not in a
+// isOpening reports whether the caller runs below openHere, where a panic is caught, and not in a
 // goroutine of Pebble's own.
 func isOpening() bool {
 	callers := make([]uintptr, 64)
@@ -166,8 +166,8 @@ func isOpening() bool {
 	}
 }
 
-// fatalError keeps the errors among the arguments of Fatalf, so that a full disk can be told from a
-// damaged one.
+// fatalError keeps the errors among the arguments of Fatalf, so that a full disk can be
+// distinguished from a damaged one.
 type fatalError struct {
 	text   string
 	causes []error

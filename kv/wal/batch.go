@@ -116,7 +116,7 @@ func (b *Batch) addSection(s section, entries []raft.Entry) int {
 }
 
 // A tombstone is what is left in the log of a replica that was destroyed: a hard state of a term
-// that no replica reaches, and a mark behind which there can be no entries. So nothing of the
+// that no replica reaches, and a mark after which there can be no entries. So nothing of the
 // replica can follow (a term does not go back), its entries hold no segment back, and only a
 // replica of a higher generation can take its place (WAL-11).
 const (
@@ -127,8 +127,8 @@ const (
 // MaxTerm is the highest term that a replica may reach.
 const MaxTerm = tombTerm - 1
 
-// AddTombstone says that the replica is gone for good, with all that the log has of it. Whoever
-// must not act again under an id says so before anything of it is deleted.
+// AddTombstone says that the replica is permanently removed, with all that the log has of it.
+// Whoever must not act again under an id says so before anything of it is deleted.
 func (b *Batch) AddTombstone(g raft.GroupID, replica raft.ReplicaID) {
 	b.Add(g, replica, &raft.Persist{
 		State: raft.HardState{Term: tombTerm},
@@ -136,5 +136,6 @@ func (b *Batch) AddTombstone(g raft.GroupID, replica raft.ReplicaID) {
 	})
 }
 
-// Destroyed tells whether the newest replica of the group that the log knows is gone for good.
+// Destroyed reports whether the newest replica of the group that the log knows is permanently
+// removed.
 func (g *GroupState) Destroyed() bool { return g.Restored.HardState.Term == tombTerm }

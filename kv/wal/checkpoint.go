@@ -103,7 +103,7 @@ func (d *decoder) state(st *state) {
 	st.last = st.mark.Index + count
 	d.bad = d.bad || st.replica == 0 || st.last < st.mark.Index || st.last == 1<<64-1
 	runs := d.uvarint()
-	// The first run starts behind the mark; the others follow in index and term.
+	// The first run starts after the mark; the others follow in index and term.
 	d.bad = d.bad || (runs == 0) != (count == 0)
 	for before, term := uint64(0), st.mark.Term; runs > 0 && !d.bad; runs-- {
 		at, next := d.uvarint(), d.uvarint()

@@ -11,7 +11,7 @@ import (
 
 // Verify reads the log in the directory and changes nothing. Its owner is the one
 // its segments name. The Recovery, which holds no entries, says what was
-// found up to the first error; errors are those of Open.
+// found up to the first error; it returns the same errors as Open.
 func Verify(fs env.FS, dir string) (*Recovery, error) {
 	return inspect(fs, dir, func(*replay) {})
 }

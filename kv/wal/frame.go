@@ -142,8 +142,8 @@ func decodeFrameHeader(b []byte, at place, offset int64) (frameHeader, bool) {
 	}, true
 }
 
-// headerSum is the checksum of the offset, as eight bytes, and of the header. It computes that of
-// the offset itself: crc32.Update would allocate the bytes.
+// headerSum is the checksum of the offset, as eight bytes, and of the header. It computes the
+// checksum of the offset itself: crc32.Update would allocate the bytes.
 func headerSum(b []byte, at place, offset int64) uint32 {
 	sum := ^uint32(at)
 	for range 8 {

@@ -26,7 +26,7 @@ type Options struct {
 	Cluster uint64
 	Node    env.NodeID
 	// Store is the number that a log gets when it is created, drawn at random by the
-	// caller and not 0: it tells two logs of one node apart. Recovery.Store is the one found.
+	// caller and not 0: it distinguishes two logs of one node. Recovery.Store is the one found.
 	Store uint64
 	// TailBytes is about how many bytes of each group's newest entries Open
 	// returns in Recovery, measured with raft.Entry.Size; 0 for none.
@@ -49,7 +49,7 @@ type Log struct {
 	next   cursor
 	floor  uint64 // the newest one on disk
 	noted  note   // on disk
-	buf    []byte // for frames that are no batches
+	buf    []byte // for frames that are not batches
 
 	durable atomic.Uint64 // number of the newest frame that is synced
 
@@ -61,7 +61,7 @@ type Log struct {
 	oldest, newest uint64
 	// settled says that Prunable was false and nothing has happened since that could change it.
 	settled bool
-	err     error // why the log is stopped, for good (WAL-7)
+	err     error // why the log has stopped permanently (WAL-7)
 }
 
 // group is what the log knows of a group.
@@ -101,7 +101,7 @@ func (l *Log) failure() error {
 	return l.err
 }
 
-// fail stops the log for good.
+// fail stops the log permanently.
 func (l *Log) fail(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -152,7 +152,7 @@ func (l *Log) reserve(length int) error {
 	return l.rotate()
 }
 
-// write appends a frame to the active segment and syncs it. buf holds the payload behind room for
+// write appends a frame to the active segment and syncs it. buf holds the payload after room for
 // the header. It returns the frame's offset.
 func (l *Log) write(buf []byte, kind byte) (int64, error) {
 	length := len(buf) - frameHdrSize
@@ -236,7 +236,7 @@ func (l *Log) Segments() (oldest, newest uint64) {
 }
 
 // Durable returns the number of the newest frame that is on the disk. It only grows as long as
-// there is the log, however often it is opened: a smaller one is that of an older copy.
+// there is the log, however often it is opened: a smaller number indicates an older copy.
 func (l *Log) Durable() uint64 { return l.durable.Load() }
 
 // Close writes a mark that the log is complete and releases it. After a failure

@@ -9,7 +9,7 @@ import (
 type Reader struct{ log *Log }
 
 // OpenReader opens the log in a directory for reading, and returns what it holds, without entries.
-// Its owner is the one that its segments name. Errors are those of Open.
+// Its owner is the one that its segments name. It returns the same errors as Open.
 func OpenReader(fs env.FS, dir string) (*Reader, *Recovery, error) {
 	r := newReplay(&Options{FS: fs, Dir: dir})
 	r.anyOwner = true

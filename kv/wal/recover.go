@@ -92,7 +92,7 @@ func Open(o Options) (*Log, *Recovery, error) {
 	return l, &found, nil
 }
 
-// Exists tells whether the directory holds a log, sound or damaged, that finished its creation
+// Exists reports whether the directory holds a log, sound or damaged, that finished its creation
 // once; a missing directory holds none. It reads no more than the first segment, changes nothing,
 // and is false wherever Open would find Recovery.Fresh.
 func Exists(files env.FS, dir string) (bool, error) {
@@ -159,7 +159,7 @@ func (r *replay) activate() (*segment, error) {
 // settle makes durable what was read, and cuts off an interrupted write. What was
 // read may be in the page cache only, marked clean by a sync that failed under an
 // earlier process, so syncing alone is not enough: the newest frame, the only one
-// that can be in this state, and the zeros behind it are written again.
+// that can be in this state, and the zeros after it are written again.
 func (r *replay) settle(s *segment) error {
 	if err := s.zero(s.end, s.zeroed); err != nil {
 		return err

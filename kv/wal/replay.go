@@ -14,7 +14,7 @@ type replay struct {
 	options *Options
 	// anyOwner takes the owner from the first header read; for Verify and Dump.
 	anyOwner bool
-	// onSegment and onFrame, if set, are told of what is found intact; for Dump.
+	// onSegment and onFrame, if set, are called with everything that is found intact; for Dump.
 	onSegment func(path string, h *segmentHeader)
 	onFrame   func(offset int64, h frameHeader, c content)
 

@@ -93,9 +93,9 @@ func frameAt(data []byte, at place, off int64, c *cursor) (h frameHeader, payloa
 	return h, data[start : start+int64(h.length)], frameGood, ""
 }
 
-// findLater tells damage from an interrupted write. The frame at off is not valid; if
+// findLater distinguishes damage from an interrupted write. The frame at off is not valid; if
 // it was the one being written when the node stopped, then nothing was ever written
-// behind it. A valid frame header behind it, or any byte behind its known end, shows that
+// after it. A valid frame header after it, or any byte after its known end, shows that
 // it had been complete. last is lastNonZero of the data.
 func findLater(data []byte, last int64, at place, off int64, h frameHeader, headerValid bool) *damage {
 	from := off + frameAlign

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// sectionHdrSize is the fixed part of a section, in bytes; markHdrSize that of a mark.
+// sectionHdrSize is the fixed part of a section, in bytes, and markHdrSize the fixed part of a
+// mark.
 const (
 	sectionHdrSize = 64
 	markHdrSize    = 16

@@ -74,7 +74,7 @@ type segment struct {
 	path   string
 	number uint64
 	at     place
-	begin  int64 // where its first frame is that is no checkpoint
+	begin  int64 // where its first frame that is not a checkpoint starts
 	end    int64 // of the frames
 	zeroed int64 // the file is zero from end to here, and ends here
 	zeros  []byte

@@ -22,7 +22,7 @@ type state struct {
 }
 
 // apply takes in one section, or gives the reason why no correct program wrote it. It
-// tells the index in s.reset and s.compacted what became of older entries.
+// records for the index, in s.reset and s.compacted, what became of older entries.
 func (st *state) apply(s *section) (reason string) {
 	s.reset = false
 	if s.replica != st.replica {
@@ -65,7 +65,7 @@ func (st *state) advance(s *section) (reason string) {
 	if m.Index <= st.last && st.term(m.Index) == m.Term {
 		st.compact(m.Index)
 	} else {
-		// Another leader's entries, or none: nothing behind the mark is known to follow it.
+		// Another leader's entries, or none: nothing after the mark is known to follow it.
 		st.runs, st.configs, st.last = st.runs[:0], nil, m.Index
 		s.reset = true
 	}

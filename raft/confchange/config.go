@@ -49,7 +49,7 @@ func node(id uint64) uint64 { return id & (1<<32 - 1) }
 
 func generation(id uint64) uint32 { return uint32(id >> 32) }
 
-// Config is the membership of a group. The zero Config is that of a replica that has not received
+// Config is the membership of a group. The zero Config belongs to a replica that has not received
 // one yet. A Config is a value: its members are never modified.
 type Config struct {
 	// Members are ascending by ID (CONF-1).

@@ -1,7 +1,7 @@
 // Package confchange has the membership of a Raft group and its changes by joint consensus (§6,
 // dissertation §4.3). It is pure; raft appends the resulting configurations to the log.
 //
-// A Config is always stored and sent whole, never as a difference: the one in effect is that of the
+// A Config is always stored and sent whole, never as a difference: the one in effect comes from the
 // newest configuration entry in the log and nothing else.
 //
 // Every change of voters, even of a single one, goes through a joint configuration, in which old
@@ -15,7 +15,7 @@
 //	CONF-2  Each member is an incoming voter, an outgoing voter, or a learner; never incoming voter
 //	        and learner. Only a joint configuration has outgoing voters.
 //	CONF-3  There are 1 to MaxVoters incoming voters, and as many outgoing ones if joint. (Config{}
-//	        is that of a replica that has not received a configuration yet.)
+//	        belongs to a replica that has not received a configuration yet.)
 //	CONF-4  A member that is added gets Generation+1, and Generation never goes back: no replica id
 //	        is ever reused in a group.
 //	CONF-5  A joint configuration is only followed by Leave: its incoming voters and the learners.

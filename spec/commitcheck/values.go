@@ -40,7 +40,7 @@ func keyValue(g raft.GroupID, key []byte) interp.Value {
 type transaction struct {
 	id    machine.TxnID
 	value interp.Value
-	// participants are those of the first request, ascending.
+	// participants are the participants of the first request, in ascending order.
 	participants []interp.Value
 	// latest is the greatest attempt that was started.
 	latest interp.Value

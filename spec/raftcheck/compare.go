@@ -38,7 +38,7 @@ func (g *Group) roleOf(role raft.Role) interp.Value {
 }
 
 // endsAt reports whether the last entry of a log has this index and term. A replica with the empty
-// log may lack the founding entry.
+// log may lack the bootstrap entry.
 func (g *Group) endsAt(log logValue, index, term uint64) bool {
 	if log == emptyLog {
 		return index <= g.logs.length(emptyLog)
@@ -46,7 +46,7 @@ func (g *Group) endsAt(log logValue, index, term uint64) bool {
 	return index == g.logs.length(log) && term == g.logs.lastTerm(log)
 }
 
-// hasVoters reports whether the voters among the members are those of a configuration. It runs for
+// hasVoters reports whether the voters among the members match a configuration. It runs for
 // each Output, so it builds no sets.
 func (g *Group) hasVoters(members []confchange.Member, c config) bool {
 	isIn := func(set setValue, id uint64) bool {

@@ -74,7 +74,7 @@ func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 }
 
 // checkFounders begins the group with the first configuration of its first replica, and requires
-// the same of all others that know it. That configuration is either Config.Voters, or a founding
+// the same of all others that know it. That configuration is either Config.Voters, or a bootstrap
 // entry at index 1.
 func (r *Replica) checkFounders(cfg *raft.Config, restored *raft.Restored) bool {
 	g := r.group

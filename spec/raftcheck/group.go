@@ -131,7 +131,7 @@ func (g *Group) decodeConfig(data []byte) config {
 }
 
 // withEntries returns a log after entries have replaced everything from their first index on. The
-// founding entry is part of every log.
+// bootstrap entry is part of every log.
 func (g *Group) withEntries(log logValue, entries []raft.Entry) logValue {
 	if len(entries) == 0 {
 		return log

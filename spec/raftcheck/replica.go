@@ -108,7 +108,7 @@ func (r *Replica) appendEntries(entries []raft.Entry) {
 	g := r.group
 	log := g.withEntries(r.get(varLog), entries)
 	if log == emptyLog && r.get(varLog) == emptyLog {
-		return // A new replica has received the founding entry.
+		return // A new replica has received the bootstrap entry.
 	}
 	r.take(stepAppendEntries, r.value, log)
 	r.disk.truncate(g.logs, log)

@@ -6,7 +6,8 @@
 // It appends a line to FILE for each reason for which tests were skipped. The line begins with
 // "missing:" if the test said "X is not installed" or "there is no X", and else with "skipped:".
 // Tests that are not meant to run are left out: those that name HOLDFAST_LONG or a make target, and
-// those in notApplicable. The exit status says nothing about the tests; use that of `go test`.
+// those in notApplicable. The exit status says nothing about the tests; use the exit status of `go
+// test`.
 //
 // Its directory begins with an underscore for the reason that ../_protogen gives.
 package main

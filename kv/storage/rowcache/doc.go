@@ -7,6 +7,6 @@
 // others. There are no pointers, so the garbage collector does not look at the rows.
 //
 // A reference is 8 bytes: 16 bits of the hash, and the position of the row. Positions grow without
-// end and are those in the ring modulo its size, so they tell which rows were overwritten. A bucket
+// end and are those in the ring modulo its size, so they show which rows were overwritten. A bucket
 // has 8 references, a line of the processor's cache.
 package rowcache

@@ -37,7 +37,7 @@ type shard struct {
 	mu    sync.Mutex
 	table []byte // buckets of references
 	ring  []byte
-	head  uint64 // the position behind the newest row
+	head  uint64 // the position after the newest row
 	_     [64]byte
 }
 

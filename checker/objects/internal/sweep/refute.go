@@ -37,7 +37,7 @@ func newWindow(p *problem, anchor int, end int64) *window {
 	return w
 }
 
-// impossible reports whether an exhaustive search finds no order before it runs out of patience.
+// impossible reports whether an exhaustive search finds no order before it reaches its step limit.
 func (w *window) impossible(patience int64, l *limits) bool {
 	setup := 32 * len(w.ops)
 	for i := range w.ops {

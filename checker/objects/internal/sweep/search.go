@@ -94,7 +94,7 @@ type outcome int
 const (
 	reached    outcome = iota // a state has reached the goal
 	exhausted                 // no state can reach the goal
-	unfinished                // the stage has run out of patience, or out of budget
+	unfinished                // the stage has reached its step limit, or exhausted the budget
 	full                      // the stage has used up its memory
 )
 
