@@ -34,7 +34,7 @@ type Dropped struct {
 	Keys int
 	// Transactions, for Knossos, which knows only single operations.
 	Transactions int
-	// Scans counts scans in transactions, since Elle knows only keys.
+	// Scans counts the scans that were dropped from transactions, since Elle knows only keys.
 	Scans int
 }
 
