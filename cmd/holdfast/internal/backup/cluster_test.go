@@ -20,8 +20,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -64,7 +64,7 @@ func startClosed(t testing.TB, nodes, partitions int, tlsDir func(env.NodeID) st
 	return slices.Sorted(maps.Values(members))
 }
 
-func connect(t testing.TB, endpoints []string) *client.Client {
+func dialCluster(t testing.TB, endpoints []string) *client.Client {
 	t.Helper()
 	c, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang})
 	require.NoError(t, err)
@@ -122,7 +122,7 @@ func keepWriting(t testing.TB, cl *client.Client) (stop func()) {
 func TestBackupsOfAClusterInUse(t *testing.T) {
 	t.Parallel()
 	endpoints := startCluster(t, 3, 5)
-	cl := connect(t, endpoints)
+	cl := dialCluster(t, endpoints)
 	for i := range 3000 {
 		if i%500 == 0 {
 			var items []client.Item
@@ -138,7 +138,7 @@ func TestBackupsOfAClusterInUse(t *testing.T) {
 	b, states := newBench(t, t.TempDir()), map[string]map[string]string{}
 	for i := range 3 {
 		var state map[string]string
-		o := createOptions{connection: connection{store.Options{Endpoints: endpoints, Timeout: hang}}}
+		o := createOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
 		take := taker(cl, &o)
 		w := &creation{say: b.s.streams.Talk, live: b.s.streams.Live(), take: func(ctx context.Context) (snapshot, *backup.Header, error) {
 			s, h, err := take(ctx)
@@ -159,9 +159,9 @@ func TestBackupsOfAClusterInUse(t *testing.T) {
 		requireSame(t, states[file], b.read(file))
 		other := startCluster(t, 1, partitions[0])
 		partitions = partitions[1:]
-		o := restoreOptions{connection: connection{store.Options{Endpoints: other, Timeout: hang}}, at: filepath.Base(file)}
+		o := restoreOptions{connection: connection{connect.Options{Endpoints: other, Timeout: hang}}, at: filepath.Base(file)}
 		require.NoError(t, b.s.restore(t.Context(), &o, b.dir))
-		now, err := connect(t, other).Snapshot(t.Context())
+		now, err := dialCluster(t, other).Snapshot(t.Context())
 		require.NoError(t, err)
 		requireSame(t, states[file], stateOf(t, now))
 		require.NoError(t, now.Close())
@@ -178,8 +178,8 @@ func TestUpdatesBringARestoredClusterUpToDate(t *testing.T) {
 	}
 	b.create(m, createOptions{})
 	endpoints := startCluster(t, 1, 4)
-	cl := connect(t, endpoints)
-	o := restoreOptions{connection: connection{store.Options{Endpoints: endpoints, Timeout: hang}}, update: true}
+	cl := dialCluster(t, endpoints)
+	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}, update: true}
 	err := b.s.restore(t.Context(), &o, b.dir)
 	require.Equal(t, exit.Denied, exit.Code(err))
 	require.ErrorContains(t, err, "the cluster has no keys")
@@ -234,8 +234,8 @@ func TestRestoresContinue(t *testing.T) {
 	m.erase("kk2")
 	second := b.create(m, createOptions{})
 	endpoints := startCluster(t, 3, 4)
-	cl := connect(t, endpoints)
-	o := restoreOptions{connection: connection{store.Options{Endpoints: endpoints, Timeout: hang}}}
+	cl := dialCluster(t, endpoints)
+	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
 
 	data, err := os.ReadFile(first.File)
 	require.NoError(t, err)
@@ -296,7 +296,7 @@ func TestBackupsOfAClosedCluster(t *testing.T) {
 	node := func(env.NodeID) string { return filepath.Join(dir, "node-1") }
 	from, to := startClosed(t, 1, 2, node), startClosed(t, 1, 3, node)
 	as := func(endpoints []string, name string) connection {
-		return connection{store.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(dir, name)}}
+		return connection{connect.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(dir, name)}}
 	}
 	b := newBench(t, filepath.Join(t.TempDir(), "new")+"/")
 	err = b.s.create(t.Context(), &createOptions{connection: as(from, "viewer-v"), rate: "0"}, b.dir)

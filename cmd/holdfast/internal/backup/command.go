@@ -16,8 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -44,7 +46,7 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 }
 
 // connection is how to reach the cluster.
-type connection struct{ store.Options }
+type connection struct{ connect.Options }
 
 // autoRate is the value of --rate that adapts to the load.
 const autoRate = "auto"
@@ -71,7 +73,7 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 		Args: exit.Args(1, 1),
 		RunE: func(c *cobra.Command, args []string) error { return s.create(c.Context(), &o, args[0]) },
 	}
-	o.AddFlags(c, endpoints, store.Patience, store.PatienceHelp)
+	o.AddFlags(c, endpoints, connect.StallTimeout, connect.StallTimeoutHelp)
 	f := c.Flags()
 	f.BoolVar(&o.full, "full", false, "make a full backup, also if the directory has one to continue")
 	f.StringVar(&o.rate, "rate", autoRate, "read at most this much per second, such as 20MiB (auto = leave most of the cluster to others, 0 = no limit)")
@@ -95,13 +97,13 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 	if o.keep < 0 {
 		return exit.Usagef("use --keep 2 for the newest two full backups and their incremental backups", "--keep must not be negative, got %d", o.keep)
 	}
-	ctx, err := store.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
+	ctx, err := connect.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
 	if err != nil {
 		return err
 	}
-	cl, err := store.Client(o.Options)
+	cl, err := o.Dial()
 	if err != nil {
-		return store.Explain(err, "connect to "+strings.Join(o.Endpoints, ", "))
+		return err
 	}
 	defer cl.Close()
 	w := &creation{take: taker(cl, o), say: s.streams.Talk, live: s.streams.Live(), pace: p}
@@ -124,10 +126,10 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 // explain is the error for a person.
 func (o *connection) explain(err error, what string) error {
 	if errors.Is(err, client.ErrSnapshotGone) {
-		return exit.With(exit.NotApplied, fmt.Errorf("cannot %s: %w", what, err), "safe to retry; "+store.ReachableHint)
+		return exit.With(exit.NotApplied, fmt.Errorf("cannot %s: %w", what, err), "safe to retry; "+outcome.ReachableHint)
 	}
 	if _, is := errors.AsType[*client.Error](err); is {
-		return store.Explain(o.Ended(err), what)
+		return o.Explain(err, what)
 	}
 	return err
 }
@@ -139,7 +141,7 @@ func (o *connection) clusterName(ctx context.Context) (name string) {
 			return credentials.Identity().Cluster
 		}
 	}
-	for _, r := range store.Ask(ctx, o.Endpoints) {
+	for _, r := range nodestatus.Query(ctx, o.Endpoints) {
 		name = cmp.Or(name, r.Status.GetClusterName())
 	}
 	return name

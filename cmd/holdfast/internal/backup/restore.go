@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// restoreKeys and restoreBytes bound the keys that are sent at once, and sendAhead how many times.
+	// restoreKeys and restoreBytes bound the keys that are sent at once, and sendAhead how many
+	// times.
 	restoreKeys, restoreBytes = 8192, 4 << 20
 	sendAhead                 = 3
 )
@@ -49,7 +50,7 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 		Args: exit.Args(1, 1),
 		RunE: func(c *cobra.Command, args []string) error { return s.restore(c.Context(), &o, args[0]) },
 	}
-	o.AddFlags(c, endpoints, store.Patience, store.PatienceHelp)
+	o.AddFlags(c, endpoints, connect.StallTimeout, connect.StallTimeoutHelp)
 	c.Flags().StringVar(&o.at, "at", "", "restore an earlier backup of the directory: its name, or a time")
 	c.Flags().BoolVar(&o.update, "update", false, "update a cluster that was restored from an earlier backup")
 	c.Flags().StringVar(&o.fromCluster, "from-cluster", "", "if the directory has backups of several clusters: the ID or name of the one to restore")
@@ -87,7 +88,7 @@ type restoration struct {
 }
 
 func (s *commands) restore(ctx context.Context, o *restoreOptions, place string) error {
-	ctx, err := store.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
+	ctx, err := connect.WithTLS(ctx, o.TLSDir, o.TokenFile, false)
 	if err != nil {
 		return err
 	}
@@ -104,8 +105,8 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 		return err
 	}
 	defer r.from.close()
-	if r.client, err = store.Client(o.Options); err != nil {
-		return store.Explain(err, "connect to "+strings.Join(o.Endpoints, ", "))
+	if r.client, err = o.Dial(); err != nil {
+		return err
 	}
 	defer r.client.Close()
 	h := r.from.header()
@@ -142,7 +143,7 @@ func (r *restoration) explainFailure(ctx context.Context, err error, place strin
 	}
 	err = r.explain(err, "restore "+what)
 	if e, is := errors.AsType[*exit.Error](err); is && e.Code != exit.Denied {
-		return exit.With(e.Code, e.Err, "repeat the command to continue; "+store.ReachableHint)
+		return exit.With(e.Code, e.Err, "repeat the command to continue; "+outcome.ReachableHint)
 	}
 	return err
 }

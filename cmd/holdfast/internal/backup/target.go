@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
@@ -30,14 +30,14 @@ type targetStatus struct {
 // survey asks the nodes for their status. It waits for a cluster that is still bootstrapping.
 func (o *connection) survey(ctx context.Context) (*targetStatus, error) {
 	for deadline := time.Now().Add(o.Timeout); ; {
-		reports := store.AskAll(ctx, o.Endpoints)
+		reports := nodestatus.QueryAll(ctx, o.Endpoints)
 		t, ready := statusOf(reports)
 		late := time.Now().After(deadline)
 		if t != nil && (ready || late) {
 			return t, nil
 		}
 		if t == nil {
-			if err := store.Unanswered(reports); late || exit.Code(err) == exit.Denied {
+			if err := nodestatus.NoResponseError(reports); late || exit.Code(err) == exit.Denied {
 				return nil, err
 			}
 		}
@@ -58,7 +58,7 @@ func pause(ctx context.Context) error {
 
 // statusOf combines the reports. It returns nil if no node responded. ready is false until a new
 // cluster has reached its feature level.
-func statusOf(reports []store.NodeReport) (t *targetStatus, ready bool) {
+func statusOf(reports []nodestatus.Report) (t *targetStatus, ready bool) {
 	hasTable, fromLeader := false, false
 	for _, r := range reports {
 		s := r.Status

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -24,7 +24,7 @@ func TestAnUnfinishedRestoreIsRecognizedWithoutALeader(t *testing.T) {
 		{[]*kvpb.GroupStatus{finished, lagging}, false},
 		{[]*kvpb.GroupStatus{unfinished, finished}, true},
 	} {
-		status, _ := statusOf([]store.NodeReport{{Status: &kvpb.NodeStatus{Groups: c.groups}}})
+		status, _ := statusOf([]nodestatus.Report{{Status: &kvpb.NodeStatus{Groups: c.groups}}})
 		require.EqualValues(t, 7, status.origin, i)
 		require.Equal(t, c.restoring, status.restoring, i)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -17,8 +17,8 @@ import (
 func TestAMoveSurvivesFullAndDeletedBackups(t *testing.T) {
 	t.Parallel()
 	endpoints := startCluster(t, 1, 2)
-	b, m, cl := newBench(t, t.TempDir()), newModel(1), connect(t, endpoints)
-	o := restoreOptions{connection: connection{store.Options{Endpoints: endpoints, Timeout: hang}}}
+	b, m, cl := newBench(t, t.TempDir()), newModel(1), dialCluster(t, endpoints)
+	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
 	// The backup of an empty cluster does not use the new cluster up.
 	wrong := newBench(t, t.TempDir())
 	wrong.create(newModel(2), createOptions{})

@@ -13,8 +13,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -40,15 +42,15 @@ func (o *connection) exportUsers(ctx context.Context, addresses []string) (*back
 		if newest := newestExport(responses); newest != nil {
 			return savedUsers(newest)
 		}
-		if slices.Contains(errs, store.ErrOlder) {
+		if slices.Contains(errs, nodestatus.ErrUnsupported) {
 			return nil, nil
 		}
 		if i := slices.IndexFunc(errs, dial.Refused); i >= 0 {
-			return nil, exit.With(exit.Denied, fmt.Errorf("cannot read the users: %s", store.Briefly(errs[i])), "")
+			return nil, exit.With(exit.Denied, fmt.Errorf("cannot read the users: %s", connect.Cause(errs[i])), "")
 		}
 		if time.Now().After(deadline) {
-			return nil, exit.With(exit.NotApplied, fmt.Errorf("cannot read the users: %s: %s", addresses[0], store.Briefly(errs[0])),
-				"safe to retry; "+store.ReachableHint)
+			return nil, exit.With(exit.NotApplied, fmt.Errorf("cannot read the users: %s: %s", addresses[0], connect.Cause(errs[0])),
+				"safe to retry; "+outcome.ReachableHint)
 		}
 		if err := pause(ctx); err != nil {
 			return nil, err
@@ -56,23 +58,24 @@ func (o *connection) exportUsers(ctx context.Context, addresses []string) (*back
 	}
 }
 
-// askUsers asks one node for its list. The error is store.ErrOlder if the node cannot export it.
+// askUsers asks one node for its list. The error is nodestatus.ErrUnsupported if the node cannot
+// export it.
 func askUsers(ctx context.Context, address string) (*kvpb.AccessResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
 	defer cancel()
-	conn, err := store.Connect(ctx, address)
+	conn, err := connect.Node(ctx, address)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 	resp, err := kvpb.NewClusterClient(conn).Access(ctx, &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_EXPORT})
 	// An older node treats the request like any other that needs an operator and the driver.
-	switch refused := status.Convert(err); {
-	case store.Older(err),
-		refused.Code() == codes.Unauthenticated && store.ClusterOf(ctx) == "",
-		refused.Code() == codes.PermissionDenied && strings.Contains(refused.Message(), " may not call "),
+	switch {
+	case connect.Unsupported(err),
+		status.Code(err) == codes.Unauthenticated && connect.ClusterOf(ctx) == "",
+		dial.RejectionReason(err) == kvpb.Reason_METHOD_NOT_PERMITTED,
 		resp.GetCode() == kvpb.Code_INVALID, resp.GetCode() == kvpb.Code_NOT_LEADER:
-		return nil, store.ErrOlder
+		return nil, nodestatus.ErrUnsupported
 	case err != nil:
 		return nil, err
 	case resp.Code != kvpb.Code_OK:
@@ -117,8 +120,8 @@ type userMerge struct {
 	saved   *backup.Users
 	// operator is the name of the operator who runs the restore.
 	operator string
-	// changed is set for an update. It reports whether the old cluster may have changed a name since
-	// the backup that the cluster was restored from.
+	// changed is set for an update. It reports whether the old cluster may have changed a name
+	// since the backup that the cluster was restored from.
 	changed func(role, name string) bool
 
 	// The names that the operator must hear about.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/backup"
@@ -53,18 +53,18 @@ func (k keyring) start(partitions int) []string {
 }
 
 func (k keyring) as(endpoints []string, name string) connection {
-	return connection{store.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(k.dir, name)}}
+	return connection{connect.Options{Endpoints: endpoints, Timeout: hang, TLSDir: filepath.Join(k.dir, name)}}
 }
 
 func (k keyring) dial(c connection) *client.Client {
-	cl, err := store.Client(c.Options)
+	cl, err := c.Dial()
 	require.NoError(k.t, err)
 	k.t.Cleanup(func() { _ = cl.Close() })
 	return cl
 }
 
 func (k keyring) context(c connection) context.Context {
-	ctx, err := store.WithTLS(k.t.Context(), c.TLSDir, "", false)
+	ctx, err := connect.WithTLS(k.t.Context(), c.TLSDir, "", false)
 	require.NoError(k.t, err)
 	return ctx
 }
@@ -151,7 +151,7 @@ func TestUsersAreMergedWithThoseOfTheCluster(t *testing.T) {
 // What a restore cannot give back, it names.
 func TestARestoreWarnsOfWhatItDrops(t *testing.T) {
 	t.Parallel()
-	o := restoreOptions{connection: connection{store.Options{Endpoints: startCluster(t, 1, 1), Timeout: hang}}}
+	o := restoreOptions{connection: connection{connect.Options{Endpoints: startCluster(t, 1, 1), Timeout: hang}}}
 	b, m := newBench(t, t.TempDir()), newModel(1)
 	m.users = restricted(reader("app", "app/"))
 	b.create(m, createOptions{})
@@ -163,7 +163,7 @@ func TestARestoreWarnsOfWhatItDrops(t *testing.T) {
 	b.s.streams.In = strings.NewReader(string(data))
 	require.NoError(t, b.s.restore(t.Context(), &o, "-"))
 	require.Regexp(t, `warning: .* has no TTLs(?s:.*)warning: .* has no users`, b.talk.String())
-	got, err := connect(t, o.Endpoints).Get(t.Context(), []byte("key"))
+	got, err := dialCluster(t, o.Endpoints).Get(t.Context(), []byte("key"))
 	require.NoError(t, err)
 	require.Equal(t, "value", string(got.Value))
 }

@@ -4,8 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,14 +13,15 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/storetest"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 func small() Options {
 	return Options{
 		Mix: Mixed, Reads: 0.5, Clients: 4, Duration: 20 * time.Millisecond, KeySize: 8, ValueSize: 16, Keys: 10,
-		Timeout: time.Second, Seed: 1, Prefill: true,
+		Timeout: testnode.Timeout, Seed: 1, Prefill: true,
 	}
 }
 
@@ -97,20 +97,16 @@ func TestReportOutputs(t *testing.T) {
 }
 
 // BENCH-2: at a fixed rate a stall is charged to all operations that were due during it, and those
-// that could not begin are counted. The first call takes as long as five operations.
+// that could not begin are counted. The first write stalls for 35 ms.
 func TestStallIsChargedToEverythingThatWasDue(t *testing.T) {
 	o := small()
 	o.Mix, o.Clients, o.Rate, o.Duration = Puts, 1, 100, 50*time.Millisecond
-	m := storetest.New()
-	var calls atomic.Int64
-	r := &Run{Options: o, Stores: []store.Store{m}}
-	m.Before(func() {
-		if calls.Add(1) == 1 {
-			for time.Now().Before(r.end.Add(-15 * time.Millisecond)) {
-				time.Sleep(time.Millisecond)
-			}
-		}
-	})
+	var stall sync.Once
+	proxy := testnode.Start(t).Proxy(testnode.OnWrite(func(*kvpb.Request) *kvpb.Response {
+		stall.Do(func() { time.Sleep(35 * time.Millisecond) })
+		return nil
+	}))
+	r := &Run{Options: o, Clients: []*client.Client{testnode.Dial(t, proxy)}}
 	report, _, err := r.Do(context.Background())
 	require.NoError(t, err)
 	require.Equal(t, int64(5), report.OK+report.Missed)
@@ -126,7 +122,7 @@ func TestStallIsChargedToEverythingThatWasDue(t *testing.T) {
 func TestRecordedRunIsLinearizable(t *testing.T) {
 	o := small()
 	o.Mix, o.Record, o.Clients = All, true, 8
-	_, h, err := (&Run{Options: o, Stores: []store.Store{storetest.New()}}).Do(context.Background())
+	_, h, err := (&Run{Options: o, Clients: []*client.Client{testnode.Start(t).Client}}).Do(context.Background())
 	require.NoError(t, err)
 	require.NoError(t, h.Validate())
 	res := linear.Check(h, linear.Options{})
@@ -144,26 +140,29 @@ func TestRecordedRunIsLinearizable(t *testing.T) {
 
 // BENCH-1: outcomes are counted and recorded correctly.
 func TestOutcomesAreCountedAsTheyAre(t *testing.T) {
-	for ending, want := range map[store.Ending]history.Outcome{store.Unknown: history.Unknown, store.NotApplied: history.Failed} {
-		m := storetest.New()
-		m.Fail(&store.Error{Ending: ending, Err: errors.New("down")})
-		o := small()
-		o.Mix, o.Record, o.Rate = Puts, true, 1000
-		report, h, err := (&Run{Options: o, Stores: []store.Store{m}}).Do(context.Background())
+	n := testnode.Start(t)
+	for _, want := range []history.Outcome{history.Unknown, history.Failed} {
+		ctx, cancel := context.WithCancel(t.Context())
+		o, fault := small(), testnode.LoseWrites(cancel)
+		o.Mix, o.Record, o.Clients, o.Duration = Puts, true, 1, time.Hour // The first lost write ends the run.
+		if want == history.Failed {
+			o.Clients, o.Duration, o.Timeout, fault = 4, 20*time.Millisecond, 5*time.Millisecond, testnode.Unreachable
+		}
+		report, h, err := (&Run{Options: o, Clients: []*client.Client{testnode.Dial(t, n.Proxy(fault))}}).Do(ctx)
+		cancel()
 		require.NoError(t, err)
 		require.Zero(t, report.OK)
 		require.Empty(t, report.Latencies)
 		require.Equal(t, int64(len(h.Operations)), report.Unknown+report.NotApplied)
-		require.Equal(t, ending == store.Unknown, report.Unknown > 0)
+		require.Equal(t, want == history.Unknown, report.Unknown > 0)
 		for _, op := range h.Operations {
 			require.Equal(t, want, op.Outcome)
 		}
 	}
-	m := storetest.New()
-	m.Fail(&store.Error{Ending: store.Denied, Err: errors.New("too large")})
+	m := testnode.Dial(t, n.Proxy(testnode.OnWrite(func(*kvpb.Request) *kvpb.Response { return testnode.Reject("too large") })))
 	o := small()
-	o.Mix = Puts
-	_, _, err := (&Run{Options: o, Stores: []store.Store{m}}).Do(context.Background())
+	o.Mix, o.Duration = Puts, time.Hour // The first rejection ends the run.
+	_, _, err := (&Run{Options: o, Clients: []*client.Client{m}}).Do(context.Background())
 	require.ErrorContains(t, err, "too large")
 }
 
@@ -172,13 +171,13 @@ func TestPrefillStoresWhatIsRead(t *testing.T) {
 	o := small()
 	o.Mix = Gets
 	ticks := 0
-	report, _, err := (&Run{Options: o, Stores: []store.Store{storetest.New()}, Progress: func(Tick) { ticks++ }}).Do(context.Background())
+	report, _, err := (&Run{Options: o, Clients: []*client.Client{testnode.Start(t).Client}, Progress: func(Tick) { ticks++ }}).Do(context.Background())
 	require.NoError(t, err)
 	require.Positive(t, report.OK)
 	require.Zero(t, report.NotFound)
 }
 
-// Invalid options are refused by name.
+// Invalid options are rejected by name.
 func TestOptionsAreChecked(t *testing.T) {
 	for name, spoil := range map[string]func(*Options){
 		"--ops":        func(o *Options) { o.Mix = "scan" },

@@ -5,42 +5,37 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// Perform carries out an operation of a history on a store.
-func Perform(ctx context.Context, s store.Store, in history.Input) (history.Result, error) {
-	key := []byte(in.Key)
+// perform executes an operation of the workload, and returns its result as a history records it.
+func perform(ctx context.Context, cl *client.Client, in history.Input) (history.Result, error) {
+	op := client.Op{Kind: client.KindGet, Key: []byte(in.Key), Value: []byte(in.Value), ExpectVersion: in.ExpectVersion}
 	switch in.Kind {
 	case history.Get:
-		mode := store.Fresh
-		if in.Stale {
-			mode = store.Stale
-		}
-		r, err := s.Get(ctx, key, mode)
-		return placed(history.Result{Found: r.Found, Value: string(r.Value), Version: r.Version}, r.Place), err
 	case history.Put:
-		w, err := s.Put(ctx, key, []byte(in.Value))
-		return placed(history.Result{Version: w.Version}, w.Place), err
+		op.Kind = client.KindPut
 	case history.Erase:
-		e, err := s.Erase(ctx, key)
-		return placed(history.Result{Found: e.Found, Version: e.Version}, e.Place), err
-	case history.CASVersion, history.CASValue, history.PutIfAbsent:
-		expect := store.Expect{Absent: in.Kind == history.PutIfAbsent, Version: in.ExpectVersion, Value: []byte(in.ExpectValue)}
-		w, err := s.CompareAndSet(ctx, key, []byte(in.Value), expect)
-		res := history.Result{Swapped: w.Swapped}
-		if w.Swapped || w.Found {
-			res.Version = w.Version
-		}
-		if !w.Swapped && w.Found {
-			res.Found, res.Value = true, string(w.Value)
-		}
-		return placed(res, w.Place), err
+		op.Kind = client.KindErase
+	case history.PutIfAbsent:
+		op.Kind = client.KindPutIfAbsent
+	case history.CASVersion:
+		op.Kind = client.KindCASVersion
+	default:
+		panic(fmt.Sprintf("bench: unexpected operation %v", in.Kind))
 	}
-	panic(fmt.Sprintf("bench: no operation %v", in.Kind))
-}
-
-func placed(r history.Result, p store.Place) history.Result {
-	r.Partition, r.Index, r.Node = p.Partition, p.Index, p.Node
-	return r
+	res, err := cl.Do(ctx, op)
+	if err != nil {
+		return history.Result{}, err
+	}
+	out := history.Result{Partition: res.Partition, Index: res.Index, Node: res.Node}
+	switch {
+	case in.Kind == history.Erase:
+		out.Found = res.Found
+	case in.Kind == history.Get, res.ConditionFailed && res.Found:
+		out.Found, out.Value, out.Version = res.Found, string(res.Value), res.Version
+	case !res.ConditionFailed:
+		out.Version, out.Swapped = res.Version, in.Kind.Conditional()
+	}
+	return out, nil
 }

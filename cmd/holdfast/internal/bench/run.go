@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
 // Run is one measurement.
 type Run struct {
 	Options Options
-	// Stores are the connections; clients are spread over them.
-	Stores []store.Store
+	// Clients are the connections, over which the concurrent operations are spread.
+	Clients []*client.Client
 	// Progress, if not nil, is called about once a second.
 	Progress func(Tick)
 
@@ -32,7 +33,7 @@ type Run struct {
 	stop  context.CancelFunc
 }
 
-// Tick is what happened since the last one.
+// Tick counts the operations since the previous tick.
 type Tick struct {
 	Elapsed time.Duration
 	OK      int64
@@ -68,7 +69,7 @@ func (r *Run) Do(ctx context.Context) (*Report, *history.History, error) {
 	if err := r.fatal.Load(); err != nil {
 		return nil, r.history(), *err
 	}
-	return r.tally.report(o, len(r.Stores), took, r.missed.Load()), r.history(), nil
+	return r.tally.report(o, len(r.Clients), took, r.missed.Load()), r.history(), nil
 }
 
 func (r *Run) history() *history.History {
@@ -87,7 +88,7 @@ func (r *Run) each(f func(client int)) {
 	wg.Wait()
 }
 
-func (r *Run) store(client int) store.Store { return r.Stores[client%len(r.Stores)] }
+func (r *Run) conn(worker int) *client.Client { return r.Clients[worker%len(r.Clients)] }
 
 // prefill stores every key once.
 func (r *Run) prefill(ctx context.Context) error {
@@ -98,10 +99,10 @@ func (r *Run) prefill(ctx context.Context) error {
 		w := newWorkload(&r.Options, client, r.prefix)
 		for n := next.Add(1) - 1; n < int64(r.Options.Keys); n = next.Add(1) - 1 {
 			opCtx, cancel := context.WithTimeout(ctx, r.Options.Timeout)
-			_, err := r.store(client).Put(opCtx, []byte(keyName(r.prefix, int(n), r.Options.KeySize)), []byte(w.value()))
+			_, err := r.conn(client).Put(opCtx, []byte(keyName(r.prefix, int(n), r.Options.KeySize)), []byte(w.value()))
 			cancel()
 			if err != nil {
-				once.Do(func() { failed = err })
+				once.Do(func() { failed = outcome.Classify(err, r.Options.Timeout) })
 				next.Store(int64(r.Options.Keys))
 				return
 			}
@@ -159,7 +160,7 @@ func sleepUntil(ctx context.Context, at time.Time) bool {
 	}
 }
 
-// operation sends one operation and notes how it ended.
+// operation sends one operation and records its outcome.
 func (r *Run) operation(ctx context.Context, client int, w *workload, due time.Time) {
 	in := w.next()
 	ctx, cancel := context.WithTimeout(ctx, r.Options.Timeout)
@@ -168,14 +169,15 @@ func (r *Run) operation(ctx context.Context, client int, w *workload, due time.T
 	if r.recorder != nil {
 		id = r.recorder.Invoke(w.client, in, time.Now().UnixNano())
 	}
-	result, err := Perform(ctx, r.store(client), in)
+	result, err := perform(ctx, r.conn(client), in)
 	now := time.Now()
-	outcome, message := history.OK, ""
+	recorded, message := history.OK, ""
 	if err != nil {
-		outcome, message = outcomeOf(err), err.Error()
+		err = outcome.Classify(err, r.Options.Timeout)
+		recorded, message = outcomeOf(err), err.Error()
 	}
 	if r.recorder != nil {
-		r.recorder.Complete(id, outcome, result, message, now.UnixNano())
+		r.recorder.Complete(id, recorded, result, message, now.UnixNano())
 	}
 	if err != nil {
 		r.failed(err)
@@ -194,10 +196,10 @@ func (r *Run) operation(ctx context.Context, client int, w *workload, due time.T
 
 // failed counts an error, and ends the run if further operations would get it too.
 func (r *Run) failed(err error) {
-	switch store.EndingOf(err) {
-	case store.NotApplied:
+	switch outcome.KindOf(err) {
+	case outcome.NotApplied:
 		r.tally.notApplied.Add(1)
-	case store.Denied:
+	case outcome.Denied:
 		r.tally.denied.Add(1)
 		r.fatal.CompareAndSwap(nil, &err)
 		r.stop()
@@ -207,7 +209,7 @@ func (r *Run) failed(err error) {
 }
 
 func outcomeOf(err error) history.Outcome {
-	if store.EndingOf(err) == store.Unknown {
+	if outcome.KindOf(err) == outcome.Unknown {
 		return history.Unknown
 	}
 	return history.Failed

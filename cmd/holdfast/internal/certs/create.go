@@ -16,7 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -107,7 +107,7 @@ func (o *Options) advise(streams *style.Streams, made []Made, first bool) {
 			"and then run `holdfast certs create --ca-dir %[1]s --dir %[2]s --renew`.", o.AuthorityDir, o.Dir)
 	case first:
 		streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.AuthorityDir)
-	case time.Until(made[0].Expires) < store.RenewBefore:
+	case time.Until(made[0].Expires) < nodestatus.RenewBefore:
 		streams.Talk("The CA in %s expires soon, and these certificates expire with it. To start replacing it, give a new --ca-dir and no names.", o.AuthorityDir)
 	}
 }

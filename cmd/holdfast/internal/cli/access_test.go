@@ -19,14 +19,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cli"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
-// realApp is the command line on real clusters.
-func realApp(input string, out, talk io.Writer, env map[string]string) *cli.App {
-	return &cli.App{Dial: store.Dial, Streams: &style.Streams{
+// newApp returns the program with the given streams and environment.
+func newApp(input string, out, talk io.Writer, env map[string]string) *cli.App {
+	return &cli.App{Streams: &style.Streams{
 		In: strings.NewReader(input), Out: out, Err: talk, LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
 	}}
 }
@@ -40,7 +39,7 @@ func startDev(t *testing.T, flags ...string) (dir, endpoint, welcome string) {
 		running, ended := context.WithCancel(context.Background())
 		go func() {
 			defer ended()
-			realApp("", io.Discard, talk, nil).Run(t.Context(), args)
+			newApp("", io.Discard, talk, nil).Run(t.Context(), args)
 		}()
 		t.Cleanup(func() { <-running.Done() })
 		for ; running.Err() == nil; time.Sleep(10 * time.Millisecond) {
@@ -87,7 +86,7 @@ func TestOperatorsGiveAndRevokeRights(t *testing.T) {
 		if strings.HasSuffix(line, "--token-file") {
 			args = append(args, token)
 		}
-		require.Equal(t, code, realApp("sesame\n", &out, &talk, env).Run(t.Context(), args), "%s: %s", line, &talk)
+		require.Equal(t, code, newApp("sesame\n", &out, &talk, env).Run(t.Context(), args), "%s: %s", line, &talk)
 		require.Contains(t, out.String()+talk.String(), says, line)
 		return out.String()
 	}

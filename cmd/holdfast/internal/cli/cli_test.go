@@ -4,63 +4,113 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cli"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/storetest"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// program is the command line on an in-memory store.
+// program runs command lines against a real node.
 type program struct {
-	store  *storetest.Memory
-	env    map[string]string
-	input  string
-	dialed store.Options
+	*testnode.Node
+	t     *testing.T
+	env   map[string]string
+	input string
+	// fault, if set, is injected between the commands and the node.
+	fault fault
 	// lost, if set, is the error of every write to the output.
 	lost error
 }
 
-// Write implements io.Writer for such an output.
+// fault returns the interceptor for one command. It may change the command's environment, and call
+// interrupt to act like Ctrl-C.
+type fault func(env map[string]string, interrupt func()) testnode.Interceptor
+
+func intercepting(i testnode.Interceptor) fault {
+	return func(map[string]string, func()) testnode.Interceptor { return i }
+}
+
+// unreachable makes every request time out without an effect.
+func unreachable(env map[string]string, _ func()) testnode.Interceptor {
+	env["HOLDFAST_TIMEOUT"] = "20ms"
+	return testnode.Unreachable
+}
+
+// lostWrites makes the outcome of a write unknown.
+func lostWrites(_ map[string]string, interrupt func()) testnode.Interceptor {
+	return testnode.LoseWrites(interrupt)
+}
+
+// rejectedWrites makes every write invalid.
+var rejectedWrites = intercepting(testnode.OnWrite(func(*kvpb.Request) *kvpb.Response { return testnode.Reject("reason") }))
+
+// Write implements io.Writer for an output that is lost.
 func (p *program) Write([]byte) (int, error) { return 0, p.lost }
 
-func newProgram() *program { return &program{store: storetest.New(), env: map[string]string{}} }
+// newProgram starts a node, and makes it the endpoint of the program's commands.
+func newProgram(t *testing.T) *program {
+	n := testnode.Start(t)
+	return &program{Node: n, t: t, env: map[string]string{"HOLDFAST_ENDPOINTS": n.Address, "HOLDFAST_TIMEOUT": testnode.Timeout.String()}}
+}
+
+// offline returns a program for commands that contact no node.
+func offline(t *testing.T) *program { return &program{t: t, env: map[string]string{}} }
 
 // run executes one command line and returns the exit code and both outputs.
 func (p *program) run(args ...string) (code int, out, talk string) {
-	var stdout, stderr bytes.Buffer
-	app := &cli.App{
-		Streams: &style.Streams{
-			In: strings.NewReader(p.input), Out: &stdout, Err: &stderr,
-			LookupEnv: func(name string) (string, bool) { v, ok := p.env[name]; return v, ok },
-		},
-		Dial: func(o store.Options) (store.Store, error) { p.dialed = o; return p.store, nil },
+	ctx, interrupt := context.WithCancel(p.t.Context())
+	defer interrupt()
+	env := maps.Clone(p.env)
+	if p.fault != nil {
+		env["HOLDFAST_ENDPOINTS"] = p.Proxy(p.fault(env, interrupt))
 	}
+	var stdout, stderr bytes.Buffer
+	app := newApp(p.input, &stdout, &stderr, env)
 	if p.lost != nil {
 		app.Streams.Out = p
 	}
 	simulation := sim.Command(app.Streams)
 	extra := &cobra.Command{Use: "extra", RunE: func(*cobra.Command, []string) error { return exit.Quietly(exit.Liveness) }}
-	code = app.Run(context.Background(), args, extra, simulation)
+	code = app.Run(ctx, args, extra, simulation)
 	return code, stdout.String(), stderr.String()
 }
 
-// STORE-2: each way in which a command can end has its exit code, and errors have a text.
+// readMode runs a command, and returns which replicas its reads allowed to respond: "leader",
+// "follower" or "stale".
+func (p *program) readMode(args ...string) string {
+	var mode atomic.Value
+	p.fault = intercepting(func(req *kvpb.Request) *kvpb.Response {
+		switch {
+		case req.Stale:
+			mode.Store("stale")
+		case req.Follower:
+			mode.Store("follower")
+		case req.Kind == kvpb.RequestKind_READ, req.Kind == kvpb.RequestKind_SCAN:
+			mode.Store("leader")
+		}
+		return nil
+	})
+	p.run(args...)
+	p.fault = nil
+	return fmt.Sprint(mode.Load())
+}
+
+// OUTCOME-2: each way in which a command can end has its exit code, and errors have a text.
 func TestExitCodes(t *testing.T) {
 	requireExits(t, []exitCase{
 		{"put k v", nil, exit.OK, ""},
@@ -70,26 +120,26 @@ func TestExitCodes(t *testing.T) {
 		{"erase user1", nil, exit.OK, ""},
 		{"del nobody", nil, exit.NotFound, "value not found"},
 		{"cas user1 x --expect-value john", nil, exit.OK, ""},
-		{"cas user1 x --expect-version 1", nil, exit.OK, ""},
+		{"cas user1 x --expect-version <user1>", nil, exit.OK, ""},
 		{"cas nobody x --expect-absent", nil, exit.OK, ""},
-		{"cas user1 x --expect-value no", nil, exit.ConditionFailed, `condition not met: user1 is at version 1, value "john"`},
+		{"cas user1 x --expect-value no", nil, exit.ConditionFailed, `condition not met: user1 is at version <user1>, value "john"`},
 		{"cas nobody x --expect-version 4", nil, exit.ConditionFailed, "nobody does not exist"},
 		{"incr visits", nil, exit.OK, ""},
 		{"put --ttl 5s k v", nil, exit.OK, ""},
-		{"put --ttl 0s k v", nil, exit.Usage, "--ttl needs a positive time"},
+		{"put --ttl 0s k v", nil, exit.Usage, "--ttl requires a positive duration"},
 		{"put --ttl 5s k v l w", nil, exit.Usage, "a single key"},
 		{"lock job", nil, exit.Usage, "requires at least 2 arguments"},
-		{"lock job --ttl 5ms -- true", nil, exit.Usage, "--ttl is at least 1s"},
-		{"elect job --wait -1s", nil, exit.Usage, "--wait is not negative"},
-		{"incr visits many", nil, exit.Usage, `DELTA is "many"`},
+		{"lock job --ttl 5ms -- true", nil, exit.Usage, "--ttl must be at least 1s"},
+		{"elect job --wait -1s", nil, exit.Usage, "--wait must not be negative"},
+		{"incr visits many", nil, exit.Usage, `DELTA must be a 64-bit integer, got "many"`},
 		{"incr user1", nil, exit.Denied, "cannot increment user1"},
-		{"put k v", failing(store.NotApplied), exit.NotApplied, "reason (the write was not applied)\nnext: "},
-		{"put k v", failing(store.Unknown), exit.Unknown, "outcome unknown: put k: reason"},
-		{"put k v", failing(store.Denied), exit.Denied, "reason (the write was not applied)"},
-		{"get k", failing(store.NotApplied), exit.NotApplied, "cannot get k: reason\nnext: safe to retry"},
-		{"erase k", failing(store.Unknown), exit.Unknown, "unknown"},
-		{"put k v", errors.New("odd"), exit.Failure, "odd"},
-		{"status", nil, exit.NotApplied, "no node answered"},
+		{"put k v", unreachable, exit.NotApplied, "no node replied (the write was not applied)\nnext: "},
+		{"put k v", lostWrites, exit.Unknown, "outcome unknown: put k: "},
+		{"put k v", rejectedWrites, exit.Denied, "reason (the write was not applied)"},
+		{"get k", unreachable, exit.NotApplied, "cannot get k: timed out after 20ms: no node returned the routing table: no node replied\nnext: safe to retry"},
+		{"erase k", lostWrites, exit.Unknown, "unknown"},
+		{"import /nonexistent", nil, exit.Failure, "/nonexistent"},
+		{"status", unreachable, exit.NotApplied, "no node answered"},
 		{"extra", nil, exit.Liveness, ""},
 		{"", nil, exit.OK, ""},
 		{"gett k", nil, exit.Usage, "did you mean `holdfast get`"},
@@ -117,31 +167,28 @@ func TestExitCodes(t *testing.T) {
 		{"check history", nil, exit.Usage, "requires 1 argument, got 0"},
 		{"check history - --key-timeout soon", nil, exit.Usage, "--key-timeout"},
 	})
-	code, _, talk := newProgram().run("get", "")
+	code, _, talk := offline(t).run("get", "")
 	require.Equal(t, exit.Usage, code)
 	require.Contains(t, talk, "the key is empty")
 }
 
-// exitCase is a command line, the error of the store's calls, and the expected exit code and part
-// of the output.
+// exitCase is a command line, a fault to inject, and the expected exit code and part of the error
+// output. <key> stands for the version of a key.
 type exitCase struct {
-	line string
-	fail error
-	want int
-	talk string
+	line  string
+	fault fault
+	want  int
+	talk  string
 }
 
-func failing(e store.Ending) error { return &store.Error{Ending: e, Err: errors.New("reason")} }
-
-// requireExits runs each line on a store that has user1.
+// requireExits runs each line on a node whose only key is user1.
 func requireExits(t *testing.T, cases []exitCase) {
 	t.Helper()
+	p := newProgram(t)
 	for _, c := range cases {
-		p := newProgram()
-		_, err := p.store.Put(context.Background(), []byte("user1"), []byte("john"))
-		require.NoError(t, err)
-		p.store.Fail(c.fail)
-		code, _, talk := p.run(strings.Fields(c.line)...)
+		p.Reset("user1", "john")
+		p.fault, c.talk = c.fault, p.Versions(c.talk)
+		code, _, talk := p.run(strings.Fields(p.Versions(c.line))...)
 		require.Equal(t, c.want, code, "%s: %s", c.line, talk)
 		require.Contains(t, talk, c.talk, c.line)
 		if code != exit.OK && c.line != "extra" {
@@ -155,7 +202,7 @@ func TestExitCodesOfClusterCommandsAndReadsAtAnyNode(t *testing.T) {
 	requireExits(t, []exitCase{
 		{"get user1 --any", nil, exit.OK, ""},
 		{"get nobody --any", nil, exit.NotFound, "value not found"},
-		{"get k --any", failing(store.NotApplied), exit.NotApplied, "cannot get k: reason"},
+		{"get k --any", unreachable, exit.NotApplied, "cannot get k: timed out after 20ms: no node returned the routing table: no node replied"},
 		{"get k --any --stale", nil, exit.Usage, "only one of --any and --stale"},
 		{"cluster", nil, exit.OK, ""},
 		{"cluster add 4", nil, exit.Usage, "NODE=HOST:PORT"},
@@ -163,36 +210,33 @@ func TestExitCodesOfClusterCommandsAndReadsAtAnyNode(t *testing.T) {
 		{"cluster status --wait 1s", nil, exit.Usage, "unknown flag"},
 		{"cluster remove 3 --endpoints 127.0.0.1:1 --wait 50ms", nil, exit.NotApplied, "nothing was changed"},
 	})
-	p := newProgram()
-	p.run("get", "k", "--any")
-	require.Equal(t, store.Anywhere, p.store.Mode())
-	p.run("get", "k")
-	require.Equal(t, store.Fresh, p.store.Mode())
+	p := newProgram(t)
+	require.Equal(t, "follower", p.readMode("get", "k", "--any"))
+	require.Equal(t, "leader", p.readMode("get", "k"))
 }
 
 // STYLE-1, CLI-2: data is on standard output exactly as documented, in each form.
 func TestOutputs(t *testing.T) {
+	p := newProgram(t)
 	for _, c := range []struct{ line, want string }{
-		{"put k v", "OK (version 2)\n"},
-		{"put k v -o json", "{\n  \"key\": \"k\",\n  \"version\": 2\n}\n"},
-		{"put k v -o raw", "2\n"},
+		{"put k v", "OK (version <k>)\n"},
+		{"put k v -o json", "{\n  \"key\": \"k\",\n  \"version\": <k>\n}\n"},
+		{"put k v -o raw", "<k>\n"},
 		{"get user1", "john\n"},
 		{"get user1 -o raw", "john"},
-		{"get user1 -o json", "{\n  \"key\": \"user1\",\n  \"found\": true,\n  \"value\": \"john\",\n  \"version\": 1\n}\n"},
+		{"get user1 -o json", "{\n  \"key\": \"user1\",\n  \"found\": true,\n  \"value\": \"john\",\n  \"version\": <user1>\n}\n"},
 		{"get no -o json", "{\n  \"key\": \"no\",\n  \"found\": false\n}\n"},
 		{"get no", ""},
 		{"delete user1", "Deleted\n"},
 		{"erase no -o json", "{\n  \"key\": \"no\",\n  \"found\": false\n}\n"},
-		{"cas user1 x --expect-value y -o json", "{\n  \"key\": \"user1\",\n  \"swapped\": false,\n  \"version\": 1,\n  \"found\": true,\n  \"actual_value\": \"john\"\n}\n"},
-		{"cas user1 x --expect-version 1", "OK (version 2)\n"},
+		{"cas user1 x --expect-value y -o json", "{\n  \"key\": \"user1\",\n  \"swapped\": false,\n  \"version\": <user1>,\n  \"found\": true,\n  \"actual_value\": \"john\"\n}\n"},
+		{"cas user1 x --expect-version <user1>", "OK (version <user1>)\n"},
 		{"incr visits", "1\n"},
-		{"incr -o json -- visits -5", "{\n  \"key\": \"visits\",\n  \"value\": -5,\n  \"version\": 2\n}\n"},
+		{"incr -o json -- visits -5", "{\n  \"key\": \"visits\",\n  \"value\": -5,\n  \"version\": <visits>\n}\n"},
 	} {
-		p := newProgram()
-		_, err := p.store.Put(context.Background(), []byte("user1"), []byte("john"))
-		require.NoError(t, err)
-		_, out, _ := p.run(strings.Fields(c.line)...)
-		require.Equal(t, c.want, out, c.line)
+		p.Reset("user1", "john")
+		_, out, _ := p.run(strings.Fields(p.Versions(c.line))...)
+		require.Equal(t, p.Versions(c.want), out, c.line)
 	}
 }
 
@@ -204,7 +248,7 @@ func TestValuesAreBinarySafe(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "v")
 	require.NoError(t, os.WriteFile(file, all, 0o600))
-	p := newProgram()
+	p := newProgram(t)
 	p.input = string(all)
 	for _, arg := range []string{"-", "@" + file} {
 		code, _, talk := p.run("put", "k", arg)
@@ -220,20 +264,27 @@ func TestValuesAreBinarySafe(t *testing.T) {
 
 // Settings reach the client from flag, environment and file, in this order of precedence.
 func TestEndpointsComeFromFlagEnvironmentFileOrDefault(t *testing.T) {
+	var nodes []*testnode.Node
+	for _, source := range []string{"file", "env", "flag"} {
+		nodes = append(nodes, testnode.Start(t))
+		nodes[len(nodes)-1].Put("source", source)
+	}
 	file := filepath.Join(t.TempDir(), "c.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("endpoints: [c:3, d:4]\nget:\n  timeout: 9s\n"), 0o600))
-	p := newProgram()
-	p.run("get", "k")
-	require.Equal(t, []string{"127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"}, p.dialed.Endpoints)
+	settings := fmt.Sprintf("endpoints: [%s]\nget:\n  timeout: 5m\nput:\n  timeout: 9ms\n", nodes[0].Address)
+	require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
+	p := offline(t)
+	out, _ := p.succeed(t, "config", "show", "get")
+	require.Regexp(t, `(?m)^endpoints +127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 +default`, out)
 	p.env["HOLDFAST_CONFIG"] = file
-	p.run("get", "k")
-	require.Equal(t, []string{"c:3", "d:4"}, p.dialed.Endpoints)
-	require.Equal(t, "9s", p.dialed.Timeout.String())
-	p.env["HOLDFAST_ENDPOINTS"] = "b:2"
-	p.run("get", "k")
-	require.Equal(t, []string{"b:2"}, p.dialed.Endpoints)
-	p.run("get", "k", "--endpoints", "a:1")
-	require.Equal(t, []string{"a:1"}, p.dialed.Endpoints)
+	out, _ = p.succeed(t, "get", "source")
+	require.Equal(t, "file\n", out)
+	_, _, talk := p.run("put", "k", "v", "--endpoints", nodes[0].Proxy(testnode.Unreachable))
+	require.Contains(t, talk, "timed out after 9ms")
+	p.env["HOLDFAST_ENDPOINTS"] = nodes[1].Address
+	out, _ = p.succeed(t, "get", "source")
+	require.Equal(t, "env\n", out)
+	out, _ = p.succeed(t, "get", "source", "--endpoints", nodes[2].Address)
+	require.Equal(t, "flag\n", out)
 
 	code, out, _ := p.run("config", "show", "get", "--timeout", "7s")
 	require.Zero(t, code)
@@ -241,7 +292,7 @@ func TestEndpointsComeFromFlagEnvironmentFileOrDefault(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSpace(out), "\n") {
 		rows[strings.Fields(line)[0]] = strings.Fields(line)
 	}
-	require.Equal(t, []string{"endpoints", "b:2", "env", "HOLDFAST_ENDPOINTS"}, rows["endpoints"])
+	require.Equal(t, []string{"endpoints", nodes[1].Address, "env", "HOLDFAST_ENDPOINTS"}, rows["endpoints"])
 	require.Equal(t, []string{"timeout", "7s", "flag", "--timeout"}, rows["timeout"])
 	require.Equal(t, []string{"output", "text", "default", "(HOLDFAST_OUTPUT)"}, rows["output"])
 	require.Equal(t, []string{"config", file, "env", "HOLDFAST_CONFIG"}, rows["config"])
@@ -250,7 +301,7 @@ func TestEndpointsComeFromFlagEnvironmentFileOrDefault(t *testing.T) {
 // CLI-3: the settings of subcommands have variables, sections in the file and lines in `config
 // show`. Arguments of one call have none.
 func TestSettingsOfClusterCommands(t *testing.T) {
-	p := newProgram()
+	p := offline(t)
 	file := filepath.Join(t.TempDir(), "c.yaml")
 	require.NoError(t, os.WriteFile(file, []byte("cluster: mine\nendpoints: [c:3]\ncluster status:\n  timeout: 9s\ncluster add:\n  wait: 3m\n"), 0o600))
 	p.env["HOLDFAST_ENDPOINTS"] = "b:2"
@@ -279,36 +330,50 @@ func TestSettingsOfClusterCommands(t *testing.T) {
 	require.Contains(t, talk, "line 3: command delete has two sections")
 }
 
-// Status shows live and dead nodes, for people and programs.
+// statusStub is a node that only reports a fixed status.
+type statusStub struct {
+	kvpb.UnimplementedClusterServer
+	status *kvpb.NodeStatus
+}
+
+func (s *statusStub) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
+	return s.status, nil
+}
+
+// Status shows live and dead nodes, as text and as JSON.
 func TestStatusShowsEveryNode(t *testing.T) {
-	p := newProgram()
-	p.store.Nodes(store.NodeReport{Endpoint: "a:1", Status: &kvpb.NodeStatus{
+	stub := func(status *kvpb.NodeStatus) string {
+		return testnode.Stub(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, &statusStub{status: status}) })
+	}
+	a, b := stub(&kvpb.NodeStatus{
 		Node: 1, ClusterName: "c", Version: "v", UptimeMs: 61500,
 		Groups: []*kvpb.GroupStatus{{Group: 1, Role: "leader", Term: 2, LeaderNode: 1, Commit: 9, Applied: 8, Durable: 9, Last: 9}},
-	}}, store.NodeReport{Endpoint: "c:3", Status: &kvpb.NodeStatus{
+	}), "127.0.0.1:1"
+	c := stub(&kvpb.NodeStatus{
 		Node: 3, ClusterName: "c", Version: "v", UptimeMs: 1000, Health: kvpb.Health_REJOINING, HealthReason: "the log is damaged",
-	}}, store.NodeReport{Endpoint: "b:2", Err: errors.New("connection refused")})
-	code, out, talk := p.run("status")
-	require.Zero(t, code, talk)
-	require.Equal(t, ""+
-		"NODE  ENDPOINT  STATE      ROLE    TERM  LEADER  COMMIT  APPLIED  UPTIME  NOTE\n"+
-		"1     a:1       up         leader  2     1       9       8        1m1s\n"+
-		"3     c:3       rejoining  -       -     -       -       -        1s      the log is damaged\n"+
-		"-     b:2       no answer  -       -     -       -       -        -       connection refused\n", out)
-	_, out, _ = p.run("status", "-o", "json")
-	require.JSONEq(t, `[{"endpoint":"a:1","alive":true,"node":1,"cluster":"c","version":"v","uptime_ms":61500,
+	})
+	p := offline(t)
+	p.env["HOLDFAST_ENDPOINTS"] = b + "," + c + "," + a
+	out, _ := p.succeed(t, "status")
+	require.Equal(t, fmt.Sprintf(""+
+		"NODE  %-*s  STATE      ROLE    TERM  LEADER  COMMIT  APPLIED  UPTIME  NOTE\n"+
+		"1     %-[1]*[3]s  up         leader  2     1       9       8        1m1s\n"+
+		"3     %-[1]*[5]s  rejoining  -       -     -       -       -        1s      the log is damaged\n"+
+		"-     %-[1]*[4]s  no answer  -       -     -       -       -        -       connection refused\n", max(len(a), len(c)), "ENDPOINT", a, b, c), out)
+	out, _ = p.succeed(t, "status", "-o", "json")
+	require.JSONEq(t, fmt.Sprintf(`[{"endpoint":%q,"alive":true,"node":1,"cluster":"c","version":"v","uptime_ms":61500,
 		"groups":[{"group":1,"role":"leader","term":2,"leader":1,"commit":9,"applied":8,"durable":9,"last":9}]},
-		{"endpoint":"c:3","alive":true,"node":3,"cluster":"c","version":"v","uptime_ms":1000,"health":"rejoining","health_reason":"the log is damaged"},
-		{"endpoint":"b:2","alive":false,"error":"connection refused"}]`, out)
+		{"endpoint":%q,"alive":true,"node":3,"cluster":"c","version":"v","uptime_ms":1000,"health":"rejoining","health_reason":"the log is damaged"},
+		{"endpoint":%q,"alive":false,"error":"connection refused"}]`, a, c, b), out)
 }
 
 // The shell works from a pipe, and `check` reads what `bench` records.
 func TestShellBenchAndCheckWorkFromTheCommandLine(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
 	p.input = "put user1 john\nGET user1\n"
 	code, out, _ := p.run("shell")
 	require.Zero(t, code)
-	require.Equal(t, "OK (version 1)\nValue found: john\n", out)
+	require.Equal(t, p.Versions("OK (version <user1>)\nValue found: john\n"), out)
 
 	file := filepath.Join(t.TempDir(), "h.jsonl")
 	code, out, talk := p.run("bench", "--ops", "all", "--clients", "4", "--keys", "5", "--rate", "2000", "--duration", "50ms", "--record", file, "-o", "json")
@@ -324,24 +389,20 @@ func TestShellBenchAndCheckWorkFromTheCommandLine(t *testing.T) {
 // CLI-5: a command whose output is lost fails and says so. If its reader has ended, it ends without
 // a message.
 func TestLostOutputIsAFailure(t *testing.T) {
+	p := newProgram(t)
 	for _, line := range []string{
-		"put k v", "put k v l w", "get user1", "get user1 user2", "get user1 -o raw", "get user1 user2 -o json", "cas user1 x --expect-version 1",
+		"put k v", "put k v l w", "get user1", "get user1 user2", "get user1 -o raw", "get user1 user2 -o json", "cas user1 x --expect-version <user1>",
 		"erase user1", "scan", "scan -o json", "shell", "shell -o json", "version", "version -o json", "config show", "config show -o json", "help",
 		"put --help", "completion bash", "cluster --help", "bench --ops put --clients 1 --keys 5 --duration 10ms", "__complete pu",
 	} {
 		for lost, want := range map[error]int{syscall.ENOSPC: exit.Failure, syscall.EPIPE: exit.NobodyReads} {
-			p := newProgram()
-			_, err := p.store.Put(t.Context(), []byte("user1"), []byte("john"))
-			require.NoError(t, err)
-			_, err = p.store.Put(t.Context(), []byte("user2"), []byte("jane"))
-			require.NoError(t, err)
+			p.Reset("user1", "john", "user2", "jane")
 			p.lost, p.input = lost, "SCAN\n"
-			code, _, talk := p.run(strings.Fields(line)...)
+			code, _, talk := p.run(strings.Fields(p.Versions(line))...)
 			require.Equal(t, want, code, "%s: %s", line, talk)
 			require.Equal(t, lost == syscall.ENOSPC, strings.Contains(talk, "error: cannot write the output"), "%s: %s", line, talk)
 		}
 	}
-	p := newProgram()
 	p.lost = syscall.ENOSPC
 	code, _, _ := p.run("get", "nobody", "-o", "json")
 	require.Equal(t, exit.Failure, code)
@@ -349,12 +410,12 @@ func TestLostOutputIsAFailure(t *testing.T) {
 	require.Equal(t, exit.Liveness, code, "there was no output: %s", talk)
 }
 
-// SERVE-5: `config show` refuses the same settings as the command, for the same reason, and nothing
+// SERVE-5: `config show` rejects the same settings as the command, for the same reason, and nothing
 // is created on disk.
-func TestConfigShowRefusesWhatTheCommandRefuses(t *testing.T) {
+func TestConfigShowRejectsWhatTheCommandRejects(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "d")
 	server := []string{"server", "--id", "1", "--listen", "127.0.0.1:1", "--data", dir}
-	code, _, talk := newProgram().run(append([]string{"config", "show"}, server...)...)
+	code, _, talk := offline(t).run(append([]string{"config", "show"}, server...)...)
 	require.Zero(t, code, talk)
 	for line, flag := range map[string]string{
 		"--heartbeat 300ms": "--heartbeat", "--heartbeat -1s": "--heartbeat", "--election-timeout 60ms": "--election-timeout",
@@ -365,10 +426,10 @@ func TestConfigShowRefusesWhatTheCommandRefuses(t *testing.T) {
 		"--listen nowhere": "--listen", "--metrics-addr 127.0.0.1:x": "--metrics-addr", "--id 4294967296": "--id", "--data=": "--data",
 	} {
 		args := append(slices.Clone(server), strings.Fields(line)...)
-		code, _, talk := newProgram().run(args...)
+		code, _, talk := offline(t).run(args...)
 		require.Equal(t, exit.Usage, code, "%s: %s", line, talk)
 		require.Contains(t, talk, flag, line)
-		shown, out, same := newProgram().run(append([]string{"config", "show"}, args...)...)
+		shown, out, same := offline(t).run(append([]string{"config", "show"}, args...)...)
 		require.Equal(t, exit.Usage, shown, line)
 		require.Equal(t, talk, same, line)
 		require.Contains(t, out, "SETTING", "the values are shown all the same")
@@ -378,17 +439,17 @@ func TestConfigShowRefusesWhatTheCommandRefuses(t *testing.T) {
 		"get --timeout 0s", "get --endpoints nowhere", "bench --clients 0", "dev --log-level loud --data " + dir, "cluster status --timeout 0s", "cluster drain --wait 0s",
 		"sim run --workers 0", "sim hunt --shard 3", "sim hunt --strategy luck",
 	} {
-		code, _, talk := newProgram().run(append([]string{"config", "show"}, strings.Fields(line)...)...)
+		code, _, talk := offline(t).run(append([]string{"config", "show"}, strings.Fields(line)...)...)
 		require.Equal(t, exit.Usage, code, "%s: %s", line, talk)
 	}
-	code, _, _ = newProgram().run("dev", "--log-level", "loud", "--data", dir)
+	code, _, _ = offline(t).run("dev", "--log-level", "loud", "--data", dir)
 	require.Equal(t, exit.Usage, code)
 	require.NoDirExists(t, dir)
 }
 
 // Version shows the program and its formats.
 func TestVersionNamesFormats(t *testing.T) {
-	code, out, _ := newProgram().run("version")
+	code, out, _ := offline(t).run("version")
 	require.Zero(t, code)
 	require.Regexp(t, `^holdfast \S+ \(.*go1\.\d+.*\)\nformats: data directory \d+, peer protocol \d+, history \d+\n$`, out)
 }

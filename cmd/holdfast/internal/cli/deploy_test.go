@@ -22,7 +22,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 	files, err := filepath.Glob("../../../../deploy/*.yaml")
 	require.NoError(t, err)
 	certs := filepath.Join(t.TempDir(), "certs")
-	code, _, talk := newProgram().run("certs", "create", "--cluster", "holdfast", "--nodes", "1=localhost,4=localhost", "--users", "backup", "--dir", certs, "--ca-dir", certs+"-ca")
+	code, _, talk := offline(t).run("certs", "create", "--cluster", "holdfast", "--nodes", "1=localhost,4=localhost", "--users", "backup", "--dir", certs, "--ca-dir", certs+"-ca")
 	require.Zero(t, code, talk)
 	commands := map[string]int{}
 	for _, file := range files {
@@ -35,7 +35,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 		for _, variant := range variants {
 			for _, args := range containers(t, variant) {
 				for _, id := range []string{"1", "4"} {
-					p := newProgram()
+					p := newProgram(t)
 					p.env["HOLDFAST_ID"] = id
 					values := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "3", "$(HOLDFAST_ID)", id, "$(NAMESPACE)", "default", "/tls/", certs+"/")
 					code, shown, talk := p.run(strings.Fields("config show " + values.Replace(strings.Join(args, " ")))...)

@@ -1,26 +1,28 @@
 package cli_test
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // Goal: what `export` writes, `import` reads. Method: all bytes in keys and values, and more keys
 // than are written at once.
 func TestExportsCanBeImported(t *testing.T) {
-	from := newProgram()
+	from := newProgram(t)
+	var puts []client.Item
 	put := func(key, value string) {
-		_, err := from.store.Put(context.Background(), []byte(key), []byte(value))
-		require.NoError(t, err)
+		puts = append(puts, client.Item{Kind: client.KindPut, Key: []byte(key), Value: []byte(value)})
 	}
 	for i := range 256 {
 		put(string([]byte{byte(i)}), string([]byte{'\n', byte(i), '"'}))
@@ -28,16 +30,20 @@ func TestExportsCanBeImported(t *testing.T) {
 	for i := range 2500 {
 		put(fmt.Sprintf("user%04d", i), "")
 	}
+	for some := range slices.Chunk(puts, 1000) {
+		_, err := from.Client.MultiPut(t.Context(), some)
+		require.NoError(t, err)
+	}
 	code, all, talk := from.run("export")
 	require.Zero(t, code, talk)
 	require.Equal(t, 2756, strings.Count(all, "\n"))
-	require.Contains(t, all, `{"key":{"base64":"/w=="},"value":{"base64":"Cv8i"},"version":256}`+"\n")
+	require.Contains(t, all, fmt.Sprintf(`{"key":{"base64":"/w=="},"value":{"base64":"Cv8i"},"version":%d}`+"\n", from.Get("\xff").Version))
 	code, some, _ := from.run("export", "--prefix", "user0")
 	require.Zero(t, code)
-	require.True(t, strings.HasPrefix(some, `{"key":"user0000","value":"","version":257}`+"\n"))
+	require.True(t, strings.HasPrefix(some, from.Versions(`{"key":"user0000","value":"","version":<user0000>}`)+"\n"))
 	require.Equal(t, 1000, strings.Count(some, "\n"))
 
-	to := newProgram()
+	to := newProgram(t)
 	to.input = all
 	for range 2 { // it may be repeated
 		code, out, talk := to.run("import", "-")
@@ -55,10 +61,10 @@ func TestExportsCanBeImported(t *testing.T) {
 	require.Equal(t, withoutVersions(all), withoutVersions(again))
 }
 
-// A file with a mistake changes nothing. Of standard input the lines before it count. The last one
-// of several values of a key stays.
+// A file with a mistake changes nothing. From standard input, the lines before the mistake are
+// written. If a key occurs several times, its last value wins.
 func TestImportsEndAtTheFirstMistake(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
 	p.input = "a,1\nb,1\na,2\n" + strings.Repeat("k", 5000) + ",1\n"
 	file := filepath.Join(t.TempDir(), "bad.csv")
 	require.NoError(t, os.WriteFile(file, []byte(p.input), 0o600))
@@ -73,11 +79,20 @@ func TestImportsEndAtTheFirstMistake(t *testing.T) {
 	_, out, _ = p.run("scan", "--sorted")
 	require.Equal(t, "a\t2\nb\t1\n", out)
 
-	p.store.FailAt("b", &store.Error{Ending: store.NotApplied, Err: fmt.Errorf("reason")})
-	p.input = "a,1\nb,1\n"
+	// The client splits 129 keys into two requests, of which the second is rejected.
+	p.fault = intercepting(testnode.OnWrite(func(req *kvpb.Request) *kvpb.Response {
+		if len(req.Ops) > 1 {
+			return nil
+		}
+		return testnode.Reject("reason")
+	}))
+	p.input = ""
+	for i := range 129 {
+		p.input += fmt.Sprintf("k%d,1\n", i)
+	}
 	code, _, talk = p.run("import", "-")
 	require.Equal(t, exit.Unknown, code)
-	require.Contains(t, talk, "from line 2 on (0 keys were written): reason\nnext: repeat the import")
+	require.Regexp(t, `from line 129 on \(0 keys were written\): .*reason.*\nnext: repeat the import`, talk)
 	for _, args := range []string{"--escapes all", "--separator ab", "--separator \"", "--escapes none extra"} {
 		code, _, _ = p.run(append([]string{"import", "-"}, strings.Fields(args)...)...)
 		require.Equal(t, exit.Usage, code, args)
@@ -86,21 +101,21 @@ func TestImportsEndAtTheFirstMistake(t *testing.T) {
 
 // Scans are in order in both directions, up to their limit.
 func TestScansInOrder(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
 	p.input = "b,2\na,1\nc,3\nd,4\n"
 	_, _, _ = p.run("import", "-")
 	_, out, talk := p.run("scan", "--reverse", "--limit", "2")
 	require.Equal(t, "d\t4\nc\t3\n", out)
 	require.Contains(t, talk, "more keys available")
 	_, out, talk = p.run("scan", "--sorted", "--limit", "4", "-o", "json")
-	require.Contains(t, out, `{"key":"a","value":"1","version":2},`)
+	require.Contains(t, out, p.Versions(`{"key":"a","value":"1","version":<a>},`))
 	require.NotContains(t, out, "next")
 	require.Empty(t, talk)
 	for _, args := range []string{"--sorted --stale", "--reverse --cursor YQ"} {
 		code, _, _ := p.run(append([]string{"scan"}, strings.Fields(args)...)...)
 		require.Equal(t, exit.Usage, code)
 	}
-	p.store.Fail(failing(store.NotApplied))
+	p.fault = unreachable
 	code, _, talk := p.run("export")
 	require.Equal(t, exit.NotApplied, code, talk)
 }

@@ -1,12 +1,14 @@
 package cli_test
 
 import (
+	"regexp"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
-	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // succeed runs a command line that must succeed, and returns both outputs.
@@ -19,11 +21,11 @@ func (p *program) succeed(t *testing.T, args ...string) (out, talk string) {
 
 func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 	const holder = "lock/{boss}/80000000000000ab.3"
-	p := newProgram()
+	p := newProgram(t)
 	p.succeed(t, "put", holder, "80000000000000ab a")
 	p.succeed(t, "put", "lock/{boss}/config", "1")
 	out, talk := p.succeed(t, "export")
-	require.Equal(t, `{"key":"lock/{boss}/config","value":"1","version":2}`+"\n", out)
+	require.Equal(t, p.Versions(`{"key":"lock/{boss}/config","value":"1","version":<lock/{boss}/config>}`)+"\n", out)
 	require.Contains(t, talk, "left out 1 key of lock holders and waiters")
 
 	before, _ := p.succeed(t, "scan", "--sorted", "-o", "json")
@@ -36,43 +38,65 @@ func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
+// roundTTLs rounds the TTLs in an export to 1,000 seconds, which hides the time that has passed.
+func roundTTLs(export string) string {
+	const field = `"ttl_ms":`
+	return regexp.MustCompile(field+`\d+`).ReplaceAllStringFunc(export, func(match string) string {
+		ms, _ := strconv.Atoi(match[len(field):])
+		return field + strconv.Itoa((ms+500_000)/1_000_000*1_000_000)
+	})
+}
+
 func TestKeysThatExpireAreNeverImportedAsPermanent(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
 	p.succeed(t, "put", "alive", "current")
-	p.input = `{"key":"alive","value":"old","ttl_ms":9000,"leased":true}
-		{"key":"gone","value":"1","ttl_ms":8000,"leased":true}
-		{"key":"session","value":"2","ttl_ms":7000}
+	p.input = `{"key":"alive","value":"old","ttl_ms":9000000,"leased":true}
+		{"key":"gone","value":"1","ttl_ms":8000000,"leased":true}
+		{"key":"session","value":"2","ttl_ms":7000000}
 		{"kvs":[{"key":"ZXRjZA==","value":"Mw==","lease":77}]}`
 	out, talk := p.succeed(t, "import", "-", "-o", "json")
 	require.JSONEq(t, `{"keys":2,"left_out":2}`, out)
 	require.Contains(t, talk, "use --lease-ttl")
 	require.Contains(t, talk, "1 leased key that already existed")
 	out, _ = p.succeed(t, "export")
-	require.Equal(t, `{"key":"alive","value":"current","version":1}
-{"key":"gone","value":"1","version":3,"ttl_ms":8000}
-{"key":"session","value":"2","version":2,"ttl_ms":7000}
-`, out)
+	require.Equal(t, p.Versions(`{"key":"alive","value":"current","version":<alive>}
+{"key":"gone","value":"1","version":<gone>,"ttl_ms":8000000}
+{"key":"session","value":"2","version":<session>,"ttl_ms":7000000}
+`), roundTTLs(out))
 
-	p.succeed(t, "import", "-", "--lease-ttl", "1m")
+	p.succeed(t, "import", "-", "--lease-ttl", "6000s")
 	out, _ = p.succeed(t, "export", "--prefix", "etcd")
-	require.Contains(t, out, `"ttl_ms":60000`)
+	require.Contains(t, roundTTLs(out), `"ttl_ms":6000000`)
 }
 
 func TestImportRaisesVersionsIfItMay(t *testing.T) {
-	p := newProgram()
-	p.input = `{"key":"a","value":"1","version":5}{"key":"lock/{x}/80000000000000ab","value":"","version":900}` +
+	p := newProgram(t)
+	p.input = `{"key":"a","value":"1","version":5}{"key":"lock/{x}/80000000000000ab","value":"","version":4000000000000000}` +
 		`{"key":"b","value":"1","version":18446744073709551615}`
 	p.succeed(t, "import", "-")
-	out, _ := p.succeed(t, "export", "--prefix", "a")
-	require.Equal(t, `{"key":"a","value":"1","version":901}`+"\n", out)
+	require.Greater(t, p.Get("a").Version, uint64(4_000_000_000_000_000))
+	require.Less(t, p.Get("a").Version, uint64(1<<60), "an impossible version is ignored")
 
-	for _, cause := range []error{client.ErrAccessDenied, client.ErrInvalid} {
-		p.store.FailAt("", &store.Error{Ending: store.Denied, Err: cause})
+	onRaise := func(respond func(interrupt func()) *kvpb.Response) fault {
+		return func(_ map[string]string, interrupt func()) testnode.Interceptor {
+			return func(req *kvpb.Request) *kvpb.Response {
+				if req.Kind != kvpb.RequestKind_RAISE_VERSIONS {
+					return nil
+				}
+				return respond(interrupt)
+			}
+		}
+	}
+	for _, denied := range []bool{true, false} {
+		p.fault = onRaise(func(func()) *kvpb.Response { return &kvpb.Response{Code: kvpb.Code_INVALID, Denied: denied} })
 		out, talk := p.succeed(t, "import", "-")
 		require.Equal(t, "imported 2 keys\n", out)
 		require.Contains(t, talk, "versions and fencing tokens may go backwards")
 	}
-	p.store.FailAt("", failing(store.NotApplied))
+	p.fault = onRaise(func(interrupt func()) *kvpb.Response {
+		interrupt()
+		return testnode.Drop
+	})
 	code, _, talk := p.run("import", "-")
 	require.NotZero(t, code)
 	require.Contains(t, talk, "0 keys were written")

@@ -13,7 +13,8 @@ import (
 )
 
 func TestDryRunShowsThePairsAndNeedsNoCluster(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
+	p.fault = unreachable
 	p.input = "Key;Value\r\ncaf\xe9;1,50\r\nmail;\"a\r\nb\"\r\n"
 	out, _ := p.succeed(t, "import", "-", "--dry-run", "--encoding", "cp1252")
 	require.Equal(t, `format     csv
@@ -28,7 +29,6 @@ LINE  KEY     VALUE     TTL
 
 would import 2 keys; nothing was written
 `, out)
-	require.Empty(t, p.dialed.Endpoints)
 	code, _, talk := p.run("import", "-", "--dry-run")
 	require.Equal(t, exit.Denied, code)
 	require.Contains(t, talk, "--encoding windows-1252")
@@ -36,7 +36,7 @@ would import 2 keys; nothing was written
 
 // An ambiguity after several batches of a pipe still prevents all writes.
 func TestAmbiguousInputWritesNothing(t *testing.T) {
-	p := newProgram()
+	p := newProgram(t)
 	var rows strings.Builder
 	for i := range 2500 {
 		fmt.Fprintf(&rows, "k%d,1\n", i)
@@ -54,7 +54,7 @@ func TestOversizedFilesAreRejected(t *testing.T) {
 	large := filepath.Join(dir, "large")
 	require.NoError(t, os.WriteFile(large, nil, 0o600))
 	require.NoError(t, os.Truncate(large, 100<<20))
-	p := newProgram()
+	p := newProgram(t)
 	p.input = strings.Repeat("get a\n", 20_000)
 	for _, c := range []struct {
 		want string

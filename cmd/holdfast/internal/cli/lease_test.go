@@ -21,7 +21,7 @@ func TestOperatorsListAndRevokeLeases(t *testing.T) {
 	run("access user app --prefix lock/ --read --write")
 	code := func(line string) int {
 		var out, talk output.Buffer
-		return realApp("", &out, &talk, env).Run(t.Context(), strings.Fields(line))
+		return newApp("", &out, &talk, env).Run(t.Context(), strings.Fields(line))
 	}
 	dial := func(tokenFile string) *client.Client {
 		c, err := client.Dial(t.Context(), client.Config{

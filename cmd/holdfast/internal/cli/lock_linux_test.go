@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -12,28 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/server"
 )
 
 // startLockServer starts a cluster of one node, and makes it the default of the programs that the
 // test runs.
 func startLockServer(t *testing.T) *client.Client {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s, err := server.Start(server.Config{
-		Node: 1, ClusterName: "test", Version: "test", Members: map[env.NodeID]string{1: l.Addr().String()}, New: true,
-		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler), Listen: func(_, _ string) (net.Listener, error) { return l, nil },
-	})
-	require.NoError(t, err)
-	t.Cleanup(s.Kill)
-	t.Setenv("HOLDFAST_ENDPOINTS", l.Addr().String())
+	n := testnode.Start(t)
+	t.Setenv("HOLDFAST_ENDPOINTS", n.Address)
 	t.Setenv("HOLDFAST_TIMEOUT", "10m")
-	cl, err := client.Dial(t.Context(), client.Config{Endpoints: []string{l.Addr().String()}, RequestTimeout: -1})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = cl.Close() })
-	return cl
+	return n.Client
 }
 
 func runAsProgram(args ...string) (code int, output string) {
@@ -95,7 +83,7 @@ func TestLockNamesTheReasonForNotRunning(t *testing.T) {
 		{"elect job --wait 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
 		{"elect job --no-wait --timeout 20ms" + endpoints, nil, exit.NotApplied, "the cluster did not answer"},
 	})
-	code, _, talk := newProgram().run("lock", "", "--", "true")
+	code, _, talk := offline(t).run("lock", "", "--", "true")
 	require.Equal(t, exit.Usage, code)
 	require.Contains(t, talk, "NAME must not be empty")
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/supervise"
 )
@@ -19,8 +18,6 @@ import (
 // App is one run of the program.
 type App struct {
 	Streams *style.Streams
-	// Dial opens a cluster.
-	Dial func(store.Options) (store.Store, error)
 
 	root     *cobra.Command
 	format   style.Format
@@ -37,7 +34,7 @@ func Main(args []string, extra ...*cobra.Command) int {
 	}
 	ctx, stop := shell.Signals(context.Background())
 	defer stop()
-	app := &App{Streams: style.System(), Dial: store.Dial}
+	app := &App{Streams: style.System()}
 	return app.Run(ctx, args, extra...)
 }
 
@@ -47,7 +44,7 @@ func (a *App) Run(ctx context.Context, args []string, extra ...*cobra.Command) i
 	a.Streams.Out = out
 	a.build(extra)
 	a.root.SetArgs(args)
-	err := a.ended(a.root.ExecuteContext(ctx), out.Close())
+	err := a.finalError(a.root.ExecuteContext(ctx), out.Close())
 	if err == nil {
 		return exit.OK
 	}
@@ -57,8 +54,9 @@ func (a *App) Run(ctx context.Context, args []string, extra ...*cobra.Command) i
 	return exit.Code(err)
 }
 
-// ended is how a command ended whose output may have been lost (STYLE-4).
-func (a *App) ended(err, lost error) error {
+// finalError combines the error of a command with the error, if any, of writing its output
+// (STYLE-4).
+func (a *App) finalError(err, lost error) error {
 	other := err != nil && !errors.Is(err, lost)
 	switch {
 	case lost == nil || other && style.Gone(lost):

@@ -22,7 +22,7 @@ func startWithPrefixUser(t *testing.T, permissions string) (dir string, env map[
 	}
 	run = func(line string) string {
 		var out, talk output.Buffer
-		require.Equal(t, exit.OK, realApp("", &out, &talk, env).Run(t.Context(), strings.Fields(line)), "%s: %s", line, &talk)
+		require.Equal(t, exit.OK, newApp("", &out, &talk, env).Run(t.Context(), strings.Fields(line)), "%s: %s", line, &talk)
 		return out.String()
 	}
 	run("access user app --prefix job/ " + permissions)
@@ -38,7 +38,7 @@ func TestUserWithAPrefixSortsAndMeasures(t *testing.T) {
 	require.Equal(t, "job/1\ta\njob/2\tb\njob/3\tc\njob/4\td\n", run("scan --prefix job/ --sorted"))
 	require.Equal(t, "job/4\td\njob/3\tc\n", run("scan --prefix job/ --reverse --limit 2"))
 	var out, talk output.Buffer
-	require.Equal(t, exit.Denied, realApp("", &out, &talk, env).Run(t.Context(), []string{"scan", "--sorted"}))
+	require.Equal(t, exit.Denied, newApp("", &out, &talk, env).Run(t.Context(), []string{"scan", "--sorted"}))
 	run("bench --prefix job/ --ops get --keys 1 --clients 1 --duration 10ms")
 	require.Contains(t, run("scan --prefix job/k"), "job/k0")
 }

@@ -8,17 +8,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/backup"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/check"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/console"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dump"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keys"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/locks"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/recovercmd"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
@@ -65,9 +69,11 @@ func (a *App) build(extra []*cobra.Command) {
 	a.add(groupRun, dev.Command(a.Streams, &a.format, page), serve.Command(a.Streams), a.statusCommand(), a.clusterCommand(),
 		console.Command(a.Streams, dev.DefaultEndpoints()), a.backupCommand(), a.recoverCommand(), certs.Command(a.Streams, &a.format), a.accessCommand(),
 		a.leaseCommand())
-	a.add(groupUse, a.putCommand(), a.getCommand(), a.deleteCommand(), a.casCommand(), a.incrCommand(), a.txnCommand(), a.scanCommand(), a.watchCommand(),
-		a.exportCommand(), a.importCommand(), a.lockCommand(), a.electCommand(), a.shellCommand())
-	a.add(groupTest, append([]*cobra.Command{a.benchCommand(), a.checkCommand()}, extra...)...)
+	a.add(groupUse, keys.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
+	a.add(groupUse, dump.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
+	a.add(groupUse, locks.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
+	a.add(groupUse, a.shellCommand())
+	a.add(groupTest, append([]*cobra.Command{bench.Command(a.Streams, &a.format, dev.DefaultEndpoints()), a.checkCommand()}, extra...)...)
 	a.add("", a.configCommand(), a.versionCommand())
 	a.root.InitDefaultCompletionCmd()
 }
@@ -122,7 +128,7 @@ func (a *App) checkCommand() *cobra.Command {
 	return c
 }
 
-// unknownCommand rejects arguments that are no subcommand, and suggests one.
+// unknownCommand rejects an argument that is not a subcommand, and suggests the nearest one.
 func (a *App) unknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -161,16 +167,16 @@ func commandName(c *cobra.Command) string {
 	return name
 }
 
-// useCertificate makes a command ask nodes with the certificate in --tls-dir.
+// useCertificate makes a command authenticate to nodes with --tls-dir and --token-file.
 func useCertificate(c *cobra.Command) error {
 	flags := c.Flags()
-	dir, err := flags.GetString(store.TLSFlag)
+	dir, err := flags.GetString(connect.TLSFlag)
 	if err != nil {
 		return nil // it talks to no cluster
 	}
 	optional, _ := flags.GetBool(serve.OptionalFlag) // only servers have it
-	token, _ := flags.GetString(store.TokenFlag)     // they do not have this
-	ctx, err := store.WithTLS(c.Context(), dir, token, optional)
+	token, _ := flags.GetString(connect.TokenFlag)   // only clients have it
+	ctx, err := connect.WithTLS(c.Context(), dir, token, optional)
 	c.SetContext(ctx)
 	return err
 }

@@ -16,7 +16,7 @@ const systemdFiles = "../../../../deploy/systemd/"
 
 // The example configuration for systemd is valid, and the service runs `server` with it.
 func TestServiceFileRunsTheServer(t *testing.T) {
-	code, shown, talk := newProgram().run("config", "show", "server", "--config", systemdFiles+"holdfast.yaml")
+	code, shown, talk := offline(t).run("config", "show", "server", "--config", systemdFiles+"holdfast.yaml")
 	require.Zero(t, code, talk)
 	require.Regexp(t, `data +/var/lib/holdfast +file`, shown)
 	unit, err := os.ReadFile(systemdFiles + "holdfast.service")
@@ -35,7 +35,7 @@ func TestBackupServiceMakesBackups(t *testing.T) {
 	args := strings.Fields(line)
 	require.Equal(t, []string{"backup", "create", "/var/lib/holdfast-backup"}, args[:3])
 	require.Contains(t, string(unit), "\nStateDirectory=holdfast-backup\n")
-	code, _, talk := newProgram().run(append([]string{"config", "show"}, args...)...)
+	code, _, talk := offline(t).run(append([]string{"config", "show"}, args...)...)
 	require.Zero(t, code, talk)
 }
 
@@ -76,16 +76,16 @@ func TestCheckHostHasTheSettingsOfTheServer(t *testing.T) {
 	file := filepath.Join(dir, "holdfast.yaml")
 	settings := "server: {id: 1, new: yes, listen: '127.0.0.1:0', peers: {1: '127.0.0.1:1'}, data: '" + filepath.Join(dir, "data") + "'}"
 	require.NoError(t, os.WriteFile(file, []byte(settings), 0o600))
-	code, out, talk := newProgram().run("check", "host", "--config", file)
+	code, out, talk := offline(t).run("check", "host", "--config", file)
 	require.Contains(t, []int{exit.OK, exit.Violation, exit.Undecided}, code, talk)
 	for _, check := range []string{"disk", "memory", "files", "address"} {
 		require.Regexp(t, `(?m)^(ok|problem|unknown) +`+check+` `, out)
 	}
 	require.Contains(t, out, "--listen 127.0.0.1:0 is free")
 	require.NoDirExists(t, filepath.Join(dir, "data"))
-	_, out, _ = newProgram().run("check", "host", "--config", file, "-o", "json")
+	_, out, _ = offline(t).run("check", "host", "--config", file, "-o", "json")
 	require.Contains(t, out, `"findings"`)
-	code, _, talk = newProgram().run("check", "host", "--config", file, "--id", "0")
+	code, _, talk = offline(t).run("check", "host", "--config", file, "--id", "0")
 	require.Equal(t, exit.Usage, code)
 	require.Contains(t, talk, "--id is missing")
 }

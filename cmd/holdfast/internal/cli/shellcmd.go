@@ -3,6 +3,8 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 )
@@ -13,24 +15,24 @@ func (a *App) shellCommand() *cobra.Command {
 		Use:   "shell",
 		Short: "Start an interactive shell: PUT, GET, DELETE (ERASE), CAS, SCAN, BEGIN, ...",
 		Long: "Read and execute commands, one per line: PUT key value, GET key, DELETE key (or ERASE key), CAS, SCAN, BEGIN,\n" +
-			"COMMIT, STATUS, HELP, EXIT. On a terminal the shell has editing, history and completion. If commands come from a pipe, the exit\n" +
-			"code is that of the first command that failed.",
+			"COMMIT, STATUS, HELP, EXIT. On a terminal the shell has editing, history and completion. If commands come from a pipe, the\n" +
+			"first command that fails determines the exit code.",
 		Example: "  holdfast shell\n" +
 			"  echo 'GET user1' | holdfast shell",
 		Args: exit.Args(0, 0),
 	}
-	f := addClientFlags(c)
+	conn := connect.Flags(c, dev.DefaultEndpoints())
 	c.Flags().BoolVar(&timing, "timing", false, "show the duration of each command (always on a terminal)")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		s, err := a.open(f)
+		cl, err := conn.Dial()
 		if err != nil {
 			return err
 		}
-		defer s.Close()
+		defer cl.Close()
 		if a.Streams.Interactive {
 			a.Streams.Talk("Holdfast shell. HELP lists the commands, EXIT exits.")
 		}
-		session := &shell.Session{Streams: a.Streams, Store: s, Format: a.format, Timeout: f.Timeout, Timing: timing}
+		session := &shell.Session{Streams: a.Streams, Client: cl, Cluster: *conn, Format: a.format, Timing: timing}
 		return session.Run(c.Context())
 	}
 	return c

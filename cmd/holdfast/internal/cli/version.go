@@ -15,7 +15,7 @@ func (a *App) versionCommand() *cobra.Command {
 		Args:    exit.Args(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			info := build.Read()
-			return a.print(info.String(), info.Version, info)
+			return a.Streams.Result(a.format, info.String(), info.Version, info)
 		},
 	}
 }

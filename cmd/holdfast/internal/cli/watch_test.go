@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,42 +15,66 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
-// A watch shows changes as lines or as JSON, keeps its position in a file, and refuses one that has
-// none.
+// watchUntil runs `holdfast watch` until done returns true for its output, then interrupts it and
+// returns both outputs.
+func watchUntil(t *testing.T, env map[string]string, done func(out string) bool, args ...string) (string, string) {
+	var out, talk output.Buffer
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	if done("") {
+		interrupt()
+	}
+	code := make(chan int, 1)
+	go func() { code <- newApp("", &out, &talk, env).Run(ctx, append([]string{"watch"}, args...)) }()
+	for len(code) == 0 && !done(out.String()) {
+		time.Sleep(5 * time.Millisecond)
+	}
+	interrupt()
+	require.Equal(t, exit.OK, <-code, &talk)
+	return out.String(), talk.String()
+}
+
+// A watch shows changes as lines or as JSON, saves its position in a file, and rejects a file that
+// is not a position.
 func TestWatchShowsChangesAndKeepsItsPosition(t *testing.T) {
-	p := newProgram()
-	code, _, talk := p.run("put", "user1", "john", "other", "x")
-	require.Equal(t, exit.OK, code, talk)
-	position := filepath.Join(t.TempDir(), "position")
-	code, out, talk := p.run("watch", "--prefix", "user", "--resume", position)
-	require.Equal(t, exit.OK, code, talk)
-	require.Equal(t, "put\tuser1\tjohn\ndelete\t\"a\\tb\"\n", out)
-	require.Contains(t, talk, "some changes are not known any more")
-	require.FileExists(t, position)
-
-	code, out, talk = p.run("watch", "--prefix", "user", "--state", "--resume", position, "-o", "json")
-	require.Equal(t, exit.OK, code, talk)
-	require.Equal(t, `{"event":"reset"}
-{"event":"put","key":"user1","value":"john","version":1}
-{"event":"delete","key":"a\tb"}
+	p := newProgram(t)
+	p.Put("user1", "john", "other", "x", "user\t2", "jane")
+	has := func(text string) func(string) bool {
+		return func(out string) bool { return strings.Contains(out, text) }
+	}
+	asText, asJSON := filepath.Join(t.TempDir(), "text"), filepath.Join(t.TempDir(), "json")
+	out, talk := watchUntil(t, p.env, has("john\n"), "--prefix", "user", "--state", "--resume", asText)
+	require.Equal(t, "put\t\"user\\t2\"\tjane\nput\tuser1\tjohn\n", out)
+	require.Empty(t, talk)
+	out, _ = watchUntil(t, p.env, has("synced"), "--prefix", "user", "--state", "--resume", asJSON, "-o", "json")
+	require.Equal(t, p.Versions(`{"event":"reset"}
+{"event":"put","key":"user\t2","value":"jane","version":<user`+"\t"+`2>}
+{"event":"put","key":"user1","value":"john","version":<user1>}
 {"event":"synced"}
-`, out)
+`), out)
 
+	p.succeed(t, "delete", "user\t2")
+	out, _ = watchUntil(t, p.env, has("\n"), "--prefix", "user", "--resume", asText)
+	require.Equal(t, "delete\t\"user\\t2\"\n", out)
+	out, _ = watchUntil(t, p.env, has("\n"), "--prefix", "user", "--resume", asJSON, "-o", "json")
+	require.Regexp(t, `^\{"event":"delete","key":"user\\t2","version":\d+\}\n$`, out)
+
+	position := asText
 	require.NoError(t, os.WriteFile(position, []byte("my notes"), 0o600))
-	code, _, talk = p.run("watch", "--resume", position)
+	code, _, talk := p.run("watch", "--resume", position)
 	require.Equal(t, exit.Usage, code)
-	require.Contains(t, talk, "has no position of a watch")
+	require.Contains(t, talk, "is not a watch position file")
 	code, _, talk = p.run("watch", "a", "--prefix", "b")
 	require.Equal(t, exit.Usage, code, talk)
 }
 
-// A file that cannot be a position is refused without being read or replaced.
-func TestWatchRefusesWhatIsNoPositionFile(t *testing.T) {
+// A file that cannot be a position is rejected without being read or replaced.
+func TestWatchRejectsInvalidPositionFiles(t *testing.T) {
 	huge := filepath.Join(t.TempDir(), "huge")
 	require.NoError(t, os.WriteFile(huge, nil, 0o600))
 	require.NoError(t, os.Truncate(huge, 2<<30))
 	for name, says := range map[string]string{huge: "larger than 1 MiB", os.DevNull: "not a regular file", t.TempDir(): "not a regular file"} {
-		code, _, talk := newProgram().run("watch", "--resume", name)
+		code, _, talk := offline(t).run("watch", "--resume", name)
 		require.Equal(t, exit.Usage, code, talk)
 		require.Contains(t, talk, says)
 	}
@@ -61,24 +86,8 @@ func TestUserWithAPrefixResumesAWatch(t *testing.T) {
 	dir, env, operator := startWithPrefixUser(t, "--read")
 	token := filepath.Join(dir, "token")
 
-	// watch runs until done returns true for its output, and then interrupts it.
 	watch := func(position string, done func(out string) bool) (string, string) {
-		var out, talk output.Buffer
-		ctx, interrupt := context.WithCancel(t.Context())
-		defer interrupt()
-		if done("") {
-			interrupt()
-		}
-		code := make(chan int, 1)
-		go func() {
-			code <- realApp("", &out, &talk, env).Run(ctx, []string{"watch", "--prefix=job/", "--token-file", token, "--resume", position})
-		}()
-		for len(code) == 0 && !done(out.String()) {
-			time.Sleep(5 * time.Millisecond)
-		}
-		interrupt()
-		require.Equal(t, exit.OK, <-code, &talk)
-		return out.String(), talk.String()
+		return watchUntil(t, env, done, "--prefix=job/", "--token-file", token, "--resume", position)
 	}
 	shown := func(out string) bool { return out != "" }
 	begun, notBegun := filepath.Join(dir, "begun"), filepath.Join(dir, "not-begun")
@@ -92,5 +101,5 @@ func TestUserWithAPrefixResumesAWatch(t *testing.T) {
 	out, talk = watch(notBegun, shown)
 	require.Equal(t, "put\tjob/1\tbetween\n", out)
 	require.Contains(t, talk, "some changes are not known any more")
-	require.Equal(t, exit.Denied, realApp("", io.Discard, io.Discard, env).Run(t.Context(), []string{"watch", "other", "--resume", begun}))
+	require.Equal(t, exit.Denied, newApp("", io.Discard, io.Discard, env).Run(t.Context(), []string{"watch", "other", "--resume", begun}))
 }

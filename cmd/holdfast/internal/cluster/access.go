@@ -16,8 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 	"github.com/holdfastdb/holdfast/kv/auth"
@@ -40,11 +41,11 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 	}
 	for _, sub := range []*cobra.Command{s.accessList(), s.accessUser(), s.accessToken(), s.accessPassword(), s.accessRevoke()} {
 		sub.PreRunE = func(*cobra.Command, []string) error {
-			return cmp.Or(store.CheckEndpoints(s.Endpoints), store.CheckTimeout("--wait", s.wait))
+			return cmp.Or(connect.CheckEndpoints(s.Endpoints), connect.CheckTimeout("--wait", s.wait))
 		}
 		config.Argument(sub.Flags(), config.Names(sub.Flags())...) // no setting may widen a grant
-		config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, store.EndpointsHelp)
-		sub.Flags().StringVar(&s.TLSDir, store.TLSFlag, "", "directory with tls.crt and tls.key of an operator, and ca.crt")
+		config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, connect.EndpointsHelp)
+		sub.Flags().StringVar(&s.TLSDir, connect.TLSFlag, "", "directory with tls.crt and tls.key of an operator, and ca.crt")
 		sub.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to wait for the cluster")
 		c.AddCommand(sub)
 	}
@@ -121,7 +122,7 @@ func (s *commands) accessToken() *cobra.Command {
 		if *only {
 			req.Action = kvpb.AccessAction_ACCESS_REPLACE_TOKENS
 		}
-		token := secure.NewToken(store.ClusterOf(c.Context()))
+		token := secure.NewToken(connect.ClusterOf(c.Context()))
 		req.Names, req.Hash = names, []byte(secure.HashToken(token))
 		return s.changeAccess(c.Context(), "add the token", req, map[string]any{"token": token}, token)
 	}
@@ -229,7 +230,7 @@ func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessReque
 
 func (s *commands) askAccess(ctx context.Context, what string, req *kvpb.AccessRequest) (resp *kvpb.AccessResponse, err error) {
 	_, err = s.carryOut(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (a answer, err error) {
-		if resp, err = c.Access(ctx, req); store.Older(err) {
+		if resp, err = c.Access(ctx, req); connect.Unsupported(err) {
 			return answer{code: kvpb.Code_INVALID, message: "a node has a version without rights: upgrade all, and then run `holdfast cluster upgrade`"}, nil
 		}
 		a = answerOf(resp, resp.GetCode() == kvpb.Code_OK)
@@ -262,7 +263,7 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
 	for until := time.Now().Add(s.wait); ; {
 		members, answered := map[uint64]string{}, map[uint64]uint64{}
-		for _, r := range store.AskAll(ctx, s.Endpoints) {
+		for _, r := range nodestatus.QueryAll(ctx, s.Endpoints) {
 			answered[r.Status.GetNode()] = r.Status.GetTableVersion()
 			for _, m := range r.Status.GetMembers() {
 				members[m.Node] = m.ClientAddress

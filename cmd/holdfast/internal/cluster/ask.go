@@ -9,14 +9,15 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // Ask returns the placement as its driver reports it, or else as another node knows it.
 func (m *Mover) Ask(ctx context.Context) (*Placement, error) {
 	if m.driver != "" {
-		if r, err := store.AskPlacement(ctx, m.driver); err == nil && r.Driver {
+		if r, err := nodestatus.QueryPlacement(ctx, m.driver); err == nil && r.Driver {
 			return m.learn(r), nil
 		}
 		m.driver = ""
@@ -48,7 +49,7 @@ func (m *Mover) askAll(ctx context.Context, addresses []string) []placed {
 	var asked sync.WaitGroup
 	for i, address := range addresses {
 		asked.Go(func() {
-			resp, err := store.AskPlacement(ctx, address)
+			resp, err := nodestatus.QueryPlacement(ctx, address)
 			answers[i] = placed{address, resp, err}
 		})
 	}
@@ -103,10 +104,10 @@ func (m *Mover) unanswered(ctx context.Context, answers []placed) error {
 			why = append(why, fmt.Sprintf("%s: %v", a.address, a.err))
 			continue
 		}
-		why = append(why, fmt.Sprintf("%s: %s", a.address, store.Plainly(a.resp.Message)))
-		if is, err := store.AskNode(ctx, a.address); err == nil && !is.Sharded {
+		why = append(why, fmt.Sprintf("%s: %s", a.address, nodestatus.RejectionText(a.resp.Message)))
+		if is, err := nodestatus.QueryNode(ctx, a.address); err == nil && !is.Sharded {
 			return exit.With(exit.Denied, fmt.Errorf("cluster %s is unsharded", is.ClusterName), forMembers)
 		}
 	}
-	return exit.With(exit.NotApplied, errors.New("no node reports the placement: "+strings.Join(why, "; ")), store.ReachableHint)
+	return exit.With(exit.NotApplied, errors.New("no node reports the placement: "+strings.Join(why, "; ")), outcome.ReachableHint)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
@@ -48,8 +48,8 @@ type condition struct {
 
 // check asks the nodes for their state, as `cluster status` does.
 func (s *commands) check(ctx context.Context) condition {
-	reports := store.AskAll(ctx, s.Endpoints)
-	first := slices.IndexFunc(reports, func(r store.NodeReport) bool { return r.Status != nil })
+	reports := nodestatus.QueryAll(ctx, s.Endpoints)
+	first := slices.IndexFunc(reports, func(r nodestatus.Report) bool { return r.Status != nil })
 	if first < 0 {
 		c := condition{Outcome: verdict.Unknown}
 		for _, r := range reports {
@@ -58,7 +58,7 @@ func (s *commands) check(ctx context.Context) condition {
 		return c
 	}
 	c := condition{Outcome: verdict.Pass, Cluster: reports[first].Status.ClusterName, Problems: []string{}}
-	if slices.ContainsFunc(reports, func(r store.NodeReport) bool { return r.Status.GetSharded() }) {
+	if slices.ContainsFunc(reports, func(r nodestatus.Report) bool { return r.Status.GetSharded() }) {
 		c.sharded(ctx, s.mover(), reports)
 	} else {
 		c.unsharded(ctx, reports)
@@ -69,7 +69,7 @@ func (s *commands) check(ctx context.Context) condition {
 	return c
 }
 
-func (c *condition) sharded(ctx context.Context, m *Mover, reports []store.NodeReport) {
+func (c *condition) sharded(ctx context.Context, m *Mover, reports []nodestatus.Report) {
 	p, err := m.Ask(ctx)
 	if err != nil {
 		c.Problems = append(c.Problems, "no node knows the placement: "+err.Error())
@@ -83,7 +83,7 @@ func (c *condition) sharded(ctx context.Context, m *Mover, reports []store.NodeR
 	}
 }
 
-func (c *condition) unsharded(ctx context.Context, reports []store.NodeReport) {
+func (c *condition) unsharded(ctx context.Context, reports []nodestatus.Report) {
 	m, err := members(reports)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
@@ -95,7 +95,7 @@ func (c *condition) unsharded(ctx context.Context, reports []store.NodeReport) {
 		}
 	}
 	if len(c.Problems) == 0 {
-		for _, l := range store.Health(ctx, reports) {
+		for _, l := range nodestatus.FindLagging(ctx, reports) {
 			c.Problems = append(c.Problems, fmt.Sprintf("node %d is behind", l.Node))
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -26,7 +26,7 @@ const (
 
 // commands holds what the commands share.
 type commands struct {
-	store.Options
+	connect.Options
 	streams *style.Streams
 	format  *style.Format
 	wait    time.Duration
@@ -59,9 +59,9 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 		for _, sub := range subs {
 			sub.GroupID = group
 			sub.PreRunE = func(*cobra.Command, []string) error {
-				return cmp.Or(s.Check(), store.CheckTimeout("--wait", s.wait))
+				return cmp.Or(s.Check(), connect.CheckTimeout("--wait", s.wait))
 			}
-			config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, store.EndpointsHelp)
+			config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, connect.EndpointsHelp)
 			s.AddTLSFlags(sub.Flags())
 			c.AddCommand(sub)
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
@@ -30,11 +30,11 @@ func (m *Mover) Look(ctx context.Context) (*Placement, error) {
 }
 
 // survey is Look, and also returns what the nodes say of themselves.
-func (m *Mover) survey(ctx context.Context) (*Placement, []store.NodeReport, error) {
-	var reports []store.NodeReport
+func (m *Mover) survey(ctx context.Context) (*Placement, []nodestatus.Report, error) {
+	var reports []nodestatus.Report
 	var asked sync.WaitGroup
 	endpoints := slices.Clone(m.Endpoints)
-	asked.Go(func() { reports = store.AskAll(ctx, endpoints) })
+	asked.Go(func() { reports = nodestatus.QueryAll(ctx, endpoints) })
 	p, err := m.Ask(ctx)
 	asked.Wait()
 	if err != nil {
@@ -45,22 +45,22 @@ func (m *Mover) survey(ctx context.Context) (*Placement, []store.NodeReport, err
 
 // compare asks the nodes that were not asked yet, and sets the health of all. It returns all
 // reports.
-func (p *Placement) compare(ctx context.Context, reports []store.NodeReport) []store.NodeReport {
+func (p *Placement) compare(ctx context.Context, reports []nodestatus.Report) []nodestatus.Report {
 	var more []string
 	for i := range p.Nodes {
 		n := &p.Nodes[i]
-		known := slices.ContainsFunc(reports, func(r store.NodeReport) bool { return r.Endpoint == n.Address || r.Status.GetNode() == n.Node })
+		known := slices.ContainsFunc(reports, func(r nodestatus.Report) bool { return r.Endpoint == n.Address || r.Status.GetNode() == n.Node })
 		if !known && n.Address != "" {
 			more = append(more, n.Address)
 		}
 	}
-	reports = append(reports, store.Ask(ctx, more)...)
-	p.assess(reports, store.Health(ctx, reports))
+	reports = append(reports, nodestatus.Query(ctx, more)...)
+	p.assess(reports, nodestatus.FindLagging(ctx, reports))
 	return reports
 }
 
 // assess sets the health of nodes and groups by what their leaders report.
-func (p *Placement) assess(reports []store.NodeReport, lagging []store.Lagging) {
+func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lagging) {
 	p.restoring = restoring(reports)
 	answers, unreachable := map[uint64]bool{}, map[uint64]bool{}
 	for _, r := range reports {
@@ -79,7 +79,7 @@ func (p *Placement) assess(reports []store.NodeReport, lagging []store.Lagging) 
 			}
 			unreachable[l.Node] = unreachable[l.Node] || l.Silent
 		}
-		if leader, _ := store.Leader(reports, g.Group); leader != nil {
+		if leader, _ := nodestatus.Leader(reports, g.Group); leader != nil {
 			g.Leader = leader.Node
 		} else {
 			g.leaderless(reports)
@@ -117,7 +117,7 @@ func (p *Placement) assess(reports []store.NodeReport, lagging []store.Lagging) 
 
 // leaderless handles a group that none of the nodes that answer leads. If another node may lead it,
 // its phase is unknown.
-func (g *PlacedGroup) leaderless(reports []store.NodeReport) {
+func (g *PlacedGroup) leaderless(reports []nodestatus.Report) {
 	if g.Phase == placement.PhaseCreating.String() {
 		return
 	}

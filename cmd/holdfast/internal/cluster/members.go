@@ -9,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -32,7 +34,7 @@ func (s *commands) add() *cobra.Command {
 	c.RunE = func(c *cobra.Command, args []string) error {
 		name, address, found := strings.Cut(args[0], "=")
 		id, err := nodeID(name)
-		if !found || err != nil || store.CheckAddress(address) != nil {
+		if !found || err != nil || connect.CheckAddress(address) != nil {
 			return exit.Usagef("example: holdfast cluster add 4=127.0.0.1:7004", "%q is not of the form NODE=HOST:PORT", args[0])
 		}
 		log, err := s.identify(c.Context(), id, address)
@@ -61,7 +63,7 @@ func (s *commands) change(ctx context.Context, what string, req *kvpb.ChangeMemb
 
 // identify asks the new node for its identity and returns the number of its log (CLUS-3).
 func (s *commands) identify(ctx context.Context, id uint64, address string) (uint64, error) {
-	is, err := store.AskNode(ctx, address)
+	is, err := nodestatus.QueryNode(ctx, address)
 	if err != nil {
 		return 0, exit.With(exit.NotApplied, fmt.Errorf("the new node does not answer at %s: %w", address, err),
 			"start it first, with `holdfast server --join`, and use the address that it listens on")
@@ -78,7 +80,7 @@ func (s *commands) identify(ctx context.Context, id uint64, address string) (uin
 	ctx, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
 	for _, e := range s.Endpoints {
-		member, err := store.AskNode(ctx, e)
+		member, err := nodestatus.QueryNode(ctx, e)
 		if err != nil {
 			continue
 		}
@@ -95,7 +97,7 @@ func (s *commands) identify(ctx context.Context, id uint64, address string) (uin
 		}
 		return is.Store, nil
 	}
-	return 0, exit.With(exit.NotApplied, fmt.Errorf("none of the endpoints %s answers (nothing was changed)", strings.Join(s.Endpoints, ", ")), store.ReachableHint)
+	return 0, exit.With(exit.NotApplied, fmt.Errorf("none of the endpoints %s answers (nothing was changed)", strings.Join(s.Endpoints, ", ")), outcome.ReachableHint)
 }
 
 // What to do in a sharded cluster instead of changing members.
@@ -175,7 +177,7 @@ func (s *commands) transfer() *cobra.Command {
 			term := uint64(0)
 			if to == 0 {
 				// "Another node" is defined only once the leader is known.
-				before, err := members(store.AskAll(c.Context(), s.Endpoints))
+				before, err := members(nodestatus.QueryAll(c.Context(), s.Endpoints))
 				if err != nil {
 					return err
 				}

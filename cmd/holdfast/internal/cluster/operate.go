@@ -11,8 +11,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/stats"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -45,7 +46,7 @@ type response interface {
 }
 
 func answerOf(r response, done bool) answer {
-	return answer{code: r.GetCode(), message: store.Plainly(r.GetMessage()), leader: r.GetLeaderAddress(), done: done}
+	return answer{code: r.GetCode(), message: nodestatus.RejectionText(r.GetMessage()), leader: r.GetLeaderAddress(), done: done}
 }
 
 // call asks one node.
@@ -91,12 +92,12 @@ func (o *operator) run(ctx context.Context, what string, ask call) (answer, erro
 		a, sent, err := o.once(ctx, address, ask)
 		switch {
 		case dial.Refused(err):
-			return a, exit.With(exit.Denied, fmt.Errorf("cannot %s: %s (nothing was changed)", what, store.Briefly(err)), "")
+			return a, exit.With(exit.Denied, fmt.Errorf("cannot %s: %s (nothing was changed)", what, connect.Cause(err)), "")
 		case err != nil:
 			o.doubt = o.doubt || sent
 			hint, o.redirected = "", false
 			if o.last == nil || !short && ctx.Err() == nil { // a call that was cut short tells nothing about the node
-				o.last = fmt.Errorf("%s: %s", address, store.Briefly(err))
+				o.last = fmt.Errorf("%s: %s", address, connect.Cause(err))
 			}
 		case a.done:
 			return a, nil
@@ -180,7 +181,7 @@ func (o *operator) once(ctx context.Context, address string, ask call) (a answer
 	ctx, cancel := context.WithTimeout(ctx, o.callTime)
 	defer cancel()
 	var watch sendWatch
-	conn, err := store.Connect(ctx, address, grpc.WithStatsHandler(&watch))
+	conn, err := connect.Node(ctx, address, grpc.WithStatsHandler(&watch))
 	if err != nil {
 		return answer{}, false, err
 	}

@@ -7,14 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // CLUS-8: the problems are those of `cluster status`, each with what to do.
 func TestOverviewSaysHowToFixEachProblem(t *testing.T) {
-	own := func(s *kvpb.NodeStatus) store.NodeReport { return store.NodeReport{Status: s} }
-	sum := summarize(placementOf(sample()), []store.NodeReport{
+	own := func(s *kvpb.NodeStatus) nodestatus.Report { return nodestatus.Report{Status: s} }
+	sum := summarize(placementOf(sample()), []nodestatus.Report{
 		own(&kvpb.NodeStatus{Node: 1, TableVersion: 41, Failure: "no space left on device"}),
 		own(&kvpb.NodeStatus{Node: 2, TableVersion: 41, Health: kvpb.Health_REJOINING}), own(&kvpb.NodeStatus{Node: 3, TableVersion: 41, Health: kvpb.Health_DAMAGED}),
 		own(&kvpb.NodeStatus{Node: 5, TableVersion: 41, Refused: "refused: it was removed"}), own(&kvpb.NodeStatus{Node: 8}),

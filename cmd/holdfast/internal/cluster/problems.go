@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -62,7 +62,7 @@ const unfinishedRestore = "a restore has not finished, so clients are rejected: 
 
 // restoring reports whether a restore has begun and not ended. Only leaders count, because a
 // follower may not have applied the end yet.
-func restoring(reports []store.NodeReport) bool {
+func restoring(reports []nodestatus.Report) bool {
 	for _, r := range reports {
 		for _, g := range r.Status.GetGroups() {
 			if g.Restoring && leading(g) {

@@ -10,15 +10,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 const (
 	// rowTime is the time that a row of a table covers.
 	rowTime = 5 * time.Minute
-	// slowCommit is the 99th percentile of log commits, in milliseconds, above which a disk is slow:
-	// a quarter of the default election timeout, as in the alert HoldfastSlowDisk.
+	// slowCommit is the 99th percentile of log commits, in milliseconds, above which a disk is
+	// slow: a quarter of the default election timeout, as in the alert HoldfastSlowDisk.
 	slowCommit = 50
 )
 
@@ -48,8 +48,8 @@ type Point struct {
 	At int64 `json:"at"`
 	// Requests are those answered per second.
 	Requests float64 `json:"requests"`
-	// Median and P99 are the latencies of reads and writes, and Commit is the 99th percentile of log
-	// commits, in milliseconds. They are nil if there were none.
+	// Median and P99 are the latencies of reads and writes, and Commit is the 99th percentile of
+	// log commits, in milliseconds. They are nil if there were none.
 	Median *float64 `json:"median"`
 	P99    *float64 `json:"p99"`
 	Commit *float64 `json:"commit"`
@@ -110,9 +110,9 @@ func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) {
 		l.Missing = cmp.Or(n.shown(), unknown)
 		return
 	}
-	r, err := store.AskRecent(ctx, n.Address)
+	r, err := nodestatus.QueryRecent(ctx, n.Address)
 	switch {
-	case errors.Is(err, store.ErrOlder):
+	case errors.Is(err, nodestatus.ErrUnsupported):
 		l.Missing = "its version does not report this: upgrade the node"
 	case err != nil:
 		l.Missing = "no answer: " + err.Error()

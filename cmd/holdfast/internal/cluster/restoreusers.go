@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -14,7 +15,7 @@ import (
 
 // RestoreUsers replaces the users of a cluster. It succeeds when every node that responds enforces
 // the new list, and returns the addresses of the nodes that do not respond.
-func RestoreUsers(ctx context.Context, streams *style.Streams, o store.Options, list *users.List) (down []string, err error) {
+func RestoreUsers(ctx context.Context, streams *style.Streams, o connect.Options, list *users.List) (down []string, err error) {
 	s := &commands{Options: o, streams: streams, wait: o.Timeout}
 	resp, err := s.askAccess(ctx, "restore the users", &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_RESTORE, List: users.Append(nil, list)})
 	if err != nil {
@@ -22,7 +23,7 @@ func RestoreUsers(ctx context.Context, streams *style.Streams, o store.Options, 
 	}
 	behind, settled := s.awaitTable(ctx, resp.TableVersion)
 	if !settled {
-		return nil, exit.With(exit.Unknown, fmt.Errorf("the restored users are not confirmed by the nodes at %s", strings.Join(behind, ", ")), store.ReachableHint)
+		return nil, exit.With(exit.Unknown, fmt.Errorf("the restored users are not confirmed by the nodes at %s", strings.Join(behind, ", ")), outcome.ReachableHint)
 	}
 	return behind, nil
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -15,7 +15,7 @@ import (
 // it.
 func TestAnUnfinishedRestoreIsAProblem(t *testing.T) {
 	for role, want := range map[string]bool{"leader": true, "follower": false} {
-		reports := []store.NodeReport{{Status: &kvpb.NodeStatus{
+		reports := []nodestatus.Report{{Status: &kvpb.NodeStatus{
 			Node: 1, Sharded: true, TableVersion: 41, Groups: []*kvpb.GroupStatus{{Group: 1, Role: role, Restoring: true}},
 		}}}
 		p := placementOf(sample())

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -69,16 +69,16 @@ func (s *commands) status() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), s.Timeout)
 			defer cancel()
-			reports := store.AskAll(ctx, s.Endpoints)
-			if slices.ContainsFunc(reports, func(r store.NodeReport) bool { return r.Status.GetSharded() }) {
+			reports := nodestatus.QueryAll(ctx, s.Endpoints)
+			if slices.ContainsFunc(reports, func(r nodestatus.Report) bool { return r.Status.GetSharded() }) {
 				return s.summary(ctx, reports)
 			}
 			m, err := members(reports)
 			if err != nil {
 				return err
 			}
-			m.Warnings = store.Warnings(reports, time.Now())
-			return s.show(m, m.print, !s.exitCode || m.well() && len(store.Health(ctx, reports)) == 0)
+			m.Warnings = nodestatus.Warnings(reports, time.Now())
+			return s.show(m, m.print, !s.exitCode || m.well() && len(nodestatus.FindLagging(ctx, reports)) == 0)
 		},
 	}
 }
@@ -89,11 +89,11 @@ func (m *Members) well() bool {
 }
 
 // members is the membership as the leader of the highest term reports it.
-func members(reports []store.NodeReport) (*Members, error) {
+func members(reports []nodestatus.Report) (*Members, error) {
 	leader, alive := elect(reports)
 	switch {
 	case len(alive) == 0:
-		return nil, store.Unanswered(reports)
+		return nil, nodestatus.NoResponseError(reports)
 	case leader == nil:
 		return nil, exit.With(exit.NotApplied, errors.New("the cluster has no leader"),
 			"a majority of the voters must be up and connected; `holdfast status` shows each node")
@@ -113,7 +113,7 @@ func group(s *kvpb.NodeStatus) *kvpb.GroupStatus {
 }
 
 // elect returns the leader of the highest term, and all nodes that answered.
-func elect(reports []store.NodeReport) (leader *kvpb.NodeStatus, alive map[uint64]*kvpb.NodeStatus) {
+func elect(reports []nodestatus.Report) (leader *kvpb.NodeStatus, alive map[uint64]*kvpb.NodeStatus) {
 	alive = map[uint64]*kvpb.NodeStatus{}
 	for _, r := range reports {
 		if r.Status == nil {
@@ -145,7 +145,7 @@ func describe(leader *kvpb.NodeStatus, alive map[uint64]*kvpb.NodeStatus) *Membe
 		}
 		for _, p := range g.Peers {
 			if p.Replica == m.Replica {
-				heard := p.SinceHeardMs < store.HeardLately
+				heard := p.SinceHeardMs < nodestatus.UnreachableAfterMS
 				if behind := g.Last - min(g.Last, p.Match); p.Match > 0 || heard {
 					is.Behind = &behind
 				}

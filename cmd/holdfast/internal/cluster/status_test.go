@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -21,18 +21,18 @@ func member(node uint64, generation uint32, role kvpb.MemberRole) *kvpb.GroupMem
 	}
 }
 
-func up(node uint64, g *kvpb.GroupStatus) store.NodeReport {
-	return store.NodeReport{Status: &kvpb.NodeStatus{
+func up(node uint64, g *kvpb.GroupStatus) nodestatus.Report {
+	return nodestatus.Report{Status: &kvpb.NodeStatus{
 		Node: node, Cluster: 7, ClusterName: "mine", Groups: []*kvpb.GroupStatus{g},
 	}}
 }
 
-func follower(node uint64) store.NodeReport {
+func follower(node uint64) nodestatus.Report {
 	return up(node, &kvpb.GroupStatus{Role: "follower", LeaderNode: 1, Replica: node})
 }
 
 // show is the table of the status of these nodes.
-func show(t *testing.T, reports ...store.NodeReport) string {
+func show(t *testing.T, reports ...nodestatus.Report) string {
 	leader, alive := elect(reports)
 	require.NotNil(t, leader)
 	var out strings.Builder

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -38,7 +38,7 @@ type Summary struct {
 }
 
 // summarize combines the reports of the driver and of the nodes.
-func summarize(p *Placement, reports []store.NodeReport) *Summary {
+func summarize(p *Placement, reports []nodestatus.Report) *Summary {
 	out := &Summary{
 		Driver: p.Driver, TableVersion: p.TableVersion, Partitions: p.Partitions, Replicas: p.Replicas,
 		Progress: p.Progress(), Metadata: p.metadata(), Nodes: p.Nodes,
@@ -60,7 +60,7 @@ func summarize(p *Placement, reports []store.NodeReport) *Summary {
 	}
 	out.found = append(out.found, problems...)
 	out.Problems = texts(out.found)
-	out.Warnings = store.Warnings(reports, time.Now())
+	out.Warnings = nodestatus.Warnings(reports, time.Now())
 	out.Spare = len(out.Problems) == 0 && p.spare()
 	return out
 }
@@ -75,7 +75,7 @@ func trouble(s *kvpb.NodeStatus) Problem {
 	case s.Health != kvpb.Health_SOUND:
 		return Problem{health(s), "restart it with `holdfast server`: it then gets new replicas from the other nodes"}
 	case s.Refused != "":
-		return Problem{"rejected by the cluster: " + store.Plainly(s.Refused), "to use its machine again, join under a new ID with an empty directory: `holdfast server --id N --join HOST:PORT`"}
+		return Problem{"rejected by the cluster: " + nodestatus.RejectionText(s.Refused), "to use its machine again, join under a new ID with an empty directory: `holdfast server --id N --join HOST:PORT`"}
 	case s.TableVersion == 0:
 		return Problem{"waiting to hear from the other nodes of its cluster", "start the other nodes with `holdfast server`, and check the network with `holdfast check host`"}
 	}
@@ -83,7 +83,7 @@ func trouble(s *kvpb.NodeStatus) Problem {
 }
 
 // summary is `cluster status` of a sharded cluster.
-func (s *commands) summary(ctx context.Context, reports []store.NodeReport) error {
+func (s *commands) summary(ctx context.Context, reports []nodestatus.Report) error {
 	p, err := s.mover().Ask(ctx)
 	if err != nil {
 		return err

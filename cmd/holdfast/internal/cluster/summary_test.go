@@ -9,18 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
 // The summary has the problems first, those seen by the driver and those reported by nodes.
 func TestSummaryHasTheProblemsFirst(t *testing.T) {
-	own := func(s *kvpb.NodeStatus) store.NodeReport {
+	own := func(s *kvpb.NodeStatus) nodestatus.Report {
 		s.ClusterName, s.Sharded = "mine", true
-		return store.NodeReport{Status: s}
+		return nodestatus.Report{Status: s}
 	}
-	reports := []store.NodeReport{
+	reports := []nodestatus.Report{
 		own(&kvpb.NodeStatus{Node: 1, TableVersion: 41}),
 		own(&kvpb.NodeStatus{Node: 2, TableVersion: 41, Failure: "no space left on device"}),
 		own(&kvpb.NodeStatus{Node: 5, TableVersion: 41, Health: kvpb.Health_REJOINING, HealthReason: "the log is damaged; keep it"}),

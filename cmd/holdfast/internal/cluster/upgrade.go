@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -32,7 +32,7 @@ func (s *commands) upgrade() *cobra.Command {
 			reached = resp.GetTarget()
 			a := answerOf(resp, resp.GetDone())
 			if a.done && level == 0 {
-				a.message = aboveLevel(store.AskAll(ctx, s.Endpoints), reached)
+				a.message = aboveLevel(nodestatus.QueryAll(ctx, s.Endpoints), reached)
 				a.done = a.message == ""
 			}
 			return a, err
@@ -47,7 +47,7 @@ func (s *commands) upgrade() *cobra.Command {
 
 // aboveLevel returns why an upgrade that reached a level is not complete, or "" if it is. A leader
 // that runs an older version considers its own level the highest, so the nodes are asked directly.
-func aboveLevel(reports []store.NodeReport, reached uint32) string {
+func aboveLevel(reports []nodestatus.Report, reached uint32) string {
 	why := "waiting for a node to report the feature level that it supports"
 	for _, r := range reports {
 		switch st := r.Status; {

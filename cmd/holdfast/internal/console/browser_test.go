@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/chromium"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 )
 
 // open shows a page in a browser.
@@ -48,8 +48,8 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 		c.KillNode(2)
 	}()
 	require.True(t, c.AwaitLeader(t.Context()))
-	o := store.Options{Endpoints: c.Endpoints(), Timeout: time.Hour} // the limit of the tests is shorter
-	s, err := store.Dial(o)
+	o := connect.Options{Endpoints: c.Endpoints(), Timeout: time.Hour} // the limit of the tests is shorter
+	s, err := o.Dial()
 	require.NoError(t, err)
 	defer s.Close()
 	for i := range 20 {

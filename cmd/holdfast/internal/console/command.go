@@ -10,9 +10,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
@@ -21,7 +21,7 @@ const DefaultListen = "127.0.0.1:7080"
 
 // Command is `console`. endpoints are the default ones.
 func Command(streams *style.Streams, endpoints []string) *cobra.Command {
-	var o store.Options
+	var o connect.Options
 	var listen string
 	c := &cobra.Command{
 		Use:   "console",
@@ -51,7 +51,7 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 }
 
 // Serve serves the page until ctx ends, which has the certificate.
-func Serve(ctx context.Context, listener net.Listener, o store.Options) error {
+func Serve(ctx context.Context, listener net.Listener, o connect.Options) error {
 	a := newAsker(ctx, o)
 	return loopback.Serve(ctx, listener, Handler(a.state, a.recent))
 }
@@ -63,11 +63,11 @@ type Ask[A any] func(context.Context) (*A, error)
 type asker struct {
 	// ctx has the certificate.
 	ctx       context.Context
-	options   store.Options
+	options   connect.Options
 	endpoints []string
 }
 
-func newAsker(ctx context.Context, o store.Options) *asker { return &asker{ctx, o, o.Endpoints} }
+func newAsker(ctx context.Context, o connect.Options) *asker { return &asker{ctx, o, o.Endpoints} }
 
 // state is the state of the cluster.
 func (a *asker) state(reader context.Context) (*cluster.Overview, error) {

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cluster"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -86,7 +86,7 @@ func startNode(t *testing.T) (address string, stop func()) {
 
 // handlerFor is the handler of a console that asks one node.
 func handlerFor(t *testing.T, address string) http.Handler {
-	a := newAsker(t.Context(), store.Options{Endpoints: []string{address}, Timeout: time.Minute})
+	a := newAsker(t.Context(), connect.Options{Endpoints: []string{address}, Timeout: time.Minute})
 	return Handler(a.state, a.recent)
 }
 
@@ -189,7 +189,7 @@ func TestOneRequestAtATimeAsksTheCluster(t *testing.T) {
 	address, _ := startNode(t)
 	gone, leave := context.WithCancel(t.Context())
 	leave()
-	_, err := newAsker(t.Context(), store.Options{Endpoints: []string{address}, Timeout: time.Minute}).state(gone)
+	_, err := newAsker(t.Context(), connect.Options{Endpoints: []string{address}, Timeout: time.Minute}).state(gone)
 	require.Error(t, err)
 }
 

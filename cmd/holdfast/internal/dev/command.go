@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
@@ -99,7 +99,7 @@ func (o *options) check() error {
 	return cmp.Or(
 		exit.CheckRange("--nodes", o.nodes, 1, maxNodes, "3 nodes tolerate the loss of one, 5 of two"),
 		exit.CheckRange("--port", o.port, 1, 65536-o.nodes, fmt.Sprintf("the default is %d", defaultPort)),
-		serve.CheckRedis(o.redis, o.secure, false, serve.LoopbackOnly), serve.CheckPartitions(o.partitions), serve.CheckDeadAfter(o.partitions, o.deadAfter), store.CheckTimeout("--timeout", o.timeout), err,
+		serve.CheckRedis(o.redis, o.secure, false, serve.LoopbackOnly), serve.CheckPartitions(o.partitions), serve.CheckDeadAfter(o.partitions, o.deadAfter), connect.CheckTimeout("--timeout", o.timeout), err,
 	)
 }
 
@@ -140,7 +140,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	if !cluster.AwaitLeader(waitCtx) && ctx.Err() == nil {
 		streams.Talk("warning: some partitions have no leader after %v, see %s", firstLeader, logPath)
 	}
-	if ctx, err = store.WithTLS(ctx, cluster.certs.operator(), "", false); err != nil {
+	if ctx, err = connect.WithTLS(ctx, cluster.certs.operator(), "", false); err != nil {
 		return err
 	}
 	var beside services
@@ -154,12 +154,13 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 		<-ctx.Done()
 		return nil
 	}
-	s, err := store.Dial(store.Options{Endpoints: cluster.Endpoints(), Timeout: o.timeout, TLSDir: cluster.certs.operator()})
+	conn := connect.Options{Endpoints: cluster.Endpoints(), Timeout: o.timeout, TLSDir: cluster.certs.operator()}
+	cl, err := conn.Dial()
 	if err != nil {
 		return err
 	}
-	defer s.Close()
-	session := &shell.Session{Streams: streams, Store: s, Format: format, Timeout: o.timeout, Timing: o.timing, Extra: cluster.commands()}
+	defer cl.Close()
+	session := &shell.Session{Streams: streams, Client: cl, Cluster: conn, Format: format, Timing: o.timing, Extra: cluster.commands()}
 	return session.Run(ctx)
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -12,7 +12,7 @@ import (
 // HandOver asks the leader of an unsharded cluster to transfer leadership to a node, 0 for the best
 // candidate.
 func (c *Cluster) HandOver(ctx context.Context, from, to env.NodeID) (*kvpb.TransferLeaderResponse, error) {
-	conn, err := store.Connect(ctx, c.members[from])
+	conn, err := connect.Node(ctx, c.members[from])
 	if err != nil {
 		return nil, err
 	}

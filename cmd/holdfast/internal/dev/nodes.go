@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
@@ -44,7 +44,7 @@ func (c *Cluster) row(ctx context.Context, id env.NodeID) nodeRow {
 		}
 		return r
 	}
-	n := store.NodeReport{Status: st}.Summary()
+	n := nodestatus.Report{Status: st}.Summary()
 	switch {
 	case n.Failure != "":
 		r.State = "failed: " + n.Failure
@@ -68,7 +68,7 @@ func (c *Cluster) nodes(ctx context.Context, s *shell.Session, _ []string) error
 		rows = append(rows, c.row(ctx, id))
 	}
 	if s.Format == style.JSON {
-		return s.Answer("", rows)
+		return s.Print("", rows)
 	}
 	head := "NODE\tADDRESS\tSTATE\tROLE\tTERM\tLEADER\tCOMMIT\tAPPLIED\tSIDE"
 	if c.Sharded() {

@@ -85,7 +85,7 @@ func (c *Cluster) join(ctx context.Context, s *shell.Session, _ []string) error 
 	if err := writeMarker(c.dir, c.mark); err != nil {
 		return err
 	}
-	return s.Answer(fmt.Sprintf("Node %d joined at %s; PLACEMENT shows partitions moving to it", id, c.members[id]), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d joined at %s; PLACEMENT shows partitions moving to it", id, c.members[id]), c.row(ctx, id))
 }
 
 func awaitJoined(ctx context.Context, m *cluster.Mover, id env.NodeID) error {
@@ -113,7 +113,7 @@ func (c *Cluster) drain(ctx context.Context, s *shell.Session, args []string) er
 	if err := m.Follow(s.Streams, func() error { return m.Drain(ctx, uint64(id), force) }); err != nil {
 		return err
 	}
-	return s.Answer(fmt.Sprintf("Node %d is drained: it no longer holds any replicas", id), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d is drained: it no longer holds any replicas", id), c.row(ctx, id))
 }
 
 // forced reads the arguments N [FORCE].
@@ -137,7 +137,7 @@ func (c *Cluster) undrain(ctx context.Context, s *shell.Session, args []string) 
 	if err != nil {
 		return err
 	}
-	return s.Answer(fmt.Sprintf("Node %d is back in service; PLACEMENT shows partitions moving to it", id), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d is back in service; PLACEMENT shows partitions moving to it", id), c.row(ctx, id))
 }
 
 func (c *Cluster) remove(ctx context.Context, s *shell.Session, args []string) error {
@@ -164,7 +164,7 @@ func (c *Cluster) remove(ctx context.Context, s *shell.Session, args []string) e
 	row.State = "removed"
 	delete(c.members, id)
 	delete(c.stopped, id)
-	return errors.Join(err, s.Answer(fmt.Sprintf("Node %d is removed and stopped", id), row))
+	return errors.Join(err, s.Print(fmt.Sprintf("Node %d is removed and stopped", id), row))
 }
 
 func (c *Cluster) placement(ctx context.Context, s *shell.Session, _ []string) error {
@@ -173,7 +173,7 @@ func (c *Cluster) placement(ctx context.Context, s *shell.Session, _ []string) e
 	case err != nil:
 		return err
 	case s.Format == style.JSON:
-		return s.Answer("", p)
+		return s.Print("", p)
 	}
 	return errors.Join(p.PrintPartitions(s.Streams.Out, false), p.PrintProgress(s.Streams.Out))
 }
@@ -200,5 +200,5 @@ func (c *Cluster) transfer(ctx context.Context, s *shell.Session, args []string)
 		return exit.With(exit.NotApplied, errors.New(resp.Message), "retry; NODES shows the leader")
 	}
 	leader := env.NodeID(resp.LeaderNode)
-	return s.Answer(fmt.Sprintf("Node %d is now the leader", leader), c.row(ctx, leader))
+	return s.Print(fmt.Sprintf("Node %d is now the leader", leader), c.row(ctx, leader))
 }

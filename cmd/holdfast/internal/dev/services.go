@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/build"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/redis"
 )
@@ -19,7 +19,7 @@ const defaultRedis = "127.0.0.1:7379"
 type Console struct {
 	// Listen is its default address.
 	Listen string
-	Serve  func(context.Context, net.Listener, store.Options) error
+	Serve  func(context.Context, net.Listener, connect.Options) error
 }
 
 // services run beside the nodes, so that they go on when one is killed.
@@ -40,7 +40,7 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 			return err
 		}
 		s.console = l.Addr().String()
-		cluster := store.Options{Endpoints: c.Endpoints(), Timeout: o.timeout}
+		cluster := connect.Options{Endpoints: c.Endpoints(), Timeout: o.timeout}
 		s.running.Go(func() {
 			if err := o.page.Serve(ctx, l, cluster); err != nil {
 				c.log.Error("the console has stopped", "error", err)

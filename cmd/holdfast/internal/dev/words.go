@@ -69,7 +69,7 @@ func (c *Cluster) stop(ctx context.Context, s *shell.Session, args []string) err
 	if err := c.StopNode(ctx, id); err != nil {
 		return err
 	}
-	return s.Answer(fmt.Sprintf("Node %d stopped", id), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d stopped", id), c.row(ctx, id))
 }
 
 func (c *Cluster) kill(ctx context.Context, s *shell.Session, args []string) error {
@@ -78,7 +78,7 @@ func (c *Cluster) kill(ctx context.Context, s *shell.Session, args []string) err
 		return err
 	}
 	c.KillNode(id)
-	return s.Answer(fmt.Sprintf("Node %d killed", id), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d killed", id), c.row(ctx, id))
 }
 
 func (c *Cluster) start(ctx context.Context, s *shell.Session, args []string) error {
@@ -89,7 +89,7 @@ func (c *Cluster) start(ctx context.Context, s *shell.Session, args []string) er
 	if err := c.StartNode(id); err != nil {
 		return err
 	}
-	return s.Answer(fmt.Sprintf("Node %d started", id), c.row(ctx, id))
+	return s.Print(fmt.Sprintf("Node %d started", id), c.row(ctx, id))
 }
 
 func (c *Cluster) restart(ctx context.Context, s *shell.Session, args []string) error {
@@ -136,7 +136,7 @@ func (c *Cluster) split(_ context.Context, s *shell.Session, args []string) erro
 	for _, side := range sides {
 		names = append(names, strings.Trim(fmt.Sprint(side), "[]"))
 	}
-	return s.Answer("Network split: "+strings.Join(names, " | ")+" (your commands still reach all nodes; HEAL restores the network)",
+	return s.Print("Network split: "+strings.Join(names, " | ")+" (your commands still reach all nodes; HEAL restores the network)",
 		struct {
 			Sides [][]env.NodeID `json:"sides"`
 		}{sides})
@@ -144,7 +144,7 @@ func (c *Cluster) split(_ context.Context, s *shell.Session, args []string) erro
 
 func (c *Cluster) heal(_ context.Context, s *shell.Session, _ []string) error {
 	c.cut.Heal()
-	return s.Answer("Network restored", struct {
+	return s.Print("Network restored", struct {
 		Sides [][]env.NodeID `json:"sides"`
 	}{[][]env.NodeID{c.IDs()}})
 }

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
@@ -32,9 +32,9 @@ func checkCertificate(_ context.Context, n *Node) []Finding {
 		return []Finding{problem("use the directory of this node", "it is that of %s", is.Mismatch(want))}
 	case time.Now().Before(credentials.Validity().From):
 		return []Finding{problem("check the clock of this machine", "%v", credentials.Validity().Check(time.Now()))}
-	case left < store.RenewBefore && credentials.Validity().LimitedBy != nil:
+	case left < nodestatus.RenewBefore && credentials.Validity().LimitedBy != nil:
 		return []Finding{problem("renew or replace the CA", "it ends on %s, when its CA expires", credentials.Expires().UTC().Format(time.DateOnly))}
-	case left < store.RenewBefore:
+	case left < nodestatus.RenewBefore:
 		return []Finding{problem("renew it with `holdfast certs create`", "it ends on %s", credentials.Expires().UTC().Format(time.DateOnly))}
 	case err == nil && info.Mode().Perm()&0o007 != 0:
 		return []Finding{problem("chmod o-rwx "+filepath.Join(n.TLSDir, secure.KeyFile), "all users of this machine can read its key")}

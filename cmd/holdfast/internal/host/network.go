@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -38,7 +38,7 @@ func (n *Node) usedPort(ctx context.Context, flag, address string) Finding {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("localhost", port)
 	}
-	if s, err := store.AskNode(ctx, address); err == nil && s.Cluster == n.Cluster && s.Node == uint64(n.ID) {
+	if s, err := nodestatus.QueryNode(ctx, address); err == nil && s.Cluster == n.Cluster && s.Node == uint64(n.ID) {
 		return fine("the node is running on %s", address)
 	}
 	return problem("if the node is not running, stop the process that uses the port, or choose another one", "the port of %s %s is in use", flag, address)
@@ -75,7 +75,7 @@ func (n *Node) look(ctx context.Context, id env.NodeID, address string) Finding 
 		return problem("check the name and the address, that the machine is up, and that no firewall drops connections to the port", "%s cannot be reached: %v", name, err)
 	}
 	_ = conn.Close()
-	s, err := store.AskNode(ctx, address)
+	s, err := nodestatus.QueryNode(ctx, address)
 	switch {
 	case err != nil:
 		return problem("check that this port is that of a node, and whether it needs certificates (--tls-dir)", "%s does not answer: %v", name, err)

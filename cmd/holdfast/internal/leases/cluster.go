@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -24,7 +24,7 @@ const (
 
 // cluster sends requests to the endpoints, which forward them to the leaders of partitions.
 type cluster struct {
-	// nodes are tried in turn, beginning with the one that answered last.
+	// nodes are tried in turn, beginning with the node that responded last.
 	nodes   []kvpb.KVClient
 	current int
 	timeout time.Duration
@@ -32,10 +32,10 @@ type cluster struct {
 }
 
 // withCluster connects to a cluster for the duration of use.
-func withCluster(ctx context.Context, o *store.Options, use func(*cluster) error) error {
+func withCluster(ctx context.Context, o *connect.Options, use func(*cluster) error) error {
 	c := &cluster{timeout: o.Timeout}
 	for _, address := range o.Endpoints {
-		conn, err := store.Connect(ctx, address)
+		conn, err := connect.Node(ctx, address)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func withCluster(ctx context.Context, o *store.Options, use func(*cluster) error
 	return use(c)
 }
 
-// partitions returns the numbers of all partitions. That of an unsharded cluster is 0.
+// partitions returns the numbers of all partitions. An unsharded cluster has only partition 0.
 func (c *cluster) partitions() []uint64 {
 	all := []uint64{0}
 	if n := c.table.GetPartitions(); n > 0 {
@@ -74,10 +74,10 @@ func (c *cluster) do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, er
 		cancel()
 		switch {
 		case dial.Refused(err):
-			return nil, exit.With(exit.Denied, errors.New(store.Briefly(err)), "use the certificate of an operator: --tls-dir")
+			return nil, exit.With(exit.Denied, errors.New(connect.Cause(err)), "use the certificate of an operator: --tls-dir")
 		case err != nil:
 			if ctx.Err() == nil {
-				why = store.Briefly(err)
+				why = connect.Cause(err)
 			}
 		case resp.Code == kvpb.Code_OK:
 			return resp, nil
@@ -92,14 +92,14 @@ func (c *cluster) do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, er
 			if req.Kind == kvpb.RequestKind_WRITE {
 				return nil, exit.With(exit.Unknown, fmt.Errorf("revoke leases: %s", why), "repeat the command, which is safe")
 			}
-			return nil, exit.With(exit.NotApplied, fmt.Errorf("list leases: %s", why), store.ReachableHint)
+			return nil, exit.With(exit.NotApplied, fmt.Errorf("list leases: %s", why), outcome.ReachableHint)
 		}
 	}
 }
 
 func rejected(resp *kvpb.Response) error {
 	// Older nodes do not know LIST_LEASES, or have no permission rule for it.
-	if strings.Contains(resp.Message, "is not known") || strings.Contains(resp.Message, "does not know") {
+	if resp.RejectionReason() == kvpb.Reason_UNSUPPORTED_REQUEST {
 		return exit.With(exit.Denied, errors.New("a node runs a version that cannot list leases"), "upgrade all nodes")
 	}
 	return exit.With(exit.Denied, errors.New(resp.Message), "")

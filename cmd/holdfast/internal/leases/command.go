@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -22,7 +22,7 @@ import (
 
 // commands holds what the commands share.
 type commands struct {
-	store.Options
+	connect.Options
 	streams *style.Streams
 	format  *style.Format
 	filter  filter
@@ -57,7 +57,7 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 		sub.Flags().StringVar(&s.filter.user, "user", "", "only the leases of this user")
 		sub.Flags().DurationVar(&s.filter.ttlAbove, "ttl-above", 0, "only leases whose TTL is longer than this")
 		config.Argument(sub.Flags(), "user", "ttl-above")
-		s.AddFlags(sub, endpoints, 10*time.Second, store.PatienceHelp)
+		s.AddFlags(sub, endpoints, 10*time.Second, connect.StallTimeoutHelp)
 		c.AddCommand(sub)
 	}
 	return c

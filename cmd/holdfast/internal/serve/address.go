@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -22,7 +22,7 @@ func (o *options) checkAdvertise() error {
 		return nil
 	}
 	const next = "use a name or an address of this machine that the others can reach, e.g. --advertise node4.example.com:7001"
-	if err := store.CheckAddress(o.advertise); err != nil {
+	if err := connect.CheckAddress(o.advertise); err != nil {
 		return exit.Usagef(next, "--advertise: %w", err)
 	}
 	if unspecified(o.advertise) {

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -48,7 +48,7 @@ const patientFor = 5
 
 func (a *admission) note(st *kvpb.NodeStatus, log *slog.Logger) {
 	a.asked++
-	switch refused := store.Plainly(st.Refused); {
+	switch refused := nodestatus.RejectionText(st.Refused); {
 	case refused != a.refused:
 		if a.refused = refused; refused != "" {
 			log.Warn("rejected by the cluster", "reason", refused)

@@ -17,8 +17,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/build"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -138,7 +138,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.BoolVar(&o.spread, "spread-leaders", false, "let all nodes lead partitions at all times, not only when one node is too busy to lead them alone; same on all nodes")
 	f.StringVar(&o.metrics, "metrics-addr", "", "HTTP address for /metrics, /livez, /readyz and /debug/pprof (empty = disabled)")
 	f.StringVar(&o.redis, RedisFlag, "", RedisHelp+"; on an address that other machines reach only with --tls-dir, or --insecure")
-	f.StringVar(&o.tlsDir, store.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; turns on encryption, and callers need certificates, too")
+	f.StringVar(&o.tlsDir, connect.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; turns on encryption, and callers need certificates, too")
 	f.BoolVar(&o.tlsOptional, OptionalFlag, false, "with --tls-dir: also accept callers and nodes without TLS, while the cluster changes over")
 	f.BoolVar(&o.insecure, "insecure", false, "without --tls-dir: accept everybody who reaches the node, and do not warn")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")

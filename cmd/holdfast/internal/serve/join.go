@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -18,7 +18,7 @@ import (
 // address.
 func (o *options) checkJoining(members map[env.NodeID]string) error {
 	for _, address := range o.join {
-		if err := store.CheckAddress(address); err != nil {
+		if err := connect.CheckAddress(address); err != nil {
 			return exit.Usagef("example: --join 127.0.0.1:7001,127.0.0.1:7002", "--join: %w", err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -51,7 +51,7 @@ func doing(s *kvpb.NodeStatus) string {
 	case s.Failure != "":
 		return "stopped serving: " + s.Failure
 	case s.Refused != "":
-		return "rejected by the cluster: " + store.Plainly(s.Refused)
+		return "rejected by the cluster: " + nodestatus.RejectionText(s.Refused)
 	case s.Health != kvpb.Health_SOUND:
 		return "waiting for other nodes to replace its replicas: " + cmp.Or(s.HealthReason, "its data was lost")
 	case s.Sharded && s.TableVersion == 0:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -49,7 +49,7 @@ func TestAServiceIsReadyBeforeItsClusterHasAMajority(t *testing.T) {
 		}
 	}
 	hears("READY=1\nSTATUS=serving")
-	_, err = store.AskNode(t.Context(), o.listen)
+	_, err = nodestatus.QueryNode(t.Context(), o.listen)
 	require.NoError(t, err)
 	hears("STATUS=waiting for other nodes: a majority")
 	cancel()

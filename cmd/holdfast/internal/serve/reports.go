@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
@@ -39,10 +39,10 @@ func askAll(ctx context.Context, addresses []string) []nodeReport {
 		asked.Go(func() {
 			t := &reports[i]
 			t.endpoint = address
-			if t.status, t.err = store.AskNode(ctx, address); t.status.GetTableVersion() == 0 {
+			if t.status, t.err = nodestatus.QueryNode(ctx, address); t.status.GetTableVersion() == 0 {
 				return
 			}
-			p, err := store.AskPlacement(ctx, address)
+			p, err := nodestatus.QueryPlacement(ctx, address)
 			switch {
 			case err != nil:
 				t.incomplete = err

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -106,7 +106,7 @@ func parsePeers(pairs []string) (map[env.NodeID]string, error) {
 		if !found || err != nil || id == 0 || id > maxID {
 			return nil, exit.Usagef(next, "--peers: %q is not of the form ID=HOST:PORT with an ID from 1", pair)
 		}
-		if err := store.CheckAddress(address); err != nil {
+		if err := connect.CheckAddress(address); err != nil {
 			return nil, exit.Usagef(next, "--peers: node %d: %w", id, err)
 		}
 		for other, at := range members {

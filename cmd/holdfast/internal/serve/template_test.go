@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -65,10 +65,10 @@ func TestOneTemplateServesFoundersAndLaterNodes(t *testing.T) {
 		start(id)
 	}
 	require.Eventually(t, func() bool {
-		p, err := store.AskPlacement(t.Context(), addresses[0])
+		p, err := nodestatus.QueryPlacement(t.Context(), addresses[0])
 		return err == nil && slices.ContainsFunc(p.Nodes, func(n *kvpb.PlacedNode) bool { return n.Node == 4 && n.Address == addresses[3] })
 	}, hang, 10*time.Millisecond, "node 4 joins")
-	s, err := store.AskNode(t.Context(), addresses[0])
+	s, err := nodestatus.QueryNode(t.Context(), addresses[0])
 	require.NoError(t, err)
 	require.NotContains(t, s.Groups[0].Voters, uint64(4), "it founded nothing")
 }

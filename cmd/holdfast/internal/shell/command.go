@@ -16,13 +16,13 @@ type Command struct {
 	Usage string
 	// Help is one line.
 	Help string
-	// Hidden: HELP does not list it; it only says why it cannot be used here.
+	// Hidden keeps the command out of HELP. Such a command only explains why it is unavailable.
 	Hidden bool
 	// Min and Max bound the number of arguments; Max -1 is no bound.
 	Min, Max int
-	// Least is the time that the command gets if Session.Timeout is shorter.
+	// Least is the command's timeout if that is longer than the session's.
 	Least time.Duration
-	// Keys: the first argument is a key, for completion.
+	// Keys is set if the first argument is a key, which completion can offer.
 	Keys bool
 	// Run executes it. InTxn does so between BEGIN and COMMIT, if that differs.
 	Run, InTxn func(ctx context.Context, s *Session, args []string) error
@@ -47,19 +47,19 @@ func builtin() []Command {
 		},
 		{
 			Name: "INCR", Usage: "KEY [DELTA]", Min: 1, Max: 2, Keys: true, Run: increment, InTxn: txnIncrement,
-			Help: "add DELTA, or 1, to a number",
+			Help: "add DELTA (default 1) to an integer",
 		},
 		{Name: "SCAN", Usage: "[PREFIX]", Help: "list keys and values, optionally only keys that begin with PREFIX", Max: 1, Keys: true, Run: scan, InTxn: notInTxn},
 		{
 			Name: "WATCH", Usage: "[PREFIX]", Max: 1, Keys: true, Least: forever, Run: watch, InTxn: notInTxn,
-			Help: "show changes of keys until Ctrl-C, optionally only of keys that begin with PREFIX",
+			Help: "show changes until Ctrl-C, optionally only to keys that begin with PREFIX",
 		},
-		{Name: "BEGIN", Help: "begin a transaction: what follows is applied at once by COMMIT, or not at all", Run: begin, InTxn: notInTxn},
+		{Name: "BEGIN", Help: "begin a transaction: COMMIT applies the commands that follow atomically", Run: begin, InTxn: notInTxn},
 		{Name: "COMMIT", Help: "apply the transaction, unless a key that it read has changed", Run: noTxn, InTxn: commit},
-		{Name: "ROLLBACK", Aliases: []string{"ABORT"}, Help: "forget the transaction", Run: noTxn, InTxn: rollback},
+		{Name: "ROLLBACK", Aliases: []string{"ABORT"}, Help: "discard the transaction", Run: noTxn, InTxn: rollback},
 		{Name: "STATUS", Help: "show which nodes are reachable and what each one leads", Run: status},
 		{Name: "TIMING", Usage: "ON | OFF", Help: "show how long each command took", Min: 1, Max: 1, Run: timing},
 		{Name: "HELP", Aliases: []string{"?"}, Usage: "[COMMAND]", Help: "show the commands", Max: 1, Run: help},
-		{Name: "EXIT", Aliases: []string{"QUIT"}, Help: "leave (also Ctrl-D)", Run: leave},
+		{Name: "EXIT", Aliases: []string{"QUIT"}, Help: "exit the shell (also Ctrl-D)", Run: leave},
 	}
 }

@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
 // maxLine bounds a line: a key and a value of the largest size, with every byte escaped.
@@ -22,13 +23,14 @@ const maxLine = 8 << 20
 // Session is one run of the shell.
 type Session struct {
 	Streams *style.Streams
-	Store   store.Store
+	Client  *client.Client
 	Format  style.Format
-	// Timeout bounds each command; 0 is no bound.
-	Timeout time.Duration
+	// Cluster has the options with which Client was dialed. Its Timeout bounds each command, unless
+	// it is 0.
+	Cluster connect.Options
 	// Timing shows how long each command took.
 	Timing bool
-	// Extra are commands beyond the usual ones.
+	// Extra are commands in addition to the built-in ones.
 	Extra []Command
 
 	commands []Command
@@ -69,7 +71,7 @@ func (s *Session) script(ctx context.Context) error {
 			}
 			s.Execute(ctx, line)
 			if err := s.Streams.Lost(); err != nil {
-				return err // nobody would see the answers to the rest
+				return err // nobody would see the results of the remaining commands
 			}
 		}
 	}
@@ -92,7 +94,7 @@ func readLines(ctx context.Context, in io.Reader, lines chan<- string, failed ch
 	failed <- scan.Err()
 }
 
-// end is how the shell ends (SHELL-2). The message has been printed already.
+// end returns the error with which the shell exits (SHELL-2). Its message was already printed.
 func (s *Session) end() error {
 	s.abandon()
 	if s.first == nil {
@@ -101,7 +103,7 @@ func (s *Session) end() error {
 	return exit.Quietly(exit.Code(s.first))
 }
 
-// Execute runs one line and prints its answer or its error.
+// Execute runs one line and prints its result or its error.
 func (s *Session) Execute(ctx context.Context, line string) {
 	begin := time.Now()
 	ran, err := s.execute(ctx, line)
@@ -112,21 +114,21 @@ func (s *Session) Execute(ctx context.Context, line string) {
 		if s.first == nil {
 			s.first = err
 		}
-		s.complain(err)
+		s.printError(err)
 	}
 	if ran && s.Timing {
 		s.Streams.Talk("%s", s.Streams.ErrPaint().Dim("("+style.Duration(time.Since(begin))+")"))
 	}
 }
 
-// complain prints an error: to the error stream, or, in JSON, in place of the answer.
-func (s *Session) complain(err error) {
+// printError prints an error: to the error stream, or, in JSON, in place of the result.
+func (s *Session) printError(err error) {
 	if s.Format != style.JSON {
 		s.Streams.Talk("%s", s.Streams.ErrPaint().Bad(exit.Text(err)))
 		return
 	}
 	// A string and a number can always be encoded.
-	_ = s.Answer("", struct {
+	_ = s.Print("", struct {
 		Error string `json:"error"`
 		Code  int    `json:"exit_code"`
 	}{exit.Text(err), exit.Code(err)})
@@ -155,9 +157,9 @@ func (s *Session) execute(ctx context.Context, line string) (bool, error) {
 	if c.Keys && len(args) > 0 && c.Min > 0 {
 		s.remember(args[0])
 	}
-	if s.Timeout > 0 {
+	if s.Cluster.Timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(s.Timeout, c.Least))
+		ctx, cancel = context.WithTimeout(ctx, max(s.Cluster.Timeout, c.Least))
 		defer cancel()
 	}
 	if s.txn != nil && c.InTxn != nil {

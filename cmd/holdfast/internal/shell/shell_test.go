@@ -3,9 +3,11 @@ package shell
 import (
 	"bytes"
 	"context"
-	"errors"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,9 +15,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/storetest"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/client"
 )
 
 // Lines are split as HELP says.
@@ -68,11 +70,29 @@ func TestEveryByteStringCanBeWritten(t *testing.T) {
 	})
 }
 
-// talk runs a script on a store and returns both outputs and the error.
-func talk(t *testing.T, s store.Store, script string, change func(*Session)) (said, complaints string, err error) {
+// renumber replaces the versions in a text with their ranks, starting at 1. Real versions are log
+// indexes, which a test cannot predict.
+func renumber(text string) string {
+	version := regexp.MustCompile(`(version |"version":)(\d+)`)
+	var all []int
+	for _, match := range version.FindAllStringSubmatch(text, -1) {
+		n, _ := strconv.Atoi(match[2])
+		all = append(all, n)
+	}
+	all = slices.Compact(slices.Sorted(slices.Values(all)))
+	return version.ReplaceAllStringFunc(text, func(match string) string {
+		parts := version.FindStringSubmatch(match)
+		n, _ := strconv.Atoi(parts[2])
+		return parts[1] + strconv.Itoa(slices.Index(all, n)+1)
+	})
+}
+
+// talk runs a script and returns both outputs and the error. cl may be nil if the script sends no
+// request.
+func talk(t *testing.T, cl *client.Client, script string, change func(*Session)) (said, complaints string, err error) {
 	t.Helper()
 	var out, talk bytes.Buffer
-	session := &Session{Streams: &style.Streams{In: strings.NewReader(script), Out: &out, Err: &talk}, Store: s, Format: style.Text}
+	session := &Session{Streams: &style.Streams{In: strings.NewReader(script), Out: &out, Err: &talk}, Client: cl, Format: style.Text}
 	if change != nil {
 		change(session)
 	}
@@ -82,7 +102,7 @@ func talk(t *testing.T, s store.Store, script string, change func(*Session)) (sa
 
 // SHELL-1: the output of a session is as documented, byte for byte.
 func TestClassicDialogue(t *testing.T) {
-	out, talked, err := talk(t, storetest.New(), `
+	out, talked, err := talk(t, testnode.Start(t).Client, `
 PUT user1 john
 GET user1
 get user1
@@ -100,6 +120,7 @@ incr visits -5
 EXIT
 PUT never reached
 `, nil)
+	out = renumber(out)
 	require.NoError(t, err)
 	require.Empty(t, talked)
 	require.Equal(t, `OK (version 1)
@@ -108,20 +129,20 @@ Value found: john
 Deleted
 Value not found
 Value not found
-OK (version 3)
+OK (version 2)
 Value found: "hello\nworld\x00"
+OK (version 3)
 OK (version 4)
-OK (version 5)
-Not changed: the key is at version 5, value "june"
+Not changed: the key is at version 4, value "june"
 Not changed: the key does not exist
 1
 -4
 `, out)
 }
 
-// In JSON each answer is one line.
+// In JSON each result is one line.
 func TestDialogueInJSON(t *testing.T) {
-	out, _, _ := talk(t, storetest.New(), "PUT a \"\\xff\"\nGET a\nGET b\nERASE a\nCAS a v VERSION 3\nSTATUS\nBAD\n", func(s *Session) { s.Format = style.JSON })
+	out, _, _ := talk(t, testnode.Start(t).Client, "PUT a \"\\xff\"\nGET a\nGET b\nERASE a\nCAS a v VERSION 3\nSTATUS\nBAD\n", func(s *Session) { s.Format = style.JSON })
 	require.Equal(t, `{"key":"a","version":1}
 {"key":"a","found":true,"value":{"base64":"/w=="},"version":1}
 {"key":"b","found":false}
@@ -129,19 +150,20 @@ func TestDialogueInJSON(t *testing.T) {
 {"key":"a","swapped":false}
 []
 {"error":"unknown command BAD\nnext: HELP shows the commands","exit_code":64}
-`, out)
+`, renumber(out))
 }
 
 // SCAN lists the keys with a prefix, over several pages, up to its limit.
 func TestScanLists(t *testing.T) {
-	m := storetest.New()
+	n := testnode.Start(t)
+	m := n.Client
 	script := "PUT user1 john\nPUT user2 \"a\\tb\"\nPUT user3 c\nPUT user4 d\nPUT other x\n"
 	out, _, err := talk(t, m, script+"SCAN user\nscan none\nSCAN\n", nil)
 	require.NoError(t, err)
 	users := "user1\tjohn\nuser2\t\"a\\tb\"\nuser3\tc\nuser4\td\n"
-	require.True(t, strings.HasSuffix(out, "(version 5)\n"+users+"No keys\nother\tx\n"+users), out)
+	require.True(t, strings.HasSuffix(out, n.Versions("(version <other>)\n")+users+"No keys\nother\tx\n"+users), out)
 	out, _, _ = talk(t, m, "SCAN other\nSCAN none", func(s *Session) { s.Format = style.JSON })
-	require.Equal(t, `{"pairs":[{"key":"other","value":"x","version":5}],"more":false}`+"\n"+`{"pairs":[],"more":false}`+"\n", out)
+	require.Equal(t, n.Versions(`{"pairs":[{"key":"other","value":"x","version":<other>}],"more":false}`)+"\n"+`{"pairs":[],"more":false}`+"\n", out)
 	for i := range scanMost {
 		_, err := m.Put(context.Background(), []byte("z"+strconv.Itoa(i)), nil)
 		require.NoError(t, err)
@@ -149,10 +171,9 @@ func TestScanLists(t *testing.T) {
 	out, _, _ = talk(t, m, "SCAN", nil)
 	require.Equal(t, scanMost+1, strings.Count(out, "\n"))
 	require.True(t, strings.HasSuffix(out, "... first 100 keys; `holdfast scan --limit 0` lists all\n"), out)
-	m.Fail(&store.Error{Ending: store.NotApplied, Err: errors.New("no leader")})
-	_, talked, err := talk(t, m, "SCAN", nil)
+	_, talked, err := talk(t, testnode.Dial(t, n.Proxy(testnode.Unreachable)), "SCAN", func(s *Session) { s.Cluster.Timeout = 20 * time.Millisecond })
 	require.Equal(t, exit.NotApplied, exit.Code(err))
-	require.Contains(t, talked, "cannot scan: no leader")
+	require.Contains(t, talked, "cannot scan: timed out after 20ms")
 }
 
 // A command may have a longer timeout than others. A command that only explains why it cannot be
@@ -165,8 +186,8 @@ func TestExtraCommandsMayTakeLongerAndBeHidden(t *testing.T) {
 		return nil
 	}
 	for least, want := range map[time.Duration]time.Duration{0: time.Minute, time.Second: time.Minute, time.Hour: time.Hour} {
-		out, _, err := talk(t, storetest.New(), "MOVE\nHELP", func(s *Session) {
-			s.Timeout, s.Extra = time.Minute, []Command{{Name: "MOVE", Least: least, Hidden: true, Run: run}}
+		out, _, err := talk(t, nil, "MOVE\nHELP", func(s *Session) {
+			s.Cluster.Timeout, s.Extra = time.Minute, []Command{{Name: "MOVE", Least: least, Hidden: true, Run: run}}
 		})
 		require.NoError(t, err)
 		require.InDelta(t, want.Seconds(), left.Seconds(), 30)
@@ -175,7 +196,8 @@ func TestExtraCommandsMayTakeLongerAndBeHidden(t *testing.T) {
 }
 
 // SHELL-2: failures do not end the shell, and the first one decides the exit code.
-func TestFailuresGoOnAndDecideTheExitCode(t *testing.T) {
+func TestFirstFailureDecidesTheExitCode(t *testing.T) {
+	n := testnode.Start(t)
 	for script, want := range map[string]struct {
 		code int
 		talk string
@@ -189,22 +211,23 @@ func TestFailuresGoOnAndDecideTheExitCode(t *testing.T) {
 		"TIMING maybe":      {exit.Usage, "neither ON nor OFF"},
 		"HELP ME":           {exit.Usage, "unknown command ME"},
 	} {
-		_, talked, err := talk(t, storetest.New(), script, nil)
+		_, talked, err := talk(t, n.Client, script, nil)
 		require.Equal(t, want.code, exit.Code(err), script)
 		require.Contains(t, talked, want.talk, script)
 		require.Empty(t, exit.Text(err), "the message has been printed already")
 	}
-	m := storetest.New()
-	m.Fail(&store.Error{Ending: store.Unknown, Err: errors.New("lost")})
-	_, talked, err := talk(t, m, "PUT a b\nBAD\n", nil)
+	// Closing the client while its write is in flight leaves the outcome unknown.
+	var cl atomic.Pointer[client.Client]
+	cl.Store(testnode.Dial(t, n.Proxy(testnode.LoseWrites(func() { _ = cl.Load().Close() }))))
+	_, talked, err := talk(t, cl.Load(), "PUT a b\nBAD\n", nil)
 	require.Equal(t, exit.Unknown, exit.Code(err))
-	require.Contains(t, talked, "outcome unknown: put a: lost")
+	require.Contains(t, talked, "outcome unknown: put a: ")
 	require.Contains(t, talked, "unknown command BAD")
 }
 
 // HELP lists every command. TIMING shows times on the error stream.
 func TestHelpAndTiming(t *testing.T) {
-	out, talked, err := talk(t, storetest.New(), "HELP\nHELP put\nTIMING on\nGET a\n", nil)
+	out, talked, err := talk(t, testnode.Start(t).Client, "HELP\nHELP put\nTIMING on\nGET a\n", nil)
 	require.NoError(t, err)
 	for _, c := range builtin() {
 		require.Contains(t, out, c.signature())

@@ -5,16 +5,18 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/store"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// txn is what was read and is to be written between BEGIN and COMMIT. The cluster knows nothing of
-// it until then.
+// txn holds the reads and the queued writes between BEGIN and COMMIT. The cluster does not learn of
+// the transaction before COMMIT.
 type txn struct {
 	core.Tx
-	// failed: a command failed.
+	// failed is set if a command of the transaction failed.
 	failed bool
 	// writes and bytes measure what has been queued.
 	writes, bytes int
@@ -40,22 +42,22 @@ func (t *txn) reserve(args []string) error {
 
 func begin(_ context.Context, s *Session, _ []string) error {
 	s.txn = &txn{}
-	return s.Answer("Transaction begun", struct {
+	return s.Print("Transaction begun", struct {
 		Begun bool `json:"begun"`
 	}{true})
 }
 
 func noTxn(context.Context, *Session, []string) error {
-	return exit.Usagef("BEGIN begins one", "there is no transaction")
+	return exit.Usagef("start one with BEGIN", "there is no transaction")
 }
 
 func notInTxn(context.Context, *Session, []string) error {
-	return exit.Usagef("COMMIT or ROLLBACK ends the transaction", "a transaction has GET, PUT, DELETE and INCR only")
+	return exit.Usagef("COMMIT or ROLLBACK ends the transaction", "only GET, PUT, DELETE and INCR are allowed in a transaction")
 }
 
-// queued answers a command that COMMIT will execute.
+// queued acknowledges a command that COMMIT will execute.
 func (s *Session) queued(key string) error {
-	return s.Answer("Queued", struct {
+	return s.Print("Queued", struct {
 		Key    style.Blob `json:"key"`
 		Queued bool       `json:"queued"`
 	}{style.Blob(key), true})
@@ -78,7 +80,7 @@ func txnRemove(_ context.Context, s *Session, args []string) error {
 }
 
 func txnIncrement(_ context.Context, s *Session, args []string) error {
-	delta, err := store.Delta(args[1:])
+	delta, err := ParseDelta(args[1:])
 	if err != nil {
 		return err
 	}
@@ -96,22 +98,23 @@ func txnGet(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return exit.Usagef("COMMIT shows the sum", "%w", err)
 	}
-	r := store.Read{Found: value != nil, Value: value}
-	if !known {
-		if r, err = s.Store.Get(ctx, key, store.Fresh); err != nil {
-			return store.Explain(err, "get "+style.Bytes(key))
-		}
-		s.txn.Read(key, &core.ItemResult{Found: r.Found, Value: r.Value, Version: r.Version})
+	if known {
+		return s.printGet(args[0], &client.ItemResult{Found: value != nil, Value: value})
 	}
-	return s.answerGet(args[0], &r)
+	res, err := s.Client.Get(ctx, key)
+	if err != nil {
+		return s.Cluster.Explain(err, "get "+style.Bytes(key))
+	}
+	s.txn.Read(key, &res.ItemResult)
+	return s.printGet(args[0], &res.ItemResult)
 }
 
 func rollback(_ context.Context, s *Session, _ []string) error {
 	s.txn = nil
-	return s.Answer("Rolled back", store.TxnJSON{})
+	return s.Print("Rolled back", render.TxnJSON{})
 }
 
-// commit executes the transaction. Whatever becomes of it, it is over then.
+// commit executes the transaction. The transaction is over afterwards, whatever the outcome.
 func commit(ctx context.Context, s *Session, _ []string) error {
 	t := s.txn
 	s.txn = nil
@@ -124,23 +127,24 @@ func commit(ctx context.Context, s *Session, _ []string) error {
 		items = t.Gets(false)
 	}
 	if items == nil {
-		return s.Answer("OK", store.TxnJSON{Applied: true})
+		return s.Print("OK", render.TxnJSON{Applied: true})
 	}
-	done, err := s.Store.Txn(ctx, items)
-	if err != nil {
-		return store.ExplainWrite(err, "commit the transaction")
+	res, err := s.Client.Batch(ctx, items)
+	if err := outcome.BatchError(&res, err); err != nil {
+		return s.Cluster.ExplainWrite(err, "commit the transaction")
 	}
+	done := render.NewTxn(items, &res)
 	changed := !done.Applied
 	if reads {
 		changed, _ = t.Check(done.Results)
 		done.Items = nil // they were shown
 	}
 	if changed {
-		return exit.With(exit.ConditionFailed, errors.New("not applied: a key that the transaction read has changed since"), "BEGIN again")
+		return exit.With(exit.ConditionFailed, errors.New("not applied: a key that the transaction read has changed since"), "retry from BEGIN")
 	}
 	lines, _ := done.Lines(s.Streams.OutTerminal)
 	if s.Format == style.JSON || len(lines) == 0 {
-		return s.Answer("OK", done.JSON())
+		return s.Print("OK", done.JSON())
 	}
 	for _, line := range lines {
 		s.Streams.Data("%s", line)
@@ -158,5 +162,5 @@ func (s *Session) abandon() {
 	if s.first == nil {
 		s.first = err
 	}
-	s.complain(err)
+	s.printError(err)
 }

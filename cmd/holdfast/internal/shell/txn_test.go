@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/storetest"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
-// SHELL-5: a transaction shows its own writes, and others see them after COMMIT, all at once.
+// SHELL-5: a transaction shows its own writes, and others see them after COMMIT, atomically.
 func TestTransactionDialogue(t *testing.T) {
-	m := storetest.New()
+	n := testnode.Start(t)
+	m := n.Client
 	script := `
 PUT stock 3
 BEGIN
@@ -38,7 +39,7 @@ Queued
 Queued
 Queued
 OK stock (version 2)
-OK order (version 3)
+OK order (version 2)
 visits	5
 Value found: john
 Transaction begun
@@ -49,58 +50,51 @@ Transaction begun
 Queued
 Rolled back
 Value found: john
-`, out)
+`, renumber(out))
 	out, _, err = talk(t, m, "BEGIN\nINCR visits\nCOMMIT\nBEGIN\nROLLBACK\nBEGIN\nCOMMIT\n", func(s *Session) { s.Format = style.JSON })
 	require.NoError(t, err)
-	require.Equal(t, `{"begun":true}
+	require.Equal(t, n.Versions(`{"begun":true}
 {"key":"visits","queued":true}
-{"applied":true,"results":[{"key":"visits","value":6,"version":5}]}
+{"applied":true,"results":[{"key":"visits","value":6,"version":<visits>}]}
 {"begun":true}
 {"applied":false}
 {"begun":true}
 {"applied":true}
-`, out)
+`), out)
 }
 
 // SHELL-5: COMMIT fails if a key that was read has changed, whether the transaction writes or not.
 func TestCommitFailsAfterAChange(t *testing.T) {
+	n := testnode.Start(t)
+	interfere := Command{Name: "INTERFERE", Run: func(context.Context, *Session, []string) error {
+		n.Put("a", "new")
+		return nil
+	}}
 	for _, script := range []string{"PUT b 1\n", "GET b\n"} {
-		m := storetest.New()
-		calls := 0
-		m.Before(func() {
-			if calls++; calls == 2 {
-				m.Before(nil)
-				_, err := m.Put(context.Background(), []byte("a"), []byte("new"))
-				require.NoError(t, err)
-			}
-		})
-		_, talked, err := talk(t, m, "BEGIN\nGET a\n"+script+"COMMIT\nGET b", nil)
+		n.Reset()
+		_, talked, err := talk(t, n.Client, "BEGIN\nGET a\nINTERFERE\n"+script+"COMMIT\nGET b", func(s *Session) { s.Extra = []Command{interfere} })
 		require.Equal(t, exit.ConditionFailed, exit.Code(err))
 		require.Contains(t, talked, "not applied: a key that the transaction read has changed")
-		r, err := m.Get(context.Background(), []byte("b"), 0)
-		require.NoError(t, err)
-		require.False(t, r.Found)
+		require.False(t, n.Get("b").Found)
 	}
 }
 
 // SHELL-5: no half of a script's transaction is applied.
 func TestMistakesEndATransaction(t *testing.T) {
+	n := testnode.Start(t)
 	for script, want := range map[string]string{
 		"BEGIN\nPUT a 1\nPUT b 'x\nCOMMIT":         "since a command in it failed",
-		"BEGIN\nPUT a 1\nSCAN\nCOMMIT":             "a transaction has GET, PUT, DELETE and INCR only",
+		"BEGIN\nPUT a 1\nSCAN\nCOMMIT":             "only GET, PUT, DELETE and INCR are allowed",
 		"BEGIN\nPUT a 1\nINCR a\nGET a\nCOMMIT":    "COMMIT shows the sum",
 		"BEGIN\nPUT a 1\nBEGIN":                    "COMMIT or ROLLBACK ends the transaction",
 		"BEGIN\nPUT a 1":                           "the last transaction was not applied",
 		"BEGIN\nPUT a 1\nEXIT":                     "end it with COMMIT",
 		"BEGIN\nPUT a 1\nROLLBACK\nCOMMIT":         "there is no transaction",
-		"BEGIN\nPUT a 1\nINCR b much\nCOMMIT\nEND": `DELTA is "much"`,
+		"BEGIN\nPUT a 1\nINCR b much\nCOMMIT\nEND": `integer, got "much"`,
 	} {
-		m := storetest.New()
-		_, talked, err := talk(t, m, script, nil)
+		_, talked, err := talk(t, n.Client, script, nil)
 		require.Equal(t, exit.Usage, exit.Code(err), script)
 		require.Contains(t, talked, want, script)
-		r, err := m.Get(context.Background(), []byte("a"), 0)
-		require.NoError(t, err)
-		require.False(t, r.Found, script)
+		require.False(t, n.Get("a").Found, script)
 	}
 }

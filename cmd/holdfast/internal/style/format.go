@@ -173,3 +173,16 @@ func Count(n int64) string {
 	}
 	return sign + text
 }
+
+// Result prints the result of a command in the given format: text, the raw value, or object as
+// JSON.
+func (s *Streams) Result(format Format, text string, raw, object any) error {
+	switch format {
+	case JSON:
+		return PrintJSON(s.Out, object)
+	case Raw:
+		text = fmt.Sprint(raw)
+	}
+	_, err := fmt.Fprintln(s.Out, text)
+	return err
+}

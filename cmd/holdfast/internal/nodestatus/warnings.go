@@ -1,0 +1,70 @@
+package nodestatus
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+)
+
+// RenewBefore is how long before it expires a certificate should be renewed. The certificates of a
+// cluster often all expire on the same day.
+const RenewBefore = 60 * 24 * time.Hour
+
+// Warnings returns the security problems of a cluster that otherwise works: nodes that accept
+// unauthenticated clients, and certificates that expire soon.
+func Warnings(reports []Report, now time.Time) []string {
+	var exposed, optional, out []string
+	for _, r := range reports {
+		s := r.Status.GetSecurity()
+		if s == nil {
+			continue
+		}
+		id := fmt.Sprint(r.Status.Node)
+		if s.Exposed {
+			exposed = append(exposed, id)
+		}
+		if s.Optional {
+			optional = append(optional, id)
+		}
+		if ends := time.Unix(s.CertificateExpires, 0).UTC(); s.Tls && ends.Sub(now) < RenewBefore {
+			verb := "expires"
+			if ends.Before(now) {
+				verb = "expired"
+			}
+			out = append(out, fmt.Sprintf("the certificate of node %s or its CA %s on %s: `holdfast certs show DIR` says which, and `holdfast certs create --renew` renews certificates",
+				id, verb, ends.Format(time.DateOnly)))
+		}
+	}
+	if len(optional) > 0 {
+		out = append([]string{"also open to callers without TLS: node " + strings.Join(optional, ", ") +
+			"; when all nodes and clients use certificates, restart without --tls-optional"}, out...)
+	} else if len(exposed) > 0 {
+		out = append([]string{"OPEN TO EVERYBODY who reaches node " + strings.Join(exposed, ", ") +
+			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is meant"}, out...)
+	}
+	return out
+}
+
+// accessError is the reason for which a node rejects this client.
+type accessError string
+
+func (e accessError) Error() string { return string(e) }
+
+// NoResponseError returns the error for reports of which none has a status. It names the first
+// cause.
+func NoResponseError(reports []Report) error {
+	for _, r := range reports {
+		if why, denied := errors.AsType[accessError](r.Err); denied {
+			return exit.With(exit.Denied, fmt.Errorf("%s refuses this program: %w", r.Endpoint, why), "")
+		}
+	}
+	why := errors.New("no node answered")
+	if i := slices.IndexFunc(reports, func(r Report) bool { return r.Err != nil }); i >= 0 {
+		why = fmt.Errorf("%w (%s: %w)", why, reports[i].Endpoint, reports[i].Err)
+	}
+	return exit.With(exit.NotApplied, why, "set --endpoints to nodes of the cluster")
+}

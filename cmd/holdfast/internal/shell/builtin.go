@@ -1,0 +1,213 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/client"
+)
+
+// Print prints the result of a command: a line of text, or a line of JSON.
+func (s *Session) Print(text string, object any) error {
+	if s.Format != style.JSON {
+		s.Streams.Data("%s", text)
+		return nil
+	}
+	data, err := style.Marshal(object)
+	if err != nil {
+		return err
+	}
+	s.Streams.Data("%s", data)
+	return nil
+}
+
+func put(ctx context.Context, s *Session, args []string) error {
+	w, err := s.Client.Put(ctx, []byte(args[0]), []byte(args[1]))
+	if err != nil {
+		return s.Cluster.ExplainWrite(err, "put "+style.Bytes([]byte(args[0])))
+	}
+	return s.Print(fmt.Sprintf("OK (version %d)", w.Version), render.PutJSON{Key: style.Blob(args[0]), Version: w.Version})
+}
+
+func get(ctx context.Context, s *Session, args []string) error {
+	r, err := s.Client.Get(ctx, []byte(args[0]))
+	if err != nil {
+		return s.Cluster.Explain(err, "get "+style.Bytes([]byte(args[0])))
+	}
+	return s.printGet(args[0], &r.ItemResult)
+}
+
+func (s *Session) printGet(key string, r *client.ItemResult) error {
+	text := "Value not found"
+	if r.Found {
+		text = "Value found: " + style.Bytes(r.Value)
+	}
+	return s.Print(text, render.Get([]byte(key), r))
+}
+
+func remove(ctx context.Context, s *Session, args []string) error {
+	e, err := s.Client.Erase(ctx, []byte(args[0]))
+	if err != nil {
+		return s.Cluster.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
+	}
+	text := "Value not found"
+	if e.Found {
+		text = "Deleted"
+	}
+	return s.Print(text, render.DeleteJSON{Key: style.Blob(args[0]), Found: e.Found})
+}
+
+func compareAndSet(ctx context.Context, s *Session, args []string) error {
+	op, err := conditionalPut(args[2:])
+	if err != nil {
+		return err
+	}
+	op.Key, op.Value = []byte(args[0]), []byte(args[1])
+	res, err := s.Client.Do(ctx, op)
+	if err != nil {
+		return s.Cluster.ExplainWrite(err, "compare-and-set "+style.Bytes([]byte(args[0])))
+	}
+	text := fmt.Sprintf("OK (version %d)", res.Version)
+	if res.ConditionFailed {
+		text = "Not changed: the key " + render.ActualState(&res.ItemResult)
+	}
+	return s.Print(text, render.Swap(op.Key, &res))
+}
+
+func increment(ctx context.Context, s *Session, args []string) error {
+	delta, err := ParseDelta(args[1:])
+	if err != nil {
+		return err
+	}
+	sum, version, err := s.Client.Increment(ctx, []byte(args[0]), delta)
+	if err != nil {
+		return s.Cluster.ExplainWrite(err, "increment "+style.Bytes([]byte(args[0])))
+	}
+	return s.Print(strconv.FormatInt(sum, 10), render.IncrementJSON{Key: style.Blob(args[0]), Value: sum, Version: version})
+}
+
+// conditionalPut returns the operation that the condition of a CAS selects, without key and value.
+func conditionalPut(args []string) (client.Op, error) {
+	kind := strings.ToUpper(args[0])
+	switch {
+	case kind == "ABSENT" && len(args) == 1:
+		return client.Op{Kind: client.KindPutIfAbsent}, nil
+	case kind == "VALUE" && len(args) == 2:
+		return client.Op{Kind: client.KindCASValue, ExpectValue: []byte(args[1])}, nil
+	case kind == "VERSION" && len(args) == 2:
+		n, err := strconv.ParseUint(args[1], 10, 64)
+		if err != nil || n == 0 {
+			return client.Op{}, exit.Usagef("PUT and CAS print versions", "%q is not a version: versions are positive integers", args[1])
+		}
+		return client.Op{Kind: client.KindCASVersion, ExpectVersion: n}, nil
+	}
+	return client.Op{}, exit.Usagef("example: CAS user1 jane VALUE john", "the condition must be VERSION n, VALUE old or ABSENT")
+}
+
+// scanMost bounds what SCAN lists.
+const scanMost = 100
+
+func scan(ctx context.Context, s *Session, args []string) error {
+	prefix := strings.Join(args, "")
+	pairs, cursor, more := []render.PairJSON{}, []byte(nil), true
+	for more && len(pairs) < scanMost {
+		page, err := s.Client.ScanPage(ctx, []byte(prefix), cursor, scanMost-len(pairs))
+		if err != nil {
+			return s.Cluster.Explain(err, "scan")
+		}
+		for _, p := range page.Pairs {
+			pairs = append(pairs, render.Pair(&p))
+			if s.Format != style.JSON {
+				s.Streams.Data("%s", render.Line(p.Key, p.Value, s.Streams.OutTerminal))
+			}
+		}
+		cursor, more = page.Next, page.Next != nil
+	}
+	switch {
+	case s.Format == style.JSON:
+		return s.Print("", struct {
+			Pairs []render.PairJSON `json:"pairs"`
+			More  bool              `json:"more"`
+		}{pairs, more})
+	case len(pairs) == 0:
+		return s.Print("No keys", nil)
+	case more:
+		return s.Print(fmt.Sprintf("... first %d keys; `holdfast scan --limit 0` lists all", len(pairs)), nil)
+	}
+	return nil
+}
+
+// forever is the timeout of a command that runs until Ctrl-C.
+const forever = 10 * 365 * 24 * time.Hour
+
+func watch(ctx context.Context, s *Session, args []string) error {
+	if !s.Streams.Interactive {
+		return exit.Usagef("use `holdfast watch`", "WATCH runs until Ctrl-C, so it needs a terminal")
+	}
+	spec := client.WatchSpec{Prefix: []byte(strings.Join(args, ""))}
+	printer := render.NewEventPrinter(s.Streams, s.Format, spec)
+	for changes, err := range s.Client.Watch(ctx, spec) {
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return s.Cluster.Explain(err, "watch")
+		}
+		if err := printer.Print(changes.Events); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func status(ctx context.Context, s *Session, _ []string) error {
+	nodes := nodestatus.Collect(ctx, s.Cluster.Endpoints)
+	if s.Format == style.JSON {
+		return s.Print("", nodes)
+	}
+	return nodestatus.PrintTable(s.Streams.Out, nodes)
+}
+
+func timing(_ context.Context, s *Session, args []string) error {
+	switch strings.ToUpper(args[0]) {
+	case "ON":
+		s.Timing = true
+	case "OFF":
+		s.Timing = false
+	default:
+		return exit.Usagef("usage: TIMING ON | OFF", "%q is neither ON nor OFF", args[0])
+	}
+	return nil
+}
+
+func help(_ context.Context, s *Session, args []string) error {
+	if len(args) == 1 {
+		c := s.find(args[0])
+		if c == nil {
+			return s.unknown(args[0])
+		}
+		s.Streams.Data("%s: %s", c.signature(), c.Help)
+		return nil
+	}
+	for _, c := range s.commands {
+		if c.Hidden {
+			continue
+		}
+		s.Streams.Data("  %-46s %s", c.signature(), c.Help)
+	}
+	s.Streams.Data("\nCommands are case-insensitive. Quote arguments that contain spaces: PUT greeting 'hello world'.")
+	s.Streams.Data(`Double quotes allow escapes: PUT key "two\nlines and a byte \xff".`)
+	return nil
+}
+
+func leave(_ context.Context, s *Session, _ []string) error {
+	s.over = true
+	return nil
+}
