@@ -104,7 +104,7 @@ func keepWriting(t testing.TB, cl *client.Client) (stop func()) {
 			for i := 0; ctx.Err() == nil; i++ {
 				key := fmt.Appendf(nil, "w%d-%d", w, i*7%50)
 				if i%3 == 2 {
-					_, _ = cl.Erase(ctx, key)
+					_, _ = cl.Delete(ctx, key)
 				} else {
 					_, _ = cl.Put(ctx, key, fmt.Append(nil, i))
 				}

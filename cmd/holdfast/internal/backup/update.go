@@ -225,7 +225,7 @@ func (u *updater) changes(ctx context.Context, batch []backup.Entry) (changes []
 	var gets, puts []client.Item
 	for _, e := range batch {
 		if e.Deleted() {
-			changes = append(changes, client.Item{Kind: client.KindErase, Key: e.Key})
+			changes = append(changes, client.Item{Kind: client.KindDelete, Key: e.Key})
 			continue
 		}
 		if !u.ttls {

@@ -16,7 +16,7 @@ func perform(ctx context.Context, cl *client.Client, in history.Input) (history.
 	case history.Put:
 		op.Kind = client.KindPut
 	case history.Erase:
-		op.Kind = client.KindErase
+		op.Kind = client.KindDelete
 	case history.PutIfAbsent:
 		op.Kind = client.KindPutIfAbsent
 	case history.CASVersion:

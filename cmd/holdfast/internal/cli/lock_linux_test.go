@@ -62,7 +62,7 @@ func TestLockAndElect(t *testing.T) {
 			x.await("elected")
 			for p, err := range cl.Scan(t.Context(), []byte("lock/{lost}/")) {
 				require.NoError(t, err)
-				_, err = cl.Erase(t.Context(), p.Key)
+				_, err = cl.Delete(t.Context(), p.Key)
 				require.NoError(t, err)
 			}
 			x.await("its key was deleted")

@@ -25,7 +25,7 @@ func (s *commands) deleteCommand() *cobra.Command {
 			return err
 		}
 		return conn.WithClient(func(cl *client.Client) error {
-			e, err := cl.Erase(c.Context(), []byte(args[0]))
+			e, err := cl.Delete(c.Context(), []byte(args[0]))
 			if err != nil {
 				return conn.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
 			}

@@ -81,7 +81,7 @@ var operations = []struct {
 		return nil
 	}},
 	{[]string{"delete", "erase", "del"}, "delete KEY", 1, 1, func(it *client.Item, _ []string) error {
-		it.Kind = client.KindErase
+		it.Kind = client.KindDelete
 		return nil
 	}},
 	{[]string{"incr"}, "incr KEY [DELTA]", 1, 2, func(it *client.Item, args []string) (err error) {

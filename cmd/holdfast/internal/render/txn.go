@@ -50,7 +50,7 @@ func (t *Txn) JSON() TxnJSON {
 			j.Results = append(j.Results, PutJSON{Key: it.Key, Version: r.Version})
 		case client.KindGet:
 			j.Results = append(j.Results, Get(it.Key, r))
-		case client.KindErase:
+		case client.KindDelete:
 			j.Results = append(j.Results, DeleteJSON{Key: it.Key, Found: r.Found})
 		case client.KindIncrement:
 			sum, _ := strconv.ParseInt(string(r.Value), 10, 64)
@@ -69,9 +69,9 @@ func (t *Txn) Lines(terminal bool) (lines, missing []string) {
 			lines = append(lines, fmt.Sprintf("OK %s (version %d)", style.Line(it.Key), r.Version))
 		case it.Kind == client.KindIncrement, it.Kind == client.KindGet && r.Found:
 			lines = append(lines, Line(it.Key, r.Value, terminal))
-		case it.Kind == client.KindErase && r.Found:
+		case it.Kind == client.KindDelete && r.Found:
 			lines = append(lines, "Deleted "+style.Line(it.Key))
-		case it.Kind == client.KindErase, it.Kind == client.KindGet:
+		case it.Kind == client.KindDelete, it.Kind == client.KindGet:
 			missing = append(missing, style.Line(it.Key))
 		}
 	}

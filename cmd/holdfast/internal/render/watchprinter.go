@@ -20,7 +20,7 @@ type EventJSON struct {
 
 // eventNames are the names of events in the output.
 var eventNames = map[client.EventKind]string{
-	client.EventPut: "put", client.EventErase: "delete", client.EventReset: "reset", client.EventSynced: "synced",
+	client.EventPut: "put", client.EventDelete: "delete", client.EventReset: "reset", client.EventSynced: "synced",
 }
 
 const (
@@ -81,7 +81,7 @@ func (p *EventPrinter) showJSON(e *client.Event) error {
 	switch e.Kind {
 	case client.EventPut:
 		out.Key, out.Value = &key, &value
-	case client.EventErase:
+	case client.EventDelete:
 		out.Key = &key
 	}
 	line, err := style.Marshal(out)
@@ -101,7 +101,7 @@ func (p *EventPrinter) showText(e *client.Event) error {
 	case client.EventPut:
 		p.remember(shown, string(e.Key))
 		return p.line(e.Kind, Line(e.Key, e.Value, p.streams.OutTerminal))
-	case client.EventErase:
+	case client.EventDelete:
 		return p.showDelete(shown, string(e.Key))
 	case client.EventReset:
 		if shown.wasReset || !p.initialState {
@@ -140,7 +140,7 @@ func (p *EventPrinter) showDelete(shown *shownPartition, key string) error {
 		delete(shown.keys, key)
 		p.shownBytes -= len(key) + shownOverhead
 	}
-	return p.line(client.EventErase, style.Line([]byte(key)))
+	return p.line(client.EventDelete, style.Line([]byte(key)))
 }
 
 func (p *EventPrinter) line(kind client.EventKind, text string) error {

@@ -53,7 +53,7 @@ func (s *Session) printGet(key string, r *client.ItemResult) error {
 }
 
 func remove(ctx context.Context, s *Session, args []string) error {
-	e, err := s.Client.Erase(ctx, []byte(args[0]))
+	e, err := s.Client.Delete(ctx, []byte(args[0]))
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
 	}

@@ -75,7 +75,7 @@ func txnRemove(_ context.Context, s *Session, args []string) error {
 	if err := s.txn.reserve(args); err != nil {
 		return err
 	}
-	s.txn.Erase([]byte(args[0]))
+	s.txn.Delete([]byte(args[0]))
 	return s.queued(args[0])
 }
 

@@ -75,7 +75,7 @@ func (n *Node) Reset(pairs ...string) {
 	n.t.Helper()
 	for p, err := range n.Client.Scan(n.t.Context(), nil) {
 		require.NoError(n.t, err)
-		_, err = n.Client.Erase(n.t.Context(), p.Key)
+		_, err = n.Client.Delete(n.t.Context(), p.Key)
 		require.NoError(n.t, err)
 	}
 	n.Put(pairs...)
