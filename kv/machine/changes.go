@@ -11,26 +11,27 @@ import (
 // Change is the net effect of one entry on one key. If the entry writes the key several times, only
 // the last write is a change, because no read can see the others.
 type Change struct {
-	// Index is that of the entry.
+	// Index is the entry's log index.
 	Index uint64
 	Key   []byte
-	// Value and Version are those that the key has now. Erased: it has none, and Version is that of
-	// the change.
+	// Value and Version are the key's new value and version. If Erased is set, the key was deleted:
+	// it has no value, and Version is the version of the deletion.
 	Value   []byte
 	Version uint64
 	Erased  bool
 }
 
-// ChangeReader finds the changes in entries of the log. Most entries change what their operations
-// say; for the others the results have the changes (Result.Changes).
+// ChangeReader derives changes from log entries. That works for most entries, whose effect is
+// exactly what their operations say. For the others, Apply returns the changes in Result.Changes.
 type ChangeReader struct {
-	// Base is what the versions are above the index (Machine.VersionBase).
+	// Base is the version base of the entries (Machine.VersionBase).
 	Base    uint64
 	command Command
 }
 
-// Append appends the changes of an entry that did what its operations say. The changes share memory
-// with it. known is false if the log does not tell: then the state has to be read again.
+// Append appends the changes of an entry whose Result.Changes was nil. The changes share memory
+// with the entry. known is false if they cannot be derived from the entry, in which case the caller
+// has to read the state again.
 func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, known bool) {
 	if e.Kind != raft.EntryNormal {
 		return out, true
@@ -40,28 +41,30 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 	}
 	switch r.command.Kind {
 	case CmdApply, CmdCommit:
-		if slices.ContainsFunc(r.command.Ops, func(op kvop.Op) bool { return op.Kind == kvop.Increment || op.Kind == kvop.Expire }) {
+		if slices.ContainsFunc(r.command.Ops, func(op kvop.Op) bool { return operations[op.Kind].computed }) {
 			return out, false // only the result has the value
 		}
-		return appendChanges(out, e.Index, e.Index+r.Base, r.command.Ops, nil), true
+		// Evaluation would not change the remaining kinds of operations.
+		return appendChanges(out, e.Index, e.Index+r.Base, evaluated{ops: r.command.Ops}), true
 	case CmdBeginRestore, CmdRestore, CmdEndRestore, CmdCommitPrepared:
 		return out, false
 	}
 	return out, true
 }
 
-// appendChanges appends the changes of operations that were executed, one for each key. With
-// results, an erase that found nothing is not a change.
-func appendChanges(out []Change, index, version uint64, ops []kvop.Op, results []OpResult) []Change {
+// noChanges is Result.Changes of an entry that was not executed.
+var noChanges = new([]Change)
+
+// appendChanges appends the changes of operations that were executed, one for each key. A delete of
+// a missing key is not a change. Without e.results, every delete is assumed to have found its key.
+func appendChanges(out []Change, index, version uint64, e evaluated) []Change {
 	first := len(out)
-	for i := range ops {
-		switch op := &ops[i]; {
-		case op.Kind == kvop.Put, op.Kind == kvop.LeasedPut:
-			out = append(out, Change{Index: index, Key: op.Key, Value: op.Value, Version: version})
-		case op.Kind == kvop.Increment: // there are results, see applyOp
-			out = append(out, Change{Index: index, Key: op.Key, Value: results[i].Value, Version: version})
-		case op.Kind == kvop.Delete && (results == nil || results[i].Found):
-			out = append(out, Change{Index: index, Key: op.Key, Version: version, Erased: true})
+	for i := range e.ops {
+		switch key := e.ops[i].Key; {
+		case e.puts(i):
+			out = append(out, Change{Index: index, Key: key, Value: e.value(i), Version: version})
+		case e.effect(i) == deletesKey && (e.results == nil || e.results[i].Found):
+			out = append(out, Change{Index: index, Key: key, Version: version, Erased: true})
 		}
 	}
 	return out[:first+len(lastOfEachKey(out[first:]))]
@@ -86,63 +89,44 @@ func lastOfEachKey(changes []Change) []Change {
 	return kept
 }
 
-// noteTransient must be called before operations are executed. It records the absent keys that they
-// write and then erase: such a key is absent before and after the entry, so it has not changed.
-func (m *Machine) noteTransient(ops []kvop.Op) error {
-	if len(ops) < 2 || !slices.ContainsFunc(ops[1:], func(op kvop.Op) bool { return op.Kind == kvop.Delete }) {
-		return nil
+// cloneChanges gives the changes their own copies of keys and values.
+func cloneChanges(changes []Change) {
+	for i := range changes {
+		changes[i].Key, changes[i].Value = bytes.Clone(changes[i].Key), bytes.Clone(changes[i].Value)
 	}
-	written := map[string]bool{}
-	for i := range ops {
-		op := &ops[i]
-		if op.Kind != kvop.Delete {
-			if changesKey(op) {
-				written[string(op.Key)] = true
-			}
+}
+
+// transientKeys returns the missing keys that the operations put and then delete, or nil if there
+// are none. It must be called before the operations are applied.
+func transientKeys(s *store, e evaluated) (transient map[string]bool, err error) {
+	if len(e.ops) < 2 || !slices.ContainsFunc(e.ops[1:], func(op kvop.Op) bool { return operations[op.Kind].effect == deletesKey }) {
+		return nil, nil
+	}
+	wasPut := map[string]bool{}
+	for i := range e.ops {
+		key := e.ops[i].Key
+		if e.puts(i) {
+			wasPut[string(key)] = true
+		}
+		if e.effect(i) != deletesKey || !wasPut[string(key)] {
 			continue
 		}
-		if !written[string(op.Key)] {
-			continue
-		}
-		before, err := m.read(op.Key)
+		before, err := s.read(key)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if !before.Found {
-			if m.transient == nil {
-				m.transient = map[string]bool{}
+			if transient == nil {
+				transient = map[string]bool{}
 			}
-			m.transient[string(op.Key)] = true
+			transient[string(key)] = true
 		}
 	}
-	return nil
+	return transient, nil
 }
 
-// noChanges are those of an entry that was not executed.
-var noChanges = new([]Change)
-
-// noteChanges completes the result of an entry that did not change what its operations say.
-func (m *Machine) noteChanges(c *Command, res *Result) {
-	missed, transient := m.missed, m.transient
-	m.missed, m.transient = false, nil
-	switch {
-	case res.Status != StatusOK || res.Duplicate:
-		res.Changes = noChanges
-	case len(m.gone) > 0:
-		changes := m.gone
-		m.gone, res.Changes = nil, &changes
-	case res.Changes != nil: // finishTxn has set them
-	case missed || transient != nil:
-		changes := appendChanges(nil, res.Index, m.restore.version(res.Index), c.Ops, res.Ops)
-		for i := range changes { // the entries are not kept
-			changes[i].Key, changes[i].Value = bytes.Clone(changes[i].Key), bytes.Clone(changes[i].Value)
-		}
-		res.Changes = &changes
-	}
-	if transient != nil && res.Changes != noChanges {
-		*res.Changes = slices.DeleteFunc(*res.Changes, func(c Change) bool { return c.Erased && transient[string(c.Key)] })
-	}
+// withoutTransient removes, in place, the deletions of transient keys. Such a key is missing both
+// before and after the entry, so it has not changed.
+func withoutTransient(changes []Change, transient map[string]bool) []Change {
+	return slices.DeleteFunc(changes, func(c Change) bool { return c.Erased && transient[string(c.Key)] })
 }
-
-// VersionBase is what the versions of writes are above their index.
-func (m *Machine) VersionBase() uint64 { return m.Newest() - m.meta.index }

@@ -16,15 +16,16 @@ const chunkVersion = 1
 // chunkFinal is the flag of the last chunk.
 const chunkFinal byte = 1
 
-// chunkHeader is the length before a chunk's pairs: version, flags, number of pairs (4 bytes),
-// total number of pairs after it (8), running sums before and after it (8 each), all big endian.
+// chunkHeader is the length of a chunk's header: version, flags, the number of pairs in the chunk
+// (4 bytes), the number of pairs up to its end (8), and the running sums before and after it (8
+// each). All numbers are big-endian.
 const chunkHeader = 1 + 1 + 4 + 8 + 8 + 8
 
-// tally counts the pairs of an image in key order. The sum does not depend on how they are cut into
-// chunks.
+// tally is the number of pairs, and a running checksum over them in key order. It does not depend
+// on how the pairs are divided into chunks.
 type tally struct{ pairs, sum uint64 }
 
-// add counts one pair. The key is the one inside the image: kind and rest.
+// add adds one pair, given its image key (see Export). It returns scratch for reuse.
 func (t *tally) add(scratch, key, value []byte) []byte {
 	scratch = binary.BigEndian.AppendUint64(scratch[:0], t.sum)
 	scratch = canon.AppendString(scratch, key)
@@ -60,7 +61,7 @@ type chunk struct {
 
 var (
 	errChunkShort   = errors.New("the chunk ends early")
-	errChunkVersion = errors.New("unknown format version of a chunk: run the same version on all nodes")
+	errChunkVersion = errors.New("the chunk has an unknown format version: run the same version on all nodes")
 )
 
 func decodeChunk(b []byte) (chunk, error) {

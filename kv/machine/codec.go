@@ -3,7 +3,6 @@ package machine
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -13,7 +12,7 @@ import (
 // commandVersion is the first byte of every encoded command.
 const commandVersion = 1
 
-// Errors of decoding, besides those of package canon.
+// Decoding fails with these errors, or with an error of package canon.
 var (
 	errVersion = errors.New("unknown format version")
 	errKind    = errors.New("unknown kind of command, operation or condition")
@@ -30,14 +29,15 @@ func AppendCommand(dst []byte, c *Command) []byte {
 	for i := range c.Ops {
 		dst = appendOp(dst, &c.Ops[i])
 	}
-	if c.Kind.ofTxn() {
+	if c.Kind.IsTxn() {
 		dst = appendTxn(dst, c.Txn)
 	}
 	return dst
 }
 
-// tagExpiry is Op.Expiry in the first byte of an operation. For kvop.Restore it says that a TTL
-// follows. In an kvop.GrantLease the same bit is tagUser, which says that Op.User follows the TTL.
+// The highest bit of an operation's first byte depends on the kind. For kvop.GrantLease it is
+// tagUser, and says that Op.User follows the TTL. For kvop.Restore it is tagExpiry, and says that a
+// TTL follows. For the other kinds it is tagExpiry, and holds Op.Expiry.
 const (
 	tagExpiry = 0x80
 	tagUser   = 0x80
@@ -84,8 +84,9 @@ func appendOp(dst []byte, op *kvop.Op) []byte {
 	return dst
 }
 
-// Records are read with Uvarint, which accepts any form of a number: stricter decoding would let
-// versions of the program compute different states.
+// Commands and records are read with Uvarint, which also accepts numbers that are not in their
+// shortest form. A stricter decoder would compute a different state than earlier versions of the
+// program.
 
 // DecodeCommand decodes a command. Its byte slices share memory with b.
 func DecodeCommand(b []byte) (Command, error) {
@@ -94,7 +95,7 @@ func DecodeCommand(b []byte) (Command, error) {
 	return c, err
 }
 
-// decodeCommand is DecodeCommand into c, whose Ops are reused.
+// decodeCommand is like DecodeCommand, but decodes into c and reuses its Ops.
 func decodeCommand(c *Command, b []byte) error {
 	ops := c.Ops[:0]
 	*c = Command{}
@@ -105,11 +106,11 @@ func decodeCommand(c *Command, b []byte) error {
 	c.Kind = CommandKind(r.Byte())
 	c.Time = int64(r.Uvarint())
 	c.Session, c.Seq, c.Acked = r.Uvarint(), r.Uvarint(), r.Uvarint()
-	n := count(&r)
+	n := readCount(&r)
 	if err := r.Err(); err != nil {
 		return err
 	}
-	if c.Kind < CmdApply || c.Kind > CmdRaiseVersions || !c.Kind.hasOps() && n != 0 {
+	if !c.Kind.valid() || !c.Kind.spec().hasOps && n != 0 {
 		return errKind
 	}
 	for range n {
@@ -123,7 +124,7 @@ func decodeCommand(c *Command, b []byte) error {
 		ops = append(ops, op)
 	}
 	c.Ops = ops
-	if c.Kind.ofTxn() {
+	if c.Kind.IsTxn() {
 		var err error
 		c.Txn, err = decodeTxn(&r)
 		return err
@@ -134,12 +135,12 @@ func decodeCommand(c *Command, b []byte) error {
 func decodeOp(op *kvop.Op, r *canon.Reader) error {
 	tag := r.Byte()
 	op.Kind, op.Cond, op.Expiry = kvop.Kind(tag&15), kvop.CondKind(tag>>4&7), tag&tagExpiry != 0
-	op.Key = text(r)
+	op.Key = readBytes(r)
 	switch op.Kind {
 	case kvop.Put:
-		op.Value = text(r)
+		op.Value = readBytes(r)
 	case kvop.Restore:
-		op.Value, op.Version = text(r), r.Uvarint()
+		op.Value, op.Version = readBytes(r), r.Uvarint()
 		if op.Expiry {
 			op.TTL = time.Duration(r.Uvarint())
 			op.Expiry = op.TTL == 0 // rejected below
@@ -148,11 +149,11 @@ func decodeOp(op *kvop.Op, r *canon.Reader) error {
 		delta := r.Uvarint()
 		op.Delta = int64(delta>>1) ^ -int64(delta&1) // as AppendVarint writes it
 	case kvop.LeasedPut:
-		op.Value, op.Lease, op.TTL = text(r), r.Uvarint(), time.Duration(r.Uvarint())
+		op.Value, op.Lease, op.TTL = readBytes(r), r.Uvarint(), time.Duration(r.Uvarint())
 	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		op.Lease, op.TTL = r.Uvarint(), time.Duration(r.Uvarint())
 		if op.Kind == kvop.GrantLease && tag&tagUser != 0 {
-			op.User = text(r)
+			op.User = readBytes(r)
 			op.Expiry = !op.HasUser() // an empty name is rejected below, as by earlier versions
 		}
 	case kvop.Expire:
@@ -163,44 +164,30 @@ func decodeOp(op *kvop.Op, r *canon.Reader) error {
 	case kvop.CondVersion:
 		op.CondVersion = r.Uvarint()
 	case kvop.CondValue:
-		op.CondValue = text(r)
+		op.CondValue = readBytes(r)
 	case kvop.CondNone, kvop.CondAbsent, kvop.CondExists:
 	}
 	if err := r.Err(); err != nil {
 		return err
 	}
-	if op.Kind < kvop.Put || op.Kind > kvop.Expire || op.Cond > kvop.CondValue || op.Kind == kvop.Restore && op.Cond != kvop.CondNone {
+	if !op.Kind.Valid() || !op.Cond.Valid() || op.Kind == kvop.Restore && op.Cond != kvop.CondNone {
 		return errKind
 	}
-	if op.If > kvop.AllExpireIfs || op.Expiry && op.Kind != kvop.Put && op.Kind != kvop.Get && op.Kind != kvop.Increment {
+	if op.If&^kvop.AllExpireIfs != 0 || op.Expiry && !op.Kind.SupportsExpiry() {
 		return errKind
 	}
 	return nil
 }
 
-// text reads a byte string, which shares memory with the input.
-func text(r *canon.Reader) []byte { return r.Bytes(r.Uvarint()) }
+// readBytes reads a length-prefixed byte string, which shares memory with the input.
+func readBytes(r *canon.Reader) []byte { return r.Bytes(r.Uvarint()) }
 
-// count reads the number of elements that follow, each of at least one byte.
-func count(r *canon.Reader) uint64 {
+// readCount reads the length of a list whose elements take at least one byte each.
+func readCount(r *canon.Reader) uint64 {
 	n := r.Uvarint()
 	if n > uint64(len(r.Rest())) {
 		r.Fail(canon.ErrShort)
 		return 0
 	}
 	return n
-}
-
-// ErrDamaged marks errors about records that no machine writes: the replica lost durable state and
-// must be rebuilt from its group.
-var ErrDamaged = errors.New("machine: the engine's records are damaged")
-
-// damageError is an ErrDamaged without that text.
-type damageError struct{ err error }
-
-func (e *damageError) Error() string   { return e.err.Error() }
-func (e *damageError) Unwrap() []error { return []error{e.err, ErrDamaged} }
-
-func damagef(format string, args ...any) error {
-	return &damageError{fmt.Errorf(format, args...)}
 }

@@ -2,69 +2,85 @@ package machine
 
 import "github.com/holdfastdb/holdfast/kv/kvop"
 
-// CommandKind is the type of a command.
+// CommandKind is the type of a command. The numbers are part of the log format, and their order has
+// no meaning. commandtable.go lists the properties and the handler of each kind.
 type CommandKind uint8
 
+// Commands of clients and their sessions.
 const (
-	// CmdApply executes Ops atomically: all conditions hold, or nothing is done.
-	CmdApply CommandKind = iota + 1
-	// CmdOpenSession opens a session (Result.Session).
-	CmdOpenSession
+	// CmdApply executes Ops atomically: unless all conditions hold, it does nothing.
+	CmdApply CommandKind = 1
+	// CmdOpenSession opens a session, and returns its ID in Result.Session.
+	CmdOpenSession CommandKind = 2
 	// CmdCloseSession deletes the session and its saved results.
-	CmdCloseSession
-	// CmdKeepAlive keeps the session from expiring and updates Acked.
-	CmdKeepAlive
-	// CmdRaiseLevel raises the group's feature level to Seq. Session is the id of the cluster,
-	// unless the group has one already.
-	CmdRaiseLevel
-	// CmdBeginRestore begins the restore of a backup into a group without keys (LevelRestore).
-	// Session is the restore's id, Seq its base: at least the highest version in the backup, and at
-	// most MaxRestoreBase. With base 0 it changes nothing, and only tells whether the restore could
-	// begin or go on.
-	CmdBeginRestore
-	// CmdRestore writes keys with the versions that they have in the backup. Session is the
-	// restore's id.
-	CmdRestore
-	// CmdEndRestore ends the restore: the group is used from now on. Session is the restore's id.
-	// From LevelBounds on, it also raises the versions to Seq, like CmdRaiseVersions.
-	CmdEndRestore
-	// CmdAdvance adds to the lease time what the leader measured since its last one: Seq, in
-	// nanoseconds, at most MaxAdvance. What has expired then is deleted (LevelLeases).
-	CmdAdvance
-	// What follows belongs to transactions over several partitions (LevelTxn, TxnPart). CmdPrepare
-	// promises to execute Ops if the home of the transaction commits it. CmdCommitPrepared executes a
-	// promise, CmdAbortPrepared removes one.
-	CmdPrepare
-	CmdCommitPrepared
-	CmdAbortPrepared
-	// CmdCommit decides a transaction in its home, and executes Ops there.
-	CmdCommit
-	// CmdQueryDecision asks the home what became of a promise.
-	CmdQueryDecision
-	// CmdForget removes finished promises from the decisions that name them.
-	CmdForget
+	CmdCloseSession CommandKind = 3
+	// CmdKeepAlive keeps the session from expiring, and acknowledges results up to Acked.
+	CmdKeepAlive CommandKind = 4
+)
+
+// Commands that maintain the group. They use Session and Seq for their own arguments.
+const (
+	// CmdRaiseLevel raises the group's feature level to Seq. Session becomes the group's cluster
+	// ID, unless the group already has one.
+	CmdRaiseLevel CommandKind = 5
+	// CmdBeginRestore begins to restore a backup into a group without keys. Session is the ID of
+	// the restore. Seq is its version base, which is at least the highest version in the backup and
+	// at most MaxRestoreBase. With base 0 the command is a dry run: it only reports whether the
+	// restore could begin or resume.
+	CmdBeginRestore CommandKind = 6
+	// CmdRestore writes keys with the versions that they have in the backup. Session is the ID of
+	// the restore.
+	CmdRestore CommandKind = 7
+	// CmdEndRestore ends the restore whose ID is Session, and opens the group to clients. From
+	// LevelBounds on, it also raises the versions to Seq, like CmdRaiseVersions.
+	CmdEndRestore CommandKind = 8
+	// CmdAdvance advances the lease time by Seq nanoseconds, but at most by MaxAdvance, and deletes
+	// the leases and keys that have expired. Seq is the time that the leader has measured since its
+	// previous CmdAdvance.
+	CmdAdvance CommandKind = 9
 	// CmdRaiseVersions makes the versions of all later writes exceed Seq, which is at most
-	// MaxRestoreBase (LevelBounds).
-	CmdRaiseVersions
+	// MaxRestoreBase.
+	CmdRaiseVersions CommandKind = 16
+)
+
+// Commands of two-phase commit. They all have a TxnPart.
+const (
+	// CmdPrepare prepares a participant's part of a transaction: it evaluates Ops and locks their
+	// keys, but writes nothing.
+	CmdPrepare CommandKind = 10
+	// CmdCommitPrepared performs the writes of a prepared transaction, and releases its locks.
+	CmdCommitPrepared CommandKind = 11
+	// CmdAbortPrepared discards a prepared transaction, and releases its locks.
+	CmdAbortPrepared CommandKind = 12
+	// CmdCommit decides a transaction in its coordinator partition, and executes the Ops on that
+	// partition's keys.
+	CmdCommit CommandKind = 13
+	// CmdQueryDecision asks the coordinator partition whether a prepared transaction has committed,
+	// and aborts the transaction if it is still undecided.
+	CmdQueryDecision CommandKind = 14
+	// CmdForget removes prepared transactions that their participants have committed from the
+	// commit decisions that list them.
+	CmdForget CommandKind = 15
 )
 
 // Command is the payload of a normal log entry.
 type Command struct {
 	Kind CommandKind
 	// Time is the proposing leader's wall clock in nanoseconds since the Unix epoch. The log time
-	// is the highest one so far (MACH-5).
+	// is the highest Time so far (MACH-5).
 	Time int64
-	// Session is the command's session, 0 for none: then it is not protected from being executed
-	// twice.
+	// Session is the ID of the client's session. If it is 0, nothing prevents a retry of the
+	// command from being executed again.
 	Session uint64
-	// Seq numbers the CmdApply commands of a session from 1. A retry keeps it.
+	// Seq is the command's sequence number within its session, starting at 1. A retry has the same
+	// sequence number.
 	Seq uint64
-	// Acked confirms that the client has the results of all numbers up to it and will not retry
-	// them; their saved results are deleted.
+	// Acked acknowledges that the client has received the results of all sequence numbers up to and
+	// including it, and will not retry them. Their saved results are deleted.
 	Acked uint64
-	// Ops are the operations of a CmdApply, CmdRestore, CmdPrepare or CmdCommit command, at least
-	// one.
+	// Ops are the operations of CmdApply, CmdRestore, CmdPrepare and CmdCommit, which need at least
+	// one. Other commands have none.
 	Ops []kvop.Op
-	// Txn is set for the commands of transactions.
+	// Txn is set for the commands of two-phase commit.
 	Txn *TxnPart
 }

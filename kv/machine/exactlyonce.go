@@ -4,169 +4,163 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// expiryBurst bounds the sessions that one entry expires, so that a jump of the log time does not
-// make it slow. The rest follows with later entries; activeSession already refuses them.
-const expiryBurst = 64
-
-// expireSessions deletes sessions that were inactive for longer than SessionTTL of log time.
-func (m *Machine) expireSessions() {
-	for range expiryBurst {
-		s := m.sessions.oldest
-		if s == nil || !m.expired(s) {
-			return
-		}
-		m.dropSession(s)
-	}
+// commandRunner executes a command that the session table has found to be new.
+type commandRunner interface {
+	execute(c *Command, res *Result) error
 }
 
-// expired uses log time only (dissertation §6.3): replicas' own clocks differ.
-func (m *Machine) expired(s *session) bool {
-	return m.meta.logTime-s.lastActive > int64(m.limits.SessionTTL)
-}
-
-// openSession opens the entry's session.
-func (m *Machine) openSession(res *Result) {
-	for len(m.sessions.byID) >= m.limits.MaxSessions {
-		m.dropSession(m.sessions.oldest)
-	}
-	s := &session{id: m.sessionID(res.Index), lastActive: m.meta.logTime, lastIndex: res.Index}
-	m.sessions.add(s)
-	m.markDirty(s)
-	m.chain.note(effectOpen, s.id, 0)
-	res.Session = s.id
-}
-
-// dropSession deletes a session: expired, evicted or closed.
-func (m *Machine) dropSession(s *session) {
-	hasOwn := false
-	m.sessions.results -= len(s.saved)
-	m.sessions.large -= s.large
-	for i := range s.saved {
-		m.sessions.bytes -= s.saved[i].memory()
-		hasOwn = hasOwn || s.saved[i].separate
-	}
-	delete(m.sessions.byID, s.id)
-	m.sessions.unlink(s)
-	s.dirty = false
-	m.keyBuf = m.keys.session(m.keyBuf[:0], s.id)
-	m.batch.Delete(m.keyBuf)
-	if hasOwn {
-		m.batch.DeleteRange(m.keys.savedBounds(s.id))
-	}
-	m.chain.note(effectDrop, s.id, uint64(len(s.saved)))
-}
-
-// activeSession returns the session and marks it as active at index, or nil if there is none or it
-// has expired. It is never re-created: the client must learn that the protection is gone.
-func (m *Machine) activeSession(id, index uint64) *session {
-	s := m.sessions.byID[id]
+// runOnce executes a command of a session and saves its result. If the sequence number was executed
+// before, it returns the saved result instead. Duplicates are detected here, from replicated state,
+// and nowhere else (MACH-4).
+func (t *sessionTable) runOnce(c *Command, res *Result, runner commandRunner) error {
+	s := t.keepAlive(c, res)
 	if s == nil {
 		return nil
 	}
-	if m.expired(s) {
-		m.dropSession(s)
+	if c.Seq <= s.acked {
+		res.Status = StatusSeqTooOld
 		return nil
 	}
-	s.lastActive, s.lastIndex = m.meta.logTime, index
-	m.sessions.unlink(s)
-	m.sessions.push(s)
-	m.markDirty(s)
-	m.chain.note(effectTouch, s.id, s.floor)
-	return s
-}
-
-func (m *Machine) markDirty(s *session) {
-	if !s.dirty {
-		s.dirty = true
-		m.dirty = append(m.dirty, s)
+	at, done := s.find(c.Seq)
+	if done {
+		return t.loadResult(s, at, res)
 	}
+	if c.Seq-s.acked > t.window() || t.mustAcknowledge(s, at, c) {
+		res.Status = StatusWindowFull
+		return nil
+	}
+	if err := runner.execute(c, res); err != nil || res.Status == StatusBlocked {
+		return err
+	}
+	t.saveResult(s, at, c.Seq, res)
+	return nil
 }
 
-// raiseFloor deletes the saved results up to acked. The floor never sinks: a delayed command has an
-// old Acked.
-func (m *Machine) raiseFloor(s *session, acked uint64) {
-	if acked <= s.floor {
+// findUnused returns a session, and the position in session.saved for the result of a sequence
+// number. The session is nil if the number has been executed, or no longer can be.
+func (t *sessionTable) findUnused(id, seq uint64) (s *session, at int) {
+	s = t.byID[id]
+	if s == nil || t.expired(s) || seq <= s.acked {
+		return nil, 0
+	}
+	at, done := s.find(seq)
+	if done {
+		return nil, 0
+	}
+	return s, at
+}
+
+// consume saves res as the result of an unused sequence number, so that no command with that number
+// will ever be executed. It reports whether the number was unused. Unlike runOnce it ignores the
+// window, and does not count as activity of the session.
+func (t *sessionTable) consume(id, seq uint64, res *Result) bool {
+	s, at := t.findUnused(id, seq)
+	if s == nil {
+		return false
+	}
+	t.markDirty(s)
+	t.saveResult(s, at, seq, res)
+	return true
+}
+
+// acknowledge deletes the saved results up to and including acked. It ignores a lower value than
+// before, which a delayed command carries.
+func (t *sessionTable) acknowledge(s *session, acked uint64) {
+	if acked <= s.acked {
 		return
 	}
 	n := 0
 	for ; n < len(s.saved) && s.saved[n].seq <= acked; n++ {
 		r := &s.saved[n]
-		m.sessions.bytes -= r.memory()
-		m.sessions.addLarge(s, -r.large)
+		t.inlineBytes -= r.memory()
+		t.addLargeBytes(s, -r.largeBytes)
 		if r.separate {
-			m.deleteSeparate(s.id, r)
+			t.deleteSeparate(s.id, r)
 		}
 	}
-	m.sessions.results -= n
+	t.results -= n
 	s.saved = slices.Delete(s.saved, 0, n)
-	s.floor = acked
+	s.acked = acked
 }
 
-// window is how far above its floor a session may go. It depends on replicated state alone.
-func (m *Machine) window() uint64 {
-	w := uint64(m.limits.SessionWindow)
-	if m.sessions.results >= m.limits.MaxSavedResults {
+// window returns how far a sequence number may be ahead of its session's acknowledged one. It
+// depends only on replicated state.
+func (t *sessionTable) window() uint64 {
+	w := uint64(t.limits.SessionWindow)
+	if t.results >= t.limits.MaxSavedResults {
 		w = max(w/64, 1)
 	}
 	return w
 }
 
-// saveResult saves the first result of request seq, at its place in s.saved.
-func (m *Machine) saveResult(s *session, at int, seq uint64, res *Result) {
-	r := saved{seq: seq, index: res.Index, enc: m.encodeSaved(res)}
-	if len(r.enc) > inlineResult && m.feature.level >= feature.LevelBounds {
-		r.large = len(r.enc)
-		m.sessions.addLarge(s, r.large)
+// saveResult saves the result of sequence number seq at position at of s.saved.
+func (t *sessionTable) saveResult(s *session, at int, seq uint64, res *Result) {
+	r := savedResult{seq: seq, index: res.Index, encoded: t.encodeResult(res)}
+	size := len(r.encoded)
+	if size > maxInlineResult && t.store.atLeast(feature.LevelBounds) {
+		r.largeBytes = size
+		t.addLargeBytes(s, size)
 	}
-	if len(r.enc) > inlineResult || m.sessions.bytes+len(r.enc) > m.limits.MaxSavedBytes {
+	if size > maxInlineResult || t.inlineBytes+size > t.limits.MaxSavedBytes {
 		r.separate = true
-		m.writeSeparate(s.id, &r)
-		m.separate = append(m.separate, separateResult{s, seq})
+		t.writeSeparate(s.id, &r)
+		t.uncommitted = append(t.uncommitted, resultRef{s, seq})
 	}
-	m.produced += len(r.enc)
-	m.sessions.results++
-	m.sessions.bytes += r.memory()
+	t.store.produced += size
+	t.results++
+	t.inlineBytes += r.memory()
 	s.saved = slices.Insert(s.saved, at, r)
 }
 
-// encodeSaved returns the encoding of a result in memory that is not scratch space.
-func (m *Machine) encodeSaved(res *Result) []byte {
-	own := m.restore.version(res.Index)
+// encodeResult returns the encoding of a result. The caller may keep it, but must not modify it.
+func (t *sessionTable) encodeResult(res *Result) []byte {
+	version := t.versions.at(res.Index)
 	if size := valueBytes(res.Ops); size > maxScratch {
 		const perOp = 1 + 3*binary.MaxVarintLen64
-		return appendSaved(make([]byte, 0, size+perOp*(1+len(res.Ops))), res, own)
+		return appendResult(make([]byte, 0, size+perOp*(1+len(res.Ops))), res, version)
 	}
-	if m.valBuf = appendSaved(m.valBuf[:0], res, own); bytes.Equal(m.valBuf, plainPut) {
+	if t.store.valBuf = appendResult(t.store.valBuf[:0], res, version); bytes.Equal(t.store.valBuf, plainPut) {
 		return plainPut
 	}
-	return slices.Clone(m.valBuf)
+	return slices.Clone(t.store.valBuf)
 }
 
-// savedResult returns the result of the first execution.
-func (m *Machine) savedResult(s *session, at int, res *Result) error {
+// loadResult fills in res from the saved result at position at of s.saved.
+func (t *sessionTable) loadResult(s *session, at int, res *Result) error {
 	r := &s.saved[at]
 	res.Duplicate, res.ResultIndex = true, r.index
-	enc := r.enc
-	if enc == nil {
+	encoded := r.encoded
+	if encoded == nil {
 		var found bool
 		var err error
-		enc, found, err = m.readSeparate(s.id, r)
+		encoded, found, err = t.readSeparate(s.id, r)
 		if err != nil {
 			return fmt.Errorf("read the saved result of request %d of session %d: %w", r.seq, s.id, err)
 		}
 		if !found {
-			return damagef("the saved result of request %d of session %d is missing: the data is damaged; "+
-				"remove this replica's data, and its group rebuilds it", r.seq, s.id)
+			return damagef("the saved result of request %d of session %d is missing: the data is damaged; "+rebuildAdvice, r.seq, s.id)
 		}
 	}
-	m.produced += len(enc)
-	if err := decodeSaved(res, enc, m.restore.version(r.index)); err != nil {
+	t.store.produced += len(encoded)
+	if err := decodeResult(res, encoded, t.versions.at(r.index)); err != nil {
 		return damagef("the saved result of request %d of session %d is damaged: %w", r.seq, s.id, err)
 	}
 	return nil
+}
+
+// oldestIndex returns the lowest log index of any saved result, or MaxUint64 if there is none.
+func (t *sessionTable) oldestIndex() uint64 {
+	oldest := uint64(math.MaxUint64)
+	for _, s := range t.byID {
+		for i := range s.saved {
+			oldest = min(oldest, s.saved[i].index)
+		}
+	}
+	return oldest
 }

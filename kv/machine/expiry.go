@@ -2,180 +2,227 @@ package machine
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// maxRewritten bounds the values that the OpExpires of a command write again: a promise has them in
-// one record.
-const maxRewritten = 16 << 20
+// trigger is what makes a key expire: either the ID of the key's lease or, for a key with a TTL,
+// its deadline in lease time. kvop.LeaseBit distinguishes the two. 0 means that the key does not
+// expire.
+type trigger uint64
 
-// expiry says when a version of a key ends. It is the value of a record of kindExpiry.
+func (t trigger) isLease() bool { return t&kvop.LeaseBit != 0 }
+
+// expiry says that one version of a key expires with a trigger. It has no effect on later versions.
 type expiry struct {
 	version uint64
-	// owner is a lease, or a lease time.
-	owner uint64
+	trigger trigger
 }
 
-func decodeExpiry(value []byte) (expiry, error) {
-	r := canon.NewReader(value)
-	e := expiry{version: r.Uvarint(), owner: r.Uvarint()}
-	if r.Done() != nil || e.version == 0 || e.owner == 0 {
-		return expiry{}, damagef("the record of an expiry is damaged: % x", value)
-	}
-	return e, nil
+// expiryTable is the part that knows which keys expire, and deletes them. It owns two kinds of
+// records, neither of which is loaded into memory:
+//
+//   - An attachment (kindAttachment) stores an expiry under its trigger and key, so that a scan
+//     finds the keys that are due. Overwriting the key leaves the attachment in place until it is
+//     due.
+//   - From LevelExpiry on, the expiry index (kindExpiry) stores the newest expiry of each key under
+//     the key alone. Only operations that read, preserve or change a TTL consult it, so it costs
+//     plain writes nothing.
+type expiryTable struct {
+	store    *store
+	leases   *leaseTable
+	locks    keyLocks
+	versions *versionState
+
+	// nextDeadline is at or before the earliest deadline of any key with a TTL. It is MaxInt64 if
+	// there is no such key.
+	nextDeadline int64
+	// uncommitted holds the current batch's writes to the expiry index. A zero expiry is a
+	// deletion.
+	uncommitted map[string]expiry
 }
 
-// checkExpiry checks a record of kindExpiry.
-func (r *record) checkExpiry(newest uint64) error {
-	if len(r.rest) == 0 {
-		return errors.New("the record of an expiry has no key")
-	}
-	e, err := decodeExpiry(r.value)
-	if err == nil && e.version > newest {
-		return fmt.Errorf("key %q has an expiry for version %d, but no version is above %d", r.rest, e.version, newest)
-	}
+func newExpiryTable(store *store, leases *leaseTable, locks keyLocks, versions *versionState) *expiryTable {
+	return &expiryTable{store: store, leases: leases, locks: locks, versions: versions, uncommitted: map[string]expiry{}}
+}
+
+// load must be called after the leases have been loaded.
+func (t *expiryTable) load() (err error) {
+	t.nextDeadline, err = t.firstDeadline(0)
+	t.leases.overdue = t.leases.overdue || t.nextDeadline <= t.leases.clock
 	return err
 }
 
-// expiryOf returns the newest expiry that a key had, at this point of the log.
-func (m *Machine) expiryOf(key []byte) (expiry, error) {
-	if e, ok := m.expiries[string(key)]; ok {
+// endBatch forgets the writes of the committed batch, which the engine now has.
+func (t *expiryTable) endBatch() {
+	if len(t.uncommitted) > 0 {
+		t.uncommitted = map[string]expiry{}
+	}
+}
+
+// any reports whether there are leases, or keys with a TTL.
+func (t *expiryTable) any() bool { return t.nextDeadline != math.MaxInt64 || len(t.leases.byID) > 0 }
+
+// firstDeadline returns the earliest deadline of an attachment at or after from, or MaxInt64 if
+// there is none.
+func (t *expiryTable) firstDeadline(from trigger) (int64, error) {
+	next, keys := int64(math.MaxInt64), t.store.keys
+	err := t.store.scanRecords(keys.attachment(nil, from, nil), keys.attachment(nil, kvop.LeaseBit, nil), func(key, _ []byte) bool {
+		next = int64(binary.BigEndian.Uint64(key[kindLen:]))
+		return false
+	})
+	if err != nil {
+		return 0, fmt.Errorf("look for keys that expire: %w", err)
+	}
+	return next, nil
+}
+
+// triggerOf returns the trigger that a kvop.LeasedPut, or a kvop.Restore with a TTL, gives its key.
+func (t *expiryTable) triggerOf(op *kvop.Op) trigger {
+	return trigger(cmp.Or(op.Lease, uint64(t.leases.deadlineFor(int64(op.TTL)))))
+}
+
+// attach writes an attachment, but does not update the expiry index.
+func (t *expiryTable) attach(key []byte, to trigger, version uint64) {
+	if !to.isLease() {
+		t.nextDeadline = min(t.nextDeadline, int64(to))
+	}
+	t.store.setRecord(t.store.keys.attachment(nil, to, key), binary.AppendUvarint(nil, version))
+	t.store.hasher.add(hashAttachment, uint64(to), version)
+}
+
+// set makes a version of a key expire. It requires LevelExpiry.
+func (t *expiryTable) set(key []byte, e expiry) {
+	t.attach(key, e.trigger, e.version)
+	t.index(key, e)
+}
+
+// attachAll sets the expiries of the keys that the operations write. It must be called before they
+// are applied. All writes of a command have the same version, so only the last write of each key
+// counts (MACH-18).
+func (t *expiryTable) attachAll(e evaluated, version uint64) error {
+	for i := range e.ops {
+		op := &e.ops[i]
+		if op.Kind != kvop.LeasedPut && !op.Expiry || !e.writes(i) || e.lastWrite(op.Key) > i {
+			continue
+		}
+		to, err := t.triggerAfter(e.first(i+1), op.Key)
+		if err != nil {
+			return err
+		}
+		if to != 0 {
+			t.set(op.Key, expiry{version: version, trigger: to})
+		}
+	}
+	return nil
+}
+
+// triggerAfter returns the trigger that a key will have once the given operations are applied.
+func (t *expiryTable) triggerAfter(e evaluated, key []byte) (trigger, error) {
+	for i := len(e.ops) - 1; i >= 0; i-- {
+		switch op := &e.ops[i]; {
+		case !e.writes(i) || op.Expiry || !bytes.Equal(op.Key, key): // leaves the trigger as it is
+		case op.Kind == kvop.LeasedPut:
+			return t.triggerOf(op), nil
+		default:
+			return 0, nil
+		}
+	}
+	if !t.any() {
+		return 0, nil
+	}
+	newest, err := t.lookup(key)
+	if err != nil || newest.version == 0 {
+		return 0, err
+	}
+	current, err := t.store.read(key)
+	if err != nil || current.Version != newest.version {
+		return 0, err
+	}
+	return newest.trigger, nil
+}
+
+// ttlAfter returns the remaining TTL that a key will have once the given operations are applied, or
+// 0 if it will not expire.
+func (t *expiryTable) ttlAfter(e evaluated, key []byte) (time.Duration, error) {
+	to, err := t.triggerAfter(e, key)
+	if to == 0 {
+		return 0, err
+	}
+	deadline := int64(to)
+	if to.isLease() {
+		deadline = t.leases.deadlineAfter(e, uint64(to))
+	}
+	return remainingTTL(deadline, t.leases.clock), nil
+}
+
+// remainingTTL returns the TTL of a key with the given deadline at the lease time clock. It is at
+// least a millisecond, because 0 means that the key does not expire.
+func remainingTTL(deadline, clock int64) time.Duration {
+	return max(time.Duration(deadline-clock)-MaxAdvance, time.Millisecond)
+}
+
+// lookup returns a key's entry in the expiry index, including the writes of the current batch. The
+// entry is zero if there is none, and may belong to a version that has been overwritten.
+func (t *expiryTable) lookup(key []byte) (expiry, error) {
+	if e, ok := t.uncommitted[string(key)]; ok {
 		return e, nil
 	}
-	value, found, err := m.engine.Get(m.keys.expiry(nil, key))
+	value, found, err := t.store.getRecord(t.store.keys.expiry(nil, key))
 	if err != nil || !found {
 		return expiry{}, err
 	}
 	return decodeExpiry(value)
 }
 
-func (m *Machine) setExpiry(key []byte, e expiry) {
-	m.expiries[string(key)] = e
-	m.batch.Set(m.keys.expiry(nil, key), binary.AppendUvarint(binary.AppendUvarint(nil, e.version), e.owner))
+// index writes a key's entry in the expiry index.
+func (t *expiryTable) index(key []byte, e expiry) {
+	t.uncommitted[string(key)] = e
+	value := binary.AppendUvarint(binary.AppendUvarint(nil, e.version), uint64(e.trigger))
+	t.store.setRecord(t.store.keys.expiry(nil, key), value)
 }
 
-// forgetExpiry deletes the expiry of a version that has ended, unless the key has a newer one.
-func (m *Machine) forgetExpiry(key []byte, version uint64) error {
-	e, err := m.expiryOf(key)
+// unindex deletes a key's entry in the expiry index, unless it belongs to another version.
+func (t *expiryTable) unindex(key []byte, version uint64) error {
+	e, err := t.lookup(key)
 	if err == nil && e.version == version {
-		m.expiries[string(key)] = expiry{}
-		m.batch.Delete(m.keys.expiry(nil, key))
+		t.uncommitted[string(key)] = expiry{}
+		t.store.deleteRecord(t.store.keys.expiry(nil, key))
 	}
 	return err
 }
 
-// indexExpiries writes the records of kindExpiry for keys that got their time below LevelExpiry.
-// The batch must have no writes of keys yet.
-func (m *Machine) indexExpiries() error {
-	at := len(m.keys.key(nil, kindAttached))
-	return m.engine.Scan(m.keys.key(nil, kindAttached), m.keys.key(nil, kindAttached+1), func(record, value []byte) bool {
-		key := record[at+8:]
-		if version, _ := binary.Uvarint(value); version > m.expiries[string(key)].version {
-			m.setExpiry(key, expiry{version: version, owner: binary.BigEndian.Uint64(record[at:])})
+// buildIndex builds the expiry index from the attachments when the group reaches LevelExpiry. The
+// current batch must not have written any keys yet.
+func (t *expiryTable) buildIndex() error {
+	return t.store.eachRecord(kindAttachment, func(r record) error {
+		if key, e := decodeAttachment(r.rest, r.value); e.version > t.uncommitted[string(key)].version {
+			t.index(key, e)
 		}
-		return true
+		return nil
 	})
 }
 
-// ownerAfter returns with what a key will end after operations that are not executed yet, 0 if it
-// will not.
-func (m *Machine) ownerAfter(ops []kvop.Op, key []byte) (uint64, error) {
-	for i := len(ops) - 1; i >= 0; i-- {
-		switch op := &ops[i]; {
-		case !changesKey(op) || op.Expiry || !bytes.Equal(op.Key, key):
-		case op.Kind == kvop.LeasedPut:
-			return m.ownerOf(op), nil
-		default:
-			return 0, nil
-		}
-	}
-	if !m.Leases().Any {
-		return 0, nil
-	}
-	e, err := m.expiryOf(key)
-	if err != nil || e.version == 0 {
-		return 0, err
-	}
-	now, err := m.read(key)
-	if err != nil || now.Version != e.version {
-		return 0, err
-	}
-	return e.owner, nil
+// decodeAttachment decodes a record of kindAttachment, given the rest of its engine key. The
+// returned key shares memory with rest.
+func decodeAttachment(rest, value []byte) (key []byte, e expiry) {
+	e.version, _ = binary.Uvarint(value)
+	e.trigger = trigger(binary.BigEndian.Uint64(rest))
+	return rest[8:], e
 }
 
-// leftAfter returns how long a key has left after operations that are not executed yet: 0 if it
-// does not expire, else at least a millisecond.
-func (m *Machine) leftAfter(ops []kvop.Op, key []byte) (time.Duration, error) {
-	owner, err := m.ownerAfter(ops, key)
-	if owner == 0 {
-		return 0, err
+// decodeExpiry decodes the value of a record of kindExpiry.
+func decodeExpiry(value []byte) (expiry, error) {
+	r := canon.NewReader(value)
+	e := expiry{version: r.Uvarint(), trigger: trigger(r.Uvarint())}
+	if r.Done() != nil || e.version == 0 || e.trigger == 0 {
+		return expiry{}, damagef("the record of an expiry is damaged: % x", value)
 	}
-	ends := int64(owner)
-	if owner >= kvop.LeaseBit {
-		l := m.leases.byID[owner]
-		for i := range ops {
-			if op := &ops[i]; op.Lease == owner && op.Kind != kvop.LeasedPut {
-				l = m.leaseAfter(l, op)
-			}
-		}
-		ends = l.ends
-	}
-	return timeLeft(ends, m.leases.clock), nil
-}
-
-// timeLeft returns the remaining TTL of a key that expires at the lease time ends. It is at least a
-// millisecond, since 0 means no expiry.
-func timeLeft(ends, clock int64) time.Duration {
-	return max(time.Duration(ends-clock)-MaxAdvance, time.Millisecond)
-}
-
-// TTL returns how long a key has left at the applied index, as OpResult.TTL does. It needs
-// LevelExpiry.
-func (m *Machine) TTL(key []byte) (time.Duration, error) { return m.leftAfter(nil, key) }
-
-// resolveExpire turns the kvop.Expire at i into a put of the value that its key has by then. If it
-// is to change nothing, it stays.
-func (m *Machine) resolveExpire(ops []kvop.Op, results []OpResult, i int) error {
-	op := &ops[i]
-	now, err := m.readAfter(ops[:i], results, op.Key)
-	if err != nil || !now.Found {
-		return err
-	}
-	results[i].Found = true
-	left, err := m.leftAfter(ops[:i], op.Key)
-	if err != nil || !op.If.Holds(left, op.TTL) || left == 0 && op.TTL == 0 {
-		return err
-	}
-	if op.Kind, op.Value = kvop.LeasedPut, now.Value; op.TTL == 0 {
-		op.Kind = kvop.Put
-	}
-	return nil
-}
-
-// attachAll notes what the keys of operations end with, before these are executed. All writes of a
-// command have one version, so only the last one of each key counts (MACH-18).
-func (m *Machine) attachAll(ops []kvop.Op, version uint64) error {
-	for i := range ops {
-		op := &ops[i]
-		if op.Kind != kvop.LeasedPut && !op.Expiry || !changesKey(op) ||
-			slices.ContainsFunc(ops[i+1:], func(o kvop.Op) bool { return changesKey(&o) && bytes.Equal(o.Key, op.Key) }) {
-			continue
-		}
-		owner, err := m.ownerAfter(ops[:i+1], op.Key)
-		if err != nil {
-			return err
-		}
-		if owner != 0 {
-			m.attach(op.Key, owner, version)
-			m.setExpiry(op.Key, expiry{version: version, owner: owner})
-		}
-	}
-	return nil
+	return e, nil
 }

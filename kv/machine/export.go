@@ -10,46 +10,49 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// Export is the whole state of a machine at one log position, read in chunks: format, position,
-// sessions with their saved results, and data (SESS-01). It may be read on another lane than the
-// machine's, by one goroutine at a time, while the machine continues.
+// Export is a Raft snapshot that is being sent: the whole state of a machine at one log position,
+// including its sessions and their saved results (mutant SESS-01). It is read in chunks. One
+// goroutine at a time may read it, on any lane, while the machine continues to apply entries.
+//
+// The keys in a chunk are image keys: engine keys without the group and without imageBit.
 type Export struct {
 	keys     layout
 	snapshot env.Snapshot
 	meta     meta
-	// marks are where earlier chunks ended, in key order, so that the next read need not count from
-	// the start.
-	marks []exportMark
-	// keyBuf has the current pair's key inside the image.
+	// boundaries are the ends of earlier chunks, in key order. They save Read from recomputing the
+	// running sum from the start.
+	boundaries []boundary
+	// keyBuf holds the image key of the current pair.
 	keyBuf, scratch []byte
 }
 
-// exportMark is the tally up to and including a key.
-type exportMark struct {
+// boundary is the tally of all pairs up to and including an image key.
+type boundary struct {
 	key []byte
 	tally
 }
 
 var errNothingApplied = errors.New("nothing has been applied yet")
 
-// Export takes the state at Applied() on the machine's lane (SNAP-01, SNAP-07). The caller must
-// close it soon: the engine keeps everything that it can read.
+// Export captures the state at the applied index (mutants SNAP-01 and SNAP-07). It must be called
+// on the machine's lane. The caller must close the export soon, because the engine retains all data
+// that the export can read.
 func (m *Machine) Export() (*Export, error) {
 	if m.failed != nil {
 		return nil, m.failed
 	}
-	if m.meta.index == 0 {
-		return nil, fmt.Errorf("machine: partition %d: %w", m.keys.group, errNothingApplied)
+	if m.store.meta.index == 0 {
+		return nil, fmt.Errorf("machine: partition %d: %w", m.Group(), errNothingApplied)
 	}
 	s, err := m.engine.Snapshot()
 	if err != nil {
-		return nil, fmt.Errorf("machine: partition %d: take a snapshot of the engine: %w", m.keys.group, err)
+		return nil, fmt.Errorf("machine: partition %d: take an engine snapshot: %w", m.Group(), err)
 	}
-	return &Export{keys: m.keys, snapshot: s, meta: m.meta}, nil
+	return &Export{keys: m.store.keys, snapshot: s, meta: m.store.meta}, nil
 }
 
-// Position returns index and term of the last applied entry, and the state hash there. Exports of
-// different replicas at the same index are equal.
+// Position returns the index and term of the last applied entry, and the state hash at that entry.
+// Exports of different replicas at the same index are equal.
 func (e *Export) Position() (index, term, hash uint64) {
 	return e.meta.index, e.meta.term, e.meta.hash
 }
@@ -57,18 +60,19 @@ func (e *Export) Position() (index, term, hash uint64) {
 // Close releases the export.
 func (e *Export) Close() error { return e.snapshot.Close() }
 
-// Read returns the chunk of the pairs after the key after (empty: from the start), in key order: as
-// many as fit in about maxBytes, but at least one. last is the key of its last pair, done that no
-// pair follows. The result is determined by the state, after and maxBytes.
+// Read returns a chunk with the pairs whose keys are greater than after, in key order. An empty
+// after starts at the first pair. The chunk has as many pairs as fit in about maxBytes, but at
+// least one. last is the key of its last pair, and done reports that no pairs follow. The result
+// depends only on the state, after and maxBytes.
 //
-// Continuing where any earlier Read ended is cheap. For another key, as when a new leader resumes a
-// transfer, it also reads the earlier pairs, because a chunk has the running sum.
+// Resuming where any earlier Read ended is cheap. From any other key, as when a new leader resumes
+// a transfer, Read also has to read the preceding pairs to compute the running sum.
 func (e *Export) Read(after []byte, maxBytes int) (data, last []byte, done bool, err error) {
 	from, err := e.tallyAt(after)
 	if err != nil {
 		return nil, nil, false, err
 	}
-	to := exportMark{key: bytes.Clone(after), tally: from}
+	to := boundary{key: bytes.Clone(after), tally: from}
 	data = beginChunk(make([]byte, 0, chunkHeader+min(max(maxBytes, 0), 1<<20)))
 	done = true
 	err = e.scan(after, func(key, value []byte) bool {
@@ -91,21 +95,21 @@ func (e *Export) Read(after []byte, maxBytes int) (data, last []byte, done bool,
 	return data, to.key, done, nil
 }
 
-// Total returns the number of pairs up to and including a key where an earlier Read ended, and the
-// running sum that a stage with these pairs has.
+// Total returns the number and the running sum of the pairs up to and including a key at which an
+// earlier Read ended.
 func (e *Export) Total(key []byte) (pairs, sum uint64, err error) {
 	t, err := e.tallyAt(key)
 	return t.pairs, t.sum, err
 }
 
-// scan calls fn for the pairs after the key after, with their keys inside the image.
+// scan calls fn with the image key and the value of each pair whose key is greater than after.
 func (e *Export) scan(after []byte, fn func(key, value []byte) bool) error {
 	lo, hi := e.keys.bounds()
 	if len(after) > 0 {
-		lo = append(e.imageKey(after), 0)
+		lo = append(e.engineKey(after), 0)
 	}
 	err := e.snapshot.Scan(lo, hi, func(key, value []byte) bool {
-		// The engine owns the key: copy it before the image's bit is cleared.
+		// The engine owns the key: copy it before clearing imageBit.
 		e.keyBuf = append(e.keyBuf[:0], key[prefixLen:]...)
 		e.keyBuf[0] &^= imageBit
 		return fn(e.keyBuf, value)
@@ -116,8 +120,8 @@ func (e *Export) scan(after []byte, fn func(key, value []byte) bool) error {
 	return nil
 }
 
-// imageKey returns the engine's key for a key inside the image.
-func (e *Export) imageKey(key []byte) []byte {
+// engineKey converts an image key to an engine key.
+func (e *Export) engineKey(key []byte) []byte {
 	return append(e.keys.key(nil, key[0]), key[1:]...)
 }
 
@@ -126,10 +130,10 @@ func (e *Export) tallyAt(key []byte) (tally, error) {
 	if len(key) == 0 {
 		return tally{}, nil
 	}
-	i := sort.Search(len(e.marks), func(i int) bool { return bytes.Compare(e.marks[i].key, key) > 0 })
-	var at exportMark
+	i := sort.Search(len(e.boundaries), func(i int) bool { return bytes.Compare(e.boundaries[i].key, key) > 0 })
+	var at boundary
 	if i > 0 {
-		at = e.marks[i-1]
+		at = e.boundaries[i-1]
 	}
 	if bytes.Equal(at.key, key) {
 		return at.tally, nil
@@ -149,13 +153,13 @@ func (e *Export) tallyAt(key []byte) (tally, error) {
 	return at.tally, nil
 }
 
-// remember inserts a mark in order.
-func (e *Export) remember(at exportMark) {
-	i := sort.Search(len(e.marks), func(i int) bool { return bytes.Compare(e.marks[i].key, at.key) >= 0 })
-	if i < len(e.marks) && bytes.Equal(e.marks[i].key, at.key) {
+// remember adds a boundary, unless it is already known.
+func (e *Export) remember(at boundary) {
+	i := sort.Search(len(e.boundaries), func(i int) bool { return bytes.Compare(e.boundaries[i].key, at.key) >= 0 })
+	if i < len(e.boundaries) && bytes.Equal(e.boundaries[i].key, at.key) {
 		return
 	}
-	e.marks = append(e.marks, exportMark{})
-	copy(e.marks[i+1:], e.marks[i:])
-	e.marks[i] = at
+	e.boundaries = append(e.boundaries, boundary{})
+	copy(e.boundaries[i+1:], e.boundaries[i:])
+	e.boundaries[i] = at
 }

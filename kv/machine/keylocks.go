@@ -3,90 +3,76 @@ package machine
 import (
 	"bytes"
 	"cmp"
-	"iter"
-	"maps"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// lock is what the promises of transactions hold of a key.
+// keyLocks holds the locks of the prepared transactions, by key. An unlocked key has no entry.
+type keyLocks map[string]lock
+
+// lock is the exclusive lock, or the shared locks, on one key.
 type lock struct {
-	// written: one will write it. Nobody else may write it, and only stale reads may read it.
+	// written is set if a prepared transaction will write the key. Nothing else may write it, and
+	// only stale reads may read it.
 	written bool
-	// read counts those that rely on it as it is. Nobody may write it.
-	read int32
+	// readers counts the prepared transactions that only read the key. Nothing may write it.
+	readers int32
 }
 
-// locked yields each key that operations touch once, and whether they write it.
-func locked(ops []kvop.Op) iter.Seq2[[]byte, bool] {
-	return func(yield func(key []byte, written bool) bool) {
-		for i := range ops {
-			key, written, first := ops[i].Key, false, true
-			for j := range ops {
-				if bytes.Equal(ops[j].Key, key) {
-					first = first && j >= i
-					written = written || changesKey(&ops[j])
-				}
-			}
-			if first && !yield(key, written) {
-				return
-			}
+// update acquires or releases the locks for a prepared transaction's operations: one lock for each
+// key, which is exclusive if any operation writes the key.
+func (locks keyLocks) update(e evaluated, acquire bool) {
+	for i := range e.ops {
+		key := e.ops[i].Key
+		if slices.ContainsFunc(e.ops[:i], func(op kvop.Op) bool { return bytes.Equal(op.Key, key) }) {
+			continue
 		}
-	}
-}
-
-// lock locks the keys of operations, or unlocks them.
-func (t *txns) lock(ops []kvop.Op, hold bool) {
-	for key, written := range locked(ops) {
-		l := t.locks[string(key)]
+		l := locks[string(key)]
 		switch {
-		case written:
-			l.written = hold
-		case hold:
-			l.read++
+		case e.lastWrite(key) >= 0:
+			l.written = acquire
+		case acquire:
+			l.readers++
 		default:
-			l.read--
+			l.readers--
 		}
 		if l == (lock{}) {
-			delete(t.locks, string(key))
+			delete(locks, string(key))
 		} else {
-			t.locks[string(key)] = l
+			locks[string(key)] = l
 		}
 	}
 }
 
-// blocks reports whether a promise is in the way of operations.
-func (t *txns) blocks(ops []kvop.Op) bool {
-	if len(t.locks) == 0 {
+func (locks keyLocks) isLocked(key []byte) bool { return locks[string(key)] != lock{} }
+
+// blocks reports whether any operation conflicts with a lock. The operations have not been
+// evaluated yet, so every kvop.Expire counts as a write.
+func (locks keyLocks) blocks(ops []kvop.Op) bool {
+	if len(locks) == 0 {
 		return false
 	}
 	for i := range ops {
 		op := &ops[i]
-		if l := t.locks[string(op.Key)]; l.written && op.Kind < kvop.GrantLease || l.read > 0 && changesKey(op) {
-			return true
-		} else if op.Kind == kvop.Expire && l != (lock{}) {
+		if l := locks[string(op.Key)]; l.written && op.Kind.UsesKey() || l.readers > 0 && op.Kind.Writes() {
 			return true
 		}
 	}
 	return false
 }
 
-// blocksConditions reports whether a prepared transaction will write the key of a condition. This
-// adds only the operations on leases to blocks: they do not use their key, unless they have one.
-func (t *txns) blocksConditions(ops []kvop.Op) bool {
-	return len(t.locks) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
-		return op.Cond != kvop.CondNone && t.locks[string(op.Key)].written
+// blocksConditions reports whether a prepared transaction will write the key of any condition. It
+// differs from blocks only for lease operations, which use their key only if they have a condition.
+func (locks keyLocks) blocksConditions(ops []kvop.Op) bool {
+	return len(locks) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
+		return op.Cond != kvop.CondNone && locks[string(op.Key)].written
 	})
 }
 
-// ReadBlocked reports whether a promise may change the key. Then its value may be outdated: a
-// linearizable read has to wait.
-func (m *Machine) ReadBlocked(key []byte) bool { return m.txns.locks[string(key)].written }
-
-// ScanBlocked is ReadBlocked for any key with a prefix.
-func (m *Machine) ScanBlocked(prefix []byte) bool {
-	for key, l := range m.txns.locks {
+// blocksScan reports whether a prepared transaction will write any key with the prefix.
+func (locks keyLocks) blocksScan(prefix []byte) bool {
+	for key, l := range locks {
 		if l.written && len(key) >= len(prefix) && key[:len(prefix)] == string(prefix) {
 			return true
 		}
@@ -103,17 +89,15 @@ type KeyLock struct {
 	Readers int
 }
 
-// Locks returns the locked keys in ascending order.
-func (m *Machine) Locks() []KeyLock {
-	if len(m.txns.locks) == 0 {
+// list returns the locks in ascending order of their keys.
+func (locks keyLocks) list() []KeyLock {
+	if len(locks) == 0 {
 		return nil
 	}
-	locks := make([]KeyLock, 0, len(m.txns.locks))
-	for key, l := range m.txns.locks {
-		locks = append(locks, KeyLock{key, l.written, int(l.read)})
+	all := make([]KeyLock, 0, len(locks))
+	for key, l := range locks {
+		all = append(all, KeyLock{key, l.written, int(l.readers)})
 	}
-	slices.SortFunc(locks, func(a, b KeyLock) int { return cmp.Compare(a.Key, b.Key) })
-	return locks
+	slices.SortFunc(all, func(a, b KeyLock) int { return cmp.Compare(a.Key, b.Key) })
+	return all
 }
-
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

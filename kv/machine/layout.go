@@ -9,34 +9,36 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// The byte after the group in each engine key. Never reuse a number. The kinds of an image are
-// below imageEnd; in image 1 they have imageBit.
+// An engine key consists of the group, one byte for the kind of record, and a rest that depends on
+// the kind (docs/formats.md, "Engine keys"). Never reuse the number of a kind.
 const (
-	kindFormat  byte = 0x00
-	kindMeta    byte = 0x01
-	kindSession byte = 0x02
-	kindSaved   byte = 0x03
-	kindRestore byte = 0x04
-	// Both have the index of an entry: of a promise, and of a commit.
-	kindPromise  byte = 0x05
-	kindDecision byte = 0x06
-	// kindLease is the lease time without an id, else a lease.
-	kindLease    byte = 0x07
-	kindAttached byte = 0x08
-	// kindExpiry finds the newest record of kindAttached by its key.
-	kindExpiry byte = 0x09
-	kindData   byte = 0x10
-	imageEnd   byte = 0x40
+	// The kinds below imageEnd make up an image. In image 1 they have imageBit set.
+	kindFormat     byte = 0x00 // featureState
+	kindMeta       byte = 0x01 // meta
+	kindSession    byte = 0x02 // a session, by ID
+	kindSaved      byte = 0x03 // a separate saved result, by session and sequence number
+	kindVersions   byte = 0x04 // versionState
+	kindPrepared   byte = 0x05 // a prepared transaction, by the index of its CmdPrepare
+	kindDecision   byte = 0x06 // a commit decision, by the index of its CmdCommit
+	kindLease      byte = 0x07 // a lease, by ID; the record without an ID holds the lease time
+	kindAttachment byte = 0x08 // an expiry, by trigger and key
+	kindExpiry     byte = 0x09 // the newest expiry of a key, by key
+	kindData       byte = 0x10 // the version and value of a user's key
+	imageEnd       byte = 0x40
 
-	// Records of the group, outside both images.
-	kindLive  byte = 0x70
-	kindStage byte = 0x71
+	// These records belong to the replica, and are outside both images.
+	kindOwner byte = 0x70 // ownerRecord
+	kindStage byte = 0x71 // stageRecord
 
 	imageBit byte = 0x80
 )
 
-// prefixLen is the length of an engine key before its kind: the group.
-const prefixLen = 8
+const (
+	// prefixLen is the length of the group at the start of an engine key.
+	prefixLen = 8
+	// kindLen is the length of an engine key up to and including the kind.
+	kindLen = prefixLen + 1
+)
 
 // layout builds the engine keys of one image of a group.
 type layout struct {
@@ -50,14 +52,14 @@ func (l layout) key(dst []byte, kind byte) []byte {
 	return append(dst, kind|l.image)
 }
 
-// other is the layout of the group's other image.
+// other returns the layout of the group's other image.
 func (l layout) other() layout { return layout{l.group, l.image ^ imageBit} }
 
-// bounds are the bounds [lo, hi) of the image.
+// bounds returns the range [lo, hi) of the image's engine keys.
 func (l layout) bounds() (lo, hi []byte) { return l.key(nil, 0), l.key(nil, imageEnd) }
 
-// own returns the key of a record of the group that belongs to no image.
-func (l layout) own(kind byte) []byte { return layout{group: l.group}.key(nil, kind) }
+// outside returns the engine key of a record that is outside both images.
+func (l layout) outside(kind byte) []byte { return layout{group: l.group}.key(nil, kind) }
 
 func (l layout) session(dst []byte, id uint64) []byte {
 	return binary.BigEndian.AppendUint64(l.key(dst, kindSession), id)
@@ -72,21 +74,20 @@ func (l layout) lease(dst []byte, id uint64) []byte {
 	return binary.BigEndian.AppendUint64(l.key(dst, kindLease), id)
 }
 
-// indexed is for a record of the entry at index.
+// indexed appends the engine key of a record that is identified by a log index.
 func (l layout) indexed(dst []byte, kind byte, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(l.key(dst, kind), index)
 }
 
-// attached is for a key that ends with owner, a lease, or a lease time.
-func (l layout) attached(dst []byte, owner uint64, key []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(l.key(dst, kindAttached), owner), key...)
+func (l layout) attachment(dst []byte, to trigger, key []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(l.key(dst, kindAttachment), uint64(to)), key...)
 }
 
 func (l layout) expiry(dst, key []byte) []byte {
 	return append(l.key(dst, kindExpiry), key...)
 }
 
-// savedBounds are the bounds [lo, hi) of a session's saved results.
+// savedBounds returns the range [lo, hi) of the engine keys of a session's separate results.
 func (l layout) savedBounds(id uint64) (lo, hi []byte) {
 	return l.saved(nil, id, 0), append(l.saved(nil, id, math.MaxUint64), 0xff)
 }
@@ -95,15 +96,28 @@ func (l layout) data(dst, key []byte) []byte {
 	return append(l.key(dst, kindData), key...)
 }
 
-// Span returns the bounds [lo, hi) of everything that a group has in an engine.
+// prefixEnd returns the lowest engine key after all of the user's keys with the prefix.
+func (l layout) prefixEnd(prefix []byte) []byte {
+	for n := len(prefix); n > 0; n-- {
+		if prefix[n-1] != 0xff {
+			end := l.data(nil, prefix[:n])
+			end[len(end)-1]++
+			return end
+		}
+	}
+	return l.key(nil, kindData+1)
+}
+
+// Span returns the range [lo, hi) of all engine keys of a group.
 func Span(group raft.GroupID) (lo, hi []byte) {
 	lo = binary.BigEndian.AppendUint64(nil, uint64(group))
 	hi = binary.BigEndian.AppendUint64(nil, uint64(group)+1)
 	return lo, hi
 }
 
-// meta is the machine's position, one engine record that is written in the batch of the writes it
-// describes (MACH-2).
+// meta is the machine's position in the log: the applied index and term, and the state hash and log
+// time at that index. Its record is written in the same batch as the effects of the entries
+// (MACH-2).
 type meta struct {
 	index, term uint64
 	hash        uint64

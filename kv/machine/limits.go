@@ -18,25 +18,25 @@ type Limits struct {
 	MaxValue int
 	// MaxOps bounds the operations of one command.
 	MaxOps int
-	// SessionTTL is the log time after which an inactive session expires.
+	// SessionTTL is how much log time a session may be inactive before it expires.
 	SessionTTL time.Duration
 	// MaxSessions bounds the sessions; opening one more evicts the least recently active one.
 	MaxSessions int
-	// SessionWindow bounds how far Seq may be ahead of the acknowledged numbers.
+	// SessionWindow bounds how far a sequence number may be ahead of the acknowledged one.
 	SessionWindow int
-	// MaxSavedResults bounds the saved results of all sessions: from then on each session's window
-	// is 1/64 of SessionWindow.
+	// MaxSavedResults is the number of saved results, over all sessions, at which the window of
+	// every session shrinks to 1/64 of SessionWindow.
 	MaxSavedResults int
-	// MaxSavedBytes bounds the memory of all saved results; beyond it new ones are only kept in the
-	// engine.
+	// MaxSavedBytes bounds the memory of all saved results. Beyond it, new results are kept only in
+	// the engine.
 	MaxSavedBytes int
-	// MaxLevel is the highest supported feature level: that of the package, except in tests with
-	// several versions.
+	// MaxLevel is the highest supported feature level. It is feature.MaxLevel, except in tests that
+	// simulate older versions of the program.
 	MaxLevel uint64
 }
 
-// maxResult bounds the values in one result, in bytes: a command with a larger result gets
-// StatusInvalid. Like the limits it must never change.
+// maxResult bounds the total size of the values in one result. A command with a larger result gets
+// StatusInvalid. Like Limits, it must never change.
 const maxResult = 32 << 20
 
 // DefaultLimits returns the default limits of a partition.
@@ -54,7 +54,7 @@ func DefaultLimits() Limits {
 	}
 }
 
-// check returns the first invalid limit.
+// check returns an error for the first invalid limit.
 func (l *Limits) check() error {
 	for _, f := range []struct {
 		name string
@@ -77,38 +77,23 @@ func (l *Limits) check() error {
 	return nil
 }
 
-var (
-	errNoOps        = errors.New("the command has no operations")
-	errSeqZero      = errors.New("a command in a session needs a request number of at least 1")
-	errSeqNoSession = errors.New("a request number needs a session")
+var errNoOps = errors.New("the command has no operations")
 
-	errTxn = errors.New("the part of a transaction is incomplete")
-
-	errRestoreZero = errors.New("a restore needs an id of at least 1")
-)
-
-// Check returns why a command gets StatusInvalid, nil if it does not. Callers use it to refuse
-// early; Apply uses the same rule.
+// Check returns the reason why Apply gives a command StatusInvalid whatever the state, or nil.
 func (l *Limits) Check(c *Command) error {
+	spec := c.Kind.spec()
+	if spec.check != nil {
+		if err := spec.check(c); err != nil {
+			return err
+		}
+	}
 	switch {
-	case c.Kind >= CmdBeginRestore && c.Kind <= CmdEndRestore && c.Session == 0:
-		return errRestoreZero
-	case c.Kind == CmdBeginRestore && c.Seq > MaxRestoreBase:
-		return fmt.Errorf("the base of the restore is %d, the limit is %d", c.Seq, uint64(MaxRestoreBase))
-	case c.Kind == CmdRaiseVersions && c.Seq > MaxRestoreBase:
-		return fmt.Errorf("the version floor is %d, the limit is %d", c.Seq, uint64(MaxRestoreBase))
-	case c.Kind.ofTxn() && !c.validTxn():
-		return errTxn
-	case !c.Kind.hasOps():
+	case !spec.hasOps:
 		return nil
 	case len(c.Ops) == 0:
 		return errNoOps
 	case len(c.Ops) > l.MaxOps:
 		return fmt.Errorf("the command has %d operations, the limit is %d", len(c.Ops), l.MaxOps)
-	case c.Kind == CmdApply && c.Session != 0 && c.Seq == 0:
-		return errSeqZero
-	case c.Kind == CmdApply && c.Session == 0 && c.Seq != 0:
-		return errSeqNoSession
 	}
 	for i := range c.Ops {
 		if err := c.Ops[i].Check(l.OpLimits()); err != nil {

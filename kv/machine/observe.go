@@ -3,8 +3,8 @@ package machine
 import "github.com/holdfastdb/holdfast/raft"
 
 // Observer is notified of what a machine does, so that a test can check each step. It is called on
-// the machine's lane, and may use the machine's Group, Applied, Txns, Open, Locks and Unused. It
-// must change nothing and keep none of its arguments.
+// the machine's lane, and may call the machine's Group, Applied, Txns, PendingTxns, Locks and
+// Unused. It must not change anything, or retain its arguments.
 type Observer interface {
 	// Loaded reports a state that the machine did not reach by applying entries: its state when the
 	// observer was set, or that of an installed snapshot.
@@ -18,11 +18,11 @@ type Observer interface {
 // AppliedEntry is a log entry and its effect.
 type AppliedEntry struct {
 	Entry *raft.Entry
-	// Command is nil if the entry has no valid command. An kvop.Expire that changes its key appears as
-	// a put.
+	// Command is nil if the entry has no valid command. Its operations have been evaluated, so a
+	// kvop.Expire that changes its key appears as a put.
 	Command *Command
 	Result  Result
-	// Written has the keys that the entry has put or deleted, in order, possibly with repetitions.
+	// Written lists the keys that the entry has put or deleted, in order, possibly with duplicates.
 	Written [][]byte
 }
 
@@ -38,9 +38,6 @@ func (m *Machine) Observe(o Observer) {
 	o.Loaded(m)
 }
 
-// Group returns the machine's partition.
-func (m *Machine) Group() raft.GroupID { return m.keys.group }
-
 // reportApplied notifies the observer of the entry that was just applied. The written keys come
 // from the overlay, which every change of a key passes through.
 func (m *Machine) reportApplied(e *raft.Entry, res *Result) {
@@ -49,10 +46,10 @@ func (m *Machine) reportApplied(e *raft.Entry, res *Result) {
 	if e.Kind == raft.EntryNormal && res.Status != StatusInvalid {
 		applied.Command = &m.command
 	}
-	for _, w := range m.overlay.writes[m.overlay.reported:] {
+	for _, w := range m.store.overlay.writes[m.store.overlay.reported:] {
 		applied.Written = append(applied.Written, w.key)
 	}
-	m.overlay.reported = len(m.overlay.writes)
+	m.store.overlay.reported = len(m.store.overlay.writes)
 	m.observer.Applied(m, applied)
 	clear(applied.Written) // release the entry's memory
 	*applied = AppliedEntry{Written: applied.Written[:0]}

@@ -4,16 +4,17 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// liveVersion is the format version of the live record.
-const liveVersion = 1
+// ownerRecordVersion is the format version of an ownerRecord.
+const ownerRecordVersion = 1
 
-// live says which image of a group is current, which replica owns it, and whether it came from a
-// snapshot. It is one engine record (kindLive).
-type live struct {
+// ownerRecord says which replica owns the state of a group, which image is current, and which Raft
+// snapshot was last installed (kindOwner).
+type ownerRecord struct {
 	owner raft.ReplicaID
 	// image is 0 or imageBit.
 	image byte
@@ -21,67 +22,70 @@ type live struct {
 	installed raft.Mark
 }
 
-func (l *live) append(dst []byte) []byte {
-	dst = append(dst, liveVersion)
-	dst = binary.AppendUvarint(dst, uint64(l.owner))
-	dst = append(dst, l.image)
-	dst = binary.AppendUvarint(dst, l.installed.Index)
-	dst = binary.AppendUvarint(dst, l.installed.Term)
-	return canon.AppendString(dst, l.installed.Config)
+func (o *ownerRecord) append(dst []byte) []byte {
+	dst = append(dst, ownerRecordVersion)
+	dst = binary.AppendUvarint(dst, uint64(o.owner))
+	dst = append(dst, o.image)
+	dst = binary.AppendUvarint(dst, o.installed.Index)
+	dst = binary.AppendUvarint(dst, o.installed.Term)
+	return canon.AppendString(dst, o.installed.Config)
 }
 
-func decodeLive(b []byte) (live, error) {
+func decodeOwnerRecord(b []byte) (ownerRecord, error) {
 	r := canon.NewReader(b)
-	if v := r.Byte(); r.Err() == nil && v != liveVersion {
-		return live{}, errVersion
+	if v := r.Byte(); r.Err() == nil && v != ownerRecordVersion {
+		return ownerRecord{}, errVersion
 	}
-	l := live{owner: raft.ReplicaID(r.Uvarint()), image: r.Byte()}
-	l.installed = raft.Mark{Index: r.Uvarint(), Term: r.Uvarint()}
-	if config := text(&r); len(config) > 0 {
-		l.installed.Config = config
+	o := ownerRecord{owner: raft.ReplicaID(r.Uvarint()), image: r.Byte()}
+	o.installed = raft.Mark{Index: r.Uvarint(), Term: r.Uvarint()}
+	if config := readBytes(&r); len(config) > 0 {
+		o.installed.Config = config
 	}
 	if err := r.Done(); err != nil {
-		return live{}, err
+		return ownerRecord{}, err
 	}
-	if l.image&^imageBit != 0 {
-		return live{}, fmt.Errorf("unknown image %#02x", l.image)
+	if o.image&^imageBit != 0 {
+		return ownerRecord{}, fmt.Errorf("unknown image %#02x", o.image)
 	}
-	return l, nil
+	return o, nil
 }
 
-// openLive finds the current image. It deletes another owner's state, and adopts one without a live
-// record, from before there were images.
-func (m *Machine) openLive() error {
-	record, found, err := m.engine.Get(m.keys.own(kindLive))
+// claimState makes a replica the owner of a group's state in the engine, and returns the resulting
+// record. It deletes the state of any other owner (MACH-12). It adopts a state without an owner
+// record, which versions of the program from before images wrote.
+func claimState(engine env.Engine, group raft.GroupID, owner raft.ReplicaID) (ownerRecord, error) {
+	key := layout{group: group}.outside(kindOwner)
+	value, found, err := engine.Get(key)
 	if err != nil {
-		return fmt.Errorf("read the owner: %w", err)
+		return ownerRecord{}, fmt.Errorf("read the owner: %w", err)
 	}
-	b := m.engine.NewBatch()
+	b := engine.NewBatch()
 	if found {
-		is, err := decodeLive(record)
+		existing, err := decodeOwnerRecord(value)
 		if err != nil {
-			return damagef("the record of the owner is damaged: %w", err)
+			return ownerRecord{}, damagef("the record of the owner is damaged: %w", err)
 		}
-		if is.owner == m.owner {
-			m.keys.image, m.installed = is.image, is.installed
-			return nil
+		if existing.owner == owner {
+			return existing, nil
 		}
-		b.DeleteRange(Span(m.keys.group))
-	} else if err := m.checkUnowned(); err != nil {
-		return err
+		b.DeleteRange(Span(group))
+	} else if err := checkUnowned(engine, group); err != nil {
+		return ownerRecord{}, err
 	}
-	b.Set(m.keys.own(kindLive), (&live{owner: m.owner}).append(nil))
-	if err := m.engine.Apply(b); err != nil {
-		return fmt.Errorf("record the owner: %w", err)
+	claimed := ownerRecord{owner: owner}
+	b.Set(key, claimed.append(nil))
+	if err := engine.Apply(b); err != nil {
+		return ownerRecord{}, fmt.Errorf("record the owner: %w", err)
 	}
-	return nil
+	return claimed, nil
 }
 
-// checkUnowned refuses a group that has more than image 0 but no live record, which nothing writes.
-func (m *Machine) checkUnowned() error {
-	_, hi := Span(m.keys.group)
+// checkUnowned checks a group without an owner record. No version of the program leaves such a
+// group with records outside image 0.
+func checkUnowned(engine env.Reader, group raft.GroupID) error {
+	_, hi := Span(group)
 	stray := false
-	err := m.engine.Scan(m.keys.own(imageEnd), hi, func(_, _ []byte) bool {
+	err := engine.Scan(layout{group: group}.outside(imageEnd), hi, func(_, _ []byte) bool {
 		stray = true
 		return false
 	})
@@ -89,8 +93,7 @@ func (m *Machine) checkUnowned() error {
 		return fmt.Errorf("look for records without an owner: %w", err)
 	}
 	if stray {
-		return damagef("the record of the owner is missing; " +
-			"remove this replica's data, and its group rebuilds it")
+		return damagef("the record of the owner is missing; " + rebuildAdvice)
 	}
 	return nil
 }

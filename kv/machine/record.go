@@ -6,18 +6,20 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// record is one pair of an image, its key without the group and the image's bit.
+// record is one key-value pair of an image. Its key is split into the kind, without imageBit, and
+// the rest.
 type record struct {
 	kind  byte
-	rest  []byte // of the key, after the kind
+	rest  []byte
 	value []byte
 }
 
-// check returns what is wrong with a record of a state at index, as far as it shows by itself.
-// restored is the restore in that state.
-func (r *record) check(index uint64, restored *restore) error {
+// check validates a record without looking at other records. index and versions are the applied
+// index and the versionState of the state that it belongs to.
+func (r *record) check(index uint64, versions *versionState) error {
 	switch r.kind {
 	case kindFormat:
 		if err := r.wantKey(0); err != nil {
@@ -30,40 +32,42 @@ func (r *record) check(index uint64, restored *restore) error {
 			return err
 		}
 		if _, err := decodeMeta(r.value); err != nil {
-			return fmt.Errorf("the applied index's record is damaged: %w", err)
+			return fmt.Errorf("the record of the applied index is damaged: %w", err)
 		}
 		return nil
 	case kindSession:
 		return r.checkSession(index)
 	case kindSaved:
 		return r.checkSaved(index)
-	case kindRestore:
+	case kindVersions:
 		if err := r.wantKey(0); err != nil {
 			return err
 		}
-		is, err := decodeRestore(r.value)
-		if err == nil && is.begun > index {
-			return fmt.Errorf("a restore began at entry %d, which is impossible in a state at entry %d", is.begun, index)
+		v, err := decodeVersionState(r.value)
+		if err == nil && v.restoreIndex > index {
+			return fmt.Errorf("a restore began at entry %d, which is impossible in a state at entry %d", v.restoreIndex, index)
 		}
 		return err
-	case kindPromise, kindDecision:
-		return r.checkTxn(index, restored)
+	case kindPrepared:
+		return r.checkPrepared(index, versions)
+	case kindDecision:
+		return r.checkDecision(index)
 	case kindLease:
 		_, _, err := decodeLease(r.rest, r.value)
 		return err
-	case kindAttached:
-		return r.checkAttached(restored.version(index))
+	case kindAttachment:
+		return r.checkAttachment(versions.at(index))
 	case kindExpiry:
-		return r.checkExpiry(restored.version(index))
+		return r.checkExpiry(versions.at(index))
 	case kindData:
-		return r.checkData(restored.version(index))
+		return r.checkData(versions.at(index))
 	}
 	return fmt.Errorf("a key has the unknown kind %#02x", r.kind)
 }
 
 func (r *record) wantKey(n int) error {
 	if len(r.rest) != n {
-		return fmt.Errorf("a key of kind %#02x has %d more bytes instead of %d", r.kind, len(r.rest), n)
+		return fmt.Errorf("a key of kind %#02x has %d bytes after the kind instead of %d", r.kind, len(r.rest), n)
 	}
 	return nil
 }
@@ -82,16 +86,16 @@ func (r *record) checkSession(index uint64) error {
 		return fmt.Errorf("session %d was last active at entry %d, which is impossible in a state at entry %d", id, s.lastIndex, index)
 	}
 	for i := range s.saved {
-		if r := &s.saved[i]; r.index > index || r.index <= opened || r.seq <= s.floor || i > 0 && r.seq <= s.saved[i-1].seq {
+		if r := &s.saved[i]; r.index > index || r.index <= opened || r.seq <= s.acked || i > 0 && r.seq <= s.saved[i-1].seq {
 			return fmt.Errorf("session %d has an impossible saved result of request %d at entry %d", id, r.seq, r.index)
 		}
 	}
 	return nil
 }
 
-// openedAt returns the index of the entry that opened a session if its id is that, else 0.
+// openedAt returns the index of the entry that opened a session, or 0 if the ID does not reveal it.
 func openedAt(id uint64) uint64 {
-	if id&drawnID != 0 {
+	if id&randomIDBit != 0 {
 		return 0
 	}
 	return id
@@ -111,13 +115,13 @@ func (r *record) checkSaved(index uint64) error {
 	if r.isPiece() {
 		return nil
 	}
-	if err := decodeSaved(&Result{}, r.value, 0); err != nil {
+	if err := decodeResult(&Result{}, r.value, 0); err != nil {
 		return fmt.Errorf("the saved result of request %d of session %d is damaged: %w", seq, id, err)
 	}
 	return nil
 }
 
-// checkData checks a key in a state whose newest version is known.
+// checkData checks a user's key. newest is the highest version that the state can contain.
 func (r *record) checkData(newest uint64) error {
 	if len(r.rest) == 0 {
 		return errors.New("the key is empty")
@@ -128,6 +132,62 @@ func (r *record) checkData(newest uint64) error {
 	}
 	if version > newest {
 		return fmt.Errorf("key %q has version %d, but no version is above %d", r.rest, version, newest)
+	}
+	return nil
+}
+
+func (r *record) checkAttachment(newest uint64) error {
+	if len(r.rest) < 9 {
+		return errors.New("the record of an attachment has no key")
+	}
+	if version, n := binary.Uvarint(r.value); n != len(r.value) || version == 0 || version > newest {
+		return fmt.Errorf("key %q has an attachment for version %d, but no version is above %d", r.rest[8:], version, newest)
+	}
+	return nil
+}
+
+func (r *record) checkExpiry(newest uint64) error {
+	if len(r.rest) == 0 {
+		return errors.New("the record of an expiry has no key")
+	}
+	e, err := decodeExpiry(r.value)
+	if err == nil && e.version > newest {
+		return fmt.Errorf("key %q has an expiry for version %d, but no version is above %d", r.rest, e.version, newest)
+	}
+	return err
+}
+
+// txnIndex returns the log index in the key of a prepared transaction or a commit decision.
+func (r *record) txnIndex(applied uint64) (uint64, error) {
+	if err := r.wantKey(8); err != nil {
+		return 0, err
+	}
+	index := binary.BigEndian.Uint64(r.rest)
+	if index == 0 || index > applied {
+		return 0, fmt.Errorf("a transaction has a record for entry %d, which is impossible in a state at entry %d", index, applied)
+	}
+	return index, nil
+}
+
+func (r *record) checkPrepared(applied uint64, versions *versionState) error {
+	index, err := r.txnIndex(applied)
+	if err != nil {
+		return err
+	}
+	if _, err := decodePrepared(index, versions.at(index), r.value); err != nil {
+		return fmt.Errorf("the prepared transaction of entry %d is damaged: %w", index, err)
+	}
+	return nil
+}
+
+func (r *record) checkDecision(applied uint64) error {
+	index, err := r.txnIndex(applied)
+	if err != nil {
+		return err
+	}
+	refs := canon.NewReader(r.value)
+	if n := len(decodeRefs(&refs)); n == 0 || refs.Done() != nil {
+		return fmt.Errorf("the commit decision of entry %d is damaged", index)
 	}
 	return nil
 }

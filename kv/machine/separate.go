@@ -1,56 +1,57 @@
 package machine
 
-// pieceBytes is the size of the pieces in which a larger saved result is stored, from LevelBounds
-// on. An engine needs each of its values in memory as a whole, and many at once when it compacts.
+// pieceBytes is the size of the pieces in which very large saved results are stored, from
+// LevelBounds on. An engine holds each of its values in memory as a whole, and many of them at once
+// during a compaction.
 const pieceBytes = 2 << 20
 
 // pieces returns the number of pieces of a separate result, or 0 if it is stored whole.
-func (r *saved) pieces() int {
-	if r.large <= pieceBytes {
+func (r *savedResult) pieces() int {
+	if r.largeBytes <= pieceBytes {
 		return 0
 	}
-	return (r.large + pieceBytes - 1) / pieceBytes
+	return (r.largeBytes + pieceBytes - 1) / pieceBytes
 }
 
 // separateKey returns, in scratch space, the engine key of a separate result or of one of its
 // pieces.
-func (m *Machine) separateKey(session uint64, r *saved, piece int) []byte {
-	m.keyBuf = m.keys.saved(m.keyBuf[:0], session, r.seq)
+func (t *sessionTable) separateKey(session uint64, r *savedResult, piece int) []byte {
+	t.store.keyBuf = t.store.keys.saved(t.store.keyBuf[:0], session, r.seq)
 	if r.pieces() > 0 {
-		m.keyBuf = append(m.keyBuf, byte(piece))
+		t.store.keyBuf = append(t.store.keyBuf, byte(piece))
 	}
-	return m.keyBuf
+	return t.store.keyBuf
 }
 
 // writeSeparate adds a separate result to the batch.
-func (m *Machine) writeSeparate(session uint64, r *saved) {
+func (t *sessionTable) writeSeparate(session uint64, r *savedResult) {
 	if r.pieces() == 0 {
-		m.batch.Set(m.separateKey(session, r, 0), r.enc)
+		t.store.setRecord(t.separateKey(session, r, 0), r.encoded)
 	}
 	for i := range r.pieces() {
-		m.batch.Set(m.separateKey(session, r, i), r.enc[i*pieceBytes:min(r.large, (i+1)*pieceBytes)])
+		t.store.setRecord(t.separateKey(session, r, i), r.encoded[i*pieceBytes:min(r.largeBytes, (i+1)*pieceBytes)])
 	}
 }
 
 // deleteSeparate adds the deletion of a separate result to the batch.
-func (m *Machine) deleteSeparate(session uint64, r *saved) {
+func (t *sessionTable) deleteSeparate(session uint64, r *savedResult) {
 	for i := range max(1, r.pieces()) {
-		m.batch.Delete(m.separateKey(session, r, i))
+		t.store.deleteRecord(t.separateKey(session, r, i))
 	}
 }
 
 // readSeparate reads the encoding of a separate result from the engine.
-func (m *Machine) readSeparate(session uint64, r *saved) (enc []byte, found bool, err error) {
+func (t *sessionTable) readSeparate(session uint64, r *savedResult) (encoded []byte, found bool, err error) {
 	if r.pieces() == 0 {
-		return m.engine.Get(m.separateKey(session, r, 0))
+		return t.store.getRecord(t.separateKey(session, r, 0))
 	}
-	enc = make([]byte, 0, r.large)
+	encoded = make([]byte, 0, r.largeBytes)
 	for i := range r.pieces() {
-		piece, found, err := m.engine.Get(m.separateKey(session, r, i))
+		piece, found, err := t.store.getRecord(t.separateKey(session, r, i))
 		if !found || err != nil {
 			return nil, false, err
 		}
-		enc = append(enc, piece...)
+		encoded = append(encoded, piece...)
 	}
-	return enc, true, nil
+	return encoded, true, nil
 }

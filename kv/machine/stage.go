@@ -10,29 +10,30 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// StageID identifies a staged state: exports of a group at the same position are equal on all
-// replicas.
+// StageID identifies the state in a Raft snapshot. All replicas of a group export the same state at
+// the same log position.
 type StageID struct{ Index, Term, Hash uint64 }
 
-// stageVersion is the format version of the stage record.
-const stageVersion = 1
+// stageRecordVersion is the format version of a stageRecord.
+const stageRecordVersion = 1
 
-// progress is how much of a snapshot is staged: one engine record (kindStage), written in the batch
-// of the pairs it counts (MACH-11).
-type progress struct {
+// stageRecord says how much of a Raft snapshot has been staged (kindStage). It is written in the
+// same batch as the pairs that it counts (MACH-11).
+type stageRecord struct {
 	id     StageID
 	image  byte
-	final  bool   // all pairs are there
+	final  bool   // the last chunk has been written
 	chunks uint64 // written so far
 	bytes  uint64 // of keys and values
-	last   []byte // the last pair's key inside the image
+	last   []byte // image key of the last pair
 	tally
-	// restore is that of the staged state. It is not in this record, but among the pairs.
-	restore restore
+	// versions is the versionState of the staged state, which later pairs are checked against. It
+	// is not encoded in this record, because it is one of the staged pairs.
+	versions versionState
 }
 
-func (p *progress) append(dst []byte) []byte {
-	dst = append(dst, stageVersion, p.image, 0)
+func (p *stageRecord) append(dst []byte) []byte {
+	dst = append(dst, stageRecordVersion, p.image, 0)
 	if p.final {
 		dst[len(dst)-1] = 1
 	}
@@ -46,61 +47,61 @@ func (p *progress) append(dst []byte) []byte {
 	return canon.AppendString(dst, p.last)
 }
 
-func decodeProgress(b []byte) (progress, error) {
+func decodeStageRecord(b []byte) (stageRecord, error) {
 	r := canon.NewReader(b)
-	if v := r.Byte(); r.Err() == nil && v != stageVersion {
-		return progress{}, errVersion
+	if v := r.Byte(); r.Err() == nil && v != stageRecordVersion {
+		return stageRecord{}, errVersion
 	}
-	p := progress{image: r.Byte(), final: r.Byte() == 1}
+	p := stageRecord{image: r.Byte(), final: r.Byte() == 1}
 	p.id = StageID{Index: r.Uvarint(), Term: r.Uvarint(), Hash: r.Uint64(binary.BigEndian)}
 	p.chunks = r.Uvarint()
 	p.pairs, p.bytes, p.sum = r.Uvarint(), r.Uvarint(), r.Uint64(binary.BigEndian)
-	p.last = bytes.Clone(text(&r))
+	p.last = bytes.Clone(readBytes(&r))
 	if err := r.Done(); err != nil {
-		return progress{}, err
+		return stageRecord{}, err
 	}
 	return p, nil
 }
 
-// Stage receives a snapshot beside the current state, in the other image. Write and Abort may run
-// on another lane than the machine's (env.LaneSnapshot), one at a time. They only write engine keys
-// that Apply does not.
+// Stage receives a Raft snapshot. It writes the snapshot's chunks into the spare image, where they
+// have no effect until Machine.Install. Write and Abort may run on another lane than the machine's
+// (env.LaneSnapshot), one call at a time. They never write an engine key that Apply writes.
 type Stage struct {
-	keys    layout // of the image that is staged
-	engine  env.Engine
-	at      progress
-	failed  error // final, from the engine
-	ended   bool  // installed, aborted, or replaced by another stage
-	keyBuf  []byte
-	scratch []byte
+	keys     layout // the spare image
+	engine   env.Engine
+	progress stageRecord
+	failed   error // a fatal error of the engine
+	ended    bool  // installed, aborted, or replaced by another stage
+	keyBuf   []byte
+	scratch  []byte
 }
 
 var errStageEnded = errors.New("the stage has been installed, aborted or replaced by another")
 
-// Stage starts to receive a snapshot, or continues one that the engine has in part, also after a
-// restart. A part of another snapshot is deleted. It must be called on the machine's lane, and ends
-// an earlier stage, which must have no call in progress.
+// Stage starts to receive a Raft snapshot, or resumes it if the engine has a part of the same
+// snapshot, even from before a restart. A part of any other snapshot is deleted. Stage must be
+// called on the machine's lane. It ends the previous stage, which must have no call in progress.
 func (m *Machine) Stage(id StageID) (*Stage, error) {
 	if m.failed != nil {
 		return nil, m.failed
 	}
-	s := &Stage{keys: m.keys.other(), engine: m.engine}
-	record, found, err := m.engine.Get(m.keys.own(kindStage))
+	s := &Stage{keys: m.store.keys.other(), engine: m.engine}
+	record, found, err := m.engine.Get(m.store.keys.outside(kindStage))
 	if err != nil {
-		return nil, fmt.Errorf("machine: partition %d: look for a staged snapshot: %w", m.keys.group, err)
+		return nil, fmt.Errorf("machine: partition %d: look for a staged snapshot: %w", m.Group(), err)
 	}
 	if found {
-		// An unreadable record is useless: start again.
-		s.at, _ = decodeProgress(record)
-		if s.at.restore, err = readRestore(m.engine, s.keys); err != nil {
-			s.at = progress{}
+		// If a record is unreadable, the transfer restarts from the beginning.
+		s.progress, _ = decodeStageRecord(record)
+		if s.progress.versions, err = readVersionState(m.engine, s.keys); err != nil {
+			s.progress = stageRecord{}
 		}
 	}
-	if s.at.id != id || s.at.image != s.keys.image || s.at.chunks == 0 {
-		s.at = progress{id: id, image: s.keys.image}
+	if s.progress.id != id || s.progress.image != s.keys.image || s.progress.chunks == 0 {
+		s.progress = stageRecord{id: id, image: s.keys.image}
 		b := m.engine.NewBatch()
 		b.DeleteRange(s.keys.bounds())
-		b.Set(s.keys.own(kindStage), s.at.append(nil))
+		b.Set(s.keys.outside(kindStage), s.progress.append(nil))
 		if err := m.engine.Apply(b); err != nil {
 			return nil, m.fail(fmt.Errorf("begin to stage a snapshot: %w", err))
 		}
@@ -113,26 +114,29 @@ func (m *Machine) Stage(id StageID) (*Stage, error) {
 }
 
 // ID identifies the staged state.
-func (s *Stage) ID() StageID { return s.at.id }
+func (s *Stage) ID() StageID { return s.progress.id }
 
-// Next returns where to continue: the number of the next chunk, from 0, the key before it
-// (Export.Read), and the sum of all pairs before it.
+// Next returns where the transfer resumes: the number of the next chunk, counted from 0, the last
+// key before that chunk (the argument for Export.Read), and the running sum of the staged pairs.
 func (s *Stage) Next() (number uint64, after []byte, sum uint64) {
-	return s.at.chunks, s.at.last, s.at.sum
+	return s.progress.chunks, s.progress.last, s.progress.sum
 }
 
-// Progress returns the size of what is staged.
-func (s *Stage) Progress() (pairs, bytes uint64) { return s.at.pairs, s.at.bytes }
+// Progress returns the number and the total size of the staged pairs.
+func (s *Stage) Progress() (pairs, bytes uint64) { return s.progress.pairs, s.progress.bytes }
+
+// Failed returns the stage's fatal error, or nil.
+func (s *Stage) Failed() error { return s.failed }
 
 // Complete reports whether the last chunk was written.
-func (s *Stage) Complete() bool { return s.at.final }
+func (s *Stage) Complete() bool { return s.progress.final }
 
-// Write stages the chunk with this number, which must be the next one. A malformed or unexpected
-// chunk is an error and changes nothing. An error of the engine is final.
+// Write stages a chunk, whose number must be the next one. For a malformed or unexpected chunk it
+// returns an error and changes nothing. An error of the engine is fatal.
 func (s *Stage) Write(number uint64, data []byte) error {
 	if err := s.write(number, data); err != nil {
 		return fmt.Errorf("machine: partition %d: stage chunk %d of the snapshot at entry %d: %w",
-			s.keys.group, number, s.at.id.Index, err)
+			s.keys.group, number, s.progress.id.Index, err)
 	}
 	return nil
 }
@@ -143,41 +147,41 @@ func (s *Stage) write(number uint64, data []byte) error {
 		return s.failed
 	case s.ended:
 		return errStageEnded
-	case s.at.final:
-		return errors.New("the last chunk was written before")
-	case number != s.at.chunks:
-		return fmt.Errorf("chunk %d is the next one", s.at.chunks)
+	case s.progress.final:
+		return errors.New("the last chunk has already been written")
+	case number != s.progress.chunks:
+		return fmt.Errorf("chunk %d is the next one", s.progress.chunks)
 	}
 	c, err := decodeChunk(data)
 	if err != nil {
 		return err
 	}
-	if c.before != s.at.tally {
-		return fmt.Errorf("the chunk follows %d pairs with sum %#x, but staged are %d with sum %#x",
-			c.before.pairs, c.before.sum, s.at.pairs, s.at.sum)
+	if c.before != s.progress.tally {
+		return fmt.Errorf("the chunk follows %d pairs with sum %#x, but the stage has %d pairs with sum %#x",
+			c.before.pairs, c.before.sum, s.progress.pairs, s.progress.sum)
 	}
 	b := s.engine.NewBatch()
 	next, err := s.fill(b, &c)
 	if err != nil {
 		return err
 	}
-	b.Set(s.keys.own(kindStage), next.append(nil))
+	b.Set(s.keys.outside(kindStage), next.append(nil))
 	if err := s.engine.Apply(b); err != nil {
 		s.failed = err
 		return err
 	}
-	s.at = next
+	s.progress = next
 	return nil
 }
 
-// fill checks the chunk's pairs, adds them to the batch, and returns the new progress.
-func (s *Stage) fill(b env.Batch, c *chunk) (progress, error) {
-	next := s.at
+// fill checks the chunk's pairs, adds them to the batch, and returns the resulting progress.
+func (s *Stage) fill(b env.Batch, c *chunk) (stageRecord, error) {
+	next := s.progress
 	next.chunks++
 	next.final = c.final
 	r := canon.NewReader(c.body)
 	for n := range c.pairs {
-		key, value := text(&r), text(&r)
+		key, value := readBytes(&r), readBytes(&r)
 		if r.Err() != nil {
 			return next, fmt.Errorf("pair %d: %w", n, errChunkShort)
 		}
@@ -194,17 +198,17 @@ func (s *Stage) fill(b env.Batch, c *chunk) (progress, error) {
 	case len(r.Rest()) != 0:
 		return next, errors.New("bytes follow the chunk's last pair")
 	case next.tally != c.after:
-		return next, fmt.Errorf("it leads to %d pairs with sum %#x instead of %d with sum %#x: it was corrupted in transit",
+		return next, fmt.Errorf("the chunk leads to %d pairs with sum %#x instead of %d with sum %#x: it was corrupted in transit",
 			next.pairs, next.sum, c.after.pairs, c.after.sum)
 	case c.pairs == 0 && !c.final:
-		return next, errors.New("it is empty but not the last")
+		return next, errors.New("the chunk is empty but is not the last one")
 	}
 	next.last = bytes.Clone(next.last)
 	return next, nil
 }
 
-// checkPair refuses a pair that cannot be in the snapshot after what is staged.
-func (s *Stage) checkPair(staged *progress, key, value []byte) error {
+// checkPair rejects a pair that cannot follow the staged pairs in a valid snapshot.
+func (s *Stage) checkPair(staged *stageRecord, key, value []byte) error {
 	if len(key) == 0 {
 		return errors.New("the key is empty")
 	}
@@ -212,20 +216,20 @@ func (s *Stage) checkPair(staged *progress, key, value []byte) error {
 		return fmt.Errorf("key % x does not follow % x", key, staged.last)
 	}
 	r := record{kind: key[0], rest: key[1:], value: value}
-	if err := r.check(s.at.id.Index, &staged.restore); err != nil {
+	if err := r.check(s.progress.id.Index, &staged.versions); err != nil {
 		return err
 	}
-	if r.kind == kindRestore {
-		staged.restore, _ = decodeRestore(value)
+	if r.kind == kindVersions {
+		staged.versions, _ = decodeVersionState(value)
 	}
 	if r.kind == kindMeta {
 		at, err := decodeMeta(value)
 		if err != nil {
 			return err
 		}
-		if (StageID{at.index, at.term, at.hash}) != s.at.id {
-			return fmt.Errorf("the state is that of entry %d of term %d with hash %#x, not of entry %d of term %d with hash %#x",
-				at.index, at.term, at.hash, s.at.id.Index, s.at.id.Term, s.at.id.Hash)
+		if (StageID{at.index, at.term, at.hash}) != s.progress.id {
+			return fmt.Errorf("the state is at entry %d of term %d with hash %#x, not at entry %d of term %d with hash %#x",
+				at.index, at.term, at.hash, s.progress.id.Index, s.progress.id.Term, s.progress.id.Hash)
 		}
 	}
 	return nil
@@ -242,9 +246,9 @@ func (s *Stage) Abort() error {
 	s.ended = true
 	b := s.engine.NewBatch()
 	b.DeleteRange(s.keys.bounds())
-	b.Delete(s.keys.own(kindStage))
+	b.Delete(s.keys.outside(kindStage))
 	if err := s.engine.Apply(b); err != nil {
-		s.failed = fmt.Errorf("machine: partition %d: wipe the staged snapshot: %w", s.keys.group, err)
+		s.failed = fmt.Errorf("machine: partition %d: delete the staged snapshot: %w", s.keys.group, err)
 		return s.failed
 	}
 	return nil

@@ -146,7 +146,7 @@ func TestOnlyTheNewestAttemptCounts(t *testing.T) {
 
 // Goal: MACH-16, the home decides once, and a question finds the decision or excludes it. Method:
 // commits and questions in both orders, also from an earlier term.
-func TestTheHomeDecidesOnce(t *testing.T) {
+func TestTheCoordinatorDecidesOnce(t *testing.T) {
 	r := newTxnRig(t)
 	session := r.openSession()
 	ref := machine.PreparedRef{Group: 4, Index: 17}

@@ -14,20 +14,21 @@ import (
 // GroupReport is what Verify found in one group.
 type GroupReport struct {
 	Group raft.GroupID
-	// Owner is 0 if the state has none (written by early versions).
+	// Owner is 0 if the state has no owner, because an early version of the program wrote it.
 	Owner raft.ReplicaID
 	// Index, Term and Hash are the position of the current state.
 	Index, Term, Hash uint64
-	// LogTime is the highest time of an applied command, in nanoseconds since the Unix epoch.
+	// LogTime is the highest timestamp of any applied command, in nanoseconds since the Unix epoch.
 	LogTime int64
-	// Installed is the mark of the newest installed snapshot, zero without one.
+	// Installed is the mark of the last Raft snapshot that was installed, or zero if there was
+	// none.
 	Installed raft.Mark
-	// Keys, Sessions and SavedResults count records of the current state; Bytes is the size of all
-	// its records, keys and values.
+	// Keys, Sessions and SavedResults count the records of the current state. Bytes is the total
+	// size of the keys and values of all its records.
 	Keys, Sessions, SavedResults, Bytes uint64
-	// Staged counts the pairs of an incomplete snapshot.
+	// Staged counts the pairs of a Raft snapshot that has not been installed.
 	Staged uint64
-	// Problems lists what is wrong, at most MaxProblems; Omitted counts the others.
+	// Problems lists the first MaxProblems problems, and Omitted counts the rest.
 	Problems []string
 	Omitted  int
 }
@@ -43,9 +44,9 @@ func (g *GroupReport) problem(format string, args ...any) {
 	g.Problems = append(g.Problems, fmt.Sprintf(format, args...))
 }
 
-// Verify reads every record of every group in the engine, in order of the groups, and reports what
-// is wrong. It changes nothing. An error means that the engine could not be read further; the
-// reports so far are returned too. Records before group 1 are the node's own.
+// Verify checks every record of every group in the engine, and returns one report for each group in
+// ascending order. It changes nothing. If reading the engine fails, it returns the error together
+// with the reports so far. It skips the records before group 1, which belong to the node.
 func Verify(engine env.Reader) ([]GroupReport, error) {
 	var out []GroupReport
 	end := binary.BigEndian.AppendUint64(nil, math.MaxUint64)
@@ -78,13 +79,13 @@ func Verify(engine env.Reader) ([]GroupReport, error) {
 // verifier checks one group.
 type verifier struct {
 	GroupReport
-	engine  env.Reader
-	keys    layout // of the image in force
-	stage   *progress
-	restore restore
-	// apart has the saved results that sessions expect under keys of their own, and whether these
-	// were seen.
-	apart map[savedID]bool
+	engine   env.Reader
+	keys     layout // the current image
+	stage    *stageRecord
+	versions versionState
+	// separate lists the separate results that the sessions refer to, and whether each has been
+	// found.
+	separate map[savedID]bool
 }
 
 type savedID struct{ session, seq, piece uint64 }
@@ -94,14 +95,14 @@ func (v *verifier) run() error {
 	if v.Group == 0 {
 		v.problem("partition 0 is invalid")
 	}
-	if err := v.readOwn(); err != nil {
+	if err := v.readOutside(); err != nil {
 		return err
 	}
 	if err := v.readPosition(); err != nil {
 		return err
 	}
-	v.apart = map[savedID]bool{}
-	live, spare := v.keys, v.keys.other()
+	v.separate = map[savedID]bool{}
+	current, spare := v.keys, v.keys.other()
 	var staged tally
 	var scratch []byte
 	lo, hi := Span(v.Group)
@@ -111,16 +112,16 @@ func (v *verifier) run() error {
 			return true
 		}
 		switch kind := key[prefixLen]; {
-		case kind == kindLive || kind == kindStage:
-			if len(key) != prefixLen+1 {
+		case kind == kindOwner || kind == kindStage:
+			if len(key) != kindLen {
 				v.problem("key % x is too long", key)
 			}
-		case kind^live.image < imageEnd:
-			v.checkLive(record{kind: kind ^ live.image, rest: key[prefixLen+1:], value: value})
+		case kind^current.image < imageEnd:
+			v.checkCurrent(record{kind: kind ^ current.image, rest: key[kindLen:], value: value})
 		case kind^spare.image < imageEnd:
-			inside := slices.Clone(key[prefixLen:])
-			inside[0] &^= imageBit
-			scratch = staged.add(scratch, inside, value)
+			imageKey := slices.Clone(key[prefixLen:])
+			imageKey[0] &^= imageBit
+			scratch = staged.add(scratch, imageKey, value)
 		default:
 			v.problem("key % x has an unknown kind", key)
 		}
@@ -133,25 +134,25 @@ func (v *verifier) run() error {
 	return nil
 }
 
-// readOwn reads the records outside the images.
-func (v *verifier) readOwn() error {
-	b, found, err := v.engine.Get(v.keys.own(kindLive))
+// readOutside reads the records outside the images.
+func (v *verifier) readOutside() error {
+	b, found, err := v.engine.Get(v.keys.outside(kindOwner))
 	if err != nil {
 		return fmt.Errorf("read the owner: %w", err)
 	}
 	if found {
-		is, err := decodeLive(b)
+		o, err := decodeOwnerRecord(b)
 		if err != nil {
 			v.problem("the record of the owner is damaged: %v", err)
 		}
-		v.Owner, v.Installed, v.keys.image = is.owner, is.installed, is.image&imageBit
+		v.Owner, v.Installed, v.keys.image = o.owner, o.installed, o.image&imageBit
 	}
-	b, found, err = v.engine.Get(v.keys.own(kindStage))
+	b, found, err = v.engine.Get(v.keys.outside(kindStage))
 	if err != nil {
 		return fmt.Errorf("read the progress of the staged snapshot: %w", err)
 	}
 	if found {
-		p, err := decodeProgress(b)
+		p, err := decodeStageRecord(b)
 		if err != nil {
 			v.problem("the record of the staged snapshot is damaged: %v", err)
 		}
@@ -171,20 +172,20 @@ func (v *verifier) readPosition() error {
 		return fmt.Errorf("read the format version: %w", err)
 	}
 	if found != format {
-		v.problem("either format version or applied index is missing")
+		v.problem("either the format version or the applied index is missing")
 	}
-	v.restore, _ = readRestore(v.engine, v.keys) // reported with the other records
+	v.versions, _ = readVersionState(v.engine, v.keys) // checkCurrent reports any damage
 	if at, err := decodeMeta(b); found && err == nil {
 		v.Index, v.Term, v.Hash, v.LogTime = at.index, at.term, at.hash, at.logTime
 	}
 	if v.Index < v.Installed.Index {
-		v.problem("the state is that of entry %d, but a snapshot of entry %d was installed", v.Index, v.Installed.Index)
+		v.problem("the state is at entry %d, but a snapshot of entry %d was installed", v.Index, v.Installed.Index)
 	}
 	return nil
 }
 
-func (v *verifier) checkLive(r record) {
-	v.Bytes += uint64(prefixLen + 1 + len(r.rest) + len(r.value))
+func (v *verifier) checkCurrent(r record) {
+	v.Bytes += uint64(kindLen + len(r.rest) + len(r.value))
 	switch r.kind {
 	case kindSession:
 		v.Sessions++
@@ -195,12 +196,12 @@ func (v *verifier) checkLive(r record) {
 	case kindData:
 		v.Keys++
 	}
-	if err := r.check(v.Index, &v.restore); err != nil {
+	if err := r.check(v.Index, &v.versions); err != nil {
 		v.problem("%v", err)
 		return
 	}
 	switch r.kind {
-	case kindSession: // all come before the saved results
+	case kindSession: // all sessions sort before the separate results
 		id := binary.BigEndian.Uint64(r.rest)
 		s, _ := decodeSession(id, r.value)
 		for i := range s.saved {
@@ -209,7 +210,7 @@ func (v *verifier) checkLive(r record) {
 				continue
 			}
 			for piece := range max(1, s.saved[i].pieces()) {
-				v.apart[savedID{id, s.saved[i].seq, uint64(piece)}] = false
+				v.separate[savedID{id, s.saved[i].seq, uint64(piece)}] = false
 			}
 		}
 	case kindSaved:
@@ -217,20 +218,20 @@ func (v *verifier) checkLive(r record) {
 		if r.isPiece() {
 			id.piece = uint64(r.rest[16])
 		}
-		if _, known := v.apart[id]; !known {
+		if _, known := v.separate[id]; !known {
 			v.problem("the saved result of request %d of session %d belongs to no session", id.seq, id.session)
 		}
-		v.apart[id] = true
+		v.separate[id] = true
 	}
 }
 
-// conclude checks what depends on all records.
+// conclude runs the checks that require all records to have been read.
 func (v *verifier) conclude(staged tally) {
-	ids := slices.SortedFunc(maps.Keys(v.apart), func(a, b savedID) int {
+	ids := slices.SortedFunc(maps.Keys(v.separate), func(a, b savedID) int {
 		return slices.Compare([]uint64{a.session, a.seq, a.piece}, []uint64{b.session, b.seq, b.piece})
 	})
 	for _, id := range ids {
-		if !v.apart[id] {
+		if !v.separate[id] {
 			v.problem("the saved result of request %d of session %d is missing", id.seq, id.session)
 		}
 	}

@@ -3,32 +3,109 @@ package machine
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
+// MaxRestoreBase bounds version bases, so that versions never overflow.
+const MaxRestoreBase = 1 << 62
+
 const (
-	// keptRaises is how many raises a group remembers in any case, for watches that are behind.
-	// Older ones are kept only while a saved result or a prepared transaction needs them.
+	// keptRaises is the number of raises that a group always remembers, for watches that lag
+	// behind. Older raises are kept only while a saved result or a prepared transaction needs them.
 	keptRaises = 32
-	// maxRaises bounds the raises that a group remembers. At the limit, further ones are rejected.
+	// maxRaises bounds the raises that a group remembers. At the limit, further raises are
+	// rejected.
 	maxRaises = 1024
 )
 
-// raise says that entries from an index on add a higher base to their index to get their version
-// (MACH-3). The earlier bases are still needed: saved results, prepared transactions and the log
-// record only the index of an entry, not its version.
+// versionState determines the version of each write, which is its log index plus a base (MACH-3).
+// The base is 0 until the group is restored from a backup (MACH-14) or its versions are raised. It
+// is stored in one record (kindVersions), which does not exist before either has happened.
+type versionState struct {
+	// restoreID is the ID that the client chose for the group's last restore. It is 0 if there was
+	// none, as are restoreBase and restoreIndex.
+	restoreID uint64
+	// restoreBase is the base for entries after restoreIndex. No version in the backup is higher.
+	restoreBase uint64
+	// restoreIndex is the log index at which the restore began.
+	restoreIndex uint64
+	restoreEnded bool
+	// raises are in ascending order. The slice is replaced and never modified, because VersionBases
+	// shares it.
+	raises []raise
+}
+
+// raise says that the entries from index from on have a higher base. The earlier bases are still
+// needed, because saved results, prepared transactions and the log record only the index of an
+// entry, and not its version.
 type raise struct{ from, base uint64 }
 
-// appendRaises appends nothing if there are no raises, which is the encoding of LevelRestore.
-func appendRaises(dst []byte, raises []raise) []byte {
-	for _, r := range raises {
+// restoring reports whether a restore is in progress, during which reads and ordinary commands are
+// rejected.
+func (v *versionState) restoring() bool { return v.restoreID != 0 && !v.restoreEnded }
+
+// at returns the version of a write at the given log index.
+func (v *versionState) at(index uint64) uint64 {
+	base := raisedBase(v.raises, index)
+	if index > v.restoreIndex && v.restoreBase > base {
+		return index + v.restoreBase
+	}
+	return index + base
+}
+
+// raisedBase returns the base of the last raise at or before index, or 0 if there is none.
+func raisedBase(raises []raise, index uint64) uint64 {
+	for i := len(raises) - 1; i >= 0; i-- {
+		if raises[i].from <= index {
+			return raises[i].base
+		}
+	}
+	return 0
+}
+
+// allRaises returns the raises with the base of the restore included as another raise. The next
+// restore uses it to preserve that base.
+func (v *versionState) allRaises() []raise {
+	if v.restoreBase <= raisedBase(v.raises, v.restoreIndex) {
+		return v.raises
+	}
+	at := len(v.raises)
+	for at > 0 && v.raises[at-1].from > v.restoreIndex {
+		at--
+	}
+	return slices.Insert(slices.Clone(v.raises), at, raise{from: v.restoreIndex + 1, base: v.restoreBase})
+}
+
+// append appends the record. Without raises, it has the encoding of LevelRestore.
+func (v *versionState) append(dst []byte) []byte {
+	dst = binary.AppendUvarint(dst, v.restoreID)
+	dst = binary.AppendUvarint(dst, v.restoreBase)
+	dst = binary.AppendUvarint(dst, v.restoreIndex)
+	ended := byte(0)
+	if v.restoreEnded {
+		ended = 1
+	}
+	dst = append(dst, ended)
+	for _, r := range v.raises {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, r.from), r.base)
 	}
 	return dst
+}
+
+func decodeVersionState(b []byte) (versionState, error) {
+	r := canon.NewReader(b)
+	v := versionState{restoreID: r.Uvarint(), restoreBase: r.Uvarint(), restoreIndex: r.Uvarint(), restoreEnded: r.Byte() == 1}
+	var ascending bool
+	v.raises, ascending = decodeRaises(&r)
+	restored := v.restoreID != 0 && v.restoreBase != 0 && v.restoreBase <= MaxRestoreBase && v.restoreIndex != 0
+	onlyRaised := v.restoreID == 0 && v.restoreBase == 0 && v.restoreIndex == 0 && len(v.raises) > 0
+	if r.Done() != nil || !ascending || !restored && !onlyRaised {
+		return versionState{}, damagef("the record of the version bases is damaged: % x", b)
+	}
+	return v, nil
 }
 
 // decodeRaises reads raises up to the end of the record. ok is false unless they are ascending.
@@ -43,112 +120,27 @@ func decodeRaises(r *canon.Reader) (raises []raise, ok bool) {
 	return raises, true
 }
 
-// raisedBase returns the base of the last raise at or before index, or 0 if there is none.
-func raisedBase(raises []raise, index uint64) uint64 {
-	for i := len(raises) - 1; i >= 0; i-- {
-		if raises[i].from <= index {
-			return raises[i].base
-		}
+// readVersionState reads the versionState of an image.
+func readVersionState(engine env.Reader, image layout) (versionState, error) {
+	record, found, err := engine.Get(image.key(nil, kindVersions))
+	if err != nil {
+		return versionState{}, fmt.Errorf("read the version bases: %w", err)
 	}
-	return 0
+	if !found {
+		return versionState{}, nil
+	}
+	return decodeVersionState(record)
 }
 
-// allRaises returns the raises with the base of the restore as one of them, for the next restore.
-func (r *restore) allRaises() []raise {
-	if r.base <= raisedBase(r.raises, r.begun) {
-		return r.raises
-	}
-	at := len(r.raises)
-	for at > 0 && r.raises[at-1].from > r.begun {
-		at--
-	}
-	return slices.Insert(slices.Clone(r.raises), at, raise{from: r.begun + 1, base: r.base})
-}
+// VersionBases maps log indexes to version bases. It is immutable, so any goroutine may use it.
+type VersionBases struct{ state versionState }
 
-// VersionBases maps log indexes to versions. It is immutable, so any goroutine may use it.
-type VersionBases struct{ restore restore }
-
-// VersionBases returns the bases of all applied entries.
-func (m *Machine) VersionBases() VersionBases { return VersionBases{m.restore} }
-
-// At returns what the entry at index added to that index to get its version. known is false if the
-// group may have forgotten it.
+// At returns the version base of the entry at index. known is false if the group may have forgotten
+// it.
 func (b VersionBases) At(index uint64) (base uint64, known bool) {
-	raises := b.restore.raises
-	return b.restore.version(index) - index, len(raises) < keptRaises || index >= raises[0].from
+	raises := b.state.raises
+	return b.state.at(index) - index, len(raises) < keptRaises || index >= raises[0].from
 }
 
-// RestoreBase returns the base of the group's restore, or 0 if it was not restored.
-func (b VersionBases) RestoreBase() uint64 { return b.restore.base }
-
-// raiseVersions executes CmdRaiseVersions.
-func (m *Machine) raiseVersions(c *Command, res *Result) error {
-	if m.restore.unfinished() {
-		res.Status = StatusRestoring
-	} else {
-		m.runRaise(c.Seq, res)
-	}
-	return nil
-}
-
-// runRaise gives the entry of res at least the version floor, so that all later writes exceed it.
-func (m *Machine) runRaise(floor uint64, res *Result) {
-	if m.restore.version(res.Index) >= floor {
-		return
-	}
-	raises := m.neededRaises()
-	if len(raises) >= maxRaises {
-		res.Status = StatusInvalid
-		return
-	}
-	m.restore.raises = append(raises, raise{from: res.Index, base: floor - res.Index})
-	m.saveRestore()
-	m.chain.note(effectRestore, 0, floor)
-}
-
-// neededRaises returns a copy of the raises without those that can be forgotten.
-func (m *Machine) neededRaises() []raise {
-	raises := m.restore.raises
-	if len(raises) >= keptRaises {
-		oldest := m.oldestRetained()
-		for len(raises) >= keptRaises && raises[1].from <= oldest {
-			raises = raises[1:]
-		}
-	}
-	return slices.Clone(raises)
-}
-
-// oldestRetained returns the lowest index of a saved result or a prepared transaction.
-func (m *Machine) oldestRetained() uint64 {
-	oldest := uint64(math.MaxUint64)
-	for _, s := range m.sessions.byID {
-		for i := range s.saved {
-			oldest = min(oldest, s.saved[i].index)
-		}
-	}
-	for index := range m.txns.promises {
-		oldest = min(oldest, index)
-	}
-	return oldest
-}
-
-// RaiseVersions makes the versions of all later writes exceed floor, like CmdRaiseVersions but
-// without a log entry. Like SetCluster it is for the replica of a stopped node from which all
-// others of the group will be copied. It requires LevelBounds, and is durable after a Flush.
-func (m *Machine) RaiseVersions(floor uint64) error {
-	switch {
-	case m.failed != nil:
-		return m.failed
-	case m.feature.level < feature.LevelBounds || floor > MaxRestoreBase:
-		return fmt.Errorf("machine: partition %d: cannot raise versions to %d at feature level %d", m.keys.group, floor, m.feature.level)
-	case m.restore.version(m.meta.index+1) > floor:
-		return nil
-	}
-	m.restore.raises = append(m.neededRaises(), raise{from: m.meta.index + 1, base: floor - m.meta.index})
-	b := m.engine.NewBatch()
-	b.Set(m.keys.key(nil, kindRestore), m.restore.append(nil))
-	if err := m.engine.Apply(b); err != nil {
-		return m.fail(fmt.Errorf("raise the versions: %w", err))
-	}
-	return nil
-}
+// RestoreBase returns the base of the group's last restore, or 0 if it was never restored.
+func (b VersionBases) RestoreBase() uint64 { return b.state.restoreBase }

@@ -6,53 +6,58 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// View is the data of a machine at one log position. It may be read on another lane than the
-// machine's, by one goroutine at a time, while the machine continues.
+// View is a point-in-time view of a machine's keys. One goroutine at a time may read it, on any
+// lane, while the machine continues to apply entries.
 type View struct {
-	machine Machine // only what Scan needs
-	// clock is the lease time, and expires is false if no key expires.
-	clock    int64
-	expires  bool
+	keys     layout
 	snapshot env.Snapshot
+	// The remaining fields describe the machine at the time of the view.
+	index, newest, level uint64
+	leaseTime            int64
+	anyExpiry            bool
 }
 
-// View takes the data at Applied() on the machine's lane. The caller must close it: the engine
-// keeps everything that it can read.
+// View returns a view of the keys at the applied index. It must be called on the machine's lane.
+// The caller must close the view, because the engine retains all data that the view can read.
 func (m *Machine) View() (*View, error) {
 	if err := m.readable(); err != nil {
 		return nil, err
 	}
 	s, err := m.engine.Snapshot()
 	if err != nil {
-		return nil, fmt.Errorf("machine: partition %d: take a snapshot of the engine: %w", m.keys.group, err)
+		return nil, fmt.Errorf("machine: partition %d: take an engine snapshot: %w", m.Group(), err)
 	}
 	if m.observer != nil {
 		m.observer.Viewed(m)
 	}
-	return &View{clock: m.leases.clock, expires: m.Leases().Any, machine: Machine{keys: m.keys, meta: m.meta, feature: m.feature, restore: m.restore}, snapshot: s}, nil
+	return &View{
+		keys: m.store.keys, snapshot: s,
+		index: m.store.meta.index, newest: m.Newest(), level: m.Level(),
+		leaseTime: m.leases.clock, anyExpiry: m.expiries.any(),
+	}, nil
 }
 
-// Index returns the log position of the view.
-func (v *View) Index() uint64 { return v.machine.meta.index }
+// Index returns the applied index at which the view was taken.
+func (v *View) Index() uint64 { return v.index }
 
-// Newest returns a version that no key in the view exceeds, and every later one does.
-func (v *View) Newest() uint64 { return v.machine.Newest() }
+// Newest returns a version that no key in the view exceeds, and that every later write exceeds.
+func (v *View) Newest() uint64 { return v.newest }
 
 // Close releases the view.
 func (v *View) Close() error { return v.snapshot.Close() }
 
-// Scan reads a page. more reports whether pairs follow.
+// Scan reads a page. more reports whether other pairs follow.
 func (v *View) Scan(p *Page) (pairs []Pair, more bool, err error) {
 	if p.Backward {
-		pairs, more, err = v.machine.page(v.snapshot.ScanBack, p)
+		pairs, more, err = readPage(v.keys, v.snapshot.ScanBack, p)
 	} else {
-		pairs, more, err = v.machine.page(v.snapshot.Scan, p)
+		pairs, more, err = readPage(v.keys, v.snapshot.Scan, p)
 	}
 	if err != nil || !p.TTLs {
 		return pairs, more, err
 	}
 	if err := v.addTTLs(pairs); err != nil {
-		return nil, false, fmt.Errorf("machine: partition %d: read the TTLs of keys: %w", v.machine.keys.group, err)
+		return nil, false, fmt.Errorf("machine: partition %d: read the TTLs of keys: %w", v.keys.group, err)
 	}
 	return pairs, more, nil
 }

@@ -3,79 +3,75 @@ package machine
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
-	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// addTTLs sets TTL and Leased of the pairs of a page, in either direction, that expire.
+// addTTLs sets TTL and Leased for those pairs of a page that expire. The page may be in ascending
+// or descending order.
 func (v *View) addTTLs(pairs []Pair) error {
-	if !v.expires || len(pairs) == 0 {
+	if !v.anyExpiry || len(pairs) == 0 {
 		return nil
 	}
 	if bytes.Compare(pairs[0].Key, pairs[len(pairs)-1].Key) > 0 {
 		slices.Reverse(pairs)
 		defer slices.Reverse(pairs)
 	}
-	owners := make([]uint64, len(pairs))
+	triggers := make([]trigger, len(pairs))
 	err := v.eachExpiry(pairs[0].Key, pairs[len(pairs)-1].Key, func(key []byte, e expiry) {
 		i, found := slices.BinarySearchFunc(pairs, key, func(p Pair, key []byte) int { return bytes.Compare(p.Key, key) })
-		if found && pairs[i].Version == e.version { // otherwise the key was written again
-			owners[i] = cmp.Or(owners[i], e.owner)
+		if found && pairs[i].Version == e.version { // otherwise the key was overwritten
+			triggers[i] = cmp.Or(triggers[i], e.trigger)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	for i, owner := range owners {
-		if owner == 0 {
+	for i, to := range triggers {
+		if to == 0 {
 			continue
 		}
-		ends, err := v.endOf(owner)
+		deadline, err := v.deadlineOf(to)
 		if err != nil {
 			return err
 		}
-		pairs[i].TTL, pairs[i].Leased = timeLeft(ends, v.clock), owner >= kvop.LeaseBit
+		pairs[i].TTL, pairs[i].Leased = remainingTTL(deadline, v.leaseTime), to.isLease()
 	}
 	return nil
 }
 
-// eachExpiry calls fn with the expiries of at least the keys from first to last. Below LevelExpiry
-// they are not indexed by key, so it has to read all of them.
+// eachExpiry calls fn with the expiries of the keys from first to last, and possibly of other keys.
+// Below LevelExpiry there is no expiry index, so it has to read all attachments.
 func (v *View) eachExpiry(first, last []byte, fn func(key []byte, e expiry)) error {
-	keys := v.machine.keys
-	if v.machine.feature.level < feature.LevelExpiry {
-		at := len(keys.key(nil, kindAttached))
-		return v.snapshot.Scan(keys.key(nil, kindAttached), keys.key(nil, kindAttached+1), func(record, value []byte) bool {
-			version, _ := binary.Uvarint(value)
-			fn(record[at+8:], expiry{version: version, owner: binary.BigEndian.Uint64(record[at:])})
+	keys := v.keys
+	if v.level < feature.LevelExpiry {
+		return v.snapshot.Scan(keys.key(nil, kindAttachment), keys.key(nil, kindAttachment+1), func(record, value []byte) bool {
+			fn(decodeAttachment(record[kindLen:], value))
 			return true
 		})
 	}
-	at := len(keys.expiry(nil, nil))
 	var damaged error
 	err := v.snapshot.Scan(keys.expiry(nil, first), append(keys.expiry(nil, last), 0), func(record, value []byte) bool {
 		var e expiry
 		if e, damaged = decodeExpiry(value); damaged == nil {
-			fn(record[at:], e)
+			fn(record[kindLen:], e)
 		}
 		return damaged == nil
 	})
 	return cmp.Or(err, damaged)
 }
 
-// endOf returns the lease time at which the keys of an owner expire.
-func (v *View) endOf(owner uint64) (int64, error) {
-	if owner < kvop.LeaseBit {
-		return int64(owner), nil
+// deadlineOf returns the lease time at which the keys with a trigger expire.
+func (v *View) deadlineOf(to trigger) (int64, error) {
+	if !to.isLease() {
+		return int64(to), nil
 	}
-	key := v.machine.keys.lease(nil, owner)
+	key := v.keys.lease(nil, uint64(to))
 	value, found, err := v.snapshot.Get(key)
 	if err != nil || !found {
 		return 0, err
 	}
 	_, l, err := decodeLease(key[len(key)-8:], value)
-	return l.ends, err
+	return l.deadline, err
 }

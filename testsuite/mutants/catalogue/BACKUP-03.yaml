@@ -1,5 +1,5 @@
 id: BACKUP-03
-title: an increment misses the first change after its parent
+title: an incremental backup misses the first change after its parent
 origin: external
 source: "cockroach#62564: incremental backups without rows"
 quick: true
@@ -7,5 +7,5 @@ oracles: [snapshot, watch]
 edits:
   - package: kv/machine
     func: Machine.Newest
-    old: 'return m.restore.version(m.meta.index) }'
-    new: 'return m.restore.version(m.meta.index + 1) }'
+    old: 'at(m.store.meta.index)'
+    new: 'at(m.store.meta.index + 1)'

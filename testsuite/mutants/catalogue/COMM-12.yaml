@@ -6,14 +6,14 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 edits:
   - package: kv/machine
-    func: Machine.commit
+    func: store.commit
     old: |
-      m.batch.Set(m.keyBuf, m.valBuf)
-      err := m.engine.Apply(m.batch)
+      s.batch.Set(s.keyBuf, s.valBuf)
+      err := s.applyBatch()
     new: |
-      ahead := m.engine.NewBatch()
-      ahead.Set(m.keyBuf, m.valBuf)
-      err := m.engine.Apply(ahead)
+      ahead := s.engine.NewBatch()
+      ahead.Set(s.keyBuf, s.valBuf)
+      err := s.engine.Apply(ahead)
       if err == nil {
-      	err = m.engine.Apply(m.batch)
+      	err = s.applyBatch()
       }

@@ -1,11 +1,11 @@
 id: COUNT-01
-title: an increment that is sent again adds again
+title: a retried increment is applied again
 origin: own
 source: Holdfast, sessions
 oracles: [counters, liveness]
 quick: true
 edits:
   - package: kv/machine
-    func: Machine.runOnce
+    func: sessionTable.runOnce
     old: 'if done {'
     new: 'if done && c.Level() < feature.LevelLeases {'

@@ -1,11 +1,11 @@
 id: COUNT-02
-title: of two increments that are applied together, the second one does not see the first
+title: an increment does not see an earlier increment in the same batch of entries
 origin: own
 source: Holdfast, the writes of one batch
 quick: true
 oracles: [counters, state-hash]
 edits:
   - package: kv/machine
-    func: Machine.readAfter
-    old: 'now, err := m.read(key)'
-    new: 'now, err := m.fetch(nil, key)'
+    func: executor.readAfter
+    old: 'x.store.read(key)'
+    new: 'x.store.fetch(nil, key)'

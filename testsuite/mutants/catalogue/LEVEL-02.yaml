@@ -6,6 +6,6 @@ oracles: [state-hash]
 quick: true
 edits:
   - package: kv/machine
-    func: Machine.sessionID
-    old: 'if m.feature.level < feature.LevelClusterID {'
-    new: 'if m.limits.MaxLevel < feature.LevelClusterID {'
+    func: sessionTable.newID
+    old: 'if !t.store.atLeast(feature.LevelClusterID) {'
+    new: 'if t.limits.MaxLevel < feature.LevelClusterID {'

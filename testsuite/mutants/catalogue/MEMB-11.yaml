@@ -6,6 +6,6 @@ quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, node-failure]
 edits:
   - package: kv/machine
-    func: Machine.openLive
-    old: 'if is.owner == m.owner {'
-    new: 'if is.owner != 0 {'
+    func: claimState
+    old: 'if existing.owner == owner {'
+    new: 'if existing.owner != 0 {'

@@ -7,11 +7,11 @@ directed:
   run: TestACrashWithinInstallLeavesOneWholeState|TestReadsSeeTheOldOrTheNewState
 edits:
   - package: kv/machine
-    func: Machine.swap
+    func: Machine.swapImages
     old: 'b := m.engine.NewBatch()'
     new: |
       clearing := m.engine.NewBatch()
-      clearing.DeleteRange(m.keys.bounds())
+      clearing.DeleteRange(m.store.keys.bounds())
       if err := m.engine.Apply(clearing); err != nil {
       	return err
       }

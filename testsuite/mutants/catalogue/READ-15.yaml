@@ -7,4 +7,6 @@ edits:
   - package: kv/machine
     func: Machine.Install
     old: 'if m.cache != nil {'
-    new: 'if m.cache != nil && m.rows == nil {'
+    new: |
+      next.store.rows = m.store.rows
+      if m.cache != nil && m.store.rows == nil {

@@ -1,11 +1,11 @@
 id: RESTORE-01
-title: versions begin again after a restore
+title: versions restart from the log index after a restore
 origin: external
 source: "etcd#16028: revisions went back after a restore"
 quick: true
 oracles: [linearizability, snapshot]
 edits:
   - package: kv/machine
-    func: restore.version
-    old: 'return index + r.base'
+    func: versionState.at
+    old: 'return index + v.restoreBase'
     new: 'return index'

@@ -6,6 +6,6 @@ seeds: 50000
 oracles: [linearizability, watch]
 edits:
   - package: kv/machine
-    func: Machine.runRestore
-    old: 'case is.id == c.Session && is.finished:'
-    new: 'case is.id == c.Session && is.finished && c.Kind != CmdRestore:'
+    func: restorer.inProgress
+    old: 'case r.versions.restoreEnded:'
+    new: 'case r.versions.restoreEnded && c.Kind != CmdRestore:'

@@ -1,12 +1,12 @@
 id: RESTORE-05
 title: a saved result gets another version when versions are raised
 origin: own
-source: "MACH-4: a repetition gets the first result"
+source: "MACH-4: a retry gets the first result"
 directed:
   package: ./kv/machine
   run: TestRaisesLeaveEarlierResultsTheirVersions
 edits:
   - package: kv/machine
-    func: Machine.oldestRetained
+    func: sessionTable.oldestIndex
     old: 'oldest = min(oldest, s.saved[i].index)'
     new: 'oldest = max(oldest, s.saved[i].index)'

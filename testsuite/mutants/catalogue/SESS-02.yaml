@@ -7,9 +7,9 @@ seeds: 20000
 edits:
   - package: kv/machine
     func: Machine.Install
-    old: 'm.meta, m.feature, m.restore, m.sessions = next.meta, next.feature, next.restore, next.sessions'
+    old: 'm.state, m.stage = next, nil'
     new: |
-      m.meta, m.feature, m.restore, m.sessions = next.meta, next.feature, next.restore, next.sessions
+      m.state, m.stage = next, nil
       for s := m.sessions.oldest; s != nil; s = s.newer {
-      	s.lastActive = m.meta.logTime
+      	s.lastActive = m.store.meta.logTime
       }

@@ -6,6 +6,6 @@ quick: true
 oracles: [linearizability, read-index]
 edits:
   - package: kv/machine
-    func: Machine.runOnce
-    old: 'm.savedResult(s, at, res)'
-    new: 'm.execute(c, res)'
+    func: sessionTable.runOnce
+    old: 't.loadResult(s, at, res)'
+    new: 'runner.execute(c, res)'

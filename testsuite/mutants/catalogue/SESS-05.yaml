@@ -5,21 +5,21 @@ source: "apache/ratis PR#915, apache/iotdb PR#11045"
 oracles: [linearizability, read-index, crash/machine, state-hash, serializability]
 edits:
   - package: kv/machine
-    func: Machine.activeSession
+    func: sessionTable.touch
     old: |
       if s == nil {
       	return nil
       }
-      if m.expired(s) {
-      	m.dropSession(s)
+      if t.expired(s) {
+      	t.drop(s)
       	return nil
       }
     new: |
-      if s != nil && m.expired(s) {
-      	m.dropSession(s)
+      if s != nil && t.expired(s) {
+      	t.drop(s)
       	s = nil
       }
       if s == nil {
-      	s = &session{id: id, lastActive: m.meta.logTime, lastIndex: index}
-      	m.sessions.add(s)
+      	s = &session{id: id, lastActive: t.store.meta.logTime, lastIndex: index}
+      	t.add(s)
       }

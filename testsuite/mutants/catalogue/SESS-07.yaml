@@ -6,9 +6,9 @@ quick: true
 oracles: [linearizability, read-index]
 edits:
   - package: kv/machine
-    func: Machine.runOnce
+    func: sessionTable.runOnce
     old: |
-      if c.Seq <= s.floor {
+      if c.Seq <= s.acked {
       	res.Status = StatusSeqTooOld
       	return nil
       }
@@ -16,5 +16,5 @@ edits:
     new: |
       at, done := s.find(c.Seq)
       if done && at != len(s.saved)-1 {
-      	return m.execute(c, res)
+      	return runner.execute(c, res)
       }

@@ -7,6 +7,6 @@ directed:
   run: TestSessionsOfAnotherClusterAreUnknown
 edits:
   - package: kv/machine
-    func: Machine.sessionID
-    old: 'return mix(index^mix(m.feature.cluster^mix(uint64(m.keys.group)))) | drawnID'
-    new: 'return index | drawnID'
+    func: sessionTable.newID
+    old: 'return mix(index^mix(t.store.feature.cluster^mix(uint64(t.store.keys.group)))) | randomIDBit'
+    new: 'return index | randomIDBit'

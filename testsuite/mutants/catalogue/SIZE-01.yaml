@@ -8,5 +8,5 @@ directed:
 edits:
   - package: kv/machine
     func: Machine.ApplyUpTo
-    old: 'm.produced >= maxBytes {'
-    new: 'm.produced < 0 && maxBytes > 0 {'
+    old: 'm.store.produced >= maxBytes {'
+    new: 'm.store.produced < 0 && maxBytes > 0 {'

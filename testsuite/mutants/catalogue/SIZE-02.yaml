@@ -7,6 +7,6 @@ directed:
   run: TestLargeResultsWaitForAcknowledgements
 edits:
   - package: kv/machine
-    func: Machine.mustAcknowledge
+    func: sessionTable.mustAcknowledge
     old: 'range s.saved[:at] {'
     new: 'range s.saved[:max(at, len(s.saved))] {'

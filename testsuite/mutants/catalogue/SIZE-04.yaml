@@ -7,6 +7,6 @@ directed:
   run: TestNoUserTakesAllLeases
 edits:
   - package: kv/machine
-    func: Machine.loadLeases
-    old: 'm.leases.count(l.user, 1)'
+    func: leaseTable.load
+    old: 't.countForUser(l.user, 1)'
     new: ''

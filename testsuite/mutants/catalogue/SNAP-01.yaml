@@ -11,11 +11,11 @@ edits:
     new: 'return e.meta.index + 1, e.meta.term, e.meta.hash'
   - package: kv/machine
     func: Stage.checkPair
-    old: 'if (StageID{at.index, at.term, at.hash}) != s.at.id {'
+    old: 'if (StageID{at.index, at.term, at.hash}) != s.progress.id {'
     new: 'if at.index == 0 {'
   - package: kv/machine
-    func: Machine.checkStaged
-    old: 'if is := next.meta; (StageID{is.index, is.term, is.hash}) != s.at.id {'
+    func: Machine.loadStaged
+    old: 'if at := next.store.meta; (StageID{at.index, at.term, at.hash}) != s.progress.id {'
     new: |
-      next.meta.index = mark.Index
-      if is := next.meta; is.index == 0 {
+      next.store.meta.index = mark.Index
+      if at := next.store.meta; at.index == 0 {

@@ -7,10 +7,10 @@ directed:
   run: TestAStaleSnapshotIsRefused
 edits:
   - package: kv/machine
-    func: Machine.checkStaged
-    old: 'case mark.Index <= m.meta.index:'
+    func: Machine.loadStaged
+    old: 'case mark.Index <= m.store.meta.index:'
     new: 'case mark.Index == 0:'
   - package: kv/machine
-    func: Machine.checkStaged
-    old: 'case mark.Term < m.meta.term:'
+    func: Machine.loadStaged
+    old: 'case mark.Term < m.store.meta.term:'
     new: 'case mark.Term == 0:'

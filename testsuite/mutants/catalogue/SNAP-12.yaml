@@ -1,12 +1,12 @@
 id: SNAP-12
-title: an installed snapshot is not flushed before the log is told
+title: an installed snapshot is not flushed before the log moves to it
 origin: own
 source: ALICE (OSDI'14) class
 seeds: 20000
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, linearizability, read-index, liveness]
 edits:
   - package: kv/machine
-    func: Machine.swap
+    func: Machine.swapImages
     old: |
       if err := m.engine.Apply(b); err != nil {
       	return err
@@ -14,7 +14,7 @@ edits:
       return m.engine.Flush()
     new: 'return m.engine.Apply(b)'
   - package: kv/machine
-    func: Machine.swap
+    func: Machine.swapImages
     old: |
       if err := m.engine.Flush(); err != nil {
       	return err

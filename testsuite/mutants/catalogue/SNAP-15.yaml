@@ -8,5 +8,5 @@ directed:
 edits:
   - package: kv/machine
     func: Open
-    old: 'if m.meta.index < m.installed.Index {'
-    new: 'if m.meta.index > m.meta.index {'
+    old: 'if m.store.meta.index < m.installed.Index {'
+    new: 'if m.store.meta.index > m.store.meta.index {'

@@ -9,7 +9,7 @@ edits:
   - package: kv/machine
     func: Machine.Install
     old: |
-      if err := m.swap(s, &mark); err != nil {
+      if err := m.swapImages(s, &mark); err != nil {
       	return m.fail(fmt.Errorf("install the snapshot at entry %d: %w", mark.Index, err))
       }
-    new: '_ = m.swap(s, &mark)'
+    new: '_ = m.swapImages(s, &mark)'

@@ -7,6 +7,6 @@ directed:
   run: TestWhatIsNotTheMarksSnapshotIsRefused
 edits:
   - package: kv/machine
-    func: Machine.checkStaged
-    old: 'case !s.at.final:'
-    new: 'case s.at.pairs == 0:'
+    func: Machine.loadStaged
+    old: 'case !s.progress.final:'
+    new: 'case s.progress.pairs == 0:'

@@ -6,6 +6,6 @@ oracles: [leases, locks]
 quick: true
 edits:
   - package: kv/machine
-    func: Machine.advance
-    old: 'm.leases.clock += int64(min(c.Seq, uint64(MaxAdvance)))'
-    new: 'm.leases.clock = max(m.leases.clock+int64(min(c.Seq, uint64(MaxAdvance))), m.meta.logTime)'
+    func: leaseTable.advanceClock
+    old: 't.clock += int64(min(elapsed, uint64(MaxAdvance)))'
+    new: 't.clock = max(t.clock+int64(min(elapsed, uint64(MaxAdvance))), t.store.meta.logTime)'

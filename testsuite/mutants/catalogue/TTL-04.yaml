@@ -1,5 +1,5 @@
 id: TTL-04
-title: a key that was written again ends with its old lease
+title: a key that was overwritten expires with its old lease
 origin: own
 source: Holdfast, the versions of attachments
 directed:
@@ -7,6 +7,6 @@ directed:
   run: TestKeysEndWithTheirLease
 edits:
   - package: kv/machine
-    func: Machine.expire
-    old: 'now.Found && now.Version == version'
-    new: 'now.Found && now.Version >= version'
+    func: expiryTable.sweepRange
+    old: 'current.Version == e.version'
+    new: 'current.Version >= e.version'

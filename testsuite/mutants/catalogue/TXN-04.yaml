@@ -1,5 +1,5 @@
 id: TXN-04
-title: a late order to finish a promise finishes the next one
+title: a late commit message for one prepared transaction commits the next one
 origin: external
 source: "Kafka, as reported for Bufstream 0.1.0; tikv#14557"
 sharded: true
@@ -9,12 +9,12 @@ specification:
   rule: CommitPrepared/commit-sent
 edits:
   - package: kv/machine
-    func: Machine.finishTxn
-    old: 'p := m.txns.promises[c.Txn.Index]'
+    func: participant.commitPrepared
+    old: 'txn := p.byIndex[c.Txn.Index]'
     new: |
-      p := m.txns.promises[c.Txn.Index]
-      for _, next := range m.txns.promises {
-      	if p == nil && len(m.txns.promises) == 1 {
-      		p = next
+      txn := p.byIndex[c.Txn.Index]
+      for _, next := range p.byIndex {
+      	if txn == nil && len(p.byIndex) == 1 {
+      		txn = next
       	}
       }

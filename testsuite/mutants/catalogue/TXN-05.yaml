@@ -1,5 +1,5 @@
 id: TXN-05
-title: the home forgets a decision when the first partition has finished
+title: the coordinator partition forgets a decision when the first participant has committed
 origin: external
 source: "tidb#22245"
 sharded: true
@@ -10,6 +10,6 @@ specification:
   rule: Forget/acknowledged
 edits:
   - package: kv/machine
-    func: Machine.forget
-    old: 'm.txns.decisions[r.Decision] = slices.Delete(refs, i, i+1)'
-    new: 'm.txns.decisions[r.Decision] = refs[:0]'
+    func: coordinator.forget
+    old: 'slices.Delete(refs, i, i+1)'
+    new: 'refs[:0]'

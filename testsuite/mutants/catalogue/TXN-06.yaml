@@ -9,12 +9,12 @@ specification:
   rule: State/locks
 edits:
   - package: kv/machine
-    func: Machine.loadTxns
-    old: 'm.txns.add(p)'
+    func: participant.load
+    old: 'p.add(txn)'
     new: |
-      m.txns.add(p)
-      for key, l := range m.txns.locks {
+      p.add(txn)
+      for key, l := range p.locks {
       	if !l.written {
-      		delete(m.txns.locks, key)
+      		delete(p.locks, key)
       	}
       }

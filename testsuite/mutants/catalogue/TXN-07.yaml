@@ -1,5 +1,5 @@
 id: TXN-07
-title: a replica that installs a snapshot keeps its old promises
+title: a replica that installs a snapshot keeps its old prepared transactions and decisions
 origin: external
 source: "cockroach#34548"
 sharded: true
@@ -10,5 +10,10 @@ specification:
 edits:
   - package: kv/machine
     func: Machine.Install
-    old: 'm.leases, m.txns, m.erased = next.leases, next.txns, next.erased'
-    new: 'm.leases, m.erased = next.leases, next.erased'
+    old: 'm.state, m.stage = next, nil'
+    new: |
+      stale := *m.participant
+      stale.store, stale.versions, stale.executor = next.store, next.restorer.versions, next.executor
+      *next.participant, next.coordinator.decisions = stale, m.coordinator.decisions
+      next.executor.locks, next.expiries.locks = stale.locks, stale.locks
+      m.state, m.stage = next, nil

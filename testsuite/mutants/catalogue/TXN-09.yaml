@@ -10,6 +10,6 @@ specification:
   rule: State/locks
 edits:
   - package: kv/machine
-    func: txns.lock
-    old: 'l.read++'
-    new: 'l.read += 0'
+    func: keyLocks.update
+    old: 'l.readers++'
+    new: 'l.readers += 0'

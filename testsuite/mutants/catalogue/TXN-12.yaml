@@ -1,5 +1,5 @@
 id: TXN-12
-title: a late promise is finished because its transaction was committed, with another one
+title: a late prepared transaction is committed because another attempt of its transaction was
 origin: external
 source: "tikv#7364, #16620"
 sharded: true
@@ -10,9 +10,12 @@ specification:
   rule: SendCommit/named-by-decision
 edits:
   - package: kv/machine
-    func: Machine.settleTxn
-    old: 'if at, done := s.find(c.Seq); !done { // also if the window is full'
+    func: coordinator.queryDecision
+    old: 'res.Status = StatusAborted'
     new: |
-      if at, done := s.find(c.Seq); done && len(s.saved[at].enc) > 0 && s.saved[at].enc[0] == byte(StatusOK) {
-      	res.Status, res.ResultIndex = StatusOK, s.saved[at].index
-      } else if !done {
+      res.Status = StatusAborted
+      if s := co.sessions.byID[c.Session]; s != nil && !co.sessions.expired(s) && c.Seq > s.acked {
+      	if at, done := s.find(c.Seq); done && len(s.saved[at].encoded) > 0 && s.saved[at].encoded[0] == byte(StatusOK) {
+      		res.Status, res.ResultIndex = StatusOK, s.saved[at].index
+      	}
+      }

@@ -1,5 +1,5 @@
 id: TXN-14
-title: a new attempt gets the promise of the earlier one, which a late message drops
+title: a new attempt reuses the prepared transaction of an earlier one, which a late message aborts
 origin: own
 source: "package txn, TPC-4"
 sharded: true
@@ -11,7 +11,7 @@ specification:
   rule: ReceiveVote/same-attempt
 edits:
   - package: kv/machine
-    func: Machine.prepareTxn
+    func: participant.prepare
     old: |
       if old != nil && !old.attempt.Before(c.Txn.Attempt) {
       	if old.attempt != c.Txn.Attempt {

@@ -5,13 +5,13 @@ source: "package txn, TPC-3"
 sharded: true
 directed:
   package: ./kv/machine
-  run: TestTheHomeDecidesOnce
+  run: TestTheCoordinatorDecidesOnce
 specification:
   class: covered
   rule: Commit/own-term
   test: {package: ./kv/txn, run: TestTransactionsAreAtomicInABadNetwork}
 edits:
   - package: kv/machine
-    func: Machine.commitTxn
+    func: coordinator.commit
     old: 'if c.Txn.Attempt.Term != res.Term {'
     new: 'if c.Txn.Attempt.Term > res.Term {'

@@ -12,6 +12,6 @@ specification:
   test: {package: ./spec/commitcheck, run: TestAConditionalLeaseOperationWaitsForACommittedWrite}
 edits:
   - package: kv/machine
-    func: txns.blocksConditions
-    old: 'len(t.locks) > 0'
+    func: keyLocks.blocksConditions
+    old: 'len(locks) > 0'
     new: 'false'

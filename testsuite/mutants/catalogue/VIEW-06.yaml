@@ -1,7 +1,7 @@
 id: VIEW-06
 title: a snapshot gives a key the TTL of a version that was overwritten
 origin: own
-source: "MACH-18: a key expires as its last write says"
+source: "MACH-18: a key expires as its last write specifies"
 directed:
   package: ./kv/machine
   run: TestAViewReportsTTLs

@@ -7,6 +7,6 @@ directed:
   run: TestChangesAreTheNetEffectOfAnEntry
 edits:
   - package: kv/machine
-    func: Machine.noteTransient
-    old: 'm.transient[string(op.Key)] = true'
+    func: transientKeys
+    old: 'transient[string(key)] = true'
     new: ''

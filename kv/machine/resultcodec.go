@@ -7,24 +7,24 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// A saved result is the response to a command of a session, kept until the client acknowledges it.
-// Its encoding: status, number of operations, then for each a byte of flags and, as these say,
-// version, value and time.
+// This file encodes results, for sessions, prepared transactions and messages between nodes. The
+// encoding is the status and the number of operations. Each operation follows with a byte of flags
+// and, if the flags say so, its version, value and TTL.
 
 const (
 	flagFound byte = 1 << iota
 	flagApplied
 	flagCondFailed
-	// flagOwnVersion: Version is the one that the command itself gave.
+	// flagOwnVersion says that Version is the version of the command's own writes, and is omitted.
 	flagOwnVersion
 	flagVersion
 	flagValue
 	flagTTL
 )
 
-// inlineResult is the maximum size of a saved result in memory and in its session's record; a
-// larger one has an engine key of its own.
-const inlineResult = 1 << 10
+// maxInlineResult is the maximum size of a saved result that is kept in memory and in its session's
+// record. A larger result is stored separately, under its own engine key.
+const maxInlineResult = 1 << 10
 
 // flags returns the result's booleans as one byte.
 func (r *OpResult) flags() byte {
@@ -41,27 +41,27 @@ func (r *OpResult) flags() byte {
 	return f
 }
 
-// plainPut is the saved result of the most common command: one successful kvop.Put.
+// plainPut is the encoded result of the most common command, a single successful kvop.Put.
 var plainPut = []byte{byte(StatusOK), 1, flagApplied | flagOwnVersion}
 
-// AppendResult appends status and results of a command, for DecodeResult.
-func AppendResult(dst []byte, res *Result) []byte { return appendSaved(dst, res, 0) }
+// AppendResult appends the encoding of res.Status and res.Ops, which DecodeResult decodes.
+func AppendResult(dst []byte, res *Result) []byte { return appendResult(dst, res, 0) }
 
-// DecodeResult decodes status and results of a command, which share memory with b.
+// DecodeResult decodes the Status and Ops of a result. The values share memory with b.
 func DecodeResult(b []byte) (res Result, err error) {
-	err = decodeSaved(&res, b, 0)
+	err = decodeResult(&res, b, 0)
 	return res, err
 }
 
-// appendSaved appends the encoding of a result; own is the version that the command gave.
-func appendSaved(dst []byte, res *Result, own uint64) []byte {
+// appendResult appends the encoding of a result. ownVersion is the version of the command's writes.
+func appendResult(dst []byte, res *Result, ownVersion uint64) []byte {
 	dst = append(dst, byte(res.Status))
 	dst = binary.AppendUvarint(dst, uint64(len(res.Ops)))
 	for i := range res.Ops {
 		op := &res.Ops[i]
 		f := op.flags()
 		switch {
-		case op.Version == own:
+		case op.Version == ownVersion:
 			f |= flagOwnVersion
 		case op.Version != 0:
 			f |= flagVersion
@@ -86,11 +86,12 @@ func appendSaved(dst []byte, res *Result, own uint64) []byte {
 	return dst
 }
 
-// decodeSaved sets Status and Ops of res; own is as in appendSaved. Values share memory with b.
-func decodeSaved(res *Result, b []byte, own uint64) error {
+// decodeResult is the inverse of appendResult, and sets res.Status and res.Ops. The values share
+// memory with b.
+func decodeResult(res *Result, b []byte, ownVersion uint64) error {
 	r := canon.NewReader(b)
 	res.Status = Status(r.Byte())
-	if n := count(&r); n > 0 {
+	if n := readCount(&r); n > 0 {
 		res.Ops = make([]OpResult, n)
 	}
 	for i := range res.Ops {
@@ -100,13 +101,13 @@ func decodeSaved(res *Result, b []byte, own uint64) error {
 		op.Applied = f&flagApplied != 0
 		op.CondFailed = f&flagCondFailed != 0
 		if f&flagOwnVersion != 0 {
-			op.Version = own
+			op.Version = ownVersion
 		}
 		if f&flagVersion != 0 {
 			op.Version = r.Uvarint()
 		}
 		if f&flagValue != 0 {
-			op.Value = text(&r)
+			op.Value = readBytes(&r)
 		}
 		if f&flagTTL != 0 {
 			op.TTL = time.Duration(r.Uvarint())

@@ -1,0 +1,49 @@
+package machine
+
+import (
+	"errors"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+)
+
+// state is the replicated state of a partition, divided into parts. Each part owns its in-memory
+// state and its engine records, and writes them through the store. Installing a Raft snapshot
+// replaces all parts at once.
+type state struct {
+	limits      *Limits
+	store       *store
+	sessions    *sessionTable
+	leases      *leaseTable
+	expiries    *expiryTable
+	executor    *executor
+	participant *participant
+	coordinator *coordinator
+	restorer    *restorer
+}
+
+// loadState connects the parts, and loads everything but the user's keys from an image.
+func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
+	store, err := openStore(engine, image, limits.MaxLevel)
+	if err != nil {
+		return state{}, err
+	}
+	// Only the restorer changes versions, and only the participant changes locks.
+	versions, locks := &versionState{}, keyLocks{}
+	if *versions, err = readVersionState(engine, image); err != nil {
+		return state{}, err
+	}
+	s := state{limits: limits, store: store}
+	s.sessions = newSessionTable(store, limits, versions)
+	s.leases = newLeaseTable(store)
+	s.expiries = newExpiryTable(store, s.leases, locks, versions)
+	s.executor = &executor{
+		store: store, limits: limits, versions: versions, locks: locks, leases: s.leases, expiries: s.expiries,
+	}
+	s.participant = newParticipant(store, versions, locks, s.executor)
+	s.coordinator = newCoordinator(store, s.sessions, s.executor)
+	s.restorer = &restorer{
+		store: store, versions: versions, expiries: s.expiries,
+		sessions: s.sessions, participant: s.participant, coordinator: s.coordinator,
+	}
+	return s, errors.Join(s.sessions.load(), s.leases.load(), s.expiries.load(), s.participant.load(), s.coordinator.load())
+}

@@ -1,0 +1,105 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+)
+
+// maxSweep bounds the attachments that one CmdAdvance processes. The following ones do the rest.
+const maxSweep = 1000
+
+// sweep is the progress of one CmdAdvance in deleting expired keys.
+type sweep struct {
+	// index is the log index of the command.
+	index uint64
+	// budget is the number of attachments that it may still process.
+	budget int
+	// skipped is set if it has left a key for later because the key is locked.
+	skipped bool
+	deleted []Change
+}
+
+// advance executes CmdAdvance, the only command that lets lease time pass and that deletes expired
+// leases and keys.
+func (t *expiryTable) advance(c *Command, res *Result) error {
+	t.leases.advanceClock(c.Seq)
+	s := sweep{index: res.Index, budget: maxSweep}
+	err := t.sweepLeases(&s)
+	if err == nil && s.budget > 0 {
+		err = t.sweepDeadlines(&s)
+	}
+	t.leases.overdue = s.budget == 0 || s.skipped
+	if len(s.deleted) > 0 {
+		deleted := s.deleted
+		res.Changes = &deleted
+	}
+	return err
+}
+
+// sweepLeases deletes the keys of expired leases, and each such lease once it has no keys left.
+func (t *expiryTable) sweepLeases(s *sweep) error {
+	for _, id := range t.leases.expiredIDs() {
+		complete, err := t.sweepRange(s, trigger(id), trigger(id)+1)
+		if err != nil || s.budget == 0 {
+			return err
+		}
+		if complete {
+			t.leases.remove(id)
+		}
+	}
+	return nil
+}
+
+// sweepDeadlines deletes the keys whose TTL has run out.
+func (t *expiryTable) sweepDeadlines(s *sweep) error {
+	if t.nextDeadline > t.leases.clock {
+		return nil
+	}
+	end := trigger(t.leases.clock) + 1
+	complete, err := t.sweepRange(s, 0, end)
+	if complete {
+		t.nextDeadline, err = t.firstDeadline(end)
+	}
+	return err
+}
+
+// sweepRange deletes the attachments with triggers in [lo, hi), and their keys unless those were
+// overwritten. It stops when the budget is used up, and skips keys that a prepared transaction has
+// locked. complete reports whether neither happened.
+func (t *expiryTable) sweepRange(s *sweep, lo, hi trigger) (complete bool, err error) {
+	type attachment struct{ engineKey, value []byte }
+	var due []attachment
+	end := t.store.keys.attachment(nil, hi, nil)
+	if hi == 0 { // wrapped around after the highest lease ID
+		end = t.store.keys.key(nil, kindAttachment+1)
+	}
+	err = t.store.scanRecords(t.store.keys.attachment(nil, lo, nil), end, func(key, value []byte) bool {
+		due = append(due, attachment{slices.Clone(key), slices.Clone(value)})
+		s.budget--
+		return s.budget > 0
+	})
+	if err != nil {
+		return false, fmt.Errorf("look for expired keys: %w", err)
+	}
+	complete = s.budget > 0
+	for _, a := range due {
+		key, e := decodeAttachment(a.engineKey[kindLen:], a.value)
+		if t.locks.isLocked(key) {
+			complete, s.skipped = false, true
+			continue
+		}
+		t.store.deleteRecord(a.engineKey)
+		current, err := t.store.read(key)
+		if err != nil {
+			return false, err
+		}
+		if err := t.unindex(key, e.version); err != nil {
+			return false, err
+		}
+		if current.Found && current.Version == e.version {
+			t.store.delete(key)
+			s.deleted = append(s.deleted, Change{Index: s.index, Key: key, Version: t.versions.at(s.index), Erased: true})
+		}
+	}
+	return complete, nil
+}
