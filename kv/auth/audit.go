@@ -6,70 +6,62 @@ import (
 	"time"
 )
 
-// Reason is why a caller was refused.
-type Reason string
-
-// The reasons, as holdfast_denied_total has them.
-const (
-	NoTLS          Reason = "no_tls"
-	BadCertificate Reason = "certificate"
-	BadSecret      Reason = "secret"
-	NoRights       Reason = "rights"
-)
-
-// audit is the audit log (ACCESS-6).
-type audit struct {
+// auditLog writes the audit log (ACCESS-6). Operators filter on its messages and fields, so they
+// must not change.
+type auditLog struct {
 	log   *slog.Logger
 	count func(Reason)
-	// seen are the identities that have called, as many as operators made.
+	// seen are the identities that have connected. Only operators can create identities, which
+	// bounds their number.
 	seen  sync.Map
-	lines quota[[2]string]
+	lines rateLimit[[2]string]
 }
 
-// Admitted logs the first call of each identity since the start.
-func (a *audit) Admitted(who *Proof, address string) {
-	if _, before := a.seen.LoadOrStore(who.Identity, true); !before {
+// connected logs the first call or connection of each identity since the node started.
+func (a *auditLog) connected(who *Principal, address string) {
+	if _, seen := a.seen.LoadOrStore(who.Identity, true); !seen {
 		a.log.Info("new caller", "caller", who.String(), "address", address)
 	}
 }
 
-// Refused counts a refusal, and logs one a second for each caller and reason. who is nil for
-// strangers, who count as one.
-func (a *audit) Refused(who *Proof, address string, why Reason) {
-	a.count(why)
-	if name := nameOf(who); a.lines.take([2]string{name, string(why)}, 1, time.Now()) {
-		a.log.Warn("refused a caller", "caller", name, "address", address, "reason", why)
+// denied counts a denial, and logs at most one per second for each client and reason. who is nil
+// for unauthenticated clients, which count as one client.
+func (a *auditLog) denied(who *Principal, address string, reason Reason) {
+	a.count(reason)
+	if name := nameOf(who); a.lines.allow([2]string{name, string(reason)}, 1, time.Now()) {
+		a.log.Warn("refused a caller", "caller", name, "address", address, "reason", reason)
 	}
 }
 
-// Changed logs an operator's request. Commands repeat theirs until they are done.
-func (a *audit) Changed(who *Proof, address, request, outcome string) {
-	if name := nameOf(who); a.lines.take([2]string{name, request + outcome}, 1, time.Now()) {
+// changed logs an operator's request. Commands repeat a request until it is done, so the same line
+// is logged at most once per second.
+func (a *auditLog) changed(who *Principal, address, request, outcome string) {
+	if name := nameOf(who); a.lines.allow([2]string{name, request + outcome}, 1, time.Now()) {
 		a.log.Info("request to change the cluster", "caller", name, "address", address, "request", request, "outcome", outcome)
 	}
 }
 
-func nameOf(who *Proof) string {
+func nameOf(who *Principal) string {
 	if who == nil {
 		return "unknown"
 	}
 	return who.String()
 }
 
-// quota counts events by key, and forgets all each second.
-type quota[K comparable] struct {
-	mu    sync.Mutex
-	since time.Time
-	taken map[K]int
+// rateLimit counts events by key, in fixed windows of one second.
+type rateLimit[K comparable] struct {
+	mu     sync.Mutex
+	since  time.Time
+	counts map[K]int
 }
 
-// take reports whether an event is within the limit of this second.
-func (q *quota[K]) take(key K, limit int, now time.Time) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if now.Sub(q.since) >= time.Second {
-		q.since, q.taken = now, map[K]int{}
+// allow counts an event, and reports whether it is within the limit for the current window.
+func (r *rateLimit[K]) allow(key K, limit int, now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now.Sub(r.since) >= time.Second {
+		r.since, r.counts = now, map[K]int{}
 	}
-	q.taken[key]++
-	return q.taken[key] <= limit
+	r.counts[key]++
+	return r.counts[key] <= limit
 }

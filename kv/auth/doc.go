@@ -1,19 +1,25 @@
-// Package auth says what callers of a closed cluster may do, through gRPC and as Redis clients.
+// Package auth authenticates and authorizes the clients of a secure cluster. gRPC clients and Redis
+// clients are subject to the same decisions: packages grpcio and redis only extract credentials
+// from their protocol, and translate the errors of this package into it.
 //
-// A caller shows a certificate, a token or a password once, which gives it a Proof. For each call,
-// batch or command the node's Guard makes a Permit of that, from the newest list of users. What a
-// request needs is in one table, with every method and every field of the wire interface.
+// A client presents a certificate, a token or a password once, which identifies it as a Principal.
+// For each call, batch or command, the node's Guard derives the principal's current Permit from the
+// newest list of users (package users). The permissions that a request requires come from one table
+// with a rule for every method, field and value of the wire interface. The rules for operations on
+// keys come from package kvop.
 //
-// Contract, by number:
+// # Invariants
 //
-//	ACCESS-1  What the table does not name is refused. A test fails for each method, field and value
-//	          without a row.
-//	ACCESS-2  A condition on a key needs the right to read it: the answer tells its value.
-//	ACCESS-3  A request is allowed whole or refused. A scan or watch must lie within a granted
-//	          prefix: no result is left out.
-//	ACCESS-4  A new list also applies to open connections and watches. A node that has no list yet
-//	          lets users wait.
-//	ACCESS-5  A user with rights to only some keys uses only sessions that it opened, and opens a
-//	          bounded number of them each second.
-//	ACCESS-6  The audit log has no key, value or secret, and a bounded number of lines each second.
+//	ACCESS-1  Anything that has no rule is rejected. A test fails for each method, field and value
+//	          that lacks one.
+//	ACCESS-2  A condition on a key requires permission to read the key, because the response reveals
+//	          its value.
+//	ACCESS-3  A request is either allowed or rejected as a whole. A scan or a watch must lie within
+//	          a granted prefix; results are never filtered.
+//	ACCESS-4  A new list of users also applies to open connections and watches. A node that has no
+//	          list yet tells users to try again.
+//	ACCESS-5  A user with permissions for only some keys can use only the sessions that it opened,
+//	          and can open only a bounded number of sessions each second.
+//	ACCESS-6  The audit log contains no key, value or secret, and a bounded number of lines each
+//	          second.
 package auth

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-var app = &Proof{Identity: secure.Identity{Role: secure.User, Name: "app"}}
+var app = &Principal{Identity: secure.Identity{Role: secure.User, Name: "app"}}
 
 func newGuard() *Guard { return NewGuard(nil, slog.New(slog.DiscardHandler), func(Reason) {}) }
 
@@ -23,7 +23,7 @@ func permitOf(t *testing.T) *Permit {
 	g.SetUsers(&users.List{Key: "key", Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app", Grants: users.Grants{
 		{Prefix: "r", Rights: users.Read}, {Prefix: "w", Rights: users.Write}, {Prefix: "x", Rights: users.Read | users.Write},
 	}}}})
-	p, err := g.Permit(app)
+	p, err := g.permit(app)
 	require.NoError(t, err)
 	return &p
 }
@@ -35,7 +35,7 @@ func TestOperationsNeedRightsToTheirKeys(t *testing.T) {
 	allowed := func(op *kvpb.Op) (keys string) {
 		for _, key := range []string{"o", "r", "w", "x"} {
 			op.Key = []byte(key)
-			if p.Request(&kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte("r")}, op}}) == nil {
+			if p.checkRequest(&kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte("r")}, op}}) == nil {
 				keys += key
 			}
 		}
@@ -58,34 +58,34 @@ func TestRequestsForOtherKeysAreRefused(t *testing.T) {
 	p, other := permitOf(t), []byte("other")
 	var allowed []string
 	for kind := range kvpb.RequestKind(100) {
-		if p.Request(&kvpb.Request{Kind: kind, ScanPrefix: other, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: other}}}) == nil {
+		if p.checkRequest(&kvpb.Request{Kind: kind, ScanPrefix: other, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: other}}}) == nil {
 			allowed = append(allowed, kind.String())
 		}
 	}
 	require.Equal(t, []string{"OPEN_SESSION", "CLOSE_SESSION", "KEEP_ALIVE", "TABLE"}, allowed)
-	require.Error(t, p.Watch([][]byte{[]byte("r"), other}, []byte("r")))
+	require.Error(t, p.CheckWatch([][]byte{[]byte("r"), other}, []byte("r")))
 }
 
 // ACCESS-4: a new node must not take its lack of a list for a cluster without grants.
 func TestUsersWaitForTheList(t *testing.T) {
 	g := newGuard()
-	_, err := g.Permit(app)
+	_, err := g.permit(app)
 	require.ErrorIs(t, err, ErrNoList)
-	_, err = g.Permit(&Proof{Identity: secure.Identity{Role: secure.Operator, Name: "o"}})
+	_, err = g.permit(&Principal{Identity: secure.Identity{Role: secure.Operator, Name: "o"}})
 	require.NoError(t, err)
 	g.SetUsers(nil)
-	p, err := g.Permit(app)
+	p, err := g.permit(app)
 	require.NoError(t, err)
-	require.True(t, p.AllKeys())
+	require.True(t, p.hasAllKeys())
 }
 
 // ACCESS-5
 func TestNewSessionsAreBounded(t *testing.T) {
 	g, now := newGuard(), time.Unix(1, 0)
 	for range sessionsEachSecond {
-		require.True(t, g.MayOpenSession(app, 1, now))
+		require.True(t, g.mayOpenSession(app, 1, now))
 	}
-	require.False(t, g.MayOpenSession(app, 1, now))
-	require.True(t, g.MayOpenSession(app, 2, now))
-	require.True(t, g.MayOpenSession(app, 1, now.Add(time.Second)))
+	require.False(t, g.mayOpenSession(app, 1, now))
+	require.True(t, g.mayOpenSession(app, 2, now))
+	require.True(t, g.mayOpenSession(app, 1, now.Add(time.Second)))
 }

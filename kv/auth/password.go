@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"sync"
 
 	"golang.org/x/crypto/argon2"
@@ -17,18 +16,16 @@ const (
 	saltBytes = 16
 	// The costs of Argon2id are part of the format of the list.
 	hashPasses, hashKiB = 2, 19 << 10
-	// hashesAtOnce bounds the memory and processors that guessing can take.
-	hashesAtOnce = 2
+	// maxConcurrentHashes bounds the memory and processors that guessing can take.
+	maxConcurrentHashes = 2
 )
-
-// ErrBusy: a password could not be checked in time.
-var ErrBusy = errors.New("too many passwords are being checked: try again, or use a token")
 
 // passwords checks passwords.
 type passwords struct {
-	computing chan struct{}
+	// slots has an element for each hash that is being computed.
+	slots chan struct{}
 	// right has quick hashes of those that were right, since pools open many connections at once.
-	right sync.Map
+	verified sync.Map
 }
 
 // HashPassword returns what a cluster keeps of a password.
@@ -42,13 +39,13 @@ func stretch(password, salt []byte) []byte {
 	return argon2.IDKey(password, salt, hashPasses, hashKiB, 1, users.PasswordBytes-saltBytes)
 }
 
-// Password checks the password of a user.
-func (g *Guard) Password(ctx context.Context, name string, password []byte) (*Proof, error) {
-	k := g.known.Load()
-	if k == nil {
+// checkPassword checks the password of a user.
+func (g *Guard) checkPassword(ctx context.Context, name string, password []byte) (*Principal, error) {
+	index := g.index.Load()
+	if index == nil {
 		return nil, ErrNoList
 	}
-	u := k.list.Find(users.RoleUser, name)
+	u := index.list.Find(users.RoleUser, name)
 	stored := make([]byte, users.PasswordBytes) // unknown names take as long as others
 	if u != nil {
 		copy(stored, u.Password)
@@ -56,25 +53,25 @@ func (g *Guard) Password(ctx context.Context, name string, password []byte) (*Pr
 	if err := g.passwords.check(ctx, stored, password); err != nil {
 		return nil, err
 	}
-	return proofOf(u, u.Password), nil
+	return principalOf(u, u.Password), nil
 }
 
 func (p *passwords) check(ctx context.Context, stored, password []byte) error {
 	mac := hmac.New(sha256.New, stored)
 	mac.Write(password)
 	quick := string(mac.Sum(nil))
-	if _, ok := p.right.Load(quick); ok {
+	if _, ok := p.verified.Load(quick); ok {
 		return nil
 	}
 	select {
-	case p.computing <- struct{}{}:
-		defer func() { <-p.computing }()
+	case p.slots <- struct{}{}:
+		defer func() { <-p.slots }()
 	case <-ctx.Done():
 		return ErrBusy
 	}
-	if _, ok := p.right.Load(quick); !ok && !hmac.Equal(stretch(password, stored[:saltBytes]), stored[saltBytes:]) {
+	if _, ok := p.verified.Load(quick); !ok && !hmac.Equal(stretch(password, stored[:saltBytes]), stored[saltBytes:]) {
 		return ErrSecret
 	}
-	p.right.Store(quick, true)
+	p.verified.Store(quick, true)
 	return nil
 }

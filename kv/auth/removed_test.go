@@ -15,11 +15,11 @@ func TestRemovedNodesServeNoUsers(t *testing.T) {
 	g := NewGuard(func(uint64) bool { return true }, slog.New(slog.DiscardHandler), func(Reason) {})
 	g.SetUsers((&users.List{Users: []users.User{{Role: users.RoleOperator, Name: "gone", Revoked: true}}}).Withhold())
 	permit := func(role secure.Role, name string) error {
-		_, err := g.Permit(&Proof{Identity: secure.Identity{Role: role, Name: name}})
+		_, err := g.permit(&Principal{Identity: secure.Identity{Role: role, Name: name}})
 		return err
 	}
 	require.ErrorIs(t, permit(secure.User, "app"), errRemoved)
-	_, err := g.Token(secure.NewToken("mine"))
+	_, err := g.checkToken(secure.NewToken("mine"))
 	require.ErrorIs(t, err, errRemoved)
 	require.ErrorContains(t, permit(secure.Operator, "gone"), "revoked")
 	require.NoError(t, permit(secure.Operator, "ann"))

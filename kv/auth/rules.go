@@ -4,10 +4,13 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // rules are what each method, field and value of the wire interface needs.
-var rules = build(map[Rights]string{
+var rules = buildRules(map[Permissions]string{
 	None: `
 		KV.Do KV.Stream
 		RequestBatch.requests
@@ -32,29 +35,37 @@ var rules = build(map[Rights]string{
 		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
 		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,
 	Read: `
-		KV.Get KV.Watch READ SCAN GET GET_TTL SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
+		KV.Get KV.Watch READ SCAN SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
 		Op.lease Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
 		PutRequest.if_absent`,
 	Write: `
-		KV.Put KV.Erase WRITE TXN PUT PUT_KEEP_TTL LEASED_PUT ERASE OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
-	Data: `KV.CompareAndSet INCREMENT INCREMENT_KEEP_TTL EXPIRE LEASE KEEP_LEASE END_LEASE RAISE_VERSIONS Request.version_floor`,
+		KV.Put KV.Erase WRITE TXN OPEN_SESSION CLOSE_SESSION KEEP_ALIVE`,
+	Data: `KV.CompareAndSet RAISE_VERSIONS Request.version_floor`,
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
 		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version
 		LIST_LEASES Request.lease_after`,
-	Speak: `
+	Peer: `
 		Peer.Connect PeerFrame.hello PeerFrame.payloads
 		Hello.protocol Hello.cluster Hello.from Hello.to Hello.refused Hello.address Hello.store Hello.channel Hello.founders_hash
 		Hello.run Hello.past_runs Hello.peer_run Hello.peer_connected Hello.founding Hello.durable
 		Run.history Run.number Run.id Run.durable Run.store Founding.partitions Founding.replicas`,
 })
 
-func build(lists map[Rights]string) map[protoreflect.FullName]Rights {
-	all := map[protoreflect.FullName]Rights{}
-	for needs, names := range lists {
+// buildRules indexes the lists by name, and adds the kinds of operations.
+func buildRules(lists map[Permissions]string) map[protoreflect.FullName]Permissions {
+	all := map[protoreflect.FullName]Permissions{}
+	for required, names := range lists {
 		for _, name := range strings.Fields(names) {
-			all[protoreflect.FullName("holdfast.v1."+name)] = needs
+			all[protoreflect.FullName("holdfast.v1."+name)] = required
+		}
+	}
+	wireKinds := kvpb.OpKind(0).Descriptor().Values()
+	for i := range wireKinds.Len() {
+		wire := wireKinds.Get(i)
+		if kind, _ := kvop.KindOf(kvpb.OpKind(wire.Number())); kind.Valid() {
+			all[wire.FullName()] = ForOperation(kind)
 		}
 	}
 	return all

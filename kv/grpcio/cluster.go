@@ -25,7 +25,7 @@ type Cluster struct {
 var _ kvpb.ClusterServer = (*Cluster)(nil)
 
 // NewCluster returns the service. It supports what the backend implements of Operator, Placer,
-// Upgrader, Grantor and Recorder.
+// Upgrader, UserManager and Recorder.
 func NewCluster(loop Loop, backend Backend) *Cluster {
 	return &Cluster{loop: loop, backend: backend}
 }
@@ -79,10 +79,9 @@ func operate[B, Q any, R proto.Message](ctx context.Context, c *Cluster, req Q, 
 	if !ok {
 		return unanswered[R](kvpb.Code_UNAVAILABLE, "not supported: the members of this node's cluster are fixed")
 	}
-	if a := admittedOf(ctx); a != nil { // the request may come long after its header
-		had := a.permit.Rights
-		if err := a.refresh(); err != nil || had&^a.permit.Rights != 0 {
-			return unanswered[R](kvpb.Code_INVALID, a.who.String()+" has lost its rights")
+	if call := authenticatedCall(ctx); call != nil {
+		if err := call.Reconfirm(); err != nil {
+			return unanswered[R](kvpb.Code_INVALID, err.Error())
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)

@@ -59,8 +59,8 @@ type connKind uint32
 const (
 	// connSilent has said nothing yet, or is in its TLS handshake. It costs little memory.
 	connSilent connKind = iota
-	// connStranger may not call anything in this cluster.
-	connStranger
+	// connUnauthenticated may not call anything in this cluster.
+	connUnauthenticated
 	connOther
 	connClient
 	connNode
@@ -131,8 +131,8 @@ func (c *Conns) add(raw net.Conn) *conn {
 	return n
 }
 
-// maxStrangers bounds the connections of callers that may not call anything.
-const maxStrangers = 256
+// maxUnauthenticated bounds the connections of callers that may not call anything.
+const maxUnauthenticated = 256
 
 // excess returns a connection of unknown kind that must be closed since there are too many, or nil.
 // Silent ones go first. The caller holds mu.
@@ -142,7 +142,7 @@ func (c *Conns) excess() *conn {
 		total += c.unknown[i].Len()
 	}
 	full := total > c.maxOthers+max(0, c.maxClients-len(c.clients))
-	for kind, most := range [connClient]int{connSilent: c.maxOthers, connStranger: min(maxStrangers, c.maxOthers), connOther: total} {
+	for kind, most := range [connClient]int{connSilent: c.maxOthers, connUnauthenticated: min(maxUnauthenticated, c.maxOthers), connOther: total} {
 		if n := c.unknown[kind].Len(); n > most || full && n > 0 {
 			c.warn()
 			return c.unknown[kind].Front().Value.(*conn)
@@ -158,9 +158,9 @@ func (n *conn) drop() {
 	}
 }
 
-// greeted records that a connection has said something: HTTP/2, or a complete TLS handshake. Then
-// its kind is connOther or connStranger.
-func (n *conn) greeted(kind connKind) {
+// handshakeDone records that a connection has said something: HTTP/2, or a complete TLS handshake.
+// Then its kind is connOther or connUnauthenticated.
+func (n *conn) handshakeDone(kind connKind) {
 	if n == nil {
 		return
 	}
@@ -338,7 +338,7 @@ func useConn(ctx context.Context) (refused *kvpb.Response) {
 	if n == nil {
 		return nil
 	}
-	if connKind(n.kind.Load()) < connClient && isForwarded(ctx) && callerOf(ctx).mayBeNode() {
+	if connKind(n.kind.Load()) < connClient && isForwarded(ctx) && clientOf(ctx).mayBeNode() {
 		ofNode(ctx)
 	}
 	if n.use() {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -129,12 +130,12 @@ func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
 	if k.cfg.Watch == nil {
 		return k.UnimplementedKVServer.Watch(in, stream)
 	}
-	if a := admittedOf(stream.Context()); a != nil {
-		guarded := &guardedWatch{stream, a, in}
-		if err := guarded.check(); err != nil {
+	if call := authenticatedCall(stream.Context()); call != nil {
+		authorized := &authorizedWatch{stream, call, in}
+		if err := authorized.check(); err != nil {
 			return err
 		}
-		stream = guarded
+		stream = authorized
 	}
 	return k.cfg.Watch(k.stopping, in, &WatchCall{KV_WatchServer: stream, kv: k, conn: connOf(stream.Context())})
 }
@@ -157,16 +158,16 @@ func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.
 // execute runs a request on this node or on the node that serves its partition (GRPC-5).
 func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	begin := time.Now()
-	resp, a := useConn(ctx), admittedOf(ctx)
-	if resp == nil && a != nil {
-		_ = a.refresh() // the request may come long after its header; refuse answers
-		resp = a.refuse(req)
+	resp, call := useConn(ctx), authenticatedCall(ctx)
+	if resp == nil && call != nil {
+		_ = call.Refresh() // the request may come long after its headers; after an error it is rejected
+		resp = call.AuthorizeRequest(req)
 	}
 	if resp == nil {
 		resp = k.run(ctx, req)
 	}
-	if a != nil && amends(req) {
-		resp = a.amend(req, resp)
+	if call != nil && auth.NeedsAmending(req) {
+		resp = call.Amend(req, resp)
 	}
 	resp.Id = req.Id
 	k.cfg.Metrics.unary(req.Kind, resp.Code, time.Since(begin))

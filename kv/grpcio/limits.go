@@ -71,7 +71,7 @@ const clusterMethods = "/holdfast.v1.Cluster/"
 // unauthenticated reports whether the client of a connection has not proven who it is.
 func unauthenticated(c net.Conn) bool {
 	n := connFrom(c.RemoteAddr())
-	return n != nil && connKind(n.kind.Load()) == connStranger
+	return n != nil && connKind(n.kind.Load()) == connUnauthenticated
 }
 
 // keepReports charges the large responses of the Cluster service to their calls, since gRPC keeps

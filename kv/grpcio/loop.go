@@ -61,8 +61,8 @@ type Upgrader interface {
 	Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeResponse))
 }
 
-// Grantor is implemented by a Backend that records who may do what.
-type Grantor interface {
+// UserManager is implemented by a Backend that records who may do what.
+type UserManager interface {
 	// Access is called like the methods of Operator. key is random, for users.Change.
 	Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.AccessResponse))
 }

@@ -31,11 +31,11 @@ func NewServer(s Services) *grpc.Server {
 		gate = &Gate{}
 	}
 	cfg := intake.Config{
-		Credentials: &greeter{gate: gate}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
+		Credentials: &handshaker{secure: gate.Secure}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
 	}
 	options := append(ServerOptions(), grpc.ChainStreamInterceptor(s.Health.reflection), grpc.ChainUnaryInterceptor(keepReports))
 	if gate.Secure != nil {
-		cfg.Authorize = gate.admit
+		cfg.Authorize = gate.authorize
 		options = append(options, grpc.UnaryInterceptor(gate.audit))
 	}
 	srv := intake.NewServer(cfg, options...)

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -24,7 +25,7 @@ type clientStream struct {
 	// conn is nil if connections are not bounded.
 	conn *conn
 	// caller is nil if it may do everything. It is owned by the loop.
-	caller *admitted
+	call *auth.Call
 	// revoked has a token when the caller may do nothing any more.
 	revoked chan struct{}
 	// replies take the answers to writes, reads and scans.
@@ -124,7 +125,7 @@ func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
 		return statusOf(refused)
 	}
 	s := &clientStream{
-		kv: k, stream: stream, conn: connOf(stream.Context()), caller: admittedOf(stream.Context()), revoked: make(chan struct{}, 1),
+		kv: k, stream: stream, conn: connOf(stream.Context()), call: authenticatedCall(stream.Context()), revoked: make(chan struct{}, 1),
 		behind: map[uint64]bool{}, answered: make(chan struct{}, 1), room: make(chan struct{}, 1), posted: make(chan struct{}, maxBatchesWaiting),
 	}
 	s.typical[classScan] = scanBytes
@@ -172,8 +173,8 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 	<-s.posted
 	m := s.kv.cfg.Metrics
 	var revoked error
-	if s.caller != nil {
-		revoked = s.caller.refresh()
+	if s.call != nil {
+		revoked = s.call.Refresh()
 	}
 	for i := range reqs {
 		req, size := reqs[i].Request, reqs[i].large
@@ -192,14 +193,14 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 			signal(s.revoked)
 			continue
 		}
-		if s.caller != nil {
-			if refused := s.caller.refuse(req); refused != nil {
+		if s.call != nil {
+			if refused := s.call.AuthorizeRequest(req); refused != nil {
 				reply(refused)
 				continue
 			}
-			if amends(req) {
+			if auth.NeedsAmending(req) {
 				rest := reply
-				reply = func(resp *kvpb.Response) { rest(s.caller.amend(req, resp)) }
+				reply = func(resp *kvpb.Response) { rest(s.call.Amend(req, resp)) }
 			}
 		}
 		if i == 0 && m != nil && c != classWatch {

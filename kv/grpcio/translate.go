@@ -115,14 +115,18 @@ func statusOf(resp *kvpb.Response) error {
 	case kvpb.Code_UNAVAILABLE, kvpb.Code_OVERLOADED, kvpb.Code_INVALID, kvpb.Code_WRONG_CLUSTER, kvpb.Code_ABORTED:
 		text = "not applied: " + text
 	}
-	st := status.New(code, text)
+	return withResponse(status.New(code, text), resp)
+}
+
+// withResponse returns the error for a status, with a response attached as a detail.
+func withResponse(st *status.Status, resp *kvpb.Response) error {
 	if detailed, err := st.WithDetails(resp); err == nil {
 		st = detailed
 	}
 	return st.Err()
 }
 
-// responseOf returns the response that statusOf attached to an error, or nil.
+// responseOf returns the response that is attached to an error, or nil.
 func responseOf(err error) *kvpb.Response {
 	for _, detail := range status.Convert(err).Details() {
 		if resp, ok := detail.(*kvpb.Response); ok {

@@ -132,7 +132,7 @@ func (c *conn) handle(in resp.Command) bool {
 		r.ok()
 		c.answer(r, size)
 		return false
-	case !c.known.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
+	case !c.authenticated.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
 		r.fail(errNoAuth)
 	case c.server.stopping.Load() && (cmd.plan != nil || cmd == commands["exec"]):
 		c.txn.broken = true
@@ -164,7 +164,7 @@ func (c *conn) submit(cmd *command, args [][]byte, size int64) (wrong string) {
 	if wrong != "" {
 		return wrong
 	}
-	if wrong = c.forbidden(p.allowed); wrong != "" {
+	if wrong = c.authorize(p.checkPermissions); wrong != "" {
 		return wrong
 	}
 	k := &call{reply: c.reply(), size: size}

@@ -40,9 +40,9 @@ type conn struct {
 	raw, stream net.Conn
 	in          *resp.Reader
 
-	caller Caller
+	access Access
 	// known: the caller needs no AUTH. Any goroutine may read it, and id.
-	known atomic.Bool
+	authenticated atomic.Bool
 	// alive ends with kill.
 	alive  context.Context
 	cancel context.CancelFunc
@@ -95,7 +95,7 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 	c.noteIO()
 	c.alive, c.cancel = context.WithCancel(context.Background())
 	if s.cfg.Admit == nil {
-		c.become(Caller{Anyone: true})
+		c.setAccess(Access{Trusted: true})
 	}
 	return c
 }
@@ -156,7 +156,7 @@ func (c *conn) admit() bool {
 		return true
 	}
 	_ = c.raw.SetDeadline(time.Now().Add(max(admitWithin, c.server.cfg.Timeout)))
-	stream, caller, err := c.server.cfg.Admit(c.raw)
+	stream, access, err := c.server.cfg.Admit(c.raw)
 	if stream != nil {
 		c.stream = stream
 	}
@@ -167,7 +167,7 @@ func (c *conn) admit() bool {
 		c.hangUp()
 		return false
 	}
-	c.become(caller)
+	c.setAccess(access)
 	return true
 }
 
@@ -182,7 +182,7 @@ func (c *conn) hangUp() {
 
 // read takes commands until the client hangs up, sends QUIT or breaks the protocol.
 func (c *conn) read() {
-	for n := 0; n < strangerCommands || c.known.Load(); n++ {
+	for n := 0; n < maxUnauthenticatedCommands || c.authenticated.Load(); n++ {
 		command, err := c.in.Next()
 		if err != nil {
 			if !c.reject(err) {

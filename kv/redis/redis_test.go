@@ -151,7 +151,7 @@ func TestStrangersGiveWay(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s, err := Start(Config{
-		Listener: l, MaxConns: 1, Timeout: time.Hour, Admit: func(c net.Conn) (net.Conn, Caller, error) { return c, Caller{}, nil },
+		Listener: l, MaxConns: 1, Timeout: time.Hour, Admit: func(c net.Conn) (net.Conn, Access, error) { return c, Access{}, nil },
 		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
 	})
 	require.NoError(t, err)
@@ -159,9 +159,9 @@ func TestStrangersGiveWay(t *testing.T) {
 	first, second := connect(t, s), connect(t, s)
 	_, err = first.Read(make([]byte, 1))
 	require.Error(t, err)
-	_, err = io.WriteString(second, strings.Repeat("PING\r\n", 2*strangerCommands))
+	_, err = io.WriteString(second, strings.Repeat("PING\r\n", 2*maxUnauthenticatedCommands))
 	require.NoError(t, err)
 	all, err := io.ReadAll(second)
 	require.NoError(t, err)
-	require.Equal(t, strangerCommands, bytes.Count(all, []byte("-NOAUTH ")))
+	require.Equal(t, maxUnauthenticatedCommands, bytes.Count(all, []byte("-NOAUTH ")))
 }

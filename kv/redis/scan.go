@@ -62,9 +62,9 @@ func (c *conn) scan(a [][]byte, r *reply) {
 		return
 	}
 	o, wrong := readScanOptions(a[2:])
-	prefix, user := literal(o.pattern), c.caller.identity()
+	prefix, user := literal(o.pattern), c.access.identity()
 	if wrong == "" {
-		wrong = c.forbidden(func(p *auth.Permit) error { return p.Prefix(prefix) })
+		wrong = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(prefix) })
 	}
 	if wrong != "" {
 		r.fail(wrong)

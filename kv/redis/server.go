@@ -31,7 +31,7 @@ type Config struct {
 	// Admit does what precedes the first command, such as a handshake. If it refuses the client,
 	// the error is the reply, on the connection that it returns with it, if any. nil admits
 	// everybody.
-	Admit func(net.Conn) (net.Conn, Caller, error)
+	Admit func(net.Conn) (net.Conn, Access, error)
 	// Guard judges the callers that Admit returns; nil without that.
 	Guard *auth.Guard
 	// Client says how to reach the cluster. Its timeouts are replaced.
@@ -137,7 +137,7 @@ func (s *Server) accept() {
 func (s *Server) add(raw net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended || len(s.conns) >= s.cfg.MaxConns && !s.dropStranger() {
+	if s.ended || len(s.conns) >= s.cfg.MaxConns && !s.evictUnauthenticated() {
 		// A new connection has room for so little, so this does not wait.
 		_ = raw.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = raw.Write([]byte("-ERR max number of clients reached\r\n"))
@@ -155,12 +155,12 @@ func (s *Server) add(raw net.Conn) {
 	})
 }
 
-// dropStranger disconnects the oldest client that has not proven who it is, so that such clients
-// keep nobody out. The caller holds mu.
-func (s *Server) dropStranger() bool {
+// evictUnauthenticated disconnects the oldest client that has not proven who it is, so that such
+// clients keep nobody out. The caller holds mu.
+func (s *Server) evictUnauthenticated() bool {
 	var oldest *conn
 	for c := range s.conns {
-		if !c.known.Load() && (oldest == nil || c.id < oldest.id) {
+		if !c.authenticated.Load() && (oldest == nil || c.id < oldest.id) {
 			oldest = c
 		}
 	}

@@ -68,7 +68,7 @@ func (c *conn) hello(a [][]byte, r *reply) {
 			return
 		}
 	}
-	if !c.known.Load() {
+	if !c.authenticated.Load() {
 		r.fail(errNoAuth)
 		return
 	}

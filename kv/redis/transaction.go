@@ -86,7 +86,7 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 		var wrong string
 		if q.plan, wrong = cmd.plan(in.Args); wrong != "" {
 			own.fail(wrong)
-		} else if wrong = c.forbidden(q.plan.allowed); wrong != "" {
+		} else if wrong = c.authorize(q.plan.checkPermissions); wrong != "" {
 			return reject(wrong)
 		}
 		q.keys = cmd.keys(in.Args)
@@ -116,7 +116,7 @@ func (c *conn) watch(args [][]byte, r *reply) {
 		r.fail("ERR too many keys: at most 128 can be watched")
 		return
 	}
-	if wrong := c.forbidden(func(p *auth.Permit) error { return p.Watch(keys, nil) }); wrong != "" {
+	if wrong := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(keys, nil) }); wrong != "" {
 		c.txn.unsure = true
 		r.fail(wrong)
 		return
@@ -180,7 +180,7 @@ func (c *conn) exec(size int64) {
 	case t.unsure:
 		why = "EXECABORT Transaction discarded because WATCH failed."
 	default:
-		why = c.forbidden(t.allowed)
+		why = c.authorize(t.checkPermissions)
 	}
 	if why == "" && !c.work.admit(k, t.demand()) {
 		why = unavailable + errNoMemory.Error()

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Bundle is a set of trusted CAs, as in AuthorityFile. Members that have expired do no harm.
+// Bundle is a set of trusted CAs, as in CAFile. Members that have expired do no harm.
 type Bundle struct {
 	// Certificates must not be modified.
 	Certificates []*x509.Certificate
@@ -153,9 +153,9 @@ func wrongUsage(err error) bool {
 
 var usageNames = map[x509.ExtKeyUsage]string{x509.ExtKeyUsageClientAuth: "client authentication", x509.ExtKeyUsageServerAuth: "server authentication"}
 
-// distrust says what is wrong with the chain at the other end of a connection, as the predicate of
-// a sentence. It returns "" if the chain is valid.
-func (b *Bundle) distrust(chain []*x509.Certificate, now time.Time, usage x509.ExtKeyUsage) (Validity, string) {
+// verifyPeer says what is wrong with the chain at the other end of a connection, as the predicate
+// of a sentence. It returns "" if the chain is valid.
+func (b *Bundle) verifyPeer(chain []*x509.Certificate, now time.Time, usage x509.ExtKeyUsage) (Validity, string) {
 	v, err := b.Verify(chain, now, usage)
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
 	switch cert := outOfDate(err); {
@@ -170,7 +170,7 @@ func (b *Bundle) distrust(chain []*x509.Certificate, now time.Time, usage x509.E
 	case wrongUsage(err):
 		return v, fmt.Sprintf("has a certificate that does not allow %s: add that usage, or use `holdfast certs create`", usageNames[usage])
 	case unknown:
-		return v, "has a certificate of an unknown authority: use certificates of one `holdfast certs create`, or add the CA to " + AuthorityFile
+		return v, "has a certificate of an unknown authority: use certificates of one `holdfast certs create`, or add the CA to " + CAFile
 	}
 	return v, "has an invalid certificate: " + err.Error()
 }

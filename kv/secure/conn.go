@@ -35,8 +35,8 @@ type Conn struct {
 	// draining is set when the connection is about to be closed.
 	draining atomic.Bool
 
-	// The chain was last verified with checked, and must be verified again after due, unless that is
-	// zero. openConns.mu guards both.
+	// The chain was last verified with checked, and must be verified again after due, unless that
+	// is zero. openConns.mu guards both.
 	checked *loaded
 	due     time.Time
 }
@@ -163,12 +163,12 @@ func (c *Credentials) reviewConns() {
 // review returns why the connection must be closed, or "". The caller holds openConns.mu.
 func (k *Conn) review(l *loaded, now time.Time) (reason string) {
 	due := !k.due.IsZero() && now.After(k.due)
-	if !due && (k.checked == l || k.checked.files.authorities == l.files.authorities) {
+	if !due && (k.checked == l || k.checked.files.cas == l.files.cas) {
 		k.checked = l
 		return ""
 	}
 	k.checked = l
-	v, err := l.authorities.Verify(k.chain, now, k.usage)
+	v, err := l.cas.Verify(k.chain, now, k.usage)
 	switch {
 	case !k.accepted && err == nil:
 		return "its certificate was rejected, and has become valid"

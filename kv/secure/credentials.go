@@ -21,8 +21,8 @@ type Credentials struct {
 	log       *slog.Logger
 
 	loaded atomic.Pointer[loaded]
-	// computing has a place for each handshake that may use a processor.
-	computing chan struct{}
+	// handshakeSlots has a place for each handshake that may use a processor.
+	handshakeSlots chan struct{}
 
 	reloader reloader
 	open     openConns
@@ -30,9 +30,9 @@ type Credentials struct {
 
 // loaded is a consistent set of credentials. It is immutable.
 type loaded struct {
-	files       files
-	authorities *Bundle
-	identity    Identity
+	files    files
+	cas      *Bundle
+	identity Identity
 	// A client has either a token, or a certificate with its parsed chain and their validity.
 	token       string
 	certificate tls.Certificate
@@ -50,7 +50,7 @@ func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 	if log == nil {
 		log = slog.Default()
 	}
-	c := &Credentials{dir: dir, tokenFile: tokenFile, log: log, computing: make(chan struct{}, handshakesAtOnce())}
+	c := &Credentials{dir: dir, tokenFile: tokenFile, log: log, handshakeSlots: make(chan struct{}, maxConcurrentHandshakes())}
 	c.reloader.lock = make(chan struct{}, 1)
 	f, err := c.readFiles()
 	if err != nil {
@@ -66,8 +66,8 @@ func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(filepath.Join(dir, AuthorityKeyFile)); err == nil {
-		return nil, fmt.Errorf("%s has the key of the CA (%s), which can issue certificates for everybody: keep it on another machine", dir, AuthorityKeyFile)
+	if _, err := os.Stat(filepath.Join(dir, CAKeyFile)); err == nil {
+		return nil, fmt.Errorf("%s has the key of the CA (%s), which can issue certificates for everybody: keep it on another machine", dir, CAKeyFile)
 	}
 	c.loaded.Store(l)
 	return c, nil
@@ -83,16 +83,16 @@ func (c *Credentials) Expires() time.Time { return c.Validity().Until }
 // Validity describes the chain of the certificate in use.
 func (c *Credentials) Validity() Validity { return c.loaded.Load().validity }
 
-// Authorities returns the CAs that are trusted now.
-func (c *Credentials) Authorities() *Bundle { return c.loaded.Load().authorities }
+// TrustedCAs returns the CAs that are trusted now.
+func (c *Credentials) TrustedCAs() *Bundle { return c.loaded.Load().cas }
 
 func (c *Credentials) readFiles() (files, error) { return readFiles(c.dir, c.tokenFile != "") }
 
 // parse checks that the files belong together, regardless of the time.
 func (c *Credentials) parse(f files) (l *loaded, err error) {
 	l = &loaded{files: f}
-	if l.authorities, err = ParseBundle([]byte(f.authorities)); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, AuthorityFile), err)
+	if l.cas, err = ParseBundle([]byte(f.cas)); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(c.dir, CAFile), err)
 	}
 	if c.tokenFile != "" {
 		l.token, l.identity.Cluster, err = c.tokens.load(c.tokenFile)
@@ -114,7 +114,7 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 		usages = append(usages, x509.ExtKeyUsageServerAuth)
 	}
 	for _, usage := range usages {
-		l.validity, err = l.authorities.validity(l.chain, time.Now(), usage)
+		l.validity, err = l.cas.validity(l.chain, time.Now(), usage)
 		switch {
 		case wrongUsage(err):
 			return nil, fmt.Errorf("the certificate of %s in %s does not allow %s: add that extended key usage", l.identity, c.dir, usageNames[usage])
@@ -124,7 +124,7 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 				l.identity, c.dir, ca.Subject, timestamp(ca.NotBefore), timestamp(ca.NotAfter))
 		case err != nil:
 			return nil, fmt.Errorf("the certificate of %s in %s was not issued by an authority in %s (intermediate CAs belong in %s, after the certificate): %w",
-				l.identity, c.dir, AuthorityFile, CertificateFile, err)
+				l.identity, c.dir, CAFile, CertificateFile, err)
 		}
 	}
 	return l, nil
@@ -133,8 +133,8 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 // check returns an error if the credentials cannot work at now.
 func (l *loaded) check(now time.Time) error {
 	if l.chain == nil {
-		if len(l.authorities.validCAs(now)) == 0 {
-			return fmt.Errorf("every CA in %s has expired or is not valid yet", AuthorityFile)
+		if len(l.cas.validCAs(now)) == 0 {
+			return fmt.Errorf("every CA in %s has expired or is not valid yet", CAFile)
 		}
 		return nil
 	}

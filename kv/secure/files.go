@@ -21,11 +21,11 @@ import (
 // The files of a directory with credentials. They have the names of the keys of a Kubernetes secret
 // of type tls.
 const (
-	AuthorityFile   = "ca.crt"
+	CAFile          = "ca.crt"
 	CertificateFile = "tls.crt"
 	KeyFile         = "tls.key"
-	// AuthorityKeyFile must not be where credentials are used, because it can issue certificates.
-	AuthorityKeyFile = "ca.key"
+	// CAKeyFile must not be where credentials are used, because it can issue certificates.
+	CAKeyFile = "ca.key"
 )
 
 const (
@@ -62,18 +62,18 @@ func ReadFile(path string) ([]byte, error) {
 }
 
 // files holds the contents of a directory with credentials.
-type files struct{ authorities, certificate, key string }
+type files struct{ cas, certificate, key string }
 
 // readFiles reads a directory. A client with a token needs only the CA bundle.
-func readFiles(dir string, onlyAuthorities bool) (f files, err error) {
+func readFiles(dir string, onlyCAs bool) (f files, err error) {
 	read := func(name string) (string, error) {
 		data, err := ReadFile(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
-			err = fmt.Errorf("%s has no file %s: `holdfast certs create` makes %s, %s and %s", dir, name, AuthorityFile, CertificateFile, KeyFile)
+			err = fmt.Errorf("%s has no file %s: `holdfast certs create` makes %s, %s and %s", dir, name, CAFile, CertificateFile, KeyFile)
 		}
 		return string(data), err
 	}
-	if f.authorities, err = read(AuthorityFile); err != nil || onlyAuthorities {
+	if f.cas, err = read(CAFile); err != nil || onlyCAs {
 		return f, err
 	}
 	if f.certificate, err = read(CertificateFile); err != nil {

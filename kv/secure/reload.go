@@ -20,7 +20,7 @@ const (
 )
 
 var errUnrelated = errors.New("they belong to an unrelated CA, which the other nodes and clients may not trust: " +
-	"add the new CA to " + AuthorityFile + " everywhere before renewing certificates, or restart to switch at once")
+	"add the new CA to " + CAFile + " everywhere before renewing certificates, or restart to switch at once")
 
 // reloader is the state of reloading the files (SEC-3).
 type reloader struct {
@@ -96,7 +96,7 @@ func (c *Credentials) reload() {
 		return
 	}
 	// A bad certificate must not hold up a change of the CAs that suits the certificate in use.
-	kept := files{authorities: f.authorities, certificate: current.files.certificate, key: current.files.key}
+	kept := files{cas: f.cas, certificate: current.files.certificate, key: current.files.key}
 	if kept != current.files && kept != f {
 		if next, err := c.successor(current, kept); err == nil {
 			c.use(next)
@@ -139,9 +139,9 @@ func (c *Credentials) successor(current *loaded, f files) (*loaded, error) {
 // related reports whether next can follow current in a renewal, or in a step of a CA rotation.
 func related(current, next *loaded, now time.Time) bool {
 	if current.chain == nil {
-		return current.authorities.overlaps(next.authorities, now)
+		return current.cas.overlaps(next.cas, now)
 	}
-	return current.authorities.trusts(next.chain, now) || next.authorities.trusts(current.chain, now)
+	return current.cas.trusts(next.chain, now) || next.cas.trusts(current.chain, now)
 }
 
 // report records whether the files on disk are acceptable.
@@ -160,7 +160,7 @@ func (c *Credentials) report(err error) {
 func (c *Credentials) use(next *loaded) {
 	c.loaded.Store(next)
 	if c.tokenFile == "" {
-		c.log.Info("certificates were renewed", "directory", c.dir, "expires", next.validity.Until, "trusted_cas", len(next.authorities.Certificates))
+		c.log.Info("certificates were renewed", "directory", c.dir, "expires", next.validity.Until, "trusted_cas", len(next.cas.Certificates))
 	}
 }
 
@@ -174,7 +174,7 @@ func (c *Credentials) follow(chain []*x509.Certificate, usage x509.ExtKeyUsage) 
 	if next == nil || len(chain) == 0 || next.check(now) != nil {
 		return false
 	}
-	if _, err := next.authorities.Verify(chain, now, usage); err != nil {
+	if _, err := next.cas.Verify(chain, now, usage); err != nil {
 		return false
 	}
 	if is, err := IdentityOf(chain[0]); err != nil || is.Cluster != next.identity.Cluster {

@@ -124,7 +124,7 @@ func TestReloadIgnoresHalfWrittenBundles(t *testing.T) {
 		node, whole := first.node(t, year).load(t, first, second), bundleOf(first, second)
 		l := works(t, second.user(t, year).load(t, first, second), node)
 		write := func(data []byte) {
-			require.NoError(t, os.WriteFile(filepath.Join(node.dir, AuthorityFile), data, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(node.dir, CAFile), data, 0o600))
 		}
 		write(bundleOf(first))
 		go node.Refresh()
@@ -153,7 +153,7 @@ func TestReloadFollowsSecretVolumes(t *testing.T) {
 			require.NoError(t, os.RemoveAll(filepath.Join(dir, fmt.Sprint("..", version-1))))
 		}
 		update(1, root.node(t, day))
-		for _, name := range []string{AuthorityFile, CertificateFile, KeyFile} {
+		for _, name := range []string{CAFile, CertificateFile, KeyFile} {
 			require.NoError(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)))
 		}
 		node, err := Load(dir, slog.New(slog.DiscardHandler))
@@ -167,7 +167,7 @@ func TestReloadFollowsSecretVolumes(t *testing.T) {
 
 // No contents of the files make parsing panic, and a key is only ever paired with its certificate.
 func FuzzParse(f *testing.F) {
-	a, _, err := NewAuthority("mine", time.Now())
+	a, _, err := NewCA("mine", time.Now())
 	require.NoError(f, err)
 	certificate, key, err := a.Issue(NodeIdentity("mine", 1), nil, time.Now())
 	require.NoError(f, err)

@@ -19,14 +19,14 @@ import (
 
 // pki is the authority of a cluster.
 type pki struct {
-	*Authority
+	*CA
 	cluster string
 	now     time.Time
 }
 
 func newPKI(t *testing.T, cluster string) *pki {
 	now := time.Now()
-	a, _, err := NewAuthority(cluster, now.Add(-authorityFor*2/3)) // it has signed certificates that have ended
+	a, _, err := NewCA(cluster, now.Add(-caLifetime*2/3)) // it has signed certificates that have ended
 	require.NoError(t, err)
 	return &pki{a, cluster, now}
 }
@@ -39,7 +39,7 @@ func (p *pki) write(t *testing.T, dir string, role Role, name string) {
 }
 
 func writeFiles(t *testing.T, dir string, authorities, certificate, key []byte) {
-	for name, data := range map[string][]byte{AuthorityFile: authorities, CertificateFile: certificate, KeyFile: key} {
+	for name, data := range map[string][]byte{CAFile: authorities, CertificateFile: certificate, KeyFile: key} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
 }
@@ -56,12 +56,14 @@ func (p *pki) load(t *testing.T, role Role, name string) *Credentials {
 type met struct {
 	called, answered net.Conn
 	callErr          error
-	caller           Caller
+	caller           Client
 }
 
 // meet connects a caller to a node.
 func meet(t *testing.T, caller, node *Credentials, id uint64) met {
-	return meetBy(t, node, func(raw net.Conn) (net.Conn, error) { return caller.Call(t.Context(), raw, "10.0.0.3:7001", id) })
+	return meetBy(t, node, func(raw net.Conn) (net.Conn, error) {
+		return caller.ClientHandshake(t.Context(), raw, "10.0.0.3:7001", id)
+	})
 }
 
 func meetBy(t *testing.T, node *Credentials, call func(net.Conn) (net.Conn, error)) (m met) {
@@ -75,7 +77,7 @@ func meetBy(t *testing.T, node *Credentials, call func(net.Conn) (net.Conn, erro
 		if err != nil {
 			return
 		}
-		if m.answered, m.caller, err = node.Answer(raw); err != nil {
+		if m.answered, m.caller, err = node.ServerHandshake(raw); err != nil {
 			_ = raw.Close()
 		}
 	}()
@@ -97,8 +99,8 @@ func meetBy(t *testing.T, node *Credentials, call func(net.Conn) (net.Conn, erro
 // any other. Method: one wrong certificate for each thing that is checked.
 func TestCallersCheckWhoAnswers(t *testing.T) {
 	mine, other := newPKI(t, "mine"), newPKI(t, "mine")
-	old := &pki{mine.Authority, "mine", mine.now.Add(-certificateFor - 48*time.Hour)}
-	foreign := &pki{mine.Authority, "theirs", mine.now}
+	old := &pki{mine.CA, "mine", mine.now.Add(-certificateLifetime - 48*time.Hour)}
+	foreign := &pki{mine.CA, "theirs", mine.now}
 	me := mine.load(t, Node, "1")
 	for _, x := range []struct {
 		node *Credentials
@@ -116,7 +118,7 @@ func TestCallersCheckWhoAnswers(t *testing.T) {
 		m := meet(t, me, x.node, x.id)
 		if x.why == "" {
 			require.NoError(t, m.callErr)
-			require.Equal(t, Caller{Identity: NodeIdentity("mine", 1)}, m.caller)
+			require.Equal(t, Client{Identity: NodeIdentity("mine", 1)}, m.caller)
 			continue
 		}
 		require.ErrorContains(t, m.callErr, x.why)
@@ -128,8 +130,8 @@ func TestCallersCheckWhoAnswers(t *testing.T) {
 // what is wrong.
 func TestNodesKnowTheirCallers(t *testing.T) {
 	mine, other := newPKI(t, "mine"), newPKI(t, "mine")
-	old := &pki{mine.Authority, "mine", mine.now.Add(-certificateFor - 48*time.Hour)}
-	foreign := &pki{mine.Authority, "theirs", mine.now}
+	old := &pki{mine.CA, "mine", mine.now.Add(-certificateLifetime - 48*time.Hour)}
+	foreign := &pki{mine.CA, "theirs", mine.now}
 	node := mine.load(t, Node, "1")
 	for _, x := range []struct {
 		caller   *Credentials
@@ -153,10 +155,10 @@ func TestNodesKnowTheirCallers(t *testing.T) {
 		})
 		require.NoError(t, m.callErr)
 		if x.stranger == "" {
-			require.Equal(t, Caller{Identity: x.caller.Identity()}, m.caller)
+			require.Equal(t, Client{Identity: x.caller.Identity()}, m.caller)
 			continue
 		}
-		require.Contains(t, m.caller.Stranger, x.stranger)
+		require.Contains(t, m.caller.Problem, x.stranger)
 		require.Empty(t, m.caller.Role, "a stranger has no role")
 	}
 }
@@ -175,7 +177,7 @@ func TestCallersNoticePlainServers(t *testing.T) {
 	}()
 	raw, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
-	_, err = newPKI(t, "mine").load(t, User, "app1").Call(t.Context(), raw, "10.0.0.3:7001", 0)
+	_, err = newPKI(t, "mine").load(t, User, "app1").ClientHandshake(t.Context(), raw, "10.0.0.3:7001", 0)
 	var refused *RefusedError
 	require.ErrorAs(t, err, &refused)
 	require.True(t, refused.Plain)
@@ -193,7 +195,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	require.NoError(t, err)
 	first := meet(t, before.load(t, User, "old"), node, 1)
 	require.NoError(t, first.callErr)
-	require.Empty(t, first.caller.Stranger)
+	require.Empty(t, first.caller.Problem)
 
 	// A key without its certificate, as in the middle of a copy.
 	certificate, key, err := after.Issue(NodeIdentity("mine", 1), nil, time.Now())
@@ -210,7 +212,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	node.Refresh()
 	second := meet(t, after.load(t, User, "new"), node, 1)
 	require.NoError(t, second.callErr)
-	require.Empty(t, second.caller.Stranger)
+	require.Empty(t, second.caller.Problem)
 
 	// The old one goes.
 	writeFiles(t, dir, after.Certificate, certificate, key)
@@ -224,7 +226,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 		conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{before.load(t, User, "old").loaded.Load().certificate}})
 		return conn, conn.Handshake()
 	})
-	require.Contains(t, m.caller.Stranger, "unknown authority")
+	require.Contains(t, m.caller.Problem, "unknown authority")
 
 	// A certificate of somebody else is a mistake, not a renewal.
 	after.write(t, dir, Node, "2")
@@ -271,12 +273,12 @@ func TestUnfinishedHandshakesKeepNobodyOut(t *testing.T) {
 			if err != nil {
 				return
 			}
-			go func() { _, _, _ = node.Answer(raw) }()
+			go func() { _, _, _ = node.ServerHandshake(raw) }()
 		}
 	}()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	for range 10 * cap(node.computing) {
+	for range 10 * cap(node.handshakeSlots) {
 		raw, err := net.Dial("tcp", l.Addr().String())
 		require.NoError(t, err)
 		defer raw.Close()
@@ -285,7 +287,7 @@ func TestUnfinishedHandshakesKeepNobodyOut(t *testing.T) {
 	}
 	raw, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
-	conn, err := me.Call(ctx, raw, l.Addr().String(), 1)
+	conn, err := me.ClientHandshake(ctx, raw, l.Addr().String(), 1)
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())
 }
@@ -318,7 +320,7 @@ func TestLoadNamesTheMistake(t *testing.T) {
 	require.ErrorContains(t, err, "`holdfast certs create` makes")
 	dir := t.TempDir()
 	mine.write(t, dir, Node, "1")
-	require.NoError(t, os.WriteFile(filepath.Join(dir, AuthorityKeyFile), key, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, CAKeyFile), key, 0o600))
 	_, err = Load(dir, nil)
 	require.ErrorContains(t, err, "keep it on another machine")
 }

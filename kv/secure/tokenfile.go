@@ -28,9 +28,9 @@ const (
 	tokenPollInterval = 50 * time.Millisecond
 )
 
-// LoadCaller is Load if tokenFile is empty. Otherwise the caller proves who it is with the token in
+// LoadClient is Load if tokenFile is empty. Otherwise the caller proves who it is with the token in
 // that file, and dir only needs the authorities. Its Identity has nothing but the cluster.
-func LoadCaller(dir, tokenFile string) (*Credentials, error) { return load(dir, tokenFile, nil) }
+func LoadClient(dir, tokenFile string) (*Credentials, error) { return load(dir, tokenFile, nil) }
 
 // Token returns the token that is in the caller's file now or, while the file is unusable, the last
 // token that was. It returns "" if the caller has a certificate.

@@ -103,7 +103,7 @@ func (g *guarded) dial(dir, tokenFile string) *client.Client {
 // withToken returns a client that has no certificate.
 func (g *guarded) withToken() *client.Client {
 	dir := g.t.TempDir()
-	require.NoError(g.t, os.WriteFile(filepath.Join(dir, secure.AuthorityFile), g.keys.authority.Certificate, 0o600))
+	require.NoError(g.t, os.WriteFile(filepath.Join(dir, secure.CAFile), g.keys.authority.Certificate, 0o600))
 	return g.dial(dir, g.tokenFile())
 }
 

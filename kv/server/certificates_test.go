@@ -23,7 +23,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	t.Parallel()
 	k, removed, c := newKeyring(t), newKeyring(t), newCluster(t, 1)
 	trust := func(dir string, cas ...[]byte) {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, secure.AuthorityFile), slices.Concat(cas...), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, secure.CAFile), slices.Concat(cas...), 0o600))
 	}
 	own := k.of(secure.Node, "1")
 	for _, dir := range []string{own, removed.of(secure.User, "u"), removed.of(secure.Node, "2")} {

@@ -56,7 +56,7 @@ func (s *Server) serveRedis() (err error) {
 		}
 		return open(ctx, address)
 	}
-	var admit func(net.Conn) (net.Conn, redis.Caller, error)
+	var admit func(net.Conn) (net.Conn, redis.Access, error)
 	if s.secure != nil {
 		admit = s.admitRedisClient
 	}
@@ -75,32 +75,40 @@ func (s *Server) serveRedis() (err error) {
 const redisTLS = "connect with TLS and ca.crt, and with a token or the tls.crt and tls.key of a user " +
 	"(redis-cli: --tls --cacert, and --askpass or --cert and --key)"
 
-// admitRedisClient encrypts a connection, and looks at its certificate if it has one.
-func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Caller, error) {
-	conn, encrypted, err := secure.Begin(raw)
-	refuse := func(who *auth.Proof, reason auth.Reason, reply string) (net.Conn, redis.Caller, error) {
-		s.guard.Refused(who, raw.RemoteAddr().String(), reason)
-		return conn, redis.Caller{}, errors.New(reply)
-	}
+// admitRedisClient performs the TLS handshake of a Redis connection, and authenticates the client
+// if it presents a certificate.
+func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Access, error) {
+	conn, encrypted, err := secure.DetectTLS(raw)
 	switch {
 	case err != nil:
-		return nil, redis.Caller{}, err
+		return nil, redis.Access{}, err
 	case !encrypted && s.secure.Optional:
-		return conn, redis.Caller{Anyone: true}, nil
-	case !encrypted:
-		return refuse(nil, auth.NoTLS, "NOAUTH this cluster needs certificates: "+redisTLS)
+		return conn, redis.Access{Trusted: true}, nil
 	}
-	conn, caller, err := s.secure.Credentials.Answer(conn)
-	who := &auth.Proof{Identity: caller.Identity}
-	switch {
-	case err != nil, caller.NoCertificate:
-		return conn, redis.Caller{}, err
-	case caller.Stranger != "":
-		return refuse(nil, auth.BadCertificate, "NOAUTH "+caller.Stranger+"; "+redisTLS)
-	case auth.Of(caller.Role)&auth.Data != auth.Data:
-		return refuse(who, auth.NoRights, "NOPERM "+who.String()+" may not read and write keys: use the certificate of a user")
+	credentials := auth.Credentials{Plaintext: !encrypted}
+	if encrypted {
+		conn, credentials.Certificate, err = s.secure.Credentials.ServerHandshake(conn)
+		if err != nil || credentials.Certificate.NoCertificate { // without a certificate it must send AUTH
+			return conn, redis.Access{}, err
+		}
 	}
-	return conn, redis.Caller{Proof: who}, nil
+	who, err := s.guard.AuthenticateDataClient(credentials, raw.RemoteAddr().String())
+	if err != nil {
+		return conn, redis.Access{}, errors.New(redisDenial(err))
+	}
+	return conn, redis.Access{Principal: who}, nil
+}
+
+// redisDenial returns the reply to a Redis client whose connection was denied.
+func redisDenial(err error) string {
+	switch auth.ReasonOf(err) {
+	case auth.NoTLS:
+		return "NOAUTH this cluster needs certificates: " + redisTLS
+	case auth.NoPermission:
+		return "NOPERM " + err.Error()
+	default:
+		return "NOAUTH " + err.Error() + "; " + redisTLS
+	}
 }
 
 // RedisAddr is the address for Redis clients, "" if there is none.

@@ -19,8 +19,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// ErrWasClosed: the node ran with certificates before, and would now be open to everybody.
-var ErrWasClosed = errors.New("this node only accepted callers with certificates before, and --tls-dir is missing")
+// ErrWasSecure: the node ran with certificates before, and would now be open to everybody.
+var ErrWasSecure = errors.New("this node only accepted callers with certificates before, and --tls-dir is missing")
 
 // loadCredentials reads the certificate in TLSDir, which must be this node's.
 func (s *Server) loadCredentials() error {
@@ -52,7 +52,7 @@ func (s *Server) checkClosed() error {
 	case err != nil:
 		return fmt.Errorf("cannot tell whether the node accepted everybody before: %w", err)
 	case closed && !is && !s.cfg.Insecure:
-		return ErrWasClosed
+		return ErrWasSecure
 	case closed != is:
 		return datadir.SetClosed(s.cfg.FS, s.dir.Path(), is)
 	}
@@ -71,7 +71,7 @@ func (s *Server) exposed() bool {
 
 // openGate prepares who may call, and tells the operator.
 func (s *Server) openGate() *grpcio.Gate {
-	denied := grpcio.NewDenied(s.registry)
+	denied := newDeniedCounter(s.registry)
 	gauge := func(name, help string, value func() float64) {
 		s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 	}
@@ -93,6 +93,19 @@ func (s *Server) openGate() *grpcio.Gate {
 		s.running.Go(func() { s.refreshCredentials(ctx) })
 	}
 	return &grpcio.Gate{Secure: s.secure, Guard: s.guard}
+}
+
+// newDeniedCounter registers the metric of denied calls, and returns the function that counts one.
+func newDeniedCounter(reg prometheus.Registerer) func(auth.Reason) {
+	denied := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "holdfast_denied_total",
+		Help: "Calls that were denied, by reason: no TLS, an invalid certificate, a wrong token or password, or a missing permission.",
+	}, []string{"reason"})
+	reg.MustRegister(denied)
+	for _, reason := range []auth.Reason{auth.NoTLS, auth.BadCertificate, auth.BadSecret, auth.NoPermission} {
+		denied.WithLabelValues(string(reason))
+	}
+	return func(reason auth.Reason) { denied.WithLabelValues(string(reason)).Inc() }
 }
 
 func oneIf(condition bool) float64 {

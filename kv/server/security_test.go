@@ -25,11 +25,11 @@ import (
 type keyring struct {
 	t         *testing.T
 	dir       string
-	authority *secure.Authority
+	authority *secure.CA
 }
 
 func newKeyring(t *testing.T) *keyring {
-	a, _, err := secure.NewAuthority("test", time.Now())
+	a, _, err := secure.NewCA("test", time.Now())
 	require.NoError(t, err)
 	return &keyring{t, t.TempDir(), a}
 }
@@ -44,7 +44,7 @@ func (k *keyring) of(role secure.Role, name string) string {
 	require.NoError(k.t, err)
 	require.NoError(k.t, os.Mkdir(dir, 0o700))
 	for name, data := range map[string][]byte{
-		secure.AuthorityFile: k.authority.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key,
+		secure.CAFile: k.authority.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key,
 	} {
 		require.NoError(k.t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
@@ -160,7 +160,7 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 	t.Parallel()
 	c, k := closedNode(t)
 	conn := dialNode(t, c.members[1], k.opener(secure.Node, "2"))
-	for from, refused := range map[uint64]string{2: "", 3: "your certificate is that of node 2, and you say that you are node 3"} {
+	for from, refused := range map[uint64]string{2: "", 3: "your certificate names node 2, but you say that you are node 3"} {
 		stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
 		require.NoError(t, err)
 		require.NoError(t, stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{
@@ -184,7 +184,7 @@ func TestClosedNodesStayClosed(t *testing.T) {
 	c.stop(1)
 	c.tune = nil
 	_, err := Start(c.config(1, false))
-	require.ErrorIs(t, err, ErrWasClosed)
+	require.ErrorIs(t, err, ErrWasSecure)
 	c.tune = tls
 	c.start(1, false)
 	c.stop(1)

@@ -14,8 +14,8 @@ const (
 	// SetGrants sets the Rights to each of Prefixes; without rights it removes their grants. A user
 	// that gets a grant is created, or no longer revoked.
 	SetGrants Action = iota + 1
-	// AddToken adds Hash, in the place of the oldest token if there are too many. ReplaceTokens makes
-	// it the only one.
+	// AddToken adds Hash, in the place of the oldest token if there are too many. ReplaceTokens
+	// makes it the only one.
 	AddToken
 	ReplaceTokens
 	// SetPassword sets Hash, or removes the password if that is empty.
@@ -30,7 +30,7 @@ type Change struct {
 	Role     string
 	Names    []string
 	Prefixes []string
-	Rights   Rights
+	Rights   Permissions
 	Hash     string
 	// Key is random, and becomes that of the list if this is the first change.
 	Key string
@@ -95,7 +95,7 @@ func (u *User) apply(c *Change, known bool) error {
 	return nil
 }
 
-func (g Grants) with(prefixes []string, r Rights) Grants {
+func (g Grants) with(prefixes []string, r Permissions) Grants {
 	g = slices.DeleteFunc(slices.Clone(g), func(x Grant) bool { return slices.Contains(prefixes, x.Prefix) })
 	if r != 0 {
 		for _, p := range prefixes {

@@ -51,7 +51,7 @@ func Decode(b []byte) (*List, error) {
 	for range r.Upto(MaxUsers) {
 		u := User{Role: r.Text(maxName), Name: r.Text(maxName), Revoked: r.Upto(1) == 1}
 		for range r.Upto(MaxGrants) {
-			u.Grants = append(u.Grants, Grant{Prefix: r.Text(maxPrefix), Rights: Rights(r.Byte())})
+			u.Grants = append(u.Grants, Grant{Prefix: r.Text(maxPrefix), Rights: Permissions(r.Byte())})
 		}
 		for range r.Upto(MaxTokens) {
 			u.Tokens = append(u.Tokens, r.Text(TokenBytes))

@@ -31,17 +31,17 @@ const (
 	RoleUser     = "user"
 )
 
-// Rights are what may be done with a key.
-type Rights uint8
+// Permissions are what may be done with a key.
+type Permissions uint8
 
 const (
 	// Read is for all that tells a value, Write for all that changes one.
-	Read Rights = 1 << iota
+	Read Permissions = 1 << iota
 	Write
 )
 
-// RightsOf returns the rights that two flags stand for.
-func RightsOf(read, write bool) (r Rights) {
+// PermissionsOf returns the rights that two flags stand for.
+func PermissionsOf(read, write bool) (r Permissions) {
 	if read {
 		r |= Read
 	}
@@ -52,14 +52,14 @@ func RightsOf(read, write bool) (r Rights) {
 }
 
 // String names the rights, as a verb.
-func (r Rights) String() string {
+func (r Permissions) String() string {
 	return [...]string{"use", "read", "write", "read and write"}[r&(Read|Write)]
 }
 
 // Grant gives rights to all keys that begin with a prefix.
 type Grant struct {
 	Prefix string
-	Rights Rights
+	Rights Permissions
 }
 
 // Grants are ascending by prefix. They add up: none takes a right away.
@@ -69,7 +69,7 @@ type Grants []Grant
 func Everything() Grants { return Grants{{Rights: Read | Write}} }
 
 // On returns the rights to a key, which also are those to all keys that begin with it.
-func (g Grants) On(key []byte) (r Rights) {
+func (g Grants) On(key []byte) (r Permissions) {
 	for i := range g {
 		if p := g[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
 			r |= g[i].Rights

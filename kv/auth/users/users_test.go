@@ -12,7 +12,7 @@ import (
 
 func hash(n int) string { return fmt.Sprintf("%032d", n) }
 
-func grant(name string, r Rights, prefixes ...string) *Change {
+func grant(name string, r Permissions, prefixes ...string) *Change {
 	return &Change{Action: SetGrants, Role: RoleUser, Names: []string{name}, Prefixes: prefixes, Rights: r, Key: hash(0)}
 }
 
@@ -31,7 +31,7 @@ func after(t testing.TB, l *List, changes ...*Change) *List {
 
 func TestGrantsAddUp(t *testing.T) {
 	l := after(t, nil, grant("u", Read|Write, "a/", "b", "c"), grant("u", Read, "a/"), grant("u", Write, "a/x"), grant("u", 0, "c"))
-	for key, want := range map[string]Rights{"": 0, "a": 0, "a/": Read, "a/xy": Read | Write, "bb": Read | Write, "c": 0, "xb": 0} {
+	for key, want := range map[string]Permissions{"": 0, "a": 0, "a/": Read, "a/xy": Read | Write, "bb": Read | Write, "c": 0, "xb": 0} {
 		require.Equal(t, want, l.Find(RoleUser, "u").Grants.On([]byte(key)), key)
 	}
 }
@@ -86,7 +86,7 @@ func TestChangesAreIdempotentAndLeaveTheOldList(t *testing.T) {
 				Action: Action(rapid.IntRange(1, 5).Draw(rt, "action")), Role: rapid.SampledFrom([]string{RoleUser, RoleUser, RoleViewer}).Draw(rt, "role"),
 				Names:    rapid.SliceOfN(rapid.StringMatching("[ab]"), 1, 2).Draw(rt, "names"),
 				Prefixes: rapid.SliceOfN(rapid.StringMatching("[xy]{0,2}"), 1, 3).Draw(rt, "prefixes"),
-				Rights:   Rights(rapid.IntRange(0, 3).Draw(rt, "rights")), Hash: hash(rapid.IntRange(0, 4).Draw(rt, "hash")),
+				Rights:   Permissions(rapid.IntRange(0, 3).Draw(rt, "rights")), Hash: hash(rapid.IntRange(0, 4).Draw(rt, "hash")),
 			}
 			if c.Action == SetPassword {
 				c.Hash += c.Hash[:PasswordBytes-TokenBytes]

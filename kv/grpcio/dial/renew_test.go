@@ -44,8 +44,8 @@ func (l *secureListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		conn, caller, err := l.credentials.Answer(raw)
-		if err == nil && caller.Stranger == "" {
+		conn, caller, err := l.credentials.ServerHandshake(raw)
+		if err == nil && caller.Problem == "" {
 			l.accepted.Add(1)
 			return conn, nil
 		}
@@ -65,7 +65,7 @@ func (e end) write(name string, data []byte) {
 }
 
 // issue installs a certificate that is valid for the given time.
-func (e end) issue(ca *secure.Authority, valid time.Duration) {
+func (e end) issue(ca *secure.CA, valid time.Duration) {
 	certificate, key, err := ca.Issue(e.is, nil, time.Now().Add(valid-5*365*24*time.Hour))
 	require.NoError(e.t, err)
 	e.write(secure.CertificateFile, certificate)
@@ -82,16 +82,16 @@ func (e end) load() *secure.Credentials {
 // and the node's certificates expire after a renewal, and then in a rotation of the CA.
 func TestRenewalsFailNoCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var cas [2]*secure.Authority
+		var cas [2]*secure.CA
 		for i := range cas {
 			var err error
-			cas[i], _, err = secure.NewAuthority("mine", time.Now().Add(-6*365*24*time.Hour))
+			cas[i], _, err = secure.NewCA("mine", time.Now().Add(-6*365*24*time.Hour))
 			require.NoError(t, err)
 		}
 		client := end{t, t.TempDir(), secure.Identity{Cluster: "mine", Role: secure.User, Name: "app"}}
 		node := end{t, t.TempDir(), secure.NodeIdentity("mine", 1)}
 		for e, valid := range map[end]time.Duration{client: 35 * time.Second, node: 70 * time.Second} {
-			e.write(secure.AuthorityFile, cas[0].Certificate)
+			e.write(secure.CAFile, cas[0].Certificate)
 			e.issue(cas[0], valid)
 		}
 		listener := &secureListener{Listener: bufconn.Listen(1 << 16), credentials: node.load()}
@@ -112,13 +112,13 @@ func TestRenewalsFailNoCall(t *testing.T) {
 			func() { node.issue(cas[0], time.Hour) },
 			func() {},
 			func() {
-				client.write(secure.AuthorityFile, slices.Concat(cas[0].Certificate, cas[1].Certificate))
-				node.write(secure.AuthorityFile, slices.Concat(cas[0].Certificate, cas[1].Certificate))
+				client.write(secure.CAFile, slices.Concat(cas[0].Certificate, cas[1].Certificate))
+				node.write(secure.CAFile, slices.Concat(cas[0].Certificate, cas[1].Certificate))
 			},
 			func() { client.issue(cas[1], time.Hour) },
 			func() { node.issue(cas[1], time.Hour) },
-			func() { client.write(secure.AuthorityFile, cas[1].Certificate) },
-			func() { node.write(secure.AuthorityFile, cas[1].Certificate) },
+			func() { client.write(secure.CAFile, cas[1].Certificate) },
+			func() { node.write(secure.CAFile, cas[1].Certificate) },
 		} {
 			step()
 			for range 50 {

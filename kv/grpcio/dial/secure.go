@@ -35,7 +35,7 @@ func (s *Secure) Open(open Func, node uint64, deadAfter time.Duration) Func {
 			return nil, err
 		}
 		SetUserTimeout(raw, deadAfter)
-		conn, err := s.Credentials.Call(ctx, raw, address, node)
+		conn, err := s.Credentials.ClientHandshake(ctx, raw, address, node)
 		if refused, ok := errors.AsType[*secure.RefusedError](err); ok && refused.Plain && s.Optional {
 			return open(ctx, address)
 		}

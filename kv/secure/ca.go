@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// authorityFor and certificateFor are how long certificates are valid. Access ends by removing a
-	// node or changing the authority, and seldom by time: certificates of one day end on one day.
-	authorityFor   = 10 * 365 * 24 * time.Hour
-	certificateFor = 5 * 365 * 24 * time.Hour
+	// caLifetime and certificateLifetime are how long certificates are valid. Access ends by
+	// removing a node or changing the authority, and seldom by time: certificates of one day end on
+	// one day.
+	caLifetime          = 10 * 365 * 24 * time.Hour
+	certificateLifetime = 5 * 365 * 24 * time.Hour
 	// backdated allows for clocks that are behind.
 	backdated = time.Hour
 )
 
-// Authority signs the certificates of a cluster.
-type Authority struct {
+// CA signs the certificates of a cluster.
+type CA struct {
 	cert *x509.Certificate
 	key  crypto.Signer
 	// intermediates follow each certificate that an intermediate CA issues.
@@ -35,8 +36,8 @@ type Authority struct {
 	Certificate []byte
 }
 
-// NewAuthority makes an authority for a cluster, and returns its key in PEM format.
-func NewAuthority(cluster string, now time.Time) (*Authority, []byte, error) {
+// NewCA makes an authority for a cluster, and returns its key in PEM format.
+func NewCA(cluster string, now time.Time) (*CA, []byte, error) {
 	if cluster == "" {
 		return nil, nil, errors.New("the name of the cluster is empty")
 	}
@@ -44,7 +45,7 @@ func NewAuthority(cluster string, now time.Time) (*Authority, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	template := template(now, authorityFor)
+	template := template(now, caLifetime)
 	template.Subject = pkix.Name{CommonName: "Holdfast CA", Organization: []string{cluster}}
 	template.IsCA, template.MaxPathLenZero = true, true
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign | x509.KeyUsageDigitalSignature
@@ -53,12 +54,12 @@ func NewAuthority(cluster string, now time.Time) (*Authority, []byte, error) {
 		return nil, nil, err
 	}
 	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	a, err := OpenAuthority(certPEM, keyPEM)
+	a, err := OpenCA(certPEM, keyPEM)
 	return a, keyPEM, err
 }
 
-// OpenAuthority returns the authority with a certificate and its key, in PEM format.
-func OpenAuthority(certificate, key []byte) (*Authority, error) {
+// OpenCA returns the authority with a certificate and its key, in PEM format.
+func OpenCA(certificate, key []byte) (*CA, error) {
 	chain, err := ParseCertificates(certificate)
 	if err != nil {
 		return nil, err
@@ -71,7 +72,7 @@ func OpenAuthority(certificate, key []byte) (*Authority, error) {
 	if !ok || !chain[0].IsCA {
 		return nil, errors.New("the certificate is not a CA certificate")
 	}
-	a := &Authority{cert: chain[0], key: signer, Certificate: certificate}
+	a := &CA{cert: chain[0], key: signer, Certificate: certificate}
 	if !selfSigned(a.cert) {
 		a.intermediates = slices.DeleteFunc(chain, selfSigned)
 	}
@@ -79,7 +80,7 @@ func OpenAuthority(certificate, key []byte) (*Authority, error) {
 }
 
 // Cluster is the name of the cluster that the authority was made for, "" if it does not say.
-func (a *Authority) Cluster() string {
+func (a *CA) Cluster() string {
 	if len(a.cert.Subject.Organization) != 1 {
 		return ""
 	}
@@ -87,11 +88,11 @@ func (a *Authority) Cluster() string {
 }
 
 // Expires is when the authority's certificate ends.
-func (a *Authority) Expires() time.Time { return a.cert.NotAfter }
+func (a *CA) Expires() time.Time { return a.cert.NotAfter }
 
 // Issue makes a certificate with its key, in PEM format. hosts are names and addresses of a node,
 // for callers that check them, such as grpcurl.
-func (a *Authority) Issue(id Identity, hosts []string, now time.Time) (certificate, key []byte, err error) {
+func (a *CA) Issue(id Identity, hosts []string, now time.Time) (certificate, key []byte, err error) {
 	if err := id.Check(); err != nil {
 		return nil, nil, err
 	}
@@ -99,7 +100,7 @@ func (a *Authority) Issue(id Identity, hosts []string, now time.Time) (certifica
 	if err != nil {
 		return nil, nil, err
 	}
-	template := template(now, certificateFor)
+	template := template(now, certificateLifetime)
 	if template.NotAfter.After(a.cert.NotAfter) {
 		template.NotAfter = a.cert.NotAfter
 	}

@@ -59,7 +59,7 @@ func TestRolesAndRequests(t *testing.T) {
 	for _, x := range []struct {
 		method string
 		m      proto.Message
-		needs  Rights
+		needs  Permissions
 	}{
 		{"/holdfast.v1.KV/Do", ops(kvpb.RequestKind_WRITE, &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: key}), Write},
 		{"/holdfast.v1.KV/Do", ops(kvpb.RequestKind_WRITE, &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: key, Cond: kvpb.Condition_ABSENT}), Data},
@@ -75,36 +75,36 @@ func TestRolesAndRequests(t *testing.T) {
 		{"/holdfast.v1.Cluster/Status", &kvpb.StatusRequest{}, View},
 		{"/holdfast.v1.Cluster/Recent", &kvpb.RecentRequest{}, View},
 		{"/holdfast.v1.Cluster/ManageNode", &kvpb.ManageNodeRequest{Node: 1, Action: kvpb.NodeAction_DRAIN}, Operate},
-		{"/holdfast.v1.Peer/Connect", &kvpb.PeerFrame{Hello: &kvpb.Hello{From: 1}}, Speak},
+		{"/holdfast.v1.Peer/Connect", &kvpb.PeerFrame{Hello: &kvpb.Hello{From: 1}}, Peer},
 	} {
-		method, public, known := Method(x.method)
+		method, public, known := methodRule(x.method)
 		require.True(t, known && !public, x.method)
-		message, err := Needs(x.m)
+		message, err := requiredBy(x.m.ProtoReflect())
 		require.NoError(t, err)
 		require.Equal(t, x.needs, method|message, "%s %v", x.method, x.m)
 		if req, ok := x.m.(*kvpb.Request); ok {
-			require.Equal(t, x.needs&^Data == 0, OnlyData(req.Kind))
+			require.Equal(t, x.needs&^Data == 0, onlyData(req.Kind))
 		}
 	}
-	for role, may := range map[secure.Role][]Rights{
-		secure.User: {Read, Write}, secure.Viewer: {View}, secure.Operator: {Read, Write, View, Operate}, secure.Node: {Read, Write, View, Operate, Speak}, "": nil,
+	for role, may := range map[secure.Role][]Permissions{
+		secure.User: {Read, Write}, secure.Viewer: {View}, secure.Operator: {Read, Write, View, Operate}, secure.Node: {Read, Write, View, Operate, Peer}, "": nil,
 	} {
-		for _, right := range []Rights{Read, Write, View, Operate, Speak} {
-			require.Equal(t, slices.Contains(may, right), Of(role)&right != 0, "%s %b", role, right)
+		for _, permission := range []Permissions{Read, Write, View, Operate, Peer} {
+			require.Equal(t, slices.Contains(may, permission), permissionsOf(role)&permission != 0, "%s %b", role, permission)
 		}
 	}
 }
 
 // What this version does not know is refused.
 func TestUnknownThingsAreRefused(t *testing.T) {
-	_, _, known := Method("/holdfast.v1.KV/Destroy")
+	_, _, known := methodRule("/holdfast.v1.KV/Destroy")
 	require.False(t, known)
-	_, _, known = Method("")
+	_, _, known = methodRule("")
 	require.False(t, known)
-	_, err := Needs(&kvpb.Request{Kind: 99})
+	_, err := requiredBy((&kvpb.Request{Kind: 99}).ProtoReflect())
 	require.ErrorContains(t, err, "does not know")
 	m := &kvpb.Request{}
 	m.ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023
-	_, err = Needs(m)
+	_, err = requiredBy(m.ProtoReflect())
 	require.ErrorContains(t, err, "does not know")
 }

@@ -20,10 +20,10 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string { return e.Reason }
 
-// Call encrypts a new connection to a node at address and checks who answers (SEC-1). node is the
-// expected id, 0 if any node of the cluster will do. It closes the connection if it fails; the
-// error is a *RefusedError unless the connection broke.
-func (c *Credentials) Call(ctx context.Context, raw net.Conn, address string, node uint64) (net.Conn, error) {
+// ClientHandshake encrypts a new connection to a node at address and checks who answers (SEC-1).
+// node is the expected id, 0 if any node of the cluster will do. It closes the connection if it
+// fails; the error is a *RefusedError unless the connection broke.
+func (c *Credentials) ClientHandshake(ctx context.Context, raw net.Conn, address string, node uint64) (net.Conn, error) {
 	c.Refresh()
 	l := c.loaded.Load()
 	var refused *RefusedError
@@ -69,15 +69,15 @@ func (c *Credentials) checkNode(l *loaded, chain []*x509.Certificate, address st
 	if len(chain) == 0 {
 		return Validity{}, address + " has no certificate"
 	}
-	v, why := l.authorities.distrust(chain, time.Now(), x509.ExtKeyUsageServerAuth)
+	v, why := l.cas.verifyPeer(chain, time.Now(), x509.ExtKeyUsageServerAuth)
 	if why != "" {
 		return v, address + " " + why
 	}
-	return v, c.objection(l, chain[0], address, node)
+	return v, c.checkNodeIdentity(l, chain[0], address, node)
 }
 
-// objection says why a valid certificate does not name the expected node, or "".
-func (c *Credentials) objection(l *loaded, cert *x509.Certificate, address string, node uint64) string {
+// checkNodeIdentity says why a valid certificate does not name the expected node, or "".
+func (c *Credentials) checkNodeIdentity(l *loaded, cert *x509.Certificate, address string, node uint64) string {
 	is, err := IdentityOf(cert)
 	switch {
 	case err != nil:

@@ -1,0 +1,114 @@
+package grpcio
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
+
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// Gate connects the calls of a gRPC server to package auth (GRPC-12). The zero Gate belongs to an
+// insecure node, and allows every call.
+type Gate struct {
+	// Secure has the node's credentials, or is nil if the node is insecure. With Secure.Optional,
+	// clients without TLS are allowed everything, as on an insecure node.
+	Secure *dial.Secure
+	// Guard is required with Secure.
+	Guard *auth.Guard
+}
+
+var errRevoked = status.Error(codes.Unavailable, "the permissions of this client have changed: connect again")
+
+type callKey struct{}
+
+// authenticatedCall returns the auth.Call of a gRPC call, or nil if the client did not have to
+// authenticate.
+func authenticatedCall(ctx context.Context) *auth.Call {
+	call, _ := ctx.Value(callKey{}).(*auth.Call)
+	return call
+}
+
+// authorize checks a call by its headers, before any of its body is read. gRPC calls it on the
+// goroutine that reads the connection.
+func (g *Gate) authorize(ctx context.Context, info *tap.Info) (context.Context, error) {
+	client := clientOf(ctx)
+	if client.trusted {
+		return ctx, nil
+	}
+	credentials := auth.Credentials{Plaintext: client.plaintext, Certificate: client.certificate}
+	if token := info.Header.Get(dial.TokenKey); len(token) > 0 {
+		credentials.Token, credentials.HasToken = strings.TrimPrefix(token[0], dial.TokenScheme), true
+	}
+	call, err := g.Guard.BeginCall(info.FullMethodName, credentials, addressOf(ctx))
+	switch {
+	case err != nil:
+		return nil, denialStatus(err)
+	case call == nil:
+		return ctx, nil
+	}
+	return context.WithValue(ctx, callKey{}, call), nil
+}
+
+// denialStatus returns the gRPC error for an error of package auth. If the error has a reason code,
+// a kvpb.Response with that code is attached, which dial.RejectionReason reads. Other errors must
+// not have one, because KV.Do would return it as a response in place of the error.
+func denialStatus(err error) error {
+	switch {
+	case auth.IsTemporary(err):
+		return status.Error(codes.Unavailable, err.Error())
+	case auth.ReasonOf(err) != auth.NoPermission:
+		return status.Error(codes.Unauthenticated, err.Error())
+	}
+	st := status.New(codes.PermissionDenied, err.Error())
+	if resp := auth.DeniedResponse(0, err); resp.Reason != kvpb.Reason_REASON_UNSPECIFIED {
+		return withResponse(st, resp)
+	}
+	return st.Err()
+}
+
+func addressOf(ctx context.Context) string {
+	if p, ok := grpcpeer.FromContext(ctx); ok {
+		return p.Addr.String()
+	}
+	return ""
+}
+
+// audit is an interceptor that passes the calls of operators to the audit log.
+func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+	resp, err := handler(ctx, req)
+	if outcome, ok := resp.(interface{ GetCode() kvpb.Code }); ok && auth.IsAudited(info.FullMethod) {
+		g.Guard.AuditCall(authenticatedCall(ctx), addressOf(ctx), info.FullMethod, req, outcome.GetCode())
+	}
+	return resp, err
+}
+
+// authorizedWatch is a call of KV.Watch that ends when its client loses permission to read the
+// watched keys.
+type authorizedWatch struct {
+	kvpb.KV_WatchServer
+	call *auth.Call
+	in   *kvpb.WatchRequest
+}
+
+func (w *authorizedWatch) check() error {
+	if err := w.call.AuthorizeWatch(w.in.Keys, w.in.Prefix); err != nil {
+		return status.Error(codes.PermissionDenied, err.Error())
+	}
+	return nil
+}
+
+// Send implements kvpb.KV_WatchServer.
+func (w *authorizedWatch) Send(resp *kvpb.WatchResponse) error {
+	if err := w.check(); err != nil {
+		return err
+	}
+	return w.KV_WatchServer.Send(resp)
+}

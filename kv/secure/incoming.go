@@ -1,0 +1,133 @@
+package secure
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"runtime"
+	"strconv"
+	"time"
+)
+
+// protocols are offered in each handshake: gRPC runs over HTTP/2.
+var protocols = []string{"h2"}
+
+// Client is who is at the other end of an accepted connection.
+type Client struct {
+	Identity
+	// Problem is why the identity is not known: what is wrong with the certificate, and what to do.
+	// It is empty if the identity is known.
+	Problem string
+	// NoCertificate: it has shown none, and may have a token.
+	NoCertificate bool
+}
+
+// ServerHandshake does the handshake of an accepted connection (SEC-2). Its time is bounded by the
+// deadline of raw. It does not close raw if it fails.
+func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
+	c.handshakeSlots <- struct{}{}
+	defer func() { <-c.handshakeSlots }()
+	if c.loaded.Load().check(time.Now()) != nil {
+		c.refreshEarly() // the certificate may have been renewed at the last moment
+	}
+	l := c.loaded.Load()
+	conn := tls.Server(&handshakeConn{Conn: raw, handshakeSlots: c.handshakeSlots}, &tls.Config{
+		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{l.certificate},
+		// Who is refused here would only see a broken connection.
+		ClientAuth: tls.RequestClientCert,
+		// Tickets would carry an identity past a change of the authorities.
+		SessionTicketsDisabled:      true,
+		DynamicRecordSizingDisabled: true,
+	})
+	if err := conn.HandshakeContext(context.Background()); err != nil {
+		return nil, Client{}, err
+	}
+	conn.NetConn().(*handshakeConn).handshakeSlots = nil
+	chain := conn.ConnectionState().PeerCertificates
+	if len(chain) == 0 {
+		return conn, Client{NoCertificate: true, Problem: "this cluster needs a certificate or a token: set --tls-dir to a directory that `holdfast certs create` made"}, nil
+	}
+	peer, why := l.cas.verifyPeer(chain, time.Now(), x509.ExtKeyUsageClientAuth)
+	if why != "" {
+		c.refreshEarly() // its CA may just have been added
+		if c.follow(chain, x509.ExtKeyUsageClientAuth) {
+			c.reviewConns()
+		}
+		if newest := c.loaded.Load(); newest != l {
+			l = newest
+			peer, why = l.cas.verifyPeer(chain, time.Now(), x509.ExtKeyUsageClientAuth)
+		}
+	}
+	client := Client{Problem: "this caller " + why}
+	if why == "" {
+		client = clientOf(l, chain[0])
+	}
+	return c.track(l, conn, x509.ExtKeyUsageClientAuth, peer), client, nil
+}
+
+// clientOf returns whom a valid certificate names.
+func clientOf(l *loaded, cert *x509.Certificate) Client {
+	is, err := IdentityOf(cert)
+	switch {
+	case err != nil:
+		return Client{Problem: err.Error() + ": use one that `holdfast certs create` made"}
+	case is.Cluster != l.identity.Cluster:
+		return Client{Problem: "the certificate is for cluster " + strconv.Quote(is.Cluster) + ", and this is cluster " + strconv.Quote(l.identity.Cluster)}
+	}
+	return Client{Identity: is}
+}
+
+// maxConcurrentHandshakes is how many handshakes may compute at the same time. The other half of
+// the processors is left to the node.
+func maxConcurrentHandshakes() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+
+// waiting is a connection during its handshake. While it waits for bytes of the other side, another
+// handshake may compute (SEC-5).
+type handshakeConn struct {
+	net.Conn
+	// handshakeSlots is nil after the handshake.
+	handshakeSlots chan struct{}
+}
+
+// Read implements net.Conn.
+func (w *handshakeConn) Read(b []byte) (int, error) {
+	if w.handshakeSlots == nil {
+		return w.Conn.Read(b)
+	}
+	<-w.handshakeSlots
+	n, err := w.Conn.Read(b)
+	w.handshakeSlots <- struct{}{}
+	return n, err
+}
+
+// ErrNotTLS: the caller does not begin a TLS handshake.
+var ErrNotTLS = errors.New("not a TLS handshake")
+
+// DetectTLS waits for the first byte of an accepted connection, and reports whether it begins a TLS
+// handshake. The connection that it returns still has that byte.
+func DetectTLS(raw net.Conn) (conn net.Conn, encrypted bool, err error) {
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(raw, first); err != nil {
+		return nil, false, err
+	}
+	return &peekedConn{raw, first}, first[0] == 22, nil
+}
+
+// peekedConn is a connection whose first byte was read already.
+type peekedConn struct {
+	net.Conn
+	first []byte
+}
+
+// Read implements net.Conn.
+func (b *peekedConn) Read(p []byte) (int, error) {
+	if len(b.first) == 0 || len(p) == 0 {
+		return b.Conn.Read(p)
+	}
+	n := copy(p, b.first)
+	b.first = b.first[n:]
+	return n, nil
+}

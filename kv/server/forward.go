@@ -1,0 +1,4 @@
+package server
+
+// ErrWasClosed is the former name of ErrWasSecure.
+var ErrWasClosed = ErrWasSecure
