@@ -2,6 +2,7 @@ package redis
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -73,18 +74,23 @@ func TestOnlyRepliesToReadsAreDropped(t *testing.T) {
 // REDIS-8: a command in a transaction that names one large key many times does not take memory for
 // each repetition.
 func TestRepeatedKeysInATransactionAreCopiedOnce(t *testing.T) {
-	tx := &client.Tx{}
-	tx.Put([]byte("big"), make([]byte, maxValue))
 	args := slices.Repeat([][]byte{[]byte("big")}, 1+maxKeys)
 	mget, _ := planMGet(args)
 	exists, _ := planExists(args)
 
+	// The transaction only reads its own write and then rolls back, so it needs no cluster.
 	var r reply
 	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	require.ErrorIs(t, mget.inside(tx, &r), errReplyTooLarge)
-	require.NoError(t, exists.inside(tx, &r))
-	runtime.ReadMemStats(&after)
+	rollBack := errors.New("roll back")
+	err := unreachable(t, 0).store.Txn(t.Context(), func(tx *client.Tx) error {
+		tx.Put([]byte("big"), make([]byte, maxValue))
+		runtime.ReadMemStats(&before)
+		require.ErrorIs(t, mget.inside(tx, &r), errReplyTooLarge)
+		require.NoError(t, exists.inside(tx, &r))
+		runtime.ReadMemStats(&after)
+		return rollBack
+	})
+	require.ErrorIs(t, err, rollBack)
 	require.Equal(t, fmt.Sprintf(":%d\r\n", maxKeys), string(r.data))
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(maxRead))
 }
