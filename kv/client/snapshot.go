@@ -92,7 +92,7 @@ func (s *Snapshot) take(ctx context.Context) error {
 		return err
 	}
 	s.id, s.table = rand.Uint64()|1, table
-	t := core.NewTaker(s.id, table, s.client.cfg.Endpoints)
+	t := core.NewSnapshotCoordinator(s.id, table, s.client.cfg.Endpoints)
 	type answer struct {
 		call core.SnapshotCall
 		resp *kvpb.Response

@@ -100,7 +100,7 @@ func TestAbortedTransactionBeginsAgain(t *testing.T) {
 		again, _ := s.until(time.Second)
 		require.Equal(t, []uint64{100, 2, 1}, []uint64{again.Request.Session, again.Request.Seq, again.Request.Acked})
 		s.code(again, kvpb.Code_UNAVAILABLE)
-		s.c.Cancel(s.now, s.c.slots[0].id)
+		s.c.Cancel(s.now, s.c.ops.slots[0].id)
 		s.take()
 		s.ended(Failed, ReasonCanceled)
 	}
@@ -181,7 +181,7 @@ func TestBusyKeysAreReadByATransaction(t *testing.T) {
 		sent = r.next()
 		require.Equal(t, []uint64{200, 1}, []uint64{sent.Request.Session, sent.Request.Seq})
 		if !answered {
-			r.c.Cancel(r.now, r.c.slots[0].id)
+			r.c.Cancel(r.now, r.c.ops.slots[0].id)
 			r.take()
 			r.ended(Failed, ReasonCanceled)
 			continue

@@ -60,8 +60,8 @@ type Config struct {
 	LargeBytes int
 }
 
-// prepared returns cfg with defaults, or what is wrong with it.
-func (cfg Config) prepared() (Config, error) {
+// withDefaults returns cfg with defaults, or what is wrong with it.
+func (cfg Config) withDefaults() (Config, error) {
 	cfg.MaxEndpoints = cmp.Or(cfg.MaxEndpoints, 64)
 	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, time.Second)
 	cfg.MaxAttemptTimeout = cmp.Or(cfg.MaxAttemptTimeout, max(5*time.Second, cfg.AttemptTimeout))
@@ -100,7 +100,7 @@ func (cfg Config) prepared() (Config, error) {
 			cfg.MaxOutstanding, cfg.MaxQueued, cfg.SessionWindow)
 	case cfg.maxSlots() >= int(slotMask):
 		return cfg, fmt.Errorf("client: 3 × MaxOutstanding (%d) + MaxQueued (%d) must be at most %d",
-			cfg.MaxOutstanding, cfg.MaxQueued, int(slotMask)-cfg.ownOps()-1)
+			cfg.MaxOutstanding, cfg.MaxQueued, int(slotMask)-cfg.internalOps()-1)
 	case cfg.MaxKey < 1 || cfg.MaxValue < 0 || cfg.MaxBatch < 1 || cfg.MaxItems < 1:
 		return cfg, fmt.Errorf("client: limits must be positive: key %d, value %d, batch %d, items %d",
 			cfg.MaxKey, cfg.MaxValue, cfg.MaxBatch, cfg.MaxItems)
@@ -111,26 +111,26 @@ func (cfg Config) prepared() (Config, error) {
 
 // Check returns why New would not accept cfg.
 func (cfg Config) Check() error {
-	_, err := cfg.prepared()
+	_, err := cfg.withDefaults()
 	return err
 }
 
-func (cfg Config) ownOps() int {
+func (cfg Config) internalOps() int {
 	if !cfg.Sharded {
-		return internalOps
+		return internalOpsPerGroup
 	}
-	return internalOps*maxPartitions + 1 // and the one that asks for the routing table
+	return internalOpsPerGroup*maxPartitions + 1 // and the one that asks for the routing table
 }
 
 // maxSlots bounds the operations that exist at a time: those that wait, those in progress, as many
 // MultiGets and MultiPuts whose parts are in progress, and as many that have not started.
-func (cfg Config) maxSlots() int { return cfg.MaxQueued + 3*cfg.MaxOutstanding + cfg.ownOps() }
+func (cfg Config) maxSlots() int { return cfg.MaxQueued + 3*cfg.MaxOutstanding + cfg.internalOps() }
 
 // maxWatches bounds the watches that exist beside them.
 func (cfg Config) maxWatches() int { return min(1<<16, int(slotMask)-cfg.maxSlots()-1) }
 
 // Capacity is the number of operations that a Core with this configuration holds at a time.
 func (cfg Config) Capacity() int {
-	cfg, _ = cfg.prepared()
+	cfg, _ = cfg.withDefaults()
 	return cfg.MaxOutstanding + cfg.MaxQueued
 }

@@ -6,95 +6,81 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Core decides for the client. See the package comment for its contract.
+// Core is the state machine of a client: it routes, retries and completes operations. See the
+// package comment for its contract.
 type Core struct {
-	cfg       Config
-	byAddress bool
-	rng       *rand.Rand
-	closed    bool
+	cfg    Config
+	closed bool
 
-	slots   []*op
-	free    []*op
-	counter uint64
-	lists   [numPlaces]list
-	timers  timers
-	active  int
-	// watching counts the watches, which are not active.
-	watching int
+	// Each of these parts owns one aspect of the client's state. The Core moves operations between
+	// them.
+	validator validator
+	retry     retryPolicy
+	ops       opTable
+	routes    routes
+	groups    groupSet
+	endpoints endpointSet
+	windows   sendWindows
+	router    router
+	identity  identity
+	sessions  sessions
+	pacer     pacer
+	splitter  splitter
 
-	endpoints []endpoint
-	robin     int
-	// aims changes with everything that determines the endpoints of a group's replicas.
-	aims uint64
-	// eased: there may be room for a large write.
-	eased bool
-	// idleAt is when endpoints may have been idle for EndpointIdle, evictAt when the next one may
-	// be evicted.
-	idleAt, evictAt env.Instant
-
-	routes   routes
-	identity identity
-	// groups are those in use, in the order of first use; touched are those whose waiting
-	// operations may continue.
-	groups, touched []*group
-	// keepAlives are the timers of the groups with a session.
-	keepAlives timers
-
+	// out collects the next Output. spare is the previous one, whose slices are reused.
 	out, spare Output
 	submitted  uint64
 	completed  uint64
 }
 
+// dispatcher is how a part of the Core starts and ends operations.
+type dispatcher interface {
+	// dispatch sends the operation, or moves it to the state in which it has to wait.
+	dispatch(now env.Instant, o *op)
+	// giveUp ends the operation without a response.
+	giveUp(now env.Instant, o *op, reason Reason, message string)
+	// finish ends the operation with a completion.
+	finish(o *op, done Completion)
+}
+
 // New returns a Core without connections. It panics if Config.Check fails.
 func New(cfg Config, now env.Instant) *Core {
-	cfg, err := cfg.prepared()
+	cfg, err := cfg.withDefaults()
 	if err != nil {
 		panic(err.Error())
 	}
-	c := &Core{
-		cfg:       cfg,
-		byAddress: len(cfg.Addresses) > 0,
-		rng:       rand.New(rand.NewPCG(cfg.Seed, 0x686f6c6466617374)),
-		endpoints: make([]endpoint, cfg.Endpoints),
-		idleAt:    env.Never,
+	rng := rand.New(rand.NewPCG(cfg.Seed, 0x686f6c6466617374))
+	start := int(rng.Int64N(int64(cfg.Endpoints))) // so that clients do not all start at one endpoint
+
+	c := &Core{cfg: cfg}
+	config, out, table := &c.cfg, &c.out, &c.routes.table
+	ops, groups, endpoints := &c.ops, &c.groups, &c.endpoints
+	c.validator = newValidator(config)
+	c.retry = retryPolicy{cfg: config, rng: rng}
+	c.ops = opTable{windows: &c.windows}
+	c.routes = routes{cfg: config, newerAt: -1}
+	c.groups = groupSet{sessionWindow: cfg.SessionWindow}
+	c.endpoints = endpointSet{
+		cfg: config, table: table, groups: groups, inFlight: &ops.lists[inFlight], out: out,
+		all: configuredEndpoints(config), idleAt: env.Never,
 	}
-	c.routes.from = -1
-	c.identity.failAt = env.Never
+	c.windows = sendWindows{cfg: config, endpoints: endpoints}
+	c.router = router{routes: &c.routes, groups: groups, endpoints: endpoints, next: start, nextForTable: start}
+	c.identity = identity{cfg: config, routes: &c.routes, endpoints: endpoints, ops: ops, out: out, handler: c, failAt: env.Never}
+	c.sessions = sessions{cfg: config, table: table, groups: groups, endpoints: endpoints, windows: &c.windows, ops: ops, out: out, dispatcher: c}
+	c.pacer = pacer{endpoints: endpoints, windows: &c.windows, sessions: &c.sessions, ops: ops, dispatcher: c}
+	c.splitter = splitter{cfg: config, router: &c.router, ops: ops, dispatcher: c}
 	if !cfg.Sharded {
-		c.routes.known, c.routes.only = true, c.newGroup(cfg.Partition, now)
+		c.routes.known, groups.only = true, groups.add(cfg.Partition, now)
 	}
-	for i, a := range cfg.Addresses {
-		c.endpoints[i].address = a
-	}
-	for i, node := range cfg.Nodes {
-		c.endpoints[i].node = node
-	}
-	c.robin = int(c.rng.Int64N(int64(cfg.Endpoints))) // clients do not all start at the same endpoint
-	c.routes.robin = c.robin
 	return c
 }
 
-// Submit starts an operation. Its Completion comes with this or a later Output.
+// Submit starts an operation. Its Completion appears in the next Output or a later one.
 func (c *Core) Submit(now env.Instant, spec Op) OpID {
 	c.submitted++
-	reason, message := Reason(0), ""
-	switch {
-	case c.closed:
-		reason = ReasonClosed
-	case c.identity.wrong != "":
-		reason, message = ReasonWrongCluster, c.identity.wrong
-	case spec.Deadline != 0 && spec.Deadline <= now:
-		reason = ReasonDeadline
-	default:
-		if message = c.validate(&spec); message != "" {
-			reason = ReasonInvalid
-		} else if spec.Kind == Watch && c.watching >= c.cfg.maxWatches() ||
-			spec.Kind != Watch && c.active >= c.cfg.MaxOutstanding && c.lists[queued].n >= c.cfg.MaxQueued {
-			reason = ReasonOverloaded
-		}
-	}
-	if reason != 0 {
-		id := OpID(c.newID(slotMask))
+	if reason, message := c.admit(now, &spec); reason != 0 {
+		id := OpID(c.ops.newDetachedID())
 		c.completed++
 		c.out.Done = append(c.out.Done, Completion{
 			Op: id, Tag: spec.Tag, Outcome: Failed,
@@ -102,73 +88,92 @@ func (c *Core) Submit(now env.Instant, spec Op) OpID {
 		})
 		return id
 	}
-	o := c.newOp(roleUser)
-	id := o.id // the operation may end, and its struct be reused, before this returns
+	o := c.ops.newOp(roleUser)
+	id := o.id // the operation may end, and its memory be reused, before Submit returns
 	o.spec, o.read, o.deadline = spec, spec.isRead(), spec.Deadline
-	o.large = c.weigh(&o.spec, o.read)
-	if spec.Kind == Watch { // it may wait for long, and is not in the way of others
-		c.watching++
+	o.measure(c.cfg.LargeBytes)
+	switch {
+	case spec.Kind == Watch: // a watch may wait for a long time, so it must not hold up others
+		c.ops.watches++
 		c.route(now, o)
-		return id
-	}
-	if c.active >= c.cfg.MaxOutstanding {
-		c.hold(o, queued)
-		return id
-	}
-	c.activate(now, o)
-	if c.lists[splitting].n > 0 {
-		c.advance(now)
+	case c.ops.active >= c.cfg.MaxOutstanding:
+		c.ops.hold(o, queued)
+	default:
+		c.start(now, o)
+		if c.ops.lists[splitting].n > 0 {
+			c.advance(now)
+		}
 	}
 	return id
 }
 
-func (c *Core) activate(now env.Instant, o *op) {
-	o.active = true
-	c.active++
+// admit returns the reason why an operation must fail at once, or 0 if it can be accepted.
+func (c *Core) admit(now env.Instant, spec *Op) (reason Reason, message string) {
+	switch {
+	case c.closed:
+		return ReasonClosed, ""
+	case c.identity.failure != "":
+		return ReasonWrongCluster, c.identity.failure
+	case spec.Deadline != 0 && spec.Deadline <= now:
+		return ReasonDeadline, ""
+	}
+	if message := c.validator.check(spec); message != "" {
+		return ReasonInvalid, message
+	}
+	if spec.Kind == Watch && c.ops.watches >= c.cfg.maxWatches() ||
+		spec.Kind != Watch && c.ops.active >= c.cfg.MaxOutstanding && c.ops.lists[queued].n >= c.cfg.MaxQueued {
+		return ReasonOverloaded, ""
+	}
+	return 0, ""
+}
+
+func (c *Core) start(now env.Instant, o *op) {
+	c.ops.activate(o)
 	c.route(now, o)
 }
 
-// advance starts the operations that the last call made possible.
+// advance starts the waiting operations that the current call has unblocked.
 func (c *Core) advance(now env.Instant) {
-	c.tickIdentity(now)
-	if g := c.routes.only; g != nil {
-		c.touch(g)
+	ops, groups := &c.ops, &c.groups
+	c.identity.tick(now)
+	if g := groups.only; g != nil {
+		groups.touch(g)
 	}
-	if c.eased && c.lists[paced].n > 0 {
-		c.resume(now)
+	if c.windows.changed && ops.lists[paced].n > 0 {
+		c.pacer.resume(now)
 	}
 	for i := 0; ; {
-		for i < len(c.touched) {
-			// The loop only gives numbers out, so each group needs one look.
-			if g := c.touched[i]; g.waiting.n > 0 && g.sess.admits() {
-				c.dispatch(now, g.waiting.head)
+		for i < len(groups.touched) {
+			// This loop only uses up sequence numbers, so it never has to return to a group.
+			if g := groups.touched[i]; g.awaitingSession.n > 0 && g.sess.hasRoom() {
+				c.dispatch(now, g.awaitingSession.head)
 			} else {
 				i++
 			}
 		}
 		switch {
-		case c.lists[splitting].n > 0 && c.active < c.cfg.MaxOutstanding:
-			c.beginPart(now, c.lists[splitting].head)
-		case c.lists[queued].n > 0 && c.active < c.cfg.MaxOutstanding:
-			c.activate(now, c.lists[queued].head)
+		case ops.lists[splitting].n > 0 && ops.active < c.cfg.MaxOutstanding:
+			c.splitter.startPart(now, ops.lists[splitting].head)
+		case ops.lists[queued].n > 0 && ops.active < c.cfg.MaxOutstanding:
+			c.start(now, ops.lists[queued].head)
 		default:
-			for _, g := range c.touched {
+			for _, g := range groups.touched {
 				g.touched = false
-				if g.waiting.n > 0 {
-					c.needSession(now, g) // the one that they had been waiting for may be gone
+				if g.awaitingSession.n > 0 {
+					c.sessions.ensure(now, g) // the session that they were waiting for may have ended
 				}
 			}
-			c.touched = c.touched[:0]
-			c.renewTable(now)
+			groups.touched = groups.touched[:0]
+			c.refreshTable(now)
 			return
 		}
 	}
 }
 
-// Cancel completes the operation now: as Failed if it certainly was not applied, else as Unknown.
-// It does nothing if the operation has completed.
+// Cancel completes an operation now: as Failed if it certainly was not applied, and as Unknown
+// otherwise. It does nothing if the operation has already completed.
 func (c *Core) Cancel(now env.Instant, id OpID) {
-	o := c.lookup(uint64(id))
+	o := c.ops.lookup(uint64(id))
 	if o == nil || o.id != id || o.role != roleUser {
 		return
 	}
@@ -176,25 +181,24 @@ func (c *Core) Cancel(now env.Instant, id OpID) {
 	c.advance(now)
 }
 
-// Close completes all operations as Cancel does, and rejects further ones. The last Output closes
-// the sessions on the servers, which is optional.
+// Close completes all operations as Cancel does, and rejects further ones. The final Output
+// contains requests that close the sessions on the servers; sending them is optional.
 func (c *Core) Close(now env.Instant) {
 	if c.closed {
 		return
 	}
 	c.closed = true
-	c.identity.first, c.identity.failAt = nil, env.Never
+	c.identity.stop()
 	c.endAll(now, ReasonClosed, "")
-	for _, g := range c.groups {
-		c.closeSession(g)
-	}
-	c.idleAt = env.Never
+	c.sessions.closeAll()
+	c.endpoints.idleAt = env.Never
 }
 
+// endAll ends every operation without a response.
 func (c *Core) endAll(now env.Instant, reason Reason, message string) {
-	for _, o := range c.slots {
+	for _, o := range c.ops.slots {
 		switch {
-		case o.id == 0 || o.role == rolePart:
+		case o.id == 0 || o.role == rolePart: // parts end with their parent
 		case o.role == roleUser:
 			c.giveUp(now, o, reason, message)
 		default:
@@ -203,116 +207,74 @@ func (c *Core) endAll(now env.Instant, reason Reason, message string) {
 	}
 }
 
-// unanswered continues after an attempt without an answer.
-func (c *Core) unanswered(now env.Instant, o *op, reason Reason) {
-	if !o.repeatable() {
-		c.giveUp(now, o, reason, "")
-		return
-	}
-	c.again(now, o)
-}
-
-// Tick does what is due.
+// Tick handles everything that is due at now: deadlines, timeouts, retries and keep-alives.
 func (c *Core) Tick(now env.Instant) {
-	for c.timers.next() <= now {
-		o := c.timers[0].op
+	for c.ops.timers.next() <= now {
+		o := c.ops.timers[0].op
 		switch {
 		case o.giveUpAt() <= now:
-			c.giveUp(now, o, ReasonDeadline, c.deadlineMessage(o))
-		case o.place == inFlight:
-			// This endpoint may answer others, but not be able to reach the leader.
-			if c.suspect(now, o) || o.silences > 0 || o.anywhere() || o.role == roleTable {
-				o.shun = o.cur.ep + 1
-			}
-			o.silences++
-			c.adjust(o.cur.ep, o.large, c.cfg.AttemptTimeout)
-			c.routes.failing = true
-			o.expire()
-			c.unanswered(now, o, ReasonUnanswered)
+			c.giveUp(now, o, ReasonDeadline, o.deadlineMessage(c.routes.request))
+		case o.state == inFlight:
+			c.timedOut(now, o)
 		default:
 			c.dispatch(now, o)
 		}
 	}
-	c.keepSessions(now)
-	c.hangUpIdle(now)
+	c.sessions.tick(now)
+	c.endpoints.hangUpIdle(now)
 	c.advance(now)
 }
 
-func (c *Core) deadlineMessage(o *op) string {
-	switch o.place {
-	case queued, splitting:
-		return "queued behind other operations of this client"
-	case parked:
-		return "no endpoint is connected"
-	case paced:
-		return "queued for the leader, or behind other large writes to it"
-	case unrouted:
-		return o.blame(c.routes.asking, "no node returned the routing table")
-	case waiting:
-		if own := o.group.sess.opening; own != nil {
-			return o.blame(own, "cannot open a session")
-		}
-		return "too many unfinished writes in this session"
-	}
-	return ""
-}
-
-// blame copies the last answer from the operation that this one waited for.
-func (o *op) blame(own *op, message string) string {
-	switch {
-	case own == nil:
-	case own.place == parked:
-		return "no endpoint is connected"
-	default:
-		o.lastCode, o.lastMessage, o.lastEndpoint, o.attempts = own.lastCode, own.lastMessage, own.lastEndpoint, own.attempts
-	}
-	return message
-}
-
-// Deadline is when Tick must be called next, env.Never if not at all.
+// Deadline returns when Tick must be called next, or env.Never.
 func (c *Core) Deadline() env.Instant {
-	return min(c.idleAt, c.tableAt(), c.identityAt(), c.timers.next(), c.keepAlives.next())
+	return min(c.endpoints.idleAt, c.tableDeadline(), c.identity.deadline(), c.ops.timers.next(), c.sessions.keepAlives.next())
 }
 
-// giveUp ends an operation without an answer (CORE-7).
+// giveUp ends an operation without a response (CORE-7).
 func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 	if o.split != nil {
-		c.giveUpParts(now, o, reason, message)
+		c.splitter.giveUp(now, o, reason, message)
 		return
 	}
 	if o.cur.id != 0 {
-		c.suspect(now, o)
+		c.endpoints.suspect(now, o)
 	}
 	outcome := Failed
 	if !o.read && o.unsettled() > 0 {
 		outcome = Unknown
 	}
-	c.finish(o, Completion{Outcome: outcome, Err: c.errorOf(o, outcome, reason, message)})
+	c.finish(o, Completion{Outcome: outcome, Err: o.newError(outcome, reason, message)})
 }
 
+// finish ends a submitted operation, or a part of one.
 func (c *Core) finish(o *op, done Completion) {
-	if g := o.group; o.seq != 0 && o.session == g.sess.id {
-		g.sess.complete(o.seq)
-		c.touch(g)
-	}
-	if o.active {
-		c.active--
-	}
+	c.sessions.releaseSequence(o)
+	c.ops.deactivate(o)
 	if o.spec.Kind == Watch {
-		c.watching--
+		c.ops.watches--
 	}
-	if parent := o.parent; parent != nil {
-		c.partEnded(parent, o, &done)
-		c.release(o)
+	if o.parent != nil {
+		c.splitter.partEnded(o, &done)
+		c.ops.release(o)
 		return
 	}
 	done.Op, done.Tag = o.id, o.spec.Tag
 	c.out.Done = append(c.out.Done, done)
 	c.completed++
-	c.release(o)
+	c.ops.release(o)
 }
 
-// Output returns what the shell has to do. The slices are valid until the next call.
+// drop ends an internal operation.
+func (c *Core) drop(o *op) {
+	if o.role != roleTable {
+		c.sessions.drop(o)
+		return
+	}
+	c.routes.request = nil
+	c.ops.release(o)
+}
+
+// Output returns the work that the shell has to do. The slices are valid until the next call.
 func (c *Core) Output() Output {
 	out := c.out
 	clear(c.spare.Sends)
@@ -324,55 +286,48 @@ func (c *Core) Output() Output {
 	return out
 }
 
-// Pending returns how many operations have not completed.
+// Pending returns the number of submitted operations that have not completed.
 func (c *Core) Pending() int { return int(c.submitted - c.completed) }
 
-// Leader returns the endpoint of the presumed leader, -1 if none is known. A sharded cluster has
-// one for each partition: see LeaderOf.
+// Leader returns the endpoint of the presumed leader of an unsharded cluster, or -1 if none is
+// known. For a sharded cluster, use LeaderOf.
 func (c *Core) Leader() int {
-	if g := c.routes.only; g != nil {
+	if g := c.groups.only; g != nil {
 		return g.leader.ep
 	}
 	return -1
 }
 
-// LeaderOf returns the endpoint of the presumed leader of a partition of a sharded cluster, -1 if
-// none is known.
+// LeaderOf returns the endpoint of the presumed leader of a partition of a sharded cluster, or -1
+// if none is known.
 func (c *Core) LeaderOf(partition int) int {
-	if g := c.inUse(partition); g != nil {
+	if g := c.groups.find(partition); g != nil {
 		return g.leader.ep
 	}
 	return -1
 }
 
-// Session returns the id of the open session, 0 if there is none. A sharded cluster has one for
-// each partition: see SessionOf.
+// Session returns the ID of the open session in an unsharded cluster, or 0 if there is none. For a
+// sharded cluster, use SessionOf.
 func (c *Core) Session() uint64 {
-	if g := c.routes.only; g != nil {
+	if g := c.groups.only; g != nil {
 		return g.sess.id
 	}
 	return 0
 }
 
-// SessionOf returns the id of the open session in a partition of a sharded cluster, 0 if there is
-// none.
+// SessionOf returns the ID of the open session in a partition of a sharded cluster, or 0 if there
+// is none.
 func (c *Core) SessionOf(partition int) uint64 {
-	if g := c.inUse(partition); g != nil {
+	if g := c.groups.find(partition); g != nil {
 		return g.sess.id
 	}
 	return 0
 }
 
-func (c *Core) inUse(partition int) *group {
-	if partition < 1 || partition > len(c.routes.groups) {
-		return nil
-	}
-	return c.routes.groups[partition-1]
-}
-
-// Partitions returns the number of partitions, 0 for an unsharded cluster, and whether it is known
-// yet.
+// Partitions returns the number of partitions, which is 0 for an unsharded cluster, and whether
+// that number is known yet.
 func (c *Core) Partitions() (n int, known bool) { return c.routes.partitions, c.routes.known }
 
-// TableVersion returns the version of the routing table in use, 0 if there is none.
+// TableVersion returns the version of the routing table in use, or 0 if there is none.
 func (c *Core) TableVersion() uint64 { return c.routes.version }

@@ -1,118 +1,161 @@
 package core
 
-import (
-	"time"
+import "github.com/holdfastdb/holdfast/kv/env"
 
-	"github.com/holdfastdb/holdfast/kv/env"
-)
-
-// maxRedirects bounds the consecutive attempts without a pause.
+// maxRedirects is the maximum number of consecutive retries without a backoff.
 const maxRedirects = 3
 
-// dispatch sends the operation if possible, else puts it where it waits.
+// route finds the group of an operation and dispatches it. An operation that needs several groups
+// is split.
+func (c *Core) route(now env.Instant, o *op) {
+	if !c.routes.known {
+		c.ops.hold(o, unrouted)
+		c.requestTable(now)
+		return
+	}
+	invalid := ""
+	switch o.spec.Kind {
+	case MultiGet, MultiPut:
+	case Scan:
+		o.group, invalid = c.router.scanGroup(now, o)
+	case Watch:
+		if o.spec.Watch.Partition < 0 {
+			c.finish(o, Completion{Outcome: OK, Result: Result{Watched: &Watched{Layout: c.routes.layout()}}})
+			return
+		}
+		o.group, invalid = c.router.watchGroup(now, o.spec.Watch.Partition)
+	case Batch:
+		o.group, invalid = c.router.batchGroup(now, o)
+	default:
+		o.group = c.router.groupOf(now, o.spec.Key)
+	}
+	switch {
+	case invalid != "":
+		c.giveUp(now, o, ReasonInvalid, invalid)
+	case o.group == nil:
+		c.splitter.split(now, o)
+	default:
+		c.dispatch(now, o)
+	}
+}
+
+// dispatch sends the operation, or moves it to the state in which it has to wait.
 func (c *Core) dispatch(now env.Instant, o *op) {
 	g := o.group
-	if o.seq != 0 && o.session != g.sess.id {
+	if o.sessionLost() {
 		if o.unsettled() > 0 && !o.read {
 			c.giveUp(now, o, ReasonSessionLost, "")
 			return
 		}
-		o.renumber() // certainly not applied: it may start again (CORE-3)
+		o.clearSequence() // it certainly was not applied, so it may use a new session (CORE-3)
 	}
-	if o.large > 0 {
-		c.unload(o)
-		if !c.goes(o) {
-			c.pace(now, o)
+	if o.largeBytes > 0 {
+		c.windows.release(o)
+		if !c.pacer.canSend(o) {
+			c.pacer.hold(now, o)
 			return
 		}
-		o.shun = 0
+		o.avoid = 0
 	}
-	if o.numbered() && o.seq == 0 {
-		if !g.sess.admits() {
-			c.hold(o, waiting)
-			c.needSession(now, g)
+	if o.needsSession() && o.seq == 0 {
+		if !g.sess.hasRoom() {
+			c.ops.hold(o, awaitingSession)
+			c.sessions.ensure(now, g)
 			return
 		}
-		o.session, o.seq = g.sess.id, g.sess.number()
+		o.session, o.seq = g.sess.id, g.sess.nextSequence()
 	}
-	ep := c.pick(now, o)
+	ep := c.router.pick(now, o)
 	if ep < 0 {
-		c.hold(o, parked)
+		c.ops.hold(o, parked)
 		return
 	}
 	c.send(now, o, ep)
 }
 
-// hold puts the operation into a list where only its deadline wakes it.
-func (c *Core) hold(o *op, p place) {
-	c.put(o, p)
-	c.timers.set(&o.timer, o.giveUpAt())
-}
-
 func (c *Core) send(now env.Instant, o *op, ep int) {
-	o.cur = attempt{id: c.newID(o.slot), ep: ep, sent: now, session: o.session}
-	e := &c.endpoints[ep]
-	e.used = now
-	if e.asked == 0 && o.spec.Kind != Watch {
-		e.asked = now
+	o.cur = attempt{id: c.ops.newID(o.slot), ep: ep, sent: now, session: o.session}
+	e := &c.endpoints.all[ep]
+	e.lastUsed = now
+	if e.waitingSince == 0 && o.spec.Kind != Watch {
+		e.waitingSince = now
 	}
 	o.attempts++
-	o.shun, o.seeking = 0, false
-	c.put(o, inFlight)
-	timeout := now.Add(c.patience(o))
-	if o.deadline != 0 && (o.deadline < timeout || !o.own() && !o.read && o.spec.NoSession) {
-		// It cannot be retried, so it waits until its deadline.
+	o.avoid, o.awaitsLeader = 0, false
+	c.ops.move(o, inFlight)
+	timeout := now.Add(c.retry.attemptTimeout(o, len(c.endpoints.all)))
+	if o.deadline != 0 && (o.deadline < timeout || !o.internal() && !o.read && o.spec.NoSession) {
+		// A write without a session cannot be retried, so it waits until its deadline.
 		timeout = o.deadline
 	}
-	c.timers.set(&o.timer, timeout)
-	c.load(o)
-	c.out.Sends = append(c.out.Sends, Send{Endpoint: ep, Request: c.request(o)})
+	c.ops.timers.set(&o.timer, timeout)
+	c.windows.charge(o)
+	c.out.Sends = append(c.out.Sends, Send{Endpoint: ep, Request: o.request(c.routes.cluster)})
 }
 
-// patience is the timeout of the next attempt. It doubles after each timeout: a cluster that is
-// slower must not get more copies than it can process. Large requests take longer. The question for
-// the routing table costs nodes little, and any of them can answer: it doubles with each round of
-// them, so that a few dead ones do not hold up a client after a long outage.
-func (c *Core) patience(o *op) time.Duration {
-	once := c.cfg.AttemptTimeout * time.Duration(1+o.large/(perTimeout*c.cfg.LargeBytes))
-	doubled := o.silences
-	if o.role == roleTable {
-		doubled /= len(c.endpoints)
+// timedOut handles an attempt that got no response within its timeout.
+func (c *Core) timedOut(now env.Instant, o *op) {
+	// An endpoint that responds to other requests may still be unable to reach the leader.
+	if c.endpoints.suspect(now, o) || o.timeouts > 0 || o.anyReplica() || o.role == roleTable {
+		o.avoid = o.cur.ep + 1
 	}
-	patience := min(once<<min(doubled, 20), c.cfg.MaxAttemptTimeout)
-	if o.spec.Kind == Watch {
-		patience += o.spec.Watch.Wait
-	}
-	return patience
+	o.timeouts++
+	c.windows.adjust(o.cur.ep, o.largeBytes, c.cfg.AttemptTimeout)
+	c.routes.stalled = true
+	c.unanswered(now, o, ReasonUnanswered)
 }
 
-// backOff pauses before the next attempt. With seeking, a new leader ends the pause.
-func (c *Core) backOff(now env.Instant, o *op, seeking bool) {
-	if o.role == roleOpenSession && o.group.waiting.n == 0 && !c.paces(o.group) || o.role == roleTable && !c.wantsTable() {
-		c.drop(o) // nobody needs the session, or the table, any more
+// unanswered stops waiting for the current attempt, and retries the operation if that is safe.
+func (c *Core) unanswered(now env.Instant, o *op, reason Reason) {
+	o.abandonAttempt()
+	if !o.retryable() {
+		c.giveUp(now, o, reason, "")
 		return
 	}
-	if o.seq != 0 && o.session != o.group.sess.id {
-		c.dispatch(now, o) // decides what becomes of a write whose session is gone
-		return
-	}
-	if o.retries > 0 && !o.own() {
-		c.routes.failing = true
-	}
-	at := now.Add(c.pause(o))
-	o.retries++
-	o.redirects = 0
-	o.seeking = seeking
-	c.put(o, backingOff)
-	c.timers.set(&o.timer, min(at, o.giveUpAt()))
+	c.redirect(now, o)
 }
 
-// again retries at another endpoint: at once, or after a pause if that happened too often.
-func (c *Core) again(now env.Instant, o *op) {
+// redirect retries the operation at once, or after a backoff if it has been redirected too often.
+func (c *Core) redirect(now env.Instant, o *op) {
 	if o.redirects >= maxRedirects {
 		c.backOff(now, o, true)
 		return
 	}
 	o.redirects++
 	c.dispatch(now, o)
+}
+
+// backOff delays the next attempt. With awaitsLeader, finding a leader ends the delay early.
+func (c *Core) backOff(now env.Instant, o *op, awaitsLeader bool) {
+	if o.role == roleOpenSession && o.group.awaitingSession.n == 0 && !c.pacer.holdsWritesOf(o.group) ||
+		o.role == roleTable && !c.wantsTable() {
+		c.drop(o) // no operation needs the session or the table any more
+		return
+	}
+	if o.sessionLost() {
+		c.dispatch(now, o) // ends the write, or moves it to a new session
+		return
+	}
+	if o.backoffs > 0 && !o.internal() {
+		c.routes.stalled = true
+	}
+	at := now.Add(c.retry.backoff(o))
+	o.backoffs++
+	o.redirects = 0
+	o.awaitsLeader = awaitsLeader
+	c.ops.move(o, backingOff)
+	c.ops.timers.set(&o.timer, min(at, o.giveUpAt()))
+}
+
+// leaderFound retries the operations that were backing off because the group had no known leader.
+func (c *Core) leaderFound(now env.Instant, g *group) {
+	c.windows.changed = true
+	for o := g.backingOff.head; o != nil; {
+		next := o.next
+		if o.awaitsLeader {
+			o.redirects, o.avoid = 0, 0
+			c.dispatch(now, o)
+		}
+		o = next
+	}
 }

@@ -72,7 +72,7 @@
 //	CORE-6  A write is retried only if its session is alive, or all its attempts are settled.
 //	CORE-7  An operation is never Failed while an attempt of a write is not settled.
 //	CORE-8  Bounded, over all groups: at most MaxOutstanding operations are active (parts count, not
-//	        what they are parts of), MaxQueued wait, an operation remembers at most maxOld earlier
+//	        what they are parts of), MaxQueued wait, an operation remembers at most maxEarlierAttempts earlier
 //	        attempts and counts the rest, and there are at most MaxEndpoints endpoints.
 //	CORE-9  The same calls give the same outputs.
 //	CORE-10 A read with Op.Follower goes to the endpoints in turn, in a sharded cluster to those of
@@ -115,7 +115,7 @@
 //	        always allowed. The others wait in order.
 //	CORE-19 If most endpoints refused the client since they last answered, and the others are
 //	        unreachable, operations end with ReasonRefused instead of waiting for their deadline.
-//	CORE-20 A Taker sends no confirmation before all partitions have taken their states. So there
+//	CORE-20 A SnapshotCoordinator sends no confirmation before all partitions have taken their states. So there
 //	        was a moment, after the last state and before the first confirmation, at which all
 //	        confirmed states were current.
 //	CORE-21 A Restorer ends in a partition only after all its pairs were written there. All its

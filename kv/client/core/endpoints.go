@@ -1,64 +1,175 @@
 package core
 
 import (
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// silenceFactor times AttemptTimeout is how long an endpoint that let a request time out is
-// avoided.
-const silenceFactor = 4
+// silenceTimeouts is how many AttemptTimeouts an endpoint is avoided for after it has been silent.
+const silenceTimeouts = 4
 
-// endpoint is what is known of one server.
+// endpoint is what the client knows about one server.
 type endpoint struct {
 	address   string
 	node      uint64
 	connected bool
-	// asked is when the first request since the last answer was sent, 0 if there was none.
-	// Watches do not count, since nodes keep them. heard is when the last answer came.
-	asked, heard env.Instant
-	// shunUntil is until when it is avoided.
-	shunUntil env.Instant
+	// waitingSince is when the first request after the last response was sent, or 0 if there has been
+	// none. Watches do not count, because nodes hold on to them.
+	waitingSince env.Instant
+	lastResponse env.Instant
+	// avoidUntil is set when the endpoint has been silent.
+	avoidUntil env.Instant
 
-	// learned: a hint or the routing table named it, not the configuration.
-	learned bool
-	// unlisted: it was learned, but is not in the routing table.
-	unlisted bool
-	// used is when something was last sent to it, or it was connected.
-	used   env.Instant
-	window window
-	// gone: it is being disconnected. vacant: the shell has done so, and the number may be reused.
-	gone, vacant bool
+	// learned is set if the endpoint came from a leader hint or the routing table rather than from the
+	// configuration. unlisted is set if a learned endpoint is not in the current routing table.
+	learned, unlisted bool
+	// lastUsed is when the endpoint last connected or was sent a request.
+	lastUsed env.Instant
+	window   window
+	// hungUp is set once the core has asked the shell to disconnect. vacant is set once the shell has
+	// done so, after which the endpoint's number may be reused.
+	hungUp, vacant bool
 
-	// foreign: it turned out to belong to another cluster, and has not reconnected since. doubtful:
-	// its cluster is being checked, by the request with the id question. unreachable: the shell
-	// could not connect to it recently.
-	foreign, doubtful, unreachable bool
-	question                       uint64
-	// since is Core.counter when it connected: requests with a higher one belong to this
-	// connection.
-	since uint64
-	// refused: the node refused this client, or the client the node, and has not answered since.
+	// foreign is set if the endpoint turned out to belong to another cluster and has not reconnected
+	// since.
+	foreign bool
+	// unverified is set while the endpoint's cluster has to be checked. probe is the ID of the request
+	// that does so, or 0.
+	unverified bool
+	probe      uint64
+	// unreachable is set if the shell's latest attempt to connect failed.
+	unreachable bool
+	// connectedAt is opTable.counter at the time of connecting. Requests with a higher counter belong
+	// to the current connection.
+	connectedAt uint64
+	// refused is set if the node and the client did not accept each other's credentials, until the
+	// node's next response.
 	refused bool
 }
 
-// find returns the endpoint with this address, or else with this node; -1 if there is none.
-func (c *Core) find(address string, node uint64) int {
+// endpointSet holds the known servers. It adds the endpoints that the client learns about, and
+// disconnects them when they are idle or their number is needed (CORE-16).
+type endpointSet struct {
+	cfg    *Config
+	table  *table
+	groups *groupSet
+	// inFlight are the operations that wait for a response.
+	inFlight *list
+	out      *Output
+
+	// all are indexed by endpoint number.
+	all []endpoint
+	// generation increases whenever the mapping from nodes to endpoints may have changed.
+	generation uint64
+	// idleAt is when an endpoint may next have been idle for EndpointIdle. evictAt is the earliest time
+	// of the next eviction.
+	idleAt, evictAt env.Instant
+}
+
+func configuredEndpoints(cfg *Config) []endpoint {
+	all := make([]endpoint, cfg.Endpoints)
+	for i, address := range cfg.Addresses {
+		all[i].address = address
+	}
+	for i, node := range cfg.Nodes {
+		all[i].node = node
+	}
+	return all
+}
+
+// name identifies an endpoint in errors.
+func (s *endpointSet) name(ep int) string {
+	if address := s.all[ep].address; address != "" {
+		return address
+	}
+	return fmt.Sprintf("endpoint %d", ep)
+}
+
+// connected reports whether requests can be sent to ep, which may be -1.
+func (s *endpointSet) connected(ep int) bool { return ep >= 0 && s.all[ep].connected }
+
+// hasConfirmedLeader reports whether the group has a confirmed leader that is connected.
+func (s *endpointSet) hasConfirmedLeader(g *group) bool {
+	return g.leader.confirmed && s.all[g.leader.ep].connected
+}
+
+// noteResponse records that the endpoint is alive, and which node it is.
+func (s *endpointSet) noteResponse(now env.Instant, ep int, node uint64) {
+	e := &s.all[ep]
+	e.waitingSince, e.lastResponse, e.avoidUntil, e.refused = 0, now, 0, false
+	if node != 0 && node != e.node && !e.hungUp {
+		e.node = node
+		s.generation++
+	}
+}
+
+// disconnect stops sending to the endpoint.
+func (s *endpointSet) disconnect(ep int) {
+	s.all[ep].connected, s.all[ep].waitingSince = false, 0
+	s.generation++
+	s.groups.forgetLeader(ep)
+}
+
+// suspect examines the endpoint that has not responded to the operation's current attempt. If the
+// endpoint has been completely silent for AttemptTimeout, suspect avoids it and returns true.
+func (s *endpointSet) suspect(now env.Instant, o *op) bool {
+	e := &s.all[o.cur.ep]
+	since := e.waitingSince
+	if o.spec.Kind == Watch { // no response is due before the watch's wait is over
+		since = max(e.lastResponse, o.cur.sent.Add(o.spec.Watch.Wait))
+	}
+	if since == 0 || now.Sub(since) < s.cfg.AttemptTimeout {
+		return false // the node is alive; only this request or its response is slow or lost
+	}
+	e.avoidUntil = now.Add(silenceTimeouts * s.cfg.AttemptTimeout)
+	s.groups.forgetLeader(o.cur.ep)
+	return true
+}
+
+// mostlyRefused reports whether every endpoint has refused the client or is unreachable, and more
+// than half have refused it (CORE-19).
+func (s *endpointSet) mostlyRefused() bool {
+	refused, unreachable := 0, 0
+	for i := range s.all {
+		switch e := &s.all[i]; {
+		case e.hungUp:
+		case e.refused:
+			refused++
+		case e.unreachable:
+			unreachable++
+		default:
+			return false
+		}
+	}
+	return refused > unreachable
+}
+
+// markUnlisted flags the learned endpoints that a new routing table does not list.
+func (s *endpointSet) markUnlisted() {
+	for i := range s.all {
+		e := &s.all[i]
+		e.unlisted = e.learned && !s.table.listed[e.address]
+	}
+}
+
+// find returns the endpoint with this address or, failing that, this node. It returns -1 if there
+// is none.
+func (s *endpointSet) find(address string, node uint64) int {
 	if address != "" {
-		for i := range c.endpoints {
-			if c.endpoints[i].address == address {
+		for i := range s.all {
+			if s.all[i].address == address {
 				return i
 			}
 		}
 	}
 	if node != 0 {
-		for i := range c.endpoints {
-			e := &c.endpoints[i]
-			// In a sharded cluster addresses are known: an endpoint that is not connected is a
-			// former address of the node.
-			if e.node == node && (e.connected || address == "" || !c.sharded()) {
+		for i := range s.all {
+			e := &s.all[i]
+			// A sharded cluster publishes its addresses, so a disconnected endpoint with another
+			// address is a former address of the node.
+			if e.node == node && (e.connected || address == "" || !s.table.sharded()) {
 				return i
 			}
 		}
@@ -66,69 +177,72 @@ func (c *Core) find(address string, node uint64) int {
 	return -1
 }
 
-// reach returns the endpoint of a node, a new one for an unknown address; -1 if there is no room.
-func (c *Core) reach(now env.Instant, address string, node uint64) int {
-	if ep := c.find(address, node); ep >= 0 {
+// findOrDial returns the endpoint of a node, and adds one if the address is unknown. It returns -1
+// if it cannot add an endpoint.
+func (s *endpointSet) findOrDial(now env.Instant, address string, node uint64) int {
+	if ep := s.find(address, node); ep >= 0 {
 		return ep
 	}
-	if address == "" || !c.byAddress {
+	if address == "" || len(s.cfg.Addresses) == 0 {
 		return -1
 	}
-	ep := c.room(now)
+	ep := s.allocate(now)
 	if ep < 0 {
 		return -1
 	}
-	c.endpoints[ep] = endpoint{address: address, node: node, learned: true, unlisted: c.sharded() && !c.routes.listed[address], used: now}
-	c.out.Dials = append(c.out.Dials, Dial{Endpoint: ep, Address: address})
-	if c.sharded() {
-		c.idleAt = min(c.idleAt, now.Add(c.cfg.EndpointIdle))
+	sharded := s.table.sharded()
+	s.all[ep] = endpoint{address: address, node: node, learned: true, unlisted: sharded && !s.table.listed[address], lastUsed: now}
+	s.out.Dials = append(s.out.Dials, Dial{Endpoint: ep, Address: address})
+	if sharded {
+		s.idleAt = min(s.idleAt, now.Add(s.cfg.EndpointIdle))
 	}
 	return ep
 }
 
-// room returns a number for a new endpoint, -1 if there is none at the moment. Then it evicts the
-// endpoint that was idle for longest, for later.
-func (c *Core) room(now env.Instant) int {
-	for i := range c.endpoints {
-		if c.endpoints[i].vacant {
+// allocate returns the number for a new endpoint. If all numbers are taken it returns -1, and may
+// start an eviction so that a later call succeeds.
+func (s *endpointSet) allocate(now env.Instant) int {
+	for i := range s.all {
+		if s.all[i].vacant {
 			return i
 		}
 	}
-	if n := len(c.endpoints); n < c.cfg.MaxEndpoints {
-		c.endpoints = append(c.endpoints, endpoint{})
+	if n := len(s.all); n < s.cfg.MaxEndpoints {
+		s.all = append(s.all, endpoint{})
 		return n
 	}
-	if c.sharded() && c.evictAt <= now {
-		c.evictAt = now.Add(c.cfg.AttemptTimeout)
-		c.evict(now)
+	if s.table.sharded() && s.evictAt <= now {
+		s.evictAt = now.Add(s.cfg.AttemptTimeout)
+		s.evict(now)
 	}
 	return -1
 }
 
-// evict disconnects the endpoint that was idle for longest, one at a time.
-func (c *Core) evict(now env.Instant) {
+// evict disconnects the endpoint that has been idle longest, unless another one is being
+// disconnected.
+func (s *endpointSet) evict(now env.Instant) {
 	oldest := -1
-	for ep := range c.endpoints {
-		e := &c.endpoints[ep]
-		if e.gone {
+	for ep := range s.all {
+		e := &s.all[ep]
+		if e.hungUp {
 			return
 		}
-		if c.idle(now, ep, c.cfg.AttemptTimeout) && (oldest < 0 || e.used < c.endpoints[oldest].used) {
+		if s.idleFor(now, ep, s.cfg.AttemptTimeout) && (oldest < 0 || e.lastUsed < s.all[oldest].lastUsed) {
 			oldest = ep
 		}
 	}
 	if oldest >= 0 {
-		c.hangUp(oldest)
+		s.hangUp(oldest)
 	}
 }
 
-// idle tells whether the endpoint was learned, and has been idle for so long.
-func (c *Core) idle(now env.Instant, ep int, long time.Duration) bool {
-	e := &c.endpoints[ep]
-	if !e.learned || e.gone || now < e.used.Add(long) {
+// idleFor reports whether ep is a learned endpoint that has been idle for at least d.
+func (s *endpointSet) idleFor(now env.Instant, ep int, d time.Duration) bool {
+	e := &s.all[ep]
+	if !e.learned || e.hungUp || now < e.lastUsed.Add(d) {
 		return false
 	}
-	for o := c.lists[inFlight].head; o != nil; o = o.next {
+	for o := s.inFlight.head; o != nil; o = o.next {
 		if o.cur.ep == ep {
 			return false
 		}
@@ -136,141 +250,34 @@ func (c *Core) idle(now env.Instant, ep int, long time.Duration) bool {
 	return true
 }
 
-// hangUpIdle disconnects idle endpoints. They are connected again when needed.
-func (c *Core) hangUpIdle(now env.Instant) {
-	if now < c.idleAt {
+// hangUpIdle disconnects idle endpoints. They are dialed again when they are needed.
+func (s *endpointSet) hangUpIdle(now env.Instant) {
+	if now < s.idleAt {
 		return
 	}
-	c.idleAt = env.Never
-	for ep := range c.endpoints {
-		e := &c.endpoints[ep]
+	s.idleAt = env.Never
+	for ep := range s.all {
+		e := &s.all[ep]
 		switch {
-		case !e.learned || e.gone:
-		case c.idle(now, ep, c.cfg.EndpointIdle):
-			c.hangUp(ep)
+		case !e.learned || e.hungUp:
+		case s.idleFor(now, ep, s.cfg.EndpointIdle):
+			s.hangUp(ep)
 		default:
-			at := e.used.Add(c.cfg.EndpointIdle)
-			if at <= now { // something is in flight there
-				at = now.Add(c.cfg.EndpointIdle)
+			at := e.lastUsed.Add(s.cfg.EndpointIdle)
+			if at <= now { // a request to the endpoint is still in flight
+				at = now.Add(s.cfg.EndpointIdle)
 			}
-			c.idleAt = min(c.idleAt, at)
+			s.idleAt = min(s.idleAt, at)
 		}
 	}
 }
 
-func (c *Core) hangUp(ep int) {
-	c.endpoints[ep] = endpoint{gone: true}
-	c.aims++
-	for _, g := range c.groups {
-		g.forget(ep)
-	}
-	c.out.Hangups = append(c.out.Hangups, ep)
-}
-
-// Closed says that the shell has disconnected the endpoint and nothing more comes from it. Its
-// number may then be reused.
-func (c *Core) Closed(now env.Instant, ep int) {
-	e := &c.endpoints[ep]
-	if !e.gone || e.vacant || c.closed {
-		return
-	}
-	e.vacant = true
-	c.aims++
-	c.unpark(now) // there is room for an endpoint that they need
-	c.advance(now)
-}
-
-// unpark retries the operations that found no endpoint connected.
-func (c *Core) unpark(now env.Instant) {
-	for n := c.lists[parked].n; n > 0 && c.lists[parked].n > 0; n-- {
-		c.dispatch(now, c.lists[parked].head)
-	}
-}
-
-// Connected says that requests can be sent to the endpoint.
-func (c *Core) Connected(now env.Instant, ep int) {
-	e := &c.endpoints[ep]
-	if e.connected || e.gone || c.closed {
-		return
-	}
-	e.connected, e.foreign, e.unreachable = true, false, false
-	e.shunUntil, e.used, e.since, e.question = 0, now, c.counter, 0
-	c.aims++
-	c.checkReachable(now)
-	if e.doubtful || c.cfg.Sharded && c.routes.known && c.routes.cluster == 0 {
-		c.askIdentity(ep)
-	}
-	for _, g := range c.groups {
-		g.avoid(ep, 0)
-	}
-	c.unpark(now)
-	for _, g := range c.groups {
-		if g.leader.ep == ep || slices.Contains(g.replicas, ep) && !c.leaderConnected(g) {
-			c.leaderFound(now, g)
-		}
-	}
-	c.advance(now)
-}
-
-// Refused says that the node refused this client, or the client the node, for a reason that lasts.
-// The shell keeps trying. If no endpoint is left, all operations end (CORE-19).
-func (c *Core) Refused(now env.Instant, ep int, why string) {
-	if c.endpoints[ep].gone || c.closed {
-		return
-	}
-	c.endpoints[ep].refused = true
-	refusing, down := 0, 0
-	for i := range c.endpoints {
-		switch e := &c.endpoints[i]; {
-		case e.gone:
-		case e.refused:
-			refusing++
-		case e.unreachable:
-			down++
-		default:
-			return
-		}
-	}
-	if refusing <= down {
-		return
-	}
-	c.endAll(now, ReasonRefused, why)
-	c.advance(now)
-}
-
-// Disconnected says that the link to the endpoint broke. notSent are the ids of requests that
-// certainly were not sent; all others may have been executed.
-func (c *Core) Disconnected(now env.Instant, ep int, notSent []uint64) {
-	c.endpoints[ep].connected, c.endpoints[ep].asked = false, 0
-	c.aims++
-	c.checkReachable(now)
-	c.deposed(ep)
-	c.notSent(now, notSent)
-	for o := c.lists[inFlight].head; o != nil; {
-		next := o.next
-		if o.cur.ep == ep {
-			o.expire()
-			c.unanswered(now, o, ReasonDisconnected)
-		}
-		o = next
-	}
-	c.advance(now)
-}
-
-// NotSent says that these requests were not sent since the queue of a working link is full.
-func (c *Core) NotSent(now env.Instant, ids []uint64) {
-	c.notSent(now, ids)
-	c.advance(now)
-}
-
-func (c *Core) notSent(now env.Instant, ids []uint64) {
-	for _, id := range ids {
-		o := c.lookup(id)
-		if o == nil {
-			continue
-		}
-		if _, current, ok := o.take(id); ok && current {
-			c.again(now, o)
-		}
-	}
+// hangUp asks the shell to disconnect. The groups forget the endpoint, because its number will be
+// given to another node.
+func (s *endpointSet) hangUp(ep int) {
+	s.all[ep] = endpoint{hungUp: true}
+	s.generation++
+	s.groups.forgetLeader(ep)
+	s.groups.markFit(ep)
+	s.out.Hangups = append(s.out.Hangups, ep)
 }

@@ -62,7 +62,7 @@ func (l *learner) serve() {
 	for len(l.sent) > 0 {
 		sent := l.next()
 		resp := found()
-		if leader := 'a' + rune(sent.Request.Partition-1)%rune(l.n); l.c.endpoints[sent.Endpoint].address != string(leader) {
+		if leader := 'a' + rune(sent.Request.Partition-1)%rune(l.n); l.c.endpoints.all[sent.Endpoint].address != string(leader) {
 			resp = &kvpb.Response{Code: kvpb.Code_NOT_LEADER}
 		}
 		resp.Id = sent.Request.Id
@@ -143,7 +143,7 @@ func TestIdleEndpointsAreHungUp(t *testing.T) {
 	l.settle()
 	l.pass(time.Hour)
 	require.Equal(t, []int{2, 1, 3}, l.hangups)
-	require.True(t, l.c.endpoints[0].connected)
+	require.True(t, l.c.endpoints.all[0].connected)
 	require.Equal(t, env.Never, l.c.Deadline())
 	l.get(2)
 	require.Equal(t, []Dial{{Endpoint: 2, Address: "b"}}, l.dialled()[:1])
@@ -188,7 +188,7 @@ func TestUnusedEndpointMakesRoom(t *testing.T) {
 	l.c.Disconnected(l.now, 0, nil)
 	l.c.Disconnected(l.now, 2, nil)
 	l.take()
-	require.Equal(t, 1, l.c.lists[parked].n)
+	require.Equal(t, 1, l.c.ops.lists[parked].n)
 	l.c.Closed(l.now, 1)
 	l.take()
 	require.Equal(t, []Dial{{Endpoint: 1, Address: "d"}}, l.dialled())
@@ -217,7 +217,7 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 	table.Places[1] = &kvpb.RoutingPartition{Partition: 2, Epoch: 2, Replicas: []uint64{3}}
 	table.Places[3] = &kvpb.RoutingPartition{Partition: 4, Epoch: 2, Replicas: []uint64{1}}
 	l.c.Disconnected(l.now, 2, nil)
-	l.c.needTable(l.now)
+	l.c.requestTable(l.now)
 	l.take()
 	l.answerTable(l.next(), table)
 	l.get(2)
@@ -225,11 +225,11 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 	l.sent = nil
 	l.connect(4)
 	for _, ep := range []int{0, 1} {
-		require.False(t, l.c.endpoints[ep].unlisted)
+		require.False(t, l.c.endpoints.all[ep].unlisted)
 	}
-	require.True(t, l.c.endpoints[3].unlisted)
+	require.True(t, l.c.endpoints.all[3].unlisted)
 	for range 8 { // whom it asks for the table is a matter of turns
-		l.c.needTable(l.now)
+		l.c.requestTable(l.now)
 		l.take()
 		ask := l.next()
 		require.NotEqual(t, 3, ask.Endpoint, "it left: only if there is nobody else")
@@ -257,7 +257,7 @@ func TestLateAnswerOfAHungUpEndpoint(t *testing.T) {
 	l.take()
 	require.Equal(t, OK, l.completion().Outcome)
 	require.Equal(t, -1, l.c.LeaderOf(2))
-	require.Zero(t, l.c.endpoints[1].node)
+	require.Zero(t, l.c.endpoints.all[1].node)
 }
 
 // Without addresses, as in a simulation, the nodes of the table are found by their ids.

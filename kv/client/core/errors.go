@@ -98,14 +98,3 @@ func (e *Error) Error() string {
 	}
 	return b.String()
 }
-
-func (c *Core) errorOf(o *op, outcome Outcome, reason Reason, message string) *Error {
-	kind := o.spec.Kind
-	if o.parent != nil {
-		kind = o.parent.spec.Kind
-	}
-	return &Error{
-		Kind: kind, Outcome: outcome, Reason: reason, Message: message, Attempts: o.attempts,
-		LastCode: o.lastCode, LastMessage: o.lastMessage, LastEndpoint: o.lastEndpoint,
-	}
-}

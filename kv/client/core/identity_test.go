@@ -143,7 +143,7 @@ func TestNodeOfAnotherClusterIsLeftOut(t *testing.T) {
 	s := shardScript(t, 2, 2, nil)
 	write := s.putIn(2, 2)
 	require.Equal(t, 1, write.Endpoint)
-	s.c.needTable(s.now)
+	s.c.requestTable(s.now)
 	s.take()
 	ask := s.next()
 	s.answer(Send{Endpoint: 1, Request: ask.Request}, &kvpb.Response{Code: kvpb.Code_OK, Table: otherTable("b")})

@@ -55,7 +55,7 @@ func TestWhoIsAskedFirst(t *testing.T) {
 	s.answer(first, &kvpb.Response{Code: kvpb.Code_NOT_LEADER, LeaderAddress: "d"})
 	hinted := s.next()
 	require.Equal(t, 3, hinted.Endpoint, "the refusal says so, and is newer")
-	s.c.needTable(s.now)
+	s.c.requestTable(s.now)
 	s.take()
 	s.answerTable(s.next(), tableOf(2, 4, 4))
 	require.Equal(t, 3, s.c.LeaderOf(1), "a hint is newer than the table")

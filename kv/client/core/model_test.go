@@ -253,6 +253,6 @@ func TestMemoryIsBoundedWithoutAnswers(t *testing.T) {
 		out := c.Output()
 		require.LessOrEqual(t, len(out.Sends), 64)
 	}
-	require.LessOrEqual(t, len(c.slots), 8+4+internalOps)
+	require.LessOrEqual(t, len(c.ops.slots), 8+4+internalOpsPerGroup)
 	require.LessOrEqual(t, c.Pending(), 12)
 }

@@ -7,94 +7,138 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Large requests wait here for their share of the connection to a node. Sent all at once they would
-// delay each other and all small ones until attempts time out; each would then be retried, and the
-// link would only carry duplicates (CORE-18).
-//
-// In units of Config.LargeBytes:
+// These sizes are in units of Config.LargeBytes.
 const (
-	// firstWindow and maxWindow bound the bytes of large requests in progress to an endpoint; one
-	// is always allowed.
-	firstWindow, maxWindow = 16, 256
-	// perTimeout is the size that extends the timeout of a request by another AttemptTimeout.
-	perTimeout = 4
+	// minWindow and maxWindow are the limits of a send window.
+	minWindow, maxWindow = 16, 256
+	// unitsPerTimeout is the size that extends the timeout of a request by another AttemptTimeout.
+	unitsPerTimeout = 4
 )
 
-// window bounds the bytes of large requests in progress to an endpoint. Like the window of a TCP
-// connection, it grows while answers are fast, and shrinks when they are late or missing.
-type window struct {
-	limit, used int
-	// wanted: a request waits for room, which later ones must not take.
-	wanted bool
-}
-
-func (w *window) admits(unit int) bool {
-	return w.used == 0 || !w.wanted && w.used < max(w.limit, firstWindow*unit)
-}
-
-// adjust adapts the window to the time that a large request took.
-func (c *Core) adjust(ep, size int, took time.Duration) {
-	w, unit := &c.endpoints[ep].window, c.cfg.LargeBytes
-	switch {
-	case size == 0:
-	case took < c.cfg.AttemptTimeout/8:
-		w.limit = min(max(w.limit, firstWindow*unit)+size, maxWindow*unit)
-	case took > c.cfg.AttemptTimeout/2:
-		w.limit /= 2
-	}
-}
-
-// weigh returns the size of a write if it is large, else 0.
-func (c *Core) weigh(spec *Op, read bool) int {
-	if read || spec.Kind == MultiPut { // of a MultiPut the parts count
-		return 0
+// measure sets largeBytes if the operation is a write of at least threshold bytes.
+func (o *op) measure(threshold int) {
+	spec := &o.spec
+	if o.read || spec.Kind == MultiPut { // the parts of a MultiPut are measured instead
+		return
 	}
 	size := len(spec.Key) + len(spec.Value) + len(spec.ExpectValue)
 	for i := range spec.Items {
 		it := &spec.Items[i]
 		size += len(it.Key) + len(it.Value) + len(it.ExpectValue)
 	}
-	if size < c.cfg.LargeBytes {
-		return 0
+	if size >= threshold {
+		o.largeBytes = size
 	}
-	return size
 }
 
-// goes tells whether a large write can be sent now: its leader is confirmed, and the window has
-// room.
-func (c *Core) goes(o *op) bool {
-	return c.certain(o.group) && c.endpoints[o.group.leader.ep].window.admits(c.cfg.LargeBytes)
+// window limits the bytes of large writes in flight to one endpoint. Like a TCP congestion window,
+// it grows while responses are fast, and shrinks when they are late or missing.
+type window struct {
+	limit, used int
+	// reserved is set while a write waits for room, which later writes must not take.
+	reserved bool
 }
 
-// certain tells whether the group has a confirmed leader that is connected.
-func (c *Core) certain(g *group) bool {
-	return g.leader.confirmed && c.endpoints[g.leader.ep].connected
+// sendWindows maintains the send window of each endpoint.
+type sendWindows struct {
+	cfg       *Config
+	endpoints *endpointSet
+
+	// changed is set when something has happened that may let a paced write continue.
+	changed bool
 }
 
-// pace lets a large write wait until it can be sent. If the leader is unknown, a small request
-// finds it, so that the value is not sent in vain.
-func (c *Core) pace(now env.Instant, o *op) {
-	o.shun, o.seeking = 0, false
-	c.hold(o, paced)
-	if c.certain(o.group) {
-		c.endpoints[o.group.leader.ep].window.wanted = true
+// hasRoom reports whether another large write may be sent to the endpoint. An empty window always
+// has room for one.
+func (s *sendWindows) hasRoom(ep int) bool {
+	w := &s.endpoints.all[ep].window
+	return w.used == 0 || !w.reserved && w.used < max(w.limit, minWindow*s.cfg.LargeBytes)
+}
+
+// reserve keeps later writes from overtaking a write that waits for the endpoint's window.
+func (s *sendWindows) reserve(ep int) { s.endpoints.all[ep].window.reserved = true }
+
+func (s *sendWindows) clearReservations() {
+	for i := range s.endpoints.all {
+		s.endpoints.all[i].window.reserved = false
+	}
+}
+
+// charge counts the current attempt of a large write against its endpoint's window.
+func (s *sendWindows) charge(o *op) {
+	if o.largeBytes > 0 {
+		o.charged = o.cur.ep + 1
+		s.endpoints.all[o.cur.ep].window.used += o.largeBytes
+	}
+}
+
+// release reverses charge.
+func (s *sendWindows) release(o *op) {
+	if o.charged > 0 {
+		s.endpoints.all[o.charged-1].window.used -= o.largeBytes
+		o.charged, s.changed = 0, true
+	}
+}
+
+// observe adjusts an endpoint's window after the response to a large write of the given size.
+func (s *sendWindows) observe(ep, size int, latency time.Duration, code kvpb.Code) {
+	switch {
+	case size == 0:
+	case code == kvpb.Code_OK, code == kvpb.Code_CONDITION_FAILED:
+		s.adjust(ep, size, latency)
+	case code == kvpb.Code_OVERLOADED:
+		s.adjust(ep, size, s.cfg.AttemptTimeout)
+	}
+}
+
+// adjust adapts an endpoint's window to the latency of a large write. It ignores a size of 0.
+func (s *sendWindows) adjust(ep, size int, latency time.Duration) {
+	w, unit := &s.endpoints.all[ep].window, s.cfg.LargeBytes
+	switch {
+	case size == 0:
+	case latency < s.cfg.AttemptTimeout/8:
+		w.limit = min(max(w.limit, minWindow*unit)+size, maxWindow*unit)
+	case latency > s.cfg.AttemptTimeout/2:
+		w.limit /= 2
+	}
+}
+
+// pacer makes large writes wait for a confirmed leader and for room in its send window (CORE-18).
+// If they were all sent at once, they would delay each other and every small request until attempts
+// time out. Each attempt would then be retried, and the connection would carry only duplicates.
+type pacer struct {
+	endpoints  *endpointSet
+	windows    *sendWindows
+	sessions   *sessions
+	ops        *opTable
+	dispatcher dispatcher
+}
+
+// canSend reports whether a large write can be sent now.
+func (p *pacer) canSend(o *op) bool {
+	return p.endpoints.hasConfirmedLeader(o.group) && p.windows.hasRoom(o.group.leader.ep)
+}
+
+// hold makes a large write wait until it can be sent.
+func (p *pacer) hold(now env.Instant, o *op) {
+	o.avoid, o.awaitsLeader = 0, false
+	p.ops.hold(o, paced)
+	p.prepare(now, o.group)
+}
+
+// prepare reserves the window of the group's leader. If the leader is unknown, it sends a small
+// request to find it, so that no large value is sent to the wrong node.
+func (p *pacer) prepare(now env.Instant, g *group) {
+	if p.endpoints.hasConfirmedLeader(g) {
+		p.windows.reserve(g.leader.ep)
 		return
 	}
-	c.seek(now, o.group)
+	p.sessions.findLeader(now, g)
 }
 
-// seek asks for the leader of the group, unless a request that tells is in progress.
-func (c *Core) seek(now env.Instant, g *group) {
-	if g.sess.id == 0 {
-		c.needSession(now, g)
-	} else if g.sess.keeping == nil {
-		c.keepAlive(now, g)
-	}
-}
-
-// paces tells whether large writes of the group are waiting.
-func (c *Core) paces(g *group) bool {
-	for o := c.lists[paced].head; o != nil; o = o.next {
+// holdsWritesOf reports whether large writes to the group are waiting.
+func (p *pacer) holdsWritesOf(g *group) bool {
+	for o := p.ops.lists[paced].head; o != nil; o = o.next {
 		if o.group == g {
 			return true
 		}
@@ -102,59 +146,17 @@ func (c *Core) paces(g *group) bool {
 	return false
 }
 
-// resume sends the large writes that can be sent now, in order, and handles those whose session is
-// gone.
-func (c *Core) resume(now env.Instant) {
-	for i := range c.endpoints {
-		c.endpoints[i].window.wanted = false
-	}
-	for o := c.lists[paced].head; o != nil; {
+// resume dispatches, in order, the large writes that can now be sent or whose session has ended.
+func (p *pacer) resume(now env.Instant) {
+	p.windows.clearReservations()
+	for o := p.ops.lists[paced].head; o != nil; {
 		next := o.next
-		switch {
-		case o.seq != 0 && o.session != o.group.sess.id || c.goes(o):
-			c.dispatch(now, o)
-		case c.certain(o.group):
-			c.endpoints[o.group.leader.ep].window.wanted = true
-		default:
-			c.seek(now, o.group)
+		if o.sessionLost() || p.canSend(o) {
+			p.dispatcher.dispatch(now, o)
+		} else {
+			p.prepare(now, o.group)
 		}
 		o = next
 	}
-	c.eased = false
-}
-
-// failPaced ends the large writes of a group that cannot open a session.
-func (c *Core) failPaced(now env.Instant, g *group, message string) {
-	for o := c.lists[paced].head; o != nil; {
-		next := o.next
-		if o.group == g {
-			c.giveUp(now, o, ReasonInvalid, message)
-		}
-		o = next
-	}
-}
-
-// paceBy adjusts an endpoint's window after an answer to a large write.
-func (c *Core) paceBy(now env.Instant, ep, size int, sent env.Instant, code kvpb.Code) {
-	switch code {
-	case kvpb.Code_OK, kvpb.Code_CONDITION_FAILED:
-		c.adjust(ep, size, now.Sub(sent))
-	case kvpb.Code_OVERLOADED:
-		c.adjust(ep, size, c.cfg.AttemptTimeout)
-	}
-}
-
-// load counts a large write as in progress, unload ends this.
-func (c *Core) load(o *op) {
-	if o.large > 0 {
-		o.loaded = o.cur.ep + 1
-		c.endpoints[o.cur.ep].window.used += o.large
-	}
-}
-
-func (c *Core) unload(o *op) {
-	if o.loaded > 0 {
-		c.endpoints[o.loaded-1].window.used -= o.large
-		o.loaded, c.eased = 0, true
-	}
+	p.windows.changed = false
 }

@@ -4,18 +4,19 @@ import (
 	"math"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// message allocates a request and its first operation together.
+// message holds a request together with its first operation, so that they take one allocation.
 type message struct {
 	req kvpb.Request
 	op  kvpb.Op
 	ops [1]*kvpb.Op
 }
 
-// request is the wire form of the operation's current attempt.
-func (c *Core) request(o *op) *kvpb.Request {
+// request returns the wire form of the operation's current attempt.
+func (o *op) request(cluster uint64) *kvpb.Request {
 	m := &message{}
 	r := &m.req
 	r.Id = o.cur.id
@@ -23,7 +24,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 		r.Kind = kvpb.RequestKind_TABLE
 		return r
 	}
-	r.Partition, r.ClusterId = o.group.id, c.routes.cluster
+	r.Partition, r.ClusterId = o.group.id, cluster
 	switch {
 	case o.role == roleOpenSession:
 		r.Kind = kvpb.RequestKind_OPEN_SESSION
@@ -34,7 +35,7 @@ func (c *Core) request(o *op) *kvpb.Request {
 		return r
 	case o.spec.Kind == Scan:
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_SCAN, o.spec.Stale, o.spec.Follower
-		r.ScanPrefix, r.ScanAfter, r.ScanLimit = o.spec.Prefix, o.from.after, uint32(o.spec.Limit)
+		r.ScanPrefix, r.ScanAfter, r.ScanLimit = o.spec.Prefix, o.pageStart.after, uint32(o.spec.Limit)
 		return r
 	case o.spec.Kind == Watch:
 		w := o.spec.Watch
@@ -55,8 +56,9 @@ func (c *Core) request(o *op) *kvpb.Request {
 	if o.spec.Kind != Batch {
 		s := &o.spec
 		fillOp(&m.op, s.Kind, s.Key, s.Value, s.ExpectVersion, s.ExpectValue)
-		extend(&m.op, s.Delta, s.Lease, s.TTL)
-		useTTL(&m.op, s.KeepTTL, s.ReadTTL, s.ExpireIf)
+		m.op.Delta, m.op.ExpireIf = s.Delta, uint32(s.ExpireIf)
+		setExpiry(&m.op, s.Lease, s.TTL)
+		selectTTLVariant(&m.op, s.KeepTTL, s.ReadTTL)
 		m.ops[0] = &m.op
 		r.Ops = m.ops[:]
 		return r
@@ -64,76 +66,53 @@ func (c *Core) request(o *op) *kvpb.Request {
 	ops := make([]kvpb.Op, len(o.spec.Items))
 	r.Ops = make([]*kvpb.Op, len(ops))
 	for i := range ops {
-		it := &o.spec.Items[i]
-		fillOp(&ops[i], it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue)
-		extend(&ops[i], it.Delta, it.Lease, it.TTL)
-		useTTL(&ops[i], it.KeepTTL || o.spec.KeepTTL, it.ReadTTL || o.spec.ReadTTL, it.ExpireIf)
-		r.Ops[i] = &ops[i]
+		p, it := &ops[i], &o.spec.Items[i]
+		fillOp(p, it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue)
+		p.Delta, p.ExpireIf = it.Delta, uint32(it.ExpireIf)
+		setExpiry(p, it.Lease, it.TTL)
+		selectTTLVariant(p, it.KeepTTL || o.spec.KeepTTL, it.ReadTTL || o.spec.ReadTTL)
+		r.Ops[i] = p
 	}
 	return r
 }
 
+// fillOp sets the kind and the key of p, and the value and the condition if the kind has them.
 func fillOp(p *kvpb.Op, kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) {
-	p.Key = key
-	switch kind {
-	case Get:
-		p.Kind = kvpb.OpKind_GET
-		return
-	case Delete:
-		p.Kind = kvpb.OpKind_ERASE
-		return
-	case Increment:
-		p.Kind = kvpb.OpKind_INCREMENT
-		return
-	case Expire:
-		p.Kind = kvpb.OpKind_EXPIRE
-		return
-	case RequireVersion:
-		p.Kind, p.Cond, p.CondVersion = kvpb.OpKind_GET, kvpb.Condition_VERSION_IS, expectVersion
-		return
-	case RequireValue:
-		p.Kind, p.Cond, p.CondValue = kvpb.OpKind_GET, kvpb.Condition_VALUE_IS, expectValue
-		return
-	case RequireAbsent:
-		p.Kind, p.Cond = kvpb.OpKind_GET, kvpb.Condition_ABSENT
-		return
-	case BeginLease, KeepLease, EndLease:
-		p.Kind = kvpb.OpKind_LEASE + kvpb.OpKind(kind-BeginLease)
-		return
-	case CASVersion:
+	row := kind.traits()
+	p.Kind, p.Key = row.op.Wire(false), key
+	if row.op == kvop.Put {
+		p.Value = value
+	}
+	switch row.cond {
+	case kvop.CondVersion:
 		p.Cond, p.CondVersion = kvpb.Condition_VERSION_IS, expectVersion
-	case CASValue:
+	case kvop.CondValue:
 		p.Cond, p.CondValue = kvpb.Condition_VALUE_IS, expectValue
-	case PutIfAbsent:
+	case kvop.CondAbsent:
 		p.Cond = kvpb.Condition_ABSENT
 	}
-	p.Kind, p.Value = kvpb.OpKind_PUT, value
 }
 
-// extend adds what needs a newer node. A put that ends has a kind of its own, since an older node
-// would ignore that.
-func extend(p *kvpb.Op, delta int64, lease uint64, ttl time.Duration) {
-	if p.Delta = delta; lease == 0 && ttl == 0 {
+// setExpiry sets the lease and the TTL of p. A put that expires has its own wire kind, so that an
+// older node rejects it instead of ignoring these fields.
+func setExpiry(p *kvpb.Op, lease uint64, ttl time.Duration) {
+	if lease == 0 && ttl == 0 {
 		return
 	}
 	p.Lease, p.TtlMs = lease, uint64((ttl+time.Millisecond-1)/time.Millisecond)
 	if ttl < 0 {
-		p.TtlMs = math.MaxUint64 // refused; rounded to 0 it would mean for good
+		p.TtlMs = math.MaxUint64 // the node rejects this, whereas 0 would mean no expiry
 	}
 	if p.Kind == kvpb.OpKind_PUT {
 		p.Kind = kvpb.OpKind_LEASED_PUT
 	}
 }
 
-// useTTL gives operations that keep or read the time of a key their kinds, for the same reason. A
-// put with a time or lease of its own keeps none.
-func useTTL(p *kvpb.Op, keep, read bool, cond ExpireIf) {
-	switch p.ExpireIf = uint32(cond); {
-	case keep && p.Kind == kvpb.OpKind_PUT:
-		p.Kind = kvpb.OpKind_PUT_KEEP_TTL
-	case keep && p.Kind == kvpb.OpKind_INCREMENT:
-		p.Kind = kvpb.OpKind_INCREMENT_KEEP_TTL
-	case read && p.Kind == kvpb.OpKind_GET:
-		p.Kind = kvpb.OpKind_GET_TTL
+// selectTTLVariant switches p to the wire kind that preserves or returns the key's TTL, if there is
+// one. A put with its own TTL or lease has no such variant.
+func selectTTLVariant(p *kvpb.Op, keepTTL, readTTL bool) {
+	if keepTTL || readTTL {
+		kind, _ := kvop.KindOf(p.Kind)
+		p.Kind = kind.Wire(keepTTL && kind.Writes() || readTTL && kind.ReadOnly())
 	}
 }

@@ -8,88 +8,80 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Response hands in an answer from an endpoint. Answers to unknown attempts are ignored.
+// Response delivers a response from an endpoint. Responses to unknown attempts are ignored.
 func (c *Core) Response(now env.Instant, ep int, resp *kvpb.Response) {
-	if ep < 0 || ep >= len(c.endpoints) || resp == nil {
+	if ep < 0 || ep >= len(c.endpoints.all) || resp == nil {
 		return
 	}
-	e := &c.endpoints[ep]
-	e.asked, e.heard, e.shunUntil, e.refused = 0, now, 0, false
-	if resp.Node != 0 && resp.Node != e.node && !e.gone {
-		e.node = resp.Node
-		c.aims++
-	}
+	c.endpoints.noteResponse(now, ep, resp.Node)
+	e := &c.endpoints.all[ep]
 	if !e.foreign {
-		c.hear(ep, resp)
+		c.routes.noteVersion(ep, resp.TableVersion)
 	}
-	if e.question != 0 && e.question == resp.Id {
-		c.identityAnswered(now, ep, resp)
+	if e.probe != 0 && e.probe == resp.Id {
+		c.identity.probeAnswered(now, ep, resp)
 		c.advance(now)
 		return
 	}
-	o := c.lookup(resp.Id)
+	o := c.ops.lookup(resp.Id)
 	if o == nil || e.foreign && !settles(resp.Code) {
-		return // what another cluster did with a request tells nothing about this one
+		return // what another cluster did with a request says nothing about the client's cluster
 	}
 	a, current, ok := o.attemptOf(resp)
-	if !ok {
-		return
-	}
-	g := o.group
-	if o.role == roleTable {
-		c.tableAnswered(now, o, ep, resp, current)
-		c.advance(now)
-		return
-	}
-	foreign := c.fromAnotherCluster(o, resp)
-	if foreign {
-		c.markForeign(now, ep, resp.Id)
-	}
-	if foreign || e.foreign {
-		if current {
-			o.note(ep, resp)
-			c.again(now, o)
-		}
-		c.advance(now)
-		return
-	}
-	// A refusal of a follower read tells who leads; an answer does not.
-	stale, anywhere := o.read && o.spec.Stale, o.anywhere()
-	if current {
-		c.paceBy(now, ep, o.large, a.sent, resp.Code)
-	}
 	switch {
-	case resp.Code == kvpb.Code_OK, resp.Code == kvpb.Code_CONDITION_FAILED, resp.Code == kvpb.Code_HISTORY_GONE:
-		c.answered(now, o, ep, resp)
-		if anywhere {
-			g.avoid(ep, 0)
-		} else {
-			c.leads(now, g, ep, a.sent)
+	case !ok:
+		return
+	case o.role == roleTable:
+		c.tableAnswered(now, o, ep, resp, current)
+	case c.identity.isForeign(now, o, ep, resp):
+		if current {
+			o.noteResponse(ep, resp)
+			c.redirect(now, o)
 		}
-	case settles(resp.Code):
-		if !stale {
-			c.learnRefusal(now, g, ep, a.sent, resp)
-		}
-		c.refused(now, o, ep, resp, a, current)
 	default:
-		// OUTCOME_UNKNOWN, or the code of a newer version: the effect is unknown.
-		c.ambiguous(now, o, ep, resp, current)
+		c.handleResponse(now, o, ep, resp, a, current)
 	}
 	c.advance(now)
 }
 
-// attemptOf removes the attempt that an answer ends, and tells whether it was the current one. ok
-// is false if the answer is not needed.
+// handleResponse handles the response of the client's cluster to attempt a, which may be the
+// operation's current attempt or an earlier one.
+func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Response, a attempt, current bool) {
+	// These are read first, because the operation may end below.
+	g, stale, anyReplica := o.group, o.read && o.spec.Stale, o.anyReplica()
+	if current {
+		c.windows.observe(ep, o.largeBytes, now.Sub(a.sent), resp.Code)
+	}
+	switch {
+	case resp.Code == kvpb.Code_OK, resp.Code == kvpb.Code_CONDITION_FAILED, resp.Code == kvpb.Code_HISTORY_GONE:
+		c.executed(now, o, ep, resp)
+		if anyReplica { // a successful follower read does not identify the leader, but a rejected one may
+			g.markFit(ep)
+		} else if c.router.confirmLeader(now, g, ep, a.sent) {
+			c.leaderFound(now, g)
+		}
+	case settles(resp.Code):
+		if !stale && c.router.learnFromRejection(now, g, ep, a.sent, resp) {
+			c.leaderFound(now, g)
+		}
+		c.rejected(now, o, ep, resp, a, current)
+	default: // OUTCOME_UNKNOWN, or a code that only newer versions know
+		c.ambiguous(now, o, ep, resp, current)
+	}
+}
+
+// attemptOf removes the attempt that a response ends, and reports whether it was the current one.
+// ok is false if the response should be ignored.
 func (o *op) attemptOf(resp *kvpb.Response) (a attempt, current, ok bool) {
-	if o.goesOn(resp) {
+	if o.watchContinues(resp) {
 		return o.cur, true, true
 	}
-	a, current, ok = o.take(resp.Id)
-	// The newest attempt of a watch gets all that the others do.
+	a, current, ok = o.takeAttempt(resp.Id)
+	// The current attempt of a watch receives every change that earlier attempts receive.
 	return a, current, ok && (current || o.spec.Kind != Watch || settles(resp.Code))
 }
 
-// settles tells whether a code means that this copy of the request changed nothing and never will.
+// settles reports whether a code means that this attempt changed nothing and never will.
 func settles(code kvpb.Code) bool {
 	switch code {
 	case kvpb.Code_NOT_LEADER, kvpb.Code_OVERLOADED, kvpb.Code_UNAVAILABLE, kvpb.Code_SESSION_UNKNOWN, kvpb.Code_SEQUENCE_TOO_OLD,
@@ -99,46 +91,33 @@ func settles(code kvpb.Code) bool {
 	return false
 }
 
-func (c *Core) answered(now env.Instant, o *op, ep int, resp *kvpb.Response) {
-	if o.own() {
-		c.ownDone(now, o, resp)
-		return
-	}
-	if o.spec.Kind == Scan {
-		c.scanned(now, o, ep, resp)
-		return
-	}
-	if o.spec.Kind == Watch {
-		c.watched(now, o, ep, resp)
-		return
-	}
+// executed handles a response that contains the operation's result.
+func (c *Core) executed(now env.Instant, o *op, ep int, resp *kvpb.Response) {
 	items := 1
 	if o.spec.Kind == Batch {
 		items = len(o.spec.Items)
 	}
-	if o.role == rolePart && resp.Code != kvpb.Code_OK {
+	switch {
+	case o.internal():
+		c.sessions.answered(now, o, resp)
+	case o.spec.Kind == Scan:
+		c.scanned(now, o, ep, resp)
+	case o.spec.Kind == Watch:
+		c.watched(now, o, ep, resp)
+	case o.role == rolePart && resp.Code != kvpb.Code_OK:
 		c.giveUp(now, o, ReasonBadAnswer, fmt.Sprintf("%s for a request without conditions", resp.Code))
-		return
-	}
-	if o.read && (resp.Code != kvpb.Code_OK || len(resp.Results) != items) {
+	case o.read && (resp.Code != kvpb.Code_OK || len(resp.Results) != items):
 		c.giveUp(now, o, ReasonBadAnswer, fmt.Sprintf("%s with %d results for a read of %d keys", resp.Code, len(resp.Results), items))
-		return
+	default:
+		c.sessions.noteWrite(now, o)
+		c.finish(o, Completion{Outcome: OK, Result: resultOf(ep, o, resp)})
 	}
-	if s := &o.group.sess; o.seq != 0 && o.session == s.id {
-		s.used = now
-		c.schedule(o.group)
-	}
-	c.finish(o, Completion{Outcome: OK, Result: resultOf(ep, o, resp)})
 }
 
 func (c *Core) scanned(now env.Instant, o *op, ep int, resp *kvpb.Response) {
 	r := resultOf(ep, o, resp)
-	message := fmt.Sprintf("%s for a scan", resp.Code)
-	if resp.Code == kvpb.Code_OK {
-		message = c.page(o, &r, resp)
-	}
-	if message != "" {
-		c.giveUp(now, o, ReasonBadAnswer, message)
+	if malformed := readScanPage(&c.routes.table, o, resp, &r); malformed != "" {
+		c.giveUp(now, o, ReasonBadAnswer, malformed)
 		return
 	}
 	c.finish(o, Completion{Outcome: OK, Result: r})
@@ -148,7 +127,7 @@ func resultOf(ep int, o *op, resp *kvpb.Response) Result {
 	r := Result{
 		ConditionFailed: resp.Code == kvpb.Code_CONDITION_FAILED,
 		Partition:       resp.Partition, Index: resp.Index, Lag: time.Duration(resp.LagMs) * time.Millisecond,
-		Duplicate: resp.Duplicate, Endpoint: ep, Node: resp.Node, erased: resp.Erased,
+		Duplicate: resp.Duplicate, Endpoint: ep, Node: resp.Node, lastDelete: resp.Erased,
 	}
 	if r.ConditionFailed {
 		r.Message = resp.Message
@@ -172,78 +151,52 @@ func itemResult(p *kvpb.OpResult) ItemResult {
 	}
 }
 
-// ambiguous handles an answer that leaves the attempt unsettled permanently.
+// ambiguous handles a response that leaves its attempt permanently unsettled.
 func (c *Core) ambiguous(now env.Instant, o *op, ep int, resp *kvpb.Response, current bool) {
 	o.forgotten++
-	o.note(ep, resp)
+	o.noteResponse(ep, resp)
 	if !current {
 		return
 	}
-	if !o.repeatable() {
+	if !o.retryable() {
 		c.giveUp(now, o, ReasonUnknown, resp.Message)
 		return
 	}
 	c.backOff(now, o, true)
 }
 
-// refused handles an answer that settles the attempt: it changed nothing.
-func (c *Core) refused(now env.Instant, o *op, ep int, resp *kvpb.Response, a attempt, current bool) {
-	if resp.Code == kvpb.Code_SESSION_UNKNOWN {
-		c.refusedSession(now, o, ep, resp, a, current)
+// rejected handles a response that settles its attempt: the attempt changed nothing.
+func (c *Core) rejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a attempt, current bool) {
+	switch {
+	case resp.Code == kvpb.Code_SESSION_UNKNOWN:
+		c.sessionRejected(now, o, ep, resp, a, current)
 		return
-	}
-	if resp.Code == kvpb.Code_ABORTED && o.seq != 0 {
-		c.aborted(now, o, ep, resp)
+	case resp.Code == kvpb.Code_ABORTED && o.seq != 0:
+		// The abort has used up the sequence number, so no attempt under it can take effect. The
+		// transaction is retried with a new one (CORE-25).
+		o.noteResponse(ep, resp)
+		c.sessions.releaseSequence(o)
+		o.clearSequence()
+		c.backOff(now, o, false)
 		return
-	}
-	if !current {
+	case !current:
 		return // a later attempt decides
 	}
-	o.note(ep, resp)
-	if resp.Code == kvpb.Code_WRONG_PARTITION {
-		c.routes.failing = true
-	}
+	o.noteResponse(ep, resp)
 	switch resp.Code {
 	case kvpb.Code_NOT_LEADER, kvpb.Code_WRONG_PARTITION, kvpb.Code_UNAVAILABLE:
-		if o.anywhere() {
-			c.unfit(now, o, ep)
-			return
-		}
-	}
-	switch resp.Code {
-	case kvpb.Code_NOT_LEADER, kvpb.Code_WRONG_PARTITION:
-		o.shun = ep + 1
-		if l := o.group.leader.ep; l >= 0 && l != ep && c.endpoints[l].connected {
-			c.again(now, o)
-			return
-		}
-		if c.sharded() && resp.Code == kvpb.Code_WRONG_PARTITION {
-			c.again(now, o) // others have that partition
-			return
-		}
-		c.backOff(now, o, true)
-	case kvpb.Code_UNAVAILABLE:
-		o.shun = ep + 1
-		c.backOff(now, o, true)
+		c.retryElsewhere(now, o, ep, resp.Code)
 	case kvpb.Code_INVALID:
-		if o.own() {
-			c.ownDone(now, o, resp)
-			return
-		}
-		if resp.Denied {
+		switch {
+		case o.internal():
+			c.sessions.answered(now, o, resp)
+		case resp.Denied:
 			c.giveUp(now, o, ReasonRefused, resp.Message)
-			return
+		default:
+			c.giveUp(now, o, ReasonInvalid, o.explainInvalid(resp))
 		}
-		message := resp.Message
-		switch reason := resp.RejectionReason(); {
-		case o.spec.Kind == Watch && reason == kvpb.Reason_UNSUPPORTED_REQUEST:
-			message += " (nodes of older versions have no watches)"
-		case o.txn && reason == kvpb.Reason_KEY_IN_OTHER_PARTITION:
-			message = "a node has a version without transactions over several partitions: upgrade all, and then run `holdfast cluster upgrade`"
-		}
-		c.giveUp(now, o, ReasonInvalid, message)
 	case kvpb.Code_SEQUENCE_TOO_OLD:
-		if o.own() || o.seq == 0 {
+		if o.internal() || o.seq == 0 {
 			c.backOff(now, o, false)
 			return
 		}
@@ -253,32 +206,54 @@ func (c *Core) refused(now env.Instant, o *op, ep int, resp *kvpb.Response, a at
 	}
 }
 
-// unfit retries a read that any endpoint may answer elsewhere, and avoids this one for
-// AttemptTimeout: it may have no leader, or not be a member.
-func (c *Core) unfit(now env.Instant, o *op, ep int) {
-	o.group.avoid(ep, now.Add(c.cfg.AttemptTimeout))
-	o.shun = ep + 1
-	c.again(now, o)
+// retryElsewhere handles a rejection by an endpoint that cannot serve the operation's group.
+func (c *Core) retryElsewhere(now env.Instant, o *op, ep int, code kvpb.Code) {
+	if code == kvpb.Code_WRONG_PARTITION {
+		c.routes.stalled = true
+	}
+	o.avoid = ep + 1
+	switch leader := o.group.leader.ep; {
+	case o.anyReplica(): // the node may have no leader, or may not be a member of the group
+		o.group.markUnfit(ep, now.Add(c.cfg.AttemptTimeout))
+		c.redirect(now, o)
+	case code == kvpb.Code_UNAVAILABLE:
+		c.backOff(now, o, true)
+	case leader != ep && c.endpoints.connected(leader):
+		c.redirect(now, o)
+	case code == kvpb.Code_WRONG_PARTITION && c.routes.sharded(): // other nodes have the partition
+		c.redirect(now, o)
+	default:
+		c.backOff(now, o, true)
+	}
 }
 
-func (c *Core) refusedSession(now env.Instant, o *op, ep int, resp *kvpb.Response, a attempt, current bool) {
-	keeping := o.role == roleKeepAlive
-	c.loseSession(now, o.group, a.session) // forgets a keep-alive, and may end o unless current
-	if keeping || !current {
+// explainInvalid returns the error message for an INVALID response. It points out when the cause is
+// a node that is too old for the operation.
+func (o *op) explainInvalid(resp *kvpb.Response) string {
+	switch reason := resp.RejectionReason(); {
+	case o.spec.Kind == Watch && reason == kvpb.Reason_UNSUPPORTED_REQUEST:
+		return resp.Message + " (nodes of older versions do not support watches)"
+	case o.txn && reason == kvpb.Reason_KEY_IN_OTHER_PARTITION:
+		return "a node is too old for transactions that span partitions: upgrade all nodes, and then run `holdfast cluster upgrade`"
+	}
+	return resp.Message
+}
+
+// sessionRejected handles SESSION_UNKNOWN.
+func (c *Core) sessionRejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a attempt, current bool) {
+	isKeepAlive := o.role == roleKeepAlive
+	// This drops a keep-alive, and may end o unless the response is to its current attempt.
+	c.sessions.lose(now, o.group, a.session)
+	if isKeepAlive || !current {
 		return
 	}
-	o.note(ep, resp)
+	o.noteResponse(ep, resp)
 	switch {
 	case a.session != 0:
-		c.again(now, o)
-	case o.own():
-		c.backOff(now, o, false) // malformed, but nobody waits for this very answer
+		c.redirect(now, o)
+	case o.internal():
+		c.backOff(now, o, false) // the response is malformed, but no caller waits for it
 	default:
 		c.giveUp(now, o, ReasonBadAnswer, "SESSION_UNKNOWN for a request without a session")
 	}
-}
-
-// note remembers the answer for the error text.
-func (o *op) note(ep int, resp *kvpb.Response) {
-	o.lastCode, o.lastMessage, o.lastEndpoint = resp.Code, resp.Message, ep
 }

@@ -104,7 +104,7 @@ func (r *Restorer) request(p *restorePart, req *kvpb.Request) *RestoreRequest {
 // remaining time of that lease as a plain TTL, since nobody can renew the lease in the new cluster.
 func RestoreOp(p *Pair) *kvpb.Op {
 	op := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: p.Key, Value: p.Value, Version: p.Version}
-	extend(op, 0, 0, p.TTL)
+	setExpiry(op, 0, p.TTL)
 	return op
 }
 

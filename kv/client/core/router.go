@@ -1,158 +1,183 @@
 package core
 
 import (
+	"fmt"
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// leadership is the presumed leader of a group.
-type leadership struct {
-	// ep is the endpoint, -1 for unknown.
-	ep int
-	// confirmed: it answered as only a leader does, since that time; otherwise it is a hint.
-	confirmed bool
-	since     env.Instant
+// router maps keys to groups, tracks the leader of each group, and chooses the endpoint for each
+// attempt.
+type router struct {
+	routes    *routes
+	groups    *groupSet
+	endpoints *endpointSet
+
+	// next is the round-robin position among all endpoints. Requests for the routing table have their
+	// own position: if they moved in step with operations, they might always reach the same endpoint.
+	next, nextForTable int
 }
 
-var nobody = leadership{ep: -1}
+// groupOf returns the group that stores key.
+func (r *router) groupOf(now env.Instant, key []byte) *group {
+	if r.routes.sharded() {
+		return r.partition(now, r.routes.partitionOf(key))
+	}
+	return r.groups.only
+}
 
-// worst is above all ranks of endpoints.
-const worst = 9
-
-// pick chooses the endpoint for the next attempt, -1 if none is connected: the leader if it is
-// known, else the best in turn.
-func (c *Core) pick(now env.Instant, o *op) int {
-	g := o.group
+// partition returns the group of a partition, and creates it on first use.
+func (r *router) partition(now env.Instant, number int) *group {
+	g := r.groups.byPartition[number-1]
 	if g == nil {
-		if from := c.routes.from; o.attempts == 0 && from >= 0 && c.endpoints[from].connected {
-			return from
-		}
-		return c.inTurn(now, o, nil, &c.routes.robin)
+		g = r.groups.add(uint64(number), now)
+		r.groups.byPartition[number-1] = g
+		r.guessLeader(now, g)
 	}
-	c.aim(now, g, o.anywhere() || !c.leaderConnected(g))
-	if l := g.leader.ep; !o.anywhere() && l >= 0 && l != o.shun-1 && c.endpoints[l].connected {
-		return l
-	}
-	return c.inTurn(now, o, g.replicas, &c.robin)
+	return g
 }
 
-// inTurn chooses among the replicas of the operation's group, and then among all others, starting
-// at robin.
-func (c *Core) inTurn(now env.Instant, o *op, replicas []int, robin *int) int {
-	best, bestRank, next := -1, worst, 0
+// watchGroup returns the group of WatchOp.Partition, or a message if there is no such partition.
+func (r *router) watchGroup(now env.Instant, partition int) (g *group, invalid string) {
+	switch {
+	case partition > r.routes.partitions || partition == 0 && r.routes.sharded():
+		return nil, fmt.Sprintf("there is no partition %d: the cluster has %d", partition, r.routes.partitions)
+	case partition == 0:
+		return r.groups.only, ""
+	}
+	return r.partition(now, partition), ""
+}
+
+// scanGroup sets the start of a scan's page, and returns the group to read it from. It returns a
+// message instead if the cursor does not fit the cluster.
+func (r *router) scanGroup(now env.Instant, o *op) (g *group, invalid string) {
+	t := &r.routes.table
+	p := pageStart(t, &o.spec)
+	o.pageStart = &p
+	switch {
+	case p.partitions != uint64(t.partitions) || p.seed != t.seed && t.sharded():
+		return nil, fmt.Sprintf("the cursor belongs to another cluster, with %d partitions and seed %d, not %d and %d",
+			p.partitions, p.seed, t.partitions, t.seed)
+	case !t.sharded():
+		return r.groups.only, ""
+	}
+	return r.partition(now, int(p.partition)), ""
+}
+
+// batchGroup returns the group that a batch is sent to, or a message if the batch is invalid. A
+// batch that spans partitions becomes a transaction and goes to its coordinator partition, unless it
+// consists of Gets: then it has to be split, and there is neither a group nor a message.
+func (r *router) batchGroup(now env.Instant, o *op) (g *group, invalid string) {
+	t, items := &r.routes.table, o.spec.Items
+	first, other := r.groupOf(now, items[0].Key), 1
+	for other < len(items) && (!t.sharded() || t.partitionOf(items[other].Key) == int(first.id)) {
+		other++
+	}
+	switch {
+	case other == len(items):
+		return first, ""
+	case o.read && o.spec.Stale:
+		invalid = "stale reads of several partitions cannot be atomic: use a multi-get"
+	case o.read && !o.txn:
+		return nil, ""
+	case o.spec.NoSession:
+		invalid = "such a batch needs a session"
+	default:
+		o.txn = true
+		return r.partition(now, t.coordinatorOf(items)), ""
+	}
+	return nil, fmt.Sprintf("items 0 and %d are in different partitions (%d and %d): %s",
+		other, first.id, t.partitionOf(items[other].Key), invalid)
+}
+
+// pick returns the endpoint for the operation's next attempt: the leader if it is known, and
+// otherwise the best endpoint in round-robin order. It returns -1 if no endpoint is connected.
+func (r *router) pick(now env.Instant, o *op) int {
+	g := o.group
+	if g == nil { // a request for the routing table
+		if ep := r.routes.newerAt; o.attempts == 0 && r.endpoints.connected(ep) {
+			return ep
+		}
+		return r.roundRobin(now, o, nil, &r.nextForTable)
+	}
+	leader := g.leader.ep
+	useLeader := !o.anyReplica() && r.endpoints.connected(leader)
+	r.resolveReplicas(now, g, !useLeader)
+	if useLeader && leader != o.avoid-1 {
+		return leader
+	}
+	return r.roundRobin(now, o, g.replicas, &r.next)
+}
+
+// roundRobin returns the endpoint with the best rank. It breaks ties among the replicas by the
+// group's position, and among the other endpoints by the position next, and advances that position.
+func (r *router) roundRobin(now env.Instant, o *op, replicas []int, next *int) int {
+	best, bestRank, nextReplica := -1, rankUnusable, 0
 	n := len(replicas)
 	for i := range n {
-		at := (o.group.robin + i) % n
-		if rank := c.rank(now, o, replicas[at], true); rank < bestRank {
-			best, bestRank, next = replicas[at], rank, (at+1)%n
+		at := (o.group.nextReplica + i) % n
+		if rank := r.rank(now, o, replicas[at], true); rank < bestRank {
+			best, bestRank, nextReplica = replicas[at], rank, (at+1)%n
 		}
 	}
-	replica := best >= 0
-	n = len(c.endpoints)
+	isReplica := best >= 0
+	n = len(r.endpoints.all)
 	for i := range n {
-		ep := (*robin + i) % n
-		if rank := c.rank(now, o, ep, false); rank < bestRank && !slices.Contains(replicas, ep) {
-			best, bestRank, replica = ep, rank, false
+		ep := (*next + i) % n
+		if rank := r.rank(now, o, ep, false); rank < bestRank && !slices.Contains(replicas, ep) {
+			best, bestRank, isReplica = ep, rank, false
 		}
 	}
 	switch {
-	case replica:
-		o.group.robin = next
+	case isReplica:
+		o.group.nextReplica = nextReplica
 	case best >= 0:
-		*robin = (best + 1) % n
+		*next = (best + 1) % n
 	}
 	return best
 }
 
-// rank is how suitable an endpoint is, 0 is best: a replica; one that recently was silent or
-// refused; another endpoint; one that just refused this operation; one that is no longer in the
-// routing table.
-func (c *Core) rank(now env.Instant, o *op, ep int, replica bool) int {
-	e := &c.endpoints[ep]
-	bad := 0
+// rankUnusable is worse than the rank of any connected endpoint.
+const rankUnusable = 9
+
+// rank returns how suitable an endpoint is for the operation; lower is better. Replicas come before
+// other endpoints, and healthy endpoints before those that were recently silent or unfit. Next are
+// the endpoint that has just failed this operation and, last, endpoints that have left the routing
+// table.
+func (r *router) rank(now env.Instant, o *op, ep int, isReplica bool) int {
+	e := &r.endpoints.all[ep]
+	penalty := 0
 	switch {
 	case !e.connected:
-		return worst
-	case ep == o.shun-1:
-		bad = 2
-	case e.shunUntil > now || o.anywhere() && !o.group.fit(now, ep):
-		bad = 1
+		return rankUnusable
+	case ep == o.avoid-1:
+		penalty = 2
+	case e.avoidUntil > now || o.anyReplica() && !o.group.fit(now, ep):
+		penalty = 1
 	}
 	switch {
-	case replica:
-		return [...]int{0, 1, 4}[bad]
+	case isReplica:
+		return [...]int{0, 1, 4}[penalty]
 	case e.unlisted:
-		return 6 + bad
+		return 6 + penalty
 	}
-	return [...]int{2, 3, 5}[bad]
+	return [...]int{2, 3, 5}[penalty]
 }
 
-// leads records that the endpoint answered as only a leader does.
-func (c *Core) leads(now env.Instant, g *group, ep int, sent env.Instant) {
-	if g.leader.confirmed && (g.leader.ep == ep || sent < g.leader.since) || c.endpoints[ep].gone {
-		// It is known, or the answer belongs to a request from before the current leader was
-		// confirmed.
+// resolveReplicas updates the endpoints of a group's replicas if they may have changed. With dial,
+// it adds endpoints for the replicas that have none.
+func (r *router) resolveReplicas(now env.Instant, g *group, dial bool) {
+	if !r.routes.sharded() || g.resolvedAt == r.endpoints.generation && (g.complete || !dial) {
 		return
 	}
-	g.leader = leadership{ep: ep, confirmed: true, since: now}
-	c.leaderFound(now, g)
-}
-
-// learnRefusal updates the leader after a refusal of a request that only a leader executes.
-func (c *Core) learnRefusal(now env.Instant, g *group, ep int, sent env.Instant, resp *kvpb.Response) {
-	switch resp.Code {
-	case kvpb.Code_SESSION_UNKNOWN, kvpb.Code_SEQUENCE_TOO_OLD, kvpb.Code_WINDOW_FULL, kvpb.Code_ABORTED:
-		c.leads(now, g, ep, sent) // these are decided where the log is applied
-		return
-	case kvpb.Code_NOT_LEADER, kvpb.Code_WRONG_PARTITION, kvpb.Code_UNAVAILABLE:
-	default:
-		return
-	}
-	if g.leader.ep == ep && (!g.leader.confirmed || sent >= g.leader.since) {
-		g.leader = nobody
-	}
-	if g.leader.confirmed {
-		return
-	}
-	if hint := c.hinted(now, resp); hint >= 0 && hint != ep {
-		g.leader = leadership{ep: hint}
-	}
-}
-
-// hinted returns the endpoint of the leader that an answer names, -1 if there is none. An unknown
-// address becomes an endpoint.
-func (c *Core) hinted(now env.Instant, resp *kvpb.Response) int {
-	address := resp.LeaderAddress
-	if address == "" {
-		address = c.routes.nodes[resp.LeaderNode]
-	}
-	return c.reach(now, address, resp.LeaderNode)
-}
-
-// guessLeader uses the leader in the routing table if nothing better is known.
-func (c *Core) guessLeader(now env.Instant, g *group) {
-	if node := c.routes.places[g.id-1].leader; node != 0 && g.leader == nobody {
-		if ep := c.reach(now, c.routes.nodes[node], node); ep >= 0 {
-			g.leader = leadership{ep: ep}
-		}
-	}
-}
-
-// aim finds the endpoints of a group's replicas if they may have changed. With dial, those without
-// one get one.
-func (c *Core) aim(now env.Instant, g *group, dial bool) {
-	if !c.sharded() || g.aimed == c.aims && (g.complete || !dial) {
-		return
-	}
-	g.aimed, g.complete, g.replicas = c.aims, true, g.replicas[:0]
-	for _, node := range c.routes.places[g.id-1].replicas {
-		address := c.routes.nodes[node]
-		ep := c.find(address, node)
+	g.resolvedAt, g.complete, g.replicas = r.endpoints.generation, true, g.replicas[:0]
+	for _, node := range r.routes.places[g.id-1].replicas {
+		address := r.routes.nodes[node]
+		ep := r.endpoints.find(address, node)
 		if ep < 0 && dial {
-			ep = c.reach(now, address, node)
+			ep = r.endpoints.findOrDial(now, address, node)
 		}
 		switch {
 		case ep < 0:
@@ -163,58 +188,50 @@ func (c *Core) aim(now env.Instant, g *group, dial bool) {
 	}
 }
 
-func (c *Core) leaderConnected(g *group) bool {
-	return g.leader.ep >= 0 && c.endpoints[g.leader.ep].connected
-}
-
-// leaderFound sends the operations that waited for a leader.
-func (c *Core) leaderFound(now env.Instant, g *group) {
-	c.eased = true
-	for o := g.resting.head; o != nil; {
-		next := o.next
-		if o.seeking {
-			o.redirects, o.shun = 0, 0
-			c.dispatch(now, o)
-		}
-		o = next
+// confirmLeader records that ep gave a response that only a leader gives, to a request sent at the
+// given time. It reports whether this established a new leader.
+func (r *router) confirmLeader(now env.Instant, g *group, ep int, sent env.Instant) bool {
+	if g.leader.confirmed && (g.leader.ep == ep || sent < g.leader.since) || r.endpoints.all[ep].hungUp {
+		// The leader is already known, or the request predates the confirmation of the current one.
+		return false
 	}
-}
-
-// deposed forgets an endpoint as leader of all groups.
-func (c *Core) deposed(ep int) {
-	for _, g := range c.groups {
-		if g.leader.ep == ep {
-			g.leader = nobody
-		}
-	}
-}
-
-// suspect checks the endpoint that did not answer an operation, and avoids it if it answered
-// nothing at all for AttemptTimeout. It reports whether it does.
-func (c *Core) suspect(now env.Instant, o *op) bool {
-	ep := o.cur.ep
-	e := &c.endpoints[ep]
-	since := e.asked
-	if o.spec.Kind == Watch { // no answer is due before its time is over
-		since = max(e.heard, o.cur.sent.Add(o.spec.Watch.Wait))
-	}
-	if since == 0 || now.Sub(since) < c.cfg.AttemptTimeout {
-		return false // it lives: only this request or its answer is slow or lost
-	}
-	e.shunUntil = now.Add(silenceFactor * c.cfg.AttemptTimeout)
-	c.deposed(ep)
+	g.leader = leadership{ep: ep, confirmed: true, since: now}
 	return true
 }
 
-// pause returns the pause before the operation's next attempt.
-func (c *Core) pause(o *op) time.Duration {
-	d := c.cfg.RetryBackoffMax
-	if o.retries < 20 {
-		d = min(d, c.cfg.RetryBackoffMin<<o.retries)
+// learnFromRejection updates the group's leader after ep has rejected a request that needs a leader.
+// It reports whether the rejection confirmed a new leader.
+func (r *router) learnFromRejection(now env.Instant, g *group, ep int, sent env.Instant, resp *kvpb.Response) bool {
+	switch resp.Code {
+	case kvpb.Code_SESSION_UNKNOWN, kvpb.Code_SEQUENCE_TOO_OLD, kvpb.Code_WINDOW_FULL, kvpb.Code_ABORTED:
+		return r.confirmLeader(now, g, ep, sent) // these codes result from applying the log
+	case kvpb.Code_NOT_LEADER, kvpb.Code_WRONG_PARTITION, kvpb.Code_UNAVAILABLE:
+		if g.leader.ep == ep && (!g.leader.confirmed || sent >= g.leader.since) {
+			g.leader = noLeader
+		}
+		if !g.leader.confirmed {
+			r.followHint(now, g, ep, resp)
+		}
 	}
-	if d <= 1 {
-		return d
+	return false
+}
+
+// followHint adopts the leader that a response from ep names, and dials it if it is new.
+func (r *router) followHint(now env.Instant, g *group, ep int, resp *kvpb.Response) {
+	address := resp.LeaderAddress
+	if address == "" {
+		address = r.routes.nodes[resp.LeaderNode]
 	}
-	half := int64(d) / 2
-	return time.Duration(half + c.rng.Int64N(half+1))
+	if hint := r.endpoints.findOrDial(now, address, resp.LeaderNode); hint >= 0 && hint != ep {
+		g.leader = leadership{ep: hint}
+	}
+}
+
+// guessLeader adopts the leader in the routing table if the group has no presumed leader.
+func (r *router) guessLeader(now env.Instant, g *group) {
+	if node := r.routes.places[g.id-1].leader; node != 0 && g.leader == noLeader {
+		if ep := r.endpoints.findOrDial(now, r.routes.nodes[node], node); ep >= 0 {
+			g.leader = leadership{ep: ep}
+		}
+	}
 }

@@ -250,6 +250,6 @@ func TestErrorText(t *testing.T) {
 	s.submit(Op{Kind: Delete, Key: []byte("k"), Deadline: s.now.Add(2 * time.Millisecond)})
 	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_OVERLOADED, Message: "too busy"})
 	s.wait(time.Second / 100)
-	require.Equal(t, "erase: failed, not applied: deadline exceeded (attempts: 1, last answer: OVERLOADED: too busy)",
+	require.Equal(t, "delete: failed, not applied: deadline exceeded (attempts: 1, last answer: OVERLOADED: too busy)",
 		s.completion().Err.Error())
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -84,60 +83,33 @@ func readCursor(cursor []byte) (p position, err error) {
 	return p, nil
 }
 
-// checkScan is what is wrong with a scan, "" if nothing is.
-func (c *Core) checkScan(o *Op) string {
-	switch {
-	case len(o.Prefix) > c.cfg.MaxKey:
-		return fmt.Sprintf("the prefix has %d bytes, the limit of keys is %d", len(o.Prefix), c.cfg.MaxKey)
-	case o.Limit < 0 || o.Limit > maxPage:
-		return fmt.Sprintf("the limit of a page must be 0 to %d, got %d", maxPage, o.Limit)
-	case len(o.Cursor) == 0:
-		return ""
+// pageStart returns where the page of a scan starts.
+func pageStart(t *table, scan *Op) position {
+	if len(scan.Cursor) > 0 {
+		p, _ := readCursor(scan.Cursor) // Submit has validated it
+		return p
 	}
-	p, err := readCursor(o.Cursor)
-	switch {
-	case err != nil:
-		return err.Error()
-	case !bytes.Equal(p.prefix, o.Prefix):
-		return fmt.Sprintf("the cursor belongs to a scan of the prefix %q, not %q", p.prefix, o.Prefix)
-	}
-	return ""
-}
-
-// maxPage bounds Op.Limit.
-const maxPage = 1 << 20
-
-// scanGroup returns the group of the page.
-func (c *Core) scanGroup(now env.Instant, o *op) (*group, string) {
-	r := &c.routes
-	p := position{partitions: uint64(r.partitions), seed: r.seed, prefix: o.spec.Prefix}
-	if c.sharded() {
+	p := position{partitions: uint64(t.partitions), seed: t.seed, prefix: scan.Prefix}
+	if t.sharded() {
 		p.partition = 1
-		if one, ok := r.partitionOfAll(p.prefix); ok {
-			p.partition = uint64(one)
+		if only, ok := t.partitionOfAll(p.prefix); ok {
+			p.partition = uint64(only)
 		}
-		if len(o.spec.Key) > 0 {
-			p.partition = uint64(r.partitionOf(o.spec.Key))
+		if len(scan.Key) > 0 {
+			p.partition = uint64(t.partitionOf(scan.Key))
 		}
 	}
-	if len(o.spec.Cursor) > 0 {
-		p, _ = readCursor(o.spec.Cursor) // it was checked when the operation came
-	}
-	o.from = &p
-	switch {
-	case p.partitions != uint64(r.partitions) || p.seed != r.seed && c.sharded():
-		return nil, fmt.Sprintf("the cursor belongs to another cluster, with %d partitions and seed %d, not %d and %d",
-			p.partitions, p.seed, r.partitions, r.seed)
-	case !c.sharded():
-		return r.only, ""
-	}
-	return c.partition(now, int(p.partition)), ""
+	return p
 }
 
-// page converts an answer to the result of a scan, or returns what is wrong with it: keys must be
-// in this partition and strictly above the previous page, so that each is returned once.
-func (c *Core) page(o *op, r *Result, resp *kvpb.Response) string {
-	next := *o.from
+// readScanPage sets the pairs and the cursor of r from the response to a scan, or returns a message
+// if the response is malformed. Its keys must belong to the partition and be strictly above the
+// previous page, so that the scan returns each key once (CORE-17).
+func readScanPage(t *table, o *op, resp *kvpb.Response, r *Result) (malformed string) {
+	if resp.Code != kvpb.Code_OK {
+		return fmt.Sprintf("%s for a scan", resp.Code)
+	}
+	next := *o.pageStart
 	r.Pairs = make([]Pair, len(resp.Pairs))
 	if limit := o.spec.Limit; limit > 0 && len(resp.Pairs) > limit {
 		return fmt.Sprintf("%d pairs for a scan with the limit %d", len(resp.Pairs), limit)
@@ -145,24 +117,24 @@ func (c *Core) page(o *op, r *Result, resp *kvpb.Response) string {
 	for i, p := range resp.Pairs {
 		key := p.GetKey()
 		switch {
-		case len(key) == 0 || !bytes.HasPrefix(key, o.from.prefix):
-			return fmt.Sprintf("the key %q for a scan of the prefix %q", key, o.from.prefix)
+		case len(key) == 0 || !bytes.HasPrefix(key, o.pageStart.prefix):
+			return fmt.Sprintf("the key %q for a scan of the prefix %q", key, o.pageStart.prefix)
 		case next.after != nil && bytes.Compare(key, next.after) <= 0:
 			return fmt.Sprintf("the key %q after %q, not in order", key, next.after)
-		case c.sharded() && c.routes.partitionOf(key) != int(o.from.partition):
-			return fmt.Sprintf("the key %q in partition %d, to which it does not belong", key, o.from.partition)
+		case t.sharded() && t.partitionOf(key) != int(o.pageStart.partition):
+			return fmt.Sprintf("the key %q in partition %d, to which it does not belong", key, o.pageStart.partition)
 		}
 		r.Pairs[i] = Pair{Key: key, Value: p.Value, Version: p.Version}
 		next.after = key
 	}
-	_, one := c.routes.partitionOfAll(next.prefix)
-	one = one || len(o.spec.Key) > 0
+	_, onePartition := t.partitionOfAll(next.prefix)
+	onePartition = onePartition || len(o.spec.Key) > 0
 	switch {
 	case resp.More && len(resp.Pairs) == 0:
 		return "no pairs for a scan, though there are more"
 	case resp.More:
 		r.Cursor = next.cursor()
-	case next.partition < next.partitions && !one:
+	case next.partition < next.partitions && !onePartition:
 		next.partition++
 		next.after = nil
 		r.Cursor = next.cursor()

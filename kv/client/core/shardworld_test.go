@@ -300,6 +300,6 @@ func (w *shardWorld) connect(ep int) {
 	if w.up[ep] {
 		return // the shell tells once of each connection
 	}
-	w.up[ep] = !w.c.endpoints[ep].gone
+	w.up[ep] = !w.c.endpoints.all[ep].hungUp
 	w.c.Connected(w.instant(), ep)
 }

@@ -8,59 +8,68 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// maxReadBytes bounds the values that one request of a MultiGet may read: a node refuses to return
-// more (kv/machine, maxResult).
+// maxReadBytes is the most that a node returns for one request (see maxResult in kv/machine).
 const maxReadBytes = 32 << 20
 
-// split is the state of a MultiGet or MultiPut, or of a batch of Gets in several partitions.
-type split struct {
-	shares []share
-	// begun counts the shares that were started, open are those in progress.
-	begun int
-	open  []*op
-	items []ItemResult
-	// first is the error of the first part that ended Unknown, or else Failed.
-	first *Error
-	// result has what the parts have in common, sent counts their attempts.
-	result Result
-	sent   int
-	// valueBytes is the size of the values that this round has read, for Op.AdmitValues.
-	valueBytes int
-	// A batch of Gets is read in rounds. rounds counts those that ended; before has the results of
-	// the last one. erased is Result.erased by share.
-	rounds int
-	before []ItemResult
-	erased []uint64
+// splitter executes the operations that need several requests: MultiGet, MultiPut, and batches of
+// Gets that span partitions. It divides such an operation into parts and combines their results
+// (CORE-14).
+type splitter struct {
+	cfg        *Config
+	router     *router
+	ops        *opTable
+	dispatcher dispatcher
 }
 
-// share is the part for one request: the indexes of its items, all of one group.
+// split is the state of one split operation.
+type split struct {
+	shares []share
+	// started counts the shares whose parts have been started, and open are the parts in progress.
+	started int
+	open    []*op
+	items   []ItemResult
+	// firstErr is the error of the first part that ended as Unknown or, if none did, as Failed.
+	firstErr *Error
+	// result accumulates the fields that apply to the whole operation, and attempts counts the
+	// attempts of all parts.
+	result   Result
+	attempts int
+	// valueBytes is the size of the values that the current round has read, for Op.AdmitValues.
+	valueBytes int
+	// A batch of Gets is read in rounds. rounds counts the finished rounds, and previous has the
+	// results of the latest one. lastDelete has Result.lastDelete for each share.
+	rounds     int
+	previous   []ItemResult
+	lastDelete []uint64
+}
+
+// share is the content of one part: the indexes of some items, all of which belong to one group.
 type share struct {
 	group *group
 	items []int
 }
 
-// splitUp starts such an operation. From here on its parts count as active, not the operation
-// itself; they start as others end.
-func (c *Core) splitUp(now env.Instant, o *op) {
-	s := &split{shares: c.shares(now, o), items: make([]ItemResult, len(o.spec.Items))}
-	s.erased = make([]uint64, len(s.shares))
-	o.split = s
-	o.active = false
-	c.active--
-	c.hold(o, splitting)
+// split divides an operation into shares. From now on its parts count as active instead of the
+// operation itself, and Core.advance starts them as capacity allows.
+func (sp *splitter) split(now env.Instant, o *op) {
+	shares := sp.shares(now, o)
+	o.split = &split{shares: shares, items: make([]ItemResult, len(o.spec.Items)), lastDelete: make([]uint64, len(shares))}
+	sp.ops.deactivate(o)
+	sp.ops.hold(o, splitting)
 }
 
-// shares divides the items by group, in order, and by the limits of one request.
-func (c *Core) shares(now env.Instant, o *op) []share {
+// shares divides the items by group, and further so that each share fits into one request. The
+// items of a group keep their order.
+func (sp *splitter) shares(now env.Instant, o *op) []share {
 	groups := make([]*group, len(o.spec.Items))
 	order := make([]int, len(groups))
 	for i := range groups {
-		groups[i], order[i] = c.groupOf(now, o.spec.Items[i].Key), i
+		groups[i], order[i] = sp.router.groupOf(now, o.spec.Items[i].Key), i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(groups[a].id, groups[b].id) })
-	limit := c.cfg.MaxBatch
-	if o.read && c.cfg.MaxValue > 0 {
-		limit = min(limit, max(maxReadBytes/c.cfg.MaxValue, 1))
+	limit := sp.cfg.MaxBatch
+	if o.read && sp.cfg.MaxValue > 0 {
+		limit = min(limit, max(maxReadBytes/sp.cfg.MaxValue, 1))
 	}
 	var shares []share
 	size := 0
@@ -77,13 +86,14 @@ func (c *Core) shares(now env.Instant, o *op) []share {
 	return shares
 }
 
-func (c *Core) beginPart(now env.Instant, parent *op) {
+// startPart starts the next part of a split operation.
+func (sp *splitter) startPart(now env.Instant, parent *op) {
 	s := parent.split
 	if s.rounds == maxRounds {
-		c.readLocked(now, parent)
+		sp.readWithLocks(now, parent)
 		return
 	}
-	share := &s.shares[s.begun]
+	share := &s.shares[s.started]
 	spec := Op{Kind: Batch, Stale: parent.spec.Stale, Follower: parent.spec.Follower, NoSession: parent.spec.NoSession}
 	spec.KeepTTL, spec.ReadTTL = parent.spec.KeepTTL, parent.spec.ReadTTL
 	spec.Items = make([]Item, len(share.items))
@@ -93,35 +103,35 @@ func (c *Core) beginPart(now env.Instant, parent *op) {
 			spec.Items[i] = Item{Kind: Get, Key: spec.Items[i].Key, ReadTTL: spec.Items[i].ReadTTL}
 		}
 	}
-	o := c.newOp(rolePart)
+	o := sp.ops.newOp(rolePart)
 	o.spec, o.read, o.deadline = spec, parent.read, parent.deadline
-	o.large = c.weigh(&o.spec, o.read)
-	o.parent, o.share, o.group = parent, s.begun, share.group
-	s.begun++
+	o.measure(sp.cfg.LargeBytes)
+	o.parent, o.share, o.group = parent, s.started, share.group
+	s.started++
 	s.open = append(s.open, o)
-	if s.begun == len(s.shares) {
-		c.hold(parent, gathering)
+	if s.started == len(s.shares) {
+		sp.ops.hold(parent, gathering)
 	}
-	o.active = true
-	c.active++
-	c.dispatch(now, o)
+	sp.ops.activate(o)
+	sp.dispatcher.dispatch(now, o)
 }
 
-// partEnded records the results of a part, and ends the operation with the last one.
-func (c *Core) partEnded(parent, o *op, done *Completion) {
+// partEnded records the results of a part. After the last part it concludes the whole operation.
+func (sp *splitter) partEnded(part *op, done *Completion) {
+	parent := part.parent
 	s := parent.split
-	s.open = slices.DeleteFunc(s.open, func(p *op) bool { return p == o })
-	s.sent += o.attempts
+	s.open = slices.DeleteFunc(s.open, func(o *op) bool { return o == part })
+	s.attempts += part.attempts
 	if !s.admits(&parent.spec, done) {
-		done = &Completion{Outcome: Failed, Err: c.errorOf(parent, Failed, ReasonOverloaded, "the values exceed the caller's read limit")}
+		done = &Completion{Outcome: Failed, Err: parent.newError(Failed, ReasonOverloaded, "the values exceed the caller's read limit")}
 	}
-	s.note(o.share, done)
-	if s.begun == len(s.shares) && len(s.open) == 0 {
-		c.gathered(parent)
+	s.record(part.share, done)
+	if s.started == len(s.shares) && len(s.open) == 0 {
+		sp.conclude(parent)
 	}
 }
 
-// admits reports whether the values that a part has read may be kept.
+// admits reports whether the caller's read limit allows keeping the values that a part has read.
 func (s *split) admits(spec *Op, done *Completion) bool {
 	if spec.AdmitValues == nil || done.Outcome != OK || !spec.isRead() {
 		return true
@@ -132,7 +142,8 @@ func (s *split) admits(spec *Op, done *Completion) bool {
 	return spec.AdmitValues(s.valueBytes)
 }
 
-func (s *split) note(share int, done *Completion) {
+// record copies the outcome and the results of a share to its items.
+func (s *split) record(share int, done *Completion) {
 	r := &done.Result
 	for i, at := range s.shares[share].items {
 		it := ItemResult{Outcome: done.Outcome}
@@ -146,63 +157,63 @@ func (s *split) note(share int, done *Completion) {
 		it.Partition, it.Index, it.Node = r.Partition, r.Index, r.Node
 		s.items[at] = it
 	}
-	s.erased[share] = r.erased
+	s.lastDelete[share] = r.lastDelete
 	s.result.Lag = max(s.result.Lag, r.Lag)
 	s.result.Duplicate = s.result.Duplicate || r.Duplicate
-	if done.Err != nil && (s.first == nil || s.first.Outcome == Failed && done.Outcome == Unknown) {
-		s.first = done.Err
+	if done.Err != nil && (s.firstErr == nil || s.firstErr.Outcome == Failed && done.Outcome == Unknown) {
+		s.firstErr = done.Err
 	}
 }
 
-// gathered ends an operation whose parts have ended. It is OK if they all are; a MultiPut is Failed
-// only if no item was or will be applied.
-func (c *Core) gathered(parent *op) {
+// conclude handles an operation whose parts have all ended. The operation is OK if every part is.
+// A MultiPut is Failed only if none of its items was or will be applied.
+func (sp *splitter) conclude(parent *op) {
 	s := parent.split
 	if parent.spec.Kind == Batch {
-		c.compare(parent)
+		sp.finishRound(parent)
 		return
 	}
 	s.result.Items, s.result.ItemResult = s.items, s.items[0]
 	done := Completion{Outcome: OK, Result: s.result}
-	if s.first != nil {
+	if s.firstErr != nil {
 		var n [Unknown + 1]int
 		for i := range s.items {
 			n[s.items[i].Outcome]++
 		}
-		err := *s.first
-		err.Outcome, err.Attempts = Failed, s.sent
+		err := *s.firstErr
+		err.Outcome, err.Attempts = Failed, s.attempts
 		if !parent.read && n[Failed] < len(s.items) {
 			err.Outcome = Unknown
 		}
 		if n[Failed] < len(s.items) && n[Unknown] < len(s.items) {
-			about := fmt.Sprintf("of %d items %d are ok, %d failed and %d are unknown; see the result of each item", len(s.items), n[OK], n[Failed], n[Unknown])
+			summary := fmt.Sprintf("of %d items %d are ok, %d failed and %d are unknown; see the result of each item", len(s.items), n[OK], n[Failed], n[Unknown])
 			if err.Message != "" {
-				about += "; first error: " + err.Message
+				summary += "; first error: " + err.Message
 			}
-			err.Message = about
+			err.Message = summary
 		}
 		done.Outcome, done.Err = err.Outcome, &err
 	}
-	c.finish(parent, done)
+	sp.dispatcher.finish(parent, done)
 }
 
-// giveUpParts ends the remaining parts of an operation.
-func (c *Core) giveUpParts(now env.Instant, parent *op, reason Reason, message string) {
+// giveUp ends the remaining parts of an operation, and thereby the operation itself.
+func (sp *splitter) giveUp(now env.Instant, parent *op, reason Reason, message string) {
 	s := parent.split
-	for share := s.begun; share < len(s.shares); share++ {
-		done := Completion{Outcome: Failed, Err: c.errorOf(parent, Failed, reason, message)}
-		s.note(share, &done)
+	for share := s.started; share < len(s.shares); share++ {
+		done := Completion{Outcome: Failed, Err: parent.newError(Failed, reason, message)}
+		s.record(share, &done)
 	}
-	s.begun = len(s.shares)
+	s.started = len(s.shares)
 	if len(s.open) == 0 {
-		c.gathered(parent)
+		sp.conclude(parent)
 		return
 	}
-	for _, o := range slices.Clone(s.open) {
+	for _, part := range slices.Clone(s.open) {
 		why := message
 		if reason == ReasonDeadline {
-			why = c.deadlineMessage(o)
+			why = part.deadlineMessage(nil) // a part never waits for the routing table
 		}
-		c.giveUp(now, o, reason, why)
+		sp.dispatcher.giveUp(now, part, reason, why)
 	}
 }

@@ -78,6 +78,8 @@ func readTable(p *kvpb.RoutingTable) (t table, message string) {
 	return t, ""
 }
 
+func (t *table) sharded() bool { return t.partitions > 0 }
+
 func (t *table) partitionOf(key []byte) int {
 	if t.tags {
 		return hashing.TaggedPartition(t.seed, t.partitions, key)
@@ -118,8 +120,8 @@ func (t *table) contradicts(other *table) bool {
 	return t.seed != other.seed || t.tags != other.tags
 }
 
-// keepNewer keeps the places of the previous table with a later epoch.
-func (t *table) keepNewer(before *table) {
+// keepNewerPlacements keeps the places of the previous table with a later epoch.
+func (t *table) keepNewerPlacements(before *table) {
 	for i := range before.places {
 		if before.places[i].epoch > t.places[i].epoch {
 			t.places[i] = before.places[i]

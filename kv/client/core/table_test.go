@@ -167,8 +167,8 @@ func TestHigherVersionIsAskedForOnce(t *testing.T) {
 	asked := s.now
 	s.answerTable(questions[0], tableOf(4, 3, 3)) // less than it promised
 	require.Equal(t, uint64(4), s.c.TableVersion())
-	for _, o := range s.c.slots {
-		if o.place == inFlight {
+	for _, o := range s.c.ops.slots {
+		if o.state == inFlight {
 			s.answer(Send{Endpoint: o.cur.ep, Request: &kvpb.Request{Id: o.cur.id}}, &kvpb.Response{Code: kvpb.Code_NOT_LEADER, TableVersion: 5})
 		}
 	}
@@ -220,7 +220,7 @@ func TestOldTablesAreIgnored(t *testing.T) {
 	table := tableOf(5, 3, 3)
 	s.answerTable(s.next(), table)
 	ask := func(answer *kvpb.RoutingTable) {
-		s.c.needTable(s.now)
+		s.c.requestTable(s.now)
 		s.take()
 		last := s.sent[len(s.sent)-1]
 		s.answerTable(last, answer)
@@ -280,7 +280,7 @@ func TestQuestionsTakeTheirOwnTurns(t *testing.T) {
 	for range 6 {
 		s.submit(read)
 		s.answer(s.next(), found())
-		s.c.needTable(s.now)
+		s.c.requestTable(s.now)
 		s.take()
 		asked[s.sent[0].Endpoint]++
 		s.answerTable(s.next(), table)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Tx is one run of the function of a transaction: what it read, what it requires, and what it wants
@@ -150,7 +152,7 @@ func (t *Tx) Increment(key []byte, delta int64) {
 
 // Require adds a condition: RequireVersion, RequireValue or RequireAbsent.
 func (t *Tx) Require(it Item) error {
-	if it.Kind < RequireVersion || it.Kind > RequireAbsent {
+	if !it.Kind.isRequirement() {
 		return fmt.Errorf("a %s is not a condition", it.Kind)
 	}
 	it.Key, it.ExpectValue = bytes.Clone(it.Key), bytes.Clone(it.ExpectValue)
@@ -214,16 +216,8 @@ func (t *Tx) Check(now []ItemResult) (changed bool, failed *Item) {
 	reads := len(conditions) - len(t.required)
 	for i := range conditions {
 		it, r := &conditions[i], &now[i]
-		holds := r.Found
-		switch it.Kind {
-		case RequireVersion:
-			holds = holds && r.Version == it.ExpectVersion
-		case RequireValue:
-			holds = holds && bytes.Equal(r.Value, it.ExpectValue)
-		default:
-			holds = !holds
-		}
-		switch {
+		condition := kvop.Op{Cond: it.Kind.traits().cond, CondVersion: it.ExpectVersion, CondValue: it.ExpectValue}
+		switch holds := condition.ConditionHolds(r.Found, r.Version, r.Value); {
 		case !holds && i < reads:
 			return true, nil
 		case !holds:

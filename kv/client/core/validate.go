@@ -1,32 +1,52 @@
 package core
 
-import "fmt"
+import (
+	"bytes"
+	"fmt"
 
-const (
-	// maxBatchBytes bounds a batch: keys, values, expectations and itemOverhead for each item. A
-	// node accepts messages of up to dial.MaxRequestBytes, 64 MiB. A larger one breaks the stream,
-	// with every other request on it, again at each retry. 4 MiB are left for the envelope.
-	maxBatchBytes = 60 << 20
-	// itemOverhead is the least that an item takes in a message besides its bytes.
-	itemOverhead = 64
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// validate is what is wrong with an operation, "" if nothing is. Servers check the same.
-func (c *Core) validate(o *Op) string {
+const (
+	// maxBatchBytes limits the size of a batch: its keys, values and expected values, plus
+	// itemOverhead for each item. A node accepts messages of up to dial.MaxRequestBytes (64 MiB), of
+	// which 4 MiB are left for the envelope. A larger message would break the stream, along with every
+	// other request on it, and would do so again at each retry.
+	maxBatchBytes = 60 << 20
+	// itemOverhead is the size that an item is assumed to take in a message besides its byte strings.
+	itemOverhead = 64
+	// maxPage is the maximum of Op.Limit.
+	maxPage = 1 << 20
+	// maxWatchKeys is the maximum number of keys that a node lets one watch have in a partition.
+	maxWatchKeys = 1024
+)
+
+// validator checks operations before they are sent, against the limits that servers apply too. Its
+// methods return a message that explains why an operation is invalid, or "" if it is valid.
+type validator struct {
+	limits             kvop.Limits
+	maxBatch, maxItems int
+}
+
+func newValidator(cfg *Config) validator {
+	return validator{kvop.Limits{MaxKey: cfg.MaxKey, MaxValue: cfg.MaxValue}, cfg.MaxBatch, cfg.MaxItems}
+}
+
+func (v *validator) check(o *Op) string {
 	if o.Stale && o.Follower {
 		return "a read cannot be both stale and linearizable"
 	}
 	switch o.Kind {
 	case Batch:
-		return c.validateBatch(o)
+		return v.checkBatch(o)
 	case MultiGet, MultiPut:
-		return c.validateMulti(o)
+		return v.checkMulti(o)
 	case Scan:
-		return c.checkScan(o)
+		return v.checkScan(o)
 	case Watch:
-		return c.checkWatch(o)
+		return v.checkWatch(o)
 	}
-	return c.validateItem(o.Kind, o.Key, o.Value, o.ExpectVersion, o.ExpectValue)
+	return v.checkItem(o.Kind, o.Key, o.Value, o.ExpectVersion, o.ExpectValue)
 }
 
 // itemBytes is the approximate size of an item in a message.
@@ -34,9 +54,9 @@ func itemBytes(it *Item) int {
 	return itemOverhead + len(it.Key) + len(it.Value) + len(it.ExpectValue)
 }
 
-func (c *Core) validateBatch(o *Op) string {
-	if len(o.Items) == 0 || len(o.Items) > c.cfg.MaxBatch {
-		return fmt.Sprintf("a batch must have 1 to %d items, got %d", c.cfg.MaxBatch, len(o.Items))
+func (v *validator) checkBatch(o *Op) string {
+	if len(o.Items) == 0 || len(o.Items) > v.maxBatch {
+		return fmt.Sprintf("a batch must have 1 to %d items, got %d", v.maxBatch, len(o.Items))
 	}
 	size := 0
 	for i := range o.Items {
@@ -45,7 +65,7 @@ func (c *Core) validateBatch(o *Op) string {
 		if it.Kind == Batch {
 			return fmt.Sprintf("item %d: a batch cannot contain a batch", i)
 		}
-		if message := c.validateItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
+		if message := v.checkItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
 			return fmt.Sprintf("item %d: %s", i, message)
 		}
 	}
@@ -55,14 +75,14 @@ func (c *Core) validateBatch(o *Op) string {
 	return ""
 }
 
-func (c *Core) validateMulti(o *Op) string {
-	if len(o.Items) == 0 || len(o.Items) > c.cfg.MaxItems {
-		return fmt.Sprintf("a %s must have 1 to %d items, got %d", o.Kind, c.cfg.MaxItems, len(o.Items))
+func (v *validator) checkMulti(o *Op) string {
+	if len(o.Items) == 0 || len(o.Items) > v.maxItems {
+		return fmt.Sprintf("a %s must have 1 to %d items, got %d", o.Kind, v.maxItems, len(o.Items))
 	}
 	seen := make(map[string]int, len(o.Items))
 	for i := range o.Items {
 		it := &o.Items[i]
-		if message := c.validateItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
+		if message := v.checkItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
 			return fmt.Sprintf("item %d: %s", i, message)
 		}
 		if o.Kind == MultiGet {
@@ -74,28 +94,50 @@ func (c *Core) validateMulti(o *Op) string {
 		if it.Kind != Put && it.Kind != Delete {
 			return fmt.Sprintf("item %d: a multi-put cannot contain a %s: send it separately or in a batch", i, it.Kind)
 		}
-		if before, twice := seen[string(it.Key)]; twice {
-			return fmt.Sprintf("items %d and %d have the same key, but the items of a multi-put have no order", before, i)
+		if earlier, duplicate := seen[string(it.Key)]; duplicate {
+			return fmt.Sprintf("items %d and %d have the same key, but the items of a multi-put have no order", earlier, i)
 		}
 		seen[string(it.Key)] = i
 	}
 	return ""
 }
 
-func (c *Core) validateItem(kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) string {
-	switch {
-	case kind < Put || kind > Expire || kind > PutIfAbsent && kind < Increment:
+func (v *validator) checkItem(kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) string {
+	if !kind.allowedInBatch() {
 		return fmt.Sprintf("unknown operation kind %d", uint8(kind))
-	case len(key) == 0:
-		return "the key is empty"
-	case len(key) > c.cfg.MaxKey:
-		return fmt.Sprintf("the key has %d bytes, the limit is %d", len(key), c.cfg.MaxKey)
-	case len(value) > c.cfg.MaxValue:
-		return fmt.Sprintf("the value has %d bytes, the limit is %d: split it over several keys", len(value), c.cfg.MaxValue)
-	case len(expectValue) > c.cfg.MaxValue:
-		return fmt.Sprintf("the expected value has %d bytes, the limit is %d", len(expectValue), c.cfg.MaxValue)
-	case (kind == CASVersion || kind == RequireVersion) && expectVersion == 0:
-		return "the expected version must be at least 1; to require a missing key, use put-if-absent"
+	}
+	op := kvop.Op{Key: key, Value: value, Cond: kind.traits().cond, CondVersion: expectVersion, CondValue: expectValue}
+	if err := op.CheckKeyAndValue(v.limits); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+func (v *validator) checkScan(o *Op) string {
+	switch {
+	case len(o.Prefix) > v.limits.MaxKey:
+		return fmt.Sprintf("the prefix has %d bytes, the limit of keys is %d", len(o.Prefix), v.limits.MaxKey)
+	case o.Limit < 0 || o.Limit > maxPage:
+		return fmt.Sprintf("the limit of a page must be 0 to %d, got %d", maxPage, o.Limit)
+	case len(o.Cursor) == 0:
+		return ""
+	}
+	p, err := readCursor(o.Cursor)
+	switch {
+	case err != nil:
+		return err.Error()
+	case !bytes.Equal(p.prefix, o.Prefix):
+		return fmt.Sprintf("the cursor belongs to a scan of the prefix %q, not %q", p.prefix, o.Prefix)
+	}
+	return ""
+}
+
+func (v *validator) checkWatch(o *Op) string {
+	switch w := o.Watch; {
+	case w == nil:
+		return "a watch has no WatchOp"
+	case len(w.Keys) > maxWatchKeys:
+		return fmt.Sprintf("a watch has %d keys in a partition, the limit is %d", len(w.Keys), maxWatchKeys)
 	}
 	return ""
 }

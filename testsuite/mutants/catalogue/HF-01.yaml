@@ -1,11 +1,11 @@
 id: HF-01
-title: clients retry at a fixed pace, so that a slow cluster gets more copies of requests than it can work off
+title: clients retry with a fixed timeout, so a slow cluster receives more copies of requests than it can process
 origin: own
 source: Holdfast, seed 692; the retry storms of overloaded services
 seeds: 10000
 oracles: [liveness]
 edits:
   - package: kv/client/core
-    func: Core.patience
-    old: 'patience := min(once<<min(doubled, 20), c.cfg.MaxAttemptTimeout)'
-    new: 'patience := once'
+    func: retryPolicy.attemptTimeout
+    old: 'timeout := min(initial<<min(doublings, maxDoublings), p.cfg.MaxAttemptTimeout)'
+    new: 'timeout := initial'

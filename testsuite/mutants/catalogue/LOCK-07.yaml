@@ -1,5 +1,5 @@
 id: LOCK-07
-title: a guard reads the place of the client, and requires nothing
+title: a guard reads the client's lock key, but has no condition
 origin: own
 source: "locks without fencing: a client that was paused writes after it lost the lock"
 quick: true
@@ -7,5 +7,8 @@ oracles: [locks/unguarded-write, serializability]
 edits:
   - package: kv/client/core
     func: fillOp
-    old: 'p.Kind, p.Cond, p.CondVersion = kvpb.OpKind_GET, kvpb.Condition_VERSION_IS, expectVersion'
-    new: 'p.Kind = kvpb.OpKind_GET'
+    old: 'p.Cond, p.CondVersion = kvpb.Condition_VERSION_IS, expectVersion'
+    new: |
+      if kind != RequireVersion {
+      	p.Cond, p.CondVersion = kvpb.Condition_VERSION_IS, expectVersion
+      }

@@ -1,5 +1,5 @@
 id: SESS-13
-title: a client retries an ambiguous write under a new number
+title: a client retries an ambiguous write with a new sequence number
 origin: own
 source: no system in particular
 oracles: [linearizability, read-index, crash, counters, serializability]

@@ -7,8 +7,8 @@ directed:
   run: TestHigherVersionIsAskedForOnce
 edits:
   - package: kv/client/core
-    func: Core.tableAt
+    func: routes.refreshAt
     old: |
-      case r.heard > r.version:
-      	return r.asked.Add(c.cfg.RetryBackoffMax)
+      case r.newerVersion > r.version:
+      	return r.requestedAt.Add(r.cfg.RetryBackoffMax)
     new: ''

@@ -7,6 +7,6 @@ quick: true
 oracles: [liveness]
 edits:
   - package: kv/client/core
-    func: Core.groupOf
-    old: 'r.partitionOf(key))'
-    new: 'r.partitionOf(append([]byte("/"), key...)))'
+    func: router.groupOf
+    old: 'r.routes.partitionOf(key))'
+    new: 'r.routes.partitionOf(append([]byte("/"), key...)))'

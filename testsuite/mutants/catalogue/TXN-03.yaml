@@ -1,5 +1,5 @@
 id: TXN-03
-title: a transaction whose outcome is not known is sent again under another number
+title: a transaction whose outcome is unknown is retried with another sequence number
 origin: external
 source: "jetcd 0.8.2, MongoDB 4.2.6"
 sharded: true

@@ -12,10 +12,10 @@ edits:
   - package: kv/client/core
     func: split.unchanged
     old: |
-      if s.before == nil {
+      if s.previous == nil {
       	return false
       }
     new: |
-      if s.before == nil {
+      if s.previous == nil {
       	return true
       }

@@ -1,5 +1,5 @@
 id: TXN-21
-title: an absent key counts as unchanged, though it was written and erased between two reads
+title: an absent key counts as unchanged, although it was written and deleted between two reads
 origin: own
 source: "package core, CORE-26"
 sharded: true
@@ -12,5 +12,5 @@ specification:
 edits:
   - package: kv/client/core
     func: split.unchanged
-    old: 'if !now.Found && (s.erased[n] == 0 || s.erased[n] > before.Index) {'
-    new: 'if !now.Found && s.erased[n] == 0 {'
+    old: 'if !now.Found && (s.lastDelete[n] == 0 || s.lastDelete[n] > before.Index) {'
+    new: 'if !now.Found && s.lastDelete[n] == 0 {'

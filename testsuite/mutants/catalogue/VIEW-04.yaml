@@ -1,26 +1,26 @@
 id: VIEW-04
-title: a client confirms the state of a partition before all partitions have kept theirs
+title: a client confirms a partition's snapshot before all partitions have taken theirs
 origin: own
-source: "CORE-20: there must be a moment between the last state and the first confirmation"
+source: "CORE-20: there must be a point in time between the last take and the first confirmation"
 sharded: true
 quick: true
 oracles: [snapshot/no-moment]
 edits:
   - package: kv/client/core
-    func: Taker.Answered
+    func: SnapshotCoordinator.Answered
     old: 'p.taken, p.Index, p.Newest = true, resp.Index, resp.Newest'
     new: |
       p.taken, p.Index, p.Newest = true, resp.Index, resp.Newest
-      t.call(p, kvpb.RequestKind_SNAPSHOT_CONFIRM)
+      s.call(p, kvpb.RequestKind_SNAPSHOT_CONFIRM)
   - package: kv/client/core
-    func: Taker.Answered
-    old: 'case t.phase == confirmStates && code != kvpb.Code_OK:'
-    new: 'case t.phase == takeStates && code != kvpb.Code_OK:'
+    func: SnapshotCoordinator.Answered
+    old: 'case s.phase == confirmStates && code != kvpb.Code_OK:'
+    new: 'case s.phase == takeStates && code != kvpb.Code_OK:'
   - package: kv/client/core
-    func: Taker.advance
+    func: SnapshotCoordinator.advance
     old: |
-      t.phase = confirmStates
-      for _, p := range t.parts {
-      	t.call(p, kvpb.RequestKind_SNAPSHOT_CONFIRM)
+      s.phase = confirmStates
+      for _, p := range s.parts {
+      	s.call(p, kvpb.RequestKind_SNAPSHOT_CONFIRM)
       }
-    new: 't.phase = snapshotDone'
+    new: 's.phase = snapshotDone'

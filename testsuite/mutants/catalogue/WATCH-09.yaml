@@ -7,6 +7,6 @@ directed:
   run: TestWatchLeavesASilentLeader
 edits:
   - package: kv/client/core
-    func: Core.suspect
-    old: 'since = max(e.heard, o.cur.sent.Add(o.spec.Watch.Wait))'
+    func: endpointSet.suspect
+    old: 'since = max(e.lastResponse, o.cur.sent.Add(o.spec.Watch.Wait))'
     new: ''
