@@ -15,9 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Goal: what the log and the results say was changed leads from each state to the next one, and
-// nothing is said to be erased that was not there. Method: random commands, with repetitions,
-// failed conditions and restores.
+// Goal: the changes from the log and the results lead from each state to the next, and never delete
+// a key that did not exist. Method: random commands, with retries, failed conditions and restores.
 func TestChangesLeadFromStateToState(t *testing.T) {
 	state := func(m *machine.Machine) map[string]string {
 		all := map[string]string{}
@@ -65,7 +64,7 @@ func TestChangesLeadFromStateToState(t *testing.T) {
 // An entry reports only the net effect on a key that it writes several times, whether it is a plain
 // batch or the prepared part of a transaction.
 func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
-	erase := kvop.Op{Kind: kvop.Delete, Key: []byte("k")}
+	del := kvop.Op{Kind: kvop.Delete, Key: []byte("k")}
 	increment := kvop.Op{Kind: kvop.Increment, Key: []byte("k"), Delta: 12}
 	expire := kvop.Op{Kind: kvop.Expire, Key: []byte("k"), TTL: time.Hour}
 	for name, c := range map[string]struct {
@@ -76,11 +75,11 @@ func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
 		"two puts":                      {ops: []kvop.Op{opPut("k", "1"), opPut("j", "2"), opPut("k", "3")}, want: []string{"j=2", "k=3"}},
 		"put and increment":             {ops: []kvop.Op{opPut("k", "0"), increment}, want: []string{"k=12"}},
 		"put and new TTL":               {ops: []kvop.Op{opPut("k", "1"), expire}, want: []string{"k=1"}},
-		"delete and put":                {present: true, ops: []kvop.Op{erase, opPut("k", "1")}, want: []string{"k=1"}},
-		"put and delete":                {present: true, ops: []kvop.Op{opPut("k", "1"), erase, erase}, want: []string{"delete k"}},
-		"put and delete of absent key":  {ops: []kvop.Op{opPut("k", "1"), erase, opPut("j", "2")}, want: []string{"j=2"}},
-		"increment and delete":          {ops: []kvop.Op{erase, increment, erase}},
-		"put, delete and put once more": {ops: []kvop.Op{opPut("k", "1"), erase, opPut("k", "2")}, want: []string{"k=2"}},
+		"delete and put":                {present: true, ops: []kvop.Op{del, opPut("k", "1")}, want: []string{"k=1"}},
+		"put and delete":                {present: true, ops: []kvop.Op{opPut("k", "1"), del, del}, want: []string{"delete k"}},
+		"put and delete of absent key":  {ops: []kvop.Op{opPut("k", "1"), del, opPut("j", "2")}, want: []string{"j=2"}},
+		"increment and delete":          {ops: []kvop.Op{del, increment, del}},
+		"put, delete and put once more": {ops: []kvop.Op{opPut("k", "1"), del, opPut("k", "2")}, want: []string{"k=2"}},
 	} {
 		for _, prepared := range []bool{false, true} {
 			r := newTxnRig(t)
@@ -89,7 +88,7 @@ func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
 			}
 			command := apply(0, 0, c.ops...)
 			if prepared {
-				command = finish(r.do(prepare(1, 1, c.ops...)).Index)
+				command = commitPrepared(r.do(prepare(1, 1, c.ops...)).Index)
 			}
 			res := r.do(command)
 			require.Equal(t, machine.StatusOK, res.Status, name)

@@ -104,7 +104,7 @@ func TestTheHashCoversEverything(t *testing.T) {
 	run("long value", 1, put(0, 0, "a", long))
 	run("other long value", 1, put(0, 0, "a", "x"+long[1:]))
 	run("index", 1, put(0, 0, "a", "1"), put(0, 0, "a", "1"))
-	run("erase", 1, apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")}))
+	run("delete", 1, apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")}))
 	run("get", 1, apply(0, 0, kvop.Op{Kind: kvop.Get, Key: []byte("a")}))
 	run("session", 1, session)
 	run("session put", 1, session, put(1, 1, "a", "1"))

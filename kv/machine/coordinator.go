@@ -76,7 +76,7 @@ func (co *coordinator) execute(c *Command, res *Result) error {
 // final: the transaction's sequence number has either been used already, or is consumed now.
 func (co *coordinator) queryDecision(c *Command, res *Result) {
 	ref := c.Txn.Refs[0]
-	for index, refs := range co.decisions {
+	for index, refs := range co.decisions { // at most one matches, so the order does not matter
 		if indexOfRef(refs, ref) >= 0 {
 			res.ResultIndex = index
 			return

@@ -21,8 +21,8 @@ func newCounters(t *testing.T) *rig {
 	return r
 }
 
-// Goal: an increment takes effect once, and its repetition gets the same sum. Method: repeat it,
-// also after a restart.
+// Goal: an increment takes effect once, and a retry gets the same sum. Method: retry it, before and
+// after a restart.
 func TestRepeatedIncrementCountsOnce(t *testing.T) {
 	r := newCounters(t)
 	s := r.openSession()
@@ -37,8 +37,8 @@ func TestRepeatedIncrementCountsOnce(t *testing.T) {
 	require.Equal(t, "-2", string(r.get("n").Value))
 }
 
-// Goal: an impossible increment changes nothing, and names the value that is in its way. Method:
-// values that are no integers, and sums beyond 64 bits, alone and after other operations.
+// Goal: an impossible increment changes nothing, and returns the value that it could not increment.
+// Method: values that are not integers, and sums that overflow, alone and after other operations.
 func TestImpossibleIncrementChangesNothing(t *testing.T) {
 	for _, c := range []struct {
 		value string
@@ -73,8 +73,8 @@ func TestImpossibleIncrementChangesNothing(t *testing.T) {
 	}
 }
 
-// Goal: below its level an increment is a command that does not decode, as for released programs.
-// Method: one that would also advance the time.
+// Goal: below its feature level, an increment is treated as a command that cannot be decoded, as
+// released versions treat it. Method: an increment that would also advance the log time.
 func TestIncrementNeedsItsLevel(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	r.do(raise(feature.LevelRestore, 9))

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Goal: damaged or missing records are refused by Open. Method: damage each record.
-func TestDamagedRecordsAreRefused(t *testing.T) {
+// Goal: damaged or missing records are rejected by Open. Method: damage each record.
+func TestDamagedRecordsAreRejected(t *testing.T) {
 	build := func() *rig {
 		r := newRig(t, tinyLimits())
 		r.do(put(r.openSession(), 1, "a", "1"))
@@ -51,13 +51,13 @@ func TestDamagedRecordsAreRefused(t *testing.T) {
 	b := r.engine.NewBatch()
 	b.Set(append(append(lo, 0x10), 'a'), nil)
 	require.NoError(t, r.engine.Apply(b))
-	r.m.UseCache(rowcache.New(nil)) // without what it remembers
+	r.m.UseCache(rowcache.New(nil)) // bypass the cached rows
 	_, err := r.m.Get([]byte("a"))
 	require.ErrorContains(t, err, "damaged")
 	require.ErrorIs(t, err, machine.ErrDamaged)
 }
 
-// Goal: limits that make no sense and impossible groups are refused. Method: zero each.
+// Goal: Open rejects invalid limits and groups. Method: set each to zero.
 func TestOpenChecksItsArguments(t *testing.T) {
 	e := openEngine(t, vfs.NewMem(), 0)
 	_, err := machine.Open(group, owner, e, machine.Limits{})
@@ -72,7 +72,7 @@ func TestOpenChecksItsArguments(t *testing.T) {
 
 var errEngine = errors.New("engine failed")
 
-// failingEngine refuses batches once it is told to.
+// failingEngine rejects batches on demand.
 type failingEngine struct {
 	env.Engine
 	fail bool
@@ -85,9 +85,9 @@ func (e *failingEngine) Apply(b env.Batch) error {
 	return e.Engine.Apply(b)
 }
 
-// Goal: an engine's error is final, and the failed call returns no results. Method: a failing
+// Goal: an error of the engine is fatal, and the failed call returns no results. Method: a failing
 // engine.
-func TestAnEngineErrorIsFinal(t *testing.T) {
+func TestAnEngineErrorIsFatal(t *testing.T) {
 	e := &failingEngine{Engine: openEngine(t, vfs.NewMem(), 0)}
 	m := open(t, e, tinyLimits())
 	e.fail = true
@@ -102,7 +102,7 @@ func TestAnEngineErrorIsFinal(t *testing.T) {
 }
 
 // Goal: two groups in one engine do not see each other. Method: the same key in both.
-func TestGroupsAreApart(t *testing.T) {
+func TestGroupsAreIsolated(t *testing.T) {
 	e := openEngine(t, vfs.NewMem(), 0)
 	one, err := machine.Open(1, owner, e, tinyLimits())
 	require.NoError(t, err)

@@ -1,132 +1,154 @@
-// Package machine is the replicated state machine of one partition: it applies committed log
-// entries, returns their results, and writes all changes to a storage engine in one batch. It uses
-// no clock, no randomness and no setting that may differ between replicas; the time is in the
-// entries.
+// Package machine is the replicated state machine of one partition, or Raft group. It applies
+// committed log entries, returns their results, and writes all their effects to a storage engine in
+// one batch. It is deterministic: it uses no clock, no randomness and no setting that may differ
+// between replicas. Time enters only through the log.
 //
 // # Contract
 //
-// The owner calls Open once, then Apply with the committed entries in order. One lane at a time
-// (env.LaneApply) calls the machine, including reads: a Get during Install would see a mixed state.
-// A result has index and term of its entry; a client's request may be answered only if both are
-// those it was proposed at. Results may share memory with entries and saved results, which must not
-// be modified. The engine's Batch must copy its arguments.
+// The replica calls Open once, and then Apply with the committed entries in order. All calls,
+// including reads, must come from one lane (env.LaneApply), because a Get during Install would see
+// a mixture of two states. A Result carries the index and term of its entry, and may be returned to
+// a client only if both match those at which the request was proposed. Results may share memory
+// with entries and with saved results, so none of these may be modified. The engine's Batch must
+// copy its arguments.
 //
-// A snapshot is not a file but the engine's state at the applied index. Export takes it on the
-// machine's lane; its chunks are read on another (env.LaneSnapshot). A receiver opens a Stage on
-// the machine's lane, writes the chunks on the other, and passes the complete stage to Install on
-// the machine's lane. Stage and Install need that no call of an earlier stage is in progress. A
-// machine has one stage at a time.
+// A machine can keep rows in a cache that it shares with other machines. The cached rows always
+// belong to the state at the applied index: Apply updates them after the engine, and Install starts
+// with an empty view of the cache.
 //
-// A machine can keep rows in a cache, which its owner shares between machines. What it has there is
-// always the state at the applied index: Apply changes it after the engine, and Install begins with
-// an empty view.
+// Errors about records that no machine could have written wrap ErrDamaged. Errors of the engine are
+// passed on. docs/formats.md specifies the encoding of commands, engine records and chunks.
 //
-// Errors about records that no machine writes are ErrDamaged; errors of the engine are passed on.
+// # Structure
 //
-// docs/formats.md has the bytes of commands, engine keys and chunks.
+// Machine decodes each entry and dispatches it through the table in commandtable.go to one of these
+// parts. They share a store, which holds the current batch and feeds the state hash.
+//
+//	sessionTable  client sessions and their saved results, for exactly-once execution
+//	executor      evaluates and applies operations on keys, as operations.go describes them
+//	leaseTable    the lease time and the key leases
+//	expiryTable   which keys expire, and their deletion
+//	participant   prepared transactions and their key locks
+//	coordinator   commit decisions
+//	restorer      restores from backups, and version bases
 //
 // # Commands
 //
-// All replicas answer a payload that cannot be decoded, or exceeds Limits, with StatusInvalid: it
-// is in the log, so it cannot be refused. Only the latter advances the log time.
+// A command that is in the log can no longer be rejected, so every replica gives StatusInvalid to a
+// payload that cannot be decoded or that exceeds Limits. Only in the second case does the command
+// advance the log time, which is the highest wall-clock timestamp of any command so far.
 //
-// All conditions are checked against the state before the command; its operations then see each
-// other's writes in order. Erasing a key also deletes its version: a later put has a higher one,
-// since log indexes grow.
+// All conditions of a command are checked against the state before the command. Its operations then
+// run in order, and see each other's writes. Deleting a key also deletes its version. A later put
+// still gets a higher version, because log indexes only grow.
 //
-// # Restores
+// # Restores and version bases
 //
-// A group without keys can get those of a backup, with their versions (CmdBeginRestore, CmdRestore,
-// CmdEndRestore). Its indexes are lower than those versions, so later writes add the restore's base
-// to their index. Base is the highest Newest of the groups that the backup is from, or higher.
+// The version of a write is its log index plus the group's version base, which is initially 0.
+//
+// A group without keys can restore the keys of a backup, with their versions (CmdBeginRestore,
+// CmdRestore, CmdEndRestore). Those versions may exceed the group's log indexes, so the restore
+// sets a base that is at least the highest Machine.Newest of the groups that the backup was taken
+// from.
 //
 // From LevelBounds on, restored keys can have a TTL, and the base can be raised at any time
-// (CmdRaiseVersions). The group remembers its earlier bases while saved results or prepared
-// transactions need them.
+// (CmdRaiseVersions). The group remembers its earlier bases for as long as saved results or
+// prepared transactions need them.
 //
-// # Leases
+// # Key leases and TTLs
 //
-// A key can end with a lease, or after a time. Both are measured in lease time, which passes only
-// by CmdAdvance: the leader proposes what its monotonic clock measured while it led. So neither a
-// wall clock nor an election ends anything early, and time does not begin again with a leader.
-// Nothing ends between two such commands. A key that was written again does not end with the lease
-// that it had, since its version is another one; the note about it stays until the lease ends.
-//
-// From LevelExpiry on a second record finds that note by the key. Only operations that tell, keep
-// or change a time read it, so plain writes cost nothing more.
+// A key can expire together with a lease, or when its own TTL runs out. Both are measured in lease
+// time, a replicated clock that only CmdAdvance moves: the leader proposes the time that its
+// monotonic clock has measured while it was leader. So neither a wrong wall clock nor an election
+// makes anything expire early, and a new leader does not restart the TTLs. Nothing expires between
+// two such commands. An expiry applies to one version of a key, so overwriting the key cancels it.
 //
 // # Transactions
 //
-// A transaction over several partitions is decided in one of them, its home. The others promise
-// their part (CmdPrepare): conditions are checked, results are known, and the keys are locked.
-// Nothing is written until CmdCommitPrepared, which the home's leader sends once CmdCommit was
-// applied there; then the writes have the index of the promise as their version, which the client
-// was told. Package txn sends the commands.
+// A transaction that spans partitions uses two-phase commit. One of them, the coordinator
+// partition, decides it. Each of the others, the participants, first prepares its part
+// (CmdPrepare): it checks the conditions, computes the results and locks the keys, but writes
+// nothing. Once the coordinator partition has applied CmdCommit, its leader sends CmdCommitPrepared
+// to the participants. Their writes get the version of their CmdPrepare, which is the version that
+// the client has received. Package txn sends these commands.
 //
-// A promise locks what it writes against all others, and what it only reads against writes.
-// Commands that meet a lock get StatusBlocked, and leave their number unused. A promise is named by
-// its index: what is sent for an earlier one, late or twice, has no effect on the next.
-// Operations on leases ignore locks, because they do not use their key. From LevelBounds on, one
-// that has a condition on its key is blocked like a read.
+// A prepared transaction holds exclusive locks on the keys that it writes, and shared locks on the
+// keys that it only reads. A command that conflicts with a lock gets StatusBlocked, and its
+// sequence number remains unused. A prepared transaction is identified by its log index, so a late
+// or duplicate message for an earlier one cannot affect it. Lease operations ignore key locks,
+// because they do not use their key. From LevelBounds on, a lease operation with a condition on its
+// key is blocked like a read.
 //
-// spec/commit.spec specifies these rules. Through an Observer, tests check each entry against it.
+// spec/commit.spec specifies these rules, and tests check each entry against it through an
+// Observer.
 //
-// # Images
+// # Raft snapshots
 //
-// A group has two images, told apart by one bit of their keys. One is current, the other is empty
-// or has a part of a snapshot. A stage continues with chunks of any size, of any replica that
-// exports the same index: their running sums depend on the pairs alone.
+// An image is a complete copy of a group's state in the engine. Each group has room for two images,
+// whose engine keys differ in one bit. One image is current. The other, the spare image, is empty
+// unless a Raft snapshot is being received.
+//
+// A Raft snapshot is not a file, but the current image at the applied index. The sender captures it
+// with Export on the machine's lane, and reads it in chunks on another lane (env.LaneSnapshot). The
+// receiver opens a Stage on the machine's lane, and writes the chunks into the spare image on the
+// other lane. This is called staging. Install, again on the machine's lane, then swaps the images.
+// A machine has one stage at a time, and neither Stage nor Install may be called while a call on an
+// earlier stage is in progress.
+//
+// An interrupted transfer can resume with chunks of any size, from any replica that exports the
+// same index, because the running checksum depends only on the key-value pairs.
 //
 // # Invariants
 //
-//	MACH-1  Entries are applied in order, each exactly once: a gap or repetition panics.
-//	MACH-2  Data, sessions, applied index, hash and log time change in one engine batch: after a
-//	        crash they are all of the same index.
+//	MACH-1  Entries are applied in order, each exactly once. A gap or a repeated entry panics.
+//	MACH-2  Keys, sessions, the applied index, the state hash and the log time change in one engine
+//	        batch, so after a crash they all belong to the same index.
 //	MACH-3  A key's version is the log index of its last write, plus the highest base that a restore
-//	        or a raise set before. So writes always give a higher version than all that the key had,
-//	        also across an erase, and in the cluster of the backup.
-//	MACH-4  A numbered request of a session is executed at most once, which is decided when the
-//	        entry is applied. A repetition gets the first result, or StatusSeqTooOld once the client
-//	        has acknowledged it, also when it is delayed and reordered.
-//	MACH-5  Log time is the highest time of any applied command; it never goes back.
-//	MACH-6  Sessions expire by log time alone, are evicted in order of their last activity in the
-//	        log or by MACH-19, and never return: StatusSessionUnknown.
-//	MACH-7  A command without StatusOK changes no key.
-//	MACH-8  The state hash is a function of the entries alone: not of how they were split into Apply
-//	        calls, nor of restarts. It covers each entry's index, term, writes, session effects and
-//	        results.
-//	MACH-9  Memory is bounded by Limits: sessions, saved results, their bytes. That of one ApplyUpTo
-//	        is bounded by its argument and the result of one entry, whatever the feature level.
-//	MACH-10 Install replaces all of the state or nothing, in one batch; the state is durable when it
-//	        returns nil, and it never replaces a newer one.
-//	MACH-11 A stage's record says what the other image has: both change in one batch, so that a
-//	        crash leaves a stage that can be resumed. Apply and Stage write different keys.
-//	MACH-12 The state in the engine is its owner's: a replica never continues from the state of
-//	        another one, even of the same group and node.
-//	MACH-13 The feature level changes by a command alone, so at the same entry on all replicas, or
-//	        while there is only one (SetCluster). It never decreases. A version that does not
-//	        support it stops, and does not open the data.
+//	        or a raise had set by then. So a write always gives a key a higher version than it ever
+//	        had, even before it was deleted, and even in the cluster that a backup came from.
+//	MACH-4  Each sequence number of a session is executed at most once, which is decided when the
+//	        entry is applied. A retry gets the first result, or StatusSeqTooOld once the client has
+//	        acknowledged that result, even if the retry is delayed or reordered.
+//	MACH-5  The log time is the highest timestamp of any applied command. It never decreases.
+//	MACH-6  Sessions expire by log time alone. They are evicted in order of their last activity in
+//	        the log, or by MACH-19. A session never comes back: it gets StatusSessionUnknown.
+//	MACH-7  A command whose status is not StatusOK changes no key.
+//	MACH-8  The state hash depends only on the entries, and not on restarts or on how the entries
+//	        were divided among calls of Apply. It covers each entry's index, term, writes, effects
+//	        on sessions and results.
+//	MACH-9  Limits bounds the memory for sessions, and the number and size of saved results. At
+//	        every feature level, the memory of one ApplyUpTo is bounded by its argument plus the
+//	        result of one entry.
+//	MACH-10 Install replaces either the whole state or nothing, in one batch. The state is durable
+//	        when Install returns nil, and Install never replaces a newer state.
+//	MACH-11 The stage's record describes the contents of the spare image. Both change in one batch,
+//	        so a crash leaves a stage that can be resumed. Apply and Stage write different keys.
+//	MACH-12 The state in the engine belongs to one replica, its owner. A replica never continues
+//	        from the state of another replica, even one of the same group on the same node.
+//	MACH-13 The feature level changes only by a command, and so at the same entry on all replicas,
+//	        or while the group has only one replica (SetCluster). It never decreases. A program that
+//	        does not support the level stops, and does not open the data.
 //	MACH-14 A restore begins only in a group without keys, and below LevelBounds only once. Until it
-//	        has ended, nothing else is executed or read. Its commands may be repeated at any time.
-//	MACH-15 Lease time never passes faster than the clocks of leaders. So a lease lasts at least its
+//	        has ended, nothing else is executed or read. Its commands may be retried at any time.
+//	MACH-15 Lease time never passes faster than the leaders' clocks. So a lease lasts at least its
 //	        TTL from its last renewal, and at most MaxAdvance longer while a leader advances the
-//	        time.
-//
-//	MACH-16 CmdCommit decides a transaction, once, by its number in a session (MACH-4), and only if
-//	        it was proposed in the term of its attempt. Its decision is kept until every promise
-//	        that it names is finished.
-//	MACH-17 A promise is finished only by its index, or dropped. Until then its locks hold, also
-//	        after a restart or in a snapshot.
-//	MACH-18 From LevelExpiry on, a key ends as its last write says, also within one command. A write
-//	        that keeps the expiry neither shortens nor prolongs it.
-//	MACH-19 From LevelBounds on, the bytes of saved results are bounded in the engine too. A command
-//	        that asks for values gets StatusWindowFull while the earlier results of its session are
-//	        too large, so the lowest unacknowledged number always passes. Above the limit of the
-//	        group, the session with the largest results is evicted. A CmdPrepare that asks for
-//	        values gets StatusBlocked while the open promises have read too much.
+//	        lease time.
+//	MACH-16 CmdCommit decides a transaction at most once, by its sequence number in a session
+//	        (MACH-4), and only if it was proposed in the term of its attempt. The decision is kept
+//	        until every prepared transaction that it lists has been committed.
+//	MACH-17 A prepared transaction is either aborted, or committed by a command that names its
+//	        index. Until then its locks are held, even across a restart or a Raft snapshot.
+//	MACH-18 From LevelExpiry on, the last write of a key determines when it expires, even within one
+//	        command. A write that preserves the TTL neither shortens nor extends it.
+//	MACH-19 From LevelBounds on, the size of the saved results in the engine is bounded too. A
+//	        command that asks for values gets StatusWindowFull while the earlier results of its
+//	        session are too large, so the lowest unacknowledged sequence number is never delayed.
+//	        Above the limit of the group, the session with the largest results is evicted. A
+//	        CmdPrepare that asks for values gets StatusBlocked while the prepared transactions have
+//	        read too much.
 //	MACH-20 From LevelBounds on, no user can use up the leases of a group: a user who holds as many
 //	        leases as remain free gets no more.
 //
-// A leader whose wall clock is far ahead advances the log time and so expires sessions: their
+// A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.
 package machine

@@ -25,7 +25,8 @@ func timed(key string, ttl time.Duration) kvop.Op {
 	return onLease(kvop.LeasedPut, key, 0, ttl)
 }
 
-// Goal: MACH-18, though all writes of a command have one version. Method: write each key twice.
+// Goal: MACH-18 holds although all writes of a command have the same version. Method: write each
+// key twice.
 func TestTheLastWriteOfACommandDecidesTheExpiry(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(apply(0, 0, timed("a", time.Second), onLease(kvop.Put, "a", 0, 0)))
@@ -37,8 +38,9 @@ func TestTheLastWriteOfACommandDecidesTheExpiry(t *testing.T) {
 	require.False(t, r.get("c").Found)
 }
 
-// Goal: keys from below LevelExpiry have their time, and nothing is left of expiries that are over.
-func TestOlderKeysTellAndKeepTheirTime(t *testing.T) {
+// Goal: keys that were written below LevelExpiry keep their TTLs, and expired keys leave no records
+// behind.
+func TestOlderKeysReportAndKeepTheirTTL(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, timed("a", 9*time.Second), timed("b", 2*time.Second)))
 	r.do(apply(0, 0, timed("a", 3*time.Second), onLease(kvop.Put, "b", 0, 0)))
@@ -63,8 +65,9 @@ func TestOlderKeysTellAndKeepTheirTime(t *testing.T) {
 	}))
 }
 
-// Goal: a promise keeps, gives and changes times, also one that is over while its key is locked.
-func TestPromisesCarryExpiries(t *testing.T) {
+// Goal: a prepared transaction preserves, sets and changes TTLs, including a TTL that runs out
+// while its key is locked.
+func TestPreparedTransactionsCarryTTLs(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(apply(0, 0, timed("a", time.Second)))
 	r.do(put(0, 0, "c", "value"))
@@ -75,7 +78,7 @@ func TestPromisesCarryExpiries(t *testing.T) {
 	require.Equal(t, machine.StatusBlocked, r.do(apply(0, 0, expire)).Status)
 	r.pass(3 * time.Second)
 	r.reopen(tinyLimits())
-	require.Len(t, *r.do(finish(p.Index)).Changes, 3)
+	require.Len(t, *r.do(commitPrepared(p.Index)).Changes, 3)
 	r.pass(time.Second)
 	require.False(t, r.get("a").Found)
 	require.Equal(t, time.Minute-time.Second, r.ttl(t, "b"))

@@ -21,7 +21,7 @@ const (
 	owner raft.ReplicaID = 1<<32 | 3
 )
 
-// tiny limits make every bound reachable in a short test.
+// tinyLimits makes every bound reachable in a short test.
 func tinyLimits() machine.Limits {
 	return machine.Limits{
 		MaxKey: 8, MaxValue: 4 << 10, MaxOps: 4,

@@ -36,8 +36,7 @@ func (e *spyEngine) Flush() error {
 	return e.Engine.Flush()
 }
 
-// source is a rig with sessions, saved results in session records and under own keys, data and log
-// time.
+// source returns a rig with sessions, inline and separate saved results, keys and a log time.
 func source(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
 	r.now = 50
@@ -51,7 +50,7 @@ func source(t *testing.T) *rig {
 	return r
 }
 
-// target is a rig whose state is another, older one.
+// target returns a rig with a different, older state.
 func target(t *testing.T) *rig {
 	r := newRig(t, tinyLimits())
 	r.do(put(0, 0, "a", "old"))
@@ -70,8 +69,8 @@ func stage(t *testing.T, from *rig, m *machine.Machine) (*machine.Stage, machine
 	return s, stageID(x)
 }
 
-// Goal: a crash leaves the old state or the new one, after Install the new one (MACH-10, READ-11,
-// SNAP-11, SNAP-12). Method: lose power before each write and each call of the engine.
+// Goal: a crash leaves the old state or the new one, after Install the new one (MACH-10, mutants
+// READ-11, SNAP-11, SNAP-12). Method: lose power before each write and each call of the engine.
 func TestACrashWithinInstallLeavesOneWholeState(t *testing.T) {
 	src := source(t)
 	fs := vfs.NewCrashableMem()
@@ -123,9 +122,9 @@ func TestACrashWithinInstallLeavesOneWholeState(t *testing.T) {
 	require.NotZero(t, seen[true])
 }
 
-// Goal: if the engine fails during Install, the machine stops; a restart finds one state (SNAP-17,
-// READ-11). Method: fail each call.
-func TestAFailedInstallIsFinalAndAdvancesNothing(t *testing.T) {
+// Goal: if the engine fails during Install, the machine stops; a restart finds one state (mutants
+// SNAP-17, READ-11). Method: fail each call.
+func TestAFailedInstallIsFatalAndAdvancesNothing(t *testing.T) {
 	src := source(t)
 	for fail := range 3 {
 		disk := openEngine(t, vfs.NewCrashableMem(), 0)
@@ -160,8 +159,8 @@ func TestAFailedInstallIsFinalAndAdvancesNothing(t *testing.T) {
 	}
 }
 
-// Goal: reads never see a mixed state (READ-11). Method: read all keys before each change of the
-// engine.
+// Goal: reads never see a mixed state (mutant READ-11). Method: read all keys before each change of
+// the engine.
 func TestReadsSeeTheOldOrTheNewState(t *testing.T) {
 	src, disk := source(t), openEngine(t, vfs.NewMem(), 0)
 	spy := &spyEngine{Engine: disk, before: func(string) error { return nil }}
@@ -184,9 +183,9 @@ func TestReadsSeeTheOldOrTheNewState(t *testing.T) {
 	require.Greater(t, n, 5)
 }
 
-// Goal: a snapshot that is not ahead is refused (SNAP-03). Method: apply past it, up to it, and
-// install twice.
-func TestAStaleSnapshotIsRefused(t *testing.T) {
+// Goal: a snapshot that is not ahead is rejected (mutant SNAP-03). Method: apply past it, up to it,
+// and install twice.
+func TestAStaleSnapshotIsRejected(t *testing.T) {
 	src := source(t)
 	for _, beyond := range []int{0, 1} {
 		r := newRig(t, tinyLimits())
@@ -208,15 +207,15 @@ func TestAStaleSnapshotIsRefused(t *testing.T) {
 	require.ErrorIs(t, r.m.Install(s, markOf(id)), machine.ErrSnapshotStale)
 }
 
-// Goal: Install refuses an incomplete or foreign stage and changes nothing (SNAP-01). Method: each
-// case.
-func TestWhatIsNotTheMarksSnapshotIsRefused(t *testing.T) {
+// Goal: Install rejects an incomplete or foreign stage and changes nothing (mutant SNAP-01).
+// Method: each case.
+func TestAnIncompleteOrMismatchedSnapshotIsRejected(t *testing.T) {
 	src := source(t)
 	x, err := src.m.Export()
 	require.NoError(t, err)
 	id := stageID(x)
 	r := target(t)
-	refused := func(s *machine.Stage, mark raft.Mark, why string) {
+	rejected := func(s *machine.Stage, mark raft.Mark, why string) {
 		t.Helper()
 		require.ErrorContains(t, r.m.Install(s, mark), why)
 		require.Equal(t, "old", string(r.get("a").Value))
@@ -225,17 +224,17 @@ func TestWhatIsNotTheMarksSnapshotIsRefused(t *testing.T) {
 	}
 	s, err := r.m.Stage(id)
 	require.NoError(t, err)
-	refused(s, markOf(id), "only 0 of its pairs")
+	rejected(s, markOf(id), "only 0 of its pairs")
 	copyChunks(t, x, s, 1, 3)
-	refused(s, markOf(id), "only 3 of its pairs")
+	rejected(s, markOf(id), "only 3 of its pairs")
 	resumed, err := r.m.Stage(id)
 	require.NoError(t, err)
 	require.ErrorContains(t, s.Write(3, nil), "replaced")
-	require.NoError(t, s.Abort(), "it must not wipe the other's pairs")
+	require.NoError(t, s.Abort(), "it must not delete the other's pairs")
 	require.True(t, copyChunks(t, x, resumed, 1, -1))
-	refused(s, markOf(id), "replaced")
-	refused(resumed, raft.Mark{Index: id.Index, Term: id.Term + 1}, "term")
-	refused(resumed, raft.Mark{Index: id.Index + 1, Term: id.Term}, "term")
+	rejected(s, markOf(id), "replaced")
+	rejected(resumed, raft.Mark{Index: id.Index, Term: id.Term + 1}, "term")
+	rejected(resumed, raft.Mark{Index: id.Index + 1, Term: id.Term}, "term")
 	number, _, _ := resumed.Next()
 	require.ErrorContains(t, resumed.Write(number, nil), "last chunk")
 	require.NoError(t, r.m.Install(resumed, markOf(id)))
@@ -263,8 +262,9 @@ func copied(t *testing.T) (r *rig, do func(c machine.Command) machine.Result) {
 	}
 }
 
-// Goal: a session expires at the same log time on both (SESS-02). Method: two sessions, last active
-// at 50 and 90, with and without a restart of the receiver.
+// Goal: a session expires at the same log time on the sender and the receiver of a snapshot
+// (mutant SESS-02). Method: two sessions, last active at 50 and 90, with and without a restart of
+// the receiver.
 func TestSessionsExpireAfterASnapshotAsBefore(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		r, both := copied(t)
@@ -284,8 +284,8 @@ func TestSessionsExpireAfterASnapshotAsBefore(t *testing.T) {
 	}
 }
 
-// Goal: a session's repeated request gets the first result on both (SESS-01). Method: repeat on
-// each.
+// Goal: a retry gets the first result on the sender and the receiver of a snapshot (mutant
+// SESS-01). Method: retry on each.
 func TestSessionsTravelInSnapshots(t *testing.T) {
 	r, both := copied(t)
 	first := r.log[0].Index

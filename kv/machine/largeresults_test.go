@@ -132,7 +132,7 @@ func TestPreparedReadsAreBounded(t *testing.T) {
 	r.reopen(machine.DefaultLimits())
 	require.Equal(t, machine.StatusBlocked, r.do(prepare(65, 1, opGet("big"))).Status)
 	require.Equal(t, machine.StatusOK, r.do(prepare(66, 1, opPut("k", "v"))).Status)
-	r.do(finish(first.Index))
+	r.do(commitPrepared(first.Index))
 	require.Equal(t, machine.StatusOK, r.do(prepare(65, 1, opGet("big"))).Status)
 }
 

@@ -26,7 +26,7 @@ func (r *rig) pass(d time.Duration) {
 
 // Goal: MACH-15, a key lasts as long as its lease, and at least its TTL. Method: renew the lease,
 // restart, and overwrite one of the keys.
-func TestKeysEndWithTheirLease(t *testing.T) {
+func TestKeysExpireWithTheirLease(t *testing.T) {
 	r := newCounters(t)
 	require.Equal(t, machine.StatusOK, r.do(apply(0, 0, onLease(kvop.GrantLease, "a", lease, 3*time.Second),
 		onLease(kvop.LeasedPut, "a", lease, 0), onLease(kvop.LeasedPut, "b", lease, 0))).Status)
@@ -49,8 +49,8 @@ func TestKeysEndWithTheirLease(t *testing.T) {
 	}
 }
 
-// Goal: a leader that paused counts at most MaxAdvance.
-func TestPausesEndNoLease(t *testing.T) {
+// Goal: after a pause of the leader, the lease time advances by at most MaxAdvance.
+func TestPausesExpireNoLease(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, onLease(kvop.LeasedPut, "a", 0, time.Second)))
 	r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Hour)})
@@ -59,7 +59,7 @@ func TestPausesEndNoLease(t *testing.T) {
 	require.False(t, r.get("a").Found)
 }
 
-// Goal: one entry deletes a bounded number of keys, and says that more are due.
+// Goal: one entry deletes a bounded number of keys, and reports that more are overdue.
 func TestManyKeysExpireInSteps(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, onLease(kvop.GrantLease, "a", lease, time.Second)))

@@ -49,7 +49,7 @@ func TestNoUserTakesAllLeases(t *testing.T) {
 	require.Equal(t, machine.StatusOK, status(leaseOf("greedy", taken)))
 }
 
-// Goal: the list has the leases that have not ended, in pages, with their users and first keys.
+// Goal: the list has the leases that have not expired, in pages, with their users and first keys.
 func TestLeasesAreListed(t *testing.T) {
 	r := newTxnRig(t)
 	first := leaseOf("ann", 1)

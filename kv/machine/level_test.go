@@ -14,7 +14,7 @@ func raise(level, cluster uint64) machine.Command {
 	return machine.Command{Kind: machine.CmdRaiseLevel, Seq: level, Session: cluster}
 }
 
-// released are the limits of a program from before there were levels.
+// released returns the limits of a program that predates feature levels.
 func released() machine.Limits {
 	l := tinyLimits()
 	l.MaxLevel = feature.LevelFirst
@@ -58,9 +58,9 @@ func TestRaisedLevelLasts(t *testing.T) {
 	require.Equal(t, machine.StatusOK, r.do(put(s, 2, "a", "2")).Status)
 }
 
-// Goal: MACH-13, an older version refuses a raised group, and a higher level stops the machine.
+// Goal: MACH-13, an older version rejects a raised group, and a higher level stops the machine.
 // Neither counts as damage, which would be discarded.
-func TestOlderProgramRefusesRaisedGroup(t *testing.T) {
+func TestOlderProgramRejectsRaisedGroup(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	r.do(raise(feature.LevelClusterID, 9))
 	_, err := machine.Open(group, owner, r.engine, released())
@@ -96,8 +96,9 @@ func TestSessionsOfAnotherClusterAreUnknown(t *testing.T) {
 	require.Equal(t, 500, a.m.Sessions())
 }
 
-// Goal: a group can be given to another cluster: its state stays, and sessions of both clusters are
-// different ones. Method: from the first level and from a higher one, reopened afterwards.
+// Goal: a group can be moved to another cluster. Its state is preserved, and the two clusters have
+// different session IDs. Method: start from the first level and from a higher one, and reopen
+// afterwards.
 func TestSetClusterKeepsTheState(t *testing.T) {
 	for _, from := range []uint64{feature.LevelFirst, feature.LevelClusterID} {
 		r, other := newRig(t, tinyLimits()), newRig(t, tinyLimits())

@@ -31,13 +31,13 @@ type model struct {
 type modelValue struct {
 	value   string
 	version uint64
-	// It ends with a lease, or at a lease time, unless both are 0.
-	lease uint64
-	ends  int64
+	// The key expires with lease, or at the lease time deadline, unless both are 0.
+	lease    uint64
+	deadline int64
 }
 
-// modelLease ends at a lease time.
-type modelLease struct{ ttl, ends int64 }
+// modelLease expires at a lease time.
+type modelLease struct{ ttl, deadline int64 }
 
 type modelSession struct {
 	id     uint64
@@ -50,7 +50,7 @@ func newModel(l machine.Limits, raised bool) *model {
 	return &model{limits: l, data: map[string]modelValue{}, raised: raised, leases: map[uint64]modelLease{}}
 }
 
-// special executes what is no ordinary command, and refuses those during a restore.
+// special executes the commands that maintain the group, and rejects all others during a restore.
 func (m *model) special(index uint64, c *machine.Command) machine.Status {
 	switch same := m.restore == c.Session; {
 	case c.Kind == machine.CmdRaiseLevel:
@@ -163,30 +163,30 @@ func (m *model) look(key []byte) machine.OpResult {
 
 func (m *model) advance(elapsed int64) {
 	m.leased += elapsed
-	maps.DeleteFunc(m.leases, func(_ uint64, l modelLease) bool { return l.ends <= m.leased })
+	maps.DeleteFunc(m.leases, func(_ uint64, l modelLease) bool { return l.deadline <= m.leased })
 	maps.DeleteFunc(m.data, func(_ string, v modelValue) bool {
 		_, there := m.leases[v.lease]
-		return v.lease != 0 && !there || v.ends != 0 && v.ends <= m.leased
+		return v.lease != 0 && !there || v.deadline != 0 && v.deadline <= m.leased
 	})
 }
 
 func (m *model) left(key []byte) time.Duration {
 	v := m.data[string(key)]
 	if v.lease != 0 {
-		v.ends = m.leases[v.lease].ends
-	} else if v.ends == 0 {
+		v.deadline = m.leases[v.lease].deadline
+	} else if v.deadline == 0 {
 		return 0
 	}
-	return time.Duration(max(v.ends-m.leased-1e9, 1e6))
+	return time.Duration(max(v.deadline-m.leased-1e9, 1e6))
 }
 
-// store writes a value, which ends as the operation says.
+// store writes a value with the TTL or lease of the operation.
 func (m *model) store(op *kvop.Op, value string, version uint64) {
 	v := modelValue{lease: op.Lease}
 	if op.Expiry {
 		v = m.data[string(op.Key)]
 	} else if op.TTL != 0 {
-		v.ends = m.leased + int64(op.TTL) + 1e9
+		v.deadline = m.leased + int64(op.TTL) + 1e9
 	}
 	v.value, v.version = value, version
 	m.data[string(op.Key)] = v
@@ -207,20 +207,20 @@ func (m *model) expire(op *kvop.Op, version uint64) machine.OpResult {
 // lease executes an operation on a lease, and reports whether that is possible.
 func (m *model) lease(op *kvop.Op) bool {
 	l, there := m.leases[op.Lease]
-	ended := there && l.ends <= m.leased // by OpEndLease: it stays until time passes
+	expired := there && l.deadline <= m.leased // revoked: it remains until the lease time advances
 	switch op.Kind {
 	case kvop.RevokeLease:
 		if there {
-			m.leases[op.Lease] = modelLease{l.ttl, min(l.ends, m.leased)}
+			m.leases[op.Lease] = modelLease{l.ttl, min(l.deadline, m.leased)}
 		}
 		return true
 	case kvop.GrantLease:
-		if ended {
+		if expired {
 			return false
 		}
 		l.ttl = int64(op.TTL)
 	default:
-		if !there || ended {
+		if !there || expired {
 			return false
 		}
 	}

@@ -29,9 +29,9 @@ func end(id uint64) machine.Command {
 	return machine.Command{Kind: machine.CmdEndRestore, Session: id}
 }
 
-// Goal: MACH-14, a restore goes its way once; everything else is refused meanwhile, and its own
-// commands may be repeated at any time. Method: each command in each phase.
-func TestARestoreIsTheBeginning(t *testing.T) {
+// Goal: MACH-14, a restore passes through its phases once. Everything else is rejected meanwhile,
+// and its own commands may be retried at any time. Method: each command in each phase.
+func TestARestoreExcludesOtherCommands(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	status := func(want machine.Status, c machine.Command) {
 		t.Helper()
@@ -51,7 +51,7 @@ func TestARestoreIsTheBeginning(t *testing.T) {
 	s := r.openSession()
 	status(machine.StatusInvalid, begin(0, 100))
 	status(machine.StatusInvalid, begin(1, machine.MaxRestoreBase+1))
-	status(machine.StatusOK, begin(2, 0)) // only asks
+	status(machine.StatusOK, begin(2, 0)) // a dry run
 	status(machine.StatusOK, begin(1, 100))
 	for range 2 {
 		status(machine.StatusOK, begin(1, 0))
@@ -113,14 +113,14 @@ func (l *life) do(c machine.Command) machine.Result {
 	return out[0]
 }
 
-// found starts a new cluster.
-func (l *life) found() {
+// bootstrap starts a new cluster.
+func (l *life) bootstrap() {
 	l.e = openEngine(l.t, vfs.NewMem(), 0)
 	l.m, l.index = open(l.t, l.e, tinyLimits()), 0
 	l.do(raise(feature.LevelRestore, 9))
 }
 
-// wrote notes a write, whose version must be higher than all that the key ever had.
+// wrote records a write, whose version must be higher than any that the key ever had.
 func (l *life) wrote(key string, res machine.Result) {
 	require.Equal(l.t, machine.StatusOK, res.Status)
 	require.Greater(l.t, res.Ops[0].Version, l.newest[key], "the version of %s went back", key)
@@ -132,7 +132,7 @@ func (l *life) restore() {
 	pairs, _, err := l.m.Scan(nil, nil, 100, 1<<20)
 	require.NoError(l.t, err)
 	base := l.m.Newest() + rapid.Uint64Range(0, 3).Draw(l.t, "above")
-	l.found()
+	l.bootstrap()
 	require.Equal(l.t, machine.StatusOK, l.do(begin(5, base)).Status)
 	for _, p := range pairs {
 		require.Equal(l.t, machine.StatusOK, l.do(restored(5, string(p.Key), string(p.Value), p.Version)).Status)
@@ -158,12 +158,12 @@ func (l *life) install() {
 }
 
 // Goal: MACH-3, the versions that writes give to a key always grow, and the versions that clients
-// know stay valid, whatever happens to the key and its cluster. Method: random writes, erasures,
+// know stay valid, whatever happens to the key and its cluster. Method: random writes, deletes,
 // restarts, snapshots and restores.
 func TestVersionsNeverGoBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := &life{t: t, newest: map[string]uint64{}, present: map[string]modelValue{}}
-		l.found()
+		l.bootstrap()
 		for i := range rapid.IntRange(1, 60).Draw(t, "steps") {
 			key := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "key")
 			was, there := l.present[key]
@@ -195,13 +195,13 @@ func TestVersionsNeverGoBack(t *testing.T) {
 	})
 }
 
-// Goal: a restore is refused by the keys there are, wherever in a batch they were written (MACH-8).
-// Method: the same log in one Apply and entry by entry.
+// Goal: existing keys prevent a restore, wherever in a batch they were written (MACH-8). Method:
+// the same log in one Apply and entry by entry.
 func TestARestoreSeesTheKeysOfItsBatch(t *testing.T) {
-	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
-	commands := []machine.Command{raise(feature.LevelRestore, 9), put(0, 0, "a", "1"), begin(1, 9), erase, put(0, 0, "b", "1"), begin(1, 9)}
-	erase.Ops = []kvop.Op{{Kind: kvop.Delete, Key: []byte("b")}}
-	commands = append(commands, erase, begin(1, 9))
+	del := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
+	commands := []machine.Command{raise(feature.LevelRestore, 9), put(0, 0, "a", "1"), begin(1, 9), del, put(0, 0, "b", "1"), begin(1, 9)}
+	del.Ops = []kvop.Op{{Kind: kvop.Delete, Key: []byte("b")}}
+	commands = append(commands, del, begin(1, 9))
 	var entries []raft.Entry
 	for i := range commands {
 		entries = append(entries, raft.Entry{Index: uint64(i) + 1, Data: machine.AppendCommand(nil, &commands[i])})

@@ -5,38 +5,44 @@ import (
 	"time"
 )
 
-// Status is the outcome of a command. With any but StatusOK no key was changed.
+// Status is the outcome of a command. Unless it is StatusOK, no key was changed. The numbers are
+// part of the format of saved results.
 type Status uint8
 
 const (
-	// StatusOK: the command was executed.
+	// StatusOK means that the command was executed.
 	StatusOK Status = iota
-	// StatusConditionFailed: a condition did not hold.
+	// StatusConditionFailed means that a condition did not hold, or that an operation was
+	// impossible, such as an increment of a value that is not an integer.
 	StatusConditionFailed
-	// StatusSessionUnknown: the session does not exist, or no longer. Whether an earlier copy of
-	// the command was executed is unknown.
+	// StatusSessionUnknown means that the session never existed, or no longer does. Whether an
+	// earlier copy of the command was executed is unknown.
 	StatusSessionUnknown
-	// StatusSeqTooOld: the client has already acknowledged this number.
+	// StatusSeqTooOld means that the client has already acknowledged this sequence number.
 	StatusSeqTooOld
-	// StatusWindowFull: too many numbers of the session are unacknowledged. The same number may be
-	// retried after Acked has advanced.
+	// StatusWindowFull means that the session has too many unacknowledged results. The same
+	// sequence number may be retried once Acked has advanced.
 	StatusWindowFull
-	// StatusInvalid: the command does not decode or exceeds Limits.
+	// StatusInvalid means that the command cannot be decoded, or exceeds a limit.
 	StatusInvalid
-	// StatusRestoring: the group is being restored, and executes nothing else.
+	// StatusRestoring means that the group is being restored, and executes nothing else.
 	StatusRestoring
-	// StatusRestored: this restore has ended before. Nothing was changed.
+	// StatusRestored means that the command's restore has already ended.
 	StatusRestored
-	// StatusNotEmpty: the group has keys, so no restore can begin.
+	// StatusNotEmpty means that a restore cannot begin because the group has keys.
 	StatusNotEmpty
-	// StatusOtherRestore: the group was or is restored under another id, or not at all.
+	// StatusOtherRestore means that the command does not belong to the group's current or last
+	// restore, or that the group has never been restored.
 	StatusOtherRestore
-	// StatusBlocked: a promise of a transaction is in the way. Nothing was done, and the number is
-	// unused: the command may be repeated when that is finished.
+	// StatusBlocked means that a prepared transaction is in the way. Nothing was done, and the
+	// sequence number remains unused, so the command may be retried once that transaction has been
+	// committed or aborted.
 	StatusBlocked
-	// StatusAborted: the transaction was not executed, and its number never will be.
+	// StatusAborted means that the transaction was not executed, and that its sequence number never
+	// will be.
 	StatusAborted
-	// StatusSuperseded: the command is of an earlier attempt. Nothing was done.
+	// StatusSuperseded means that the command belongs to an earlier attempt of its transaction.
+	// Nothing was done.
 	StatusSuperseded
 )
 
@@ -73,23 +79,24 @@ func (s Status) String() string {
 	return fmt.Sprintf("status %d", uint8(s))
 }
 
-// OpResult is the result of one Op, or of a read.
+// OpResult is the result of one operation, or of a read.
 type OpResult struct {
-	// Found: for kvop.Get and kvop.Expire, whether there is a value; for kvop.Delete, whether there
-	// was one; with CondFailed, whether the key has one. kvop.Put does not set it.
+	// Found reports whether the key exists, for kvop.Get and kvop.Expire and with CondFailed. For
+	// kvop.Delete it reports whether the key existed. kvop.Put does not set it.
 	Found bool
-	// Applied: the operation was executed.
+	// Applied is set if the operation was executed.
 	Applied bool
-	// CondFailed: this operation's condition did not hold; Found, Version and Value are the actual
-	// ones, for kvop.Increment those that it would have changed.
+	// CondFailed is set if this operation's condition did not hold, or the operation was
+	// impossible. Found, Version and Value then describe the key: for kvop.Increment, the value
+	// that could not be incremented.
 	CondFailed bool
-	// Version is the version of the write (MACH-3): of kvop.Put and kvop.Delete itself, or of the
-	// value that was read; 0 if not found.
+	// Version is the version of the operation's own write, or of the value that it read (MACH-3).
+	// It is 0 if a read found nothing.
 	Version uint64
-	// Value is the value that was read, or the sum of kvop.Increment. It may share memory with the
-	// entries given to Apply.
+	// Value is the value that was read, or the new value after a kvop.Increment. It may share
+	// memory with the entries that were passed to Apply.
 	Value []byte
-	// TTL, for kvop.Get with Expiry, is how long the key has left: 0 if it does not expire.
+	// TTL is the key's remaining TTL, for kvop.Get with Expiry. It is 0 if the key does not expire.
 	TTL time.Duration
 }
 
@@ -99,16 +106,19 @@ type Result struct {
 	// have the same index.
 	Index uint64
 	Term  uint64
-	// ResultIndex is the index at which the command was first executed: Index, unless Duplicate.
+	// ResultIndex is the index at which the command was first executed, which is Index unless
+	// Duplicate is set. For CmdQueryDecision it is the index of the commit decision, if there is
+	// one.
 	ResultIndex uint64
 	Status      Status
-	// Duplicate: this is the saved result of the first execution.
+	// Duplicate is set if this is the saved result of an earlier execution.
 	Duplicate bool
-	// Session is the id of the session that CmdOpenSession opened.
+	// Session is the ID of the session that CmdOpenSession opened.
 	Session uint64
-	// Ops has the result of each Op, in order, if the command was executed or a condition failed.
+	// Ops holds the result of each operation, in order, if the command was executed or a condition
+	// failed.
 	Ops []OpResult
-	// Changes is nil if the entry changed what its operations say. Otherwise it has what did
-	// change.
+	// Changes is nil if the entry's effect is exactly what its operations say, so that a
+	// ChangeReader can derive it from the log. Otherwise it points to the actual changes.
 	Changes *[]Change
 }

@@ -26,7 +26,7 @@ func TestResultsAreBounded(t *testing.T) {
 	other := kvop.Op{Kind: kvop.Put, Key: []byte("other"), Value: []byte("x")}
 	status := func(ops ...kvop.Op) machine.Status { return r.do(apply(0, 0, ops...)).Status }
 	require.Equal(t, machine.StatusInvalid, status(append([]kvop.Op{other}, gets...)...))
-	require.False(t, r.get("other").Found, "nothing is done of a command that is refused")
+	require.False(t, r.get("other").Found, "a rejected command has no effect")
 	require.Equal(t, machine.StatusInvalid, status(fails...))
 	require.Equal(t, machine.StatusOK, status(append([]kvop.Op{other}, gets[:32]...)...))
 	require.Equal(t, machine.StatusConditionFailed, status(fails[:32]...))

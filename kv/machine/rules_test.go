@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Goal: a key's version is the index of its last write (MACH-3). Method: put, put, erase,
+// Goal: a key's version is the index of its last write (MACH-3). Method: put, put, delete,
 // put-if-absent.
 func TestVersionsAreLogIndexes(t *testing.T) {
 	r := newRig(t, tinyLimits())
@@ -21,9 +21,9 @@ func TestVersionsAreLogIndexes(t *testing.T) {
 	r.do(put(0, 0, "a", "2"))
 	require.Equal(t, machine.OpResult{Found: true, Version: 2, Value: []byte("2")}, r.get("a"))
 
-	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
-	require.Equal(t, []machine.OpResult{{Found: true, Applied: true, Version: 3}}, r.do(erase).Ops)
-	require.Equal(t, []machine.OpResult{{Applied: true, Version: 4}}, r.do(erase).Ops)
+	del := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
+	require.Equal(t, []machine.OpResult{{Found: true, Applied: true, Version: 3}}, r.do(del).Ops)
+	require.Equal(t, []machine.OpResult{{Applied: true, Version: 4}}, r.do(del).Ops)
 	require.False(t, r.get("a").Found)
 
 	absent := put(0, 0, "a", "5")
@@ -105,11 +105,11 @@ func TestCommandsAreAtomic(t *testing.T) {
 func TestEntriesOfOneApplySeeEachOther(t *testing.T) {
 	cas := put(0, 0, "a", "2")
 	cas.Ops[0].Cond, cas.Ops[0].CondVersion = kvop.CondVersion, 1
-	erase := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
+	del := apply(0, 0, kvop.Op{Kind: kvop.Delete, Key: []byte("a")})
 	get := apply(0, 0, kvop.Op{Kind: kvop.Get, Key: []byte("a")})
 	r := newRig(t, tinyLimits())
 	var entries []raft.Entry
-	for i, c := range []machine.Command{put(0, 0, "a", "1"), cas, get, erase, get} {
+	for i, c := range []machine.Command{put(0, 0, "a", "1"), cas, get, del, get} {
 		entries = append(entries, raft.Entry{Index: uint64(i) + 1, Data: machine.AppendCommand(nil, &c)})
 	}
 	out, err := r.m.Apply(entries, nil)
@@ -120,7 +120,7 @@ func TestEntriesOfOneApplySeeEachOther(t *testing.T) {
 	require.False(t, out[4].Ops[0].Found)
 }
 
-// Goal: a gap, a repetition or a lower term panics (MACH-1; COMM-12, SNAP-15). Method: such
+// Goal: a gap, a repetition or a lower term panics (MACH-1; mutants COMM-12, SNAP-15). Method: such
 // entries.
 func TestEntriesOutOfOrderPanic(t *testing.T) {
 	r := newRig(t, tinyLimits())
@@ -185,8 +185,8 @@ func TestInvalidCommands(t *testing.T) {
 	}
 }
 
-// Goal: log time never goes back and uses no clock (MACH-5, COMM-16). Method: rising and falling
-// times.
+// Goal: log time never goes back and uses no clock (MACH-5, mutant COMM-16). Method: rising and
+// falling times.
 func TestLogTimeIsMonotone(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	for _, c := range []struct{ proposed, want int64 }{{5, 5}, {3, 5}, {-1, 5}, {9, 9}, {8, 9}} {

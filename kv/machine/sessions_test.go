@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// Goal: a repeated request gets the first result, also after a restart (MACH-4; SESS-01, SESS-04).
+// Goal: a retry gets the first result, also after a restart (MACH-4; mutants SESS-01, SESS-04).
 // Method: successful and failed conditions and a large read, repeated after other writes.
 func TestARetryGetsTheFirstResult(t *testing.T) {
 	r := newRig(t, tinyLimits())
@@ -50,8 +50,8 @@ func TestARetryGetsTheFirstResult(t *testing.T) {
 	check()
 }
 
-// Goal: a delayed copy of an acknowledged request is refused (SESS-07). Method: acknowledge, then
-// replay.
+// Goal: a delayed copy of an acknowledged request is rejected (mutant SESS-07). Method:
+// acknowledge, then replay.
 func TestAnAcknowledgedRequestIsTooOld(t *testing.T) {
 	r := newRig(t, tinyLimits())
 	s := r.openSession()
@@ -70,7 +70,7 @@ func TestAnAcknowledgedRequestIsTooOld(t *testing.T) {
 	}
 }
 
-// Goal: unacknowledged numbers are bounded, and refused ones may be retried. Method: exceed the
+// Goal: unacknowledged numbers are bounded, and rejected ones may be retried. Method: exceed the
 // window.
 func TestTheWindowIsBounded(t *testing.T) {
 	r := newRig(t, tinyLimits())
@@ -106,8 +106,8 @@ func TestSavedResultsAreBounded(t *testing.T) {
 	require.Equal(t, machine.StatusOK, r.do(put(c, 8, "k", "c")).Status)
 }
 
-// Goal: a session expires after SessionTTL of inactivity, also across a restart (MACH-6; SESS-02).
-// Method: two sessions, one kept alive.
+// Goal: a session expires after SessionTTL of inactivity, also across a restart (MACH-6; mutant
+// SESS-02). Method: two sessions, one kept alive.
 func TestSessionsExpireByLogTime(t *testing.T) {
 	l := tinyLimits()
 	r := newRig(t, l)
@@ -129,9 +129,9 @@ func TestSessionsExpireByLogTime(t *testing.T) {
 	require.Equal(t, "1", string(r.get("a").Value))
 }
 
-// Goal: a leap of log time expires all sessions at once. Method: 200 sessions, one leap, use the
+// Goal: a jump of log time expires all sessions at once. Method: 200 sessions, one jump, use the
 // last.
-func TestASessionPastItsTimeIsNotServed(t *testing.T) {
+func TestAnExpiredSessionIsNotServed(t *testing.T) {
 	l := tinyLimits()
 	l.MaxSessions = 1000
 	r := newRig(t, l)
@@ -152,7 +152,7 @@ func TestASessionPastItsTimeIsNotServed(t *testing.T) {
 
 // Goal: beyond MaxSessions the least recently active one is deleted. Method: touch the oldest, open
 // one more.
-func TestTheLongestSilentSessionIsEvicted(t *testing.T) {
+func TestTheLeastRecentlyActiveSessionIsEvicted(t *testing.T) {
 	l := tinyLimits()
 	r := newRig(t, l)
 	var ids []uint64

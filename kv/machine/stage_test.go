@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// sum is the running sum of pairs, after doc.go.
+// sum returns the running sum of pairs, as docs/formats.md specifies it.
 func sum(before uint64, key, value string) uint64 {
 	b := binary.BigEndian.AppendUint64(nil, before)
 	b = binary.AppendUvarint(b, uint64(len(key)))
@@ -23,7 +23,7 @@ func sum(before uint64, key, value string) uint64 {
 	return xxhash.Sum64(binary.BigEndian.AppendUint64(b, xxhash.Sum64String(value)))
 }
 
-// chunk encodes the first chunk of a snapshot, after doc.go.
+// chunk encodes the first chunk of a snapshot, as docs/formats.md specifies it.
 func chunk(final byte, pairs ...string) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{1, final}, uint32(len(pairs)/2))
 	b = binary.BigEndian.AppendUint64(b, uint64(len(pairs)/2))
@@ -48,8 +48,8 @@ func metaRecord(id machine.StageID) string {
 	return string(binary.BigEndian.AppendUint64(b, 0))
 }
 
-// Goal: a malformed or foreign chunk is refused and changes nothing. Method: one of each kind.
-func TestABadChunkIsRefused(t *testing.T) {
+// Goal: a malformed or foreign chunk is rejected and changes nothing. Method: one of each kind.
+func TestABadChunkIsRejected(t *testing.T) {
 	id := machine.StageID{Index: 9, Term: 2, Hash: 5}
 	other := machine.StageID{Index: 8, Term: 2, Hash: 5}
 	format, meta := "\x00", "\x01"
@@ -119,8 +119,9 @@ func flip(b []byte, at int) []byte {
 	return c
 }
 
-// Goal: Install refuses records that make no state (SNAP-16). Method: no position, no format.
-func TestACompleteStageWithoutAStateIsRefused(t *testing.T) {
+// Goal: Install rejects records that do not form a state (mutant SNAP-16). Method: omit the applied
+// index or the format version.
+func TestACompleteStageWithoutAStateIsRejected(t *testing.T) {
 	id := machine.StageID{Index: 9, Term: 2, Hash: 5}
 	for _, data := range [][]byte{
 		chunk(1), chunk(1, "\x00", "\x01"), chunk(1, "\x01", metaRecord(id)), chunk(1, "\x10k", "\x01v"),
@@ -137,7 +138,7 @@ func TestACompleteStageWithoutAStateIsRefused(t *testing.T) {
 }
 
 // Goal: another snapshot's part is deleted, and Abort deletes everything. Method: stage two parts.
-func TestPartsOfOtherSnapshotsAreWiped(t *testing.T) {
+func TestPartsOfOtherSnapshotsAreDeleted(t *testing.T) {
 	src, r := source(t), target(t)
 	plain := contents(t, r.engine)
 	x, err := src.m.Export()
@@ -183,8 +184,8 @@ func TestStagingLeavesTheStateAlone(t *testing.T) {
 	require.Equal(t, image(t, src.engine), image(t, r.engine))
 }
 
-// Goal: Open deletes another replica's state, and adopts one without owner (MACH-12, MEMB-11).
-// Method: open with another id, also during a stage; delete the owner's record.
+// Goal: Open deletes another replica's state, and adopts one without owner (MACH-12, mutant
+// MEMB-11). Method: open with another id, also during a stage; delete the owner's record.
 func TestOnlyTheOwnersStateIsKept(t *testing.T) {
 	src, r := source(t), target(t)
 	s, id := stage(t, src, r.m)
@@ -240,8 +241,9 @@ func TestOnlyTheOwnersStateIsKept(t *testing.T) {
 
 func bytes8(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// Goal: a state older than its installed snapshot is refused (SNAP-15). Method: an older position.
-func TestAStateBehindItsSnapshotIsRefused(t *testing.T) {
+// Goal: a state older than its installed snapshot is rejected (mutant SNAP-15). Method: an older
+// position.
+func TestAStateOlderThanItsSnapshotIsRejected(t *testing.T) {
 	src, r := source(t), target(t)
 	s, id := stage(t, src, r.m)
 	require.NoError(t, r.m.Install(s, markOf(id)))
@@ -255,7 +257,7 @@ func TestAStateBehindItsSnapshotIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "installed")
 }
 
-// Goal: an engine's error ends a stage permanently. Method: an engine that refuses a batch.
+// Goal: an engine's error ends a stage permanently. Method: an engine that rejects a batch.
 func TestAnEngineErrorEndsAStage(t *testing.T) {
 	e := &failingEngine{Engine: openEngine(t, vfs.NewMem(), 0)}
 	m := open(t, e, tinyLimits())

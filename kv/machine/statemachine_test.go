@@ -23,7 +23,7 @@ import (
 type drawn struct {
 	entries  []raft.Entry
 	commands []*machine.Command
-	// raised: the first entry raises the level, and some of the others restore a backup.
+	// raised is set if the first entry raises the level, and some of the others restore a backup.
 	raised bool
 }
 
@@ -81,7 +81,7 @@ var raisedSessions = sync.OnceValue(func() map[uint64]uint64 {
 	return ids
 })
 
-// panicking is for what belongs to no single test.
+// panicking is a TestingT for code that runs outside any single test.
 type panicking struct{}
 
 func (panicking) Errorf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
@@ -133,7 +133,7 @@ func drawCounter(t *rapid.T, op *kvop.Op) {
 	}
 }
 
-// drawLeased gives some operations a lease or a time.
+// drawLeased gives some operations a lease or a TTL.
 func drawLeased(t *rapid.T, op *kvop.Op) {
 	kind := rapid.IntRange(0, 12).Draw(t, "leased")
 	if kind > 4 {
@@ -151,7 +151,7 @@ func drawLeased(t *rapid.T, op *kvop.Op) {
 	}
 }
 
-// drawExpiry lets some operations tell, keep or change the time of their key.
+// drawExpiry makes some operations read, preserve or change the TTL of their key.
 func drawExpiry(t *rapid.T, op *kvop.Op) {
 	switch rapid.IntRange(0, 5).Draw(t, "expiry") {
 	case 0, 1, 2:
@@ -298,9 +298,9 @@ func TestSplitsAndRestartsDoNotMatter(t *testing.T) {
 	})
 }
 
-// Goal: a crash leaves the state of one log index, from which replay gives the same end (MACH-2;
-// COMM-12, COMM-13). Method: crash with random loss, replay, compare with a machine without a
-// crash.
+// Goal: a crash leaves the state of one log index, from which replay reaches the same final state
+// (MACH-2; mutants COMM-12, COMM-13). Method: crash with random loss, replay, and compare with a
+// machine that did not crash.
 func TestReplayAfterACrashLeadsToTheSameState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := drawLog(t)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// image is what the engine holds of the state in force, keys without group and image.
+// image returns the records of the current image, by image key.
 func image(t require.TestingT, e env.Reader) map[string]string {
 	lo, _ := machine.Span(group)
 	record, found, err := e.Get(append(lo, 0x70))
@@ -98,8 +98,8 @@ func (r *receiver) receive(x *machine.Export, id machine.StageID) *machine.Stage
 }
 
 // Goal: MACH-11, a machine that installs a snapshot equals its source, also after power failures
-// (SNAP-01, SNAP-07, SESS-01, SESS-02, COMM-12, COMM-13). Method: export at a random point, stage
-// with crashes and other chunk sizes, install, then apply the same entries to both.
+// (mutants SNAP-01, SNAP-07, SESS-01, SESS-02, COMM-12, COMM-13). Method: export at a random point,
+// stage with crashes and other chunk sizes, install, then apply the same entries to both.
 func TestAnInstalledSnapshotIsTheStateItWasTakenOf(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := drawLog(t)
@@ -127,7 +127,7 @@ func TestAnInstalledSnapshotIsTheStateItWasTakenOf(t *testing.T) {
 			require.Equal(t, want, image(t, r.e))
 			require.Len(t, contents(t, r.e), len(want)+1, "something of the old state or of the stage is left")
 			if again < restarts {
-				r.crash() // what Install said is durable
+				r.crash() // the installed state is durable
 			}
 		}
 		got := feed(t, r.m, d.entries[at:])

@@ -14,7 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-const home raft.GroupID = 9
+const coordinator raft.GroupID = 9
 
 // newTxnRig is a rig at the feature level of transactions.
 func newTxnRig(t *testing.T) *rig {
@@ -26,18 +26,18 @@ func newTxnRig(t *testing.T) *rig {
 func prepare(seq, count uint64, ops ...kvop.Op) machine.Command {
 	return machine.Command{
 		Kind: machine.CmdPrepare, Session: 1, Seq: seq, Ops: ops,
-		Txn: &machine.TxnPart{Coordinator: home, Attempt: machine.Attempt{Term: 2, Count: count}},
+		Txn: &machine.TxnPart{Coordinator: coordinator, Attempt: machine.Attempt{Term: 2, Count: count}},
 	}
 }
 
-func finish(index uint64) machine.Command {
+func commitPrepared(index uint64) machine.Command {
 	return machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: index}}
 }
 
-func dropUpTo(seq, count uint64) machine.Command {
+func abortUpTo(seq, count uint64) machine.Command {
 	return machine.Command{
 		Kind: machine.CmdAbortPrepared, Session: 1, Seq: seq,
-		Txn: &machine.TxnPart{Coordinator: home, Attempt: machine.Attempt{Term: 2, Count: count}},
+		Txn: &machine.TxnPart{Coordinator: coordinator, Attempt: machine.Attempt{Term: 2, Count: count}},
 	}
 }
 
@@ -48,7 +48,7 @@ func commit(session, seq, term uint64, refs []machine.PreparedRef, ops ...kvop.O
 	}
 }
 
-func settle(session, seq uint64, ref machine.PreparedRef) machine.Command {
+func queryDecision(session, seq uint64, ref machine.PreparedRef) machine.Command {
 	return machine.Command{Kind: machine.CmdQueryDecision, Session: session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}}
 }
 
@@ -80,9 +80,10 @@ func TestConditionsOfLeaseOperationsWaitForLocks(t *testing.T) {
 	}
 }
 
-// Goal: MACH-17, a promise changes nothing and keeps others away until it is finished; then its
-// writes have the version that the client was told. Method: all kinds of operations beside it.
-func TestPromisedKeysAreLockedUntilTheFinish(t *testing.T) {
+// Goal: MACH-17, a prepared transaction changes nothing and blocks other commands until it commits.
+// Its writes then have the version that the client received. Method: run all kinds of operations
+// while it is prepared.
+func TestPreparedKeysAreLockedUntilTheCommit(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(put(0, 0, "read", "1"))
 	r.do(put(0, 0, "both", "1"))
@@ -110,20 +111,20 @@ func TestPromisedKeysAreLockedUntilTheFinish(t *testing.T) {
 
 	r.reopen(tinyLimits())
 	require.True(t, r.m.ReadBlocked([]byte("a")))
-	f := r.do(finish(p.Index))
+	f := r.do(commitPrepared(p.Index))
 	require.Equal(t, machine.OpResult{Found: true, Version: p.Index, Value: []byte("new")}, r.get("a"))
 	require.False(t, r.get("both").Found)
 	require.Len(t, *f.Changes, 2)
 	require.Equal(t, f.Index, (*f.Changes)[0].Index)
 	require.Equal(t, p.Index, (*f.Changes)[0].Version)
 	require.False(t, r.m.Txns().Any())
-	again := r.do(finish(p.Index))
+	again := r.do(commitPrepared(p.Index))
 	require.Empty(t, *again.Changes)
 	require.Equal(t, machine.StatusOK, r.do(put(session, 2, "read", "2")).Status)
 }
 
-// Goal: a promise belongs to the newest attempt, and an earlier one neither gets nor drops it.
-// Method: attempts out of order.
+// Goal: a prepared transaction belongs to the newest attempt, and an earlier attempt can neither
+// reuse nor abort it. Method: attempts out of order.
 func TestOnlyTheNewestAttemptCounts(t *testing.T) {
 	r := newTxnRig(t)
 	first := r.do(prepare(1, 2, opPut("a", "1")))
@@ -132,20 +133,20 @@ func TestOnlyTheNewestAttemptCounts(t *testing.T) {
 	require.Equal(t, machine.StatusSuperseded, r.do(prepare(1, 1, opPut("a", "1"))).Status)
 	renewed := r.do(prepare(1, 3, opPut("a", "1")))
 	require.Equal(t, renewed.Index, renewed.ResultIndex)
-	r.do(finish(first.Index))
-	r.do(dropUpTo(1, 2))
+	r.do(commitPrepared(first.Index))
+	r.do(abortUpTo(1, 2))
 	require.Equal(t, 1, r.m.Txns().Prepared)
 	failing := opPut("a", "2")
 	failing.Cond = kvop.CondExists
 	require.Equal(t, machine.StatusConditionFailed, r.do(prepare(1, 4, failing)).Status)
 	require.True(t, r.m.ReadBlocked([]byte("a")), "a failed renewal changes nothing")
-	r.do(dropUpTo(1, 4))
+	r.do(abortUpTo(1, 4))
 	require.False(t, r.m.Txns().Any())
 	require.False(t, r.get("a").Found)
 }
 
-// Goal: MACH-16, the home decides once, and a question finds the decision or excludes it. Method:
-// commits and questions in both orders, also from an earlier term.
+// Goal: MACH-16, the coordinator partition decides once, and a query either finds the commit or
+// rules it out. Method: commits and queries in both orders, also from an earlier term.
 func TestTheCoordinatorDecidesOnce(t *testing.T) {
 	r := newTxnRig(t)
 	session := r.openSession()
@@ -158,19 +159,19 @@ func TestTheCoordinatorDecidesOnce(t *testing.T) {
 	again := r.do(commit(session, 1, 3, []machine.PreparedRef{{Group: 4, Index: 18}}, opPut("a", "1")))
 	require.True(t, again.Duplicate)
 	require.Equal(t, machine.TxnState{Decisions: 1}, r.m.Txns())
-	other := r.do(settle(session, 1, machine.PreparedRef{Group: 4, Index: 18}))
-	require.Equal(t, machine.StatusAborted, other.Status, "it was committed, but with another promise")
+	other := r.do(queryDecision(session, 1, machine.PreparedRef{Group: 4, Index: 18}))
+	require.Equal(t, machine.StatusAborted, other.Status, "it was committed, but with another prepared transaction")
 
 	r.do(machine.Command{Kind: machine.CmdCloseSession, Session: session})
-	require.Equal(t, done.Index, r.do(settle(session, 1, ref)).ResultIndex, "it outlives the session")
-	require.Equal(t, machine.StatusAborted, r.do(settle(session, 1, machine.PreparedRef{Group: 4, Index: 18})).Status)
+	require.Equal(t, done.Index, r.do(queryDecision(session, 1, ref)).ResultIndex, "it outlives the session")
+	require.Equal(t, machine.StatusAborted, r.do(queryDecision(session, 1, machine.PreparedRef{Group: 4, Index: 18})).Status)
 	ref.Decision = done.Index
 	r.do(machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}})
 	require.False(t, r.m.Txns().Any())
 
 	session = r.openSession()
 	require.True(t, r.m.Unused(session, 100))
-	require.Equal(t, machine.StatusAborted, r.do(settle(session, 100, ref)).Status, "also beyond the window")
+	require.Equal(t, machine.StatusAborted, r.do(queryDecision(session, 100, ref)).Status, "also beyond the window")
 	require.False(t, r.m.Unused(session, 100))
 	late := r.do(commit(session, 100, 3, []machine.PreparedRef{ref}, opPut("a", "2")))
 	require.Equal(t, machine.StatusAborted, late.Status)
@@ -188,7 +189,7 @@ func TestLockedKeysExpireAfterwards(t *testing.T) {
 	r.do(advance)
 	require.True(t, r.get("a").Found)
 	require.True(t, r.m.Leases().Overdue)
-	r.do(finish(p.Index))
+	r.do(commitPrepared(p.Index))
 	r.do(advance)
 	require.False(t, r.get("a").Found)
 	require.Equal(t, machine.LeaseState{}, r.m.Leases())
@@ -212,13 +213,13 @@ func randomTxnCommand(t *rapid.T, session uint64, n int) machine.Command {
 	case 0, 1:
 		return prepare(seq, count, ops()...)
 	case 2, 3:
-		return finish(uint64(rapid.IntRange(max(1, n-6), n+1).Draw(t, "index")))
+		return commitPrepared(uint64(rapid.IntRange(max(1, n-6), n+1).Draw(t, "index")))
 	case 4:
-		return dropUpTo(seq, count)
+		return abortUpTo(seq, count)
 	case 5:
 		return commit(session, seq, 3, []machine.PreparedRef{{Group: 4, Index: ref.Index}}, ops()...)
 	case 6:
-		return settle(session, seq, ref)
+		return queryDecision(session, seq, ref)
 	case 7:
 		return machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}}}
 	}

@@ -36,7 +36,8 @@ func TestVersionsOnlyGrow(t *testing.T) {
 	r.requireSound()
 }
 
-// Goal: a restore keeps an earlier raise, and its end is another one from LevelBounds on.
+// Goal: a restore preserves an earlier raise, and from LevelBounds on its end raises the versions
+// again.
 func TestRaisesAndRestoresCombine(t *testing.T) {
 	for _, c := range []struct{ level, before, atEnd, want uint64 }{
 		{feature.LevelExpiry, 0, 5000, 107},
@@ -83,7 +84,7 @@ func TestRaisesLeaveEarlierResultsTheirVersions(t *testing.T) {
 	r.do(machine.Command{Kind: machine.CmdCloseSession, Session: s})
 	require.Equal(t, machine.StatusOK, raiseAgain())
 	r.reopen(tinyLimits())
-	r.do(finish(prepared.Index))
+	r.do(commitPrepared(prepared.Index))
 	require.Equal(t, prepared.Ops[0].Version, r.get("b").Version)
 
 	require.Equal(t, machine.StatusOK, raiseAgain())

@@ -4,7 +4,7 @@ origin: external
 source: bootjp/elastickv 282304e9 ; databendlabs/openraft ac3e5a89
 directed:
   package: ./kv/machine
-  run: TestAStaleSnapshotIsRefused
+  run: TestAStaleSnapshotIsRejected
 edits:
   - package: kv/machine
     func: Machine.loadStaged

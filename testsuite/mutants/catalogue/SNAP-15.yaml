@@ -4,7 +4,7 @@ origin: external
 source: "lni/dragonboat#156, #369"
 directed:
   package: ./kv/machine
-  run: TestAStateBehindItsSnapshotIsRefused
+  run: TestAStateOlderThanItsSnapshotIsRejected
 edits:
   - package: kv/machine
     func: Open

@@ -4,7 +4,7 @@ origin: external
 source: "NodeDB-Lab/nodedb#162 (in epic #165)"
 directed:
   package: ./kv/machine
-  run: TestAFailedInstallIsFinalAndAdvancesNothing
+  run: TestAFailedInstallIsFatalAndAdvancesNothing
 edits:
   - package: kv/machine
     func: Machine.Install

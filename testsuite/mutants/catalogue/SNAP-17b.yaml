@@ -4,7 +4,7 @@ origin: external
 source: "NodeDB-Lab/nodedb#162 (in epic #165)"
 directed:
   package: ./kv/machine
-  run: TestWhatIsNotTheMarksSnapshotIsRefused
+  run: TestAnIncompleteOrMismatchedSnapshotIsRejected
 edits:
   - package: kv/machine
     func: Machine.loadStaged

@@ -4,7 +4,7 @@ origin: own
 source: Holdfast, the versions of attachments
 directed:
   package: ./kv/machine
-  run: TestKeysEndWithTheirLease
+  run: TestKeysExpireWithTheirLease
 edits:
   - package: kv/machine
     func: expiryTable.sweepRange
