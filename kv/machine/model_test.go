@@ -50,11 +50,16 @@ func newModel(l machine.Limits, raised bool) *model {
 	return &model{limits: l, data: map[string]modelValue{}, raised: raised, leases: map[uint64]modelLease{}}
 }
 
+// fromClient reports whether a command is an ordinary command of a client or its session.
+func fromClient(kind machine.CommandKind) bool {
+	return kind == machine.CmdApply || kind == machine.CmdOpenSession || kind == machine.CmdCloseSession || kind == machine.CmdKeepAlive
+}
+
 // special executes the commands that maintain the group, and rejects all others during a restore.
 func (m *model) special(index uint64, c *machine.Command) machine.Status {
 	switch same := m.restore == c.Session; {
 	case c.Kind == machine.CmdRaiseLevel:
-	case c.Kind < machine.CmdRaiseLevel:
+	case fromClient(c.Kind):
 		return machine.StatusRestoring
 	case same && m.restored:
 		return machine.StatusRestored
@@ -87,7 +92,7 @@ func (m *model) apply(e raft.Entry, c *machine.Command) machine.Result {
 	m.sessions = slices.DeleteFunc(m.sessions, func(s *modelSession) bool {
 		return m.now-s.active > int64(m.limits.SessionTTL)
 	})
-	if c.Kind >= machine.CmdRaiseLevel || m.restoring {
+	if !fromClient(c.Kind) || m.restoring {
 		res.Status = m.special(e.Index, c)
 		return res
 	}
