@@ -7,36 +7,43 @@ import (
 	"github.com/holdfastdb/holdfast/kv/replica"
 )
 
-// applies gathers the apply jobs of a turn, and submits as few jobs as the lanes allow, since the
-// hand-over costs more than a few entries. A replica has one of them at a time, so it may run on
-// any lane (NODE-18).
-type applies struct {
-	node *Node
-	// jobs are those of the present turn; gathering is set during it.
-	jobs      []*groupJob
+// applyLanes submits the jobs of replicas to the host. It gathers the apply jobs of a turn into as
+// few batches as the lanes allow, because handing a job to another thread costs more than applying
+// a few entries. A replica has only one apply job at a time, so that job may run on any lane
+// (NODE-18).
+type applyLanes struct {
+	host   env.Executor
+	groups *groups
+	// gathering is set while the groups take their turn, and jobs holds their apply jobs.
 	gathering bool
-	// busy counts the jobs of each lane that have not ended.
+	jobs      []*replicaJob
+	// busy counts the unfinished batches of each lane.
 	busy []int
 }
 
-// laneOperations is the number of operations that are worth another lane.
+// laneOperations is the number of operations for which another lane pays off.
 const laneOperations = 8
 
-func (a *applies) init(n *Node) { a.node, a.busy = n, make([]int, n.cfg.ApplyLanes) }
-
-// Submit implements replica.Node.
-func (n *Node) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
-	own := &groupJob{Job: job, node: n, replica: r}
-	if lane == env.LaneApply && n.applies.gathering {
-		n.applies.jobs = append(n.applies.jobs, own)
-		return
-	}
-	n.host.Submit(lane, own)
+func newApplyLanes(host env.Executor, groups *groups, lanes int) applyLanes {
+	return applyLanes{host: host, groups: groups, busy: make([]int, lanes)}
 }
 
-// submit ends the gathering. Idle lanes share the jobs; if there are none, the least busy lane gets
-// them all.
-func (a *applies) submit() {
+// Submit implements replica.Node.
+func (a *applyLanes) Submit(r *replica.Replica, lane env.Lane, job env.Job) {
+	wrapped := &replicaJob{Job: job, groups: a.groups, replica: r}
+	if lane == env.LaneApply && a.gathering {
+		a.jobs = append(a.jobs, wrapped)
+		return
+	}
+	a.host.Submit(lane, wrapped)
+}
+
+// gather holds back apply jobs until submit is called.
+func (a *applyLanes) gather() { a.gathering = true }
+
+// submit divides the gathered jobs among the idle lanes. If no lane is idle, the least busy one
+// gets them all.
+func (a *applyLanes) submit() {
 	a.gathering = false
 	if len(a.jobs) == 0 {
 		return
@@ -50,64 +57,65 @@ func (a *applies) submit() {
 			idle++
 		}
 	}
-	for parts := max(1, min(idle, total/laneOperations)); len(jobs) > 0; parts-- {
+	for batches := max(1, min(idle, total/laneOperations)); len(jobs) > 0; batches-- {
 		n, size := 0, 0
-		for n < len(jobs) && (n == 0 || parts <= 1 || size < total/parts) {
+		for n < len(jobs) && (n == 0 || batches <= 1 || size < total/batches) {
 			size += jobs[n].replica.Applying()
 			n++
 		}
 		lane := slices.Index(a.busy, slices.Min(a.busy))
 		a.busy[lane]++
-		a.node.host.Submit(env.ApplyLane(lane), &applyPart{jobs: slices.Clone(jobs[:n]), applies: a, lane: lane})
+		a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: slices.Clone(jobs[:n]), lanes: a, lane: lane})
 		jobs, total = jobs[n:], total-size
 	}
 	clear(a.jobs)
 	a.jobs = a.jobs[:0]
 }
 
-// applyPart runs jobs of several replicas one after the other.
-type applyPart struct {
-	applies *applies
-	lane    int
-	jobs    []*groupJob
-	// ran is the number of jobs that the last Run ran.
+// applyBatch runs the apply jobs of several replicas, one after the other.
+type applyBatch struct {
+	lanes *applyLanes
+	lane  int
+	jobs  []*replicaJob
+	// ran is the number of jobs that the last Run completed.
 	ran int
 }
 
-// maxPartBytes is how much the jobs of one Run may produce before the others wait for the next Run.
-// Their results stay in memory until Done.
-const maxPartBytes = 8 << 20
+// maxBatchBytes limits the results that one Run produces, since they stay in memory until Done. The
+// remaining jobs wait for the next Run.
+const maxBatchBytes = 8 << 20
 
 // Run implements env.Job.
-func (p *applyPart) Run() {
-	p.ran = 0
-	for produced := 0; p.ran < len(p.jobs) && produced < maxPartBytes; p.ran++ {
-		p.jobs[p.ran].Run()
-		produced += p.jobs[p.ran].replica.Produced()
+func (b *applyBatch) Run() {
+	b.ran = 0
+	for produced := 0; b.ran < len(b.jobs) && produced < maxBatchBytes; b.ran++ {
+		b.jobs[b.ran].Run()
+		produced += b.jobs[b.ran].replica.Produced()
 	}
 }
 
 // Done implements env.Job.
-func (p *applyPart) Done() {
-	for _, j := range p.jobs[:p.ran] {
+func (b *applyBatch) Done() {
+	for _, j := range b.jobs[:b.ran] {
 		j.Done()
 	}
-	if p.jobs = p.jobs[p.ran:]; len(p.jobs) > 0 {
-		p.applies.node.host.Submit(env.ApplyLane(p.lane), p)
+	if b.jobs = b.jobs[b.ran:]; len(b.jobs) > 0 {
+		b.lanes.host.Submit(env.ApplyLane(b.lane), b)
 		return
 	}
-	p.applies.busy[p.lane]--
+	b.lanes.busy[b.lane]--
 }
 
-// groupJob is a replica's job; the replica takes part in the turn after it.
-type groupJob struct {
+// replicaJob wraps the job of a replica, so that the replica gets a turn when the job is done
+// (NODE-10).
+type replicaJob struct {
 	env.Job
-	node    *Node
+	groups  *groups
 	replica *replica.Replica
 }
 
 // Done implements env.Job.
-func (j *groupJob) Done() {
-	j.node.use(j.replica)
+func (j *replicaJob) Done() {
+	j.groups.Use(j.replica)
 	j.Job.Done()
 }

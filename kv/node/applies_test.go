@@ -10,13 +10,12 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Goal: NODE-18, groups apply side by side if that is worth it, and each on one lane. Method:
-// writes to six partitions on three lanes, which end in the opposite order, while more writes come.
+// Goal: NODE-18, groups apply in parallel if that pays off, each on one lane. Method:
+// writes to six partitions on three lanes, which finish in reverse order while more writes arrive.
 func TestGroupsApplyOnSeveralLanes(t *testing.T) {
 	const partitions, each = 6, laneOperations
 	r := formed(t, partitions)
-	r.n.cfg.ApplyLanes = 3
-	r.n.applies.init(r.n)
+	r.n.applies = newApplyLanes(r, &r.n.groups, 3)
 	var calls []*call
 	write := func(n int) {
 		for p := uint64(1); p <= partitions; p++ {
@@ -47,8 +46,8 @@ func TestGroupsApplyOnSeveralLanes(t *testing.T) {
 	r.pass(10 * time.Millisecond)
 	require.Len(t, calls, 2*partitions*each)
 	for _, c := range calls {
-		require.Len(t, c.answers, 1)
-		require.Equal(t, kvpb.Code_OK, c.answers[0].Code)
+		require.Len(t, c.responses, 1)
+		require.Equal(t, kvpb.Code_OK, c.responses[0].Code)
 	}
 	calls = nil
 	write(1)

@@ -9,42 +9,56 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// groupCommit collects what must become durable while the log writes the previous batch (NODE-1).
-// It is also the job that writes.
+// groupCommit collects the records that must become durable while the log writes the previous
+// batch (NODE-1). It is also the job that writes a batch.
 type groupCommit struct {
-	node    *Node
+	host     env.Executor
+	log      *wal.Log
+	run      *runState
+	groups   *groups
+	observer Observer
+
 	writing bool
-	// gathering is filled on the loop; written belongs to the job while writing is set.
-	gathering, written commitBatch
-	err                error
+	// gathering is filled on the event loop. While writing is set, inFlight and err belong to the
+	// job.
+	gathering, inFlight commitBatch
+	err                 error
+}
+
+func newGroupCommit(deps *Deps, run *runState, groups *groups) groupCommit {
+	return groupCommit{
+		host: deps.Host, log: deps.Log, run: run, groups: groups, observer: deps.Observer,
+		gathering: commitBatch{wal: wal.NewBatch()}, inFlight: commitBatch{wal: wal.NewBatch()},
+	}
 }
 
 type commitBatch struct {
-	// records are encoded into wal by the job, so that large entries are not copied on the loop.
+	// The job encodes records into wal, so that large entries are not copied on the event loop.
 	records []record
 	wal     *wal.Batch
 	// waiters are notified when the batch is durable.
 	waiters []waiter
 }
 
-// record is a Persist of a replica, or its tombstone.
+// record is either a Persist of a replica or its tombstone.
 type record struct {
 	group     raft.GroupID
 	replica   raft.ReplicaID
 	persist   raft.Persist
-	destroyed bool
+	tombstone bool
 }
 
-// add writes a Persist with the batch. Its entries and configuration are immutable (raft.Output).
-func (b *commitBatch) add(g raft.GroupID, id raft.ReplicaID, p raft.Persist) {
-	b.records = append(b.records, record{group: g, replica: id, persist: p})
+// waiter is either a replica that waits for the Persist with the given Seq, or a function to call.
+type waiter struct {
+	replica *replica.Replica
+	seq     uint64
+	do      func()
 }
 
-// encode fills the log's batch.
 func (b *commitBatch) encode() {
 	for i := range b.records {
 		r := &b.records[i]
-		if r.destroyed {
+		if r.tombstone {
 			b.wal.AddTombstone(r.group, r.replica)
 		} else {
 			b.wal.Add(r.group, r.replica, &r.persist)
@@ -52,7 +66,7 @@ func (b *commitBatch) encode() {
 	}
 }
 
-// reset empties a batch that was written.
+// reset empties a batch that has been written.
 func (b *commitBatch) reset() {
 	clear(b.records)
 	clear(b.waiters)
@@ -60,11 +74,15 @@ func (b *commitBatch) reset() {
 	b.wal.Reset()
 }
 
-// waiter is a replica that waits for Persist.Seq, or a function to call.
-type waiter struct {
-	replica *replica.Replica
-	seq     uint64
-	do      func()
+// add adds a Persist to the next batch. It need not be copied, because its entries and its
+// configuration are immutable (raft.Output).
+func (c *groupCommit) add(g raft.GroupID, id raft.ReplicaID, p raft.Persist) {
+	c.gathering.records = append(c.gathering.records, record{group: g, replica: id, persist: p})
+}
+
+// addTombstone adds the tombstone of a replica to the next batch.
+func (c *groupCommit) addTombstone(g raft.GroupID, id raft.ReplicaID) {
+	c.gathering.records = append(c.gathering.records, record{group: g, replica: id, tombstone: true})
 }
 
 // onDurable calls do when the next batch is durable.
@@ -72,20 +90,14 @@ func (c *groupCommit) onDurable(do func()) {
 	c.gathering.waiters = append(c.gathering.waiters, waiter{do: do})
 }
 
-func (c *groupCommit) init(n *Node) {
-	c.node = n
-	c.gathering.wal = wal.NewBatch()
-	c.written.wal = wal.NewBatch()
-}
-
-// Persist implements replica.Node. It ignores replicas that were replaced: none of their records
-// may follow their successor in the log (NODE-6).
-func (n *Node) Persist(r *replica.Replica, p raft.Persist) {
-	if r.Stopped() || n.Replica(r.Group()) != r {
+// Persist implements replica.Node. It ignores a replica that has been replaced, because none of its
+// records may follow those of its successor in the log (NODE-6).
+func (c *groupCommit) Persist(r *replica.Replica, p raft.Persist) {
+	if r.Stopped() || c.groups.Replica(r.Group()) != r {
 		return
 	}
-	b := &n.commit.gathering
-	b.add(r.Group(), r.ID(), p)
+	c.add(r.Group(), r.ID(), p)
+	b := &c.gathering
 	for i := range b.waiters {
 		if b.waiters[i].replica == r {
 			b.waiters[i].seq = p.Seq
@@ -95,61 +107,72 @@ func (n *Node) Persist(r *replica.Replica, p raft.Persist) {
 	b.waiters = append(b.waiters, waiter{replica: r, seq: p.Seq})
 }
 
-// start writes the next batch, if the log is idle.
+// start begins to write the next batch if the log is idle.
 func (c *groupCommit) start() {
 	if c.writing || len(c.gathering.waiters) == 0 {
 		return
 	}
 	c.writing = true
-	c.gathering, c.written = c.written, c.gathering
-	c.node.host.Submit(env.LaneWAL, c)
+	c.gathering, c.inFlight = c.inFlight, c.gathering
+	c.host.Submit(env.LaneWAL, c)
 }
 
-// Run writes the batch, off the loop.
+// Run implements env.Job.
 func (c *groupCommit) Run() {
-	c.written.encode()
-	c.err = c.node.deps.Log.Commit(c.written.wal)
+	c.inFlight.encode()
+	c.err = c.log.Commit(c.inFlight.wal)
 }
 
-// Done reports the batch as durable. Nothing else does, so no replica acknowledges what is not.
+// Done implements env.Job. It is the only place that reports records as durable, so no replica
+// acknowledges anything earlier.
 func (c *groupCommit) Done() {
 	c.writing = false
 	if c.err != nil {
-		c.node.Fail(fmt.Errorf("writing the log: %w; the node stops serving, since it must not acknowledge what is not "+
+		c.run.Fail(fmt.Errorf("writing the log: %w; the node stops serving, since it must not acknowledge what is not "+
 			"durable: check the disk, then restart the node", c.err))
 		return
 	}
-	if c.node.stopped {
+	if c.run.stopped {
 		return
 	}
-	c.node.observeWritten(&c.written)
-	for _, h := range c.written.waiters {
-		if h.do != nil {
-			h.do()
+	c.observeWritten()
+	for _, w := range c.inFlight.waiters {
+		if w.do != nil {
+			w.do()
 			continue
 		}
-		c.node.use(h.replica).Persisted(h.seq)
+		c.groups.Use(w.replica).Persisted(w.seq)
 	}
-	c.written.reset()
-	if c.node.stopped {
-		return
-	}
-	if c.node.deps.Log.Prunable() {
+	c.inFlight.reset()
+	if !c.run.stopped && c.log.Prunable() {
 		c.writing = true
-		c.node.host.Submit(env.LaneWAL, (*prune)(c))
+		c.host.Submit(env.LaneWAL, (*prune)(c))
 	}
 }
 
-// prune deletes log segments that no group needs. It counts as a write (NODE-1).
+// observeWritten notifies the observer of the records that have just become durable.
+func (c *groupCommit) observeWritten() {
+	if c.observer == nil {
+		return
+	}
+	for i := range c.inFlight.records {
+		if r := &c.inFlight.records[i]; !r.tombstone {
+			c.observer.Written(r.group, r.replica, &r.persist)
+		}
+	}
+}
+
+// prune is the job that deletes the log segments that no group needs any more. It counts as a log
+// write (NODE-1).
 type prune groupCommit
 
 // Run implements env.Job.
-func (p *prune) Run() { p.err = p.node.deps.Log.Prune() }
+func (p *prune) Run() { p.err = p.log.Prune() }
 
 // Done implements env.Job.
 func (p *prune) Done() {
 	p.writing = false
 	if p.err != nil {
-		p.node.Fail(fmt.Errorf("deleting log segments: %w; the node stops serving", p.err))
+		p.run.Fail(fmt.Errorf("deleting log segments: %w; the node stops serving", p.err))
 	}
 }

@@ -1,14 +1,13 @@
 package node
 
 import (
-	"cmp"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/node/control"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/transfer"
@@ -16,62 +15,58 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// TheGroup is the Raft group of an unsharded cluster. With partitions, the group of partition p is
-// p.
-const TheGroup raft.GroupID = 1
+// TheGroup is the only Raft group of an unsharded cluster. In a sharded cluster, partition p is
+// group p.
+const TheGroup = control.TheGroup
 
-// Member is one node of the cluster.
-type Member struct {
-	ID env.NodeID
-	// PeerAddress and ClientAddress are where other nodes and clients connect.
-	PeerAddress   string
-	ClientAddress string
-	// Priority makes the node the preferred leader over those with a lower one. It is used with
-	// StartBootstrap only, and must be the same on every node.
-	Priority uint8
-}
-
-// Start says how a node without a log starts.
-type Start uint8
-
-const (
-	// StartAsIs: it waits to be added to a cluster; a node with a log restarts.
-	StartAsIs Start = iota
-	// StartBootstrap: it is a founder of a new cluster, and has never run before.
-	StartBootstrap
-	// StartRejoin: it is a member that lost its data, and asks the others for new replicas.
-	StartRejoin
+// The types of Config and Deps that belong to a subpackage are available here too, so that a node
+// can be configured with this package alone.
+type (
+	// Member is one node of the cluster.
+	Member = control.Member
+	// Start selects what a node without a log does when it starts.
+	Start = control.Start
+	// Sharding configures the partitions of a cluster.
+	Sharding = control.Sharding
+	// LevelGate protects the node's data from programs that do not support its feature level.
+	LevelGate = control.LevelGate
+	// Large configures the admission control for large writes.
+	Large = front.Large
 )
 
-// maxNodeID is the largest node id: a replica id holds it in 32 bits.
-const maxNodeID = math.MaxUint32
+// The values of Start are described in package control.
+const (
+	StartAsIs      = control.StartAsIs
+	StartBootstrap = control.StartBootstrap
+	StartRejoin    = control.StartRejoin
+)
 
-// Config is the configuration of a Node. DefaultConfig sets everything except the identity.
+// Config configures a Node. DefaultConfig sets everything except the identity of the node and its
+// cluster.
 type Config struct {
 	ID env.NodeID
-	// Cluster identifies the cluster; nodes of different clusters do not communicate.
+	// Cluster identifies the cluster. Nodes of different clusters do not communicate.
 	Cluster     uint64
 	ClusterName string
-	// Version is the program's version, for Status.
+	// Version is the version of the program, which Status reports.
 	Version string
-	// Members are the nodes known at the start. With StartBootstrap they are the founders,
-	// including this node, with the same ids on every node; otherwise they are only used to find
-	// the cluster.
+	// Members are the nodes known at the start. With StartBootstrap they are the initial members of
+	// the cluster: they must include this node, and have the same IDs on every node. Otherwise they
+	// only serve to find the cluster.
 	Members []Member
-	// Address is where this node can be reached, for StartRejoin.
+	// Address is where this node can be reached.
 	Address string
 	Start   Start
-	// Join adds the node to a cluster with partitions.
-	Join bool
-	// Sharding configures partitions.
+	// Join adds the node to a sharded cluster.
+	Join     bool
 	Sharding Sharding
-	// Damage describes the damaged data that was set aside (StartRejoin).
+	// Damage describes the damaged data that was set aside before a StartRejoin.
 	Damage string
 
 	HeartbeatInterval time.Duration
 	ElectionTimeout   time.Duration
-	// PreVote and CheckQuorum should be on (raft.Config). Safety does not depend on them, and tests
-	// without them find more bugs.
+	// PreVote and CheckQuorum should be enabled in production (raft.Config). Safety does not
+	// depend on them, and tests find more bugs without them.
 	PreVote     bool
 	CheckQuorum bool
 
@@ -81,45 +76,25 @@ type Config struct {
 	MaxUncommittedBytes int
 	MaxCacheBytes       int
 	MaxApplyBytes       int
-	// ApplyDelay: see replica.Config.
+	// ApplyDelay is described in replica.Config.
 	ApplyDelay time.Duration
-	// ApplyLanes is how many replicas may use their state machines at the same time, 1 to
+	// ApplyLanes is how many replicas may use their state machines at the same time, from 1 to
 	// env.ApplyLanes.
 	ApplyLanes      int
 	MaxWaitingReads int
-	// Large limits large writes.
-	Large Large
-	// CompactBytes is the size of the log entries of all groups after which the engine is flushed
-	// and the log is truncated; 0 keeps the log permanently.
+	Large           Large
+	// CompactBytes is how many bytes of entries all groups together apply before the engine is
+	// flushed and the log is compacted. 0 disables compaction.
 	CompactBytes int
-	// Snapshots limits the sending of snapshots.
+	// Snapshots limits the transfer of Raft snapshots.
 	Snapshots transfer.Limits
-	// LeaseReads and MaxClockDrift: see raft.Config.
+	// LeaseReads and MaxClockDrift are described in raft.Config.
 	LeaseReads    bool
 	MaxClockDrift int
-	// OnViolation: see raft.Config.
+	// OnViolation is described in raft.Config.
 	OnViolation func(what string)
 
 	Limits machine.Limits
-}
-
-// Sharding configures the partitions of a cluster. All nodes must agree on whether it has any.
-type Sharding struct {
-	// Partitions and Replicas (per partition) are recorded when the cluster is founded; later the
-	// records count. Partitions 0 means an unsharded cluster, whose members are changed manually.
-	Partitions, Replicas int
-	// KeyTags places keys with the same {tag} in the same partition. It is used when the cluster is
-	// founded.
-	KeyTags bool
-	// Zone and Weight are those of this node (placement.Node) when it joins.
-	Zone   string
-	Weight uint32
-	// ReportEvery is the time between two reports of a node to the driver.
-	ReportEvery time.Duration
-	// Driver configures this node as the driver.
-	Driver placement.DriverConfig
-	// QuiesceAfter: see raft.Config.
-	QuiesceAfter time.Duration
 }
 
 func (c *Config) sharded() bool { return c.Sharding.Partitions > 0 }
@@ -132,15 +107,16 @@ func (c *Config) mayHold(g raft.GroupID) bool {
 	return g == placement.MetaGroup || g >= 1 && g <= placement.MaxPartitions
 }
 
-// metaFounders are the initial members of the metadata group: the founders with the lowest ids.
-func (c *Config) metaFounders() []Member {
-	founders := slices.Clone(c.Members)
-	slices.SortFunc(founders, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
-	return founders[:placement.MetaVoters(len(founders))]
+// onlyGroup returns TheGroup for an unsharded cluster, and 0 for a sharded one.
+func (c *Config) onlyGroup() raft.GroupID {
+	if c.sharded() {
+		return 0
+	}
+	return TheGroup
 }
 
-// DefaultConfig returns the production settings. A follower without contact to the leader campaigns
-// after 200 to 400 ms, four to eight heartbeats.
+// DefaultConfig returns the production settings. A follower that does not hear from its leader
+// campaigns after 200 to 400 ms, which is four to eight heartbeats.
 func DefaultConfig() Config {
 	return Config{
 		HeartbeatInterval:   50 * time.Millisecond,
@@ -156,22 +132,22 @@ func DefaultConfig() Config {
 		ApplyDelay:          20 * time.Millisecond,
 		ApplyLanes:          1,
 		MaxWaitingReads:     1 << 16,
-		Large:               Large{Bytes: 64 << 10, Passing: 4 << 20, Beside: 1 << 20, Rest: 3, Waiting: 128 << 20},
+		Large:               Large{Bytes: 64 << 10, Alone: 4 << 20, Shared: 1 << 20, Pause: 3, Waiting: 128 << 20},
 		CompactBytes:        64 << 20,
 		Snapshots:           snapshotLimits(),
 		Limits:              machine.DefaultLimits(),
 	}
 }
 
-// snapshotLimits are the production limits. A transfer sends at most 32 MiB per second, so that it
-// does not slow the group down.
+// snapshotLimits returns the production limits for Raft snapshots. A transfer sends at most 32 MiB
+// per second, so that it does not slow the group down.
 func snapshotLimits() transfer.Limits {
 	l := transfer.DefaultLimits()
 	l.BytesPerSecond = 32 << 20
 	return l
 }
 
-// SnapshotLimits returns limits with timeouts proportional to an election timeout.
+// SnapshotLimits returns limits for Raft snapshots whose timeouts scale with the election timeout.
 func SnapshotLimits(electionTimeout time.Duration) transfer.Limits {
 	l := transfer.DefaultLimits()
 	l.RetryAfter, l.MaxRetryAfter = electionTimeout, 4*electionTimeout
@@ -180,12 +156,12 @@ func SnapshotLimits(electionTimeout time.Duration) transfer.Limits {
 }
 
 func (c *Config) validate() error {
-	if c.ID == 0 || c.ID > maxNodeID {
-		return fmt.Errorf("invalid node id %d: it must be 1 to %d", c.ID, uint64(maxNodeID))
+	if c.ID == 0 || c.ID > control.MaxNodeID {
+		return fmt.Errorf("invalid node id %d: it must be 1 to %d", c.ID, uint64(control.MaxNodeID))
 	}
 	seen := make(map[env.NodeID]bool, len(c.Members))
 	for _, m := range c.Members {
-		if m.ID == 0 || m.ID > maxNodeID || seen[m.ID] {
+		if m.ID == 0 || m.ID > control.MaxNodeID || seen[m.ID] {
 			return fmt.Errorf("member list: node id %d is invalid or listed twice", m.ID)
 		}
 		seen[m.ID] = true
@@ -242,18 +218,27 @@ func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) r
 	}
 }
 
-// Deps are the resources of a Node, which does not close them.
+func (c *Config) controlConfig(deps *Deps) control.Config {
+	return control.Config{
+		ID: c.ID, ClusterName: c.ClusterName, Members: c.Members, Address: c.Address, Start: c.Start, Join: c.Join,
+		Sharding: c.Sharding, HeartbeatInterval: c.HeartbeatInterval, ElectionTimeout: c.ElectionTimeout,
+		MaxLevel: c.Limits.MaxLevel, Store: deps.Recovery.Store, Seed: deps.Seed,
+	}
+}
+
+// Deps are the resources that a Node uses. The node does not close them.
 type Deps struct {
 	Host     env.Host
 	Log      *wal.Log
 	Recovery *wal.Recovery
 	Engine   env.Engine
-	// Rows is shared by the node's state machines; nil for none.
+	// Rows is a cache that the node's state machines share. It may be nil.
 	Rows env.RowCache
-	// Gate protects the data from older programs; nil where there are none.
+	// Gate protects the data from older programs. It may be nil if no older program can run on it.
 	Gate LevelGate
-	// Load returns how busy this node has been since the last call, 1 to 100 percent, or 0 if that
-	// is not known; nil where it never is. Few nodes lead while these are not busy.
+	// Load returns how busy the node has been since the last call, from 1 to 100 percent, or 0 if
+	// that is unknown. It may be nil. The driver concentrates leaders on a few nodes as long as
+	// those are not busy.
 	Load func() int
 	// Seed starts the node's random streams. It should differ between nodes and between restarts.
 	Seed uint64

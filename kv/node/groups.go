@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"container/heap"
+	"iter"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -11,56 +12,63 @@ import (
 )
 
 // group is the state of one Raft group on this node: at most one replica, or the remains of one.
+// Parts of the node that visit a group in each of its turns keep their state here, to save a
+// lookup.
 type group struct {
 	id raft.GroupID
-	// replica is nil if there is none, or not yet.
+	// replica is nil if the node has no replica of the group at the moment.
 	replica *replica.Replica
-	// newest is the newest replica of the group in the log, 0 if none; it only grows (NODE-5).
+
+	// These fields belong to lifecycle.
+
+	// newest is the group's newest replica in the log, or 0. It only grows (NODE-5).
 	newest raft.ReplicaID
-	// beginning is the replica whose first record is being written, 0 if none.
-	beginning raft.ReplicaID
-	// pendingDestroy is the replica that must be destroyed (destroy.go), 0 if none.
+	// starting is the replica whose first record is being written, or 0.
+	starting raft.ReplicaID
+	// pendingDestroy is the replica that must be destroyed, or 0.
 	pendingDestroy raft.ReplicaID
-	// erasing is set from the tombstone until the engine's data is deleted.
-	erasing bool
+	// deleting is set from the write of the tombstone until the engine's data is deleted.
+	deleting bool
 
-	// quiescent is set while the replica is quiescent; it then depends on the nodes in watching
-	// (liveness.go).
+	// These fields belong to liveness. A quiescent replica depends on the nodes in dependsOn.
 	quiescent bool
-	watching  []env.NodeID
+	dependsOn []env.NodeID
 
-	// counted is the part of the applied bytes that the next flush counts (engine.go).
-	counted int
+	// countedBytes is how many of the replica's applied bytes sharedFlush has counted.
+	countedBytes int
 
-	// bytes is the approximate size of the replica in the engine, 0 if unknown (engine.go).
-	bytes uint64
-
-	// confirming is the round that the replica's reads wait for (confirm.go).
+	// confirming is the round that the replica's reads wait for. It belongs to leaderChecks.
 	confirming readRound
 
-	// ready is set while the group waits for its part of the turn (NODE-10).
+	// ready is set while the group waits for its turn (NODE-10).
 	ready bool
-	// deadline is when the replica next needs a Tick; heapAt is its index in the heap.
-	deadline env.Instant
-	heapAt   int
+	// deadline is when the replica needs its next Tick, and heapIndex is its position in
+	// groups.due.
+	deadline  env.Instant
+	heapIndex int
 }
 
-// groups are the groups of a node. The cost of a turn depends on the active groups only: most of
-// thousands are idle.
+// groups holds the groups of a node, and schedules their turns. A node may have thousands of
+// groups, most of them idle, so the cost of a turn depends only on the active ones (NODE-10).
 type groups struct {
-	// all is ascending.
+	// only is TheGroup in an unsharded cluster, and 0 in a sharded one.
+	only raft.GroupID
+	// all is sorted by ID.
 	all  []*group
 	byID map[raft.GroupID]*group
-	// last is the one that was looked up last: often it is the next one, too.
+	// last caches the latest lookup, because the next one is often for the same group.
 	last *group
-	// ready are the groups that received an input since their last turn.
+	// ready holds the groups that have received an input since their last turn. turning holds the
+	// groups of the current or latest turn.
 	ready, turning []*group
-	due            dueHeap
+	due            deadlineHeap
 }
 
-func newGroups() groups { return groups{byID: make(map[raft.GroupID]*group)} }
+func newGroups(only raft.GroupID) groups {
+	return groups{only: only, byID: make(map[raft.GroupID]*group)}
+}
 
-// get returns the group, nil if unknown.
+// get returns a group, or nil if it is unknown.
 func (gs *groups) get(id raft.GroupID) *group {
 	if gs.last == nil || gs.last.id != id {
 		gs.last = gs.byID[id]
@@ -68,7 +76,7 @@ func (gs *groups) get(id raft.GroupID) *group {
 	return gs.last
 }
 
-// add returns the group, and creates it if needed.
+// add returns a group, and creates it if necessary.
 func (gs *groups) add(id raft.GroupID) *group {
 	if g := gs.byID[id]; g != nil {
 		return g
@@ -77,12 +85,47 @@ func (gs *groups) add(id raft.GroupID) *group {
 	gs.byID[id] = g
 	at, _ := slices.BinarySearchFunc(gs.all, id, func(g *group, id raft.GroupID) int { return cmp.Compare(g.id, id) })
 	gs.all = slices.Insert(gs.all, at, g)
-	g.heapAt = len(gs.due)
+	g.heapIndex = len(gs.due)
 	heap.Push(&gs.due, g)
 	return g
 }
 
-// touch schedules the group for the next turn.
+// Replica returns the replica of a group, or nil. In an unsharded cluster, group 0 stands for
+// TheGroup.
+func (gs *groups) Replica(id raft.GroupID) *replica.Replica {
+	if id == 0 {
+		id = gs.only
+	}
+	if g := gs.get(id); g != nil {
+		return g.replica
+	}
+	return nil
+}
+
+// All yields the replicas in ascending order of their groups.
+func (gs *groups) All() iter.Seq[*replica.Replica] {
+	return func(yield func(*replica.Replica) bool) {
+		for _, g := range gs.all {
+			if g.replica != nil && !yield(g.replica) {
+				return
+			}
+		}
+	}
+}
+
+// everHadReplica reports whether the log has a record of any replica.
+func (gs *groups) everHadReplica() bool {
+	return slices.ContainsFunc(gs.all, func(g *group) bool { return g.newest != 0 })
+}
+
+// Use schedules a replica for the next turn and returns it. Every input to a replica must go
+// through Use (NODE-10).
+func (gs *groups) Use(r *replica.Replica) *replica.Replica {
+	gs.touch(gs.get(r.Group()))
+	return r
+}
+
+// touch schedules a group for the next turn.
 func (gs *groups) touch(g *group) {
 	if !g.ready {
 		g.ready = true
@@ -90,8 +133,17 @@ func (gs *groups) touch(g *group) {
 	}
 }
 
-// take returns the groups of this turn. What is touched from now on takes part in the next.
-func (gs *groups) take() []*group {
+// touchOnlyGroup lets the group of a node that has just one take part in every turn.
+func (gs *groups) touchOnlyGroup(env.Instant) env.Instant {
+	if len(gs.all) == 1 {
+		gs.touch(gs.all[0])
+	}
+	return env.Never
+}
+
+// beginTurn returns the groups of this turn. Groups that are touched from now on take part in the
+// next turn.
+func (gs *groups) beginTurn() []*group {
 	gs.ready, gs.turning = gs.turning[:0], gs.ready
 	for _, g := range gs.turning {
 		g.ready = false
@@ -99,25 +151,25 @@ func (gs *groups) take() []*group {
 	return gs.turning
 }
 
-// schedule updates when the group needs a Tick.
-func (gs *groups) schedule(g *group) {
+// updateDeadline records when a group needs its next Tick.
+func (gs *groups) updateDeadline(g *group) {
 	at := env.Never
 	if g.replica != nil {
 		at = g.replica.Deadline()
 	}
 	if at != g.deadline {
 		g.deadline = at
-		heap.Fix(&gs.due, g.heapAt)
+		heap.Fix(&gs.due, g.heapIndex)
 	}
 }
 
-// postpone removes the group's deadline until its part of the turn sets a new one.
-func (gs *groups) postpone(g *group) {
+// clearDeadline removes a group's deadline until its turn sets a new one.
+func (gs *groups) clearDeadline(g *group) {
 	g.deadline = env.Never
-	heap.Fix(&gs.due, g.heapAt)
+	heap.Fix(&gs.due, g.heapIndex)
 }
 
-// deadline is the earliest deadline.
+// deadline returns the earliest deadline of any group.
 func (gs *groups) deadline() env.Instant {
 	if len(gs.due) == 0 {
 		return env.Never
@@ -125,22 +177,30 @@ func (gs *groups) deadline() env.Instant {
 	return gs.due[0].deadline
 }
 
-// dueHeap orders groups by deadline, then by id, so that the order does not depend on history.
-type dueHeap []*group
+// stop stops all replicas.
+func (gs *groups) stop() {
+	for r := range gs.All() {
+		r.Stop()
+	}
+}
 
-func (h dueHeap) Len() int { return len(h) }
+// deadlineHeap orders groups by deadline. Ties are broken by ID, so that the order does not depend
+// on the history of the heap.
+type deadlineHeap []*group
 
-func (h dueHeap) Less(i, j int) bool {
+func (h deadlineHeap) Len() int { return len(h) }
+
+func (h deadlineHeap) Less(i, j int) bool {
 	return cmp.Or(cmp.Compare(h[i].deadline, h[j].deadline), cmp.Compare(h[i].id, h[j].id)) < 0
 }
 
-func (h dueHeap) Swap(i, j int) {
+func (h deadlineHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].heapAt, h[j].heapAt = i, j
+	h[i].heapIndex, h[j].heapIndex = i, j
 }
 
 // Push implements heap.Interface.
-func (h *dueHeap) Push(x any) { *h = append(*h, x.(*group)) }
+func (h *deadlineHeap) Push(x any) { *h = append(*h, x.(*group)) }
 
 // Pop implements heap.Interface. Groups are never removed.
-func (h *dueHeap) Pop() any { panic("node: a group was removed from the heap of deadlines") }
+func (h *deadlineHeap) Pop() any { panic("node: a group was removed from the heap of deadlines") }

@@ -9,13 +9,14 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 )
 
-// paced is a leader for which writes from 8 bytes on are large: one at a time, two without small
-// ones.
-func paced(t *testing.T) *rig {
+// paced returns a leader for which writes of 8 bytes or more are large. It admits one at a time, or
+// two while there are no small writes.
+func paced(t *testing.T, pause int) *rig {
 	r := newRig(t, 3)
-	r.cfg.Large = Large{Bytes: 8, Passing: 20, Beside: 10, Waiting: 50}
+	r.cfg.Large = Large{Bytes: 8, Alone: 20, Shared: 10, Pause: pause, Waiting: 50}
 	require.NoError(t, r.start())
 	return r.lead()
 }
@@ -30,11 +31,11 @@ func codes(calls []*call) (got []kvpb.Code) {
 }
 
 // Goal: NODE-16, large writes are proposed a few at a time, and small ones overtake them.
-func TestLargeWritesPassAFewAtATime(t *testing.T) {
-	r := paced(t)
+func TestLargeWritesAreAdmittedAFewAtATime(t *testing.T) {
+	r := paced(t, 0)
 	r.now = r.now.Add(time.Second)
 	r.settle()
-	r.answerPeers()
+	r.acceptAll()
 	before := r.status().Last
 	encode := func() {
 		for r.run(env.LaneFetch) {
@@ -52,52 +53,50 @@ func TestLargeWritesPassAFewAtATime(t *testing.T) {
 	encode()
 	require.Equal(t, before+3, r.status().Last, "the small one only")
 	r.settle()
-	r.answerPeers()
+	r.acceptAll()
 	require.Equal(t, kvpb.Code_OK, small.code())
-	const ok, refused = kvpb.Code_OK, kvpb.Code_OVERLOADED
-	require.Equal(t, []kvpb.Code{ok, ok, ok, ok, ok, refused, refused}, codes(calls), "the rest does not fit into what may wait")
-	require.Zero(t, r.n.large.passing)
-	require.Zero(t, r.n.large.bytes)
+	const ok, rejected = kvpb.Code_OK, kvpb.Code_OVERLOADED
+	require.Equal(t, []kvpb.Code{ok, ok, ok, ok, ok, rejected, rejected}, codes(calls), "the others exceed the limit of waiting bytes")
+	require.Zero(t, r.n.front.Usage().LargeBytes)
 }
 
-// Goal: NODE-16, beside small writes the next large one is proposed after Rest times the duration
-// of the last, or aloneAfter the last small one.
-func TestLargeWritesRest(t *testing.T) {
-	for _, rest := range []int{3, 1000} {
-		r := paced(t)
-		r.n.cfg.Large.Rest = rest
+// Goal: NODE-16, while there are small writes, the next large one is proposed after Pause times the
+// duration of the last, or AloneAfter after the last small write.
+func TestLargeWritesPause(t *testing.T) {
+	for _, pause := range []int{3, 1000} {
+		r := paced(t, pause)
 		first, second := r.call(large("a")), r.call(large("b"))
 		small := r.call(putting("s", "v"))
 		r.turn()
 		began := r.now
 		r.now = began.Add(10 * time.Millisecond)
 		r.settle()
-		r.answerPeers()
+		r.acceptAll()
 		require.Equal(t, kvpb.Code_OK, first.code())
 		require.Equal(t, kvpb.Code_OK, small.code())
 		due := r.now.Add(30 * time.Millisecond)
-		if rest == 1000 {
-			due = began.Add(aloneAfter)
+		if pause == 1000 {
+			due = began.Add(front.AloneAfter)
 		}
 		r.now = due - 1
 		r.settle()
-		r.answerPeers()
-		require.Empty(t, second.answers)
+		r.acceptAll()
+		require.Empty(t, second.responses)
 		require.LessOrEqual(t, r.armed, due)
 		r.now = due
 		r.settle()
-		r.answerPeers()
+		r.acceptAll()
 		require.Equal(t, kvpb.Code_OK, second.code())
 	}
 }
 
 // Goal: a repeated large write replaces the attempt that still waits.
 func TestRepeatedLargeWriteWaitsOnce(t *testing.T) {
-	r := paced(t)
+	r := paced(t, 0)
 	open := r.call(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
 	r.settle()
-	r.answerPeers()
-	session := open.answers[0].Session
+	r.acceptAll()
+	session := open.responses[0].Session
 	r.call(large("a"))
 	r.turn()
 	again := func() *call {
@@ -108,22 +107,22 @@ func TestRepeatedLargeWriteWaitsOnce(t *testing.T) {
 	first, second := again(), again()
 	require.Equal(t, kvpb.Code_OVERLOADED, first.code())
 	r.settle()
-	r.answerPeers()
+	r.acceptAll()
 	require.Equal(t, kvpb.Code_OK, second.code())
-	require.False(t, second.answers[0].Duplicate)
+	require.False(t, second.responses[0].Duplicate)
 }
 
-// Goal: waiting writes are refused when the node stops or loses its leadership. Method: one
+// Goal: waiting writes are rejected when the node stops or loses its leadership. Method: one
 // proposed, one waiting.
-func TestWaitingLargeWritesEndHonestly(t *testing.T) {
+func TestWaitingLargeWritesGetTruthfulResponses(t *testing.T) {
 	for _, stops := range []bool{true, false} {
-		r := paced(t)
-		passing := r.call(writing(large("a").Ops[0], large("b").Ops[0]))
+		r := paced(t, 0)
+		proposed := r.call(writing(large("a").Ops[0], large("b").Ops[0]))
 		r.turn()
 		require.True(t, r.run(env.LaneFetch))
 		waiting := r.call(large("c"))
 		r.turn()
-		require.Empty(t, waiting.answers)
+		require.Empty(t, waiting.responses)
 		if stops {
 			r.n.Stop()
 			require.Equal(t, kvpb.Code_UNAVAILABLE, waiting.code())
@@ -133,6 +132,6 @@ func TestWaitingLargeWritesEndHonestly(t *testing.T) {
 			require.Equal(t, kvpb.Code_NOT_LEADER, waiting.code())
 			require.Equal(t, kvpb.Code_NOT_LEADER, r.call(large("d")).code())
 		}
-		require.Equal(t, kvpb.Code_OUTCOME_UNKNOWN, passing.code())
+		require.Equal(t, kvpb.Code_OUTCOME_UNKNOWN, proposed.code())
 	}
 }

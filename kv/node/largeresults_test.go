@@ -51,9 +51,9 @@ func TestLargeResultsAreAppliedAFewAtATime(t *testing.T) {
 	applyAll(func() { read = r.call(reading("last")); r.turn() })
 	for _, c := range calls {
 		require.Equal(t, kvpb.Code_OK, c.code())
-		require.Len(t, c.answers[0].Results[1].Value, 1<<20)
+		require.Len(t, c.responses[0].Results[1].Value, 1<<20)
 	}
-	require.Equal(t, string(rune('A'+writes-1)), string(read.answers[0].Results[0].Value))
+	require.Equal(t, string(rune('A'+writes-1)), string(read.responses[0].Results[0].Value))
 
 	require.NoError(t, r.start()) // the engine was not flushed, so the entries are applied again
 	require.Less(t, applied(), last-writes)
@@ -76,23 +76,23 @@ func TestAReadWaitsForTheRestOfItsApplyJob(t *testing.T) {
 	}
 	read := r.call(reading("last"))
 	r.settle()
-	require.Equal(t, "done", string(read.answers[0].Results[0].Value))
+	require.Equal(t, "done", string(read.responses[0].Results[0].Value))
 }
 
 // Goal: a sequence number that is reused for a request with another number of operations is
 // rejected, whatever the first request's result was.
 func TestAReusedSequenceNumberIsRejected(t *testing.T) {
 	r := leveled(t)
-	answer := func(req *kvpb.Request) *kvpb.Response {
+	respond := func(req *kvpb.Request) *kvpb.Response {
 		c := r.call(req)
 		r.settle()
-		return c.answers[0]
+		return c.responses[0]
 	}
-	session := answer(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION}).Session
+	session := respond(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION}).Session
 	numbered := func(seq uint64, ops ...*kvpb.Op) *kvpb.Response {
 		req := writing(ops...)
 		req.Session, req.Seq = session, seq
-		return answer(req)
+		return respond(req)
 	}
 	put := op(kvpb.OpKind_PUT, "a", "1")
 	fails := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: []byte("b"), Cond: kvpb.Condition_VERSION_IS, CondVersion: 1}

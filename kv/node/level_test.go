@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 )
 
 // Goal: an unsharded cluster with a feature level only admits nodes that are ready for it.
@@ -26,16 +27,16 @@ func TestOnlyReadyNodesAreAdded(t *testing.T) {
 		r.settle()
 		return got
 	}
-	ready := readiness{store: 22, supported: feature.MaxLevel, accepted: feature.LevelFirst}
-	for _, wrong := range []readiness{{}, ready, {store: 23, supported: feature.MaxLevel, accepted: feature.MaxLevel}} {
-		r.n.Receive(2, appendReadiness(nil, wrong))
+	ready := envelope.Readiness{Store: 22, Supported: feature.MaxLevel, Accepted: feature.LevelFirst}
+	for _, wrong := range []envelope.Readiness{{}, ready, {Store: 23, Supported: feature.MaxLevel, Accepted: feature.MaxLevel}} {
+		r.n.Receive(2, envelope.AppendReadiness(nil, wrong))
 		resp := add()
 		require.Equal(t, kvpb.Code_OVERLOADED, resp.Code)
 		require.Contains(t, resp.Message, "has not confirmed")
 		require.Len(t, r.n.Replica(TheGroup).Raft().Configuration().Members, 1)
 	}
-	ready.accepted = feature.MaxLevel
-	r.n.Receive(2, appendReadiness(nil, ready))
+	ready.Accepted = feature.MaxLevel
+	r.n.Receive(2, envelope.AppendReadiness(nil, ready))
 	require.Equal(t, kvpb.Code_OK, add().Code)
 	require.Len(t, r.n.Replica(TheGroup).Raft().Configuration().Members, 2)
 }

@@ -6,153 +6,160 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
 // liveness replaces the heartbeats of quiescent groups (raft.Raft.Wake). Nodes that share such
-// groups send each other one message for all of them. A replica stays quiescent only while the
-// nodes whose heartbeats it would need are alive, without a restart (NODE-12).
+// groups send each other a single liveness message for all of them. A replica stays quiescent only
+// while the nodes whose heartbeats it would need are alive and have not restarted (NODE-12).
 type liveness struct {
-	// watched are the nodes that quiescent replicas depend on, ascending: followers on the leader,
-	// leaders on all members.
-	watched []*watchedNode
-	// next is when to send and check again; Never without quiescent groups.
+	cfg    *Config
+	host   env.Transport
+	groups *groups
+	// incarnation distinguishes this run of the node from other runs. It is not 0.
+	incarnation uint64
+
+	// peers are the nodes that quiescent replicas depend on, sorted by ID. A follower depends on
+	// its leader, and a leader on all members.
+	peers []*monitoredPeer
+	// next is when to send and check again, or env.Never if no group is quiescent.
 	next env.Instant
 }
 
-// watchedNode is the state of one node.
-type watchedNode struct {
+// monitoredPeer is a node that quiescent groups depend on.
+type monitoredPeer struct {
 	id env.NodeID
-	// heard is when the node last said that it is alive, or when the first group began to watch it;
-	// incarnation is the one in that message, 0 before the first.
-	heard       env.Instant
+	// heard is when the node's last liveness message arrived, or when monitoring began.
+	heard env.Instant
+	// incarnation is the incarnation in that message, or 0 before the first message.
 	incarnation uint64
-	groups      map[raft.GroupID]*group
+	dependents  map[raft.GroupID]*group
 }
 
-// noteQuiescence records whether the group is quiescent after its part of the turn.
-func (n *Node) noteQuiescence(now env.Instant, g *group) {
+func newLiveness(cfg *Config, deps *Deps, groups *groups) liveness {
+	return liveness{cfg: cfg, host: deps.Host, groups: groups, incarnation: deps.Seed | 1, next: env.Never}
+}
+
+// note records whether a group is quiescent after its turn.
+func (l *liveness) note(now env.Instant, g *group) {
 	quiescent := g.replica != nil && !g.replica.Stopped() && g.replica.Raft().Quiescent()
 	if quiescent == g.quiescent {
 		return
 	}
 	g.quiescent = quiescent
-	v := &n.liveness
 	if !quiescent {
-		v.forget(g)
+		l.forget(g)
 		return
 	}
 	core := g.replica.Raft()
 	if core.Role() == raft.Leader {
 		for _, m := range core.Configuration().Members {
-			v.watch(now, g, env.NodeID(m.Node()), n.cfg.ID)
+			l.monitor(now, g, env.NodeID(m.Node()))
 		}
 	} else {
-		v.watch(now, g, env.NodeID(core.Leader().Node()), n.cfg.ID)
+		l.monitor(now, g, env.NodeID(core.Leader().Node()))
 	}
-	if len(v.watched) > 0 {
-		v.next = min(v.next, now)
+	if len(l.peers) > 0 {
+		l.next = min(l.next, now)
 	}
 }
 
-// find returns the place of a node in watched, and the node, nil if it is not watched.
-func (v *liveness) find(id env.NodeID) (int, *watchedNode) {
-	at, found := slices.BinarySearchFunc(v.watched, id, func(w *watchedNode, id env.NodeID) int { return cmp.Compare(w.id, id) })
+// find returns the position of a node in peers, and the peer or nil if it is not monitored.
+func (l *liveness) find(id env.NodeID) (int, *monitoredPeer) {
+	at, found := slices.BinarySearchFunc(l.peers, id, func(p *monitoredPeer, id env.NodeID) int { return cmp.Compare(p.id, id) })
 	if !found {
 		return at, nil
 	}
-	return at, v.watched[at]
+	return at, l.peers[at]
 }
 
-func (v *liveness) watch(now env.Instant, g *group, id, self env.NodeID) {
-	if id == self {
+// monitor records that a quiescent group depends on a node.
+func (l *liveness) monitor(now env.Instant, g *group, id env.NodeID) {
+	if id == l.cfg.ID {
 		return
 	}
-	at, w := v.find(id)
-	if w == nil {
-		w = &watchedNode{id: id, heard: now, groups: map[raft.GroupID]*group{}}
-		v.watched = slices.Insert(v.watched, at, w)
+	at, p := l.find(id)
+	if p == nil {
+		p = &monitoredPeer{id: id, heard: now, dependents: map[raft.GroupID]*group{}}
+		l.peers = slices.Insert(l.peers, at, p)
 	}
-	w.groups[g.id] = g
-	g.watching = append(g.watching, id)
+	p.dependents[g.id] = g
+	g.dependsOn = append(g.dependsOn, id)
 }
 
-// forget ends the watch for an active group.
-func (v *liveness) forget(g *group) {
-	for _, id := range g.watching {
-		at, w := v.find(id)
-		if delete(w.groups, g.id); len(w.groups) == 0 {
-			v.watched = slices.Delete(v.watched, at, at+1)
+// forget removes the dependencies of a group that is active again.
+func (l *liveness) forget(g *group) {
+	for _, id := range g.dependsOn {
+		at, p := l.find(id)
+		if delete(p.dependents, g.id); len(p.dependents) == 0 {
+			l.peers = slices.Delete(l.peers, at, at+1)
 		}
 	}
-	g.watching = g.watching[:0]
+	g.dependsOn = g.dependsOn[:0]
 }
 
-// checkLiveness tells the watched nodes that this one is alive, and wakes the groups that depend on
-// a silent one. It returns when to call it again.
-func (n *Node) checkLiveness(now env.Instant) env.Instant {
-	v := &n.liveness
-	if now < v.next {
-		return v.next
+// turn sends a liveness message to each monitored node, and wakes the groups that depend on a
+// silent node. It returns when to call it again.
+func (l *liveness) turn(now env.Instant) env.Instant {
+	if now < l.next {
+		return l.next
 	}
-	for _, w := range v.watched {
-		if now.Sub(w.heard) >= n.cfg.ElectionTimeout {
-			n.wake(now, w)
+	for _, p := range l.peers {
+		if now.Sub(p.heard) >= l.cfg.ElectionTimeout {
+			l.wake(now, p)
 		}
-		n.host.Send(w.id, env.ChannelControl, appendAlive(nil, n.incarnation()))
+		l.host.Send(p.id, env.ChannelControl, envelope.AppendAlive(nil, l.incarnation))
 	}
-	if v.next = now.Add(n.cfg.HeartbeatInterval); len(v.watched) == 0 {
-		v.next = env.Never
+	if l.next = now.Add(l.cfg.HeartbeatInterval); len(l.peers) == 0 {
+		l.next = env.Never
 	}
-	return v.next
+	return l.next
 }
 
-// incarnation distinguishes this run of the node from others; it is not 0.
-func (n *Node) incarnation() uint64 { return n.deps.Seed | 1 }
-
-// deliverAlive records that a node is alive, in this incarnation.
-func (n *Node) deliverAlive(now env.Instant, from env.NodeID, incarnation uint64) {
-	_, w := n.liveness.find(from)
-	if w == nil {
-		return
+// receive processes the liveness message of another node.
+func (l *liveness) receive(now env.Instant, from env.NodeID, payload []byte) bool {
+	incarnation, ok := envelope.DecodeAlive(payload)
+	if !ok {
+		return false
 	}
-	if w.incarnation != 0 && w.incarnation != incarnation {
-		n.wake(now, w) // after a restart its groups are not quiescent
-		return
+	switch _, p := l.find(from); {
+	case p == nil:
+	case p.incarnation != 0 && p.incarnation != incarnation:
+		l.wake(now, p) // The node has restarted, so its replicas are no longer quiescent.
+	default:
+		p.heard, p.incarnation = now, incarnation
 	}
-	w.heard, w.incarnation = now, incarnation
+	return true
 }
 
-func (n *Node) wake(now env.Instant, w *watchedNode) {
-	for _, id := range slices.Sorted(maps.Keys(w.groups)) {
-		n.use(w.groups[id].replica).Wake(now, w.heard)
+// wake wakes all groups that depend on a node.
+func (l *liveness) wake(now env.Instant, p *monitoredPeer) {
+	for _, id := range slices.Sorted(maps.Keys(p.dependents)) {
+		l.groups.Use(p.dependents[id].replica).Wake(now, p.heard)
 	}
 }
 
-// wakeIfSilent wakes a group that depends on a silent node before a message of another one does:
-// the group would take its leader for alive, and refuse its vote to who noticed earlier.
-func (n *Node) wakeIfSilent(now env.Instant, g *group) {
-	for _, id := range g.watching {
-		if _, w := n.liveness.find(id); now.Sub(w.heard) >= n.cfg.ElectionTimeout {
-			n.wake(now, w)
+// wakeIfSilent is called before a quiescent group receives a message, and wakes the group if it
+// depends on a silent node. If the message woke it instead, the replica would consider its leader
+// alive, and deny its vote to a follower that noticed the silence earlier.
+func (l *liveness) wakeIfSilent(now env.Instant, g *group) {
+	for _, id := range g.dependsOn {
+		if _, p := l.find(id); now.Sub(p.heard) >= l.cfg.ElectionTimeout {
+			l.wake(now, p)
 		}
 	}
 }
 
-// PeerRefused says that another node refuses connections, so that its process has probably ended
-// (ENV-6). The replicas that it leads elect other leaders soon. If it lives, nothing changes.
-func (n *Node) PeerRefused(id env.NodeID) {
-	if n.stopped {
-		return
-	}
-	now := n.host.Now()
+// suspect makes the replicas whose leader is on a node suspect that leader (NODE-23).
+func (l *liveness) suspect(now env.Instant, id env.NodeID) {
 	heard := now
-	if _, w := n.liveness.find(id); w != nil {
-		heard = w.heard
+	if _, p := l.find(id); p != nil {
+		heard = p.heard
 	}
-	for r := range n.Replicas() {
+	for r := range l.groups.All() {
 		if env.NodeID(r.Raft().Leader().Node()) == id {
-			n.use(r).SuspectLeader(now, heard)
+			l.groups.Use(r).SuspectLeader(now, heard)
 		}
 	}
 }

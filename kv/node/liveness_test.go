@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -23,11 +24,11 @@ func quiescentRig(t *testing.T) *rig {
 			break // the addresses are in the log, too
 		}
 		r.now = r.now.Add(5 * time.Millisecond)
-		r.n.Receive(2, appendAlive(nil, 7))
-		r.n.Receive(3, appendAlive(nil, 7))
+		r.n.Receive(2, envelope.AppendAlive(nil, 7))
+		r.n.Receive(3, envelope.AppendAlive(nil, 7))
 		r.n.Tick()
 		r.settle()
-		r.answerFrom(2, 3)
+		r.acceptAllFrom(2, 3)
 	}
 	require.True(t, r.quiescent())
 	r.settle()
@@ -37,8 +38,10 @@ func quiescentRig(t *testing.T) *rig {
 // Goal: NODE-12, a group wakes when a watched node is silent for an election timeout or has
 // restarted. Meanwhile the node sends one message per interval for all groups.
 func TestGroupsAreQuiescentOnlyWhileTheirNodesAreAlive(t *testing.T) {
-	alive := func(r *rig, from env.NodeID, life uint64) { r.n.Receive(from, appendAlive(nil, life)) }
-	rest := func(r *rig, d time.Duration, from ...env.NodeID) {
+	alive := func(r *rig, from env.NodeID, incarnation uint64) {
+		r.n.Receive(from, envelope.AppendAlive(nil, incarnation))
+	}
+	idle := func(r *rig, d time.Duration, from ...env.NodeID) {
 		for end := r.now.Add(d); r.now < end; {
 			r.now = r.now.Add(20 * time.Millisecond)
 			for _, id := range from {
@@ -50,26 +53,26 @@ func TestGroupsAreQuiescentOnlyWhileTheirNodesAreAlive(t *testing.T) {
 	}
 	r := quiescentRig(t)
 	r.sent = nil
-	rest(r, 3*time.Second, 2, 3)
+	idle(r, 3*time.Second, 2, 3)
 	require.True(t, r.quiescent())
-	words := 0
+	messages := 0
 	for _, e := range r.sent {
-		_, ok := decodeAlive(e.payload)
+		_, ok := envelope.DecodeAlive(e.payload)
 		require.True(t, ok, "a quiescent group sends nothing else")
-		words++
+		messages++
 	}
 	most := 2 * int(3*time.Second/r.cfg.HeartbeatInterval)
-	require.GreaterOrEqual(t, words, most/2, "late by half an interval at most")
-	require.LessOrEqual(t, words, most)
-	rest(r, 2*r.cfg.ElectionTimeout, 2)
+	require.GreaterOrEqual(t, messages, most/2, "late by half an interval at most")
+	require.LessOrEqual(t, messages, most)
+	idle(r, 2*r.cfg.ElectionTimeout, 2)
 	require.False(t, r.quiescent(), "node 3 is silent")
 
 	r = quiescentRig(t)
-	rest(r, 100*time.Millisecond, 2, 3)
+	idle(r, 100*time.Millisecond, 2, 3)
 	alive(r, 3, 8)
 	r.turn()
 	require.False(t, r.quiescent(), "node 3 has restarted")
-	require.Empty(t, r.n.liveness.watched)
+	require.Empty(t, r.n.liveness.peers)
 }
 
 // Requests that a quiescent leader serves without waking do not make its followers look
@@ -80,13 +83,13 @@ func TestRequestsToAQuiescentGroupMakeNoFollowerSilent(t *testing.T) {
 		for end := r.now.Add(4 * time.Second); r.now < end; {
 			r.now = r.now.Add(20 * time.Millisecond)
 			for _, id := range alive {
-				r.n.Receive(id, appendAlive(nil, 7))
+				r.n.Receive(id, envelope.AppendAlive(nil, 7))
 			}
 			r.call(watching(r.status().Last, "k"))
 			r.call(&kvpb.Request{Id: 9, Kind: kvpb.RequestKind_SCAN, Stale: true})
 			r.n.Tick()
 			r.settle()
-			r.answerFrom(alive...)
+			r.acceptAllFrom(alive...)
 		}
 	}
 	serve(2, 3)
@@ -102,13 +105,13 @@ func TestRequestsToAQuiescentGroupMakeNoFollowerSilent(t *testing.T) {
 
 // followerRig is a quiescent follower of node 2. hear delivers a message and returns what the node
 // sends.
-func followerRig(t *testing.T) (r *rig, hear func(env.NodeID, raft.Message) []envelope) {
+func followerRig(t *testing.T) (r *rig, hear func(env.NodeID, raft.Message) []packet) {
 	r = &rig{t: t}
 	*r = *newRig(t, 3)
 	r.cfg.Sharding.QuiesceAfter = 300 * time.Millisecond
 	require.NoError(t, r.start())
 	r.turn()
-	hear = func(id env.NodeID, m raft.Message) []envelope {
+	hear = func(id env.NodeID, m raft.Message) []packet {
 		r.sent = nil
 		m.Group, m.From, m.To = r.n.Replica(0).Group(), raft.MakeReplicaID(uint64(id), 0), r.n.Replica(0).ID()
 		r.n.Receive(id, r.message(m))
@@ -123,19 +126,19 @@ func followerRig(t *testing.T) (r *rig, hear func(env.NodeID, raft.Message) []en
 	return r, hear
 }
 
-// Goal: NODE-12, a quiescent follower votes at once for who noticed first that the leader's node is
-// silent. Method: another follower asks between two of this node's checks.
+// Goal: NODE-12, a quiescent follower votes at once for the follower that first noticed that the
+// leader's node is silent. Method: another follower asks between two of this node's checks.
 func TestFollowersOfASilentNodeVoteAtOnce(t *testing.T) {
 	r, hear := followerRig(t)
 	last := r.n.Replica(0).Raft().LastIndex()
 	r.now = r.now.Add(r.cfg.ElectionTimeout)
 	for _, e := range hear(3, raft.Message{Type: raft.MsgPreVote, Term: 3, LogIndex: last, LogTerm: 2}) {
-		if m, ok := PeekRaft(e.payload); ok && m.Type == raft.MsgPreVoteResp {
+		if m, ok := envelope.PeekRaft(e.payload); ok && m.Type == raft.MsgPreVoteResp {
 			require.False(t, m.Reject)
 			return
 		}
 	}
-	t.Fatal("no answer")
+	t.Fatal("no response")
 }
 
 // Goal: NODE-23, a node that refuses connections is suspected by the replicas that it leads, and by

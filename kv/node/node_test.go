@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -32,11 +33,11 @@ func TestTurnsDuringALogWriteShareTheNextOne(t *testing.T) {
 	}
 	r.run(env.LaneWAL)
 	require.Len(t, r.jobs[env.LaneWAL], 1, "one next batch")
-	require.Empty(t, first.answers)
+	require.Empty(t, first.responses)
 	r.run(env.LaneApply)
 	require.Equal(t, kvpb.Code_OK, first.code())
 	for _, c := range later {
-		require.Empty(t, c.answers)
+		require.Empty(t, c.responses)
 	}
 	r.run(env.LaneWAL)
 	require.Empty(t, r.jobs[env.LaneWAL])
@@ -44,11 +45,11 @@ func TestTurnsDuringALogWriteShareTheNextOne(t *testing.T) {
 	r.settle()
 	for i, c := range later {
 		require.Equal(t, kvpb.Code_OK, c.code())
-		require.Equal(t, first.answers[0].Index+uint64(i)+1, c.answers[0].Index)
+		require.Equal(t, first.responses[0].Index+uint64(i)+1, c.responses[0].Index)
 	}
 }
 
-// Goal: NODE-2, after a failed log write appended requests end as unknown, later ones are refused,
+// Goal: NODE-2, after a failed log write appended requests end as unknown, later ones are rejected,
 // and nothing is sent. Method: fail the write, and the sync.
 func TestFailedLogWriteStopsTheNode(t *testing.T) {
 	for _, broken := range []netsim.Op{netsim.OpWrite, netsim.OpSync} {
@@ -71,15 +72,15 @@ func TestFailedLogWriteStopsTheNode(t *testing.T) {
 		require.Equal(t, kvpb.Code_UNAVAILABLE, fresh.code(), "never appended")
 		late := r.call(putting("k", "d"))
 		require.Equal(t, kvpb.Code_UNAVAILABLE, late.code())
-		require.Contains(t, late.answers[0].Message, "has stopped serving: writing the log")
+		require.Contains(t, late.responses[0].Message, "has stopped serving: writing the log")
 		require.Contains(t, r.n.Status().Failure, "writing the log")
 
 		r.now = r.now.Add(time.Hour)
 		r.n.Tick()
 		r.depose()
 		r.settle()
-		r.n.Send(&raft.Message{Type: raft.MsgVoteResp, Group: TheGroup, From: 1, To: 2, Term: 99})
-		r.n.SendHash(2, r.n.Replica(0), 1024, 1)
+		r.n.sender.Send(&raft.Message{Type: raft.MsgVoteResp, Group: TheGroup, From: 1, To: 2, Term: 99})
+		r.n.sender.SendHash(2, r.n.Replica(0), 1024, 1)
 		require.Empty(t, r.sent)
 		require.Empty(t, r.jobs[env.LaneWAL])
 		first := r.n.Failed()
@@ -89,7 +90,7 @@ func TestFailedLogWriteStopsTheNode(t *testing.T) {
 }
 
 // Goal: NODE-2, a log write that ends after Stop is not reported.
-func TestLogWriteThatEndsAfterTheStopPromisesNothing(t *testing.T) {
+func TestLogWriteThatEndsAfterTheStopIsNotAcknowledged(t *testing.T) {
 	r := newRig(t, 3)
 	r.settle()
 	r.n.Receive(2, r.message(raft.Message{Type: raft.MsgVote, Group: TheGroup, From: 2, To: 1, Term: 2, LogIndex: 1, LogTerm: 1}))
@@ -100,7 +101,7 @@ func TestLogWriteThatEndsAfterTheStopPromisesNothing(t *testing.T) {
 	r.run(env.LaneWAL)
 	require.Empty(t, r.sent)
 	c := r.call(putting("k", "v"))
-	require.Equal(t, "node 1 is stopping", c.answers[0].Message)
+	require.Equal(t, "node 1 is stopping", c.responses[0].Message)
 	require.NoError(t, r.n.Failed())
 
 	lone := newRig(t, 1).lead()
@@ -113,7 +114,7 @@ func TestLogWriteThatEndsAfterTheStopPromisesNothing(t *testing.T) {
 }
 
 // Goal: a vote is sent once it is durable.
-func TestVoteLeavesWhenDurable(t *testing.T) {
+func TestVoteIsSentWhenDurable(t *testing.T) {
 	r := newRig(t, 3)
 	r.settle()
 	r.n.Receive(2, r.message(raft.Message{Type: raft.MsgVote, Group: TheGroup, From: 2, To: 1, Term: 2, LogIndex: 1, LogTerm: 1}))
@@ -121,7 +122,7 @@ func TestVoteLeavesWhenDurable(t *testing.T) {
 	require.Empty(t, r.sent)
 	r.run(env.LaneWAL)
 	require.Len(t, r.sent, 1)
-	m, ok := PeekRaft(r.sent[0].payload)
+	m, ok := envelope.PeekRaft(r.sent[0].payload)
 	require.True(t, ok && r.sent[0].to == 2 && m.Type == raft.MsgVoteResp && !m.Reject)
 }
 
@@ -137,9 +138,9 @@ func TestFailedReadStopsTheNode(t *testing.T) {
 	require.Error(t, r.n.Failed())
 }
 
-// Goal: a restart recovers the state. New refuses an engine ahead of its log, and invalid
+// Goal: a restart recovers the state. New rejects an engine ahead of its log, and invalid
 // configurations.
-func TestNewRefusesALostLog(t *testing.T) {
+func TestNewRejectsALostLog(t *testing.T) {
 	r := newRig(t, 1).lead()
 	c := r.call(putting("k", "v"))
 	r.settle()
@@ -149,7 +150,7 @@ func TestNewRefusesALostLog(t *testing.T) {
 	r.lead()
 	got := r.call(reading("k"))
 	r.settle()
-	require.Equal(t, "v", string(got.answers[0].Results[0].Value))
+	require.Equal(t, "v", string(got.responses[0].Results[0].Value))
 	require.NoError(t, r.log.Close())
 	require.NoError(t, r.engine.Flush())
 	require.NoError(t, r.disk.RemoveAll("log"))
@@ -173,12 +174,12 @@ func TestNewRefusesALostLog(t *testing.T) {
 }
 
 // Goal: Status is correct. Method: a leader of three with a session and a write.
-func TestStatusTellsWhatIsSo(t *testing.T) {
+func TestStatusReportsTheState(t *testing.T) {
 	r := newRig(t, 3).lead()
 	r.call(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
 	r.call(putting("k", "v"))
 	r.settle()
-	r.answerPeers()
+	r.acceptAll()
 	s := r.n.Status()
 	require.Equal(t, []any{uint64(1), uint64(9), "test", "v0", "", uint64(1000)}, []any{s.Node, s.Cluster, s.ClusterName, s.Version, s.Failure, s.UptimeMs})
 	require.Len(t, s.Members, 3)
@@ -198,23 +199,23 @@ func TestStatusTellsWhatIsSo(t *testing.T) {
 // Goal: state hashes are sent to other members; one of an unknown group is dropped and counted.
 func TestHashReports(t *testing.T) {
 	r := newRig(t, 3)
-	r.n.SendHash(2, r.n.Replica(0), 2048, 7)
-	r.n.SendHash(3, r.n.Replica(0), 2048, 7)
+	r.n.sender.SendHash(2, r.n.Replica(0), 2048, 7)
+	r.n.sender.SendHash(3, r.n.Replica(0), 2048, 7)
 	require.Len(t, r.sent, 2)
 	for i, e := range r.sent {
-		d, err := decode(e.payload)
+		d, err := envelope.Decode(e.payload)
 		require.NoError(t, err)
 		require.Equal(t, env.NodeID(i+2), e.to)
-		require.Equal(t, hashReport{TheGroup, 1, 2048, 7}, d.hash)
+		require.Equal(t, envelope.StateHash{Group: TheGroup, From: 1, Index: 2048, Hash: 7}, d.Hash)
 	}
-	rejected := r.n.rejected
-	r.n.Receive(2, appendHash(nil, hashReport{TheGroup, 2, replica.HashEvery, 1}))
-	require.Equal(t, rejected, r.n.rejected)
-	r.n.Receive(2, appendHash(nil, hashReport{TheGroup + 1, 2, replica.HashEvery, 1}))
-	require.Equal(t, rejected+1, r.n.rejected)
+	rejected := r.n.dropped
+	r.n.Receive(2, envelope.AppendHash(nil, envelope.StateHash{Group: TheGroup, From: 2, Index: replica.HashEvery, Hash: 1}))
+	require.Equal(t, rejected, r.n.dropped)
+	r.n.Receive(2, envelope.AppendHash(nil, envelope.StateHash{Group: TheGroup + 1, From: 2, Index: replica.HashEvery, Hash: 1}))
+	require.Equal(t, rejected+1, r.n.dropped)
 }
 
-// Goal: the timer is set for the next deadline, and only when that moves forward.
+// Goal: the timer is set for the next deadline, and only when that moves earlier.
 func TestTimerIsArmedForTheNextDeadline(t *testing.T) {
 	r := newRig(t, 3)
 	r.turn()
@@ -233,9 +234,9 @@ func TestTimerIsArmedForTheNextDeadline(t *testing.T) {
 	require.Greater(t, r.armed, due)
 }
 
-// Goal: NODE-3, each request is answered exactly once, and truthfully. Method: random requests,
+// Goal: NODE-3, each request gets exactly one response, which is truthful. Method: random requests,
 // elections and disk failures; the log shows what was applied.
-func TestEveryRequestIsAnsweredOnce(t *testing.T) {
+func TestEveryRequestGetsOneResponse(t *testing.T) {
 	seen := map[kvpb.Code]int{}
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRig(rt, 3).lead()
@@ -253,7 +254,7 @@ func TestEveryRequestIsAnsweredOnce(t *testing.T) {
 			case 5, 6:
 				r.run(env.Lane(rapid.IntRange(0, int(env.NumLanes)-1).Draw(rt, "lane")))
 			case 7:
-				r.answerPeers()
+				r.acceptAll()
 			case 8:
 				if rapid.IntRange(0, 3).Draw(rt, "depose") == 0 {
 					r.depose()
@@ -268,7 +269,7 @@ func TestEveryRequestIsAnsweredOnce(t *testing.T) {
 			}
 		}
 		r.n.Stop()
-		r.settle() // jobs at work end what they have
+		r.settle() // Let the running jobs finish.
 		applied := map[string]bool{}
 		if last := r.status().Applied; last > 0 && r.n.Failed() == nil {
 			entries, err := r.log.ReadEntries(TheGroup, 1, last, 1<<20)
@@ -278,14 +279,14 @@ func TestEveryRequestIsAnsweredOnce(t *testing.T) {
 			}
 		}
 		for i, c := range calls {
-			require.Len(rt, c.answers, 1, "request %d of %v", i, c.req)
-			code := c.answers[0].Code
+			require.Len(rt, c.responses, 1, "request %d of %v", i, c.req)
+			code := c.responses[0].Code
 			seen[code]++
 			if c.req.Kind != kvpb.RequestKind_WRITE || len(c.req.Ops) == 0 {
 				require.NotEqual(rt, kvpb.Code_OUTCOME_UNKNOWN, code, "a read is never unknown")
 				continue
 			}
-			is := applied[string(encode(c.req, r.wall))]
+			is := applied[string(encodeWrite(c.req, r.wall))]
 			require.False(rt, is && (code == kvpb.Code_NOT_LEADER || code == kvpb.Code_UNAVAILABLE), "write %d is applied but answered %v", i, code)
 			require.True(rt, is || code != kvpb.Code_OK || r.n.Failed() != nil, "write %d is acknowledged but not applied", i)
 		}

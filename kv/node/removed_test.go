@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/auth/users"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/transfer"
 	"github.com/holdfastdb/holdfast/raft"
@@ -41,18 +42,18 @@ func withRemovedNode(t *testing.T) *rig {
 // tableSentTo has a node report, and returns the table in the response.
 func (r *rig) tableSentTo(id env.NodeID) []byte {
 	r.sent = nil
-	r.n.Receive(id, appendReport(nil, &report{body: placement.Report{Node: uint64(id), Store: 1000 + uint64(id), Address: "there"}}))
-	d, err := decode(r.sent[len(r.sent)-1].payload)
+	r.n.Receive(id, envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: uint64(id), Store: 1000 + uint64(id), Address: "there"}}))
+	d, err := envelope.Decode(r.sent[len(r.sent)-1].payload)
 	require.NoError(r.t, err)
-	require.EqualValues(r.t, kindReportResponse, d.kind)
-	return d.response.table
+	require.EqualValues(r.t, envelope.KindReportResponse, d.Kind)
+	return d.Response.Table
 }
 
 // Goal: NODE-30, only members get the secrets in the table, and a removed node still learns of its
 // removal.
 func TestOnlyMembersGetTheUsers(t *testing.T) {
 	r := withRemovedNode(t)
-	require.Equal(t, r.n.agent.encoded, r.tableSentTo(memberNode))
+	require.Equal(t, r.encodedTable(), r.tableSentTo(memberNode))
 	require.Empty(t, r.tableSentTo(unknownNode))
 	encoded := r.tableSentTo(removedNode)
 	for _, secret := range []string{"kkkk", "tttt", "pppp", "app"} {
@@ -60,41 +61,41 @@ func TestOnlyMembersGetTheUsers(t *testing.T) {
 	}
 	table, err := placement.DecodeTable(encoded)
 	require.NoError(t, err)
-	require.True(t, removedIn(&table, removedNode))
+	require.Equal(t, placement.Removed, table.Node(uint64(removedNode)).State)
 	require.True(t, table.Users.Restricted, "users have no access to what is left on it")
 	require.True(t, table.Users.Find(users.RoleOperator, "gone").Revoked)
 
 	// A member that has not heard of the removal does not take that table for the real one.
 	behind := formed(t, 1)
 	before := behind.n.Table()
-	behind.n.Receive(removedNode, appendReportResponse(nil, &reportResponse{table: encoded}))
+	behind.n.Receive(removedNode, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Table: encoded}))
 	require.Same(t, before, behind.n.Table())
 }
 
 // Goal: NODE-30, messages of a removed node have no effect. Method: each payload is accepted from a
 // member, so it is the sender that makes the difference.
 func TestMessagesOfRemovedNodesAreDropped(t *testing.T) {
-	finished := []byte{envelopeVersion, kindTxn, 4, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+	finished := envelope.AppendTxn(nil, []byte{4, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0})
 	payloads := func(from env.NodeID) map[string][]byte {
 		id := raft.MakeReplicaID(uint64(from), 0)
 		return map[string][]byte{
-			"raft":     appendRaft(nil, &raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: id, To: 1, Term: 99}),
-			"hash":     appendHash(nil, hashReport{group: 1, from: id, index: 1}),
-			"rejoin":   appendRejoin(nil, rejoin{group: placement.MetaGroup, node: from, store: 7}),
-			"transfer": transfer.AppendAck([]byte{envelopeVersion, kindTransfer}, &transfer.Ack{Group: 1, From: id, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Refused, Reason: 1}),
-			"alive":    appendAlive(nil, 1),
-			"response": appendReportResponse(nil, &reportResponse{leader: from}),
-			"level":    appendLevelAsk(nil, 0),
-			"txn":      finished,
-			"question": appendRounds(nil, kindReadQuestion, nil),
-			"answer":   appendRounds(nil, kindReadAnswer, nil),
+			"raft":         envelope.AppendRaft(nil, &raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: id, To: 1, Term: 99}),
+			"hash":         envelope.AppendHash(nil, envelope.StateHash{Group: 1, From: id, Index: 1}),
+			"rejoin":       envelope.AppendRejoin(nil, envelope.Rejoin{Group: placement.MetaGroup, Node: from, Store: 7}),
+			"transfer":     envelope.AppendAck(nil, &transfer.Ack{Group: 1, From: id, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Refused, Reason: 1}),
+			"alive":        envelope.AppendAlive(nil, 1),
+			"response":     envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: from}),
+			"level":        envelope.AppendLevelRequest(nil, 0),
+			"txn":          finished,
+			"check":        envelope.AppendLeaderChecks(nil, envelope.KindLeaderCheck, nil),
+			"confirmation": envelope.AppendLeaderChecks(nil, envelope.KindLeaderCheckResponse, nil),
 		}
 	}
 	r := withRemovedNode(t)
 	dropped := func(from env.NodeID, payload []byte) bool {
-		before := r.n.rejected
+		before := r.n.dropped
 		r.n.Receive(from, payload)
-		return r.n.rejected > before
+		return r.n.dropped > before
 	}
 	r.sent = nil
 	for kind, payload := range payloads(removedNode) {
@@ -115,8 +116,8 @@ func TestRemovedNodesGetNoData(t *testing.T) {
 	for to, want := range map[env.NodeID]int{memberNode: 2, removedNode: 0} {
 		r.sent = nil
 		id := raft.MakeReplicaID(uint64(to), 1)
-		r.n.Send(&raft.Message{Type: raft.MsgAppend, Group: 1, From: 1, To: id, Term: 1})
-		r.n.SendChunk(&transfer.Chunk{Kind: transfer.Data, Group: 1, From: 1, To: id, Mark: raft.Mark{Index: 9}, Try: 1, Data: []byte("d")})
+		r.n.sender.Send(&raft.Message{Type: raft.MsgAppend, Group: 1, From: 1, To: id, Term: 1})
+		r.n.sender.SendChunk(&transfer.Chunk{Kind: transfer.Data, Group: 1, From: 1, To: id, Mark: raft.Mark{Index: 9}, Try: 1, Data: []byte("d")})
 		require.Len(t, r.sent, want)
 	}
 }
@@ -126,7 +127,7 @@ func TestRemovedNodesGetNoData(t *testing.T) {
 func TestRemovedNodesLeadNoPartitions(t *testing.T) {
 	r := withRemovedNode(t)
 	id := uint64(raft.MakeReplicaID(uint64(removedNode), 1))
-	r.n.Receive(removedNode, appendReport(nil, &report{body: placement.Report{Node: uint64(removedNode), Store: 1003, Address: "there", Replicas: []placement.ReplicaReport{{
+	r.n.Receive(removedNode, envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: uint64(removedNode), Store: 1003, Address: "there", Replicas: []placement.ReplicaReport{{
 		Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
 		Members: []placement.MemberReport{{Replica: id, Store: 1003, Voter: true}},
 	}}}}))

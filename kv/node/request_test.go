@@ -7,16 +7,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Goal: an invalid request is refused with the reason, and nothing is proposed. Method: one request
-// for each rule.
-func TestBadRequestsAreRefused(t *testing.T) {
+// Goal: an invalid request is rejected with the reason, and nothing is proposed. Method: one
+// request for each rule.
+func TestBadRequestsAreRejected(t *testing.T) {
 	r := newRig(t, 1)
 	r.cfg.Limits.MaxKey, r.cfg.Limits.MaxValue, r.cfg.Limits.MaxOps = 4, 8, 2
 	require.NoError(t, r.start())
@@ -46,8 +44,8 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"an operation is empty", writing(put, nil)},
 		{"the key is empty", with(put, func(o *kvpb.Op) { o.Key = nil })},
 		{"the key has 9 bytes, the limit is 4", with(put, func(o *kvpb.Op) { o.Key = []byte(long) })},
-		{"a value has 9 bytes, the limit is 8", with(put, func(o *kvpb.Op) { o.Value = []byte(long) })},
-		{"a value has 9 bytes, the limit is 8", with(put, func(o *kvpb.Op) { o.CondValue = []byte(long) })},
+		{"the value has 9 bytes, the limit is 8", with(put, func(o *kvpb.Op) { o.Value = []byte(long) })},
+		{"the expected value has 9 bytes, the limit is 8", with(put, func(o *kvpb.Op) { o.CondValue = []byte(long) })},
 		{"only has GET operations", &kvpb.Request{Kind: read, Ops: []*kvpb.Op{put}}},
 		{"has no conditions", &kvpb.Request{Kind: read, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte("k"), Cond: kvpb.Condition_ABSENT}}}},
 		{"unknown operation kind 0", with(put, func(o *kvpb.Op) { o.Kind = 0 })},
@@ -60,8 +58,8 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		got := r.call(c.req)
 		r.settle()
 		require.Equal(t, kvpb.Code_INVALID, got.code(), c.message)
-		require.Contains(t, got.answers[0].Message, c.message)
-		require.Equal(t, uint64(77), got.answers[0].Id)
+		require.Contains(t, got.responses[0].Message, c.message)
+		require.Equal(t, uint64(77), got.responses[0].Id)
 	}
 	require.Equal(t, before, r.status().Last, "something was proposed")
 	elsewhere := putting("k", "v")
@@ -74,23 +72,23 @@ func TestBadRequestsAreRefused(t *testing.T) {
 	}
 }
 
-// Goal: a command that is too large for a log entry is refused, without effect on others.
-func TestRequestBeyondAnEntryIsRefused(t *testing.T) {
+// Goal: a command that is too large for a log entry is rejected, without effect on others.
+func TestRequestBeyondAnEntryIsRejected(t *testing.T) {
 	r := newRig(t, 1).lead()
 	value := strings.Repeat("x", 1<<20)
 	huge := writing()
 	for range 65 {
 		huge.Ops = append(huge.Ops, op(kvpb.OpKind_PUT, "k", value))
 	}
-	small, refused := r.call(putting("k", "v")), r.call(huge)
+	small, rejected := r.call(putting("k", "v")), r.call(huge)
 	r.settle()
-	require.Equal(t, kvpb.Code_INVALID, refused.code())
-	require.Contains(t, refused.answers[0].Message, "split it")
+	require.Equal(t, kvpb.Code_INVALID, rejected.code())
+	require.Contains(t, rejected.responses[0].Message, "split it")
 	require.Equal(t, kvpb.Code_OK, small.code())
 }
 
-// Goal: each outcome has the right code. Method: provoke each status, or set it directly.
-func TestCodesOfAnswers(t *testing.T) {
+// Goal: each outcome has the right code. Method: provoke each status.
+func TestResponseCodes(t *testing.T) {
 	r := newRig(t, 1)
 	r.cfg.Limits.SessionWindow = 2
 	require.NoError(t, r.start())
@@ -98,8 +96,8 @@ func TestCodesOfAnswers(t *testing.T) {
 	do := func(req *kvpb.Request) *kvpb.Response {
 		c := r.call(req)
 		r.settle()
-		require.Len(t, c.answers, 1)
-		return c.answers[0]
+		require.Len(t, c.responses, 1)
+		return c.responses[0]
 	}
 	opened := do(&kvpb.Request{Kind: kvpb.RequestKind_OPEN_SESSION})
 	require.Equal(t, kvpb.Code_OK, opened.Code)
@@ -130,12 +128,6 @@ func TestCodesOfAnswers(t *testing.T) {
 	require.True(t, got.Results[0].Found)
 	require.Equal(t, "v", string(got.Results[0].Value))
 	require.Equal(t, r.status().Applied, got.Index)
-
-	var resp *kvpb.Response
-	q := &request{node: r.n, replica: r.n.Replica(0), req: putting("k", "v"), reply: func(a *kvpb.Response) { resp = a }}
-	q.Written(&machine.Result{Status: machine.StatusInvalid})
-	require.Equal(t, kvpb.Code_INVALID, resp.Code)
-	require.Panics(t, func() { q.WriteDropped(0) })
 }
 
 // Goal: a follower returns the leader, if it knows one.
@@ -144,14 +136,14 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	r.settle()
 	lost := r.call(putting("k", "v"))
 	require.Equal(t, kvpb.Code_NOT_LEADER, lost.code())
-	require.Zero(t, lost.answers[0].LeaderNode)
+	require.Zero(t, lost.responses[0].LeaderNode)
 	r.depose()
 	r.settle()
 	for _, req := range []*kvpb.Request{putting("k", "v"), reading("k")} {
 		c := r.call(req)
 		require.Equal(t, kvpb.Code_NOT_LEADER, c.code())
-		require.Equal(t, uint64(3), c.answers[0].LeaderNode)
-		require.Equal(t, "client3", c.answers[0].LeaderAddress)
+		require.Equal(t, uint64(3), c.responses[0].LeaderNode)
+		require.Equal(t, "client3", c.responses[0].LeaderAddress)
 	}
 }
 
@@ -166,7 +158,7 @@ func TestStaleReadReportsItsLag(t *testing.T) {
 		c := r.call(stale)
 		r.settle()
 		require.Equal(t, kvpb.Code_OK, c.code())
-		return time.Duration(c.answers[0].LagMs) * time.Millisecond
+		return time.Duration(c.responses[0].LagMs) * time.Millisecond
 	}
 	require.Equal(t, replica.LagUnknown.Truncate(time.Millisecond), lag())
 	term := r.n.Replica(0).Raft().Term()
@@ -177,14 +169,4 @@ func TestStaleReadReportsItsLag(t *testing.T) {
 	r.settle()
 	r.now = r.now.Add(30 * time.Millisecond)
 	require.Equal(t, 30*time.Millisecond, lag())
-}
-
-// Goal: an entry has the wall-clock time of the leader, for the expiry of sessions.
-func TestWritesCarryTheWallClock(t *testing.T) {
-	r := newRig(t, 1)
-	cmd := command(putting("k", "v"), 4711)
-	require.Equal(t, int64(4711), cmd.Time)
-	require.Equal(t, []kvop.Op{{Kind: kvop.Put, Key: []byte("k"), Value: []byte("v")}}, cmd.Ops)
-	require.Nil(t, command(&kvpb.Request{Kind: kvpb.RequestKind_KEEP_ALIVE, Session: 3, Ops: putting("k", "v").Ops}, 1).Ops)
-	require.NoError(t, r.n.Failed())
 }

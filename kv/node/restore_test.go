@@ -24,48 +24,48 @@ func expiring(key string, ttlMs uint64) *kvpb.Op {
 	return op
 }
 
-// Goal: a restore needs the feature level, valid requests and an empty cluster, and refuses
+// Goal: a restore needs the feature level, valid requests and an empty cluster, and rejects
 // everything else as not applied until its end. Method: each request before, during and after it.
 func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	const begin, put, end = kvpb.RequestKind_RESTORE_BEGIN, kvpb.RequestKind_RESTORE_PUT, kvpb.RequestKind_RESTORE_END
 	low := newRig(t, 1)
 	require.Equal(t, kvpb.Code_NOT_LEADER, low.call(restoring(begin)).code())
-	refused := low.lead().call(restoring(begin))
-	require.Equal(t, kvpb.Code_INVALID, refused.code())
-	require.Contains(t, refused.answers[0].Message, "holdfast cluster upgrade")
+	rejected := low.lead().call(restoring(begin))
+	require.Equal(t, kvpb.Code_INVALID, rejected.code())
+	require.Contains(t, rejected.responses[0].Message, "holdfast cluster upgrade")
 
 	r := newRig(t, 1)
 	r.cfg.Limits.MaxLevel = feature.MaxLevel
 	require.NoError(t, r.start())
 	r.lead()
-	answer := func(code kvpb.Code, req *kvpb.Request) *kvpb.Response {
+	expect := func(code kvpb.Code, req *kvpb.Request) *kvpb.Response {
 		t.Helper()
 		c := r.call(req)
 		r.settle()
-		require.Equal(t, code, c.code(), "%v: %v", req, c.answers)
-		return c.answers[0]
+		require.Equal(t, code, c.code(), "%v: %v", req, c.responses)
+		return c.responses[0]
 	}
-	conditional, erase := restored("k", 5), restored("k", 5)
-	conditional.Cond, erase.Kind = kvpb.Condition_ABSENT, kvpb.OpKind_ERASE
+	conditional, deletion := restored("k", 5), restored("k", 5)
+	conditional.Cond, deletion.Kind = kvpb.Condition_ABSENT, kvpb.OpKind_ERASE
 	leased, endless := expiring("k", 0), expiring("k", 1<<63)
 	leased.Lease = kvop.LeaseBit
 	for _, req := range []*kvpb.Request{
 		{Kind: begin},
 		{Kind: begin, Restore: 7, RestoreBase: 1 << 63},
 		restoring(put), restoring(put, restored("", 5)),
-		restoring(put, restored("k", 0)), restoring(put, conditional), restoring(put, erase), restoring(put, nil),
+		restoring(put, restored("k", 0)), restoring(put, conditional), restoring(put, deletion), restoring(put, nil),
 		restoring(put, restored("k", 5)), restoring(end),
 	} {
-		answer(kvpb.Code_INVALID, req)
+		expect(kvpb.Code_INVALID, req)
 	}
 	first := restoring(begin)
 	first.RestoreBase = 100
 	for range 2 {
-		require.False(t, answer(kvpb.Code_OK, first).Restored)
-		require.False(t, answer(kvpb.Code_OK, restoring(put, restored("k", 5))).Restored)
+		require.False(t, expect(kvpb.Code_OK, first).Restored)
+		require.False(t, expect(kvpb.Code_OK, restoring(put, restored("k", 5))).Restored)
 	}
 	for _, op := range []*kvpb.Op{leased, endless, expiring("k", 0)} {
-		answer(kvpb.Code_INVALID, restoring(put, op))
+		expect(kvpb.Code_INVALID, restoring(put, op))
 	}
 	status := r.n.Status().Groups[0]
 	require.True(t, status.Restoring)
@@ -75,18 +75,18 @@ func TestRestoreBlocksTheClusterUntilItsEnd(t *testing.T) {
 	for _, req := range []*kvpb.Request{
 		putting("k", "new"), reading("k"), stale, {Kind: kvpb.RequestKind_SCAN}, {Kind: kvpb.RequestKind_OPEN_SESSION},
 	} {
-		require.Equal(t, restoringMessage, answer(kvpb.Code_UNAVAILABLE, req).Message)
+		require.Contains(t, expect(kvpb.Code_UNAVAILABLE, req).Message, "the cluster is being restored from a backup")
 	}
-	require.False(t, answer(kvpb.Code_OK, restoring(end)).Restored)
-	require.True(t, answer(kvpb.Code_OK, restoring(end)).Restored)
-	require.True(t, answer(kvpb.Code_OK, first).Restored)
+	require.False(t, expect(kvpb.Code_OK, restoring(end)).Restored)
+	require.True(t, expect(kvpb.Code_OK, restoring(end)).Restored)
+	require.True(t, expect(kvpb.Code_OK, first).Restored)
 	require.False(t, r.n.Status().Groups[0].Restoring)
-	require.EqualValues(t, 5, answer(kvpb.Code_OK, reading("k")).Results[0].Version)
+	require.EqualValues(t, 5, expect(kvpb.Code_OK, reading("k")).Results[0].Version)
 
-	// A write stays one, whatever else is in the request.
+	// A write remains an ordinary write, even if it carries the ID of a restore.
 	write := putting("k", "new")
 	write.Restore = 7
-	resp := answer(kvpb.Code_OK, write)
+	resp := expect(kvpb.Code_OK, write)
 	require.Equal(t, resp.Index+100, resp.Results[0].Version)
 }
 
@@ -103,7 +103,7 @@ func TestTTLsAndRaisesRequireTheirLevel(t *testing.T) {
 		c := r.call(req)
 		r.settle()
 		require.Equal(t, kvpb.Code_INVALID, c.code())
-		require.Contains(t, c.answers[0].Message, "feature level 7")
-		require.Contains(t, c.answers[0].Message, "holdfast cluster upgrade")
+		require.Contains(t, c.responses[0].Message, "feature level 7")
+		require.Contains(t, c.responses[0].Message, "holdfast cluster upgrade")
 	}
 }

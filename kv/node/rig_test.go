@@ -8,8 +8,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/wal"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -31,10 +34,10 @@ type rig struct {
 	wall  int64
 	armed env.Instant
 	jobs  [env.NumLanes][]env.Job
-	sent  []envelope
+	sent  []packet
 }
 
-type envelope struct {
+type packet struct {
 	to      env.NodeID
 	payload []byte
 }
@@ -43,13 +46,13 @@ func (r *rig) Now() env.Instant   { return r.now }
 func (r *rig) WallNow() int64     { return r.wall }
 func (r *rig) Arm(at env.Instant) { r.armed = at }
 func (r *rig) Send(to env.NodeID, _ env.Channel, payload []byte) {
-	r.sent = append(r.sent, envelope{to, payload})
+	r.sent = append(r.sent, packet{to, payload})
 }
 func (r *rig) Submit(lane env.Lane, job env.Job)   { r.jobs[lane] = append(r.jobs[lane], job) }
 func (r *rig) turn()                               { r.n.Turn() }
 func (r *rig) status() *kvpb.GroupStatus           { return r.n.Status().Groups[0] }
 func (r *rig) inject(f netsim.Fault) *netsim.Fault { return r.disk.Inject(f) }
-func (r *rig) message(m raft.Message) []byte       { return appendRaft(nil, &m) }
+func (r *rig) message(m raft.Message) []byte       { return envelope.AppendRaft(nil, &m) }
 
 func newRig(t require.TestingT, members int) *rig {
 	r := &rig{t: t, cfg: DefaultConfig(), disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
@@ -107,40 +110,40 @@ func (r *rig) lead() *rig {
 		r.now = r.now.Add(time.Second)
 		r.n.Tick()
 		r.settle()
-		r.answerPeers()
+		r.acceptAll()
 	}
 	return r
 }
 
-// answerPeers has node 2 accept everything that it is sent.
-func (r *rig) answerPeers() { r.answerFrom(2) }
+// acceptAll has node 2 accept everything that it is sent.
+func (r *rig) acceptAll() { r.acceptAllFrom(2) }
 
-func (r *rig) answerFrom(nodes ...env.NodeID) {
+func (r *rig) acceptAllFrom(nodes ...env.NodeID) {
 	for first := true; first || len(r.sent) > 0; first = false {
 		mail := r.sent
 		r.sent = nil
 		for _, e := range mail {
-			m, ok := PeekRaft(e.payload)
+			m, ok := envelope.PeekRaft(e.payload)
 			if !ok || !slices.Contains(nodes, e.to) {
 				continue
 			}
-			answer := raft.Message{Group: m.Group, From: m.To, To: m.From, Term: m.Term, Round: m.Round}
+			resp := raft.Message{Group: m.Group, From: m.To, To: m.From, Term: m.Term, Round: m.Round}
 			switch m.Type {
 			case raft.MsgPreVote:
-				answer.Type = raft.MsgPreVoteResp
+				resp.Type = raft.MsgPreVoteResp
 			case raft.MsgVote:
-				answer.Type = raft.MsgVoteResp
+				resp.Type = raft.MsgVoteResp
 			case raft.MsgAppend:
-				answer.Type, answer.LogIndex = raft.MsgAppendResp, m.LogIndex+uint64(len(m.Entries))
+				resp.Type, resp.LogIndex = raft.MsgAppendResp, m.LogIndex+uint64(len(m.Entries))
 			case raft.MsgHeartbeat:
 				if r.quiescent() {
 					continue
 				}
-				answer.Type, answer.LogIndex = raft.MsgHeartbeatResp, m.Commit
+				resp.Type, resp.LogIndex = raft.MsgHeartbeatResp, m.Commit
 			default:
 				continue
 			}
-			r.n.Receive(e.to, r.message(answer))
+			r.n.Receive(e.to, r.message(resp))
 		}
 		r.settle()
 	}
@@ -148,7 +151,7 @@ func (r *rig) answerFrom(nodes ...env.NodeID) {
 
 func (r *rig) quiescent() bool { return r.n.Replica(0).Raft().Quiescent() }
 
-// depose has node 3 lead a later term.
+// depose makes node 3 the leader of a later term.
 func (r *rig) depose() {
 	term := r.n.Replica(0).Raft().Term() + 1
 	r.n.Receive(3, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: TheGroup, From: 3, To: 1, Term: term}))
@@ -157,26 +160,26 @@ func (r *rig) depose() {
 
 // call is a request with its responses.
 type call struct {
-	req     *kvpb.Request
-	answers []*kvpb.Response
+	req       *kvpb.Request
+	responses []*kvpb.Response
 }
 
 func (r *rig) call(req *kvpb.Request) *call {
 	c := &call{req: req}
 	r.n.Request(req, func(resp *kvpb.Response) {
-		c.answers = append(c.answers, resp)
-		before := len(c.answers) - 1
-		require.True(r.t, before == 0 || c.answers[before-1].Watching, "NODE-3: answered after the last answer")
+		c.responses = append(c.responses, resp)
+		before := len(c.responses) - 1
+		require.True(r.t, before == 0 || c.responses[before-1].Watching, "NODE-3: a response followed the final one")
 	})
 	return c
 }
 
-// code is that of the response, CODE_UNSPECIFIED without one.
+// code returns the code of the first response, or CODE_UNSPECIFIED if there is none.
 func (c *call) code() kvpb.Code {
-	if len(c.answers) == 0 {
+	if len(c.responses) == 0 {
 		return kvpb.Code_CODE_UNSPECIFIED
 	}
-	return c.answers[0].Code
+	return c.responses[0].Code
 }
 
 func op(kind kvpb.OpKind, key, value string) *kvpb.Op {
@@ -193,8 +196,13 @@ func reading(key string) *kvpb.Request {
 
 func putting(key, value string) *kvpb.Request { return writing(op(kvpb.OpKind_PUT, key, value)) }
 
-// encode is a write as in the log.
-func encode(req *kvpb.Request, wall int64) []byte {
-	cmd := command(req, wall)
+// encodeWrite returns the log entry of a write without a session.
+func encodeWrite(req *kvpb.Request, wall int64) []byte {
+	cmd := machine.Command{Kind: machine.CmdApply, Time: wall}
+	for _, op := range req.Ops {
+		cmd.Ops = append(cmd.Ops, kvop.FromWire(op))
+	}
 	return machine.AppendCommand(nil, &cmd)
 }
+
+func (r *rig) encodedTable() []byte { return placement.AppendTable(nil, r.n.Table()) }

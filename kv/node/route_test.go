@@ -11,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Goal: a node refuses requests for another cluster, without effect, and its table has the id of
-// its own.
-func TestRequestsOfAnotherClusterAreRefused(t *testing.T) {
+// Goal: a node rejects requests for another cluster, without effect, and its table has the ID of
+// its own cluster.
+func TestRequestsOfAnotherClusterAreRejected(t *testing.T) {
 	r := formed(t, 2)
 	table := r.in(0, &kvpb.Request{Kind: kvpb.RequestKind_TABLE, ClusterId: 5}).Table
 	require.NotZero(t, table.ClusterId)
@@ -41,7 +41,7 @@ func TestRequestsOfAnotherClusterAreRefused(t *testing.T) {
 }
 
 // Goal: a client without support for key tags gets an error for tagged keys, in writes and scans.
-func TestClientsThatDoNotKnowKeyTagsAreToldSo(t *testing.T) {
+func TestClientsThatDoNotKnowKeyTagsGetAnError(t *testing.T) {
 	r := shard(t, 2)
 	r.cfg.Sharding.KeyTags = true
 	require.NoError(t, r.start())

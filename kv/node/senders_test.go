@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// learn gives the node a newer table that also has nodes up to last, and what change does to it.
+// learn gives the node a newer table that also has nodes up to last, after applying change to it.
 func (r *rig) learn(last uint64, change func(*placement.State)) {
 	next := *r.n.Table()
 	next.Nodes, next.Partitions = slices.Clone(next.Nodes), slices.Clone(next.Partitions)
@@ -24,7 +25,7 @@ func (r *rig) learn(last uint64, change func(*placement.State)) {
 	}
 	change(&next)
 	require.NoError(r.t, next.Check())
-	r.n.Receive(2, appendReportResponse(nil, &reportResponse{table: placement.AppendTable(nil, &next)}))
+	r.n.Receive(2, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Table: placement.AppendTable(nil, &next)}))
 	require.Equal(r.t, next.Version, r.n.Table().Version)
 }
 
@@ -37,22 +38,22 @@ func metadataOn(nodes ...uint64) func(*placement.State) {
 	}
 }
 
-// Goal: NODE-19, only nodes that the newest known table has in the metadata group have replicas
-// destroyed. Method: orders of a stranger, of a node without the metadata group, of one that
-// appoints itself in the same message, and of the holders, before and after the group moves.
-func TestOnlyHoldersOfTheMetadataGroupDestroyReplicas(t *testing.T) {
+// Goal: NODE-19, a node only obeys orders to destroy replicas from members of the metadata group in
+// its newest table. Method: orders from an unknown node, from a node outside the metadata group,
+// from a node that appoints itself in the same message, and from members before and after a move.
+func TestOnlyMembersOfTheMetadataGroupDestroyReplicas(t *testing.T) {
 	r := formed(t, 4)
 	order := func(from env.NodeID, group raft.GroupID, table []byte) bool {
-		r.n.Receive(from, appendReportResponse(nil, &reportResponse{
-			leader: from, table: table, gone: []placement.Gone{{Group: uint64(group), Replica: uint64(r.n.Replica(group).ID())}},
+		r.n.Receive(from, envelope.AppendReportResponse(nil, &envelope.ReportResponse{
+			Leader: from, Table: table, Gone: []placement.Gone{{Group: uint64(group), Replica: uint64(r.n.Replica(group).ID())}},
 		}))
 		r.settle()
 		return r.n.Replica(group) == nil
 	}
-	require.False(t, order(9, 1, nil), "a stranger")
+	require.False(t, order(9, 1, nil), "an unknown node")
 	r.learn(3, metadataOn(1, 2))
 	require.False(t, order(3, 1, nil), "a node of the cluster")
-	require.True(t, order(2, 1, nil), "a holder")
+	require.True(t, order(2, 1, nil), "a member")
 	next := *r.n.Table()
 	next.Partitions = slices.Clone(next.Partitions)
 	next.Version++
@@ -61,27 +62,32 @@ func TestOnlyHoldersOfTheMetadataGroupDestroyReplicas(t *testing.T) {
 	table := placement.AppendTable(nil, &next)
 	require.False(t, order(3, 2, table), "the sender must not vouch for itself")
 	require.Equal(t, next.Version, r.n.Table().Version)
-	require.True(t, order(3, 2, table), "a new holder repeats its order")
-	require.False(t, order(2, 3, nil), "a former holder")
+	require.True(t, order(3, 2, table), "a new member repeats its order")
+	require.False(t, order(2, 3, nil), "a former member")
 }
 
 // Goal: a node without a table destroys nothing, and learns from the driver whom to obey.
 func TestNodeWithoutATableDestroysNothing(t *testing.T) {
-	r := formed(t, 1)
-	table, encoded := r.n.agent.table, r.n.agent.encoded
-	id := r.n.Replica(1).ID()
-	r.n.agent.table = nil
-	order := func(o reportResponse) {
-		o.gone = []placement.Gone{{Group: 1, Replica: uint64(id)}}
-		r.n.agent.applyResponse(r.now, 1, &o)
+	first := formed(t, 1)
+	r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000, number: 1}
+	r.cfg.ID, r.cfg.Start, r.cfg.Join = 3, StartAsIs, true
+	require.NoError(t, r.start())
+	id := raft.MakeReplicaID(3, 2)
+	r.n.Receive(1, r.message(raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: 1, To: id, Term: 2, Join: 56}))
+	r.settle()
+	order := func(table []byte) {
+		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{
+			Table: table, Gone: []placement.Gone{{Group: 1, Replica: uint64(id)}},
+		}))
 		r.settle()
 	}
-	order(reportResponse{})
+	order(nil)
+	require.Nil(t, r.n.Table())
 	require.NotNil(t, r.n.Replica(1))
-	order(reportResponse{table: encoded})
+	order(first.encodedTable())
 	require.NotNil(t, r.n.Replica(1))
-	require.Equal(t, table.Version, r.n.Table().Version)
-	order(reportResponse{})
+	require.Equal(t, first.n.Table().Version, r.n.Table().Version)
+	order(nil)
 	require.Nil(t, r.n.Replica(1))
 }
 
@@ -96,13 +102,13 @@ func TestTablesOfAnotherClusterAreIgnored(t *testing.T) {
 	other.Cluster.Seed++
 	_, err := placement.DecodeTable(placement.AppendTable(nil, &other))
 	require.NoError(t, err)
-	r.n.Receive(2, appendReportResponse(nil, &reportResponse{leader: 2, table: placement.AppendTable(nil, &other)}))
+	r.n.Receive(2, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 2, Table: placement.AppendTable(nil, &other)}))
 	r.settle()
 	require.Same(t, is, r.n.Table())
 }
 
 // Goal: a node that is not in the table cannot have a replica replaced by a new one.
-func TestStrangersReplaceNoReplicas(t *testing.T) {
+func TestUnknownNodesReplaceNoReplicas(t *testing.T) {
 	r := formed(t, 1)
 	next := raft.MakeReplicaID(1, 1)
 	replace := func() {
@@ -121,11 +127,11 @@ func TestStrangersReplaceNoReplicas(t *testing.T) {
 
 // Goal: a node that is not in the table cannot make the driver believe that replicas are gone.
 // Method: it claims to lead a partition that consists of itself, and then node 2 does.
-func TestStrangersLeadNoPartitions(t *testing.T) {
+func TestUnknownNodesLeadNoPartitions(t *testing.T) {
 	r := formed(t, 1)
 	claim := func(node uint64) {
 		id := uint64(raft.MakeReplicaID(node, 1))
-		r.n.Receive(env.NodeID(node), appendReport(nil, &report{body: placement.Report{Node: node, Store: 1000 + node, Address: "there", Replicas: []placement.ReplicaReport{{
+		r.n.Receive(env.NodeID(node), envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: node, Store: 1000 + node, Address: "there", Replicas: []placement.ReplicaReport{{
 			Group: 1, Replica: id, Term: 99, Epoch: 1, Generation: 1, Index: 999, Leader: true, Settled: true,
 			Members: []placement.MemberReport{{Replica: id, Store: 1000 + node, Voter: true}},
 		}}}}))
@@ -138,13 +144,13 @@ func TestStrangersLeadNoPartitions(t *testing.T) {
 	require.Nil(t, r.n.Replica(1), "the driver obeys the leader")
 }
 
-// Goal: no message has replicas of a partition replaced as lost: its leader goes by the table.
+// Goal: no message can declare the replica of a partition lost, since its leader follows the table.
 func TestRejoinRequestsAreForTheMetadataGroup(t *testing.T) {
 	r := formed(t, 1)
 	for group, ok := range map[raft.GroupID]bool{1: false, placement.MetaGroup: true} {
-		before := r.n.rejected
-		r.n.Receive(2, appendRejoin(nil, rejoin{group: group, node: 2, store: 7}))
-		require.Equal(t, ok, r.n.rejected == before, "%d", group)
+		before := r.n.dropped
+		r.n.Receive(2, envelope.AppendRejoin(nil, envelope.Rejoin{Group: group, Node: 2, Store: 7}))
+		require.Equal(t, ok, r.n.dropped == before, "%d", group)
 	}
 }
 
@@ -152,13 +158,13 @@ func TestRejoinRequestsAreForTheMetadataGroup(t *testing.T) {
 // table names do not know, and nobody sends a newer one. Method: no node responds; with and without
 // a replica of the metadata group that remembers a leader.
 func TestNodeWithAnOldTableAsksAllOthers(t *testing.T) {
-	founder := formed(t, 2)
-	founder.learn(6, func(s *placement.State) { s.Nodes[5].State = placement.Removed })
+	first := formed(t, 2)
+	first.learn(6, func(s *placement.State) { s.Nodes[5].State = placement.Removed })
 	for _, follows := range []bool{false, true} {
-		r := &rig{t: t, cfg: founder.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
+		r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
 		r.cfg.ID, r.cfg.Start, r.cfg.Join, r.cfg.Members = 3, StartAsIs, true, []Member{{ID: 1, ClientAddress: "here"}}
 		require.NoError(t, r.start())
-		r.n.Receive(1, appendReportResponse(nil, &reportResponse{leader: 1, address: "here", table: founder.n.agent.encoded}))
+		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 1, Address: "here", Table: first.encodedTable()}))
 		for range 2 { // the first one creates the replica
 			if follows {
 				r.n.Receive(1, r.message(raft.Message{
@@ -173,10 +179,10 @@ func TestNodeWithAnOldTableAsksAllOthers(t *testing.T) {
 		r.pass(time.Minute)
 		asked := map[env.NodeID]bool{}
 		for _, e := range r.sent {
-			if d, err := decode(e.payload); err == nil && d.kind == kindReport {
+			if d, err := envelope.Decode(e.payload); err == nil && d.Kind == envelope.KindReport {
 				asked[e.to] = true
 			}
 		}
-		require.Equal(t, map[env.NodeID]bool{1: true, 2: true, 4: true, 5: true}, asked, "follows a leader: %v", follows)
+		require.Equal(t, map[env.NodeID]bool{1: true, 2: true, 4: true, 5: true}, asked, "follows a Leader: %v", follows)
 	}
 }

@@ -11,12 +11,14 @@ import (
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/control"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// shard is the only founder of a cluster with partitions.
+// shard returns the only initial member of a sharded cluster.
 func shard(t require.TestingT, partitions int) *rig {
 	r := &rig{t: t, cfg: DefaultConfig(), disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
 	r.cfg.ID, r.cfg.Cluster, r.cfg.ClusterName, r.cfg.Start, r.cfg.Address = 1, 9, "test", StartBootstrap, "here"
@@ -67,8 +69,8 @@ func (r *rig) in(partition uint64, req *kvpb.Request) *kvpb.Response {
 	c := r.call(req)
 	r.settle()
 	r.pass(10 * time.Millisecond)
-	require.Len(r.t, c.answers, 1)
-	return c.answers[0]
+	require.Len(r.t, c.responses, 1)
+	return c.responses[0]
 }
 
 // Goal: NODE-14, each key is served by its partition only. Method: put a key into each partition,
@@ -89,7 +91,7 @@ func TestEachKeyIsServedByItsPartitionAlone(t *testing.T) {
 			require.Equal(t, kvpb.Code_INVALID, r.in(other, putting(key, "w")).Code)
 		}
 		resp := r.in(0, reading(key))
-		require.Equal(t, p, resp.Partition, "without a partition the key tells")
+		require.Equal(t, p, resp.Partition, "without a partition, the key selects it")
 		scan := r.in(p, &kvpb.Request{Kind: kvpb.RequestKind_SCAN, ScanPrefix: []byte("k")})
 		require.Len(t, scan.Pairs, 1)
 		require.Equal(t, key, string(scan.Pairs[0].Key))
@@ -104,7 +106,7 @@ func TestEachKeyIsServedByItsPartitionAlone(t *testing.T) {
 	}
 }
 
-// Goal: clients get the table, with the leaders, and its version with each refusal.
+// Goal: clients get the table, with the leaders, and its version with each rejection.
 func TestClientsLearnWherePartitionsAre(t *testing.T) {
 	r := shard(t, 2)
 	require.Equal(t, kvpb.Code_UNAVAILABLE, r.in(0, &kvpb.Request{Kind: kvpb.RequestKind_TABLE}).Code)
@@ -117,7 +119,7 @@ func TestClientsLearnWherePartitionsAre(t *testing.T) {
 		require.Equal(t, []uint64{1}, p.Replicas)
 		require.Equal(t, uint64(1), p.Leader)
 	}
-	r.n.destroy(r.n.groups.get(1), 1)
+	r.n.life.Destroy(1, 1)
 	r.settle()
 	resp := r.in(1, putting(r.keyOf(1), "v"))
 	require.Equal(t, kvpb.Code_WRONG_PARTITION, resp.Code)
@@ -132,7 +134,7 @@ func TestADestroyedReplicaStaysDestroyed(t *testing.T) {
 		require.Equal(t, kvpb.Code_OK, r.in(1, putting(r.keyOf(1), "v")).Code)
 		require.NoError(t, r.engine.Flush())
 		g := r.n.groups.get(1)
-		r.n.destroy(g, g.replica.ID())
+		r.n.life.Destroy(g.id, g.replica.ID())
 		r.turn()
 		for range steps {
 			_ = r.run(env.LaneWAL) || r.run(env.LaneSnapshot)
@@ -163,10 +165,10 @@ func TestADestroyedReplicaStaysDestroyed(t *testing.T) {
 // Goal: a removed node destroys a replica without any state, whose entry was lost; other replicas
 // are left to the driver.
 func TestRemovedNodeKeepsNoEmptyReplica(t *testing.T) {
-	founder := formed(t, 2)
-	table := *founder.n.Table()
+	first := formed(t, 2)
+	table := *first.n.Table()
 	for _, state := range []placement.NodeState{placement.Draining, placement.Removed} {
-		r := &rig{t: t, cfg: founder.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
+		r := &rig{t: t, cfg: first.cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
 		r.cfg.ID, r.cfg.Start, r.cfg.Join, r.cfg.Members = 3, StartAsIs, true, []Member{{ID: 1, ClientAddress: "here"}}
 		require.NoError(t, r.start())
 		begin := func(group raft.GroupID) raft.ReplicaID {
@@ -190,7 +192,7 @@ func TestRemovedNodeKeepsNoEmptyReplica(t *testing.T) {
 		encoded := placement.AppendTable(nil, &next)
 		_, err := placement.DecodeTable(encoded)
 		require.NoError(t, err)
-		r.n.Receive(1, appendReportResponse(nil, &reportResponse{leader: 1, address: "here", table: encoded}))
+		r.n.Receive(1, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 1, Address: "here", Table: encoded}))
 		r.pass(5 * time.Second)
 		require.Equal(t, next.Version, r.n.Table().Version)
 		require.Equal(t, state == placement.Removed, r.n.Replica(1) == nil, "%v", state)
@@ -203,45 +205,23 @@ func TestTheTableSurvivesARestart(t *testing.T) {
 	r := formed(t, 2)
 	r.disk.PowerLoss()
 	require.NoError(t, r.start())
-	require.NotNil(t, r.n.Table(), "one that is as new as the list of nodes")
+	require.NotNil(t, r.n.Table(), "the stored table is at least as new as the last change of nodes")
 	r.pass(3 * time.Second)
 	r.sent = nil
-	r.n.Receive(7, appendReport(nil, &report{body: placement.Report{Node: 7, Store: 70, Address: "there"}}))
+	r.n.Receive(7, envelope.AppendReport(nil, &envelope.Report{Body: placement.Report{Node: 7, Store: 70, Address: "there"}}))
 	r.settle()
 	require.NotEmpty(t, r.sent)
-	d, err := decode(r.sent[0].payload)
+	d, err := envelope.Decode(r.sent[0].payload)
 	require.NoError(t, err)
-	require.Equal(t, env.NodeID(1), d.response.leader)
-	require.NotEmpty(t, d.response.refused, "it did not ask to join")
-	got, err := placement.DecodeTable(d.response.table)
+	require.Equal(t, env.NodeID(1), d.Response.Leader)
+	require.NotEmpty(t, d.Response.Rejection, "it did not ask to join")
+	got, err := placement.DecodeTable(d.Response.Table)
 	require.NoError(t, err)
 	require.Equal(t, r.n.Table().Version, got.Version)
 }
 
-// Goal: a node that no longer leads the metadata group names neither itself nor the asker as its
-// leader, so that two such nodes do not keep each other. Method: all that it can remember.
-func TestOldDriversAreNotNamed(t *testing.T) {
-	r := shard(t, 2)
-	r.turn()
-	for _, known := range []struct{ leader, driver, want env.NodeID }{
-		{1, 0, 0},
-		{7, 0, 0},
-		{1, 7, 0},
-		{3, 7, 3},
-		{1, 3, 3},
-	} {
-		r.n.agent.leaders[placement.MetaGroup], r.n.agent.driverNode = known.leader, known.driver
-		r.sent = nil
-		r.n.Receive(7, appendReport(nil, &report{body: placement.Report{Node: 7, Store: 70, Address: "there"}}))
-		require.Len(t, r.sent, 1)
-		d, err := decode(r.sent[0].payload)
-		require.NoError(t, err)
-		require.Equal(t, known.want, d.response.leader, "%+v", known)
-	}
-}
-
 // Goal: a node does not rely on its own replica of the metadata group, which may be outdated.
-// Method: the leader that the replica knows answers no report.
+// Method: the leader that the replica knows responds to no report.
 func TestReportsGoToOthersIfTheKnownLeaderIsSilent(t *testing.T) {
 	r := &rig{t: t, cfg: shard(t, 2).cfg, disk: netsim.NewDisk(1, netsim.DiskConfig{}), wall: 1000}
 	r.cfg.Members = append(r.cfg.Members, Member{ID: 2, ClientAddress: "two"}, Member{ID: 3, ClientAddress: "three"})
@@ -252,7 +232,7 @@ func TestReportsGoToOthersIfTheKnownLeaderIsSilent(t *testing.T) {
 		r.settle()
 		require.Equal(t, raft.ReplicaID(2), r.n.Replica(placement.MetaGroup).Raft().Leader())
 		r.sent, r.now = nil, r.now.Add(r.cfg.Sharding.ReportEvery)
-		r.n.agent.report(r.now)
+		r.n.control.Agent.Turn(r.now)
 		for _, s := range r.sent {
 			asked[s.to] = true
 		}
@@ -270,7 +250,7 @@ func TestReplicasThatTheTableNamesBeginAfterARestart(t *testing.T) {
 		}
 		r.now = max(r.armed, r.now.Add(time.Millisecond))
 		r.n.Tick()
-		for again := true; again; { // but the last write of the log
+		for again := true; again; { // Run everything except the last log write.
 			r.turn()
 			again = r.run(env.LaneSnapshot) || r.run(env.LaneApply)
 			if n := len(tablePartitions(r.n.Table())); n < 4 {
@@ -291,7 +271,7 @@ func TestReplicasThatTheTableNamesBeginAfterARestart(t *testing.T) {
 
 // Goal: NODE-10, idle groups cost a turn nothing. Method: count the groups that take part when one
 // is used.
-func TestATurnCostsOnlyWhatHasSomethingToDo(t *testing.T) {
+func TestIdleGroupsTakeNoPartInATurn(t *testing.T) {
 	r := formed(t, 32)
 	r.turn()
 	r.n.Request(&kvpb.Request{
@@ -302,7 +282,7 @@ func TestATurnCostsOnlyWhatHasSomethingToDo(t *testing.T) {
 	require.Equal(t, raft.GroupID(7), r.n.groups.turning[0].id)
 	deadlines := make([]env.Instant, 0, 33)
 	for _, g := range r.n.groups.all {
-		require.Equal(t, g, r.n.groups.due[g.heapAt])
+		require.Equal(t, g, r.n.groups.due[g.heapIndex])
 		deadlines = append(deadlines, g.deadline)
 	}
 	require.Equal(t, slices.Min(deadlines), r.n.groups.deadline())
@@ -316,7 +296,7 @@ func TestAnOlderTableIsIgnored(t *testing.T) {
 	old.Version--
 	old.Cluster.Version--
 	for _, table := range [][]byte{placement.AppendTable(nil, &old), []byte("noise")} {
-		r.n.Receive(2, appendReportResponse(nil, &reportResponse{leader: 2, table: table}))
+		r.n.Receive(2, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: 2, Table: table}))
 		r.settle()
 		require.Same(t, is, r.n.Table())
 	}
@@ -342,7 +322,7 @@ func TestMembersOfAPartitionAreNotChangedByHand(t *testing.T) {
 
 // Goal: idle groups do not keep log segments. Method: write much more than CompactBytes to one of
 // many partitions.
-func TestIdleGroupsHoldNoSegmentsBack(t *testing.T) {
+func TestIdleGroupsPinNoLogSegments(t *testing.T) {
 	r := shard(t, 8)
 	r.cfg.CompactBytes = 32 << 10
 	require.NoError(t, r.start())
@@ -360,16 +340,17 @@ func TestIdleGroupsHoldNoSegmentsBack(t *testing.T) {
 }
 
 // Goal: VerifyTable finds a damaged table and unknown records, and a node starts nevertheless.
-func TestADamagedTableIsFoundAndDoneWithout(t *testing.T) {
+func TestADamagedTableIsDetectedAndIgnored(t *testing.T) {
+	tableKey := func() []byte { return []byte{0, 0, 0, 0, 0, 0, 0, 0, 1} }
 	r := formed(t, 2)
-	version, err := VerifyTable(r.engine)
+	version, err := control.VerifyTable(r.engine)
 	require.NoError(t, err)
 	require.Equal(t, r.n.Table().Version, version)
 	b := r.engine.NewBatch()
 	b.Set(tableKey(), []byte("noise"))
 	require.NoError(t, r.engine.Apply(b))
 	require.NoError(t, r.engine.Flush())
-	_, err = VerifyTable(r.engine)
+	_, err = control.VerifyTable(r.engine)
 	require.Error(t, err)
 	r.disk.PowerLoss()
 	require.NoError(t, r.start())
@@ -380,12 +361,12 @@ func TestADamagedTableIsFoundAndDoneWithout(t *testing.T) {
 	b = r.engine.NewBatch()
 	b.Set(append(tableKey(), 1), nil)
 	require.NoError(t, r.engine.Apply(b))
-	_, err = VerifyTable(r.engine)
+	_, err = control.VerifyTable(r.engine)
 	require.ErrorContains(t, err, "unknown record")
 }
 
 // Goal: writes that wait for the log continue after a batch and after a deletion of segments.
-func TestWaitingWritesGoOnWhenTheLogIsIdle(t *testing.T) {
+func TestWaitingWritesResumeWhenTheLogIsIdle(t *testing.T) {
 	r := formed(t, 1)
 	for _, work := range []env.Job{&r.n.commit, (*prune)(&r.n.commit)} {
 		r.n.commit.writing = true
@@ -398,15 +379,4 @@ func TestWaitingWritesGoOnWhenTheLogIsIdle(t *testing.T) {
 		r.settle()
 		require.Equal(t, kvpb.Code_OK, c.code())
 	}
-}
-
-// Goal: the wait for late founders counts from the node's start, but a new driver waits for reports
-// of all nodes.
-func TestNewDriverDoesNotWaitAnewForLateFounders(t *testing.T) {
-	cfg := placement.DriverConfig{ReportEvery: time.Second, ExpectFor: 30 * time.Second}
-	require.Equal(t, 30*time.Second, expectFor(&cfg, 0))
-	require.Equal(t, 20*time.Second, expectFor(&cfg, 10*time.Second))
-	require.Equal(t, reportRounds*time.Second, expectFor(&cfg, time.Hour))
-	cfg.ExpectFor = time.Second
-	require.Equal(t, time.Second, expectFor(&cfg, 0), "it never waits longer than it is told to")
 }

@@ -7,10 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 )
 
-// NODE-20: clients that fail to take snapshots leave room for others, and those that take some and
-// vanish do so after a while. One that is read stays.
+// NODE-20: failed attempts to take a cluster snapshot do not crowd out others, and abandoned
+// snapshots are evicted after a while. A snapshot that is being read stays.
 func TestAbandonedSnapshotsMakeRoom(t *testing.T) {
 	r := newRig(t, 1).lead()
 	ask := func(kind kvpb.RequestKind, snapshot uint64) kvpb.Code {
@@ -19,45 +20,45 @@ func TestAbandonedSnapshotsMakeRoom(t *testing.T) {
 		return c.code()
 	}
 	take := func(snapshot uint64, confirm bool) kvpb.Code {
-		r.pass(time.Second) // the gate rests
+		r.pass(time.Second) // The write barrier rests between snapshots.
 		code := ask(kvpb.RequestKind_SNAPSHOT_TAKE, snapshot)
 		if confirm && code == kvpb.Code_OK {
 			code = ask(kvpb.RequestKind_SNAPSHOT_CONFIRM, snapshot)
 		}
 		return code
 	}
-	for i := range uint64(3 * maxSnapshots) {
+	for i := range uint64(3 * front.MaxSnapshots) {
 		require.Equal(t, kvpb.Code_OK, take(100+i, false))
 	}
-	for i := range uint64(maxSnapshots) {
+	for i := range uint64(front.MaxSnapshots) {
 		require.Equal(t, kvpb.Code_OK, take(1+i, true))
 	}
 	require.Equal(t, kvpb.Code_OVERLOADED, take(50, true))
 	for range 3 {
-		r.pass(snapshotGone / 2)
+		r.pass(front.SnapshotEvictAfter / 2)
 		require.Equal(t, kvpb.Code_OK, ask(kvpb.RequestKind_SNAPSHOT_SCAN, 1))
 	}
 	require.Equal(t, kvpb.Code_OK, take(50, true))
 	require.Equal(t, kvpb.Code_OK, ask(kvpb.RequestKind_SNAPSHOT_SCAN, 1))
 	require.Equal(t, kvpb.Code_SNAPSHOT_GONE, ask(kvpb.RequestKind_SNAPSHOT_SCAN, 2))
-	r.pass(snapshotIdle)
+	r.pass(front.SnapshotIdleTimeout)
 	require.Equal(t, kvpb.Code_SNAPSHOT_GONE, ask(kvpb.RequestKind_SNAPSHOT_SCAN, 1))
-	require.Empty(t, r.n.snapshots.list)
+	require.Zero(t, r.n.front.Usage().SnapshotViews)
 }
 
 // NODE-20: a client that takes a snapshot again, under the same id, reads the new state. A request
-// that comes again when the snapshot is confirmed, and perhaps read, changes nothing.
+// that is repeated after the snapshot was confirmed, and perhaps read, changes nothing.
 func TestASnapshotIsTakenAgainUntilItIsConfirmed(t *testing.T) {
 	r := newRig(t, 1).lead()
 	ask := func(kind kvpb.RequestKind, within time.Duration) *kvpb.Response {
 		c := r.call(&kvpb.Request{Kind: kind, Snapshot: 1})
 		r.pass(within)
 		r.settle()
-		require.Len(t, c.answers, 1)
-		return c.answers[0]
+		require.Len(t, c.responses, 1)
+		return c.responses[0]
 	}
 	first := ask(kvpb.RequestKind_SNAPSHOT_TAKE, 50*time.Millisecond)
-	r.pass(950 * time.Millisecond) // the gate opens and rests; the state is still there
+	r.pass(950 * time.Millisecond) // The write barrier is lifted and rests, but the view is kept.
 	r.call(writing(op(kvpb.OpKind_PUT, "k", "v")))
 	r.settle()
 	second := ask(kvpb.RequestKind_SNAPSHOT_TAKE, 0)

@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
@@ -14,48 +13,25 @@ import (
 func (n *Node) Status() *kvpb.NodeStatus {
 	s := &kvpb.NodeStatus{
 		Node: uint64(n.cfg.ID), Cluster: n.cfg.Cluster, ClusterName: n.cfg.ClusterName, Version: n.cfg.Version,
-		UptimeMs: uint64(n.host.Now().Sub(n.started) / time.Millisecond), Store: n.deps.Recovery.Store,
+		UptimeMs: uint64(n.host.Now().Sub(n.started) / time.Millisecond), Store: n.store,
 	}
-	if n.failure != nil {
-		s.Failure = n.failure.Error()
+	if n.run.failure != nil {
+		s.Failure = n.run.failure.Error()
 	}
 	if n.Rejoining() {
 		s.Health, s.HealthReason = kvpb.Health_REJOINING, n.cfg.Damage
 	}
-	s.Members = n.members()
-	s.Sharded, s.TableVersion, s.Refused = n.cfg.sharded(), n.agent.version(), n.agent.refused
-	s.ClusterId, s.Level, s.MaxLevel = n.clusterID(), uint32(n.level()), uint32(n.levels.supported())
+	dir := n.control.Directory
+	s.Members = dir.Members()
+	s.Sharded, s.TableVersion, s.Refused = n.cfg.sharded(), dir.TableVersion(), dir.Rejection()
+	s.ClusterId, s.Level, s.MaxLevel = dir.ClusterID(), uint32(dir.Level()), uint32(n.cfg.Limits.MaxLevel)
 	for r := range n.Replicas() {
-		s.Groups = append(s.Groups, n.groupStatus(r))
+		s.Groups = append(s.Groups, groupStatus(r))
 	}
 	return s
 }
 
-// members are those of the configuration, or without one the nodes known at the start.
-func (n *Node) members() (members []*kvpb.Member) {
-	if n.cfg.sharded() {
-		return n.agent.members()
-	}
-	if r := n.Replica(TheGroup); r != nil {
-		for _, m := range r.Raft().Configuration().Members {
-			address := n.addressOf(env.NodeID(m.Node()))
-			members = append(members, &kvpb.Member{
-				Node: raft.ReplicaID(m.ID).Node(), PeerAddress: address, ClientAddress: address,
-			})
-		}
-	}
-	if len(members) > 0 {
-		return members
-	}
-	for _, m := range n.cfg.Members {
-		members = append(members, &kvpb.Member{
-			Node: uint64(m.ID), PeerAddress: m.PeerAddress, ClientAddress: m.ClientAddress,
-		})
-	}
-	return members
-}
-
-func (n *Node) groupStatus(r *replica.Replica) *kvpb.GroupStatus {
+func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 	core := r.Raft()
 	st := core.Status()
 	config := core.Configuration()

@@ -19,8 +19,8 @@ func txnRig(t *testing.T) (r *rig, sessions [4]uint64, keys [4]string) {
 	return r, sessions, keys
 }
 
-func txnOf(home, session, seq uint64, ops ...*kvpb.Op) *kvpb.Request {
-	return &kvpb.Request{Kind: kvpb.RequestKind_TXN, Partition: home, Session: session, Seq: seq, Ops: ops}
+func txnOf(coordinator, session, seq uint64, ops ...*kvpb.Op) *kvpb.Request {
+	return &kvpb.Request{Kind: kvpb.RequestKind_TXN, Partition: coordinator, Session: session, Seq: seq, Ops: ops}
 }
 
 // atRest requires that no partition has anything left of a transaction.
@@ -29,11 +29,12 @@ func (r *rig) atRest() {
 	for rep := range r.n.Replicas() {
 		require.False(r.t, rep.Txns().Any(), "partition %d: %+v", rep.Group(), rep.Txns())
 	}
-	require.Zero(r.t, r.n.txns.Running())
+	require.Zero(r.t, r.n.front.Usage().Transactions)
 }
 
 // Goal: a transaction writes in all its partitions or in none, and a repetition gets the first
-// result. Method: one that succeeds, and ones with a condition that fails in the home or elsewhere.
+// result. Method: one that succeeds, and ones with a condition that fails in the coordinator
+// partition or in a participant.
 func TestTransactionsOverPartitions(t *testing.T) {
 	r, s, k := txnRig(t)
 	req := txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[1], "one"), op(kvpb.OpKind_GET, k[3], ""), op(kvpb.OpKind_PUT, k[2], "two"), op(kvpb.OpKind_INCREMENT, k[3], ""))
@@ -68,8 +69,9 @@ func TestTransactionsOverPartitions(t *testing.T) {
 	r.atRest()
 }
 
-// Goal: transactions that want the same keys all end, one after the other. Method: many at once
-// that increment in all partitions, with homes in all of them, beside plain increments.
+// Goal: transactions that conflict on the same keys all finish, one after the other. Method: many
+// at once that increment in all partitions, coordinated by each partition, mixed with plain
+// increments.
 func TestConflictingTransactionsAllEnd(t *testing.T) {
 	r, s, k := txnRig(t)
 	var calls []*call
@@ -79,16 +81,16 @@ func TestConflictingTransactionsAllEnd(t *testing.T) {
 		return o
 	}
 	for seq := uint64(1); seq <= 5; seq++ {
-		for home := uint64(1); home <= 3; home++ {
-			calls = append(calls, r.call(txnOf(home, s[home], seq, increment(1), increment(2), increment(3))))
-			plain := writing(increment(home))
-			plain.Partition = home
+		for coordinator := uint64(1); coordinator <= 3; coordinator++ {
+			calls = append(calls, r.call(txnOf(coordinator, s[coordinator], seq, increment(1), increment(2), increment(3))))
+			plain := writing(increment(coordinator))
+			plain.Partition = coordinator
 			calls = append(calls, r.call(plain))
 		}
 	}
 	r.pass(5 * time.Second)
 	for _, c := range calls {
-		require.Equal(t, kvpb.Code_OK, c.code(), "%v", c.answers)
+		require.Equal(t, kvpb.Code_OK, c.code(), "%v", c.responses)
 	}
 	for p := uint64(1); p <= 3; p++ {
 		require.Equal(t, "20", string(r.in(p, reading(k[p])).Results[0].Value))
@@ -96,8 +98,8 @@ func TestConflictingTransactionsAllEnd(t *testing.T) {
 	r.atRest()
 }
 
-// Goal: bad transactions are refused with a reason. Method: one for each rule.
-func TestBadTransactionsAreRefused(t *testing.T) {
+// Goal: bad transactions are rejected with a reason. Method: one for each rule.
+func TestBadTransactionsAreRejected(t *testing.T) {
 	r, s, k := txnRig(t)
 	leased := op(kvpb.OpKind_LEASED_PUT, k[1], "v")
 	leased.Lease = 1<<63 | 1

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 )
 
 // An upgrade is not done while the nodes report different levels, since the lower report may be out
@@ -14,27 +15,27 @@ import (
 func TestUpgradeIsOnlyDoneAtTheHighestLevel(t *testing.T) {
 	const old, current = feature.LevelFirst, feature.MaxLevel
 	r := newRig(t, 2).lead()
-	upgrade := func(peer readiness) (resp *kvpb.UpgradeResponse) {
-		peer.store = r.n.Replica(TheGroup).Raft().Configuration().Members[1].Store
-		r.n.Receive(2, appendReadiness(nil, peer))
+	upgrade := func(peer envelope.Readiness) (resp *kvpb.UpgradeResponse) {
+		peer.Store = r.n.Replica(TheGroup).Raft().Configuration().Members[1].Store
+		r.n.Receive(2, envelope.AppendReadiness(nil, peer))
 		r.n.Upgrade(&kvpb.UpgradeRequest{}, func(got *kvpb.UpgradeResponse) { resp = got })
 		r.settle()
-		r.answerPeers()
+		r.acceptAll()
 		require.Equal(t, kvpb.Code_OK, resp.Code, resp.Message)
 		require.EqualValues(t, current, resp.Target)
 		return resp
 	}
-	require.False(t, upgrade(readiness{supported: current, accepted: old, lowest: old}).Done, "the leader is the old node")
+	require.False(t, upgrade(envelope.Readiness{Supported: current, Accepted: old, Lowest: old}).Done, "the leader is the old node")
 
 	r.cfg.Limits.MaxLevel, r.cfg.Start = current, StartAsIs
 	require.NoError(t, r.start())
 	r.lead()
-	resp := upgrade(readiness{supported: old, accepted: old, lowest: old})
+	resp := upgrade(envelope.Readiness{Supported: old, Accepted: old, Lowest: old})
 	require.False(t, resp.Done)
 	require.Contains(t, resp.Message, "waiting for node 2")
 	for range 3 {
-		require.False(t, upgrade(readiness{supported: current, accepted: current, lowest: old}).Done)
+		require.False(t, upgrade(envelope.Readiness{Supported: current, Accepted: current, Lowest: old}).Done)
 	}
 	require.EqualValues(t, current, r.n.Status().Level)
-	require.True(t, upgrade(readiness{supported: current, accepted: current, lowest: current}).Done)
+	require.True(t, upgrade(envelope.Readiness{Supported: current, Accepted: current, Lowest: current}).Done)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/front"
 )
 
 func watching(after uint64, keys ...string) *kvpb.Request {
@@ -18,13 +19,13 @@ func watching(after uint64, keys ...string) *kvpb.Request {
 	return req
 }
 
-// NODE-22: a watch gets each change of its keys behind its index, or is refused with the reason.
-func TestWatchIsAnsweredWholeOrRefused(t *testing.T) {
+// NODE-22: a watch gets each change of its keys after its index, or is rejected with the reason.
+func TestWatchGetsAllChangesOrIsRejected(t *testing.T) {
 	r := newRig(t, 1).lead()
 	start := r.status().Last
 	waiting := r.call(watching(start, "a"))
 	r.settle()
-	require.Empty(t, waiting.answers, "nothing has changed")
+	require.Empty(t, waiting.responses, "nothing has changed")
 	for _, key := range []string{"b", "a", "a"} {
 		require.Equal(t, kvpb.Code_CODE_UNSPECIFIED, r.call(putting(key, "v")).code())
 		r.settle()
@@ -36,22 +37,22 @@ func TestWatchIsAnsweredWholeOrRefused(t *testing.T) {
 	all := r.call(watching(start, "a"))
 	r.settle()
 	require.Equal(t, kvpb.Code_OK, all.code())
-	require.Len(t, all.answers[0].Changes, 2)
+	require.Len(t, all.responses[0].Changes, 2)
 
 	for message, req := range map[string]*kvpb.Request{
 		"got 0":             watching(start, ""),
-		"split it":          watching(start, strings.Split(strings.Repeat("k ", MaxWatchKeys), " ")...),
+		"split it":          watching(start, strings.Split(strings.Repeat("k ", front.MaxWatchKeys), " ")...),
 		"the limit of keys": {Kind: kvpb.RequestKind_WATCH, ScanPrefix: make([]byte, r.cfg.Limits.MaxKey+1)},
 	} {
 		got := r.call(req)
 		require.Equal(t, kvpb.Code_INVALID, got.code(), message)
-		require.Contains(t, got.answers[0].Message, message)
+		require.Contains(t, got.responses[0].Message, message)
 	}
 }
 
-// NODE-22: with credit a watch is answered again and again, each time behind the answer before. The
-// answer that uses up the credit is whole, and the last one.
-func TestWatchIsAnsweredUntilItsCreditIsUsedUp(t *testing.T) {
+// NODE-22: a watch with credit gets a series of responses, each starting after the previous one.
+// The response that uses up the credit is complete, and is the last.
+func TestWatchGetsResponsesUntilItsCreditIsUsedUp(t *testing.T) {
 	r := newRig(t, 1).lead()
 	req := watching(r.status().Last, "a")
 	req.WatchCredit = 20
@@ -63,13 +64,13 @@ func TestWatchIsAnsweredUntilItsCreditIsUsedUp(t *testing.T) {
 		if i == 3 {
 			break
 		}
-		require.Len(t, w.answers, i+1)
-		got := w.answers[i]
+		require.Len(t, w.responses, i+1)
+		got := w.responses[i]
 		require.Equal(t, []any{last, i < 2, 1, size}, []any{got.ChangesAfter, got.Watching, len(got.Changes), len(got.Changes[0].Value)})
 		last = got.Index
 	}
-	require.Len(t, w.answers, 3)
-	require.Zero(t, r.n.watching)
+	require.Len(t, w.responses, 3)
+	require.Zero(t, r.n.front.Usage().Watches)
 }
 
 // A watch with credit ends in time, and when the leader changes.
@@ -88,22 +89,22 @@ func TestWatchesWithCreditEnd(t *testing.T) {
 			r.n.Tick()
 			r.settle()
 			require.Equal(t, kvpb.Code_OK, w.code())
-			require.False(t, w.answers[0].Watching)
+			require.False(t, w.responses[0].Watching)
 		}
-		require.Zero(t, r.n.watching)
+		require.Zero(t, r.n.front.Usage().Watches)
 	}
 }
 
-// A position beyond the log of a confirmed leader belongs to another history. The watch is told so,
+// A position beyond the log of a confirmed leader belongs to another history. The watch is reset,
 // instead of skipping changes until the log has grown that far. A leader that cannot confirm its
 // leadership may merely be out of date, and does not reset the watch.
 func TestWatchFromBeyondTheLogIsReset(t *testing.T) {
 	r := newRig(t, 3).lead()
 	w := r.call(watching(r.status().Last+100, "a"))
 	r.settle()
-	require.Empty(t, w.answers)
-	r.answerFrom(2, 3)
+	require.Empty(t, w.responses)
+	r.acceptAllFrom(2, 3)
 	r.settle()
 	require.Equal(t, kvpb.Code_HISTORY_GONE, w.code())
-	require.Zero(t, r.n.watching)
+	require.Zero(t, r.n.front.Usage().Watches)
 }

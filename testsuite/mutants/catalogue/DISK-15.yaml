@@ -9,6 +9,6 @@ specification:
   rule: Restart/keeps-term
 edits:
   - package: kv/node
-    func: Node.recoverReplicas
-    old: 'if len(n.groups.all) > 0 || n.cfg.Start != StartBootstrap {'
-    new: 'if len(n.groups.all) > 0 {'
+    func: lifecycle.recoverReplicas
+    old: 'if len(l.groups.all) > 0 || l.cfg.Start != StartBootstrap {'
+    new: 'if len(l.groups.all) > 0 {'

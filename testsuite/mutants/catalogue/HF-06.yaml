@@ -8,7 +8,7 @@ oracles: [liveness]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.init
-    old: 'a.encoded = placement.AppendTable(nil, a.table)'
+  - package: kv/node/control
+    func: Directory.load
+    old: 'd.encoded = placement.AppendTable(nil, d.table)'
     new: ''

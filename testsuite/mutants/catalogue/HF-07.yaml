@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/node
     func: New
-    old: 'n.agent.createInitial()'
+    old: 'n.control.Agent.CreateInitialReplicas()'
     new: ''

@@ -1,5 +1,5 @@
 id: HF-08
-title: a node believes its own replica of the metadata group, which was removed long ago
+title: a node trusts its own replica of the metadata group, which was removed long ago
 origin: own
 source: Holdfast, seed 133 with partitions
 directed:
@@ -8,7 +8,7 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.report
-    old: 'leader != 0 && a.driverNode == 0 && a.attempts%2 == 0 {'
+  - package: kv/node/control
+    func: Agent.report
+    old: 'leader != 0 && dir.driverNode == 0 && a.attempts%2 == 0 {'
     new: 'leader != 0 {'

@@ -1,5 +1,5 @@
 id: HF-10
-title: a node that lost its disk does not ask the metadata group to rejoin it
+title: a node that lost its disk does not ask to rejoin the metadata group
 origin: own
 source: Holdfast, seeds 30 and 56 with partitions
 sharded: true
@@ -8,7 +8,7 @@ oracles: [liveness, core-invariant, election-safety, leadership, leader-append-o
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: Node.Rejoining
-    old: 'return !n.agent.recorded() || n.agent.inMetaGroup() && !n.isMember(placement.MetaGroup)'
-    new: 'return !n.agent.recorded()'
+  - package: kv/node/control
+    func: Rejoiner.Rejoining
+    old: 'return !j.dir.recorded() || j.dir.assigned(placement.MetaGroup, j.cfg.ID) && !j.isMember(placement.MetaGroup)'
+    new: 'return !j.dir.recorded()'

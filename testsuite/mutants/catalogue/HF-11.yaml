@@ -8,9 +8,9 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.adopt
-    old: 'a.store.save(a.encoded, !same || !sameUsers)'
+  - package: kv/node/control
+    func: Agent.adopt
+    old: 'a.store.save(a.dir.encoded, mustFlush)'
     new: |
-      _ = same
-      a.store.save(a.encoded, false)
+      _ = mustFlush
+      a.store.save(a.dir.encoded, false)

@@ -1,5 +1,5 @@
 id: HF-16
-title: a node destroys its replicas when any other node tells it to
+title: a node destroys its replicas on the order of any other node
 origin: own
 source: Holdfast, found by review
 sharded: true
@@ -8,7 +8,7 @@ oracles: [placement]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.applyResponse
-    old: 'if !a.holdsMetadata(from) {'
+  - package: kv/node/control
+    func: Agent.receiveResponse
+    old: 'if !dir.assigned(placement.MetaGroup, from) {'
     new: 'if from == 0 {'

@@ -1,14 +1,14 @@
 id: HF-16b
-title: a node that is in no record has a replica replaced by a new one
+title: a node that is not in the table can have a replica replaced by a new one
 origin: own
 source: Holdfast, found by review
 directed:
   package: ./kv/node
-  run: TestStrangersReplaceNoReplicas
+  run: TestUnknownNodesReplaceNoReplicas
 specification:
   class: other-layer
 edits:
   - package: kv/node
-    func: Node.receiver
-    old: 'if n.agent.isStranger(from) {'
+    func: lifecycle.recipient
+    old: 'if l.isUnknown(from) {'
     new: 'if from == 0 {'

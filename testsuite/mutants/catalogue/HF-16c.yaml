@@ -4,11 +4,11 @@ origin: own
 source: Holdfast, found by review
 directed:
   package: ./kv/node
-  run: TestStrangersLeadNoPartitions
+  run: TestUnknownNodesLeadNoPartitions
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.deliverReport
-    old: 'if a.isStranger(from) || a.isRemoved(from) {'
-    new: 'if a.isRemoved(from) {'
+  - package: kv/node/control
+    func: Agent.receiveReport
+    old: 'if a.dir.IsUnknown(from) || a.dir.IsRemoved(from) {'
+    new: 'if a.dir.IsRemoved(from) {'

@@ -8,7 +8,7 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.applyResponse
-    old: '&& (a.table == nil || t.Cluster.ID() == a.table.Cluster.ID()) {'
+  - package: kv/node/control
+    func: Agent.receiveResponse
+    old: '&& (dir.table == nil || t.Cluster.ID() == dir.table.Cluster.ID()) {'
     new: '{'

@@ -8,7 +8,7 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.deliverReport
-    old: 'o.table = a.tableFor(from)'
-    new: 'o.table = a.encoded'
+  - package: kv/node/control
+    func: Agent.receiveReport
+    old: 'resp.Table = a.dir.tableFor(from)'
+    new: 'resp.Table = a.dir.encoded'

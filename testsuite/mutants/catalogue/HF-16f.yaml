@@ -8,7 +8,7 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.accepts
-    old: 'return isA(payload, kindReport) || isA(payload, kindLevelReady)'
+  - package: kv/node/control
+    func: Directory.Accepts
+    old: 'return kind == envelope.KindReport || kind == envelope.KindReadiness'
     new: 'return true'

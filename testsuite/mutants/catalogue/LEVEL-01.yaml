@@ -7,7 +7,7 @@ quick: true
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: levels.isReady
-    old: 'return ok && (store == 0 || r.store == store) && min(r.supported, r.accepted) >= level'
-    new: 'return ok || r.store != store || level > 0'
+  - package: kv/node/control
+    func: Levels.isReady
+    old: 'return ok && (store == 0 || r.Store == store) && min(r.Supported, r.Accepted) >= level'
+    new: 'return ok || r.Store != store || level > 0'

@@ -1,5 +1,5 @@
 id: LEVEL-03
-title: a node says that it keeps its data from older programs before that is durable
+title: a node reports that its data is protected from older programs before that is durable
 origin: own
 source: Holdfast, the guard of data directories against older programs
 seeds: 10000
@@ -7,7 +7,7 @@ oracles: [state-hash, recovery]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
+  - package: kv/node/control
     func: acceptLevel.Run
-    old: 'j.err = j.node.deps.Gate.Accept(j.level) }'
+    old: 'j.err = j.levels.gate.Accept(j.level) }'
     new: '}'

@@ -8,7 +8,7 @@ sharded: true
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: Node.raiseGroup
-    old: '(g.id != placement.MetaGroup || n.levels.foundersReady(g.replica, t.Cluster.Level))'
-    new: '(g.id != placement.MetaGroup || t.Cluster.Level > 0)'
+  - package: kv/node/control
+    func: Levels.RaiseGroup
+    old: '(r.Group() != placement.MetaGroup || l.metaMembersReady(r, t.Cluster.Level))'
+    new: '(r.Group() != placement.MetaGroup || t.Cluster.Level > 0)'

@@ -10,6 +10,6 @@ specification:
   reason: The destroyed replica returns with its term, vote and log, which is an ordinary restart to Raft.
 edits:
   - package: kv/node
-    func: Node.continueDestroy
-    old: 'n.commit.gathering.records = append(n.commit.gathering.records, record{group: g.id, replica: g.pendingDestroy, destroyed: true})'
+    func: lifecycle.continueDestroy
+    old: 'l.commit.addTombstone(g.id, g.pendingDestroy)'
     new: ''

@@ -10,6 +10,6 @@ specification:
   reason: The log panics on the first record of the second replica with that ID, before the replica starts.
 edits:
   - package: kv/node
-    func: Node.continueDestroy
+    func: lifecycle.continueDestroy
     old: 'g.replica, g.pendingDestroy = nil, 0'
     new: 'g.replica, g.pendingDestroy, g.newest = nil, 0, 0'

@@ -8,6 +8,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/node
-    func: Node.checkLiveness
-    old: 'n.wake(now, w)'
+    func: liveness.turn
+    old: 'l.wake(now, p)'
     new: ''

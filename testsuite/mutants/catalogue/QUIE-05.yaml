@@ -9,6 +9,6 @@ specification:
   class: not-safety
 edits:
   - package: kv/node
-    func: Node.deliverAlive
-    old: 'n.wake(now, w) // after a restart its groups are not quiescent'
+    func: liveness.receive
+    old: 'l.wake(now, p)'
     new: ''

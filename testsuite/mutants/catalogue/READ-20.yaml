@@ -1,5 +1,5 @@
 id: READ-20
-title: a node confirms the reads of a leader although it has a newer term
+title: a node confirms a leadership check although it has a newer term
 origin: own
 source: "package node, NODE-24"
 sharded: true
@@ -10,6 +10,6 @@ specification:
   rule: ConfirmLeader/no-newer-term
 edits:
   - package: kv/node
-    func: readRounds.deliverQuestion
-    old: 'return r.Raft().Term() > x.term'
+    func: leaderChecks.receiveChecks
+    old: 'return r.Raft().Term() > x.Term'
     new: 'return false'

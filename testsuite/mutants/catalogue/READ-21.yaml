@@ -1,5 +1,5 @@
 id: READ-21
-title: the answer to an earlier question confirms later reads
+title: the response to an earlier leadership check confirms later reads
 origin: own
 source: "package node, NODE-24"
 sharded: true
@@ -10,10 +10,10 @@ specification:
   rule: GrantReadIndex/confirmations-sent
 edits:
   - package: kv/node
-    func: readRounds.deliverAnswer
-    old: 'if g == nil || g.replica == nil || g.confirming != x.readRound {'
+    func: leaderChecks.receiveConfirmations
+    old: 'if g == nil || g.replica == nil || g.confirming != (readRound{x.Term, x.Round}) {'
     new: |
       if g != nil {
-      	x.readRound = g.confirming
+      	x.Term, x.Round = g.confirming.term, g.confirming.round
       }
       if g == nil || g.replica == nil {

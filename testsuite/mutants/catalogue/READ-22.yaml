@@ -1,20 +1,20 @@
 id: READ-22
-title: an answer also confirms the groups that it leaves out
+title: the response to a leadership check also confirms the groups that it leaves out
 origin: own
 source: "package node, NODE-24"
 sharded: true
 directed:
   package: ./kv/node
-  run: TestAnswersConfirmOnlyTheGroupsThatTheyName
+  run: TestResponsesConfirmOnlyTheGroupsThatTheyName
 specification:
   class: covered
   rule: GrantReadIndex/confirmations-sent
 edits:
   - package: kv/node
-    func: readRounds.deliverAnswer
-    old: 'p.silentFrom = env.Never'
+    func: leaderChecks.receiveConfirmations
+    old: 'p.unresponsiveAt = env.Never'
     new: |
-      p.silentFrom = env.Never
-      for _, g := range c.node.groups.all {
-      	about = append(about, roundQuestion{g.id, 0, g.confirming})
+      p.unresponsiveAt = env.Never
+      for _, g := range c.groups.all {
+      	checks = append(checks, envelope.LeaderCheck{Group: g.id, Term: g.confirming.term, Round: g.confirming.round})
       }

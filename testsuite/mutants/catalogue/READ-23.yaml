@@ -1,5 +1,5 @@
 id: READ-23
-title: a node confirms reads for a replica that it has lost or destroyed
+title: a node confirms a leadership check for a replica that it has lost or destroyed
 origin: own
 source: "package node, NODE-24"
 sharded: true
@@ -11,6 +11,6 @@ specification:
   rule: ConfirmLeader/no-newer-term
 edits:
   - package: kv/node
-    func: readRounds.deliverQuestion
+    func: leaderChecks.receiveChecks
     old: 'return true'
     new: 'return false'

@@ -8,18 +8,9 @@ oracles: [routing/two-partitions, linearizability, read-index]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: Node.route
-    old: |
-      for _, op := range q.req.Ops {
-      	if op == nil || q.req.Kind == kvpb.RequestKind_TXN {
-      		continue // checkRequest says so; a transaction may have any keys
-      	}
-      	if message := misplaced(&t.Cluster, partition, op.Key); message != "" {
-      		q.refuse(kvpb.Code_INVALID, message)
-      		return false
-      	}
-      }
+  - package: kv/node/front
+    func: request.route
+    old: 'err = checkKeys(&t.Cluster, partition, q.req.Ops)'
     new: ''
   - package: kv/client/core
     func: Core.groupOf

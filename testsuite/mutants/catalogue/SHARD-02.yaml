@@ -7,11 +7,7 @@ sharded: true
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: Node.route
-    old: |
-      if op == nil || q.req.Kind == kvpb.RequestKind_TXN {
-      	continue // checkRequest says so; a transaction may have any keys
-    new: |
-      if op == nil || q.req.Kind != kvpb.RequestKind_WRITE {
-      	continue // checkRequest says so
+  - package: kv/node/front
+    func: request.route
+    old: 'if err == nil && !q.kind.spansPartitions {'
+    new: 'if err == nil && q.req.Kind == kvpb.RequestKind_WRITE {'

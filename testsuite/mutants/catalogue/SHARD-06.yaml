@@ -8,11 +8,10 @@ oracles: [placement/member-destroyed, liveness]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.applyResponse
-    old: |
-      if known := a.node.groups.get(raft.GroupID(g.Group)); known != nil {
-      	a.node.destroy(known, raft.ReplicaID(g.Replica))
+  - package: kv/node/control
+    func: Agent.receiveResponse
+    old: 'a.lifecycle.Destroy(raft.GroupID(g.Group), raft.ReplicaID(g.Replica))'
     new: |
-      if known := a.node.groups.get(raft.GroupID(g.Group)); known != nil && known.replica != nil {
-      	a.node.destroy(known, known.replica.ID())
+      if r := a.replicas.Replica(raft.GroupID(g.Group)); r != nil {
+      	a.lifecycle.Destroy(r.Group(), r.ID())
+      }

@@ -15,7 +15,7 @@ edits:
       	ops[i].Cond, ops[i].CondVersion = kvop.CondVersion, op.IfVersion
       }
     new: 'Value: op.Value}'
-  - package: kv/node
-    func: agent.turnDriver
-    old: 'use(meta).Read('
-    new: 'use(meta).ReadStale('
+  - package: kv/node/control
+    func: Driver.Turn
+    old: 'Use(meta).Read('
+    new: 'Use(meta).ReadStale('

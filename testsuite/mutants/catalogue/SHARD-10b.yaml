@@ -8,7 +8,7 @@ oracles: [liveness]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.turnDriver
-    old: 'use(meta).Read('
-    new: 'use(meta).ReadStale('
+  - package: kv/node/control
+    func: Driver.Turn
+    old: 'Use(meta).Read('
+    new: 'Use(meta).ReadStale('

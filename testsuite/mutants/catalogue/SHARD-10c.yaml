@@ -8,7 +8,7 @@ oracles: [placement/table-goes-back]
 specification:
   class: other-layer
 edits:
-  - package: kv/node
-    func: agent.adopt
-    old: 't.Version <= a.table.Version {'
-    new: 't.Version == a.table.Version {'
+  - package: kv/node/control
+    func: Agent.adopt
+    old: 't.Version <= a.dir.table.Version {'
+    new: 't.Version == a.dir.table.Version {'

@@ -1,5 +1,5 @@
 id: SHARD-12
-title: a replica begins before the log knows, durably, that it does
+title: a replica starts before its first record is durable in the log
 origin: external
 source: "cockroachdb/cockroach PR#20939"
 sharded: true
@@ -10,17 +10,17 @@ specification:
   reason: The replica's later writes follow its first record, so it still acknowledges only what is durable.
 edits:
   - package: kv/node
-    func: Node.begin
+    func: lifecycle.create
     old: |
-      n.commit.onDurable(func() {
-      	g.beginning = 0
-      	if err := n.open(g, id, restored); err != nil {
-      		n.Fail(fmt.Errorf("starting replica %d of partition %d: %w", id, g.id, err))
+      l.commit.onDurable(func() {
+      	g.starting = 0
+      	if err := l.open(g, id, restored); err != nil {
+      		l.run.Fail(fmt.Errorf("starting replica %d of partition %d: %w", id, g.id, err))
       	}
       })
     new: |
-      g.beginning = 0
-      n.commit.onDurable(func() {})
-      if err := n.open(g, id, restored); err != nil {
-      	n.Fail(fmt.Errorf("starting replica %d of partition %d: %w", id, g.id, err))
+      g.starting = 0
+      l.commit.onDurable(func() {})
+      if err := l.open(g, id, restored); err != nil {
+      	l.run.Fail(fmt.Errorf("starting replica %d of partition %d: %w", id, g.id, err))
       }

@@ -10,6 +10,6 @@ specification:
   reason: The log panics on the first record of the second replica with that ID, before the replica starts.
 edits:
   - package: kv/node
-    func: agent.createInitial
-    old: 'g.newest == 0 && g.beginning == 0 {'
-    new: 'g.replica == nil && g.beginning == 0 {'
+    func: lifecycle.CreateInitial
+    old: 'if g.newest != 0 || g.starting != 0 {'
+    new: 'if g.replica != nil || g.starting != 0 {'

@@ -1,5 +1,5 @@
 id: SIZE-03
-title: a reused sequence number is answered with the results of another request
+title: a reused sequence number gets the results of another request
 origin: own
 source: "Holdfast ec1f492"
 directed:
@@ -8,7 +8,7 @@ directed:
 specification:
   class: other-layer
 edits:
-  - package: kv/node
+  - package: kv/node/front
     func: request.Written
     old: 'len(res.Ops) != len(q.req.Ops) {'
     new: 'len(res.Ops) < len(q.req.Ops) {'

@@ -1,5 +1,5 @@
 id: TXN-08
-title: reads of followers do not look at locks
+title: follower reads ignore key locks
 origin: external
 source: "tikv#12109"
 sharded: true
@@ -9,7 +9,7 @@ specification:
   class: covered
   rule: ReadKey/not-write-locked
 edits:
-  - package: kv/node
+  - package: kv/node/front
     func: request.Read
     old: 'if !q.req.Stale && q.blocked(m) {'
     new: 'if !q.req.Stale && !q.req.Follower && q.blocked(m) {'

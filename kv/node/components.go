@@ -1,0 +1,111 @@
+package node
+
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/control"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/node/front"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+// receiver processes a payload from another node. It returns false if it drops the payload.
+type receiver func(now env.Instant, from env.NodeID, payload []byte) bool
+
+// component connects one part of the node to the event loop. Any of its functions may be nil.
+type component struct {
+	// kinds are the kinds of messages that go to receive.
+	kinds   []envelope.Kind
+	receive receiver
+	// beforeGroups and afterGroups are called in every turn, before and after the groups take
+	// theirs. They return when the component needs another turn at the latest.
+	beforeGroups, afterGroups func(now env.Instant) env.Instant
+	// stop ends the component's pending requests. It may be called more than once.
+	stop func()
+}
+
+// listComponents returns the components in the order in which they take their turn and stop. The
+// order determines the order of messages and jobs, and with it the trace of a simulated run.
+func (n *Node) listComponents() []component {
+	type kinds = []envelope.Kind
+	c, txns := n.control, n.front.Transactions
+	return []component{
+		{kinds: kinds{envelope.KindRejoin}, receive: c.Rejoiner.Receive, beforeGroups: c.Rejoiner.Turn},
+		{beforeGroups: c.Operator.Turn, stop: c.Operator.Stop},
+		{kinds: kinds{envelope.KindAlive}, receive: n.liveness.receive, beforeGroups: n.liveness.turn},
+		{kinds: kinds{envelope.KindReport, envelope.KindReportResponse}, receive: c.Agent.Receive, beforeGroups: c.Agent.Turn},
+		{beforeGroups: c.Driver.Turn},
+		{kinds: kinds{envelope.KindLevelRequest, envelope.KindReadiness}, receive: c.Levels.Receive},
+		{beforeGroups: c.Upgrader.Turn},
+		{beforeGroups: n.front.BeforeGroups, afterGroups: n.front.AfterGroups, stop: n.front.Stop},
+		{kinds: kinds{envelope.KindHash}, receive: n.receiveHash},
+		{kinds: kinds{envelope.KindTransfer}, receive: n.receiveTransfer},
+		{beforeGroups: n.groups.touchOnlyGroup, stop: n.groups.stop},
+		// The leadership checks stop after the groups, so that the replicas reject the held reads.
+		{
+			kinds: kinds{envelope.KindLeaderCheck, envelope.KindLeaderCheckResponse}, receive: n.checks.receive,
+			beforeGroups: n.checks.release, afterGroups: n.checks.send, stop: n.checks.stop,
+		},
+		{kinds: kinds{envelope.KindTxn}, receive: txns.Receive, beforeGroups: txns.Turn},
+	}
+}
+
+// assemble creates the parts of the node, and gives each of them its collaborators.
+func (n *Node) assemble(deps Deps) (err error) {
+	cfg, host, run, groups := &n.cfg, deps.Host, &n.run, &n.groups
+	n.run = runState{id: cfg.ID, stop: n.Stop}
+	n.groups = newGroups(cfg.onlyGroup())
+	n.commit = newGroupCommit(&deps, run, groups)
+	n.applies = newApplyLanes(host, groups, cfg.ApplyLanes)
+	n.flush = newSharedFlush(cfg, &deps, groups)
+	n.liveness = newLiveness(cfg, &deps, groups)
+	n.checks = leaderChecks{cfg: cfg, host: host, groups: groups, peers: map[env.NodeID]*checkPeer{}}
+
+	n.control, err = control.New(cfg.controlConfig(&deps), control.Deps{
+		Host: host, Engine: deps.Engine, Run: run, Replicas: groups, Lifecycle: &n.life, Gate: deps.Gate, Load: deps.Load,
+	})
+	if err != nil {
+		return err
+	}
+	dir := n.control.Directory
+	n.sender = sender{host: host, run: run, isRemoved: dir.IsRemoved}
+	n.life = lifecycle{
+		cfg: cfg, deps: deps, run: run, groups: groups, commit: &n.commit, isUnknown: dir.IsUnknown,
+		services: &replicaServices{&n.sender, &n.commit, &n.applies, run, dir},
+		onOpen: func(r *replica.Replica) {
+			n.control.Levels.RaiseGroup(r)
+			dir.ConfigChanged(r)
+		},
+	}
+
+	frontDeps := front.Deps{
+		Host: host, Run: run, Replicas: groups, Directory: dir,
+		Bootstrapping: n.control.Upgrader.Bootstrapping, LeaderRead: n.checks.read,
+	}
+	if deps.Observer != nil {
+		frontDeps.Observer = deps.Observer.Transactions()
+	}
+	n.front = front.New(front.Config{ID: cfg.ID, OnlyGroup: cfg.onlyGroup(), Limits: cfg.Limits, Large: cfg.Large, Seed: deps.Seed}, frontDeps)
+
+	n.components = n.listComponents()
+	for _, c := range n.components {
+		for _, kind := range c.kinds {
+			for int(kind) >= len(n.receivers) {
+				n.receivers = append(n.receivers, nil)
+			}
+			n.receivers[kind] = c.receive
+		}
+	}
+	return nil
+}
+
+// replicaServices implements replica.Node by combining the parts that a replica needs.
+type replicaServices struct {
+	*sender
+	*groupCommit
+	*applyLanes
+	*runState
+	dir *control.Directory
+}
+
+// ConfigChanged implements replica.Node.
+func (s *replicaServices) ConfigChanged(r *replica.Replica) { s.dir.ConfigChanged(r) }

@@ -1,0 +1,73 @@
+package node
+
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+// sharedFlush flushes the engine on behalf of all groups in a sharded cluster, so that the log can
+// be compacted. The groups share the engine and the log, and an idle group must not pin old log
+// segments for the sake of a few bytes. After each flush, every group releases the entries that the
+// previous flush made durable. sharedFlush is also the job that flushes.
+type sharedFlush struct {
+	host   env.Executor
+	engine env.Engine
+	groups *groups
+	// threshold is the number of applied bytes that triggers a flush, or 0 if none does.
+	threshold int
+
+	// unflushed is the number of bytes that all groups have applied since the last flush began.
+	unflushed int
+	running   bool
+	points    []flushPoint
+	err       error
+}
+
+type flushPoint struct {
+	replica *replica.Replica
+	point   replica.FlushPoint
+}
+
+func newSharedFlush(cfg *Config, deps *Deps, groups *groups) sharedFlush {
+	f := sharedFlush{host: deps.Host, engine: deps.Engine, groups: groups}
+	if cfg.sharded() {
+		f.threshold = cfg.CompactBytes
+	}
+	return f
+}
+
+// note counts the bytes that a group has applied since its last turn.
+func (f *sharedFlush) note(g *group) {
+	if g.replica != nil {
+		applied := g.replica.AppliedBytes()
+		f.unflushed += max(applied-g.countedBytes, 0)
+		g.countedBytes = applied
+	}
+}
+
+// start begins a flush if enough has been applied since the last one.
+func (f *sharedFlush) start() {
+	if f.threshold == 0 || f.running || f.unflushed < f.threshold {
+		return
+	}
+	f.running, f.unflushed = true, 0
+	for r := range f.groups.All() {
+		if p, needed := r.BeginFlush(); needed {
+			f.points = append(f.points, flushPoint{r, p})
+		}
+	}
+	f.host.Submit(env.LaneSnapshot, f)
+}
+
+// Run implements env.Job.
+func (f *sharedFlush) Run() { f.err = f.engine.Flush() }
+
+// Done implements env.Job.
+func (f *sharedFlush) Done() {
+	f.running = false
+	for _, p := range f.points {
+		f.groups.Use(p.replica).EndFlush(p.point, f.err)
+	}
+	clear(f.points)
+	f.points = f.points[:0]
+}

@@ -1,0 +1,159 @@
+package front
+
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Config configures a Front.
+type Config struct {
+	ID env.NodeID
+	// OnlyGroup is the Raft group of an unsharded cluster. It is 0 in a sharded cluster.
+	OnlyGroup raft.GroupID
+	Limits    machine.Limits
+	Large     Large
+	// Seed starts the random stream of the transaction coordinator.
+	Seed uint64
+}
+
+func (c *Config) sharded() bool { return c.OnlyGroup == 0 }
+
+// RunState tracks whether the node is still serving.
+type RunState interface {
+	// Stopped reports whether the node has stopped or failed.
+	Stopped() bool
+	// StopMessage explains to a client why a stopped node does not serve it.
+	StopMessage() string
+	// Fail stops the node because of an error.
+	Fail(err error)
+}
+
+// Replicas gives access to the node's replicas.
+type Replicas interface {
+	// Replica returns the node's replica of a group, or nil. In an unsharded cluster, group 0
+	// stands for the only group.
+	Replica(id raft.GroupID) *replica.Replica
+	// Use schedules a replica for the next turn and returns it. Every input to a replica must go
+	// through Use (NODE-10).
+	Use(r *replica.Replica) *replica.Replica
+}
+
+// Directory is what the node knows about its cluster. control.Directory describes the methods.
+type Directory interface {
+	ClusterID() uint64
+	Level() uint64
+	Table() *placement.State
+	TableVersion() uint64
+	RoutingTable() *kvpb.RoutingTable
+	LeaderOf(g raft.GroupID) env.NodeID
+	LeaderHint(r *replica.Replica) (node uint64, address, message string)
+	AddressOf(id env.NodeID) string
+	NoTableMessage() string
+	NoReplicaMessage(g raft.GroupID) string
+}
+
+// Deps are the collaborators of a Front.
+type Deps struct {
+	Host      env.Host
+	Run       RunState
+	Replicas  Replicas
+	Directory Directory
+	// Bootstrapping reports whether the initial feature level of the cluster is still undecided.
+	Bootstrapping func() bool
+	// LeaderRead starts a linearizable read on a leader. It may delay the read in order to batch
+	// leadership checks.
+	LeaderRead func(r *replica.Replica, reader replica.Reader)
+	// Observer is nil except in the simulation.
+	Observer TxnObserver
+}
+
+// backend holds the configuration and the collaborators. Requests and all parts of the front share
+// it, and never change it.
+type backend struct {
+	cfg Config
+	Deps
+}
+
+// Front serves the requests of clients.
+type Front struct {
+	backend
+	large     largeWrites
+	snapshots snapshots
+	watches   watches
+	// Transactions is a component of the node in its own right, since it exchanges messages with
+	// other nodes.
+	Transactions *Transactions
+}
+
+// New returns the front of a node.
+func New(cfg Config, deps Deps) *Front {
+	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
+	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
+	f.Transactions = newTransactions(&f.backend)
+	return f
+}
+
+// Request executes a client's request. It calls reply exactly once or, for a watch, until a
+// response does not have Watching set (NODE-3). It may call reply before it returns.
+func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
+	kind := kindOf(req.Kind)
+	q := &request{backend: &f.backend, kind: kind, req: req, id: req.Id, reply: reply}
+	if f.Run.Stopped() {
+		q.rejectStopped()
+		return
+	}
+	if kind.scope != anyCluster && !q.checkCluster() {
+		return
+	}
+	if kind.scope == onePartition && !q.route() {
+		return
+	}
+	if kind.validate != nil {
+		if err := kind.validate(req, &f.cfg.Limits); err != nil {
+			q.rejectInvalid(err)
+			return
+		}
+	}
+	kind.handle(f, q)
+}
+
+// BeforeGroups proposes the large writes whose turn has come. It always returns env.Never, because
+// the next deadline depends on what the groups do in this turn.
+func (f *Front) BeforeGroups(now env.Instant) env.Instant {
+	f.large.admit(now)
+	return env.Never
+}
+
+// AfterGroups releases idle cluster snapshots, and returns when the front needs another turn.
+func (f *Front) AfterGroups(now env.Instant) env.Instant {
+	return min(f.large.due(now), f.snapshots.expire(now))
+}
+
+// Stop rejects the requests that have not reached a replica, and releases all cluster snapshots.
+func (f *Front) Stop() {
+	f.large.stop()
+	f.snapshots.stop()
+}
+
+// Usage counts the resources that a Front holds on behalf of clients.
+type Usage struct {
+	Watches int
+	// SnapshotViews counts one view for each partition of each cluster snapshot.
+	SnapshotViews int
+	// LargeBytes is the size of the large writes that have no response yet.
+	LargeBytes int
+	// Transactions counts the transactions that the node coordinates.
+	Transactions int
+}
+
+// Usage returns the resources that the front holds at the moment.
+func (f *Front) Usage() Usage {
+	return Usage{
+		Watches: f.watches.count, SnapshotViews: len(f.snapshots.views),
+		LargeBytes: f.large.waitingBytes + f.large.admittedBytes, Transactions: f.Transactions.manager.Running(),
+	}
+}

@@ -1,0 +1,173 @@
+package front
+
+import (
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Large configures the admission control for large writes. All sizes count keys and values.
+type Large struct {
+	// Bytes is the size from which a write is large. 0 disables admission control.
+	Bytes int
+	// Alone limits the bytes in flight while there are no small writes, and Shared while there are.
+	// One write is always admitted, whatever its size.
+	Alone, Shared int
+	// Pause is the delay between two batches while there are small writes, as a multiple of the
+	// duration of the last batch. Large writes thus get 1/(1+Pause) of the node's time.
+	Pause int
+	// Waiting limits the bytes that wait for admission. Further writes are rejected as overloaded.
+	Waiting int
+}
+
+// AloneAfter is how long after the last small write large writes may use the whole node.
+const AloneAfter = 100 * time.Millisecond
+
+// largeWrites admits large writes a few at a time (NODE-16). All groups of a node share its event
+// loop, its log and its connections, so small writes and, on a slow machine, even votes have to
+// wait for whatever is in flight. A write that waits here only uses memory.
+type largeWrites struct {
+	*backend
+	waiting []*request
+	// encoding holds the admitted writes that have not been proposed yet.
+	encoding []*encodeJob
+	// admittedBytes is the size of the admitted writes that have no response yet.
+	waitingBytes, admittedBytes int
+	// aloneAt is when large writes may use the whole node, unless another small write arrives.
+	aloneAt env.Instant
+	// batchStart is when the first write of the current batch was admitted. pauseEnd is when the
+	// next batch may start.
+	batchStart, pauseEnd env.Instant
+}
+
+// writeBytes returns the size of a write's keys and values.
+func writeBytes(req *kvpb.Request) int {
+	size := 0
+	for _, op := range req.Ops {
+		size += len(op.Key) + len(op.Value) + len(op.CondValue)
+	}
+	return size
+}
+
+// handle reports whether a write is large. If so, it queues or rejects the write.
+func (l *largeWrites) handle(q *request) bool {
+	limits := &l.cfg.Large
+	q.size = writeBytes(q.req)
+	if limits.Bytes == 0 || q.size < limits.Bytes {
+		l.aloneAt = l.Host.Now().Add(AloneAfter)
+		return false
+	}
+	switch {
+	case q.replica.Raft().Role() != raft.Leader:
+		q.rejectNotLeader()
+	case l.replaceEarlierAttempt(q):
+	case l.waitingBytes > 0 && l.waitingBytes+q.size > limits.Waiting:
+		q.rejectOverloaded()
+	default:
+		l.waiting, l.waitingBytes = append(l.waiting, q), l.waitingBytes+q.size
+	}
+	return true
+}
+
+// replaceEarlierAttempt lets a retry take the place of a waiting attempt, which the client has
+// abandoned. It reports whether there was one.
+func (l *largeWrites) replaceEarlierAttempt(q *request) bool {
+	for i, w := range l.waiting {
+		if q.req.Session != 0 && w.req.Session == q.req.Session && w.req.Seq == q.req.Seq && w.replica == q.replica {
+			l.waitingBytes += q.size - w.size
+			l.waiting[i] = q
+			w.rejectOverloaded()
+			return true
+		}
+	}
+	return false
+}
+
+// admit starts as many waiting writes as the limits allow, oldest first.
+func (l *largeWrites) admit(now env.Instant) {
+	if l.admittedBytes == 0 && l.due(now) > now {
+		return
+	}
+	limit := l.cfg.Large.Shared
+	if now >= l.aloneAt {
+		limit = l.cfg.Large.Alone
+	}
+	n := 0
+	for _, q := range l.waiting {
+		leads := q.replica.Raft().Role() == raft.Leader
+		if leads && l.admittedBytes > 0 && l.admittedBytes+q.size > limit {
+			break
+		}
+		n++
+		l.waitingBytes -= q.size
+		if !leads {
+			q.rejectNotLeader()
+			continue
+		}
+		if l.admittedBytes == 0 {
+			l.batchStart = now
+		}
+		l.admittedBytes += q.size
+		q.admittedBy = l
+		j := &encodeJob{large: l, request: q, wall: l.Host.WallNow()}
+		l.encoding = append(l.encoding, j)
+		l.Host.Submit(env.LaneFetch, j)
+	}
+	l.waiting = slices.Delete(l.waiting, 0, n)
+}
+
+// encodeJob encodes a large write off the event loop, and then proposes it.
+type encodeJob struct {
+	large   *largeWrites
+	request *request
+	wall    int64
+	encoded []byte
+}
+
+// Run implements env.Job.
+func (j *encodeJob) Run() { j.encoded = j.request.encode(j.wall) }
+
+// Done implements env.Job. If the node has stopped meanwhile, the write was already rejected.
+func (j *encodeJob) Done() {
+	l := j.large
+	if at := slices.Index(l.encoding, j); at >= 0 {
+		l.encoding = slices.Delete(l.encoding, at, at+1)
+		j.request.propose(j.encoded)
+	}
+}
+
+// finished records that an admitted write has its response. It leaves the next admission to the
+// next turn, because a replica accepts no write while it is completing others.
+func (l *largeWrites) finished(q *request) {
+	l.admittedBytes -= q.size
+	q.admittedBy = nil
+	if l.admittedBytes == 0 {
+		now := l.Host.Now()
+		l.pauseEnd = now.Add(time.Duration(l.cfg.Large.Pause) * now.Sub(l.batchStart))
+	}
+}
+
+// due returns when admit has work to do, unless a write finishes earlier.
+func (l *largeWrites) due(now env.Instant) env.Instant {
+	switch {
+	case len(l.waiting) == 0 || l.admittedBytes > 0:
+		return env.Never
+	case now < l.aloneAt && now < l.pauseEnd:
+		return min(l.aloneAt, l.pauseEnd)
+	}
+	return now
+}
+
+// stop rejects all writes that have not been proposed.
+func (l *largeWrites) stop() {
+	for _, q := range l.waiting {
+		q.rejectStopped()
+	}
+	for _, j := range l.encoding {
+		j.request.rejectStopped()
+	}
+	l.waiting, l.encoding, l.waitingBytes = nil, nil, 0
+}

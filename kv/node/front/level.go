@@ -1,0 +1,69 @@
+package front
+
+import (
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// requirement is the feature level that a request needs.
+type requirement struct {
+	level uint64
+	// feature names the part of the request that needs the level, for the error message.
+	feature string
+}
+
+var ttlRequirement = requirement{feature.LevelExpiry, "reading, keeping or changing the TTL of a key"}
+
+// opsRequire returns the highest requirement among the operations of a request. It ignores the
+// user of a new lease, which is dropped where it is not supported (dropUserBelowQuotas).
+func opsRequire(req *kvpb.Request) (need requirement) {
+	var op kvop.Op
+	for _, wire := range req.Ops {
+		op.Kind, op.Expiry = kvop.KindOf(wire.Kind)
+		switch level := op.Level(); {
+		case level == feature.LevelFirst || level < need.level:
+		case level == ttlRequirement.level:
+			need = ttlRequirement
+		case op.Kind == kvop.Increment:
+			need = requirement{level, "an increment"}
+		case op.Kind.UsesLease():
+			need = requirement{level, "a key that expires"}
+		default:
+			need = requirement{level, "the operation " + op.Kind.String()}
+		}
+	}
+	return need
+}
+
+// checkLevel reports whether the group will have the required level when a command that is proposed
+// now is applied. If not, it rejects the request.
+func (q *request) checkLevel(need requirement) bool {
+	if q.replica.Raft().Role() != raft.Leader {
+		q.rejectNotLeader()
+		return false
+	}
+	switch level, known := q.replica.LevelOfMembers(); {
+	case level >= need.level:
+		return true
+	case !known:
+		q.reject(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
+	default:
+		q.rejectLevel(need, level)
+	}
+	return false
+}
+
+// rejectLevel rejects a request because its group only has the given level. The rejection is
+// temporary if the cluster is about to raise the group.
+func (q *request) rejectLevel(need requirement, level uint64) {
+	if q.Directory.Level() >= need.level || q.Bootstrapping() {
+		q.reject(kvpb.Code_UNAVAILABLE, "the partition is about to reach the feature level of the cluster: try again")
+		return
+	}
+	q.reject(kvpb.Code_INVALID, fmt.Sprintf("%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
+		need.feature, need.level, level))
+}

@@ -1,0 +1,141 @@
+package front
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+// Limits of one page of a scan. The last pair of a page may take it beyond maxPageBytes.
+const (
+	maxPage      = 1000
+	maxPageBytes = 1 << 20
+)
+
+// read handles READ and SCAN.
+func (f *Front) read(q *request) {
+	switch {
+	case q.req.Stale:
+		q.use().ReadStale(q)
+	case q.req.Follower:
+		q.use().ReadHere(q)
+	default:
+		f.LeaderRead(q.replica, q)
+	}
+}
+
+// Read implements replica.Reader. It runs off the event loop.
+func (q *request) Read(m *machine.Machine) (size int) {
+	if !q.req.Stale && q.blocked(m) {
+		return replica.Blocked
+	}
+	q.observeRead(m)
+	q.lastDeleted = max(m.Erased(), 1) // Clients take 0 for a node that does not report it.
+	if q.req.Kind == kvpb.RequestKind_SCAN {
+		q.pairs, q.more, q.err = m.Scan(q.req.ScanPrefix, q.req.ScanAfter, pageLimit(q.req), maxPageBytes)
+		for i := range q.pairs {
+			size += len(q.pairs[i].Key) + len(q.pairs[i].Value)
+		}
+		return size
+	}
+	q.values = make([]machine.OpResult, len(q.req.Ops))
+	for i, op := range q.req.Ops {
+		if q.values[i], q.err = m.Get(op.Key); q.err != nil {
+			return size
+		}
+		size += len(q.values[i].Value)
+		if op.Kind != kvpb.OpKind_GET_TTL {
+			continue
+		}
+		if m.Level() < ttlRequirement.level {
+			q.levelTooLow = uint32(m.Level())
+		} else if q.values[i].TTL, q.err = m.TTL(op.Key); q.err != nil {
+			return size
+		}
+	}
+	return size
+}
+
+// blocked reports whether a prepared transaction may have changed a key that the request reads.
+func (q *request) blocked(m *machine.Machine) bool {
+	if m.Txns().Prepared == 0 {
+		return false
+	}
+	if q.req.Kind == kvpb.RequestKind_SCAN {
+		return m.ScanBlocked(q.req.ScanPrefix)
+	}
+	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return m.ReadBlocked(op.Key) })
+}
+
+// ReadDone implements replica.Reader.
+func (q *request) ReadDone(index uint64) {
+	if q.readFailed() {
+		return
+	}
+	if q.levelTooLow != 0 {
+		q.rejectLevel(ttlRequirement, uint64(q.levelTooLow))
+		return
+	}
+	if err := q.checkTagSupport(); err != nil {
+		q.rejectInvalid(err)
+		return
+	}
+	resp := &kvpb.Response{
+		Code: kvpb.Code_OK, Index: index, Results: wireResults(q.values), Pairs: wirePairs(q.pairs), More: q.more, Erased: q.lastDeleted,
+	}
+	if q.req.Stale {
+		resp.LagMs = uint64(q.replica.Lag(q.Host.Now()) / time.Millisecond)
+	}
+	q.respond(resp)
+}
+
+// ReadDropped implements replica.Reader.
+func (q *request) ReadDropped(why replica.Drop) { q.dropped(why) }
+
+// readFailed reports whether the read ended with an error, and if so responds to the request. An
+// error of the engine also stops the node.
+func (q *request) readFailed() bool {
+	if errors.Is(q.err, machine.ErrRestoring) {
+		q.reject(kvpb.Code_UNAVAILABLE, restoringMessage)
+	} else if q.err != nil {
+		q.reject(kvpb.Code_UNAVAILABLE, fmt.Sprintf("node %d could not read its storage: %v", q.cfg.ID, q.err))
+		q.Run.Fail(fmt.Errorf("reading the storage engine: %w", q.err))
+	}
+	return q.err != nil
+}
+
+// pageLimit returns the maximum number of items in the response to a scan.
+func pageLimit(req *kvpb.Request) int {
+	if n := int(req.ScanLimit); n > 0 {
+		return min(n, maxPage)
+	}
+	return maxPage
+}
+
+func wirePairs(pairs []machine.Pair) (out []*kvpb.Pair) {
+	for i := range pairs {
+		p := &pairs[i]
+		out = append(out, &kvpb.Pair{Key: p.Key, Value: p.Value, Version: p.Version})
+	}
+	return out
+}
+
+func wireResults(ops []machine.OpResult) []*kvpb.OpResult {
+	if len(ops) == 0 {
+		return nil
+	}
+	backing := make([]kvpb.OpResult, len(ops))
+	out := make([]*kvpb.OpResult, len(ops))
+	for i := range ops {
+		b := &backing[i]
+		b.Found, b.Applied, b.Version, b.Value = ops[i].Found, ops[i].Applied, ops[i].Version, ops[i].Value
+		b.TtlMs = uint64(ops[i].TTL / time.Millisecond)
+		out[i] = b
+	}
+	return out
+}

@@ -1,0 +1,95 @@
+package front
+
+import (
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+// request is a client's request on its way through the node. It is also the replica.Writer or
+// replica.Reader that receives the outcome, so a put or a get needs no further allocation for that.
+type request struct {
+	*backend
+	kind *requestKind
+	// replica is set once the request has been routed.
+	replica *replica.Replica
+	// req is nil in a watcher, so id holds a copy of req.Id.
+	req   *kvpb.Request
+	id    uint64
+	reply func(*kvpb.Response)
+
+	// These fields hold the result of a read. They belong to the apply job until ReadDone.
+	values      []machine.OpResult
+	pairs       []machine.Pair
+	lastDeleted uint64
+	err         error
+	more        bool
+	// levelTooLow is the feature level of the state machine if that is too low for the read, or 0.
+	levelTooLow uint32
+
+	// size is the size of a write's keys and values.
+	size int
+	// admittedBy is set from the admission of a large write until its response.
+	admittedBy *largeWrites
+}
+
+var (
+	_ replica.Writer = (*request)(nil)
+	_ replica.Reader = (*request)(nil)
+)
+
+// use schedules the request's replica for the next turn, and returns it.
+func (q *request) use() *replica.Replica { return q.Replicas.Use(q.replica) }
+
+// respond completes a response and sends it.
+func (q *request) respond(resp *kvpb.Response) {
+	if q.admittedBy != nil {
+		q.admittedBy.finished(q)
+	}
+	resp.Id = q.id
+	resp.Node = uint64(q.cfg.ID)
+	if q.replica != nil {
+		resp.Partition = uint64(q.replica.Group())
+	}
+	q.reply(resp)
+}
+
+func (q *request) reject(code kvpb.Code, message string) {
+	q.respond(&kvpb.Response{Code: code, Message: message})
+}
+
+func (q *request) rejectInvalid(err error) { q.reject(kvpb.Code_INVALID, err.Error()) }
+
+func (q *request) rejectStopped() { q.reject(kvpb.Code_UNAVAILABLE, q.Run.StopMessage()) }
+
+func (q *request) rejectOverloaded() {
+	q.reject(kvpb.Code_OVERLOADED, fmt.Sprintf("node %d is overloaded: try again after a pause", q.cfg.ID))
+}
+
+func (q *request) rejectNotLeader() {
+	resp := &kvpb.Response{Code: kvpb.Code_NOT_LEADER, TableVersion: q.Directory.TableVersion()}
+	resp.LeaderNode, resp.LeaderAddress, resp.Message = q.Directory.LeaderHint(q.replica)
+	q.respond(resp)
+}
+
+// dropped responds to a request that the replica has given up.
+func (q *request) dropped(why replica.Drop) {
+	switch why {
+	case replica.NotLeader:
+		q.rejectNotLeader()
+	case replica.Overloaded:
+		q.rejectOverloaded()
+	case replica.Stopped:
+		q.rejectStopped()
+	case replica.Unknown:
+		q.reject(kvpb.Code_OUTCOME_UNKNOWN, fmt.Sprintf("node %d lost leadership before it knew whether the write was committed", q.cfg.ID))
+	case replica.Locked:
+		q.reject(kvpb.Code_UNAVAILABLE, "a transaction has locked a key for too long: try again")
+	case replica.BarrierLifted:
+		q.reject(kvpb.Code_SNAPSHOT_GONE, "the snapshot timed out or the leader changed: take a new one")
+	default:
+		panic(fmt.Sprintf("front: request dropped for reason %d", why))
+	}
+}

@@ -1,0 +1,71 @@
+package front
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+)
+
+// rejectKind validates a request of an unknown kind.
+func rejectKind(req *kvpb.Request, _ *machine.Limits) error {
+	// Released clients match this text.
+	return fmt.Errorf("request kind %d is not known", req.Kind)
+}
+
+func checkSession(req *kvpb.Request, _ *machine.Limits) error {
+	if req.Session == 0 {
+		return errors.New("the request has no session")
+	}
+	return nil
+}
+
+func checkScan(req *kvpb.Request, limits *machine.Limits) error {
+	if len(req.ScanPrefix) > limits.MaxKey || len(req.ScanAfter) > limits.MaxKey {
+		return fmt.Errorf("the prefix and the start of a scan have at most %d bytes, like keys", limits.MaxKey)
+	}
+	return nil
+}
+
+func checkRead(req *kvpb.Request, limits *machine.Limits) error {
+	if err := checkOps(req, limits); err != nil {
+		return err
+	}
+	for _, op := range req.Ops {
+		switch kind, _ := kvop.KindOf(op.Kind); {
+		case !kind.ReadOnly():
+			return errors.New("a read request only has GET operations")
+		case op.Cond != kvpb.Condition_NONE:
+			return errors.New("a read request has no conditions: send the GET in a write request")
+		}
+	}
+	return nil
+}
+
+func checkWrite(req *kvpb.Request, limits *machine.Limits) error {
+	switch {
+	case req.Session != 0 && req.Seq == 0:
+		return errors.New("a write in a session needs a sequence number, from 1 on")
+	case req.Session == 0 && req.Seq != 0:
+		return errors.New("a sequence number needs a session: open one, or omit the number")
+	}
+	return checkOps(req, limits)
+}
+
+// checkOps applies the rules that all requests with operations share.
+func checkOps(req *kvpb.Request, limits *machine.Limits) error {
+	if len(req.Ops) == 0 || len(req.Ops) > limits.MaxOps {
+		return fmt.Errorf("a request has 1 to %d operations, this one has %d", limits.MaxOps, len(req.Ops))
+	}
+	if len(req.User) > kvop.MaxLeaseUser {
+		return fmt.Errorf("the name of the user has %d bytes, the limit is %d", len(req.User), kvop.MaxLeaseUser)
+	}
+	for _, op := range req.Ops {
+		if err := kvop.CheckWire(op, limits.OpLimits()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package front
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/replica"
+)
+
+const (
+	// MaxWatchKeys limits the keys of one watch request.
+	MaxWatchKeys = 1024
+	// maxWatches limits the watch requests that a node keeps.
+	maxWatches = 1 << 17
+	// maxWatchWait limits how long a request waits for changes. It is also the time after which the
+	// node forgets a client that has gone away.
+	maxWatchWait = 30 * time.Second
+	// longWatchMs is the wait from which a watch ends on a full second, so that the responses to
+	// many watches, and the requests that follow them, travel together.
+	longWatchMs = 4000
+	// maxWatchCredit limits the bytes of changes that one request can receive.
+	maxWatchCredit = 1 << 20
+)
+
+func checkWatch(req *kvpb.Request, limits *machine.Limits) error {
+	if len(req.ScanPrefix) > limits.MaxKey {
+		return fmt.Errorf("the prefix has %d bytes, the limit of keys is %d", len(req.ScanPrefix), limits.MaxKey)
+	}
+	if len(req.WatchKeys) > MaxWatchKeys {
+		return fmt.Errorf("the request watches %d keys, the limit is %d: split it", len(req.WatchKeys), MaxWatchKeys)
+	}
+	for _, key := range req.WatchKeys {
+		if len(key) == 0 || len(key) > limits.MaxKey {
+			return fmt.Errorf("a watched key must be 1 to %d bytes long, got %d", limits.MaxKey, len(key))
+		}
+	}
+	return nil
+}
+
+// watches counts the watch requests that wait in the node's replicas.
+type watches struct{ count int }
+
+// watch handles WATCH (NODE-22).
+func (f *Front) watch(q *request) {
+	if f.watches.count >= maxWatches {
+		q.rejectOverloaded()
+		return
+	}
+	if f.cfg.sharded() {
+		cluster := &f.Directory.Table().Cluster
+		for _, key := range q.req.WatchKeys {
+			if err := checkKey(cluster, uint64(q.replica.Group()), key); err != nil {
+				q.rejectInvalid(err)
+				return
+			}
+		}
+	}
+	f.watches.count++
+	until := f.Host.Now().Add(min(time.Duration(q.req.WatchWaitMs)*time.Millisecond, maxWatchWait))
+	if q.req.WatchWaitMs >= longWatchMs {
+		until -= until % env.Instant(time.Second)
+	}
+	w := &watcher{request: *q, watches: &f.watches, after: q.req.WatchAfter}
+	w.watch = replica.Watch{
+		Keys: q.req.WatchKeys, Prefix: q.req.ScanPrefix, After: q.req.WatchAfter, Until: until,
+		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: w,
+	}
+	w.req = nil // A node keeps many watches for a long time, so the message must not be retained.
+	if w.watch.After > q.replica.Raft().LastIndex() {
+		q.use().Read(unknownPosition{w})
+		return
+	}
+	q.use().Watch(&w.watch)
+}
+
+// unknownPosition handles a watch whose position is beyond the end of the log. Either this replica
+// is no longer the leader, or the position comes from a history that the cluster has lost, as when
+// old copies of the data directories were put back. A linearizable read tells the two apart.
+type unknownPosition struct{ *watcher }
+
+// Read implements replica.Reader.
+func (unknownPosition) Read(*machine.Machine) int { return 0 }
+
+// ReadDone implements replica.Reader.
+func (u unknownPosition) ReadDone(uint64) { u.HistoryGone() }
+
+// ReadDropped implements replica.Reader.
+func (u unknownPosition) ReadDropped(why replica.Drop) { u.WatchDropped(why) }
+
+// watcher converts the events of a replica's watch into responses.
+type watcher struct {
+	watch   replica.Watch
+	watches *watches
+	// after is the index of the last response.
+	after uint64
+	request
+}
+
+// watchResponse lets a response and its first change share one allocation.
+type watchResponse struct {
+	resp  kvpb.Response
+	first kvpb.Change
+	list  [1]*kvpb.Change
+}
+
+// Changed implements replica.Watcher.
+func (w *watcher) Changed(index uint64, changes []machine.Change, more bool) {
+	if !more {
+		w.watches.count--
+	}
+	m := &watchResponse{}
+	m.resp.Code, m.resp.Index, m.resp.ChangesAfter, m.resp.Watching = kvpb.Code_OK, index, w.after, more
+	w.after = index
+	if len(changes) > 0 {
+		m.list[0] = &m.first
+		m.resp.Changes = m.list[:]
+	}
+	for i := range changes {
+		if i > 0 {
+			m.resp.Changes = append(m.resp.Changes, &kvpb.Change{})
+		}
+		c, out := &changes[i], m.resp.Changes[i]
+		out.Key, out.Value, out.Version, out.Erased, out.Index = c.Key, c.Value, c.Version, c.Erased, c.Index
+	}
+	w.respond(&m.resp)
+}
+
+// HistoryGone implements replica.Watcher.
+func (w *watcher) HistoryGone() {
+	w.watches.count--
+	w.reject(kvpb.Code_HISTORY_GONE, fmt.Sprintf("node %d does not know all changes since log index %d: read the present state", w.cfg.ID, w.after))
+}
+
+// WatchDropped implements replica.Watcher.
+func (w *watcher) WatchDropped(why replica.Drop) {
+	w.watches.count--
+	w.dropped(why)
+}

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+func incrementing(key string, delta int64) *kvpb.Request {
+	return writing(&kvpb.Op{Kind: kvpb.OpKind_INCREMENT, Key: []byte(key), Delta: delta})
+}
+
+// leveled is a node that leads a cluster of one node, with all features.
+func leveled(t *testing.T) *rig {
+	r := newRig(t, 1)
+	r.cfg.Limits.MaxLevel = feature.MaxLevel
+	require.NoError(t, r.start())
+	r.lead()
+	return r
+}
+
+// Goal: increments need their feature level, return the sum, and report a value that is not
+// an integer.
+func TestIncrementReturnsTheSum(t *testing.T) {
+	rejected := newRig(t, 1).lead().call(incrementing("n", 1))
+	require.Equal(t, kvpb.Code_INVALID, rejected.code())
+	require.Contains(t, rejected.responses[0].Message, "an increment needs feature level 4, and the cluster has 1: run `holdfast cluster upgrade`")
+
+	r := leveled(t)
+	respond := func(req *kvpb.Request) *kvpb.Response {
+		c := r.call(req)
+		r.settle()
+		require.Len(t, c.responses, 1)
+		return c.responses[0]
+	}
+	require.Equal(t, "5", string(respond(incrementing("n", 5)).Results[0].Value))
+	require.Equal(t, "2", string(respond(incrementing("n", -3)).Results[0].Value))
+	respond(putting("n", "many"))
+	resp := respond(incrementing("n", 1))
+	require.Equal(t, kvpb.Code_CONDITION_FAILED, resp.Code)
+	require.Equal(t, `key "n" is no counter: its value is "many", not a decimal integer`, resp.Message)
+	respond(putting("n", "9223372036854775807"))
+	require.Equal(t, `key "n" is 9223372036854775807, and the sum has more than 64 bits`, respond(incrementing("n", 1)).Message)
+}
+
+// Goal: keys that expire need their feature level, the node explains an invalid lease, and a lease
+// ages as fast as the leader's clock runs (REP-20). Method: follow a lease from its grant until it
+// expires.
+func TestKeysExpireWithTheirLease(t *testing.T) {
+	const id = kvop.LeaseBit | 7
+	leased := func(kind kvpb.OpKind, lease, ttl uint64) *kvpb.Request {
+		return writing(&kvpb.Op{Kind: kind, Key: []byte("k"), Lease: lease, TtlMs: ttl})
+	}
+	put, begin, keep, end := kvpb.OpKind_LEASED_PUT, kvpb.OpKind_LEASE, kvpb.OpKind_KEEP_LEASE, kvpb.OpKind_END_LEASE
+	rejected := newRig(t, 1).lead().call(leased(put, 0, 1000))
+	require.Contains(t, rejected.responses[0].Message, "a key that expires needs feature level 4")
+
+	r := leveled(t)
+	respond := func(code kvpb.Code, req *kvpb.Request) string {
+		t.Helper()
+		c := r.call(req)
+		r.settle()
+		require.Equal(t, code, c.code(), "%v", c.responses)
+		return c.responses[0].Message
+	}
+	require.Contains(t, respond(kvpb.Code_INVALID, leased(put, 0, 0)), "got 0")
+	require.Contains(t, respond(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "the TTL must be between 1 and")
+	require.Contains(t, respond(kvpb.Code_INVALID, leased(put, id, 5)), "uses an existing lease")
+	require.Contains(t, respond(kvpb.Code_INVALID, leased(keep, 7, 0)), "highest bit")
+	require.Equal(t, "the lease has ended", respond(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
+	conditional := leased(put, id, 0)
+	conditional.Ops[0].Cond = kvpb.Condition_ABSENT
+	require.Equal(t, "the lease has ended", respond(kvpb.Code_CONDITION_FAILED, conditional))
+	respond(kvpb.Code_OK, leased(begin, id, 2000))
+	respond(kvpb.Code_OK, leased(put, id, 0))
+	require.Empty(t, respond(kvpb.Code_CONDITION_FAILED, conditional), "the condition is the reason")
+	pass := func(d time.Duration) {
+		for until := r.now.Add(d); r.now < until; {
+			r.now = r.now.Add(100 * time.Millisecond)
+			r.n.Tick()
+			r.settle()
+		}
+	}
+	there := func() bool {
+		c := r.call(reading("k"))
+		r.settle()
+		return c.responses[0].Results[0].Found
+	}
+	for range 4 {
+		pass(1900 * time.Millisecond)
+		require.True(t, there())
+		respond(kvpb.Code_OK, leased(keep, id, 0))
+	}
+	pass(4 * time.Second)
+	require.False(t, there())
+	respond(kvpb.Code_CONDITION_FAILED, leased(keep, id, 0))
+	respond(kvpb.Code_OK, leased(end, id, 0))
+}

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
+	"github.com/holdfastdb/holdfast/kv/wal"
+)
+
+// The functions in this file pass messages to replicas. Each returns false if the message is
+// malformed, if the node has no such replica, or if the message names another sender.
+
+func (n *Node) receiveRaft(now env.Instant, from env.NodeID, payload []byte) bool {
+	m, err := envelope.DecodeRaft(payload)
+	if err != nil || env.NodeID(m.From.Node()) != from || m.Term > wal.MaxTerm {
+		return false
+	}
+	r := n.life.recipient(from, m.Group, m.To, m.Join)
+	if r == nil {
+		n.control.Rejoiner.CorrectStore(now, from, &m)
+		return false
+	}
+	if r.Raft().Quiescent() {
+		n.liveness.wakeIfSilent(now, n.groups.get(m.Group))
+	}
+	n.groups.Use(r).Receive(now, m)
+	return true
+}
+
+// receiveHash passes on the state hash of another replica.
+func (n *Node) receiveHash(_ env.Instant, from env.NodeID, payload []byte) bool {
+	m, err := envelope.Decode(payload)
+	if err != nil {
+		return false
+	}
+	h := &m.Hash
+	r := n.groups.Replica(h.Group)
+	if r == nil || h.Group == 0 || env.NodeID(h.From.Node()) != from {
+		return false
+	}
+	n.groups.Use(r).PeerHash(h.From, h.Index, h.Hash)
+	return true
+}
+
+// receiveTransfer passes on a chunk of a Raft snapshot, or its acknowledgement.
+func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte) bool {
+	m, err := envelope.Decode(payload)
+	if err != nil {
+		return false
+	}
+	if m.IsAck {
+		r := n.groups.Replica(m.Ack.Group)
+		if r == nil || m.Ack.Group == 0 || r.ID() != m.Ack.To || env.NodeID(m.Ack.From.Node()) != from {
+			return false
+		}
+		n.groups.Use(r).TransferAck(now, &m.Ack)
+		return true
+	}
+	if env.NodeID(m.Chunk.From.Node()) != from {
+		return false
+	}
+	r := n.life.recipient(from, m.Chunk.Group, m.Chunk.To, m.Chunk.Join)
+	if r == nil {
+		return false
+	}
+	n.groups.Use(r).TransferChunk(now, &m.Chunk)
+	return true
+}

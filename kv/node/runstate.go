@@ -1,0 +1,37 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+)
+
+// runState records whether the node is still serving, and lets any part of the node stop it.
+type runState struct {
+	id      env.NodeID
+	stopped bool
+	// failure is the first error that stopped the node.
+	failure error
+	// stop stops the whole node.
+	stop func()
+}
+
+// Stopped reports whether the node has stopped or failed.
+func (s *runState) Stopped() bool { return s.stopped }
+
+// Fail stops the node because of an error (NODE-2).
+func (s *runState) Fail(err error) {
+	if s.failure != nil {
+		return
+	}
+	s.failure = err
+	s.stop()
+}
+
+// StopMessage explains to a client why a stopped node does not serve it.
+func (s *runState) StopMessage() string {
+	if s.failure != nil {
+		return fmt.Sprintf("node %d has stopped serving: %v", s.id, s.failure)
+	}
+	return fmt.Sprintf("node %d is stopping", s.id)
+}
