@@ -12,9 +12,9 @@ import (
 )
 
 // BenchmarkClient measures 64 and 256 concurrent operations through one client, for one group and
-// for 64 partitions. The server answers at once and shares the process, so the difference between
+// for 64 partitions. The server responds at once and shares the process, so the difference between
 // callbacks (Go) and calls that block (Put, Get) is what blocking costs. Full messages save CPU at
-// both ends: requests/message tells how full they are.
+// both ends: requests/message shows how full they are.
 func BenchmarkClient(b *testing.B) {
 	for _, partitions := range []uint32{0, 64} {
 		for _, concurrent := range []int{64, 256} {

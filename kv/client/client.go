@@ -12,7 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// Client talks to one Holdfast cluster. Dial creates it, Close ends it.
+// Client is a connection to one Holdfast cluster. It is safe for concurrent use. Create it with
+// Dial and release it with Close.
 type Client struct {
 	cfg    Config
 	secure *dial.Secure
@@ -25,7 +26,7 @@ type Client struct {
 	links []*link
 
 	unary unary
-	// leases are the goroutines that renew leases.
+	// leases tracks the goroutines that keep leases and distributed locks alive.
 	leases sync.WaitGroup
 
 	addresses struct {
@@ -33,7 +34,7 @@ type Client struct {
 		list []string
 	}
 
-	// ctx ends all streams; closing ends attempts to open one.
+	// Canceling ctx ends all streams. Canceling closing only ends the attempts to open one.
 	ctx, closing        context.Context
 	cancel, stopDialing context.CancelFunc
 	linksDone           sync.WaitGroup
@@ -41,8 +42,9 @@ type Client struct {
 	closeOnce           sync.Once
 }
 
-// Dial returns a client of the cluster that the endpoints belong to. It does not wait for a
-// connection; operations do, until their deadline. ctx bounds only Dial itself.
+// Dial returns a client for the cluster that cfg.Endpoints belong to. It does not wait for a
+// connection; instead, each operation waits for one until its deadline. ctx applies only to Dial
+// itself.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("client: dial: %w", err)
@@ -78,11 +80,12 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// now is monotonic and never 0.
+// now returns the time on the client's monotonic clock, which is never 0.
 func (c *Client) now() env.Instant { return env.Instant(time.Since(c.start)) + 1 }
 
-// Endpoint returns the address of an endpoint by its number in a Result, "" if there is none. After
-// the client has disconnected from an idle node, its number may stand for another one.
+// Endpoint returns the address for an endpoint number from a Result, or "" if there is no such
+// endpoint. After the client has disconnected from an idle node, it may reuse that node's number
+// for another one.
 func (c *Client) Endpoint(i int) string {
 	c.addresses.RLock()
 	defer c.addresses.RUnlock()
@@ -92,12 +95,12 @@ func (c *Client) Endpoint(i int) string {
 	return c.addresses.list[i]
 }
 
-// closeGrace is how long Close lets streams send queued requests: at most the one that closes the
-// session.
+// closeGrace is how long Close gives the streams to send their queued requests, such as the ones
+// that close sessions.
 const closeGrace = 200 * time.Millisecond
 
-// Close completes all operations (ErrClosed) and ends all goroutines of the client. Later
-// operations fail.
+// Close ends all operations in progress with ErrClosed, and stops the client's goroutines. Later
+// operations fail with ErrClosed.
 func (c *Client) Close() error {
 	c.closeOnce.Do(func() {
 		c.unary.close()

@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// CLNT-2: each operation reports what the store did, and keeps no buffer of its caller.
+// CLNT-2: each operation reports what the store did, and retains none of the caller's buffers.
 func TestOperationsReturnWhatTheStoreDid(t *testing.T) {
 	c := open(t, Config{}, serve(t, 1, "", newFakeStore().execute))
 	ctx := patient(t)
@@ -50,8 +50,8 @@ func TestOperationsReturnWhatTheStoreDid(t *testing.T) {
 	require.False(t, res.Found)
 }
 
-// A batch that is too large for a message is refused alone. The largest accepted one fits, even if
-// writes before and after it share the first stream.
+// A batch that is too large for a message is rejected without affecting other requests. The largest
+// accepted batch fits, even if the writes before and after it share the first stream.
 func TestOversizedBatchDoesNotBreakTheStream(t *testing.T) {
 	s := serve(t, 1, "", newFakeStore().execute)
 	c := open(t, Config{}, s)
@@ -78,7 +78,7 @@ func TestOversizedBatchDoesNotBreakTheStream(t *testing.T) {
 	require.Equal(t, 1, s.streams)
 }
 
-// CLNT-1: concurrent operations share messages, and each gets its own answer.
+// CLNT-1: concurrent operations share messages, and each gets its own response.
 func TestConcurrentOperationsArePipelined(t *testing.T) {
 	store := newFakeStore()
 	gate := make(chan struct{})
@@ -130,8 +130,8 @@ func TestNotLeaderRedirectsEvenToUnknownEndpoints(t *testing.T) {
 	require.Less(t, asked.Load(), int64(20), "the client did not remember the leader")
 }
 
-// CLNT-6: a write whose connection broke after it was applied is retried with its number and
-// reported once.
+// CLNT-6: if the connection breaks after a write was applied, the write is retried with the same
+// sequence number and reported once.
 func TestReconnectRetriesWithTheSameNumber(t *testing.T) {
 	store := newFakeStore()
 	applied := make(chan struct{})
@@ -162,9 +162,9 @@ func TestReconnectRetriesWithTheSameNumber(t *testing.T) {
 	require.Equal(t, 1, store.writes["v"])
 }
 
-// CLNT-3: after a cancellation a write in flight is unknown. One that was never sent, and a read,
-// are not applied.
-func TestCancellationIsHonest(t *testing.T) {
+// CLNT-3: canceling a write in flight makes its outcome Unknown. A canceled read, and a write that
+// was never sent, are Failed.
+func TestCancellationReportsTheTrueOutcome(t *testing.T) {
 	arrived := make(chan struct{}, 16)
 	s := serve(t, 1, "", func(req *kvpb.Request) *kvpb.Response {
 		if req.Kind == kvpb.RequestKind_OPEN_SESSION {
@@ -254,7 +254,7 @@ func TestCloseCompletesOutstandingOperations(t *testing.T) {
 	require.NoError(t, c.Close())
 }
 
-// A configuration without a usable endpoint is refused with a reason.
+// A configuration without a usable endpoint is rejected with a reason.
 func TestDialChecksItsConfiguration(t *testing.T) {
 	_, err := Dial(t.Context(), Config{})
 	require.ErrorContains(t, err, "no endpoints")
@@ -268,8 +268,8 @@ func TestDialChecksItsConfiguration(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-// CLNT-5: at its limits the client refuses operations instead of growing.
-func TestOverloadIsRefused(t *testing.T) {
+// CLNT-5: at its limits the client rejects operations instead of growing.
+func TestOverloadIsRejected(t *testing.T) {
 	arrived := make(chan struct{}, 1)
 	s := serve(t, 1, "", func(*kvpb.Request) *kvpb.Response {
 		arrived <- struct{}{}
@@ -330,5 +330,25 @@ func TestFailoverUnderLoad(t *testing.T) {
 	require.Len(t, store.writes, workers*each)
 	for v, n := range store.writes {
 		require.Equal(t, 1, n, v)
+	}
+}
+
+// The released name Erase remains an alias of Delete.
+func TestEraseIsAnAliasOfDelete(t *testing.T) {
+	c := open(t, Config{}, serve(t, 1, "", newFakeStore().execute))
+	ctx, key := patient(t), []byte("k")
+	for name, remove := range map[string]func() error{
+		"Delete":    func() error { _, err := c.Delete(ctx, key); return err },
+		"Erase":     func() error { _, err := c.Erase(ctx, key); return err },
+		"KindErase": func() error { _, err := c.Do(ctx, Op{Kind: KindErase, Key: key}); return err },
+		"Tx.Delete": func() error { return c.Txn(ctx, func(tx *Tx) error { tx.Delete(key); return nil }) },
+		"Tx.Erase":  func() error { return c.Txn(ctx, func(tx *Tx) error { tx.Erase(key); return nil }) },
+	} {
+		_, err := c.Put(ctx, key, key)
+		require.NoError(t, err)
+		require.NoError(t, remove(), name)
+		res, err := c.Get(ctx, key)
+		require.NoError(t, err)
+		require.False(t, res.Found, name)
 	}
 }

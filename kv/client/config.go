@@ -12,55 +12,65 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// Config sets up a Client. Only Endpoints is required; zero fields get the defaults in parentheses.
+// Config configures a Client. Only Endpoints is required; other fields that are zero get their
+// defaults.
 type Config struct {
-	// Endpoints are the addresses (host:port) of one or more nodes. The client adds nodes that it
-	// learns of.
+	// Endpoints are the addresses (host:port) of one or more nodes. The client discovers the other
+	// nodes by itself.
 	Endpoints []string
-	// MaxEndpoints bounds the connections (256); it should not be below the number of nodes.
+	// MaxEndpoints is the maximum number of connections. It should be at least the number of nodes.
+	// The default is 256.
 	MaxEndpoints int
-	// EndpointIdle is the idle time after which the client disconnects from a node that it learned
-	// of in a sharded cluster (5 min). It reconnects when needed.
+	// EndpointIdle is how long the connection to a discovered node of a sharded cluster may be idle
+	// before the client closes it. The client reconnects when it needs the node again. The default
+	// is 5 minutes.
 	EndpointIdle time.Duration
-	// RequestTimeout bounds operations whose context has no deadline (10 s); negative means no
-	// bound.
+	// RequestTimeout is the timeout of operations whose context has no deadline. A negative value
+	// means no timeout. The default is 10 seconds.
 	RequestTimeout time.Duration
-	// AttemptTimeout is how long an attempt may stay unanswered before another endpoint is tried (1
-	// s).
+	// AttemptTimeout is how long the client waits for a response before it tries another endpoint.
+	// The default is 1 second.
 	AttemptTimeout time.Duration
-	// RetryBackoffMin and RetryBackoffMax bound the pause between attempts (10 ms, 250 ms).
+	// RetryBackoffMin and RetryBackoffMax are the limits of the exponential backoff between
+	// attempts. The defaults are 10 ms and 250 ms.
 	RetryBackoffMin, RetryBackoffMax time.Duration
-	// MaxOutstanding bounds the operations in progress (4096), MaxQueued those that wait (65536).
+	// MaxOutstanding is the maximum number of operations in progress, and MaxQueued is the maximum
+	// number that wait for their turn. Further operations fail with ErrOverloaded. The defaults are
+	// 4096 and 65536.
 	MaxOutstanding, MaxQueued int
-	// SessionWindow bounds how far the sequence numbers of writes run ahead of the oldest
-	// unfinished one (1024, the servers' default limit).
+	// SessionWindow limits how far the sequence numbers of writes may run ahead of the oldest
+	// unfinished write. The default is 1024, which is also the servers' default limit.
 	SessionWindow int
-	// KeepAlive is the idle time after which a session is refreshed (1 min).
+	// KeepAlive is how long a session may be idle before the client refreshes it. The default is 1
+	// minute.
 	KeepAlive time.Duration
-	// MaxKey, MaxValue and MaxBatch are the servers' limits (4 KiB, 1 MiB, 128 items).
+	// MaxKey, MaxValue and MaxBatch should match the servers' limits on the size of a key, the size
+	// of a value, and the items of a batch. The defaults are 4 KiB, 1 MiB and 128.
 	MaxKey, MaxValue, MaxBatch int
-	// MaxItems bounds the items of a MultiGet or MultiPut (1024).
+	// MaxItems is the maximum number of items in a MultiGet or MultiPut. The default is 1024.
 	MaxItems int
-	// MaxClockDrift is the maximum error of any clock's rate in parts per million, as the servers'
-	// --max-clock-drift (10000). Clients take leases for shorter by it, so that a slow clock does
-	// no harm.
+	// MaxClockDrift is the maximum rate error of any clock in parts per million, like the servers'
+	// --max-clock-drift. The client shortens its view of each key lease accordingly, so that a slow
+	// clock never makes it rely on an expired lease. The default is 10000.
 	MaxClockDrift int
-	// Unsharded sends all requests to one Raft group, Partition. By default the client asks the
-	// cluster whether it is sharded.
+	// Unsharded sends all requests to the single Raft group Partition. By default the client asks
+	// the cluster whether it is sharded.
 	Unsharded bool
-	// Partition is the Raft group that requests go to; 0 is the only one. Another value implies
-	// Unsharded.
+	// Partition is the Raft group that an Unsharded client uses; 0 is the group of an unsharded
+	// cluster. Any other value implies Unsharded.
 	Partition uint64
-	// Dialer opens network connections; nil means TCP.
+	// Dialer opens network connections. If it is nil, the client uses TCP.
 	Dialer func(ctx context.Context, address string) (net.Conn, error)
-	// TLSDir is a directory with a certificate, its key and the authorities that are trusted
-	// (tls.crt, tls.key, ca.crt), as `holdfast certs create` makes it. The files are read again when
-	// they change. Without it connections are neither encrypted nor authenticated.
+	// TLSDir is a directory with the client's certificate, its private key and the trusted CAs
+	// (tls.crt, tls.key and ca.crt), as created by `holdfast certs create`. The client reloads the
+	// files when they change. Without TLSDir, connections are neither encrypted nor authenticated.
 	TLSDir string
-	// TokenFile has a token from `holdfast access token`, in the place of a certificate: TLSDir then
-	// only needs ca.crt. The file is read again for each connection.
+	// TokenFile is a file with a token from `holdfast access token`, which authenticates the client
+	// instead of a certificate. TLSDir then only needs ca.crt. The client rereads the file for each
+	// new connection.
 	TokenFile string
-	// Seed fixes random choices; 0 is a random seed.
+	// Seed determines the client's choice of endpoints and its retry jitter. If it is 0, the client
+	// picks a random seed.
 	Seed uint64
 }
 
@@ -68,8 +78,8 @@ const (
 	defaultRequestTimeout = 10 * time.Second
 	defaultMaxEndpoints   = 256
 	defaultMaxClockDrift  = 10_000
-	// mostClockDrift leaves a third of a lease.
-	mostClockDrift = 500_000
+	// clockDriftLimit is the maximum of MaxClockDrift. It leaves a third of each lease's TTL.
+	clockDriftLimit = 500_000
 )
 
 func (cfg *Config) core() (core.Config, error) {
@@ -84,8 +94,8 @@ func (cfg *Config) core() (core.Config, error) {
 	if cfg.TokenFile != "" && cfg.TLSDir == "" {
 		return core.Config{}, errors.New("client: tokens are only sent with TLS: set TLSDir to a directory with ca.crt")
 	}
-	if cfg.MaxClockDrift < 0 || cfg.MaxClockDrift > mostClockDrift {
-		return core.Config{}, fmt.Errorf("client: MaxClockDrift is %d, allowed are 0 to %d", cfg.MaxClockDrift, mostClockDrift)
+	if cfg.MaxClockDrift < 0 || cfg.MaxClockDrift > clockDriftLimit {
+		return core.Config{}, fmt.Errorf("client: MaxClockDrift must be between 0 and %d, got %d", clockDriftLimit, cfg.MaxClockDrift)
 	}
 	cfg.MaxClockDrift = cmp.Or(cfg.MaxClockDrift, defaultMaxClockDrift)
 	cfg.RequestTimeout = cmp.Or(cfg.RequestTimeout, defaultRequestTimeout)

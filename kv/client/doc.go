@@ -1,30 +1,35 @@
-// Package client is the Go client of Holdfast.
+// Package client is the Go client for Holdfast.
 //
 //	c, err := client.Dial(ctx, client.Config{Endpoints: []string{"127.0.0.1:7001"}})
 //	...
 //	defer c.Close()
 //	res, err := c.Put(ctx, []byte("user1"), []byte("john"))
 //
-// kv/client/core decides: where a request goes, what may be retried, sessions, and outcomes. This
-// package carries that out: one goroutine owns the core and takes batches of events from a mailbox;
-// each endpoint has a bidirectional stream with one goroutine that sends all queued requests in one
-// message and one that receives.
+// The client finds leaders, follows partitions as they move, and retries failed attempts. Each
+// write has a sequence number in a session, so a retried write is applied at most once.
 //
-// Every operation ends in one of three ways: err is nil; err is an *Error with the Outcome Failed,
-// which certainly was not applied; or its Outcome is Unknown (errors.Is(err, ErrOutcomeUnknown)):
-// applied once or not at all, possibly later. A failed condition is not an error: see
-// Result.ConditionFailed.
+// # Errors
 //
-// If the cluster is sharded, the client gets the routing table, sends each key to its partition,
-// and follows partitions that move. Keys may be anywhere in all operations, but not all are atomic:
+// Every operation ends in one of three ways:
 //
-//   - Txn and Batch are;
-//   - of MultiGet and MultiPut each item ends separately, is linearizable and, if it is a write,
-//     applied at most once;
-//   - Scan returns each key that exists throughout exactly once; each page is one linearizable
-//     read, but the whole is not a snapshot.
+//   - The error is nil, and the cluster executed the operation. A failed condition is not an error;
+//     see Result.ConditionFailed.
+//   - The error is an [*Error] whose Outcome is [Failed]. The operation was not applied and never
+//     will be.
+//   - The error matches [ErrOutcomeUnknown]. The write was applied at most once, and may still be
+//     applied later.
 //
-// Txn is a transaction that reads before it decides what to write:
+// # Operations on several keys
+//
+// Every operation accepts keys from any partitions, but not every operation is atomic:
+//
+//   - [Client.Txn] and [Client.Batch] are atomic.
+//   - In [Client.MultiGet] and [Client.MultiPut], each item is linearizable and has its own
+//     outcome, and each write is applied at most once.
+//   - [Client.Scan] returns each key that exists for the whole scan exactly once. Each page is a
+//     linearizable read, but the pages together are not a consistent snapshot.
+//
+// Use Txn for a transaction that reads before it decides what to write:
 //
 //	err = c.Txn(ctx, func(tx *client.Tx) error {
 //		stock, err := tx.Get([]byte("stock"))
@@ -34,33 +39,47 @@
 //		return nil
 //	})
 //
-// Snapshot takes the state of all keys at one moment, and Restore writes such a state, with its
-// versions, into a new cluster.
+// [Client.Snapshot] takes a point-in-time view of all keys, and [Client.Restore] writes such a
+// view, with its versions, into a new cluster.
 //
-// Watch returns the changes of keys as they happen, and WatchMap keeps their present values.
+// # Watches, TTLs, leases and locks
 //
-// Increment adds to a number. PutWithTTL stores a key for a time, and a Lease keeps keys for as
-// long as the client lives. Lock waits for a distributed lock or an election, and TryLock does not
-// wait; the type Lock describes what a lock cannot do.
+// [Client.Watch] delivers the changes of keys as they happen, and [Client.WatchMap] mirrors their
+// current values in a map.
 //
-// Without Config.TLSDir connections are unencrypted and unauthenticated: use them only on trusted
+// [Client.Increment] adds to a counter. [Client.PutWithTTL] and [Client.Expire] make a key expire,
+// and a [Lease] keeps keys alive for as long as the client runs. [Client.Lock] waits for a
+// distributed lock or for leadership in an election, and [Client.TryLock] does not wait; see [Lock]
+// for the limits of a distributed lock.
+//
+// # Security
+//
+// Without Config.TLSDir, connections are unencrypted and unauthenticated. Use them only on trusted
 // networks.
 //
-// Contract, by number:
+// # Implementation
 //
-//	CLNT-1  A Client is safe for concurrent use. Operations of one client that overlap may take
+// The deterministic package [core] makes the decisions about routing, retries, sessions, outcomes
+// and transactions, and this package carries them out. One goroutine, the event loop, owns the core
+// and takes batches of events from a mailbox. Each endpoint has a bidirectional gRPC stream, with
+// one goroutine that sends all queued requests in one message, and one that receives.
+//
+// # Invariants
+//
+//	CLNT-1  A Client is safe for concurrent use. Concurrent operations of one client may take
 //	        effect in any order.
-//	CLNT-2  Keys and values passed to a method are copied before it waits; those of a Result belong
-//	        to the caller.
-//	CLNT-3  A canceled context ends an operation at once, with the outcome known at that time.
-//	CLNT-4  Close completes all operations with their true outcome, and leaves no goroutine.
-//	CLNT-5  Queues are bounded: the mailbox and each endpoint's queue by the operations that Config
-//	        allows; further operations fail at once (ErrOverloaded).
-//	CLNT-6  A request is passed to a stream at most once. One that was queued when the stream broke
-//	        certainly was not sent.
-//	CLNT-7  There are at most MaxEndpoints connections. In a sharded cluster those to learned nodes
-//	        end after EndpointIdle without use; nothing comes from a connection after the loop has
-//	        learned of its end, and its number may be reused.
-//	CLNT-8  The function of a Txn is only called again if no earlier call had an effect, or will have
-//	        one. What it returns counts only if all that it read was there at one moment.
+//	CLNT-2  A method copies the keys and values passed to it before it waits. The keys and values
+//	        in a Result belong to the caller.
+//	CLNT-3  Canceling the context ends an operation at once, with the outcome known at that time.
+//	CLNT-4  Close completes all operations with a truthful outcome, and leaves no goroutine behind.
+//	CLNT-5  The mailbox and each endpoint's queue are bounded by the number of operations that
+//	        Config allows. Further operations fail at once with ErrOverloaded.
+//	CLNT-6  A request is passed to a stream at most once. A request that was still queued when the
+//	        stream broke certainly was not sent.
+//	CLNT-7  There are at most MaxEndpoints connections. In a sharded cluster, a connection to a
+//	        discovered node is closed after it has been unused for EndpointIdle. Once the event loop
+//	        has learned that a connection is closed, nothing more arrives from it, and its number
+//	        may be reused.
+//	CLNT-8  Txn calls its function again only if no earlier attempt had or will have an effect. The
+//	        function's result counts only if its reads were a consistent snapshot.
 package client

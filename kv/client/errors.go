@@ -8,51 +8,57 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// Outcome is what is known of the effect of an operation or item.
+// Outcome says what is known about the effect of an operation or of one of its items.
 type Outcome = core.Outcome
 
 const (
-	// OK: answered; for a write, decided exactly once.
+	// OK means that the cluster executed the operation. A write was executed exactly once, although
+	// its condition may have failed.
 	OK = core.OK
-	// Failed: certainly not applied, now or later.
+	// Failed means that the operation was not applied and never will be.
 	Failed = core.Failed
-	// Unknown: a write that was applied once or not at all, possibly later.
+	// Unknown means that a write was applied at most once, and may still be applied later.
 	Unknown = core.Unknown
 )
 
-// Errors to compare with by errors.Is.
+// These errors classify an *Error. Test for them with errors.Is.
 var (
-	// ErrOutcomeUnknown: the write may or may not be applied, now or later.
+	// ErrOutcomeUnknown means that a write may or may not have been applied, and may still be
+	// applied later.
 	ErrOutcomeUnknown = errors.New("outcome unknown")
-	// ErrUnavailable: certainly not applied, for a temporary reason.
+	// ErrUnavailable means that the operation was not applied because of a temporary problem, so it
+	// is safe to retry.
 	ErrUnavailable = errors.New("unavailable, not applied")
-	// ErrInvalid: the request breaks a rule; it was not applied.
+	// ErrInvalid means that the request was rejected as invalid and was not applied.
 	ErrInvalid = errors.New("invalid request, not applied")
-	// ErrOverloaded: too many operations are queued in this client; not applied. It also is an
-	// ErrUnavailable.
+	// ErrOverloaded means that the operation was not applied because too many operations are queued
+	// in this client, or because it exceeded a read limit or a watch budget. Such an error also
+	// matches ErrUnavailable.
 	ErrOverloaded = errors.New("too many operations are queued in this client, not applied")
-	// ErrClosed: the client was closed. The outcome may be Failed or Unknown.
+	// ErrClosed means that the client was closed. The outcome may be Failed or Unknown.
 	ErrClosed = errors.New("client closed")
-	// ErrWrongCluster: the reachable nodes belong to another cluster than this client's, as after
-	// it was re-created; or the endpoints belong to several clusters. The error names the nodes.
-	// The outcome may be Failed or Unknown. A new client is needed.
+	// ErrWrongCluster means that the reachable nodes belong to a different cluster than the one the
+	// client first connected to, for example because the cluster was re-created, or that the
+	// configured endpoints belong to several clusters. The error names the nodes. The outcome may
+	// be Failed or Unknown. Create a new client to continue.
 	ErrWrongCluster = errors.New("wrong cluster")
-	// ErrAccessDenied: this client lacks the rights to a key; or the nodes refuse its certificate
-	// or token, or this client theirs. The error says why. The outcome may be Failed or Unknown.
+	// ErrAccessDenied means that the client lacks permission for a key, that the nodes reject its
+	// certificate or token, or that the client rejects the nodes' certificates. The error explains
+	// which. The outcome may be Failed or Unknown.
 	ErrAccessDenied = errors.New("access denied")
 )
 
-// Error is the error of all operations that did not end OK.
+// Error is the error that an operation returns if its outcome is not OK.
 type Error struct {
 	// Outcome is Failed or Unknown.
 	Outcome Outcome
-	// Op names the operation.
+	// Op is the name of the operation, such as "put".
 	Op string
-	// Endpoint is the address of the last answer, "" if there was none.
+	// Endpoint is the address of the node that responded last, or "" if none did.
 	Endpoint string
-	// Cause is the reason; it may wrap context.Canceled or context.DeadlineExceeded.
+	// Cause is the underlying error. It may wrap context.Canceled or context.DeadlineExceeded.
 	Cause error
-	// Hint says what to do next.
+	// Hint suggests what to do next. It may be empty.
 	Hint string
 
 	reason core.Reason
@@ -73,7 +79,7 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Cause }
 
-// Is implements errors.Is for the Err values of this package.
+// Is makes errors.Is match the sentinel errors of this package.
 func (e *Error) Is(target error) bool {
 	switch target {
 	case ErrOutcomeUnknown:
@@ -113,7 +119,7 @@ func hintFor(e *core.Error) string {
 	case e.Reason == core.ReasonClosed:
 		return "use a new client"
 	case e.Reason == core.ReasonRefused:
-		return "" // the reason says it
+		return "" // the message already says what to do
 	case e.Reason == core.ReasonCanceled:
 		return ""
 	case e.LastEndpoint < 0:
@@ -122,17 +128,18 @@ func hintFor(e *core.Error) string {
 	return "retry; if it persists, check with 'holdfast status' that a majority of the nodes is up"
 }
 
-// causeError joins the core's error with the context's.
+// causeError wraps both the core's error and the context's error.
 type causeError struct {
-	said *core.Error
+	core *core.Error
 	ctx  error
 }
 
-func (e *causeError) Error() string { return e.said.Error() }
+func (e *causeError) Error() string { return e.core.Error() }
 
-func (e *causeError) Unwrap() []error { return []error{e.said, e.ctx} }
+func (e *causeError) Unwrap() []error { return []error{e.core, e.ctx} }
 
-// errorOf is the error of a completion; ctxErr is that of the operation's context, if it has ended.
+// errorOf converts an error of the core. ctxErr is the error of the operation's context, if that
+// has ended.
 func (c *Client) errorOf(e *core.Error, ctxErr error) error {
 	out := &Error{Outcome: e.Outcome, Op: e.Kind.String(), Cause: e, Hint: hintFor(e), reason: e.Reason}
 	if e.LastEndpoint >= 0 {
@@ -140,9 +147,9 @@ func (c *Client) errorOf(e *core.Error, ctxErr error) error {
 	}
 	switch {
 	case e.Reason == core.ReasonDeadline:
-		out.Cause = &causeError{said: e, ctx: context.DeadlineExceeded}
+		out.Cause = &causeError{core: e, ctx: context.DeadlineExceeded}
 	case e.Reason == core.ReasonCanceled && ctxErr != nil:
-		out.Cause = &causeError{said: e, ctx: ctxErr}
+		out.Cause = &causeError{core: e, ctx: ctxErr}
 	}
 	return out
 }

@@ -27,9 +27,9 @@ type fakeStore struct {
 	saved map[[2]uint64]*kvpb.Response
 	// writes counts how often each value was written.
 	writes map[string]int
-	// erased is the index of the last erasure. at finds the store of a key in a transaction.
-	erased uint64
-	at     func(key []byte) *fakeStore
+	// lastDelete is the index of the last delete. at finds the store of a key in a transaction.
+	lastDelete uint64
+	at         func(key []byte) *fakeStore
 }
 
 type fakeValue struct {
@@ -46,7 +46,7 @@ func (s *fakeStore) execute(req *kvpb.Request) *kvpb.Response {
 	defer s.mu.Unlock()
 	switch req.Kind {
 	case kvpb.RequestKind_READ:
-		resp := &kvpb.Response{Code: kvpb.Code_OK, Index: s.index, Erased: max(s.erased, 1)}
+		resp := &kvpb.Response{Code: kvpb.Code_OK, Index: s.index, Erased: max(s.lastDelete, 1)}
 		for _, op := range req.Ops {
 			resp.Results = append(resp.Results, s.read(op))
 		}
@@ -112,7 +112,7 @@ func (s *fakeStore) apply(op *kvpb.Op) *kvpb.OpResult {
 	switch op.Kind {
 	case kvpb.OpKind_ERASE:
 		delete(s.data, string(op.Key))
-		s.erased = s.index
+		s.lastDelete = s.index
 		return &kvpb.OpResult{Found: now.Found, Applied: now.Found}
 	case kvpb.OpKind_INCREMENT:
 		n, _ := strconv.ParseInt("0"+string(now.Value), 10, 64)
@@ -143,15 +143,15 @@ func (s *fakeStore) scan(req *kvpb.Request) *kvpb.Response {
 	return resp
 }
 
-// fakeServer is one node, whose answers come from its handler.
+// fakeServer is one node, whose responses come from its handler.
 type fakeServer struct {
 	kvpb.UnimplementedKVServer
 	node    uint64
 	address string
 	grpc    *grpc.Server
-	// table is its routing table. Without one it does not know requests for it, like old servers.
+	// table is its routing table. Without one it rejects requests for the table, as old servers do.
 	table atomic.Pointer[kvpb.RoutingTable]
-	// handle returns nil for no answer.
+	// handle returns nil for no response.
 	handle func(req *kvpb.Request) *kvpb.Response
 
 	mu      sync.Mutex

@@ -21,8 +21,8 @@ type fakeShards struct {
 	version uint64
 	// leaders are the leading nodes by partition, both from 0.
 	leaders []int
-	// silent is a partition whose writes get no answer, 0 for none. writes has a token for each
-	// write, while there is room.
+	// silent is a partition whose writes get no response, or 0 for none. writes is signaled for
+	// each write while it has room.
 	silent int
 	writes chan struct{}
 	// misplaced is the first request sent to the wrong partition for its key.

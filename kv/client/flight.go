@@ -6,38 +6,40 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// flight has the operations in progress of a watch, a lease or a lock. It belongs to one goroutine.
+// flight tracks the operations in progress of one watch, lease or lock. It belongs to a single
+// goroutine.
 type flight struct {
 	client *Client
 	calls  map[*flightCall]bool
-	// taken are the results that take has returned.
+	// taken are the results that take returned last.
 	taken []flightResult
-	// arrived, if set, sees each completion on the client's goroutine, and may replace it.
+	// arrived, if set, is called for each completion on the client's event loop, and may replace
+	// the completion.
 	arrived func(core.Completion) core.Completion
 
 	mu sync.Mutex
-	// results wait to be taken, and came has a token if there are some.
+	// results wait to be taken. ready is signaled when one is added.
 	results []flightResult
-	came    chan struct{}
+	ready   chan struct{}
 }
 
-// flightCall is one of them. tag is that of its operation.
+// flightCall is one operation of a flight. tag is the operation's original Tag.
 type flightCall struct {
 	call
 	tag any
 }
 
-// flightResult is a result of a call. Those of watches may have several.
+// flightResult is one result of a call. A watch operation may have several.
 type flightResult struct {
 	*flightCall
 	core.Completion
 }
 
-// last tells whether the call has no further results.
+// last reports whether the call will have no further results.
 func (r *flightResult) last() bool { return r.Result.Watched == nil || !r.Result.Watched.More }
 
 func newFlight(c *Client) *flight {
-	return &flight{client: c, calls: map[*flightCall]bool{}, came: make(chan struct{}, 1)}
+	return &flight{client: c, calls: map[*flightCall]bool{}, ready: make(chan struct{}, 1)}
 }
 
 func (f *flight) submit(ops []core.Op) {
@@ -54,7 +56,7 @@ func (f *flight) submit(ops []core.Op) {
 			f.results = append(f.results, result)
 			f.mu.Unlock()
 			select {
-			case f.came <- struct{}{}:
+			case f.ready <- struct{}{}:
 			default:
 			}
 		}
@@ -69,7 +71,7 @@ func (f *flight) submit(ops []core.Op) {
 	}
 }
 
-// take returns the results that came. They are valid until it is called again.
+// take returns the results that have arrived. They are valid until the next call.
 func (f *flight) take() []flightResult {
 	clear(f.taken)
 	f.mu.Lock()
@@ -83,12 +85,12 @@ func (f *flight) take() []flightResult {
 	return f.taken
 }
 
-// cancel cancels what is in progress, and waits for it.
+// cancel cancels all operations in progress and waits for them to complete.
 func (f *flight) cancel() {
 	for k := range f.calls {
 		f.client.box.post(event{kind: evCancel, call: &k.call})
 	}
 	for f.take(); len(f.calls) > 0; f.take() {
-		<-f.came
+		<-f.ready
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// kept is a lease or a lock of the core.
+// kept is a core.Lease or a core.Lock.
 type kept interface {
 	Ended(now env.Instant) bool
 	Ops(now env.Instant) []core.Op
@@ -17,18 +17,18 @@ type kept interface {
 	Deadline() env.Instant
 }
 
-// keeper carries out a lease or a lock of the core, until it ends.
+// keeper drives a lease or a lock from its own goroutine until it ends.
 type keeper struct {
 	client *Client
-	// held ends with it, by lose, and with the client.
+	// held is canceled when the lease or lock ends, when lose is called, or when the client closes.
 	held context.Context
 	lose context.CancelFunc
 
 	// mu guards kept.
 	mu   sync.Mutex
 	kept kept
-	// changed tells the keeper that something was done to it, and turned that the keeper passed on
-	// results.
+	// changed wakes the keeper after another goroutine has changed kept. turned is signaled after
+	// each turn.
 	changed, turned chan struct{}
 }
 
@@ -39,7 +39,7 @@ func (c *Client) keep(what kept) *keeper {
 	return k
 }
 
-// signal leaves a token in a channel, unless it has one.
+// signal makes a channel with a buffer of one ready, unless it already is.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -62,7 +62,7 @@ func (k *keeper) run() {
 		}
 		timer.Reset(min(at.Sub(k.client.now()), time.Hour))
 		select {
-		case <-f.came:
+		case <-f.ready:
 		case <-k.changed:
 		case <-timer.C:
 		case <-k.held.Done():
@@ -70,8 +70,8 @@ func (k *keeper) run() {
 	}
 }
 
-// turn passes on results, and returns the operations to submit, and when the next turn is due: 0 if
-// there is none.
+// turn delivers results. It returns the operations to submit and the time of the next turn, which
+// is 0 if the lease or lock has ended.
 func (k *keeper) turn(results []flightResult) (ops []core.Op, next env.Instant) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -7,9 +7,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// MultiGet reads many keys, in any partitions. Each read is linearizable unless WithStale is given
-// (also WithFollower), but together they are NOT atomic. The results are in the order of the keys.
-// If err is not nil, the Outcome and Err of each result tell whether that key was read.
+// MultiGet reads several keys, in any partitions, and returns the results in the order of the keys.
+// Each read is linearizable unless WithStale is given, but the reads are NOT atomic as a whole; use
+// Batch for that. MultiGet also accepts WithFollower.
+//
+// If the error is not nil, the Outcome and Err of each result report whether that key was read.
 func (c *Client) MultiGet(ctx context.Context, keys [][]byte, opts ...Option) ([]ItemResult, error) {
 	items := make([]Item, len(keys))
 	for i, key := range keys {
@@ -18,11 +20,13 @@ func (c *Client) MultiGet(ctx context.Context, keys [][]byte, opts ...Option) ([
 	return c.multi(ctx, &Op{Kind: core.MultiGet, Items: items}, opts)
 }
 
-// MultiPut executes puts and erases (KindPut, KindDelete) of distinct keys, in any partitions. It
-// is NOT atomic: some may be applied and others not, and others see them at different times; use
-// Batch for atomic changes. Each item is applied at most once. The results are in the order of the
-// items. If err is not nil, the Outcome and Err of each result tell whether that item is ok, failed
-// or unknown; err is Failed only if all are.
+// MultiPut executes puts and deletes (KindPut, KindDelete) of distinct keys, in any partitions, and
+// returns the results in the order of the items. It is NOT atomic: some items may be applied while
+// others are not, and readers may see them at different times. Use Batch for atomic changes. Each
+// item is applied at most once.
+//
+// If the error is not nil, the Outcome and Err of each result report whether that item succeeded,
+// failed or has an unknown outcome. The error's own Outcome is Failed only if every item failed.
 func (c *Client) MultiPut(ctx context.Context, items []Item, opts ...Option) ([]ItemResult, error) {
 	return c.multi(ctx, &Op{Kind: core.MultiPut, Items: items}, opts)
 }
@@ -31,7 +35,7 @@ func (c *Client) multi(ctx context.Context, op *Op, opts []Option) ([]ItemResult
 	n := len(op.Items)
 	res, err := c.do(ctx, op, opts)
 	if e, ok := err.(*Error); ok && res.Items == nil {
-		// It ended before it was split, so all items have the same outcome.
+		// The operation ended before it was split, so all items have the same outcome.
 		res.Items = make([]ItemResult, n)
 		for i := range res.Items {
 			res.Items[i] = ItemResult{Outcome: e.Outcome, Err: e}
@@ -40,25 +44,26 @@ func (c *Client) multi(ctx context.Context, op *Op, opts []Option) ([]ItemResult
 	return res.Items, err
 }
 
-// Page is a part of a scan.
+// Page is one page of a scan.
 type Page struct {
-	// Pairs ascend by key. They may be empty though there is a next page.
+	// Pairs are in ascending key order. A page may be empty even though another page follows.
 	Pairs []Pair
-	// Next is the cursor of the next page, nil if this is the last one. It can be stored, and used
-	// by other clients of the cluster. It contains keys in plain text.
+	// Next is the cursor of the next page, or nil after the last page. It can be stored and used by
+	// other clients of the same cluster. It contains keys in plain text.
 	Next []byte
-	// Partition and Index are the position in the log that the page was read at.
+	// Partition and Index are the log position at which the page was read.
 	Partition, Index uint64
 }
 
-// ScanPage reads a page of the keys with a prefix; an empty one selects all keys. cursor is nil for
-// the first page, then Page.Next of the previous one. limit bounds the pairs of the page; with 0
-// the node decides, and it may always return fewer.
+// ScanPage reads one page of the keys that begin with prefix; an empty prefix selects all keys.
+// Pass a nil cursor for the first page, and Page.Next of the previous page after that. limit is the
+// maximum number of pairs, or 0 to let the node decide; the node may always return fewer.
 //
-// Each page is one linearizable read of one partition (unless WithStale; also WithFollower). The
-// pages together are NOT a snapshot: concurrent writes may be seen or not. A key that exists from
-// the first page to the last is returned exactly once, no key twice. Keys ascend only within a
-// partition. In a cluster with key tags, a prefix with a whole {tag} is in one partition.
+// Each page is a linearizable read of one partition, unless WithStale is given; WithFollower is
+// accepted too. The pages together are NOT a consistent snapshot, so they may or may not reflect
+// concurrent writes. A key that exists for the whole scan is returned exactly once, and no key is
+// returned twice. Keys are in ascending order only within a partition. In a cluster with key tags,
+// a prefix that contains a complete {tag} lies in a single partition.
 func (c *Client) ScanPage(ctx context.Context, prefix, cursor []byte, limit int, opts ...Option) (Page, error) {
 	res, err := c.do(ctx, &Op{Kind: core.Scan, Prefix: prefix, Cursor: cursor, Limit: limit}, opts)
 	if err != nil {
@@ -67,8 +72,9 @@ func (c *Client) ScanPage(ctx context.Context, prefix, cursor []byte, limit int,
 	return Page{Pairs: res.Pairs, Next: res.Cursor, Partition: res.Partition, Index: res.Index}, nil
 }
 
-// Scan reads all keys with a prefix, page by page, with the guarantees of ScanPage. It ends after
-// an error, which is the last value. If ctx has no deadline, each page has Config.RequestTimeout.
+// Scan iterates over all keys that begin with prefix. It reads them page by page, with the
+// guarantees of ScanPage, and stops after yielding an error. If ctx has no deadline,
+// Config.RequestTimeout applies to each page.
 func (c *Client) Scan(ctx context.Context, prefix []byte, opts ...Option) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		for cursor, more := []byte(nil), true; more; {

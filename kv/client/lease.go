@@ -8,26 +8,29 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// ErrLeaseLost means that a lease has ended: it was not renewed in time, or was closed or revoked.
+// ErrLeaseLost means that a lease has ended because it was not renewed in time, was closed, or was
+// revoked.
 var ErrLeaseLost = core.ErrLeaseLost
 
-// Lease keeps keys for as long as this client renews it. If the client dies, or cannot reach the
-// cluster for longer than the TTL, its keys are deleted.
+// Lease is a key lease: it keeps its keys alive for as long as this client renews it. If the client
+// dies, or cannot reach the cluster for longer than the TTL, the cluster deletes the keys.
 //
-// A lease is safe for concurrent use. In a cluster with partitions it has a part in each that has
-// one of its keys. They are renewed together; once one is lost, the others are not renewed either.
+// A Lease is safe for concurrent use. In a sharded cluster it has a part in each partition that
+// holds one of its keys. The client renews all parts; once one part is lost, it stops renewing the
+// others.
 type Lease struct {
 	*keeper
 	core *core.Lease
 }
 
-// minTTL leaves room for some attempts to renew a lease.
+// minTTL leaves enough time for several attempts to renew a lease.
 const minTTL = time.Second
 
-// Lease returns a lease that ends ttl after its last renewal, which is at least a second. The
-// client renews it until Close.
+// Lease returns a new lease that expires ttl after its last renewal. ttl must be at least one
+// second. The client renews the lease in the background until Lease.Close is called.
 func (c *Client) Lease(ttl time.Duration) (*Lease, error) {
 	spec, err := c.leaseSpec(ttl)
 	if err != nil {
@@ -39,23 +42,24 @@ func (c *Client) Lease(ttl time.Duration) (*Lease, error) {
 
 func (c *Client) leaseSpec(ttl time.Duration) (core.LeaseSpec, error) {
 	if ttl < minTTL {
-		return core.LeaseSpec{}, fmt.Errorf("client: a lease of %v: it needs at least %v", ttl, minTTL)
+		return core.LeaseSpec{}, fmt.Errorf("client: the TTL of a lease must be at least %v, got %v", minTTL, ttl)
 	}
-	return core.LeaseSpec{ID: rand.Uint64() | 1<<63, TTL: ttl, MaxClockDrift: c.cfg.MaxClockDrift}, nil
+	return core.LeaseSpec{ID: rand.Uint64() | kvop.LeaseBit, TTL: ttl, MaxClockDrift: c.cfg.MaxClockDrift}, nil
 }
 
-// Lost is closed when the lease has ended, or may have: by the clock of this machine, no later than
-// its end in the cluster. If the clock stood still, as in a suspended machine, the next renewal
-// tells.
+// Lost returns a channel that is closed when the lease has ended or may have ended. The client
+// measures this on its own clock, and closes the channel no later than the lease expires in the
+// cluster. If that clock stood still, as on a suspended machine, the next renewal detects the loss.
 func (l *Lease) Lost() <-chan struct{} { return l.held.Done() }
 
-// Put stores value under key until the lease ends, or the key is written again.
+// Put stores value under key and attaches the key to the lease. The key is deleted when the lease
+// ends, unless another write has detached it.
 func (l *Lease) Put(ctx context.Context, key, value []byte) (Result, error) {
 	return l.Store(ctx, Item{Kind: KindPut, Key: key, Value: value})
 }
 
-// Store executes an item that stores a value (KindPut, KindPutIfAbsent, KindCASVersion or
-// KindCASValue), which then ends with the lease.
+// Store is like Put for any item that stores a value: KindPut, KindPutIfAbsent, KindCASVersion or
+// KindCASValue.
 func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	l.mu.Lock()
 	now := l.client.now()
@@ -89,8 +93,8 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	return Result{}, err
 }
 
-// Close ends the lease. Its keys are deleted soon after, at the latest after its TTL if the cluster
-// cannot be reached.
+// Close revokes the lease, and the cluster deletes its keys soon afterwards. If the cluster cannot
+// be reached, the keys are deleted when the lease expires.
 func (l *Lease) Close(ctx context.Context) error {
 	l.mu.Lock()
 	ops := l.core.End()

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// A lease that cannot be renewed is lost by the clock of the client, and stores nothing any more.
-// So is one of a client that is closed. Method: a server that falls silent.
-func TestLeasesAreLostWithoutAnswers(t *testing.T) {
+// A lease that cannot be renewed is lost according to the client's clock, and stores no more keys.
+// Closing the client loses the lease too. Method: a server that falls silent.
+func TestLeasesAreLostWithoutResponses(t *testing.T) {
 	var silent atomic.Bool
 	store := newFakeStore()
 	c := open(t, Config{}, serve(t, 1, "", func(req *kvpb.Request) *kvpb.Response {

@@ -21,13 +21,13 @@ import (
 )
 
 const (
-	// maxBatchBytes and maxBatchRequests bound one message, approximately.
+	// maxBatchBytes and maxBatchRequests are the approximate limits of one message.
 	maxBatchBytes    = 1 << 20
 	maxBatchRequests = 1024
-	// requestOverhead is the size of a request on the wire besides keys and values.
+	// requestOverhead is the approximate size of a request on the wire, without keys and values.
 	requestOverhead = 64
-	// reopenMin and reopenMax bound the pause before a stream is reopened; it starts over after a
-	// stream that lasted reopenMax.
+	// reopenMin and reopenMax are the limits of the backoff before a stream is reopened. The
+	// backoff is reset after a stream that lasted longer than reopenMax.
 	reopenMin = 20 * time.Millisecond
 	reopenMax = time.Second
 )
@@ -39,13 +39,14 @@ type link struct {
 	conn   *grpc.ClientConn
 	limit  int
 
-	// ctx ends the stream; closing ends attempts to open one. Both end with those of the client.
+	// Canceling ctx ends the stream, and canceling closing ends the attempts to open one. Both
+	// derive from the client's contexts of the same names.
 	ctx, closing        context.Context
 	cancel, stopDialing context.CancelFunc
 
-	// staged belongs to the loop.
+	// staged belongs to the event loop.
 	staged []*kvpb.Request
-	// disconnected signals that the loop knows of the broken stream.
+	// disconnected is signaled once the event loop has handled the broken stream.
 	disconnected chan struct{}
 
 	mu        sync.Mutex
@@ -56,7 +57,7 @@ type link struct {
 	wake  chan struct{}
 }
 
-// addLink starts to connect to an endpoint.
+// addLink starts connecting to an endpoint.
 func (c *Client) addLink(ep int, address string) error {
 	if ep == len(c.links) {
 		c.links = append(c.links, nil)
@@ -88,19 +89,19 @@ func (c *Client) addLink(ep int, address string) error {
 	return nil
 }
 
-// enqueue queues requests for the sender and returns the ids of those that do not fit. reset
-// returns what is queued while the stream is broken.
-func (l *link) enqueue(reqs []*kvpb.Request) (refused []uint64) {
+// enqueue queues requests for the sender, and returns the IDs of those that do not fit. Requests
+// that are queued while the stream is broken are later returned by reset.
+func (l *link) enqueue(reqs []*kvpb.Request) (dropped []uint64) {
 	l.mu.Lock()
 	n := min(len(reqs), max(l.limit-len(l.queue), 0))
 	l.queue = append(l.queue, reqs[:n]...)
 	l.large += countLarge(reqs[:n])
 	l.mu.Unlock()
 	for _, r := range reqs[n:] {
-		refused = append(refused, r.Id)
+		dropped = append(dropped, r.Id)
 	}
 	l.signal()
-	return refused
+	return dropped
 }
 
 func (l *link) signal() {
@@ -110,7 +111,7 @@ func (l *link) signal() {
 	}
 }
 
-// reset clears the queue and returns the ids of its requests.
+// reset clears the queue and returns the IDs of the requests that were in it.
 func (l *link) reset() []uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +124,7 @@ func (l *link) reset() []uint64 {
 	return ids
 }
 
-// finish ends the sender when its queue is empty.
+// finish makes the sender stop once its queue is empty.
 func (l *link) finish() {
 	l.mu.Lock()
 	l.finishing = true
@@ -138,7 +139,7 @@ func (l *link) hangUp() {
 	time.AfterFunc(closeGrace, l.cancel)
 }
 
-// run opens the stream again and again until the client or the link is closed.
+// run keeps reopening the stream until the client or the link is closed.
 func (l *link) run() {
 	defer l.client.linksDone.Done()
 	defer func() {
@@ -152,7 +153,7 @@ func (l *link) run() {
 	pause := reopenMin
 	for l.closing.Err() == nil {
 		opened := time.Now()
-		if err := l.once(); err == nil || time.Since(opened) > reopenMax {
+		if err := l.serveStream(); err == nil || time.Since(opened) > reopenMax {
 			pause = reopenMin
 		}
 		t := time.NewTimer(pause/2 + rand.N(pause/2))
@@ -165,11 +166,12 @@ func (l *link) run() {
 	}
 }
 
-// refused tells the loop that the node refuses this client, or the client the node.
+// refused notifies the event loop that the node and the client do not accept each other's
+// credentials.
 func (l *link) refused(why string) { l.client.box.post(event{kind: evRefused, ep: l.ep, why: why}) }
 
-// once opens one stream and serves it until it breaks.
-func (l *link) once() error {
+// serveStream opens one stream and serves it until it breaks.
+func (l *link) serveStream() error {
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	stop := context.AfterFunc(l.closing, cancel)
@@ -208,12 +210,12 @@ func (l *link) once() error {
 	return err
 }
 
-// connect waits for the connection, and tells the loop if an attempt fails.
+// connect waits for the connection, and notifies the event loop of the first failed attempt.
 func (l *link) connect(ctx context.Context) {
-	told := false
+	notified := false
 	for state := l.conn.GetState(); state != connectivity.Ready; state = l.conn.GetState() {
-		if state == connectivity.TransientFailure && !told {
-			told = true
+		if state == connectivity.TransientFailure && !notified {
+			notified = true
 			l.client.box.post(event{kind: evUnreachable, ep: l.ep})
 		}
 		l.conn.Connect() // does nothing unless it is idle
@@ -223,8 +225,8 @@ func (l *link) connect(ctx context.Context) {
 	}
 }
 
-// take returns what to send next: all small requests, and one large one after them, so that small
-// ones never wait for several; the caller holds mu.
+// take returns the requests to send next: all small ones, followed by at most one large one, so
+// that a small request never waits behind several large ones. The caller holds mu.
 func (l *link) take(into []*kvpb.Request) []*kvpb.Request {
 	if l.large <= 1 {
 		into, l.queue = l.queue, into[:0]
@@ -253,7 +255,7 @@ func (l *link) take(into []*kvpb.Request) []*kvpb.Request {
 	return append(into, first)
 }
 
-// largeRequest is the size from which a request lets small ones go first.
+// largeRequest is the size from which a request lets small requests go first.
 const largeRequest = 64 << 10
 
 func isLarge(r *kvpb.Request) bool {
@@ -282,9 +284,9 @@ func (l *link) send(ctx context.Context, stream grpc.BidiStreamingClient[kvpb.Re
 		finishing := l.finishing
 		l.mu.Unlock()
 		for rest := batch; len(rest) > 0; {
-			n := prefix(rest)
+			n := fitInMessage(rest)
 			if stream.Send(&kvpb.RequestBatch{Requests: rest[:n]}) != nil {
-				// What was passed to Send may have been sent; the rest was not.
+				// The requests passed to Send may have been sent; the remaining ones were not.
 				l.mu.Lock()
 				l.queue = append(rest[n:len(rest):len(rest)], l.queue...)
 				l.large = countLarge(l.queue)
@@ -303,8 +305,8 @@ func (l *link) send(ctx context.Context, stream grpc.BidiStreamingClient[kvpb.Re
 		}
 		select {
 		case <-l.wake:
-			// Operations that are ready to run get into the same message: requests that arrive
-			// together are written to disk together.
+			// Let runnable callers add their requests to the same message, because the server
+			// writes requests that arrive together to disk together.
 			runtime.Gosched()
 		case <-ctx.Done():
 			return
@@ -312,8 +314,8 @@ func (l *link) send(ctx context.Context, stream grpc.BidiStreamingClient[kvpb.Re
 	}
 }
 
-// prefix returns how many of the requests, at least one, fit into one message.
-func prefix(reqs []*kvpb.Request) int {
+// fitInMessage returns how many of the requests fit into one message, but at least one.
+func fitInMessage(reqs []*kvpb.Request) int {
 	size := 0
 	for i, r := range reqs {
 		size += requestOverhead + len(r.ScanPrefix) + len(r.ScanAfter)

@@ -19,12 +19,14 @@ var (
 	ErrLockKeyLost = core.ErrLockKeyLost
 )
 
-// Lock is a distributed lock that this client holds, or the leadership that it won in an election.
+// Lock is a distributed lock that this client holds. It also serves as the leadership in an
+// election.
 //
 // The holder loses the lock if it pauses or cannot reach the cluster for longer than the TTL, if
-// its lease is revoked, or if its key is deleted or overwritten. Lost reports that, but possibly
-// late, so other systems that the holder writes to should reject tokens lower than the highest one
-// they have seen. Inside the cluster, Guard does that.
+// its lease is revoked, or if its key is deleted or overwritten. Lost reports the loss, but
+// possibly too late. Other systems that the holder writes to should therefore reject any fencing
+// token (see Token) that is lower than the highest one they have seen. For writes to the cluster
+// itself, use Guard.
 type Lock struct {
 	*keeper
 	core *core.Lock
@@ -32,12 +34,13 @@ type Lock struct {
 
 // LockOptions configure Lock and TryLock.
 type LockOptions struct {
-	// TTL is how long the lock outlives a holder that died; 0 means 10 s.
+	// TTL is how long the lock outlives a holder that has died. The default is 10 seconds.
 	TTL time.Duration
-	// Value is what Holder shows of this client.
+	// Value identifies this client to others: Client.Holder returns it while this client holds the
+	// lock.
 	Value []byte
 	// OnRetry, if set, is called with the reason whenever the client could not join the queue, or
-	// lost its place in it, and is about to try again. It runs in the goroutine that waits.
+	// lost its place in it, and is about to retry. It runs in the goroutine that called Lock.
 	OnRetry func(error)
 }
 
@@ -47,11 +50,13 @@ const (
 	minRequeuePause, maxRequeuePause = 50 * time.Millisecond, time.Second
 )
 
-// Lock waits for the named lock and returns it. Clients get the lock in the order of their arrival.
+// Lock waits for the named distributed lock and returns it. Clients get the lock in the order in
+// which they joined its queue.
 //
-// Lock waits until ctx ends, also beyond Config.RequestTimeout and through outages of any length. A
-// client whose lease expires or whose key is removed meanwhile joins the end of the queue again. If
-// ctx ends while another client is ahead, the error wraps ErrLocked as well as the context's error.
+// Lock waits until ctx ends, even beyond Config.RequestTimeout and through outages of any length.
+// If the client's lease expires or its key is removed in the meantime, it rejoins at the end of the
+// queue. If ctx ends while another client is ahead, the error wraps both ErrLocked and the
+// context's error.
 func (c *Client) Lock(ctx context.Context, name string, o LockOptions) (*Lock, error) {
 	return c.acquire(ctx, name, o, false)
 }
@@ -116,7 +121,7 @@ func (a *acquisition) run(ctx context.Context) error {
 		case err == nil || errors.Is(err, ErrLocked):
 			return err
 		case ctx.Err() != nil:
-			return cmp.Or(previous, err) // the last attempt was only cut short
+			return cmp.Or(previous, err) // the last attempt was merely interrupted
 		case !core.CanRequeue(err):
 			return err
 		}
@@ -207,20 +212,22 @@ func (l *Lock) ValidUntil() time.Time {
 	return l.client.start.Add(time.Duration(l.core.ValidUntil() - 1))
 }
 
-// Token is the fencing token: each holder of a lock has a higher one than all before it, also in a
-// restored cluster.
+// Token returns the fencing token. Each holder of a lock has a higher token than all earlier
+// holders, even after the cluster has been restored from a backup.
 func (l *Lock) Token() uint64 { return l.core.Token() }
 
-// Lost is closed when the lock is lost or may be, and by Unlock. Err returns the reason.
+// Lost returns a channel that is closed when the lock is lost or may be lost, and also by Unlock.
+// Err returns the reason.
 func (l *Lock) Lost() <-chan struct{} { return l.held.Done() }
 
-// Guard returns an item that lets a batch or a transaction (Tx.Require) fail unless this client
-// still holds the lock. It costs least if the other keys are in the partition of the lock: in a
-// cluster with key tags, those with the tag {name}.
+// Guard returns an item that makes a batch, or a transaction through Tx.Require, fail unless this
+// client still holds the lock. It is cheapest if the other keys are in the lock's partition; in a
+// cluster with key tags, these are the keys with the tag {name}.
 func (l *Lock) Guard() Item { return l.core.Guard() }
 
-// Unlock gives the lock to the next client. After an error the lock passes on when its TTL is over.
-// Call Unlock for a lost lock too, once the work has stopped: its key may still block the queue.
+// Unlock releases the lock to the next client. If it fails, the lock is released when its TTL
+// expires. Call Unlock for a lost lock too, once the work has stopped, because its key may still
+// block the queue.
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.mu.Lock()
 	op, needed := l.core.Leave()
@@ -233,7 +240,8 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	return err
 }
 
-// Holder returns who holds a lock: its LockOptions.Value and token, which is 0 if nobody does.
+// Holder returns the LockOptions.Value and the fencing token of the client that holds the named
+// lock. The token is 0 if the lock is free.
 func (c *Client) Holder(ctx context.Context, name string) (value []byte, token uint64, err error) {
 	if name == "" {
 		return nil, 0, errNoName

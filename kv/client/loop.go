@@ -37,10 +37,10 @@ type event struct {
 
 // mailbox passes events to the loop in batches.
 //
-// An answer from a node wakes many callers, and most of them submit their next operation at once.
-// These operations should travel together too. So while woken callers have not run yet, the loop
-// sleeps, and the last of them wakes it. If some of them work for long before others can run, the
-// first one that runs after gatherTime wakes it.
+// A batch of responses wakes many callers, and most of them submit their next operation at once.
+// These operations should travel together too, so the loop keeps sleeping until all woken callers
+// have run, and the last of them wakes it. In case some callers work for a long time before the
+// others get to run, the first caller that runs after gatherTime also wakes the loop.
 type mailbox struct {
 	mu       sync.Mutex
 	events   []event
@@ -51,7 +51,7 @@ type mailbox struct {
 	wake     chan struct{}
 	// woken counts the callers that were woken and have not run yet. Only the loop increases it.
 	woken atomic.Int64
-	// first is when the first of the queued operations came, 0 if there are none.
+	// first is when the oldest queued operation was posted, or 0 if there is none.
 	first atomic.Int64
 	now   func() env.Instant
 }
@@ -59,7 +59,7 @@ type mailbox struct {
 // gatherTime bounds how long operations wait for woken callers that have not run yet.
 const gatherTime = time.Millisecond
 
-// post queues an event; false means that the loop has ended or, for evSubmit, that too many are
+// post queues an event. It fails if the loop has ended or, for evSubmit, if too many operations are
 // queued.
 func (b *mailbox) post(e event) (posted, closed bool) {
 	b.mu.Lock()
@@ -78,7 +78,7 @@ func (b *mailbox) post(e event) (posted, closed bool) {
 	return true, false
 }
 
-// wakeIfDue wakes the loop if it sleeps though there is something to do, and unlocks mu.
+// wakeIfDue wakes the loop if it is asleep although events are due. It unlocks mu.
 func (b *mailbox) wakeIfDue() {
 	asleep := b.sleeping && b.due()
 	if asleep {
@@ -90,18 +90,18 @@ func (b *mailbox) wakeIfDue() {
 	}
 }
 
-// due tells whether the loop should take the events now; the caller holds mu.
+// due reports whether the loop should take the events now. The caller holds mu.
 func (b *mailbox) due() bool {
 	return len(b.events) > b.submits || b.submits > 0 && (b.woken.Load() == 0 || b.late())
 }
 
-// late tells whether an operation has waited for gatherTime.
+// late reports whether an operation has waited for gatherTime.
 func (b *mailbox) late() bool {
 	first := env.Instant(b.first.Load())
 	return first != 0 && b.now().Sub(first) >= gatherTime
 }
 
-// ran is called by each woken caller.
+// ran is called by each woken caller once it runs.
 func (b *mailbox) ran() {
 	if b.woken.Add(-1) == 0 || b.late() {
 		b.mu.Lock()
@@ -109,8 +109,8 @@ func (b *mailbox) ran() {
 	}
 }
 
-// take returns all events. If none are due and sleep is set, the loop goes to sleep: it is only
-// woken then, so the loop itself can post without blocking.
+// take returns all events. If sleep is set and none are due, it marks the loop as sleeping instead.
+// Only a sleeping loop is sent a wake-up, so the loop itself can post without blocking.
 func (b *mailbox) take(empty []event, sleep bool) []event {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -124,14 +124,14 @@ func (b *mailbox) take(empty []event, sleep bool) []event {
 	return out
 }
 
-// awake ends a sleep that no event has ended.
+// awake marks the loop as awake after its timer, rather than an event, has woken it.
 func (b *mailbox) awake() {
 	b.mu.Lock()
 	asleep := b.sleeping
 	b.sleeping = false
 	b.mu.Unlock()
 	if !asleep {
-		<-b.wake // an event came at the same time
+		<-b.wake // an event arrived at the same time
 	}
 }
 
@@ -166,7 +166,7 @@ func (c *Client) loop() {
 				armed = env.Never
 				c.box.awake()
 			}
-			runtime.Gosched() // whoever is ready to run gets into this batch
+			runtime.Gosched() // let runnable callers join this batch
 			events = c.box.take(events[:0], false)
 		}
 		now := c.now()
@@ -224,8 +224,8 @@ func (c *Client) carryOut() {
 	}
 	for _, s := range out.Sends {
 		if l := c.links[s.Endpoint]; len(l.staged) > 0 {
-			if refused := l.enqueue(l.staged); len(refused) > 0 {
-				c.box.post(event{kind: evNotSent, ids: refused})
+			if dropped := l.enqueue(l.staged); len(dropped) > 0 {
+				c.box.post(event{kind: evNotSent, ids: dropped})
 			}
 			clear(l.staged)
 			l.staged = l.staged[:0]
@@ -274,13 +274,13 @@ func (c *Client) shutdown(now env.Instant, rest []event) {
 	}
 }
 
-// call is one operation.
+// call is one operation on its way through the event loop.
 type call struct {
 	op   core.Op
 	id   core.OpID
 	done chan struct{}
 	end  core.Completion
-	// then is called on the loop instead of signalling done.
+	// then, if set, is called on the event loop instead of signaling done.
 	then func(*core.Completion)
 }
 

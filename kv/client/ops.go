@@ -10,22 +10,23 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Result is the result of an operation; see core.Result for the fields.
+// Result is the result of an operation. See core.Result for its fields.
 type Result = core.Result
 
-// Op is any operation, for Do and Go. The client sets Deadline and Tag.
+// Op describes any operation for Do and Go. The client sets its Deadline and Tag. See core.Op for
+// its fields.
 type Op = core.Op
 
-// Item is one part of a batch.
+// Item is one item of a batch or a MultiPut. See core.Item for its fields.
 type Item = core.Item
 
 // ItemResult is the result of one item of a batch, a MultiGet or a MultiPut.
 type ItemResult = core.ItemResult
 
-// Pair is a key that a scan found, with its value and version.
+// Pair is a key with its value and version, as returned by a scan.
 type Pair = core.Pair
 
-// Kinds of operations for Op and Item.
+// These are the kinds of operations for Op and Item. See core.Kind for what each one does.
 const (
 	KindPut         = core.Put
 	KindGet         = core.Get
@@ -61,48 +62,52 @@ const (
 	withKeepTTL
 )
 
-// WithStale lets any replica answer a read from its local state, which may be out of date: see
-// Result.Lag.
+// WithStale lets any replica serve a read from its local state, which may be out of date.
+// Result.Lag reports by how much.
 func WithStale() Option { return withStale }
 
-// WithFollower lets any replica answer a linearizable read: a follower asks the leader for the
-// commit index, and waits until it has applied it. The client spreads such reads over all replicas,
-// which relieves the leader and costs another message. It needs a leader, never returns a stale
-// value, and cannot be combined with WithStale.
+// WithFollower lets any replica serve a linearizable read: a follower asks the leader for the
+// commit index and waits until it has applied that index. The client spreads such reads over all
+// replicas, which takes load off the leader at the cost of an extra message. The read still needs a
+// leader and never returns a stale value. It cannot be combined with WithStale.
 func WithFollower() Option { return withFollower }
 
-// WithoutSession sends a write without a session. This saves the cost of the session, but the write
-// is not retried once it may have been applied, so that more outcomes are unknown.
+// WithoutSession sends a write without a session. This saves the cost of the session, but the
+// cluster cannot detect duplicates, so the write is not retried once it may have been applied. More
+// writes therefore end with ErrOutcomeUnknown.
 func WithoutSession() Option { return withoutSession }
 
-// WithKeepTTL lets a write or an increment leave the key its time or lease, which it otherwise
-// loses.
+// WithKeepTTL preserves the key's TTL or lease, which a write or an increment otherwise clears. It
+// requires feature level 6.
 func WithKeepTTL() Option { return withKeepTTL }
 
-// Put stores value under key. Result.Version is the new version.
+// Put stores value under key. Result.Version is the key's new version. Put clears the key's TTL or
+// lease unless WithKeepTTL is given.
 func (c *Client) Put(ctx context.Context, key, value []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Put, Key: key, Value: value}, opts)
 }
 
-// PutWithTTL stores value under key for a time: it is deleted soon after, but never before. Writing
-// the key again ends that, unless WithKeepTTL is given.
+// PutWithTTL stores value under key and makes the key expire after ttl. An expired key is deleted
+// soon afterwards, and never early. A later write clears the TTL unless it uses WithKeepTTL.
 func (c *Client) PutWithTTL(ctx context.Context, key, value []byte, ttl time.Duration, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Put, Key: key, Value: value, TTL: ttl}, opts)
 }
 
-// TTL is Get, and also sets Result.TTL: how long the key has left, 0 if it does not expire.
+// TTL is like Get, but also sets Result.TTL to the key's remaining TTL, or to 0 if the key does not
+// expire. It requires feature level 6.
 func (c *Client) TTL(ctx context.Context, key []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Get, Key: key, ReadTTL: true}, opts)
 }
 
-// Expire lets key end after ttl, or never if that is 0. It keeps its value and gets a new version.
-// Result.Found tells whether it exists.
+// Expire sets the key's TTL. A ttl of 0 removes it. The key keeps its value and gets a new version.
+// Result.Found reports whether the key exists, and Result.Applied whether it was changed. Expire
+// requires feature level 6.
 func (c *Client) Expire(ctx context.Context, key []byte, ttl time.Duration, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Expire, Key: key, TTL: ttl}, opts)
 }
 
-// Get reads key, linearizably unless WithStale is given (also WithFollower). Result.Found tells
-// whether the key exists.
+// Get reads key. Result.Found reports whether the key exists. The read is linearizable unless
+// WithStale is given; WithFollower lets a follower serve it.
 func (c *Client) Get(ctx context.Context, key []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Get, Key: key}, opts)
 }
@@ -117,27 +122,28 @@ func (c *Client) Erase(ctx context.Context, key []byte, opts ...Option) (Result,
 	return c.Delete(ctx, key, opts...)
 }
 
-// CompareAndSetVersion stores value if the version of key is version (at least 1). Otherwise
-// Result.ConditionFailed is set, with the actual value and version.
+// CompareAndSetVersion stores value under key if the key's version equals version, which must be at
+// least 1. Otherwise it sets Result.ConditionFailed and returns the key's current value and
+// version.
 func (c *Client) CompareAndSetVersion(ctx context.Context, key []byte, version uint64, value []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.CASVersion, Key: key, ExpectVersion: version, Value: value}, opts)
 }
 
-// CompareAndSetValue stores value if key exists and its value equals expected. Otherwise
-// Result.ConditionFailed is set, with the actual value and version.
+// CompareAndSetValue stores value under key if the key exists and its value equals expected.
+// Otherwise it sets Result.ConditionFailed and returns the key's current value and version.
 func (c *Client) CompareAndSetValue(ctx context.Context, key, expected, value []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.CASValue, Key: key, ExpectValue: expected, Value: value}, opts)
 }
 
-// PutIfAbsent stores value if key does not exist. Otherwise Result.ConditionFailed is set, with the
-// actual value and version.
+// PutIfAbsent stores value under key if the key does not exist. Otherwise it sets
+// Result.ConditionFailed and returns the key's current value and version.
 func (c *Client) PutIfAbsent(ctx context.Context, key, value []byte, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.PutIfAbsent, Key: key, Value: value}, opts)
 }
 
 // Increment adds delta, which may be negative, to the decimal integer under key, and returns the
-// sum with its version. A missing key counts as 0. If the value is something else, or the sum has
-// more than 64 bits, nothing changes, and the error is an ErrInvalid.
+// sum and the key's new version. A missing key counts as 0. If the value is not an integer or the
+// sum overflows an int64, nothing changes and the error matches ErrInvalid.
 func (c *Client) Increment(ctx context.Context, key []byte, delta int64, opts ...Option) (value int64, version uint64, err error) {
 	res, err := c.do(ctx, &Op{Kind: core.Increment, Key: key, Delta: delta}, opts)
 	if err != nil {
@@ -147,30 +153,31 @@ func (c *Client) Increment(ctx context.Context, key []byte, delta int64, opts ..
 		if value, err = strconv.ParseInt(string(res.Value), 10, 64); err == nil {
 			return value, res.Version, nil
 		}
-		res.Message = fmt.Sprintf("node %d answered with the sum %.40q", res.Node, res.Value)
+		res.Message = fmt.Sprintf("node %d returned the malformed sum %.40q", res.Node, res.Value)
 	}
 	return 0, 0, c.errorOf(&core.Error{
 		Kind: core.Increment, Outcome: Failed, Reason: core.ReasonInvalid, Message: res.Message, Attempts: 1, LastEndpoint: -1,
 	}, nil)
 }
 
-// Batch executes the items atomically, in any partitions: all their conditions hold, or nothing is
-// changed and Result.ConditionFailed is set. Result.Items has one result for each. If they only
-// read, all that they return was there at one moment.
+// Batch executes the items atomically, in any partitions. Either all conditions hold and all writes
+// are applied, or nothing changes and Result.ConditionFailed is set. Result.Items has one result
+// for each item. A batch that only reads returns a consistent snapshot of its keys.
 //
-// In one partition, as keys with the same {tag} are in a cluster with key tags, this costs as much
-// as a single write. In several it takes about twice as long, and needs a session and feature level
-// 5; keys that end with a lease must be in one of them.
+// A batch within one partition costs as much as a single write; in a cluster with key tags, keys
+// with the same {tag} share a partition. A batch that spans partitions takes about twice as long,
+// and requires a session and feature level 5. All of its keys that use a lease must be in the same
+// partition.
 func (c *Client) Batch(ctx context.Context, items []Item, opts ...Option) (Result, error) {
 	return c.do(ctx, &Op{Kind: core.Batch, Items: items}, opts)
 }
 
-// Do executes any operation.
+// Do executes an arbitrary operation and waits for its result.
 func (c *Client) Do(ctx context.Context, op Op) (Result, error) { return c.do(ctx, &op, nil) }
 
-// Go starts an operation and returns at once. done is called exactly once, from the client's own
-// goroutine or from within Go: it must not block or call Close. timeout 0 means
-// Config.RequestTimeout.
+// Go starts an operation and returns immediately. done is called exactly once, either on the
+// client's event loop or before Go returns, so it must not block or call Close. A timeout of 0
+// means Config.RequestTimeout, and a negative one means no timeout.
 func (c *Client) Go(op Op, timeout time.Duration, done func(Result, error)) {
 	if timeout == 0 {
 		timeout = c.cfg.RequestTimeout
@@ -178,10 +185,10 @@ func (c *Client) Go(op Op, timeout time.Duration, done func(Result, error)) {
 	k := &call{}
 	k.then = func(d *core.Completion) { done(c.result(d, nil)) }
 	k.op = op
-	k.own()
+	k.copyArguments()
 	k.op.Tag, k.op.Deadline = k, c.deadlineIn(timeout)
 	if posted, closed := c.box.post(event{kind: evSubmit, call: k}); !posted {
-		done(Result{}, c.refuse(&op, closed))
+		done(Result{}, c.notPosted(&op, closed))
 	}
 }
 
@@ -207,7 +214,7 @@ func (c *Client) do(ctx context.Context, op *Op, opts []Option) (Result, error) 
 	if len(op.Items) > 0 && op.AdmitValues == nil {
 		k.op.AdmitValues = readLimitOf(ctx)
 	}
-	k.own()
+	k.copyArguments()
 	k.op.Tag = k
 	if d, ok := ctx.Deadline(); ok {
 		k.op.Deadline = c.deadlineIn(max(time.Until(d), 0))
@@ -215,14 +222,14 @@ func (c *Client) do(ctx context.Context, op *Op, opts []Option) (Result, error) 
 		k.op.Deadline = c.deadlineIn(c.cfg.RequestTimeout)
 	}
 	if posted, closed := c.box.post(event{kind: evSubmit, call: k}); !posted {
-		return Result{}, c.refuse(op, closed)
+		return Result{}, c.notPosted(op, closed)
 	}
 	select {
 	case <-k.done:
 		c.box.ran()
 	case <-ctx.Done():
-		// The loop answers at once, with the outcome known now. It may still read the call
-		// afterwards, so the call is not reused.
+		// The event loop completes the call at once, with the outcome known so far. It may still
+		// read the call afterwards, so the call is not returned to the pool.
 		c.box.post(event{kind: evCancel, call: k})
 		<-k.done
 		c.box.ran()
@@ -238,7 +245,7 @@ func (c *Client) result(d *core.Completion, ctxErr error) (Result, error) {
 	if d.Err == nil {
 		return d.Result, nil
 	}
-	// Items of a MultiGet or MultiPut that did not all end OK.
+	// A MultiGet or MultiPut that did not fully succeed has an error for each affected item.
 	items := d.Result.Items
 	for i := range items {
 		if e, ok := items[i].Err.(*core.Error); ok {
@@ -248,7 +255,8 @@ func (c *Client) result(d *core.Completion, ctxErr error) (Result, error) {
 	return Result{Items: items}, c.errorOf(d.Err, ctxErr)
 }
 
-func (c *Client) refuse(op *Op, closed bool) error {
+// notPosted returns the error of an operation that the mailbox did not accept.
+func (c *Client) notPosted(op *Op, closed bool) error {
 	reason := core.ReasonOverloaded
 	if closed {
 		reason = core.ReasonClosed
@@ -256,8 +264,8 @@ func (c *Client) refuse(op *Op, closed bool) error {
 	return c.errorOf(&core.Error{Kind: op.Kind, Outcome: Failed, Reason: reason, LastEndpoint: -1}, nil)
 }
 
-// own replaces the caller's byte strings by copies, in one allocation (CLNT-2).
-func (k *call) own() {
+// copyArguments replaces the caller's byte slices with copies, in one allocation (CLNT-2).
+func (k *call) copyArguments() {
 	o := &k.op
 	n := len(o.Key) + len(o.Value) + len(o.ExpectValue) + len(o.Prefix) + len(o.Cursor)
 	for i := range o.Items {

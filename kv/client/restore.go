@@ -17,21 +17,21 @@ import (
 	"github.com/holdfastdb/holdfast/kv/versions"
 )
 
-// ErrRestored is returned by Client.Restore if this restore has finished before.
-var ErrRestored = errors.New("this restore has finished before")
+// ErrRestored is returned by Client.Restore if the restore with this ID has already finished.
+var ErrRestored = errors.New("this restore has already finished")
 
-// RestoredPair is a key of a backup, with its value, version and remaining TTL there.
+// RestoredPair is a key from a backup, with the value, version and remaining TTL that it had there.
 type RestoredPair = Pair
 
-// Restore fills a new cluster with the keys of a backup. Until Finish the cluster serves nothing
-// else. It is safe for concurrent use, and ends with its Client.
+// Restore writes the keys of a backup into a new cluster. The cluster serves no other requests
+// until Finish is called. A Restore is safe for concurrent use, and ends when its Client is closed.
 type Restore struct {
 	client *Client
 	// base is the highest known version of the old cluster.
 	base uint64
-	// op and hint are the operation's name in errors, and what to do if its outcome is unknown.
+	// op is the operation's name in errors, and hint says what to do if its outcome is unknown.
 	op, hint string
-	// slots has a token for each request in progress.
+	// slots is a semaphore for the requests in progress.
 	slots chan struct{}
 
 	mu     sync.Mutex // protects core and random
@@ -40,24 +40,26 @@ type Restore struct {
 }
 
 const (
-	// restoreRequests bounds the requests of a restore in progress.
+	// restoreRequests is the maximum number of concurrent requests of a restore.
 	restoreRequests = 16
-	// restoreAttempt is how long a node may take to answer.
+	// restoreAttempt is the timeout of one attempt.
 	restoreAttempt = 10 * time.Second
 )
 
-// Restore begins to restore a backup, or continues an interrupted restore: with the same id, the
-// same pairs and any client. It returns ErrRestored if that has finished. The new cluster may have
-// a different number of partitions than the cluster of the backup.
+// Restore starts restoring a backup, or resumes an interrupted restore. Any client can resume a
+// restore, provided that it uses the same id and the same pairs. If the restore has already
+// finished, the error is ErrRestored. The new cluster may have a different number of partitions
+// than the one that was backed up.
 //
-// The cluster must be new: one with keys is refused (ErrInvalid), and not changed. base is the
-// highest version that the old cluster had given out when the backup was taken
-// (SnapshotPart.Newest). Every later write gets a higher one, so versions from before the backup
-// stay valid for CASVersion and as fencing tokens. As with RaiseVersions, later writes also exceed
-// the versions that were given out after the backup, so there is no need to add a gap to base.
+// The cluster must be new: if it has keys, Restore returns ErrInvalid and changes nothing. base is
+// the highest version that the old cluster had assigned when the backup was taken
+// (SnapshotPart.Newest). Every later write gets a higher version, so versions from before the
+// backup remain valid for compare-and-set and as fencing tokens. As with RaiseVersions, later
+// writes also exceed the versions that the old cluster assigned after the backup, so there is no
+// need to add a margin to base.
 //
-// As all requests of a restore may be repeated, they are retried until the context ends. If it has
-// no deadline, each has Config.RequestTimeout.
+// All requests of a restore are idempotent, so they are retried until ctx ends. If ctx has no
+// deadline, Config.RequestTimeout applies to each request.
 func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error) {
 	r := c.newRestore(id, "restore", "repeat the restore with the same id to continue it")
 	if r.base = base; id == 0 || base == 0 {
@@ -66,7 +68,7 @@ func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error)
 	if err := r.request(ctx, r.core.Table()); err != nil {
 		return nil, err
 	}
-	for _, base := range []uint64{0, versions.Floor(base, time.Now())} { // first ask all partitions
+	for _, base := range []uint64{0, versions.Floor(base, time.Now())} { // a base of 0 only checks that every partition can begin
 		if err := r.all(ctx, r.core.Begin(base)); err != nil {
 			return nil, err
 		}
@@ -84,11 +86,12 @@ func (c *Client) newRestore(id uint64, op, hint string) *Restore {
 	}
 }
 
-// Put writes pairs with their versions, in any partitions and any order. When it returns nil, they
-// are durable; after an error, repeat all of them. It is efficient with thousands of pairs at once.
+// Put writes pairs with their versions. The pairs may be in any partitions and in any order, and
+// Put is efficient with thousands of them at once. If it returns nil, they are durable; after an
+// error, put all of them again.
 //
-// A pair with a TTL expires that long after Put, also if it belonged to a lease. TTLs require
-// feature level 7 (ErrInvalid).
+// A pair with a TTL expires that long after Put, even if it belonged to a lease. TTLs require
+// feature level 7; otherwise the error is ErrInvalid.
 func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	ops := make([]*kvpb.Op, len(pairs))
 	for i := range pairs {
@@ -97,8 +100,8 @@ func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	return r.all(ctx, r.core.Put(ops))
 }
 
-// Finish ends the restore: the cluster serves clients from now on. Call it when all pairs have been
-// put. After an error, continue with Client.Restore.
+// Finish ends the restore, after which the cluster serves clients. Call it once all pairs have been
+// put. After an error, resume the restore with Client.Restore.
 func (r *Restore) Finish(ctx context.Context) error {
 	return r.all(ctx, r.core.EndAbove(versions.Floor(r.base, time.Now())))
 }
@@ -131,11 +134,11 @@ func (r *Restore) all(ctx context.Context, requests []*core.RestoreRequest) erro
 	return first
 }
 
-// request sends a request until it has a definite answer.
+// request retries a request until it gets a definite response.
 func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 	ctx, cancel := r.client.bounded(ctx)
 	defer cancel()
-	last, why := "", errors.New("no answer")
+	last, why := "", errors.New("no response")
 	for {
 		r.mu.Lock()
 		address, req, pause, needed := q.Next(r.random)
@@ -146,10 +149,10 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last answer: %w", context.Cause(ctx), why))
+			return r.failure(core.ReasonDeadline, Unknown, last, fmt.Errorf("%w; last response: %w", context.Cause(ctx), why))
 		}
 		last = address
-		resp, err := r.ask(ctx, address, req)
+		resp, err := r.send(ctx, address, req)
 		switch {
 		case dial.Refused(err):
 			return r.failure(core.ReasonRefused, Failed, address, errors.New(status.Convert(err).Message()))
@@ -172,8 +175,8 @@ func (r *Restore) request(ctx context.Context, q *core.RestoreRequest) error {
 	}
 }
 
-// ask sends a request to a node once.
-func (r *Restore) ask(ctx context.Context, address string, req *kvpb.Request) (*kvpb.Response, error) {
+// send makes one attempt.
+func (r *Restore) send(ctx context.Context, address string, req *kvpb.Request) (*kvpb.Response, error) {
 	conn, err := r.client.unary.to(r.client, address)
 	if err != nil {
 		return nil, err

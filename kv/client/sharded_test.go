@@ -69,7 +69,7 @@ func TestMovedPartitionIsFollowed(t *testing.T) {
 
 // MultiPut and MultiGet accept keys of all partitions, and each item reports how it ended: all
 // succeed, one partition is silent, or a key breaks a limit.
-func TestMultiOperationsTellOfEachItem(t *testing.T) {
+func TestMultiOperationsReportEachItem(t *testing.T) {
 	f := newFakeShards(t, 3, 4)
 	c := open(t, Config{}, f.nodes[0])
 	keys, partitions := f.keys(100)
@@ -97,7 +97,7 @@ func TestMultiOperationsTellOfEachItem(t *testing.T) {
 		for range 4 {
 			<-f.writes
 		}
-		for _, p := range []int{1, 3, 4} { // answers come in order, so those to the parts are there
+		for _, p := range []int{1, 3, 4} { // responses arrive in order, so the parts have theirs
 			_, err := c.Put(ctx, f.keyIn(p), nil)
 			assert.NoError(t, err)
 		}
@@ -226,8 +226,8 @@ func TestUnreachableEndpointDelaysNothing(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// A client whose cluster was wiped and founded again reports that, with the address, for every
-// operation.
+// A client whose cluster was wiped and bootstrapped again reports that, with the node's address,
+// for every operation.
 func TestWipedClusterIsNoticed(t *testing.T) {
 	node := func(address string, id uint64) *fakeServer {
 		store := newFakeStore()

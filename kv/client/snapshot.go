@@ -22,40 +22,43 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// ErrSnapshotGone: the nodes do not have the snapshot any more, since a node has restarted, or did
-// not hear from this client for a minute. Take another one.
+// ErrSnapshotGone means that the nodes no longer have the snapshot, because a node restarted or did
+// not hear from this client for a minute. Take a new snapshot.
 var ErrSnapshotGone = errors.New("the snapshot is gone")
 
-// Snapshot is the state of all keys at one moment. It may be used by several goroutines.
+// Snapshot is a cluster snapshot: a point-in-time view of all keys in all partitions. It is safe
+// for concurrent use.
 type Snapshot struct {
 	client *Client
 	id     uint64
 	table  *kvpb.RoutingTable
 	parts  []core.SnapshotPart
 
-	// forget ends keep, and kept waits for that.
-	forget context.CancelFunc
-	kept   sync.WaitGroup
+	// stopKeepAlive stops the keepAlive goroutine, and keepingAlive waits for it.
+	stopKeepAlive context.CancelFunc
+	keepingAlive  sync.WaitGroup
 
 	unary unary
 }
 
-// SnapshotPart is the state of one partition in a Snapshot.
+// SnapshotPart describes one partition of a Snapshot.
 type SnapshotPart = core.SnapshotPart
 
 const (
-	// snapshotCall bounds one call while a snapshot is taken: writes wait for a fifth of it.
+	// snapshotCall is the timeout of one request while a snapshot is taken. Nodes pause writes for
+	// at most a fifth of it.
 	snapshotCall = time.Second
-	// snapshotPause is the mean pause before another attempt.
+	// snapshotPause is the mean backoff before another attempt.
 	snapshotPause = 200 * time.Millisecond
-	// snapshotKeep is how often nodes hear that a snapshot is still in use. They keep it for a
-	// minute.
+	// snapshotKeep is the interval between keep-alives. Nodes discard a snapshot after a minute
+	// without one.
 	snapshotKeep = 15 * time.Second
 )
 
-// Snapshot takes the state of all keys at one moment between call and return. Writes wait
-// meanwhile, for about two round trips and at most 200 ms. Close it after use: nodes keep what it
-// shows, and at most 8 snapshots at a time.
+// Snapshot takes a cluster snapshot, which shows all keys as of a single point in time between the
+// call and its return. The cluster pauses writes meanwhile, for about two round trips and at most
+// 200 ms. Close the snapshot after use: nodes have to retain its data, and keep at most 8 snapshots
+// at a time.
 func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -64,8 +67,8 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 		err := s.take(ctx)
 		if err == nil {
 			var keeping context.Context
-			keeping, s.forget = context.WithCancel(c.closing)
-			s.kept.Go(func() { s.keep(keeping) })
+			keeping, s.stopKeepAlive = context.WithCancel(c.closing)
+			s.keepingAlive.Go(func() { s.keepAlive(keeping) })
 			return s, nil
 		}
 		if errors.Is(err, ErrAccessDenied) || errors.Is(err, ErrInvalid) {
@@ -93,19 +96,19 @@ func (s *Snapshot) take(ctx context.Context) error {
 	}
 	s.id, s.table = rand.Uint64()|1, table
 	t := core.NewSnapshotCoordinator(s.id, table, s.client.cfg.Endpoints)
-	type answer struct {
+	type reply struct {
 		call core.SnapshotCall
 		resp *kvpb.Response
 		err  error
 	}
-	answers := make(chan answer)
+	replies := make(chan reply)
 	var denied error
 	invalid := false
 	for {
 		for _, call := range t.Calls() {
 			go func() {
 				resp, err := s.do(ctx, call.Address, call.Request, snapshotCall)
-				answers <- answer{call, resp, err}
+				replies <- reply{call, resp, err}
 			}()
 		}
 		if parts, failure, done := t.Done(); done {
@@ -120,9 +123,9 @@ func (s *Snapshot) take(ctx context.Context) error {
 			}
 			return errors.New(failure)
 		}
-		a := <-answers // each call ends in time
+		a := <-replies // every call has a timeout
 		if dial.Refused(a.err) {
-			denied = snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", a.call.Address, reason(a.err)))
+			denied = snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", a.call.Address, callFailure(a.err)))
 		}
 		if a.resp.GetDenied() {
 			denied = snapshotError(core.ReasonRefused, errors.New(a.resp.Message))
@@ -134,8 +137,9 @@ func (s *Snapshot) take(ctx context.Context) error {
 	}
 }
 
-// keep tells the nodes that the snapshot is in use: a partition may be read long after the others.
-func (s *Snapshot) keep(ctx context.Context) {
+// keepAlive keeps notifying the nodes that the snapshot is in use, because one partition may be
+// read long after the others.
+func (s *Snapshot) keepAlive(ctx context.Context) {
 	at := map[string][]uint64{}
 	for _, p := range s.parts {
 		at[p.Address] = append(at[p.Address], p.Partition)
@@ -146,24 +150,24 @@ func (s *Snapshot) keep(ctx context.Context) {
 			return
 		case <-time.After(snapshotKeep):
 		}
-		var telling sync.WaitGroup
+		var notifying sync.WaitGroup
 		for address, partitions := range at {
-			telling.Go(func() {
+			notifying.Go(func() {
 				for _, p := range partitions {
 					_, err := s.do(ctx, address, &kvpb.Request{
 						Kind: kvpb.RequestKind_SNAPSHOT_SCAN, Partition: p, Snapshot: s.id, ScanSince: math.MaxUint64, ScanLimit: 1,
 					}, snapshotCall)
 					if err != nil {
-						return // until the next time
+						return // retry at the next interval
 					}
 				}
 			})
 		}
-		telling.Wait()
+		notifying.Wait()
 	}
 }
 
-// askTable asks the endpoints for the routing table, until one has it.
+// askTable asks the endpoints for the routing table until one returns it.
 func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 	var errs []error
 	denied := 0
@@ -174,7 +178,7 @@ func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 			if dial.Refused(err) {
 				denied++
 			}
-			errs = append(errs, fmt.Errorf("%s: %s", address, reason(err)))
+			errs = append(errs, fmt.Errorf("%s: %s", address, callFailure(err)))
 		case resp.Code != kvpb.Code_OK || resp.Table == nil:
 			errs = append(errs, fmt.Errorf("%s: %s: %s", address, resp.Code, resp.Message))
 		default:
@@ -187,8 +191,8 @@ func (s *Snapshot) askTable(ctx context.Context) (*kvpb.RoutingTable, error) {
 	return nil, errs[0]
 }
 
-// reason is why a call failed, without what gRPC says around it.
-func reason(err error) string {
+// callFailure returns the reason why a call failed, without the text that gRPC wraps it in.
+func callFailure(err error) string {
 	text := status.Convert(err).Message()
 	if _, cause, found := strings.Cut(text, "connect: "); found {
 		return strings.Trim(cause, `"`)
@@ -210,43 +214,44 @@ func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, wi
 	return kvpb.NewKVClient(conn).Do(ctx, req, grpc.WaitForReady(true))
 }
 
-// Parts are the states of the partitions, ascending.
+// Parts returns the partitions of the snapshot in ascending order.
 func (s *Snapshot) Parts() []SnapshotPart { return slices.Clone(s.parts) }
 
-// HasTTLs reports whether the pairs of the snapshot have their TTLs. It is false if a node is too
-// old to report them: keys that expire then look like keys that do not.
+// HasTTLs reports whether the snapshot's pairs include their TTLs. It is false if a node is too old
+// to report them; keys that expire then look like keys that do not.
 func (s *Snapshot) HasTTLs() bool {
 	return !slices.ContainsFunc(s.parts, func(p SnapshotPart) bool { return !p.HasTTLs })
 }
 
-// Table describes the cluster: the number of partitions, the seed of the hash of keys, key tags,
-// and the cluster's id.
+// Table returns the cluster's routing table, which includes the number of partitions, the seed of
+// the key hash, whether key tags are enabled, and the cluster's ID.
 func (s *Snapshot) Table() *kvpb.RoutingTable { return s.table }
 
-// SnapshotPage says what to read of one partition.
+// SnapshotPage selects a page of one partition of a Snapshot.
 type SnapshotPage struct {
-	// Partition is that of a SnapshotPart.
+	// Partition is the Partition of one of the snapshot's Parts.
 	Partition uint64
-	// Prefix begins all keys. From is the last key of the previous page, nil for the first one.
+	// Prefix selects the keys that begin with it. From is the last key of the previous page, or nil
+	// for the first page.
 	Prefix, From []byte
 	// Backward reads in descending order.
 	Backward bool
-	// Since, if not 0, leaves out the values of keys with this version or a lower one.
+	// Since, if not 0, omits the values of keys whose version is at most Since.
 	Since uint64
-	// Limit bounds the pairs; 0 leaves that to the node, as does a number above 1000. A page has
-	// about 1 MiB at most.
+	// Limit is the maximum number of pairs. If it is 0 or above 1000, the node decides. A page
+	// holds at most about 1 MiB.
 	Limit int
 }
 
-// passing tells whether the same request may succeed soon: the connection broke, or the node is
-// busy.
-func passing(resp *kvpb.Response, err error) bool {
+// transient reports whether the same request may succeed soon, because the connection broke or the
+// node is busy.
+func transient(resp *kvpb.Response, err error) bool {
 	code := resp.GetCode()
 	return status.Code(err) == codes.Unavailable || err == nil && (code == kvpb.Code_OVERLOADED || code == kvpb.Code_UNAVAILABLE)
 }
 
-// Page reads a part of the keys of one partition, in order, with the TTLs that they had when the
-// snapshot was taken. more reports whether others follow.
+// Page reads one page of a partition in key order. The pairs have the TTLs that they had when the
+// snapshot was taken. more reports whether further pages follow.
 func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more bool, err error) {
 	i := slices.IndexFunc(s.parts, func(x core.SnapshotPart) bool { return x.Partition == p.Partition })
 	if i < 0 {
@@ -263,13 +268,13 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 		ScanBackward: p.Backward, ScanSince: p.Since, ScanLimit: uint32(min(max(p.Limit, 0), 1000)), ScanTtl: s.parts[i].HasTTLs,
 	}
 	resp, err := s.do(ctx, s.parts[i].Address, req, within)
-	for passing(resp, err) && ctx.Err() == nil {
+	for transient(resp, err) && ctx.Err() == nil {
 		time.Sleep(snapshotPause / 4)
 		resp, err = s.do(ctx, s.parts[i].Address, req, within)
 	}
 	switch {
 	case dial.Refused(err):
-		return nil, false, snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", s.parts[i].Address, reason(err)))
+		return nil, false, snapshotError(core.ReasonRefused, fmt.Errorf("%s: %s", s.parts[i].Address, callFailure(err)))
 	case err != nil:
 		return nil, false, fmt.Errorf("holdfast: reading the snapshot of partition %d from %s: %w", p.Partition, s.parts[i].Address, err)
 	case resp.Code == kvpb.Code_SNAPSHOT_GONE:
@@ -285,11 +290,11 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	return pairs, resp.More, nil
 }
 
-// mergedPairs bounds the pairs that Scan has in memory, over all partitions.
+// mergedPairs is roughly how many pairs Scan buffers across all partitions.
 const mergedPairs = 16 << 10
 
-// Scan returns the pairs whose keys begin with prefix, in the order of their keys, descending if
-// backward is set. It ends after an error.
+// Scan iterates over the pairs whose keys begin with prefix, in ascending key order across all
+// partitions, or in descending order if backward is set. It stops after yielding an error.
 func (s *Snapshot) Scan(ctx context.Context, prefix []byte, backward bool) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		parts := s.parts
@@ -357,14 +362,14 @@ func (p *pairStream) fill(ctx context.Context) (err error) {
 	return nil
 }
 
-// Close lets the nodes forget the snapshot.
+// Close releases the snapshot on the nodes.
 func (s *Snapshot) Close() error {
-	s.forget()
-	s.kept.Wait()
+	s.stopKeepAlive()
+	s.keepingAlive.Wait()
 	var ending sync.WaitGroup
 	for _, p := range s.parts {
 		ending.Go(func() {
-			// If it fails, the nodes forget the snapshot after a minute.
+			// If this fails, the node discards the snapshot after a minute.
 			_, _ = s.do(s.client.closing, p.Address, &kvpb.Request{
 				Kind: kvpb.RequestKind_SNAPSHOT_SCAN, Partition: p.Partition, Snapshot: s.id, SnapshotEnd: true,
 			}, snapshotCall)

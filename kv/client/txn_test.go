@@ -59,8 +59,8 @@ func TestTransfersKeepTheSum(t *testing.T) {
 	require.Empty(t, f.misplaced)
 }
 
-// CLNT-8, a function whose reads contradict each other runs again: neither its writes nor its error
-// count.
+// CLNT-8: an attempt with inconsistent reads is retried, and its writes and its error are
+// discarded.
 func TestContradictingReadsDoNotCount(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		f := newFakeShards(t, 3, 3)

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
-// bounded gives a context without a deadline one in Config.RequestTimeout.
+// bounded applies Config.RequestTimeout to a context that has no deadline.
 func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, has := ctx.Deadline(); has || c.cfg.RequestTimeout <= 0 {
 		return context.WithCancel(ctx)
@@ -17,7 +17,7 @@ func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, c.cfg.RequestTimeout)
 }
 
-// unary has connections for calls beside the streams, by address.
+// unary holds the connections for unary calls, by address. They are separate from the streams.
 type unary struct {
 	mu     sync.Mutex
 	conns  map[string]*grpc.ClientConn
@@ -45,12 +45,12 @@ func (u *unary) to(c *Client, address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// close ends all connections, and calls that are in progress.
+// close closes all connections, which cancels the calls in progress.
 func (u *unary) close() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, conn := range u.conns {
-		_ = conn.Close() // nothing is left to be lost
+		_ = conn.Close() // there is no buffered data to lose
 	}
 	u.conns, u.closed = nil, true
 }

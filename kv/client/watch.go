@@ -7,16 +7,17 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// WatchSpec says what to watch: some keys, or all with a prefix.
+// WatchSpec selects the keys to watch: a list of keys, or all keys with a prefix. See
+// core.WatchSpec for its fields.
 type WatchSpec = core.WatchSpec
 
-// Event is a change of a key, or says something about a partition.
+// Event is a change of a key, or marks the start or the end of a partition's reset.
 type Event = core.Event
 
-// EventKind is what an Event says.
+// EventKind is the type of an Event.
 type EventKind = core.EventKind
 
-// The kinds of events.
+// These are the kinds of events. See core.EventKind for their meanings.
 const (
 	EventPut    = core.EventPut
 	EventDelete = core.EventDelete
@@ -27,20 +28,22 @@ const (
 // EventErase is an alias of EventDelete.
 const EventErase = EventDelete
 
-// Changes are events that came together.
+// Changes is a batch of events that a watch delivers together.
 type Changes struct {
-	// Events is empty if only the token is new: once when the watch has begun in all partitions,
-	// and more often with WatchSpec.Progress.
+	// Events is empty if only the token is new. That happens once when the watch has started in all
+	// partitions, and more often with WatchSpec.Progress.
 	Events []Event
-	// Token continues the watch after these events (WatchSpec.Token), also in another process.
+	// Token resumes the watch after these events when it is passed as WatchSpec.Token, even in
+	// another process.
 	Token []byte
-	// Synced: the watch has begun everywhere, and no EventReset waits for its EventSynced.
+	// Synced reports that the watch has started in all partitions, and that every EventReset has
+	// been followed by its EventSynced.
 	Synced bool
 }
 
-// Watch returns the changes of keys, each once, and for each key in order. A batch or transaction
-// makes at most one event for each key. The watch continues through failures of nodes, new leaders
-// and moves of partitions, until the context ends.
+// Watch iterates over the changes of keys. It delivers each change once, and the changes of each
+// key in order. A batch or a transaction produces at most one event per key. The watch survives
+// node failures, leader changes and partition moves, and runs until ctx ends.
 //
 //	for changes, err := range c.Watch(ctx, client.WatchSpec{Prefix: []byte("jobs/")}) {
 //		if err != nil {
@@ -49,14 +52,15 @@ type Changes struct {
 //		for _, e := range changes.Events { … }
 //	}
 //
-// If the nodes do not know all changes any more, because a watch is far behind or they have
-// restarted, it begins again with the present state of a partition: EventReset, the keys that are
-// there, EventSynced. WatchMap hides that.
+// If the nodes no longer have all changes, because the watch has fallen far behind or they have
+// restarted, the watch skips those changes and restarts from the partition's current state: it
+// delivers EventReset, an EventPut for each existing key, and EventSynced. WatchMap handles such
+// resets for you.
 //
-// Only a little is fetched before the loop asks for it (WatchSpec.Buffer), so a slow loop needs
-// little memory.
+// The client fetches only a limited amount ahead of the loop (WatchSpec.Buffer), so a slow consumer
+// needs little memory.
 //
-// Errors end the watch. They are those of the context, ErrClosed, ErrInvalid, ErrWrongCluster and
+// An error ends the watch. It is the context's error, ErrClosed, ErrInvalid, ErrWrongCluster or
 // ErrAccessDenied.
 func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, error] {
 	return c.WatchWithin(ctx, spec, nil)
@@ -97,7 +101,7 @@ func (w *watching) next(ctx context.Context) (*Changes, error) {
 		w.account.settle(w.watcher.Buffered())
 		w.submit(w.watcher.Ops())
 		select {
-		case <-w.came:
+		case <-w.ready:
 		case <-ctx.Done():
 			return nil, w.client.errorOf(&core.Error{Kind: core.Watch, Outcome: Failed, Reason: core.ReasonCanceled, LastEndpoint: -1}, ctx.Err())
 		}

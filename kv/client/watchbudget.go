@@ -6,16 +6,18 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// WatchBudget bounds the memory of watches whose loops are slow. Its methods are called from
+// WatchBudget limits the memory of watches whose consumers are slow. Its methods are called from
 // several goroutines, and must not block.
 type WatchBudget interface {
-	// Reserve reports whether a watch may hold that many more bytes, and if so counts them.
+	// Reserve reports whether a watch may hold that many more bytes and, if so, charges them to the
+	// budget.
 	Reserve(bytes int) bool
-	// Release gives reserved bytes back.
+	// Release returns reserved bytes to the budget.
 	Release(bytes int)
 }
 
-// watchAccount is what one watch has reserved. pass and settle do nothing on a nil account.
+// watchAccount tracks the bytes that one watch has reserved. pass and settle do nothing on a nil
+// account.
 type watchAccount struct {
 	budget   WatchBudget
 	reserved atomic.Int64
@@ -23,8 +25,8 @@ type watchAccount struct {
 	passed int
 }
 
-// charge reserves the memory of a result that has arrived. If there is none, it returns an error in
-// its place.
+// charge reserves memory for a result that has arrived. If the budget is exhausted, it replaces the
+// result with an error.
 func (a *watchAccount) charge(d core.Completion) core.Completion {
 	bytes := resultBytes(&d.Result)
 	if bytes == 0 || a.budget.Reserve(bytes) {
@@ -55,7 +57,7 @@ func (a *watchAccount) settle(kept int) {
 	a.passed = kept
 }
 
-// close releases everything. No result may arrive any more.
+// close releases all reserved bytes. No result may arrive afterwards.
 func (a *watchAccount) close() { a.budget.Release(int(a.reserved.Swap(0))) }
 
 // resultBytes is the approximate memory of the keys and values in a result.

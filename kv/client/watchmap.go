@@ -8,21 +8,22 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
 
-// WatchedMap has the present values of watched keys.
+// WatchedMap holds the current values of the watched keys.
 type WatchedMap struct {
-	// Pairs are by key.
+	// Pairs maps each existing key to its value and version.
 	Pairs map[string]Pair
-	// Changed are the keys that have changed, or were erased, since the last iteration.
+	// Changed is the set of keys that were written or deleted since the previous iteration.
 	Changed map[string]bool
 
-	// partitions tells where each key is. stale are the keys of partitions that begin again, as long
-	// as they were not in the new state.
+	// partitions maps each key to its partition. For each partition that is being reset, stale
+	// holds the keys that have not yet appeared in the new state.
 	partitions map[string]int
 	stale      map[int]map[string]bool
 }
 
-// WatchMap keeps the values of keys in a map. It yields the map when it is complete, and then after
-// changes. The map must not be modified, and is only valid until the next iteration.
+// WatchMap mirrors the watched keys in a map. It yields the map once it is complete, and again
+// after each batch of changes. The map must not be modified, and is valid only until the next
+// iteration.
 //
 //	for m, err := range c.WatchMap(ctx, client.WatchSpec{Prefix: []byte("service/web/")}) {
 //		if err != nil {
@@ -31,11 +32,12 @@ type WatchedMap struct {
 //		use(m.Pairs)
 //	}
 //
-// Errors are those of Watch. The map needs the state of all keys, so WatchSpec.Token must be empty.
+// The errors are the same as for Watch. WatchSpec.Token must be empty, because the map has to start
+// from the current state of all keys.
 func (c *Client) WatchMap(ctx context.Context, spec WatchSpec) iter.Seq2[*WatchedMap, error] {
 	return func(yield func(*WatchedMap, error) bool) {
 		if len(spec.Token) > 0 {
-			yield(nil, &Error{Outcome: Failed, Op: "watch", Cause: errors.New("a map cannot continue from a token: it needs the state"), reason: core.ReasonInvalid})
+			yield(nil, &Error{Outcome: Failed, Op: "watch", Cause: errors.New("WatchMap cannot resume from a token, because it needs the current state of all keys"), reason: core.ReasonInvalid})
 			return
 		}
 		spec.State = true
@@ -73,11 +75,11 @@ func (m *WatchedMap) apply(e *Event) {
 		m.stale[e.Partition] = stale
 	case EventSynced:
 		for key := range m.stale[e.Partition] {
-			m.erase(key)
+			m.remove(key)
 		}
 		delete(m.stale, e.Partition)
 	case EventDelete:
-		m.erase(key)
+		m.remove(key)
 	case EventPut:
 		delete(m.stale[e.Partition], key)
 		if m.Pairs[key].Version != e.Version {
@@ -88,8 +90,8 @@ func (m *WatchedMap) apply(e *Event) {
 	}
 }
 
-func (m *WatchedMap) erase(key string) {
-	if _, there := m.Pairs[key]; there {
+func (m *WatchedMap) remove(key string) {
+	if _, exists := m.Pairs[key]; exists {
 		delete(m.Pairs, key)
 		delete(m.partitions, key)
 		m.Changed[key] = true

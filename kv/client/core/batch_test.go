@@ -18,17 +18,19 @@ func across(partitions int, kinds ...Kind) Op {
 	return op
 }
 
-// CORE-25: the home has most writes. Of several it is the lowest, and a key with a lease decides.
-func TestHomeHasMostWrites(t *testing.T) {
+// CORE-25: the coordinator partition is the one with the most writes. Ties go to the lowest
+// partition, and a key with a lease takes precedence.
+func TestCoordinatorPartitionHasMostWrites(t *testing.T) {
 	leased := across(3, Put, Put, Put)
 	leased.Items[1].TTL = time.Second
 	twice := across(3, Put, RequireVersion, Put)
 	twice.Items = append(twice.Items, Item{Kind: Delete, Key: keyIn(3, 3, 1)})
 	for _, c := range []struct {
-		name string
-		op   Op
-		home uint64
+		name        string
+		op          Op
+		coordinator uint64
 	}{
+		{"removing a TTL is a write", across(3, Get, Expire, RequireAbsent), 2},
 		{"all equal", across(3, Put, Delete, Increment), 1},
 		{"conditions are no writes", across(3, RequireVersion, Get, PutIfAbsent), 3},
 		{"conditions only", across(3, RequireVersion, RequireAbsent, RequireValue), 1},
@@ -41,16 +43,16 @@ func TestHomeHasMostWrites(t *testing.T) {
 			s.open(100)
 			sent := s.next()
 			require.Equal(t, kvpb.RequestKind_TXN, sent.Request.Kind)
-			require.Equal(t, []uint64{c.home, 100, 1}, []uint64{sent.Request.Partition, sent.Request.Session, sent.Request.Seq})
+			require.Equal(t, []uint64{c.coordinator, 100, 1}, []uint64{sent.Request.Partition, sent.Request.Session, sent.Request.Seq})
 			require.Len(t, sent.Request.Ops, len(c.op.Items))
 			s.idle()
 		})
 	}
 }
 
-// A transaction is sent again under its number, like other writes, and its result has that of each
-// item.
-func TestTransactionIsSentAgainUnderItsNumber(t *testing.T) {
+// Like other writes, a transaction is retried with the same sequence number. Its result includes
+// the result of each item.
+func TestTransactionIsRetriedWithItsSequenceNumber(t *testing.T) {
 	s := shardScript(t, 3, 3, nil)
 	s.submit(across(3, Put, RequireVersion, Put))
 	s.open(100)
@@ -80,9 +82,9 @@ func TestDoubtfulTransactionEndsWithItsSession(t *testing.T) {
 	s.ended(Unknown, ReasonSessionLost)
 }
 
-// CORE-25: an aborted transaction gets another number, also if the answer is for an earlier
-// attempt. As none of its attempts can take effect any more, it is Failed when it gives up.
-func TestAbortedTransactionBeginsAgain(t *testing.T) {
+// CORE-25: an aborted transaction gets a new sequence number, even if the response is for an
+// earlier attempt. None of its attempts can take effect any more, so it is Failed when it gives up.
+func TestAbortedTransactionIsRetried(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		s := shardScript(t, 3, 3, nil)
 		op := across(3, Put, Put)
@@ -106,7 +108,7 @@ func TestAbortedTransactionBeginsAgain(t *testing.T) {
 	}
 }
 
-// reading is a batch of Gets of two partitions, and the answers to a round of it.
+// reading is a batch of Gets of two partitions, with helpers that respond to its rounds.
 type reading struct {
 	*script
 	round int
@@ -118,9 +120,9 @@ func newReading(t *testing.T) *reading {
 	return r
 }
 
-// answers answers both reads of a round. The first key has this version, 0 if it is absent; its
-// partition has had no erasure since the index erased.
-func (r *reading) answers(version, index, erased uint64) {
+// answers responds to both reads of a round. The first key has this version, or 0 if it is absent.
+// No key of its partition was deleted after the index lastDelete.
+func (r *reading) answers(version, index, lastDelete uint64) {
 	r.t.Helper()
 	r.round++
 	require.Len(r.t, r.sent, 2, "both reads of round %d", r.round)
@@ -128,13 +130,13 @@ func (r *reading) answers(version, index, erased uint64) {
 	require.Equal(r.t, []kvpb.RequestKind{kvpb.RequestKind_READ, kvpb.RequestKind_READ}, []kvpb.RequestKind{one.Request.Kind, two.Request.Kind})
 	r.answer(two, &kvpb.Response{Code: kvpb.Code_OK, Index: 50, Results: []*kvpb.OpResult{{Found: true, Version: 5, Value: []byte("v")}}})
 	require.Empty(r.t, r.sent, "a round begins when the one before has ended")
-	r.answer(one, &kvpb.Response{Code: kvpb.Code_OK, Index: index, Erased: erased, Results: []*kvpb.OpResult{{Found: version > 0, Version: version}}})
+	r.answer(one, &kvpb.Response{Code: kvpb.Code_OK, Index: index, Erased: lastDelete, Results: []*kvpb.OpResult{{Found: version > 0, Version: version}}})
 }
 
-// CORE-26: a batch of Gets over several partitions ends when two rounds show the same. An absent
-// key also needs that nothing was erased since.
+// CORE-26: a batch of Gets that spans partitions ends when two rounds agree. For an absent key, its
+// partition must also have had no delete in between.
 func TestBatchOfGetsEndsWhenNothingChanged(t *testing.T) {
-	type round struct{ version, index, erased uint64 }
+	type round struct{ version, index, lastDelete uint64 }
 	for _, c := range []struct {
 		name   string
 		rounds []round
@@ -144,14 +146,14 @@ func TestBatchOfGetsEndsWhenNothingChanged(t *testing.T) {
 		{"absent", []round{{0, 40, 1}, {0, 60, 40}}},
 		{"absent, with an erasure", []round{{0, 40, 1}, {0, 60, 41}, {0, 60, 41}}},
 		{"absent, erasures unknown", []round{{0, 40, 0}, {0, 40, 0}, {0, 40, 1}}},
-		{"erased", []round{{7, 40, 1}, {0, 60, 50}, {0, 60, 50}}},
+		{"lastDelete", []round{{7, 40, 1}, {0, 60, 50}, {0, 60, 50}}},
 		{"written", []round{{0, 40, 1}, {41, 41, 1}, {41, 41, 1}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newReading(t)
 			for i, round := range c.rounds {
 				require.Empty(t, r.done, "round %d", i)
-				r.answers(round.version, round.index, round.erased)
+				r.answers(round.version, round.index, round.lastDelete)
 			}
 			d := r.completion()
 			require.Equal(t, OK, d.Outcome)
@@ -162,8 +164,8 @@ func TestBatchOfGetsEndsWhenNothingChanged(t *testing.T) {
 	}
 }
 
-// CORE-26: keys that change all the time are read by a transaction. It is a read: it may begin
-// again in another session, and without an answer it is Failed.
+// CORE-26: keys that keep changing are read by a transaction. That is still a read: it may restart
+// in another session, and it is Failed if it gets no response.
 func TestBusyKeysAreReadByATransaction(t *testing.T) {
 	for _, answered := range []bool{true, false} {
 		r := newReading(t)
@@ -193,7 +195,7 @@ func TestBusyKeysAreReadByATransaction(t *testing.T) {
 	}
 }
 
-// A batch of Gets has no part results when one fails.
+// A batch of Gets returns no partial results if one of its parts fails.
 func TestBatchOfGetsFailsAsAWhole(t *testing.T) {
 	r := newReading(t)
 	r.answer(r.next(), found())
@@ -204,9 +206,9 @@ func TestBatchOfGetsFailsAsAWhole(t *testing.T) {
 	require.Empty(t, d.Result.Items)
 }
 
-// What a transaction cannot be is refused before anything is sent, and a node that does not know
-// transactions is no reason to look for another cluster.
-func TestWhatATransactionCannotBe(t *testing.T) {
+// An invalid transaction is rejected before anything is sent. A node that does not support
+// transactions is not mistaken for a node of another cluster.
+func TestInvalidAndUnsupportedTransactions(t *testing.T) {
 	s := shardScript(t, 3, 3, nil)
 	op := across(3, Get, Put)
 	op.NoSession = true
@@ -220,7 +222,7 @@ func TestWhatATransactionCannotBe(t *testing.T) {
 	s.ended(Failed, ReasonInvalid)
 	s.idle()
 
-	s.c.routes.cluster = 0 // as in the first versions
+	s.c.routes.cluster = 0 // as with nodes that predate cluster IDs
 	s.submit(across(3, Put, Put))
 	s.open(100)
 	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_INVALID, Message: "key k is in partition 2, not in partition 1: the keys of a request must be of one partition"})

@@ -6,61 +6,67 @@ import (
 	"time"
 )
 
-// Config sets up a Core. Zero fields get the defaults in parentheses.
+// Config configures a Core. Only Endpoints is required; other fields that are zero get their
+// defaults.
 type Config struct {
-	// Endpoints is the number of known endpoints, at least 1; their names are 0 to Endpoints-1.
+	// Endpoints is the number of configured endpoints, at least 1. They are numbered from 0 to
+	// Endpoints-1.
 	Endpoints int
-	// Addresses are the addresses of the endpoints, one for each or none. With them the core can
-	// follow hints, and hints with other addresses add endpoints (Output.Dials).
+	// Addresses is empty or has the address of each endpoint. With addresses the core can follow
+	// leader hints, and adds an endpoint for each unknown address (Output.Dials).
 	Addresses []string
-	// Nodes are the node ids of the endpoints, one for each or none: nodes also name themselves in
-	// answers.
+	// Nodes is empty or has the node ID of each endpoint. The core also learns these IDs from
+	// responses.
 	Nodes []uint64
-	// MaxEndpoints bounds the endpoints, including learned ones (64). In a sharded cluster it
-	// should not be below the number of nodes.
+	// MaxEndpoints is the maximum number of endpoints, including learned ones. In a sharded cluster
+	// it should be at least the number of nodes. The default is 64.
 	MaxEndpoints int
-	// EndpointIdle is the idle time after which a learned endpoint of a sharded cluster is
-	// disconnected (5 min).
+	// EndpointIdle is how long a learned endpoint of a sharded cluster may be idle before it is
+	// disconnected. The default is 5 minutes.
 	EndpointIdle time.Duration
-	// Seed fixes all random choices.
+	// Seed determines all random choices.
 	Seed uint64
-	// Partition is the Raft group that all requests go to; 0 is the only one. It must be 0 if
-	// Sharded.
+	// Partition is the Raft group that all requests go to; 0 is the group of an unsharded cluster.
+	// It must be 0 if Sharded is set.
 	Partition uint64
-	// Sharded makes the core ask for the routing table first, and route operations by key. If the
-	// cluster is unsharded, all operations go to Partition.
+	// Sharded makes the core fetch the routing table first, and route operations by key. If the
+	// cluster turns out to be unsharded, all operations go to Partition.
 	Sharded bool
-	// AttemptTimeout is how long an attempt may stay unanswered before another endpoint is tried (1
-	// s).
+	// AttemptTimeout is how long the core waits for a response before it tries another endpoint.
+	// The default is 1 second.
 	AttemptTimeout time.Duration
-	// MaxAttemptTimeout bounds the timeout of an attempt, which starts at AttemptTimeout and
-	// doubles after each timeout (5 s, or AttemptTimeout if longer).
+	// MaxAttemptTimeout caps the timeout of an attempt, which starts at AttemptTimeout and doubles
+	// each time it expires. The default is 5 seconds, or AttemptTimeout if that is longer.
 	MaxAttemptTimeout time.Duration
-	// RetryBackoffMin and RetryBackoffMax bound the pause between attempts: it doubles from one to
-	// the other, with a jitter of up to half (10 ms, 250 ms).
+	// RetryBackoffMin and RetryBackoffMax are the limits of the backoff between attempts. It
+	// doubles from the first to the second, and jitter shortens it by up to half. The defaults are
+	// 10 ms and 250 ms.
 	RetryBackoffMin, RetryBackoffMax time.Duration
-	// MaxOutstanding bounds the operations in progress (4096); others wait.
+	// MaxOutstanding is the maximum number of operations in progress; further operations are
+	// queued. The default is 4096.
 	MaxOutstanding int
-	// MaxQueued bounds the operations that wait (65536); others fail at once (ReasonOverloaded).
+	// MaxQueued is the maximum number of queued operations; further operations fail at once with
+	// ReasonOverloaded. The default is 65536.
 	MaxQueued int
-	// SessionWindow bounds how far a session's sequence numbers run ahead of the acknowledged ones
-	// (1024). It should not exceed the servers' window.
+	// SessionWindow limits how far a session's sequence numbers may run ahead of the acknowledged
+	// ones. It should not exceed the servers' window. The default is 1024.
 	SessionWindow int
-	// KeepAlive is the idle time after which a session is refreshed (1 min). It must be well below
-	// the servers' session lifetime. In a sharded cluster it is up to a quarter shorter, so that
-	// the sessions of all partitions are not refreshed at once.
+	// KeepAlive is how long a session may be idle before it is refreshed. It must be well below the
+	// servers' session lifetime. In a sharded cluster the interval is up to a quarter shorter, so
+	// that the sessions of all partitions are not refreshed at once. The default is 1 minute.
 	KeepAlive time.Duration
-	// MaxKey and MaxValue bound keys and values in bytes, MaxBatch the operations of a batch (4
-	// KiB, 1 MiB, 128: the servers' default limits).
+	// MaxKey and MaxValue are the maximum sizes of keys and values in bytes, and MaxBatch is the
+	// maximum number of items in a batch. The defaults match the servers' defaults: 4 KiB, 1 MiB
+	// and 128.
 	MaxKey, MaxValue, MaxBatch int
-	// MaxItems bounds the items of a MultiGet or MultiPut (1024).
+	// MaxItems is the maximum number of items in a MultiGet or MultiPut. The default is 1024.
 	MaxItems int
-	// LargeBytes is the size from which a write waits for a confirmed leader, and for its share of
-	// the connection (64 KiB).
+	// LargeBytes is the size from which a write waits for a confirmed leader and for its share of
+	// the connection. The default is 64 KiB.
 	LargeBytes int
 }
 
-// withDefaults returns cfg with defaults, or what is wrong with it.
+// withDefaults returns cfg with its defaults filled in, and an error if it is invalid.
 func (cfg Config) withDefaults() (Config, error) {
 	cfg.MaxEndpoints = cmp.Or(cfg.MaxEndpoints, 64)
 	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, time.Second)
@@ -109,7 +115,7 @@ func (cfg Config) withDefaults() (Config, error) {
 	return cfg, nil
 }
 
-// Check returns why New would not accept cfg.
+// Check returns an error if New would reject cfg.
 func (cfg Config) Check() error {
 	_, err := cfg.withDefaults()
 	return err
@@ -119,17 +125,19 @@ func (cfg Config) internalOps() int {
 	if !cfg.Sharded {
 		return internalOpsPerGroup
 	}
-	return internalOpsPerGroup*maxPartitions + 1 // and the one that asks for the routing table
+	return internalOpsPerGroup*maxPartitions + 1 // plus the request for the routing table
 }
 
-// maxSlots bounds the operations that exist at a time: those that wait, those in progress, as many
-// MultiGets and MultiPuts whose parts are in progress, and as many that have not started.
+// maxSlots is the maximum number of operations that exist at a time, apart from watches. Besides
+// the queued and the internal ones, there are up to MaxOutstanding each of active operations, of
+// split operations whose parts are in progress, and of split operations whose parts have not
+// started.
 func (cfg Config) maxSlots() int { return cfg.MaxQueued + 3*cfg.MaxOutstanding + cfg.internalOps() }
 
-// maxWatches bounds the watches that exist beside them.
+// maxWatches is the maximum number of watches, which use the remaining slots.
 func (cfg Config) maxWatches() int { return min(1<<16, int(slotMask)-cfg.maxSlots()-1) }
 
-// Capacity is the number of operations that a Core with this configuration holds at a time.
+// Capacity returns how many submitted operations a Core with this configuration can hold at a time.
 func (cfg Config) Capacity() int {
 	cfg, _ = cfg.withDefaults()
 	return cfg.MaxOutstanding + cfg.MaxQueued

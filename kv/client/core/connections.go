@@ -38,8 +38,8 @@ func (c *Core) Unreachable(now env.Instant, ep int) {
 }
 
 // Refused reports that the node did not accept the client's credentials, or the client the node's,
-// for a reason that a retry will not fix. The shell keeps trying. If no usable endpoint is left, all
-// operations end (CORE-19).
+// for a reason that a retry will not fix. The shell keeps trying. If no usable endpoint is left,
+// all operations end (CORE-19).
 func (c *Core) Refused(now env.Instant, ep int, why string) {
 	e := &c.endpoints.all[ep]
 	if e.hungUp || c.closed {

@@ -1,146 +1,178 @@
-// Package core decides for the client: where a request goes, whether it may be retried, which
-// session and sequence number it has, and how an operation ended. It is single-threaded and
-// deterministic: time is an argument, randomness comes from a seed, and requests to send are values
-// that the shell carries out (kv/client, or a simulated client).
+// Package core makes the decisions of a Holdfast client: where to send a request, whether to retry
+// it, which session and sequence number it gets, and what the outcome of an operation is. Most
+// programs should use package client, which connects this package to the network.
+//
+// The package is single-threaded and deterministic. Time is an argument, randomness comes from a
+// seed, and requests are returned as values for a shell to send. The shell is either package client
+// or a simulated client.
+//
+// [Core] executes individual operations. [TxnRun], [Watcher], [Lease] and [Lock] are state machines
+// that build on its operations. [SnapshotCoordinator] and [Restorer] produce their own requests.
 //
 // # Contract
 //
-// The shell calls one method at a time and then takes Output: requests to send, completed
-// operations, endpoints to connect to and to disconnect from. It calls Tick at or after Deadline.
-// It guarantees for the link to each endpoint:
+// The shell calls one method of a Core at a time and then takes its Output: requests to send,
+// completed operations, and endpoints to connect to or disconnect from. It calls Tick at or after
+// Deadline. For the connection to each endpoint, the shell guarantees the following:
 //
-//   - a request is delivered at most once (as by a gRPC stream); answers may be lost, late,
-//     duplicated and reordered;
-//   - Disconnected is called when the link breaks: each request sent to it then either was not sent
-//     (and is named) or may have been executed;
-//   - Closed is called after the link was closed, and nothing comes from it afterwards.
+//   - A request is delivered at most once, as on a gRPC stream. Responses may be lost, delayed,
+//     duplicated and reordered.
+//   - Disconnected is called when the connection breaks. Each outstanding request then either is
+//     named as not sent, or may have been executed.
+//   - Closed is called after a hangup, and nothing arrives from the connection afterwards.
 //
-// Keys and values belong to the core from Submit on and must not be changed, even after the
-// completion, since a copy of the request may wait to be sent. The contents of a Completion belong
-// to the caller.
+// Keys and values belong to the core from Submit onwards. They must not be modified even after the
+// operation has completed, because a copy of the request may still be waiting to be sent. The
+// contents of a Completion belong to the caller.
 //
 // Servers guarantee that a code other than OK, CONDITION_FAILED and OUTCOME_UNKNOWN means that this
-// copy of the request changed nothing and never will. They also guarantee that the seed and the
-// number of partitions never change, that the version of the routing table grows with each change
-// and the epoch of a partition with each move, and that a node without a table answers UNAVAILABLE
-// instead of reporting an unsharded cluster.
+// copy of the request changed nothing and never will. They also guarantee that the hash seed and
+// the number of partitions never change, that the version of the routing table increases with each
+// change and the epoch of a partition with each move, and that a node without a table responds with
+// UNAVAILABLE instead of reporting an unsharded cluster.
 //
 // # Groups
 //
-// A cluster is one Raft group, or sharded into partitions, each a Raft group. Leader, session and
-// waiting operations belong to a group; endpoints and the bounds on operations are shared. With
-// Config.Sharded the core asks the cluster which it is; otherwise it only knows the group
-// Config.Partition.
+// A cluster is either one Raft group, or sharded into partitions that are each a Raft group. The
+// core tracks a leader, a session and waiting operations per group; the endpoints and the limits on
+// operations are shared. With Config.Sharded the core asks the cluster whether it is sharded.
+// Otherwise it uses only the group Config.Partition.
 //
 // An operation goes to the first of these that is available: the confirmed leader of its group; the
-// leader that a refusal named; the leader in the routing table; the replicas in the table, in turn;
-// any endpoint, which may know more. A stale or follower read goes to the replicas in turn.
+// leader that a rejection named; the leader in the routing table; the replicas in the table, in
+// round-robin order; and any other endpoint, which may be able to redirect it. Stale and follower
+// reads go to the replicas in round-robin order.
 //
-// # How an operation ends
+// # Outcomes
 //
-// An attempt is *settled* when a definite negative answer arrived or it was never sent; until then
-// it may take effect. An operation is
+// An attempt is called settled once it was definitely rejected, or is known not to have been sent.
+// Until then it may take effect. The outcome of an operation is
 //
-//   - OK when any of its attempts was answered OK or CONDITION_FAILED;
-//   - Failed when it gives up and all attempts are settled, or it only reads;
-//   - Unknown when it gives up and an attempt is not settled.
+//   - OK if the response to any of its attempts was OK or CONDITION_FAILED;
+//   - Failed if it gives up and either all its attempts are settled or it is a read;
+//   - Unknown if it is a write that gives up while an attempt is unsettled.
 //
-// It gives up at its deadline, on Cancel or Close, when a server calls it invalid, and when it must
-// not be retried (CORE-6).
+// An operation gives up at its deadline, on Cancel or Close, when a server rejects it as invalid,
+// and when it cannot be retried safely (CORE-6).
 //
-// A MultiGet or MultiPut is split into parts that end separately; see CORE-14.
+// A MultiGet or MultiPut is split into parts that have separate outcomes (CORE-14).
 //
-// A Batch in several partitions is one request, too: a transaction, which the leader of its home
-// coordinates. If it only reads, it is read twice instead, and writes nothing; see CORE-25 and
-// CORE-26.
+// A Batch that spans partitions is a transaction. It is sent as one request to the leader of its
+// coordinator partition (CORE-25). If it only reads, the core reads its keys twice instead, which
+// writes nothing (CORE-26).
 //
-// A Scan is one page: one read of one partition at one index of its log, linearizable unless Stale.
-// The pages of a scan are not a snapshot, and keys ascend only within a partition; see CORE-17.
+// A Scan returns one page: a read of one partition at one log index, which is linearizable unless
+// it is Stale. The pages of a scan are not a consistent snapshot, and keys ascend only within a
+// partition (CORE-17).
+//
+// # Structure
+//
+// A Core moves each operation through routing, dispatch, response and retry. The state that it
+// needs for this is divided into parts, which reach back into the Core only through the small
+// interfaces dispatcher and identityHandler:
+//
+//	validator    checks operations before they are accepted
+//	opTable      the operations in progress, with their IDs, lists and timers
+//	routes       the routing table, and when to refresh it
+//	groupSet     the groups in use
+//	endpointSet  the known servers, their health, and dialing and hanging up
+//	router       maps keys to groups, tracks leaders, and picks endpoints
+//	retryPolicy  timeouts and backoffs
+//	sessions     opens, refreshes and closes sessions
+//	sendWindows  limits the bytes of large writes in flight to each endpoint
+//	pacer        holds large writes until they can be sent
+//	splitter     divides multi-key operations into parts and combines their results
+//	identity     detects nodes of another cluster
 //
 // # Invariants
 //
-// "The session" and "the leader" are those of the operation's group.
+// "The session" and "the leader" refer to the operation's group.
 //
-//	CORE-1  Each Submit yields exactly one Completion. A Watch may have others before, with
-//	        Watched.More.
-//	CORE-2  Request ids are never reused, across all groups; each attempt has its own.
+//	CORE-1  Each Submit yields exactly one final Completion. A Watch may have earlier ones, with
+//	        Watched.More set.
+//	CORE-2  Each attempt has its own request ID. IDs are never reused, even across groups.
 //	CORE-3  All attempts of a write have the same session and sequence number, unless all earlier
-//	        ones are settled and that session is gone, or that number was aborted (CORE-25).
-//	CORE-4  acked is below the sequence number of every open operation of the session; a number at
-//	        or below it is never sent again.
+//	        attempts are settled and that session has ended, or that number was aborted (CORE-25).
+//	CORE-4  A session's acked is below the sequence number of every open operation of the session.
+//	        A number at or below acked is never sent again.
 //	CORE-5  A sequence number is at most acked + SessionWindow.
 //	CORE-6  A write is retried only if its session is alive, or all its attempts are settled.
-//	CORE-7  An operation is never Failed while an attempt of a write is not settled.
-//	CORE-8  Bounded, over all groups: at most MaxOutstanding operations are active (parts count, not
-//	        what they are parts of), MaxQueued wait, an operation remembers at most maxEarlierAttempts earlier
-//	        attempts and counts the rest, and there are at most MaxEndpoints endpoints.
-//	CORE-9  The same calls give the same outputs.
-//	CORE-10 A read with Op.Follower goes to the endpoints in turn, in a sharded cluster to those of
-//	        the partition's replicas. One that refuses such a read, or does not answer, is avoided
-//	        for AttemptTimeout. The read is never sent as a stale one, and its answer does not
-//	        identify the leader.
-//	CORE-11 An operation is only sent to the group of its key (hashing.Partition, or
-//	        hashing.TaggedPartition with key tags), a batch with keys of several groups to its home.
-//	CORE-12 Before it has a routing table, a Sharded core only sends the request for it, and only if
-//	        an operation needs it. Later it asks again when a refusal names a higher version (at
-//	        most every RetryBackoffMax), and while operations make no progress (at most every four
-//	        AttemptTimeouts). At most one such request is in progress.
-//	CORE-13 The table never goes back: lower versions are ignored, and so is the place of a
-//	        partition with a lower epoch. The client belongs to the cluster of its first table and
-//	        sends that cluster's id with each request. A node that rejects the id, or whose table
-//	        differs in what never changes, belongs to another cluster: nothing more is sent to it
-//	        until it reconnects, and its answers are ignored. If no other nodes can be reached,
-//	        operations end with ReasonWrongCluster after at most AttemptTimeout. Before the first
-//	        operation, configured endpoints that are not in the table are asked for theirs, for a
-//	        quarter of AttemptTimeout: if they belong to another cluster, all operations end with
-//	        ReasonWrongCluster, permanently.
+//	CORE-7  A write is never Failed while one of its attempts is unsettled.
+//	CORE-8  Memory is bounded across all groups. At most MaxOutstanding operations are active (the
+//	        parts of a split operation count, the operation itself does not) and at most MaxQueued
+//	        are queued. An operation remembers at most maxEarlierAttempts earlier attempts and only
+//	        counts the rest. There are at most MaxEndpoints endpoints.
+//	CORE-9  The same sequence of calls produces the same outputs.
+//	CORE-10 Reads with Op.Follower go to the endpoints in round-robin order, in a sharded cluster
+//	        to the partition's replicas. An endpoint that rejects such a read, or does not respond,
+//	        is avoided for AttemptTimeout. The read is never sent as a stale read, and its result
+//	        does not identify the leader.
+//	CORE-11 An operation is sent only to the group of its key (hashing.Partition, or
+//	        hashing.TaggedPartition with key tags). A batch that spans partitions is sent to its
+//	        coordinator partition.
+//	CORE-12 Until it has a routing table, a Sharded core sends only the request for the table, and
+//	        only if an operation needs it. It requests the table again when a rejection mentions a
+//	        higher version (at most once per RetryBackoffMax), and while operations make no progress
+//	        (at most once per four AttemptTimeouts). At most one such request is in progress.
+//	CORE-13 The routing table never moves backwards: a lower version is ignored, and so is the
+//	        placement of a partition with a lower epoch. The client belongs to the cluster of its
+//	        first table, and sends that cluster's ID with each request. A node that rejects the ID,
+//	        or whose table differs in a property that never changes, belongs to another cluster: it
+//	        is sent nothing more until it reconnects, and its responses are ignored. If no other
+//	        node is reachable, operations end with ReasonWrongCluster within AttemptTimeout. Before
+//	        the first operation, the core asks the configured endpoints that the table does not list
+//	        for their tables, and waits for up to a quarter of AttemptTimeout. If one belongs to
+//	        another cluster, all operations end with ReasonWrongCluster, permanently.
 //	CORE-14 Each item of a MultiGet or MultiPut ends once, with the outcome of its part. The whole
-//	        is OK if all items are, Failed if all items of a MultiPut or some of a MultiGet are,
-//	        else Unknown. No part exceeds the limits of a node.
-//	CORE-15 Only groups that were written to have sessions. In a sharded cluster keep-alives are
-//	        spread over the last quarter of KeepAlive. A session without open writes is closed after
-//	        idleKeepAlives keep-alives without a write.
-//	CORE-16 Endpoints that the table or a hint of a sharded cluster named are connected when an
-//	        operation needs them. They are disconnected when they have been idle for EndpointIdle,
-//	        or for AttemptTimeout if another endpoint needs the place. Configured endpoints stay.
-//	        The number of a disconnected endpoint is reused only after Closed.
-//	CORE-17 The pages of a scan return each key that exists throughout exactly once, and no key
-//	        twice: partition after partition, each page strictly above the previous one. If the
-//	        prefix has a whole tag (of a cluster with key tags), there is one partition, and all
-//	        keys ascend. An answer that violates this is an error. A cursor of another cluster or
-//	        prefix is rejected. (Stale pages may come from replicas that lag: then a key exists if
-//	        it does on that replica.)
-//	CORE-18 A large write is only sent to a confirmed leader of its group. The bytes of large writes
-//	        in progress to one endpoint are bounded, depending on how fast they are answered; one is
-//	        always allowed. The others wait in order.
-//	CORE-19 If most endpoints refused the client since they last answered, and the others are
-//	        unreachable, operations end with ReasonRefused instead of waiting for their deadline.
-//	CORE-20 A SnapshotCoordinator sends no confirmation before all partitions have taken their states. So there
-//	        was a moment, after the last state and before the first confirmation, at which all
-//	        confirmed states were current.
-//	CORE-21 A Restorer ends in a partition only after all its pairs were written there. All its
-//	        requests may be repeated, also by another Restorer with the same id and pairs.
-//	CORE-22 A Watcher returns each change of a watched key once, in the order of the log, or says
-//	        that it begins again with the present state (EventReset). A token continues exactly
-//	        there, and is reported as soon as the watch has begun, even without an event.
-//	        A Watch is not active (CORE-8): it delays no other operation. Each answer to it
-//	        says behind which index it begins, so a lost one is noticed and asked for again.
-//	CORE-23 A Lease is held until a TTL has passed since the last answered renewal of each part was
-//	        sent, less what clocks may differ (LeaseSpec.MaxClockDrift). So the cluster never ends
-//	        it first. Once it is not held, it never is again, nor is it renewed.
-//	CORE-24 A Lock is held from a read of its queue that had the client's place, and none before it,
-//	        until its lease ends, the client leaves, or the client sees that its key was deleted or
-//	        overwritten. A client removes another client's key only if that key has no lease.
-//	CORE-25 The home of a transaction is the partition with most of its writes. It depends only on
-//	        the items, so that all attempts have the same. ABORTED settles all attempts under a
-//	        number, as none can take effect any more. Only then does a transaction get another one
-//	        in the same session.
-//	CORE-26 All that a batch of Gets returns was there at one moment. In several partitions that is
-//	        proved by a second round of reads, begun after the first one ended, that finds the same
-//	        versions; for an absent key also no erasure in its partition since the first round.
-//	        After maxRounds it becomes a transaction, which locks the keys.
+//	        operation is OK if all items are. It is Failed if all items of a MultiPut or any items
+//	        of a MultiGet are, and Unknown otherwise. No part exceeds the limits of a node.
+//	CORE-15 Only groups that the client has written to have sessions. In a sharded cluster, the
+//	        keep-alives are spread over the last quarter of KeepAlive, and a session without open
+//	        writes is closed after idleKeepAlives keep-alives without a write.
+//	CORE-16 In a sharded cluster, an endpoint learned from the table or a leader hint is dialed
+//	        when an operation needs it. It is disconnected after it has been idle for EndpointIdle,
+//	        or for AttemptTimeout if another endpoint needs its number. Configured endpoints are
+//	        never disconnected. The number of a disconnected endpoint is reused only after Closed.
+//	CORE-17 The pages of a scan return each key that exists for the whole scan exactly once, and no
+//	        key twice: they cover one partition after another, each page strictly above the previous
+//	        one. If the cluster uses key tags and the prefix contains a complete tag, the scan
+//	        covers one partition and all keys ascend. A response that violates this is an error. A
+//	        cursor from another cluster or prefix is rejected. (A stale page may come from a replica
+//	        that lags behind, in which case a key exists if it exists on that replica.)
+//	CORE-18 A large write is sent only to a confirmed leader of its group. The bytes of large writes
+//	        in flight to one endpoint are limited by a window that adapts to their latency, but one
+//	        write is always allowed. The others wait in order.
+//	CORE-19 If most endpoints have refused the client's connection since their last response, and
+//	        the others are unreachable, operations end with ReasonRefused instead of waiting for
+//	        their deadlines.
+//	CORE-20 A SnapshotCoordinator sends no confirmation before every partition has taken its engine
+//	        snapshot. So at some point in time, after the last one was taken and before the first
+//	        confirmation, all confirmed snapshots were current.
+//	CORE-21 A Restorer ends the restore in a partition only after all pairs of that partition were
+//	        written. All its requests may be repeated, even by another Restorer with the same ID and
+//	        the same pairs.
+//	CORE-22 A Watcher returns each change of a watched key once, in log order, or reports that it
+//	        restarts from the current state (EventReset). A token resumes exactly where it was
+//	        issued, and one is issued as soon as the watch has started, even without an event. A
+//	        Watch does not count as active (CORE-8), so it delays no other operation. Each response
+//	        says after which index its changes start, so a lost one is noticed and requested again.
+//	CORE-23 A Lease is held until a TTL, minus the allowance for clock drift
+//	        (LeaseSpec.MaxClockDrift), has passed since the last successful renewal of any part was
+//	        sent. So the cluster never expires a lease that the client still relies on. Once a lease
+//	        is not held, it is never held or renewed again.
+//	CORE-24 A Lock is held from a read of its queue that found the client's key and no key ahead of
+//	        it, until its lease ends, the client leaves, or the client sees that its key was deleted
+//	        or overwritten. A client removes another client's key only if that key has no lease.
+//	CORE-25 The coordinator partition of a transaction is the partition with most of its writes. It
+//	        depends only on the items, so all attempts go to the same partition. ABORTED settles all
+//	        attempts with that sequence number, because none of them can take effect any more. Only
+//	        then does a transaction get another number in the same session.
+//	CORE-26 A batch of Gets returns a consistent snapshot. If it spans partitions, this is proved by
+//	        a second round of reads that starts after the first has ended and finds the same
+//	        versions and, for an absent key, no delete in its partition since the first round. After
+//	        maxRounds rounds the batch becomes a transaction, which takes key locks.
 //	CORE-27 A TxnRun commits only on the condition that every key that the attempt read is
-//	        unchanged. It reports the function's error, a failed condition or the success of a
-//	        read-only attempt only if the attempt's reads were consistent. It retries only attempts
-//	        that certainly had no effect, and a retry reads every key again.
+//	        unchanged. Unless a read failed, it reports the function's error, a failed condition or
+//	        the success of a read-only attempt only if the attempt's reads were consistent. It
+//	        retries only attempts that certainly had no effect, and a retry reads every key again.
 package core

@@ -15,34 +15,34 @@ type endpoint struct {
 	address   string
 	node      uint64
 	connected bool
-	// waitingSince is when the first request after the last response was sent, or 0 if there has been
-	// none. Watches do not count, because nodes hold on to them.
+	// waitingSince is when the first request after the last response was sent, or 0 if there has
+	// been none. Watches do not count, because nodes hold on to them.
 	waitingSince env.Instant
 	lastResponse env.Instant
 	// avoidUntil is set when the endpoint has been silent.
 	avoidUntil env.Instant
 
-	// learned is set if the endpoint came from a leader hint or the routing table rather than from the
-	// configuration. unlisted is set if a learned endpoint is not in the current routing table.
+	// learned is set if the endpoint came from a leader hint or the routing table rather than from
+	// the configuration. unlisted is set if a learned endpoint is not in the current routing table.
 	learned, unlisted bool
 	// lastUsed is when the endpoint last connected or was sent a request.
 	lastUsed env.Instant
 	window   window
-	// hungUp is set once the core has asked the shell to disconnect. vacant is set once the shell has
-	// done so, after which the endpoint's number may be reused.
+	// hungUp is set once the core has asked the shell to disconnect. vacant is set once the shell
+	// has done so, after which the endpoint's number may be reused.
 	hungUp, vacant bool
 
-	// foreign is set if the endpoint turned out to belong to another cluster and has not reconnected
-	// since.
+	// foreign is set if the endpoint turned out to belong to another cluster and has not
+	// reconnected since.
 	foreign bool
-	// unverified is set while the endpoint's cluster has to be checked. probe is the ID of the request
-	// that does so, or 0.
+	// unverified is set while the endpoint's cluster has to be checked. probe is the ID of the
+	// request that does so, or 0.
 	unverified bool
 	probe      uint64
 	// unreachable is set if the shell's latest attempt to connect failed.
 	unreachable bool
-	// connectedAt is opTable.counter at the time of connecting. Requests with a higher counter belong
-	// to the current connection.
+	// connectedAt is opTable.counter at the time of connecting. Requests with a higher counter
+	// belong to the current connection.
 	connectedAt uint64
 	// refused is set if the node and the client did not accept each other's credentials, until the
 	// node's next response.
@@ -63,8 +63,8 @@ type endpointSet struct {
 	all []endpoint
 	// generation increases whenever the mapping from nodes to endpoints may have changed.
 	generation uint64
-	// idleAt is when an endpoint may next have been idle for EndpointIdle. evictAt is the earliest time
-	// of the next eviction.
+	// idleAt is when an endpoint may next have been idle for EndpointIdle. evictAt is the earliest
+	// time of the next eviction.
 	idleAt, evictAt env.Instant
 }
 

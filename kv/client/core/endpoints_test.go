@@ -57,7 +57,7 @@ func (l *learner) dialled() []Dial {
 	return out
 }
 
-// serve answers all requests. Those to other nodes than the leader are refused.
+// serve responds to all requests. Nodes other than the leader reject them.
 func (l *learner) serve() {
 	for len(l.sent) > 0 {
 		sent := l.next()
@@ -228,7 +228,7 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 		require.False(t, l.c.endpoints.all[ep].unlisted)
 	}
 	require.True(t, l.c.endpoints.all[3].unlisted)
-	for range 8 { // whom it asks for the table is a matter of turns
+	for range 8 { // requests for the table go to the endpoints in turn
 		l.c.requestTable(l.now)
 		l.take()
 		ask := l.next()
@@ -238,8 +238,8 @@ func TestNodesThatMoveAndLeave(t *testing.T) {
 	}
 }
 
-// CORE-16: a late answer from a closed endpoint counts, but does not make it the leader.
-func TestLateAnswerOfAHungUpEndpoint(t *testing.T) {
+// CORE-16: a late response from a closed endpoint counts, but does not make it the leader.
+func TestLateResponseFromAHungUpEndpoint(t *testing.T) {
 	l := newLearner(t, 2, func(c *Config) { c.EndpointIdle = time.Second })
 	l.serve()
 	l.get(2)
@@ -283,7 +283,7 @@ func TestNodesAreFoundById(t *testing.T) {
 	require.ErrorContains(t, Config{Endpoints: 2, Sharded: true, Partition: 3}.Check(), "omit it")
 }
 
-// CORE-19: operations end at once when no endpoint accepts the client, and go on as soon as one
+// CORE-19: operations end at once when no endpoint accepts the client, and resume as soon as one
 // does.
 func TestOperationsEndWhenAllEndpointsRefuse(t *testing.T) {
 	s := newScript(t, 2, nil)

@@ -7,38 +7,41 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Reason is why an operation did not end OK.
+// Reason classifies why the outcome of an operation is not OK.
 type Reason uint8
 
 const (
-	// ReasonInvalid: the operation breaks a rule that Message names.
+	// ReasonInvalid means that the operation is invalid. Error.Message explains why.
 	ReasonInvalid Reason = iota + 1
-	// ReasonOverloaded: too many operations are queued in this client.
+	// ReasonOverloaded means that too many operations are queued in this client.
 	ReasonOverloaded
-	// ReasonDeadline: the deadline passed.
+	// ReasonDeadline means that the operation's deadline passed.
 	ReasonDeadline
-	// ReasonCanceled: the caller canceled the operation.
+	// ReasonCanceled means that the caller canceled the operation.
 	ReasonCanceled
-	// ReasonClosed: the client is closed.
+	// ReasonClosed means that the client is closed.
 	ReasonClosed
-	// ReasonUnanswered: a write without a session got no answer within the attempt timeout and
-	// cannot be retried.
+	// ReasonUnanswered means that a write without a session, which cannot be retried, got no
+	// response within the attempt timeout.
 	ReasonUnanswered
-	// ReasonDisconnected: the connection broke during a write without a session.
+	// ReasonDisconnected means that the connection broke during a write without a session.
 	ReasonDisconnected
-	// ReasonUnknown: the server does not know the outcome of a write without a session.
+	// ReasonUnknown means that the server does not know the outcome of a write without a session.
 	ReasonUnknown
-	// ReasonSessionLost: the session expired after a copy of the write may have been applied.
+	// ReasonSessionLost means that the session expired after an attempt of the write may have been
+	// applied.
 	ReasonSessionLost
-	// ReasonTooOld: according to the server, this client already acknowledged the answer.
+	// ReasonTooOld means that the server has discarded the write's result, because according to its
+	// state this client already acknowledged it.
 	ReasonTooOld
-	// ReasonBadAnswer: the server's answer is malformed.
+	// ReasonBadAnswer means that the server's response is malformed.
 	ReasonBadAnswer
-	// ReasonWrongCluster: only nodes of another cluster than the client's can be reached, as after
-	// it was re-created, or the endpoints belong to several clusters. Message names the nodes.
+	// ReasonWrongCluster means that only nodes of another cluster are reachable, for example
+	// because the cluster was re-created, or that the endpoints belong to several clusters.
+	// Error.Message names the nodes.
 	ReasonWrongCluster
-	// ReasonRefused: the nodes refuse this client, or the client refuses them, as without a
-	// valid certificate; or the client lacks the rights for the operation. Message says why.
+	// ReasonRefused means that the nodes and the client do not accept each other's credentials, or
+	// that the client lacks permission for the operation. Error.Message explains why.
 	ReasonRefused
 )
 
@@ -48,11 +51,11 @@ var reasonText = [...]string{
 	ReasonDeadline:     "deadline exceeded",
 	ReasonCanceled:     "canceled",
 	ReasonClosed:       "the client is closed",
-	ReasonUnanswered:   "no answer, and a write without a session cannot be retried",
+	ReasonUnanswered:   "no response, and a write without a session cannot be retried",
 	ReasonDisconnected: "connection lost, and a write without a session cannot be retried",
 	ReasonUnknown:      "the server does not know the outcome, and a write without a session cannot be retried",
 	ReasonSessionLost:  "the session expired before the outcome was known",
-	ReasonTooOld:       "the server has already discarded the answer as acknowledged",
+	ReasonTooOld:       "the server has already discarded the result as acknowledged",
 	ReasonBadAnswer:    "malformed response from server",
 	ReasonWrongCluster: "wrong cluster",
 	ReasonRefused:      "access denied",
@@ -66,17 +69,17 @@ func (r Reason) String() string {
 	return fmt.Sprintf("reason %d", uint8(r))
 }
 
-// Error is why an operation did not end OK, and what is known of its effect.
+// Error explains why the outcome of an operation is not OK, and what is known about its effect.
 type Error struct {
 	Kind    Kind
 	Outcome Outcome
 	Reason  Reason
-	// Message has details, if there are any.
+	// Message has further details, if there are any.
 	Message string
-	// Attempts is how often the operation was sent.
+	// Attempts is the number of times the operation was sent.
 	Attempts int
-	// LastCode, LastMessage and LastEndpoint are the last answer that did not end the operation;
-	// LastEndpoint is -1 if there was none.
+	// LastCode, LastMessage and LastEndpoint describe the last response that did not end the
+	// operation. LastEndpoint is -1 if there was no such response.
 	LastCode     kvpb.Code
 	LastMessage  string
 	LastEndpoint int
@@ -90,7 +93,7 @@ func (e *Error) Error() string {
 		fmt.Fprintf(&b, ": %s", e.Message)
 	}
 	if e.LastEndpoint >= 0 && e.LastMessage != e.Message && e.Reason != ReasonWrongCluster {
-		fmt.Fprintf(&b, " (attempts: %d, last answer: %s", e.Attempts, e.LastCode)
+		fmt.Fprintf(&b, " (attempts: %d, last response: %s", e.Attempts, e.LastCode)
 		if e.LastMessage != "" {
 			fmt.Fprintf(&b, ": %s", e.LastMessage)
 		}

@@ -22,7 +22,7 @@ type fakeValue struct {
 }
 
 // fakeCluster is a model of the servers: one log applied at once, links that carry a request at
-// most once, and all the ways to lose an answer.
+// most once, and all the ways to lose a response.
 type fakeCluster struct {
 	t        *rapid.T
 	leader   int // -1 while there is none
@@ -38,9 +38,9 @@ type fakeCluster struct {
 	// applied counts, by the tag in each write's key, how often it changed something. items does so
 	// for each operation of a write.
 	applied, items map[string]int
-	// erased is the index of the last erasure. at finds the partition of a key in a transaction.
-	erased uint64
-	at     func(key []byte) *fakeCluster
+	// lastDelete is the index of the last delete. at finds the partition of a key in a transaction.
+	lastDelete uint64
+	at         func(key []byte) *fakeCluster
 }
 
 type flight struct {
@@ -61,7 +61,7 @@ func (f *fakeCluster) reply(ep int, req *kvpb.Request, resp *kvpb.Response) {
 	f.answers = append(f.answers, flight{ep: ep, resp: resp})
 }
 
-// receive handles a request. harsh adds refusals, losses and doubt.
+// receive handles a request. harsh adds rejections, losses and unknown outcomes.
 func (f *fakeCluster) receive(fl flight, harsh bool) {
 	// A follower read needs a leader, at any node.
 	elsewhere := fl.req.Kind == kvpb.RequestKind_READ && (fl.req.Stale || fl.req.Follower && f.leader >= 0)
@@ -88,7 +88,7 @@ func (f *fakeCluster) receive(fl flight, harsh bool) {
 		f.reply(fl.ep, fl.req, &kvpb.Response{Code: kvpb.Code_UNAVAILABLE})
 	case 2: // nobody hears of it again, but the log may take it
 		f.proposed = append(f.proposed, fl)
-	case 3: // executed, the answer is lost
+	case 3: // executed, the response is lost
 		f.execute(fl.req)
 	case 4:
 		if fl.req.Kind != kvpb.RequestKind_READ {
@@ -103,7 +103,7 @@ func (f *fakeCluster) receive(fl flight, harsh bool) {
 // execute is the state machine.
 func (f *fakeCluster) execute(req *kvpb.Request) *kvpb.Response {
 	if req.Kind == kvpb.RequestKind_READ {
-		resp := &kvpb.Response{Code: kvpb.Code_OK, Index: f.index, Erased: max(f.erased, 1)}
+		resp := &kvpb.Response{Code: kvpb.Code_OK, Index: f.index, Erased: max(f.lastDelete, 1)}
 		for _, op := range req.Ops {
 			v, ok := f.data[string(op.Key)]
 			resp.Results = append(resp.Results, &kvpb.OpResult{Found: ok, Version: v.version, Value: v.data})
@@ -185,7 +185,7 @@ func (f *fakeCluster) write(req *kvpb.Request) *kvpb.Response {
 		p.items[itemTag(op)]++
 		if op.Kind == kvpb.OpKind_ERASE {
 			delete(p.data, string(op.Key))
-			p.erased = p.index
+			p.lastDelete = p.index
 		} else {
 			p.data[string(op.Key)] = fakeValue{data: op.Value, version: p.index}
 		}
@@ -196,7 +196,7 @@ func (f *fakeCluster) write(req *kvpb.Request) *kvpb.Response {
 	return resp
 }
 
-// tagOf finds the operation of a write: erases have unique keys, the others unique values.
+// tagOf finds the operation of a write: deletes have unique keys, the others unique values.
 func tagOf(req *kvpb.Request) string { return itemTag(req.Ops[0]) }
 
 func itemTag(op *kvpb.Op) string {
@@ -217,8 +217,8 @@ func takeAt(t *rapid.T, s *[]flight) (flight, bool) {
 	return fl, true
 }
 
-// disconnect breaks a link. Requests on their way are executed without an answer, are lost, or were
-// not sent and are returned.
+// disconnect breaks a link. Requests on their way are executed without a response, are lost, or
+// were not sent and are returned.
 func (f *fakeCluster) disconnect(ep int) (notSent []uint64) {
 	f.up[ep] = false
 	rest := f.requests[:0]

@@ -19,7 +19,7 @@ import (
 type fakeShards struct {
 	t    *rapid.T
 	seed uint64
-	// cluster is the id of the cluster. tags: key tags are on.
+	// cluster is the id of the cluster. tags is set if key tags are enabled.
 	cluster uint64
 	tags    bool
 	// strays are the nodes that were wiped and belong to another cluster now.
@@ -33,7 +33,7 @@ type fakeShards struct {
 	holds  []int
 	// moved counts the epochs.
 	moved uint64
-	// nodeAt is the node behind each endpoint. up tells whether the link works.
+	// nodeAt is the node at each endpoint. up says whether the link works.
 	nodeAt            []int
 	up                []bool
 	requests, answers []flight
@@ -103,7 +103,8 @@ func (f *fakeShards) reply(fl flight, resp *kvpb.Response) {
 	f.answers = append(f.answers, flight{ep: fl.ep, resp: resp})
 }
 
-// refuse answers with a refusal, as a node does: with the version of its table and perhaps a hint.
+// refuse responds with a rejection as a node does: with the version of its table and perhaps a
+// leader hint.
 func (f *fakeShards) refuse(fl flight, code kvpb.Code, hint int) {
 	resp := &kvpb.Response{Code: code, TableVersion: f.table(f.nodeAt[fl.ep]).Version}
 	if hint >= 0 {
@@ -112,7 +113,7 @@ func (f *fakeShards) refuse(fl flight, code kvpb.Code, hint int) {
 	f.reply(fl, resp)
 }
 
-// receive handles a request. harsh adds refusals, losses and doubt.
+// receive handles a request. harsh adds rejections, losses and unknown outcomes.
 func (f *fakeShards) receive(fl flight, harsh bool) {
 	node := f.nodeAt[fl.ep]
 	if f.strays[node] {
@@ -158,7 +159,7 @@ func (f *fakeShards) receive(fl flight, harsh bool) {
 		f.refuse(fl, kvpb.Code_UNAVAILABLE, -1)
 	case 2: // nobody hears of it again, but the log may take it
 		f.proposed = append(f.proposed, fl)
-	case 3: // executed, the answer is lost
+	case 3: // executed, the response is lost
 		f.execute(fl.req)
 	case 4:
 		if !reads {
@@ -170,7 +171,7 @@ func (f *fakeShards) receive(fl flight, harsh bool) {
 	}
 }
 
-// receiveElsewhere answers like a node of another cluster.
+// receiveElsewhere responds like a node of another cluster.
 func (f *fakeShards) receiveElsewhere(fl flight) {
 	if fl.req.Kind != kvpb.RequestKind_TABLE {
 		require.Equal(f.t, f.cluster, fl.req.ClusterId, "a request that does not say for which cluster it is")
@@ -235,8 +236,8 @@ func (f *fakeShards) partition(key []byte) int {
 	return hashing.Partition(f.seed, len(f.parts), key)
 }
 
-// disconnect breaks a link. Requests on their way are executed without an answer, are lost, or were
-// not sent and are returned.
+// disconnect breaks a link. Requests on their way are executed without a response, are lost, or
+// were not sent and are returned.
 func (f *fakeShards) disconnect(ep int) (notSent []uint64) {
 	f.up[ep] = false
 	rest := f.requests[:0]

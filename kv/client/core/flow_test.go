@@ -81,9 +81,9 @@ func TestHintAtUnknownAddressIsDialled(t *testing.T) {
 	require.NoError(t, s.c.CheckInvariants())
 }
 
-// Two followers that name each other do not cause a storm: after a few redirects the operation
-// pauses.
-func TestCircularHintsEndInAPause(t *testing.T) {
+// Two followers that name each other do not cause a retry storm: after a few redirects the
+// operation backs off.
+func TestCircularHintsEndInABackoff(t *testing.T) {
 	s := newScript(t, 2, nil)
 	s.submit(Op{Kind: Get, Key: []byte("k")})
 	n := 0
@@ -115,7 +115,7 @@ func TestSilentLeaderIsLeft(t *testing.T) {
 	require.NotEqual(t, 0, s.next().Endpoint)
 }
 
-// One slow operation does not make a leader suspect that answers others.
+// One slow operation does not cast suspicion on a leader that responds to others.
 func TestLivelyLeaderIsKept(t *testing.T) {
 	s := withSession(t, 3, nil)
 	s.put()
@@ -126,7 +126,7 @@ func TestLivelyLeaderIsKept(t *testing.T) {
 	s.wait(time.Second / 2)
 	require.Equal(t, slow.Endpoint, s.next().Endpoint, "it lives: only that answer may be lost")
 	require.Equal(t, 0, s.c.Leader())
-	for range 3 { // the patience has doubled by now; it goes on answering others
+	for range 3 { // the timeout has doubled by now; the leader keeps responding to others
 		s.wait(time.Second / 2)
 		s.submit(Op{Kind: Get, Key: []byte("k")})
 		s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{}}})
@@ -149,7 +149,7 @@ func TestStaleReadsGoRound(t *testing.T) {
 }
 
 // When a leader is found, waiting operations go there immediately.
-func TestFoundLeaderEndsPauses(t *testing.T) {
+func TestFindingALeaderEndsBackoffs(t *testing.T) {
 	s := newScript(t, 2, func(c *Config) { c.RetryBackoffMin, c.RetryBackoffMax = time.Hour, time.Hour })
 	get := Op{Kind: Get, Key: []byte("k")}
 	s.submit(get)
@@ -207,7 +207,7 @@ func TestNotSentIsSettled(t *testing.T) {
 	s.ended(Failed, ReasonDeadline)
 }
 
-// An invalid configuration is refused with a reason.
+// An invalid configuration is rejected with a reason.
 func TestConfigCheck(t *testing.T) {
 	require.NoError(t, Config{Endpoints: 1}.Check())
 	for _, cfg := range []Config{

@@ -49,7 +49,7 @@ func TestFollowerReadsGoRound(t *testing.T) {
 
 // CORE-10: if an endpoint cannot serve a follower read, the next one gets it without a pause. Later
 // reads skip that endpoint for some time or until it is connected again.
-func TestRefusedFollowerReadTriesTheNextEndpoint(t *testing.T) {
+func TestRejectedFollowerReadTriesTheNextEndpoint(t *testing.T) {
 	for _, code := range []kvpb.Code{kvpb.Code_NOT_LEADER, kvpb.Code_UNAVAILABLE, kvpb.Code_WRONG_PARTITION} {
 		for _, reconnect := range []bool{false, true} {
 			s := withSession(t, 3, nil)
@@ -83,8 +83,8 @@ func TestRefusedFollowerReadTriesTheNextEndpoint(t *testing.T) {
 	}
 }
 
-// CORE-10: a node that answers other requests but not a follower read is replaced by the next
-// endpoint, and its late answer still counts. The only endpoint is asked again.
+// CORE-10: if a node responds to other requests but not to a follower read, the next endpoint gets
+// the read, and the late response still counts. If there is only one endpoint, it is asked again.
 func TestSilentFollowerReadTriesTheNextEndpoint(t *testing.T) {
 	s := withSession(t, 2, nil)
 	s.submit(followerGet)
@@ -126,8 +126,8 @@ func TestFollowerReadWithoutALeaderFails(t *testing.T) {
 	require.Greater(t, n, 2*maxRedirects)
 }
 
-// CORE-10: the answer to a follower read does not identify the leader, but a refusal may.
-func TestFollowerReadsTellWhoDoesNotLead(t *testing.T) {
+// CORE-10: the result of a follower read does not identify the leader, but a rejection may.
+func TestOnlyRejectedFollowerReadsIdentifyTheLeader(t *testing.T) {
 	s := newScript(t, 3, nil)
 	s.submit(followerGet)
 	first := s.next()
@@ -148,7 +148,7 @@ func TestFollowerReadsTellWhoDoesNotLead(t *testing.T) {
 }
 
 // A read cannot be both stale and linearizable.
-func TestStaleFollowerReadIsRefused(t *testing.T) {
+func TestStaleFollowerReadIsRejected(t *testing.T) {
 	s := newScript(t, 1, nil)
 	op := followerGet
 	op.Stale = true

@@ -18,8 +18,8 @@ type group struct {
 	// keepAlive fires when the session must be refreshed.
 	keepAlive timer
 
-	// replicas caches the endpoints of the group's nodes in the routing table. It was computed at the
-	// endpointSet generation resolvedAt, and complete is set if every node has an endpoint.
+	// replicas caches the endpoints of the group's nodes in the routing table. It was computed at
+	// the endpointSet generation resolvedAt, and complete is set if every node has an endpoint.
 	replicas   []int
 	resolvedAt uint64
 	complete   bool

@@ -12,7 +12,7 @@ import (
 
 const second = env.Instant(time.Second)
 
-// script drives a core manually, answer by answer.
+// script drives a core manually, one response at a time.
 type script struct {
 	t    *testing.T
 	c    *Core
@@ -87,7 +87,7 @@ func (s *script) completion() Completion {
 
 func (s *script) answer(to Send, resp *kvpb.Response) { s.answerAt(to.Endpoint, to, resp) }
 
-// answerAt answers as if the request had gone to another endpoint.
+// answerAt responds as if the request had gone to another endpoint.
 func (s *script) answerAt(ep int, to Send, resp *kvpb.Response) {
 	resp.Id = to.Request.Id
 	s.c.Response(s.now, ep, resp)

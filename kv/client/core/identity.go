@@ -77,8 +77,8 @@ func (id *identity) finishVerification(now env.Instant) {
 	id.handler.adoptTable(now, t)
 }
 
-// connected handles a new connection. It probes the endpoint if that is unverified, or if the client
-// has not learned the cluster's ID yet.
+// connected handles a new connection. It probes the endpoint if that is unverified, or if the
+// client has not learned the cluster's ID yet.
 func (id *identity) connected(now env.Instant, ep int) {
 	id.checkReachable(now)
 	if id.endpoints.all[ep].unverified || id.cfg.Sharded && id.routes.known && id.routes.cluster == 0 {

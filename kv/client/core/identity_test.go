@@ -18,8 +18,8 @@ func otherTable(address string) *kvpb.RoutingTable {
 }
 
 // CORE-13: if endpoints belong to two clusters, nothing is written to either, and the first
-// operations soon report it. Old nodes only tell their seeds.
-func TestEndpointsOfTwoClustersAreRefused(t *testing.T) {
+// operations soon report it. Old nodes report only their hash seeds.
+func TestEndpointsOfTwoClustersAreRejected(t *testing.T) {
 	for _, released := range []bool{false, true} {
 		s := askScript(t, 2, nil)
 		s.put()
@@ -104,7 +104,7 @@ func TestEndpointsThatTheTableNamesAreNotAsked(t *testing.T) {
 
 // CORE-13: when all nodes belong to another cluster, operations end at once with the true outcome
 // and the address. They continue when a node of the client's own cluster is back.
-func TestClusterThatWasFoundedAgainIsNoticed(t *testing.T) {
+func TestRecreatedClusterIsNoticed(t *testing.T) {
 	s := shardScript(t, 1, 4, nil)
 	s.putIn(4, 1)
 	s.c.Disconnected(s.now, 0, nil)
@@ -160,7 +160,7 @@ func TestNodeOfAnotherClusterIsLeftOut(t *testing.T) {
 
 // Nodes from before cluster ids are supported, as the mapping of keys never changes in a cluster.
 // The client learns the id when the nodes are upgraded.
-func TestReleasedNodesTellClustersByTheirKeys(t *testing.T) {
+func TestClustersWithoutIDsAreDistinguishedByKeyPlacement(t *testing.T) {
 	begin := func() *script {
 		s := askScript(t, 1, nil)
 		table := tableOf(1, 1, 4)
@@ -187,7 +187,7 @@ func TestReleasedNodesTellClustersByTheirKeys(t *testing.T) {
 
 // CORE-11 with key tags: all keys of a tag are in one partition, so that a batch may have them and
 // a scan of them reads only there.
-func TestKeysOfATagAreOfOnePartition(t *testing.T) {
+func TestKeysWithTheSameTagShareAPartition(t *testing.T) {
 	for _, tags := range []bool{true, false} {
 		s := askScript(t, 1, nil)
 		table := tableOf(1, 1, 64)

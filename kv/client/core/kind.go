@@ -23,12 +23,12 @@ const (
 	// PutIfAbsent stores Value if the key does not exist.
 	PutIfAbsent
 	// Batch executes Items atomically, in any partitions: either all conditions hold and all writes
-	// are applied, or nothing changes. A batch that writes and spans partitions requires a session and
-	// feature level 5, and all of its keys that use a lease must be in one partition. A read-only
-	// batch that spans partitions cannot be Stale.
+	// are applied, or nothing changes. A batch that writes and spans partitions requires a session
+	// and feature level 5, and all of its keys that use a lease must be in one partition. A
+	// read-only batch that spans partitions cannot be Stale.
 	Batch
-	// MultiGet reads the keys of Items, in any partitions. Each read is linearizable unless Stale is
-	// set, but the reads are not atomic as a whole.
+	// MultiGet reads the keys of Items, in any partitions. Each read is linearizable unless Stale
+	// is set, but the reads are not atomic as a whole.
 	MultiGet
 	// MultiPut executes Items, which are puts and deletes of distinct keys in any partitions. It is
 	// NOT atomic: each item has its own outcome in Result.Items.
@@ -37,9 +37,9 @@ const (
 	Scan
 	// Watch waits for changes in one partition. A Watcher creates these operations.
 	Watch
-	// Increment adds Delta to the decimal integer under Key; a missing key counts as 0. Result.Value
-	// is the sum. If the value is not an integer or the sum overflows, Result.ConditionFailed is set
-	// and Result.Message explains why.
+	// Increment adds Delta to the decimal integer under Key; a missing key counts as 0.
+	// Result.Value is the sum. If the value is not an integer or the sum overflows,
+	// Result.ConditionFailed is set and Result.Message explains why.
 	Increment
 	// BeginLease creates Lease with TTL in the partition of Key, or renews it if it exists.
 	BeginLease
@@ -48,15 +48,16 @@ const (
 	KeepLease
 	// EndLease revokes Lease. The keys of the lease are deleted soon afterwards.
 	EndLease
-	// RequireVersion makes a batch fail unless the key's version is ExpectVersion. It writes nothing.
+	// RequireVersion makes a batch fail unless the key's version is ExpectVersion. It writes
+	// nothing.
 	RequireVersion
 	// RequireValue makes a batch fail unless the key's value equals ExpectValue.
 	RequireValue
 	// RequireAbsent makes a batch fail if the key exists.
 	RequireAbsent
 	// Expire sets the TTL of Key, or removes it if TTL is 0. The key keeps its value and gets a new
-	// version. Result.Applied is false if the key does not exist, if there is no TTL to remove, or if
-	// ExpireIf does not hold. It requires feature level 6.
+	// version. Result.Applied is false if the key does not exist, if there is no TTL to remove, or
+	// if ExpireIf does not hold. It requires feature level 6.
 	Expire
 )
 
@@ -67,8 +68,8 @@ const Erase = Delete
 type kindTraits struct {
 	// name identifies the kind in errors.
 	name string
-	// op and cond are the operation and the condition that the cluster executes. op is not valid for
-	// the kinds that cover several keys, which therefore cannot be items of a batch.
+	// op and cond are the operation and the condition that the cluster executes. op is not valid
+	// for the kinds that cover several keys, which therefore cannot be items of a batch.
 	op   kvop.Kind
 	cond kvop.CondKind
 }

@@ -6,28 +6,28 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// LeaseSpec says what lease to begin.
+// LeaseSpec configures a Lease.
 type LeaseSpec struct {
-	// ID is random, with the highest bit set.
+	// ID is a random number whose highest bit is set.
 	ID uint64
 	// TTL is how long the cluster keeps the lease after a renewal.
 	TTL time.Duration
-	// MaxClockDrift is how much faster or slower than true time any clock may run, of this client
-	// or of a node, in parts per million.
+	// MaxClockDrift is the maximum rate error of the client's clock and of any node's clock, in
+	// parts per million.
 	MaxClockDrift int
 }
 
-// Lease keeps a lease (CORE-23). It returns operations for a Core and takes their results. It is
-// single-threaded and deterministic, like Core.
+// Lease is the state machine that keeps a key lease alive (CORE-23). It returns operations to
+// submit to a Core, and consumes their results. Like Core, it is single-threaded and deterministic.
 //
-// A lease has a part in each partition that has one of its keys. They are renewed one by one, and
-// end together.
+// A lease has a part in each partition that holds one of its keys. The parts are renewed
+// independently, but the whole lease ends as soon as one part does.
 type Lease struct {
 	spec LeaseSpec
-	// term is how long a renewal counts by the clock of the client: its TTL, less what the clocks
-	// may differ.
+	// term is how long a renewal is valid on the client's clock: the TTL minus the allowance for
+	// clock drift.
 	term time.Duration
-	// parts are in the order in which they began.
+	// parts are in the order of their creation.
 	parts []*leasePart
 	ended bool
 }
@@ -35,11 +35,11 @@ type Lease struct {
 // leasePart is the part of a lease in a partition.
 type leasePart struct {
 	partition uint64
-	// key is one of the partition.
+	// key is any key in the partition. It routes the renewals.
 	key []byte
-	// renewed is when the last renewal that was answered was sent.
+	// renewed is when the latest successful renewal was sent.
 	renewed env.Instant
-	// next is when to renew it, unless it is busy: a renewal is in progress.
+	// next is when the next renewal is due. busy is set while one is in progress.
 	next env.Instant
 	busy bool
 }
@@ -47,31 +47,35 @@ type leasePart struct {
 // leaseCall is the tag of an operation of a lease.
 type leaseCall struct {
 	sent env.Instant
-	// part is nil for an operation of Store, which may begin one with the key.
+	// part is nil for an operation from Store, which may create a part with key.
 	part *leasePart
 	key  []byte
 }
 
 const (
-	// renewals is how many fit into a term, and leaseRetries how many pauses between attempts.
+	// renewals is the number of renewals per term. leaseRetries is the number of retries that fit
+	// between two renewals.
 	renewals, leaseRetries = 3, 10
 	million                = 1_000_000
 )
 
-// NewLease begins a lease. The cluster learns of it by the first operation of Store.
+// NewLease returns a new lease. The cluster learns about it from the first operation that Store
+// returns.
 func NewLease(spec LeaseSpec) *Lease {
-	// A slow clock here must not show more than a fast one of a node, which has the whole TTL.
+	// Even if the client's clock is slow and a node's clock is fast, the term must end before the
+	// node has counted a whole TTL.
 	term := spec.TTL / time.Duration(million+spec.MaxClockDrift) * time.Duration(million-spec.MaxClockDrift)
 	return &Lease{spec: spec, term: term}
 }
 
-// Ended reports whether the lease has ended, or may have. It never begins again.
+// Ended reports whether the lease has ended or may have ended. Once it returns true, it always
+// does.
 func (l *Lease) Ended(now env.Instant) bool {
 	l.ended = l.ended || now >= l.end()
 	return l.ended
 }
 
-// end is when the first part may end.
+// end returns the earliest time at which a part may expire.
 func (l *Lease) end() env.Instant {
 	end := env.Never
 	for _, p := range l.parts {
@@ -80,7 +84,7 @@ func (l *Lease) end() env.Instant {
 	return end
 }
 
-// Deadline is when to call Ops again, at the latest.
+// Deadline returns the latest time at which Ops must be called again.
 func (l *Lease) Deadline() env.Instant {
 	at := l.end()
 	for _, p := range l.parts {
@@ -91,15 +95,15 @@ func (l *Lease) Deadline() env.Instant {
 	return at
 }
 
-// Store returns an operation that executes an item which stores a value. The value ends with the
-// lease. Result.Items[1] is that of the item.
+// Store returns an operation that executes item, which must store a value, and attaches its key to
+// the lease. The item's result is Result.Items[1].
 func (l *Lease) Store(now env.Instant, item Item) Op {
 	item.Lease = l.spec.ID
 	begin := Item{Kind: BeginLease, Key: item.Key, Lease: l.spec.ID, TTL: l.spec.TTL}
 	return Op{Kind: Batch, Items: []Item{begin, item}, Tag: &leaseCall{sent: now, key: item.Key}}
 }
 
-// Ops returns the renewals to submit now. Their tags are for Done.
+// Ops returns the renewals to submit now. Pass the Tag of each to Done along with its result.
 func (l *Lease) Ops(now env.Instant) (ops []Op) {
 	if l.Ended(now) {
 		return nil
@@ -115,7 +119,7 @@ func (l *Lease) Ops(now env.Instant) (ops []Op) {
 	return ops
 }
 
-// Done takes the result of an operation, nil if it did not end OK.
+// Done consumes the result of an operation. r is nil if the outcome was not OK.
 func (l *Lease) Done(now env.Instant, tag any, r *Result, _ *Error) {
 	c := tag.(*leaseCall)
 	if c.part != nil {
@@ -124,15 +128,16 @@ func (l *Lease) Done(now env.Instant, tag any, r *Result, _ *Error) {
 	switch {
 	case r == nil:
 	case r.ConditionFailed:
-		// Without a message it is the condition of the item, and nothing was renewed.
+		// Without a message, the item's own condition failed: the lease was not renewed, but it has
+		// not ended either.
 		l.ended = l.ended || c.part != nil || r.Message != ""
 	default:
 		l.renewed(now, c, r.Partition)
 	}
 }
 
-// renewed takes a renewal that was answered. It counts from when it was sent. If the one before has
-// ended since, the part may have ended, too.
+// renewed records a successful renewal, which counts from the time it was sent. If the previous
+// term has run out in the meantime, the part may have expired, so the lease ends.
 func (l *Lease) renewed(now env.Instant, c *leaseCall, partition uint64) {
 	if l.Ended(now) || now.Sub(c.sent) >= l.term {
 		l.ended = true
@@ -153,7 +158,7 @@ func (l *Lease) renewed(now env.Instant, c *leaseCall, partition uint64) {
 	}
 }
 
-// End ends the lease, and returns the operations that tell the cluster.
+// End ends the lease, and returns the operations that revoke it in the cluster.
 func (l *Lease) End() (ops []Op) {
 	l.ended = true
 	for _, p := range l.parts {

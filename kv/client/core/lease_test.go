@@ -24,8 +24,8 @@ func heldLease(t *testing.T, drift int) *Lease {
 	return l
 }
 
-// Goal: CORE-23, a renewal counts from when it was sent, not from its answer. Method: an answer
-// that takes two seconds.
+// CORE-23: a renewal counts from when it was sent, not from its response. Here the response takes
+// two seconds.
 func TestLeaseLastsFromTheSendingOfARenewal(t *testing.T) {
 	l := heldLease(t, 0)
 	sent := l.Deadline()
@@ -38,8 +38,8 @@ func TestLeaseLastsFromTheSendingOfARenewal(t *testing.T) {
 	require.True(t, l.Ended(sent+9*second))
 }
 
-// Goal: CORE-23, a lease that may have ended is never held again, nor renewed. Method: answers that
-// come when it is too late, and one that says so.
+// CORE-23: a lease that may have expired is never held or renewed again, whether a response arrives
+// too late or reports the expiry.
 func TestLostLeasesStayLost(t *testing.T) {
 	for name, answer := range map[string]struct {
 		after env.Instant
@@ -57,7 +57,7 @@ func TestLostLeasesStayLost(t *testing.T) {
 	}
 }
 
-// Goal: a renewal that failed is repeated soon, and a failed condition of an item ends no lease.
+// A failed renewal is retried soon, and the failed condition of an item does not end the lease.
 func TestFailuresEndNoLease(t *testing.T) {
 	l := heldLease(t, 0)
 	at := l.Deadline()
@@ -68,8 +68,8 @@ func TestFailuresEndNoLease(t *testing.T) {
 	require.False(t, l.Ended(at))
 }
 
-// Goal: CORE-23, the cluster ends no lease before its client does, whatever their clocks do within
-// the bound. Method: a slow clock here, and a fast one there.
+// CORE-23: the cluster never expires a lease before the client gives it up, as long as clock drift
+// is within the bound. Here the client's clock is slow and the node's is fast.
 func TestLeasesAllowForClocksThatDiffer(t *testing.T) {
 	for _, drift := range []int{0, 10_000, 500_000} {
 		l := heldLease(t, drift)

@@ -10,23 +10,23 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// LockSpec says what lock to take.
+// LockSpec configures a Lock.
 type LockSpec struct {
-	// Name is not empty.
+	// Name identifies the lock and must not be empty.
 	Name string
-	// Value is what others see of this client.
+	// Value identifies this client to other clients.
 	Value []byte
-	// Lease is that of the client's place in the queue.
+	// Lease configures the lease of the client's key in the queue.
 	Lease LeaseSpec
-	// Layout is that of the cluster.
+	// Layout is the cluster's mapping from keys to partitions.
 	Layout Layout
 	// Try makes the lock end with ErrLocked instead of waiting for another client.
 	Try bool
 }
 
 var (
-	// ErrLeaseLost means that a lease has ended: it was not renewed in time, or was closed or
-	// revoked.
+	// ErrLeaseLost means that a lease has ended because it was not renewed in time, was closed, or
+	// was revoked.
 	ErrLeaseLost = errors.New("the lease has ended")
 	// ErrLockKeyLost means that the client's key in the queue of a lock was deleted or overwritten.
 	// Revoking the client's lease deletes the key, too.
@@ -35,30 +35,34 @@ var (
 	ErrLocked = errors.New("the lock is held by another client")
 )
 
-// Lock waits for a lock, and holds it (CORE-24). It returns operations for a Core and takes their
-// results. It is single-threaded and deterministic, like Core.
+// Lock is the state machine that acquires and holds a distributed lock (CORE-24). It returns
+// operations to submit to a Core, and consumes their results. Like Core, it is single-threaded and
+// deterministic.
 //
-// All who want a lock have a key in one partition: their place in the queue, which ends with their
-// lease. Its version is the client's token, so the versions say who came first.
+// Every client that wants the lock writes a key with a lease into the lock's queue, whose keys are
+// all in one partition. The version of that key is the client's fencing token, and the client with
+// the lowest version holds the lock.
 type Lock struct {
 	spec  LockSpec
 	queue []byte
 	lease *Lease
 	phase lockPhase
-	// key is the client's place in the queue, and token its version. placed: it may be there.
-	key    []byte
-	token  uint64
-	placed bool
-	// step counts the phases. Results of operations of an earlier one are ignored.
+	// key is the client's key in the queue, and token is its version. enqueued is set if the key
+	// may exist in the cluster.
+	key      []byte
+	token    uint64
+	enqueued bool
+	// step counts the phase changes. Results of operations from an earlier step are ignored.
 	step int
-	// next is when to submit the next operation of the phase, unless it is busy with one.
+	// next is when the phase's next operation is due. busy is set while one is in progress.
 	next env.Instant
 	busy bool
-	// cursor, self and before are what was read of the queue: where the next page begins, whether
-	// the client's own place is there, and the last one before it, of version 0 if there is none.
-	cursor []byte
-	self   bool
-	before Pair
+	// These fields hold the progress of reading the queue. cursor is where the next page starts,
+	// and sawSelf is set once the client's own key has been found. previous is the key just ahead
+	// of it, with version 0 if there is none.
+	cursor   []byte
+	sawSelf  bool
+	previous Pair
 	// watch follows the client's own key and, while it waits, the previous client's key.
 	watch *lockWatch
 	// abandoned is set if the previous client's lease does not exist. restored is set if the lease
@@ -70,22 +74,22 @@ type Lock struct {
 type lockPhase uint8
 
 const (
-	// lockJoins stores the client's key.
-	lockJoins lockPhase = iota
-	// lockReads reads the queue.
-	lockReads
-	// lockWaits waits until the place before it is gone.
-	lockWaits
+	// lockJoining writes the client's key.
+	lockJoining lockPhase = iota
+	// lockReading reads the queue.
+	lockReading
+	// lockWaiting waits until the previous client's key is gone.
+	lockWaiting
 	// lockHeld checks that the client's key is still there.
 	lockHeld
 	lockEnded
 )
 
 const (
-	// lockPatience times the TTL is when a client asks whether the lease of the place before it
-	// exists at all. In a restored cluster it does not.
-	lockPatience = 2
-	// lockRetry is the pause before a failed operation is repeated.
+	// lockProbeTTLs is how many TTLs a client waits before it checks whether the previous client's
+	// lease exists at all. In a restored cluster it does not.
+	lockProbeTTLs = 2
+	// lockRetry is the delay before a failed operation is retried.
 	lockRetry = 100 * time.Millisecond
 	// lockFirstCheck is when a new holder starts to check its key, so that a lock that is held only
 	// briefly costs no further requests.
@@ -95,20 +99,20 @@ const (
 // lockCall is the tag of an operation of a lock.
 type lockCall struct {
 	step int
-	// watches: it is one of the watcher. tag is that of the watcher or the lease.
+	// watches is set for an operation of the watcher. tag is the watcher's or the lease's own tag.
 	watches bool
 	tag     any
 }
 
-// NewLock begins to wait for a lock.
+// NewLock returns a Lock that is about to join the queue.
 func NewLock(spec LockSpec) *Lock {
 	l := &Lock{spec: spec, queue: QueueOf(spec.Name), lease: NewLease(spec.Lease)}
-	l.key = l.place(fmt.Sprintf("%016x", spec.Lease.ID))
+	l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
 	return l
 }
 
-// QueueOf returns the prefix of the keys of all who want a lock. They are in its partition (Op.Key
-// of a scan).
+// QueueOf returns the prefix of the keys in a lock's queue. These keys are all in the prefix's own
+// partition, so a scan should also pass the prefix as Op.Key.
 func QueueOf(name string) []byte { return fmt.Appendf(nil, "lock/{%s}/", name) }
 
 // InQueue reports whether a key belongs to the queue with the given prefix. The prefix alone does
@@ -118,12 +122,12 @@ func InQueue(queue, key []byte) bool {
 	return found && !bytes.Contains(member, []byte("}/"))
 }
 
-func (l *Lock) place(member string) []byte {
+func (l *Lock) queueKey(member string) []byte {
 	return l.spec.Layout.Near(append(bytes.Clone(l.queue), member...), l.queue)
 }
 
-// Near returns a key that is in the partition of another one. It is key or, where tags do not
-// decide, key with an ending.
+// Near returns a key that is in the same partition as other. This is key itself if possible, as
+// when both have the same tag, and otherwise key with a suffix.
 func (l Layout) Near(key, other []byte) []byte {
 	if l.table.partitions == 0 {
 		return key
@@ -135,11 +139,11 @@ func (l Layout) Near(key, other []byte) []byte {
 	return key
 }
 
-// Held reports whether the client certainly holds the lock. Once it has lost it, it never gets it
+// Held reports whether the client certainly holds the lock. A Lock that has been lost is never held
 // again.
 func (l *Lock) Held(now env.Instant) bool { return !l.Ended(now) && l.phase == lockHeld }
 
-// Ended reports whether the lock was lost or left, or the client cannot get it.
+// Ended reports whether the lock was lost or released, or could not be acquired.
 func (l *Lock) Ended(now env.Instant) bool {
 	if l.phase != lockEnded && l.lease.Ended(now) {
 		l.fail(ErrLeaseLost)
@@ -147,33 +151,33 @@ func (l *Lock) Ended(now env.Instant) bool {
 	return l.phase == lockEnded
 }
 
-// Err is why the lock has ended: an *Error, ErrLeaseLost, ErrLockKeyLost or ErrLocked. It is nil if
-// the client left first.
+// Err returns why the lock has ended: an *Error, ErrLeaseLost, ErrLockKeyLost or ErrLocked. It
+// returns nil if Leave was called first.
 func (l *Lock) Err() error { return l.err }
 
 // Blocked reports whether the client has found another client ahead of it in the queue.
-func (l *Lock) Blocked() bool { return l.phase == lockWaits }
+func (l *Lock) Blocked() bool { return l.phase == lockWaiting }
 
-// ValidUntil is when the lock ends unless its lease is renewed. The cluster does not expire the
-// lease before then.
+// ValidUntil returns when the lock ends unless its lease is renewed. The cluster does not expire
+// the lease before then.
 func (l *Lock) ValidUntil() env.Instant { return l.lease.end() }
 
 // CanRequeue reports whether a client whose wait for a lock ended with err should join the queue
 // again, with a new Lock and lease. That is the case after an outage, or if its key was removed.
 func CanRequeue(err error) bool {
 	if failed, ok := errors.AsType[*Error](err); ok {
-		return !failed.lasting()
+		return !failed.permanent()
 	}
 	return errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLockKeyLost)
 }
 
-// Token is the fencing token. Each holder has a higher one than all before it.
+// Token returns the fencing token. Each holder has a higher token than all earlier holders.
 func (l *Lock) Token() uint64 { return l.token }
 
-// Guard returns an item that lets a batch fail unless the client still holds the lock.
+// Guard returns an item that makes a batch fail unless the client still holds the lock.
 func (l *Lock) Guard() Item { return Item{Kind: RequireVersion, Key: l.key, ExpectVersion: l.token} }
 
-// Deadline is when to call Ops again, at the latest.
+// Deadline returns the latest time at which Ops must be called again.
 func (l *Lock) Deadline() env.Instant {
 	if l.busy || l.phase == lockEnded {
 		return l.lease.Deadline()
@@ -181,7 +185,7 @@ func (l *Lock) Deadline() env.Instant {
 	return min(l.next, l.lease.Deadline())
 }
 
-// Ops returns the operations to submit now. Their tags are for Done.
+// Ops returns the operations to submit now. Pass the Tag of each to Done along with its result.
 func (l *Lock) Ops(now env.Instant) []Op {
 	if l.Ended(now) {
 		return nil
@@ -208,28 +212,28 @@ func (l *Lock) Ops(now env.Instant) []Op {
 // nextOp returns the next operation of the phase.
 func (l *Lock) nextOp(now env.Instant) Op {
 	switch {
-	case l.phase == lockJoins:
-		l.placed = true
+	case l.phase == lockJoining:
+		l.enqueued = true
 		value := fmt.Appendf(nil, "%016x %s", l.spec.Lease.ID, l.spec.Value)
 		op := l.lease.Store(now, Item{Kind: PutIfAbsent, Key: l.key, Value: value})
 		op.Deadline = now.Add(l.spec.Lease.TTL)
 		return op
-	case l.phase == lockReads:
+	case l.phase == lockReading:
 		return Op{Kind: Scan, Prefix: l.queue, Key: l.queue, Cursor: l.cursor}
 	case l.phase == lockHeld:
 		// The watch is quicker, but it may be waiting on a node that was cut off.
 		return Op{Kind: Get, Key: l.key}
 	case l.abandoned:
 		return Op{Kind: Batch, Items: []Item{
-			{Kind: RequireVersion, Key: l.before.Key, ExpectVersion: l.before.Version}, {Kind: Delete, Key: l.before.Key},
+			{Kind: RequireVersion, Key: l.previous.Key, ExpectVersion: l.previous.Version}, {Kind: Delete, Key: l.previous.Key},
 		}}
-	default: // The condition of the batch is that the lease exists. It leaves no key behind.
-		probe := l.place("probe")
-		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: leaseOf(l.before.Value)}, {Kind: Delete, Key: probe}}}
+	default: // This batch fails if the previous client's lease is missing, and leaves no key.
+		probe := l.queueKey("probe")
+		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: leaseOf(l.previous.Value)}, {Kind: Delete, Key: probe}}}
 	}
 }
 
-// leaseOf returns the lease of a place in a queue, 0 if its value names none.
+// leaseOf returns the lease ID in the value of a queue key, or 0 if the value has none.
 func leaseOf(value []byte) uint64 {
 	text, _, _ := bytes.Cut(value, []byte(" "))
 	if id, err := strconv.ParseUint(string(text), 16, 64); err == nil && id>>63 == 1 {
@@ -238,19 +242,20 @@ func leaseOf(value []byte) uint64 {
 	return 0
 }
 
-// Done takes the result of an operation, nil if it did not end OK, for the reason err.
+// Done consumes the result of an operation. If the outcome was not OK, r is nil and err is the
+// reason.
 func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 	c, ours := tag.(*lockCall)
 	if !ours {
 		l.lease.Done(now, tag, r, err)
 		return
 	}
-	if l.phase == lockJoins {
+	if l.phase == lockJoining {
 		l.lease.Done(now, c.tag, r, err)
 	}
 	switch {
 	case c.step != l.step:
-	case l.phase == lockJoins && r != nil && r.ConditionFailed:
+	case l.phase == lockJoining && r != nil && r.ConditionFailed:
 		l.fail(fmt.Errorf("%w: the cluster did not grant it (%s)", ErrLeaseLost, r.Message))
 	case l.Ended(now):
 	case r == nil:
@@ -259,28 +264,28 @@ func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 		l.watched(now, c.tag, r)
 	default:
 		l.busy = false
-		l.took(now, r)
+		l.succeeded(now, r)
 	}
 }
 
-// failed decides what to do after an operation that did not end OK.
+// failed handles an operation whose outcome was not OK.
 func (l *Lock) failed(now env.Instant, c *lockCall, err *Error) {
 	switch {
 	case l.phase == lockHeld && err.Reason != ReasonWrongCluster:
 		// A failed check says nothing about the key. If the failure lasts, the lease ends.
 		l.enter(lockHeld, now.Add(l.checkInterval()))
-	case l.phase == lockJoins || err.lasting():
-		l.placed = l.placed && (l.phase != lockJoins || err.Outcome != Failed)
+	case l.phase == lockJoining || err.permanent():
+		l.enqueued = l.enqueued && (l.phase != lockJoining || err.Outcome != Failed)
 		l.fail(err)
 	case c.watches:
-		l.enter(lockReads, now.Add(lockRetry))
+		l.enter(lockReading, now.Add(lockRetry))
 	default:
 		l.busy, l.next = false, now.Add(lockRetry)
 	}
 }
 
-// lasting reports whether further operations of this client will fail, too.
-func (e *Error) lasting() bool {
+// permanent reports whether further operations of this client will fail, too.
+func (e *Error) permanent() bool {
 	switch e.Reason {
 	case ReasonInvalid, ReasonClosed, ReasonWrongCluster, ReasonRefused:
 		return true
@@ -288,13 +293,13 @@ func (e *Error) lasting() bool {
 	return false
 }
 
-// took takes the result of the phase's operation.
-func (l *Lock) took(now env.Instant, r *Result) {
+// succeeded handles the result of the phase's operation.
+func (l *Lock) succeeded(now env.Instant, r *Result) {
 	switch {
-	case l.phase == lockJoins:
+	case l.phase == lockJoining:
 		l.token = r.Items[1].Version
-		l.enter(lockReads, now)
-	case l.phase == lockReads:
+		l.enter(lockReading, now)
+	case l.phase == lockReading:
 		l.read(now, r)
 	case l.phase == lockHeld && (!r.Found || r.Version != l.token):
 		l.fail(ErrLockKeyLost)
@@ -303,7 +308,7 @@ func (l *Lock) took(now env.Instant, r *Result) {
 	case !l.abandoned && r.ConditionFailed:
 		l.abandoned, l.restored = true, true
 	case l.spec.Try && l.abandoned:
-		l.enter(lockReads, now)
+		l.enter(lockReading, now)
 	case l.spec.Try:
 		l.fail(ErrLocked)
 	default:
@@ -315,62 +320,62 @@ func (l *Lock) took(now env.Instant, r *Result) {
 // checkInterval is how often a holder reads its key.
 func (l *Lock) checkInterval() time.Duration { return l.spec.Lease.TTL / renewals }
 
-// wait gives the place before it some time.
+// wait schedules the next check of the previous client's lease.
 func (l *Lock) wait(now env.Instant) {
-	l.next = now.Add(lockPatience * l.spec.Lease.TTL)
-	l.abandoned = leaseOf(l.before.Value) == 0 // no lease will end it
+	l.next = now.Add(lockProbeTTLs * l.spec.Lease.TTL)
+	l.abandoned = leaseOf(l.previous.Value) == 0 // without a lease, the key will never expire
 }
 
-// read takes a page of the queue. Pages are of different moments, but all places before the own one
-// were taken before, and never come back.
+// read handles a page of the queue. The pages are not a consistent snapshot, but that is safe:
+// every key ahead of the client's own was written earlier, and never reappears once it is gone.
 func (l *Lock) read(now env.Instant, r *Result) {
 	for _, p := range r.Pairs {
 		if !InQueue(l.queue, p.Key) {
 			continue
 		}
-		l.self = l.self || p.Version == l.token
-		if p.Version < l.token && p.Version > l.before.Version {
-			l.before = p
+		l.sawSelf = l.sawSelf || p.Version == l.token
+		if p.Version < l.token && p.Version > l.previous.Version {
+			l.previous = p
 		}
 	}
 	switch l.cursor = r.Cursor; {
 	case l.cursor != nil:
-	case !l.self:
+	case !l.sawSelf:
 		l.fail(ErrLockKeyLost)
-	case l.before.Version == 0:
+	case l.previous.Version == 0:
 		l.enter(lockHeld, now.Add(lockFirstCheck))
 	default:
-		l.enter(lockWaits, now)
+		l.enter(lockWaiting, now)
 		if l.wait(now); l.restored || l.spec.Try {
 			l.next = now
 		}
 		if !l.spec.Try {
-			l.watch = newLockWatch(l.key, l.token, l.before.Key)
+			l.watch = newLockWatch(l.key, l.token, l.previous.Key)
 		}
 	}
 }
 
-// watched takes the result of an operation of the watch. When the previous client's key is gone,
-// the client reads the queue again, because other clients may still be ahead of it.
+// watched handles the result of a watch operation. When the previous client's key is gone, the
+// client reads the queue again, because other clients may still be ahead of it.
 func (l *Lock) watched(now env.Instant, tag any, r *Result) {
 	switch err := l.watch.update(tag, r); {
 	case err != nil:
 		l.fail(err)
 	case l.watch.previousGone:
-		l.enter(lockReads, now)
+		l.enter(lockReading, now)
 	default:
 		// Overwriting a key moves it to the end of the queue, but its owner may still be working.
 		// The client keeps waiting until the owner removes the key, or the owner's lease ends.
-		l.before.Version = max(l.before.Version, l.watch.previousVersion)
+		l.previous.Version = max(l.previous.Version, l.watch.previousVersion)
 	}
 }
 
-// enter begins a phase. Its first operation is due at a time.
+// enter starts a phase whose first operation is due at next.
 func (l *Lock) enter(phase lockPhase, next env.Instant) {
 	l.phase, l.next, l.busy, l.watch = phase, next, false, nil
 	l.step++
-	if phase == lockReads {
-		l.cursor, l.self, l.before = nil, false, Pair{}
+	if phase == lockReading {
+		l.cursor, l.sawSelf, l.previous = nil, false, Pair{}
 	}
 }
 
@@ -379,9 +384,9 @@ func (l *Lock) fail(err error) {
 	l.err = err
 }
 
-// Leave gives the lock, or the place in the queue, to the next client. It returns the operation
-// that tells the cluster, unless that cannot know of the client.
+// Leave releases the lock, or gives up the place in the queue. It returns the operation that does
+// so in the cluster. needed is false if the client's key certainly was never written.
 func (l *Lock) Leave() (op Op, needed bool) {
 	l.enter(lockEnded, env.Never)
-	return Op{Kind: Batch, Items: []Item{{Kind: Delete, Key: l.key}, {Kind: EndLease, Key: l.key, Lease: l.spec.Lease.ID}}}, l.placed
+	return Op{Kind: Batch, Items: []Item{{Kind: Delete, Key: l.key}, {Kind: EndLease, Key: l.key, Lease: l.spec.Lease.ID}}}, l.enqueued
 }

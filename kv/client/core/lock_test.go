@@ -17,7 +17,7 @@ type queueTest struct {
 	now env.Instant
 }
 
-// newQueueTest has a client whose place has version 5.
+// newQueueTest has a client whose queue key has version 5.
 func newQueueTest(t *testing.T) *queueTest { return joinQueue(t, false) }
 
 func joinQueue(t *testing.T, try bool) *queueTest {
@@ -29,7 +29,7 @@ func joinQueue(t *testing.T, try bool) *queueTest {
 	return q
 }
 
-// key returns the key of the place that was taken at a version.
+// key returns the queue key that was written at a version.
 func (q *queueTest) key(version uint64) []byte {
 	if version == 5 {
 		return q.l.key
@@ -48,7 +48,7 @@ func (q *queueTest) op(kind Kind) Op {
 
 func (q *queueTest) done(op Op, r *Result) { q.l.Done(q.now, op.Tag, r, nil) }
 
-// queue answers a read of the queue with places of these versions.
+// queue responds to a read of the queue with keys of these versions.
 func (q *queueTest) queue(versions ...uint64) {
 	q.t.Helper()
 	r := &Result{}
@@ -58,7 +58,7 @@ func (q *queueTest) queue(versions ...uint64) {
 	q.done(q.op(Scan), r)
 }
 
-// watch answers the operations of the watcher until it has the state of a place.
+// watch responds to the watcher's operations until it has the state of a queue key.
 func (q *queueTest) watch(version uint64) {
 	q.t.Helper()
 	q.done(q.op(Watch), &Result{Watched: &Watched{Layout: q.l.spec.Layout}})
@@ -68,48 +68,48 @@ func (q *queueTest) watch(version uint64) {
 	q.done(read, &Result{Index: 10, Items: []ItemResult{{Found: true, Version: version}, {Found: true, Version: 5}}})
 }
 
-// erased tells the watcher that a place is gone.
-func (q *queueTest) erased(version uint64) {
+// deleted notifies the watcher that a queue key is gone.
+func (q *queueTest) deleted(version uint64) {
 	q.t.Helper()
 	q.changed(q.key(version), 11, true)
 }
 
-// changed tells the watcher that a key was overwritten or deleted.
+// changed notifies the watcher that a key was overwritten or deleted.
 func (q *queueTest) changed(key []byte, index uint64, deleted bool) {
 	q.t.Helper()
 	change := &kvpb.Change{Key: key, Index: index, Version: index, Erased: deleted}
 	q.done(q.op(Watch), &Result{Index: index, Watched: &Watched{Changes: []*kvpb.Change{change}}})
 }
 
-// Goal: CORE-24, a client waits for the place before its own, and reads the queue again when that
-// is gone. Method: the middle one of three leaves.
+// CORE-24: a client waits for the key just ahead of its own, and rereads the queue when that key is
+// gone. Here the middle one of three clients leaves.
 func TestLocksAreReadAgainBeforeTheyAreHeld(t *testing.T) {
 	q := newQueueTest(t)
 	q.queue(2, 3, 5, 8)
 	q.watch(3)
 	require.False(t, q.l.Held(q.now))
-	q.erased(3)
+	q.deleted(3)
 	require.False(t, q.l.Held(q.now))
 	q.queue(2, 5)
 	q.watch(2)
-	q.erased(2)
+	q.deleted(2)
 	q.queue(5, 8)
 	require.True(t, q.l.Held(q.now))
 	require.EqualValues(t, 5, q.l.Token())
 	require.Equal(t, Item{Kind: RequireVersion, Key: q.l.key, ExpectVersion: 5}, q.l.Guard())
 }
 
-// Goal: a client whose own place is gone does not get the lock, though nobody is before it.
-func TestClientsWithoutAPlaceGetNoLock(t *testing.T) {
+// A client whose own key is gone does not get the lock, even if no other client is ahead.
+func TestClientsWithoutAQueueKeyGetNoLock(t *testing.T) {
 	q := newQueueTest(t)
 	q.queue(8)
 	require.True(t, q.l.Ended(q.now))
 	require.ErrorIs(t, q.l.Err(), ErrLockKeyLost)
 }
 
-// Goal: CORE-24, only places without a lease are removed. Method: one whose lease exists, and then
-// does not.
-func TestOnlyAbandonedPlacesAreRemoved(t *testing.T) {
+// CORE-24: only keys without a lease are removed. Here the previous client's lease first exists,
+// and then does not.
+func TestOnlyAbandonedQueueKeysAreRemoved(t *testing.T) {
 	q := newQueueTest(t)
 	q.queue(3, 5)
 	q.watch(3)
@@ -121,7 +121,7 @@ func TestOnlyAbandonedPlacesAreRemoved(t *testing.T) {
 		}
 	}
 	check := func() Op {
-		for end := q.now.Add(lockPatience * testTTL); q.now < end; q.now += second {
+		for end := q.now.Add(lockProbeTTLs * testTTL); q.now < end; q.now += second {
 			renew()
 		}
 		for _, op := range q.l.Ops(q.now) {
@@ -145,9 +145,9 @@ func TestOnlyAbandonedPlacesAreRemoved(t *testing.T) {
 	require.True(t, q.l.Held(q.now))
 }
 
-// Goal: in a restored cluster only the first place without a lease costs patience. Method: the
-// first of two is removed, then the client asks for the lease of the other one at once.
-func TestPlacesOfARestoredClusterAreRemovedTogether(t *testing.T) {
+// In a restored cluster, only the first key without a lease costs a wait: once it is removed, the
+// client checks the lease of the next key at once.
+func TestQueueKeysOfARestoredClusterAreRemovedTogether(t *testing.T) {
 	q := newQueueTest(t)
 	q.queue(2, 3, 5)
 	q.watch(3)
@@ -161,7 +161,7 @@ func TestPlacesOfARestoredClusterAreRemovedTogether(t *testing.T) {
 	require.Equal(t, uint64(1<<63|2), q.l.Ops(q.now)[0].Items[0].Lease)
 }
 
-// Goal: a temporary failure does not end the wait, and a lasting one does.
+// A temporary failure does not end the wait, but a permanent one does.
 func TestWaitsSurviveTemporaryFailures(t *testing.T) {
 	q := newQueueTest(t)
 	q.l.Done(q.now, q.op(Scan).Tag, nil, &Error{Outcome: Failed, Reason: ReasonOverloaded})
@@ -175,9 +175,8 @@ func TestWaitsSurviveTemporaryFailures(t *testing.T) {
 	require.Equal(t, closed, q.l.Err())
 }
 
-// Goal: whoever leaves tells the cluster, if that may know of it. Method: before the first
-// operation, and after it.
-func TestLeavingRemovesThePlace(t *testing.T) {
+// A client that leaves removes its key, unless it has not yet tried to write it.
+func TestLeavingRemovesTheQueueKey(t *testing.T) {
 	l := NewLock(LockSpec{Name: "job", Layout: Layout{&table{}}, Lease: LeaseSpec{ID: testLease, TTL: testTTL}})
 	_, needed := l.Leave()
 	require.False(t, needed)
@@ -190,9 +189,9 @@ func TestLeavingRemovesThePlace(t *testing.T) {
 	require.Empty(t, q.l.Ops(q.now))
 }
 
-// Goal: without key tags, too, all places are in the partition of the queue, and need no ending
-// with them.
-func TestPlacesAreInThePartitionOfTheQueue(t *testing.T) {
+// All keys of a queue are in the queue's partition. They need a suffix for that only if the cluster
+// has no key tags.
+func TestQueueKeysShareAPartition(t *testing.T) {
 	for _, tags := range []bool{false, true} {
 		layout := Layout{&table{partitions: 16, seed: 3, tags: tags}}
 		queue, endings := QueueOf("job"), 0

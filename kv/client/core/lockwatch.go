@@ -25,8 +25,8 @@ func newLockWatch(own []byte, token uint64, previous []byte) *lockWatch {
 	return &lockWatch{Watcher: NewWatcher(WatchSpec{Keys: keys, State: true}), own: own, token: token, previous: previous}
 }
 
-// update takes the result of an operation of the watch. It returns ErrLockKeyLost if the client's
-// own key was deleted or overwritten.
+// update consumes the result of a watch operation. It returns ErrLockKeyLost if the client's own
+// key was deleted or overwritten.
 func (w *lockWatch) update(tag any, r *Result) error {
 	if err := w.Done(tag, r); err != nil {
 		return err

@@ -20,7 +20,7 @@ func newHolderTest(t *testing.T) (*queueTest, Op) {
 	return q, ops[1]
 }
 
-// watchOwnKey answers the holder's watch up to the initial state of its key.
+// watchOwnKey serves the holder's watch up to the initial state of its key.
 func (q *queueTest) watchOwnKey(first Op, state ItemResult) {
 	q.t.Helper()
 	q.done(first, &Result{Watched: &Watched{Layout: q.l.spec.Layout}})
@@ -45,7 +45,7 @@ func (q *queueTest) nextCheck() Op {
 }
 
 // CORE-24: a holder loses the lock with its key, before or after its watch has started, and also if
-// the watch never answers.
+// the watch never responds.
 func TestHoldersNoticeThatTheirKeyIsGone(t *testing.T) {
 	for name, state := range map[string]ItemResult{"deleted": {}, "overwritten": {Found: true, Version: 9}} {
 		for when, notice := range map[string]func(*queueTest, Op){
@@ -94,7 +94,7 @@ func TestOverwrittenKeysKeepBlockingTheNextWaiter(t *testing.T) {
 	q.watch(3)
 	q.changed(q.key(3), 11, false)
 	require.True(t, q.l.Blocked())
-	require.EqualValues(t, 11, q.l.before.Version, "the version that a removal must require")
+	require.EqualValues(t, 11, q.l.previous.Version, "the version that a removal must require")
 	q.changed(q.key(3), 12, true)
 	q.queue(5)
 	require.True(t, q.l.Held(q.now))

@@ -151,7 +151,7 @@ func (w *world) heal() {
 
 // verify compares the reported outcome of each operation with what happened.
 func (w *world) verify() {
-	for len(w.proposed) > 0 { // what may still be applied is
+	for len(w.proposed) > 0 { // apply everything that may still be applied
 		w.execute(w.proposed[0].req)
 		w.proposed = w.proposed[1:]
 	}
@@ -239,8 +239,8 @@ func TestSameCallsSameOutputs(t *testing.T) {
 }
 
 // CORE-8: slots and remembered attempts stay bounded after many operations on a cluster that never
-// answers.
-func TestMemoryIsBoundedWithoutAnswers(t *testing.T) {
+// responds.
+func TestMemoryIsBoundedWithoutResponses(t *testing.T) {
 	c := New(Config{Endpoints: 2, MaxOutstanding: 8, MaxQueued: 4, AttemptTimeout: time.Second}, 0)
 	c.Connected(0, 0)
 	c.Connected(0, 1)

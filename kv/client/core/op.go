@@ -60,15 +60,15 @@ type Op struct {
 	// TTL makes a key that is put without a lease expire after this time; 0 means no expiry. An
 	// expired key is deleted soon afterwards, and never early.
 	TTL time.Duration
-	// KeepTTL makes a write preserve the key's TTL or lease, and ReadTTL makes a Get set Result.TTL.
-	// Both require feature level 6.
+	// KeepTTL makes a write preserve the key's TTL or lease, and ReadTTL makes a Get set
+	// Result.TTL. Both require feature level 6.
 	KeepTTL, ReadTTL bool
 	// ExpireIf is the condition of Expire.
 	ExpireIf ExpireIf
 	// Items are the items of a Batch, a MultiGet or a MultiPut.
 	Items []Item
-	// Prefix selects the keys of a Scan; an empty prefix selects all keys. If Key is set too, the scan
-	// covers only the partition of that key.
+	// Prefix selects the keys of a Scan; an empty prefix selects all keys. If Key is set too, the
+	// scan covers only the partition of that key.
 	Prefix []byte
 	// Limit is the maximum number of pairs in the page of a Scan, or 0 to let the node decide. The
 	// node may always return fewer.
@@ -80,16 +80,17 @@ type Op struct {
 	Watch *WatchOp
 	// Stale lets any replica serve a read from its local state, which may be out of date.
 	Stale bool
-	// Follower lets any replica serve a linearizable read: a follower asks the leader for the commit
-	// index and waits until it has applied that index (Raft dissertation, §6.4). Such reads are spread
-	// over the replicas. Follower cannot be combined with Stale.
+	// Follower lets any replica serve a linearizable read: a follower asks the leader for the
+	// commit index and waits until it has applied that index (Raft dissertation, §6.4). Such reads
+	// are spread over the replicas. Follower cannot be combined with Stale.
 	Follower bool
 	// NoSession sends a write without a session. The cluster then cannot detect duplicates, so the
 	// write is not retried once it may have been applied.
 	NoSession bool
 	// AdmitValues, if set, limits the memory of a read that is assembled from several responses: a
-	// MultiGet, or a batch of Gets that spans partitions. It is called for each response with the total
-	// size of the values so far. If it returns false, the response is dropped and the read fails.
+	// MultiGet, or a batch of Gets that spans partitions. It is called for each response with the
+	// total size of the values so far. If it returns false, the response is dropped and the read
+	// fails.
 	AdmitValues func(bytes int) bool
 	// Deadline is when the operation gives up, or 0 for never.
 	Deadline env.Instant
@@ -122,8 +123,8 @@ const (
 	OK Outcome = iota + 1
 	// Failed means that the operation was not applied and never will be.
 	Failed
-	// Unknown means that a write was applied at most once, and may still be applied later. A MultiPut
-	// is also Unknown if its items have different outcomes.
+	// Unknown means that a write was applied at most once, and may still be applied later. A
+	// MultiPut is also Unknown if its items have different outcomes.
 	Unknown
 )
 
@@ -150,11 +151,11 @@ type ItemResult struct {
 	// Version is the version that was read or written. After a failed condition it is the key's
 	// current version.
 	Version uint64
-	// Value is the value that was read, or the sum of an increment. After a failed condition it is the
-	// key's current value.
+	// Value is the value that was read, or the sum of an increment. After a failed condition it is
+	// the key's current value.
 	Value []byte
-	// TTL is the key's remaining TTL, accurate to about a second, or 0 if the key does not expire. It
-	// is set only for reads with ReadTTL.
+	// TTL is the key's remaining TTL, accurate to about a second, or 0 if the key does not expire.
+	// It is set only for reads with ReadTTL.
 	TTL time.Duration
 
 	// The following fields are set only for the items of a MultiGet or MultiPut.
@@ -171,8 +172,8 @@ type Pair struct {
 	Key, Value []byte
 	Version    uint64
 	// TTL is the key's remaining TTL, or 0 if it does not expire. Leased reports whether the key
-	// belongs to a lease, in which case TTL is the lease's remaining time. Only cluster snapshots set
-	// these two fields.
+	// belongs to a lease, in which case TTL is the lease's remaining time. Only cluster snapshots
+	// set these two fields.
 	TTL    time.Duration
 	Leased bool
 }
@@ -194,8 +195,8 @@ type Result struct {
 	Cursor []byte
 	// Watched is the result of a watch.
 	Watched *Watched
-	// Partition and Index are the position of a write in its partition's log, or the applied index at
-	// which a read was served. For a batch that spans partitions they refer to the coordinator
+	// Partition and Index are the position of a write in its partition's log, or the applied index
+	// at which a read was served. For a batch that spans partitions they refer to the coordinator
 	// partition, and are 0 if the batch was served by reads alone.
 	Partition, Index uint64
 	// Lag is how long ago the replica that served a stale read was last known to be up to date.
@@ -206,7 +207,8 @@ type Result struct {
 	Endpoint int
 	Node     uint64
 
-	// lastDelete is an index after which no key of the partition was deleted, or 0 if it is unknown.
+	// lastDelete is an index after which no key of the partition was deleted, or 0 if it is
+	// unknown.
 	lastDelete uint64
 }
 

@@ -71,8 +71,8 @@ type op struct {
 	// active is set while the operation counts against MaxOutstanding.
 	active bool
 
-	// group is nil until the operation is routed. Split operations and requests for the routing table
-	// have no group.
+	// group is nil until the operation is routed. Split operations and requests for the routing
+	// table have no group.
 	group *group
 	// split is set in a split operation. Its parts have a parent and the index of their share.
 	split  *split
@@ -94,15 +94,15 @@ type op struct {
 	deadline env.Instant
 	timer    timer
 
-	// attempts counts all sends, backoffs counts the backoffs since the last progress, and redirects
-	// counts the immediate retries since the last backoff.
+	// attempts counts all sends, backoffs counts the backoffs since the last progress, and
+	// redirects counts the immediate retries since the last backoff.
 	attempts, backoffs, redirects int
 	// timeouts counts the attempts that timed out.
 	timeouts int
 	// awaitsLeader is set if the current backoff should end as soon as a leader is found.
 	awaitsLeader bool
-	// largeBytes is the size of a large write, and 0 for other operations. charged is 1 + the endpoint
-	// whose send window that size is charged to, or 0 for none.
+	// largeBytes is the size of a large write, and 0 for other operations. charged is 1 + the
+	// endpoint whose send window that size is charged to, or 0 for none.
 	largeBytes, charged int
 	// avoid is 1 + the endpoint that the next attempt should avoid, or 0 for none.
 	avoid int

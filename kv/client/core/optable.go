@@ -7,8 +7,8 @@ const (
 	// finds its operation without a map lookup. The high bits are a counter.
 	slotBits = 20
 	slotMask = uint64(1)<<slotBits - 1
-	// internalOpsPerGroup is the number of internal operations that a group may have: one that opens
-	// its session, and one that keeps it alive.
+	// internalOpsPerGroup is the number of internal operations that a group may have: one that
+	// opens its session, and one that keeps it alive.
 	internalOpsPerGroup = 2
 )
 
@@ -22,8 +22,8 @@ type opTable struct {
 	counter uint64
 	lists   [numStates]list
 	timers  timers
-	// active counts the operations that count against MaxOutstanding. Watches do not, and are counted
-	// in watches instead.
+	// active counts the operations that count against MaxOutstanding. Watches do not, and are
+	// counted in watches instead.
 	active, watches int
 }
 

@@ -42,8 +42,8 @@ func TestLargeWriteGoesToTheLeaderOnly(t *testing.T) {
 	require.Equal(t, OK, s.completion().Outcome)
 }
 
-// CORE-18: large writes in flight are bounded, with a higher limit while they are answered soon.
-// Small writes pass.
+// CORE-18: large writes in flight are limited, and the limit grows while responses are fast. Small
+// writes are not held up.
 func TestLargeWritesHaveAWindow(t *testing.T) {
 	s := withSession(t, 1, nil)
 	for range 10 {

@@ -9,13 +9,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Restorer fills a new cluster with the keys of a backup (CORE-21). It is single-threaded and
-// deterministic, like Core. The shell sends its requests, several at a time, each until it has a
-// definite answer.
+// Restorer is the state machine that writes the keys of a backup into a new cluster (CORE-21). Like
+// Core, it is single-threaded and deterministic. The shell sends its requests, several at a time,
+// and retries each until it gets a definite response.
 type Restorer struct {
 	id    uint64
 	table *kvpb.RoutingTable
-	// nodes are addresses to try when the leader is unknown.
+	// nodes are the addresses to try when a leader is unknown.
 	nodes []string
 	parts []*restorePart
 }
@@ -23,47 +23,51 @@ type Restorer struct {
 // restorePart is one partition, or the only group of an unsharded cluster.
 type restorePart struct {
 	number uint64
-	// done: the restore has ended there.
+	// done is set once the restore has ended in this partition.
 	done bool
-	// leader is the address of the last node that answered as the leader, "" if unknown.
+	// leader is the address of the last node that responded as the leader, or "" if there is none.
 	leader string
 }
 
 const (
-	// restoreBytes and restorePairs bound a request; a large pair has one of its own. Nodes hold
-	// back larger writes.
+	// restoreBytes and restorePairs limit the size of a request, because nodes delay larger writes.
+	// A pair that exceeds restoreBytes gets a request to itself.
 	restoreBytes = 60 << 10
 	restorePairs = 128
-	// restorePauseMin and restorePauseMax bound the pause between two attempts.
+	// restorePauseMin and restorePauseMax are the limits of the backoff between attempts.
 	restorePauseMin = 10 * time.Millisecond
 	restorePauseMax = time.Second
 )
 
-// NewRestorer begins or continues the restore with this id. Addresses are those of any nodes.
+// NewRestorer starts or resumes the restore with this id. addresses are the addresses of one or
+// more nodes.
 func NewRestorer(id uint64, addresses []string) *Restorer {
 	return &Restorer{id: id, nodes: slices.Clone(addresses), table: &kvpb.RoutingTable{}}
 }
 
-// RestoreRequest is a request of a restore that may be repeated until it has a definite answer.
+// RestoreRequest is one idempotent request of a restore, together with its retry state.
 type RestoreRequest struct {
 	restorer *Restorer
 	part     *restorePart
 	request  *kvpb.Request
-	// try counts the attempts. address is the node of the next one, "" if it is any.
+	// try counts the attempts. address is the node for the next attempt, or "" for any node.
 	try     int
 	address string
 	pause   time.Duration
 }
 
-// Table asks for the routing table, which all other requests need.
+// Table returns the request for the routing table. It must succeed before any other request is
+// made.
 func (r *Restorer) Table() *RestoreRequest {
 	return &RestoreRequest{restorer: r, part: &restorePart{}, request: &kvpb.Request{Kind: kvpb.RequestKind_TABLE}}
 }
 
-// Begin returns a request for each partition. With a base of 0 they only ask whether the restore
-// could begin, so that a cluster in use is not blocked in part. The base is at least the highest
-// version that the old cluster had given. A partition in which this restore has begun keeps its
-// base.
+// Begin returns the requests that begin the restore, one for each partition. base must be at least
+// the highest version that the old cluster had assigned. A partition in which this restore has
+// already begun keeps its base.
+//
+// With a base of 0, the requests only check whether the restore could begin. This avoids blocking
+// some partitions of a cluster that turns out to be in use.
 func (r *Restorer) Begin(base uint64) []*RestoreRequest {
 	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN, RestoreBase: base} })
 }
@@ -71,7 +75,7 @@ func (r *Restorer) Begin(base uint64) []*RestoreRequest {
 // End returns the requests that end the restore. All pairs must have been written.
 func (r *Restorer) End() []*RestoreRequest { return r.EndAbove(0) }
 
-// EndAbove is End, and also makes the versions of later writes exceed floor if the cluster has
+// EndAbove is like End, but also makes the versions of later writes exceed floor if the cluster has
 // feature level 7.
 func (r *Restorer) EndAbove(floor uint64) []*RestoreRequest {
 	return r.each(func() *kvpb.Request { return &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_END, VersionFloor: floor} })
@@ -108,7 +112,7 @@ func RestoreOp(p *Pair) *kvpb.Op {
 	return op
 }
 
-// Put returns the requests that write pairs, which RestoreOp makes.
+// Put returns the requests that write pairs, each of which comes from RestoreOp.
 func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 	waiting := make([][]*kvpb.Op, len(r.parts))
 	for _, p := range pairs {
@@ -118,7 +122,7 @@ func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 		}
 		waiting[at] = append(waiting[at], p)
 	}
-	for more := true; more; { // one for each partition in turn, since these work in parallel
+	for more := true; more; { // alternate between partitions, which work in parallel
 		more = false
 		for i, ops := range waiting {
 			if n := restoreBatch(ops); n > 0 {
@@ -141,8 +145,8 @@ func restoreBatch(ops []*kvpb.Op) int {
 	return len(ops)
 }
 
-// Next returns the next attempt, and how long to wait before it. needed is false if there is
-// nothing to do, since the restore has ended in the partition.
+// Next returns the next attempt, and how long to wait before sending it. needed is false if the
+// restore has already ended in the request's partition.
 func (q *RestoreRequest) Next(random *rand.Rand) (address string, req *kvpb.Request, pause time.Duration, needed bool) {
 	if q.part.done {
 		return "", nil, 0, false
@@ -160,15 +164,15 @@ func (q *RestoreRequest) Next(random *rand.Rand) (address string, req *kvpb.Requ
 	return q.address, q.request, pause, true
 }
 
-// Answered handles the answer to an attempt, nil if there is none. If the answer is definite, done
-// is true, and reason is why the request was refused, 0 if it was carried out. Otherwise message
-// says why it has to be repeated.
+// Answered consumes the response to an attempt, which is nil if there was none. If the response is
+// definite, done is true, and reason is 0 on success or says why the request was rejected.
+// Otherwise message explains why the request must be retried.
 func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	last := q.address
 	q.address = resp.GetLeaderAddress()
 	switch code := resp.GetCode(); {
 	case resp == nil:
-		return false, 0, "no answer"
+		return false, 0, "no response"
 	case code == kvpb.Code_OK:
 		q.part.leader, q.part.done = last, q.part.done || resp.Restored
 		if q.request.Kind == kvpb.RequestKind_TABLE {
@@ -184,15 +188,15 @@ func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason
 	}
 }
 
-// rejected handles an INVALID response, with the results of Answered.
+// rejected handles an INVALID response. Its results are the same as for Answered.
 func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	const tooOld = " requires feature level 7, which this node does not support: update all nodes, and run `holdfast cluster upgrade`"
 	switch req, rejection := q.request, resp.RejectionReason(); {
 	case resp.Denied:
 		return true, ReasonRefused, resp.Message
 	case req.RestoreBase != 0 && rejection == kvpb.Reason_OTHER_RESTORE:
-		// The base comes from the clock, so a restore that is resumed has another one. A request
-		// without a base succeeds where this restore has begun.
+		// The base comes from the clock, so a resumed restore has a different one. A request
+		// without a base succeeds in a partition where this restore has begun.
 		q.request = q.restorer.request(q.part, &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_BEGIN}).request
 		return false, 0, resp.Message
 	case req.Kind == kvpb.RequestKind_RAISE_VERSIONS && rejection == kvpb.Reason_UNSUPPORTED_REQUEST:
@@ -203,7 +207,8 @@ func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason
 	return true, ReasonInvalid, resp.Message
 }
 
-// learn makes the partitions those of a table, nil in an unsharded cluster of an older version.
+// learn takes the partitions and nodes from a routing table. The table is nil if it comes from an
+// older, unsharded cluster.
 func (r *Restorer) learn(table *kvpb.RoutingTable) {
 	if table != nil {
 		r.table = table

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// CORE-21: requests are repeated until a leader has carried them out, and end with a definite
-// refusal. What was written goes to the partition of its key, in requests of bounded size.
+// CORE-21: a request is retried until a leader has executed it or definitely rejected it. Pairs go
+// to the partitions of their keys, in requests of bounded size.
 func TestRestoreRequestsAreRepeatedUntilTheyAreDone(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	r := NewRestorer(7, []string{"a"})
@@ -22,7 +22,7 @@ func TestRestoreRequestsAreRepeatedUntilTheyAreDone(t *testing.T) {
 	require.Zero(t, pause)
 	done, _, why := q.Answered(nil)
 	require.False(t, done)
-	require.Equal(t, "no answer", why)
+	require.Equal(t, "no response", why)
 	_, _, pause, _ = q.Next(random)
 	require.Positive(t, pause)
 	done, reason, _ := q.Answered(&kvpb.Response{Code: kvpb.Code_OK, Table: &kvpb.RoutingTable{
@@ -104,7 +104,7 @@ func TestOldNodesAreNamedAsTheReason(t *testing.T) {
 	require.Equal(t, []any{kvpb.OpKind_LEASED_PUT, uint64(1), uint64(0)}, []any{op.Kind, op.TtlMs, op.Lease})
 	for text, q := range map[string]*RestoreRequest{
 		"a restore only has PUT operations with a version, and without a condition": restorerOfOne(7).Put([]*kvpb.Op{op})[0],
-		"request kind 15 is not known":                                              restorerOfOne(0).RaiseVersions(9)[0],
+		"request kind 15 is not known": restorerOfOne(0).RaiseVersions(9)[0],
 	} {
 		done, reason, message := q.Answered(&kvpb.Response{Code: kvpb.Code_INVALID, Message: text})
 		require.True(t, done)

@@ -15,8 +15,9 @@ type router struct {
 	groups    *groupSet
 	endpoints *endpointSet
 
-	// next is the round-robin position among all endpoints. Requests for the routing table have their
-	// own position: if they moved in step with operations, they might always reach the same endpoint.
+	// next is the round-robin position among all endpoints. Requests for the routing table have
+	// their own position: if they moved in step with operations, they might always reach the same
+	// endpoint.
 	next, nextForTable int
 }
 
@@ -67,8 +68,8 @@ func (r *router) scanGroup(now env.Instant, o *op) (g *group, invalid string) {
 }
 
 // batchGroup returns the group that a batch is sent to, or a message if the batch is invalid. A
-// batch that spans partitions becomes a transaction and goes to its coordinator partition, unless it
-// consists of Gets: then it has to be split, and there is neither a group nor a message.
+// batch that spans partitions becomes a transaction and goes to its coordinator partition, unless
+// it consists of Gets: then it has to be split, and there is neither a group nor a message.
 func (r *router) batchGroup(now env.Instant, o *op) (g *group, invalid string) {
 	t, items := &r.routes.table, o.spec.Items
 	first, other := r.groupOf(now, items[0].Key), 1
@@ -199,8 +200,8 @@ func (r *router) confirmLeader(now env.Instant, g *group, ep int, sent env.Insta
 	return true
 }
 
-// learnFromRejection updates the group's leader after ep has rejected a request that needs a leader.
-// It reports whether the rejection confirmed a new leader.
+// learnFromRejection updates the group's leader after ep has rejected a request that needs a
+// leader. It reports whether the rejection confirmed a new leader.
 func (r *router) learnFromRejection(now env.Instant, g *group, ep int, sent env.Instant, resp *kvpb.Response) bool {
 	switch resp.Code {
 	case kvpb.Code_SESSION_UNKNOWN, kvpb.Code_SEQUENCE_TOO_OLD, kvpb.Code_WINDOW_FULL, kvpb.Code_ABORTED:

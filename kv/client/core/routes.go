@@ -10,11 +10,12 @@ type routes struct {
 	cfg *Config
 
 	table
-	// known is set once there is a table, or if the configuration says that the cluster is unsharded.
+	// known is set once there is a table, or if the configuration says that the cluster is
+	// unsharded.
 	known bool
 
-	// request is the request for the table that is in progress, if any. requestedAt is when the latest
-	// request started.
+	// request is the request for the table that is in progress, if any. requestedAt is when the
+	// latest request started.
 	request     *op
 	requestedAt env.Instant
 	// newerVersion is a higher table version that a response has mentioned, or 0. newerAt is the

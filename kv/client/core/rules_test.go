@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// SESS-13: after silence a write in a session is sent again under its number, to another endpoint.
-// The late answer to the first attempt completes it.
-func TestSilentWriteIsRepeatedUnderItsNumber(t *testing.T) {
+// After a timeout, a write in a session is retried at another endpoint with the same sequence
+// number (mutant SESS-13). The late response to the first attempt completes it.
+func TestTimedOutWriteIsRetriedWithItsSequenceNumber(t *testing.T) {
 	s := withSession(t, 3, nil)
 	s.put()
 	first := s.next()
@@ -27,9 +27,9 @@ func TestSilentWriteIsRepeatedUnderItsNumber(t *testing.T) {
 	s.idle()
 }
 
-// SESS-14: after a definite refusal, a write whose deadline passes is Failed. With another
-// unsettled attempt it is Unknown.
-func TestRefusalsAreFailedUnlessAnAttemptIsUnsettled(t *testing.T) {
+// A write that was definitely rejected is Failed when its deadline passes. If another attempt is
+// unsettled, it is Unknown (mutant SESS-14).
+func TestRejectedWriteIsFailedUnlessAnAttemptIsUnsettled(t *testing.T) {
 	for _, code := range []kvpb.Code{
 		kvpb.Code_NOT_LEADER, kvpb.Code_OVERLOADED, kvpb.Code_UNAVAILABLE, kvpb.Code_WINDOW_FULL, kvpb.Code_WRONG_PARTITION,
 	} {
@@ -57,7 +57,7 @@ func TestRefusalsAreFailedUnlessAnAttemptIsUnsettled(t *testing.T) {
 
 // INVALID and SEQUENCE_TOO_OLD end a write at once: as Failed alone, and as Unknown after an
 // attempt that may have been applied.
-func TestFinalRefusals(t *testing.T) {
+func TestFinalRejections(t *testing.T) {
 	for code, reason := range map[kvpb.Code]Reason{
 		kvpb.Code_INVALID: ReasonInvalid, kvpb.Code_SEQUENCE_TOO_OLD: ReasonTooOld,
 	} {
@@ -75,7 +75,7 @@ func TestFinalRefusals(t *testing.T) {
 
 // OUTCOME_UNKNOWN, or an unknown code, leaves a write unsettled: with a session it is repeated,
 // without one it ends as Unknown.
-func TestUnknownAnswers(t *testing.T) {
+func TestAmbiguousResponses(t *testing.T) {
 	for _, code := range []kvpb.Code{kvpb.Code_OUTCOME_UNKNOWN, kvpb.Code_CODE_UNSPECIFIED, kvpb.Code(99)} {
 		s := withSession(t, 1, nil)
 		s.put()
@@ -93,7 +93,7 @@ func TestUnknownAnswers(t *testing.T) {
 	}
 }
 
-// A write without a session is repeated only after a definite refusal, not after silence or a
+// A write without a session is retried only after a definite rejection, not after a timeout or a
 // broken connection.
 func TestWriteWithoutSessionIsNeverSentTwiceInDoubt(t *testing.T) {
 	s := newScript(t, 2, nil)
@@ -144,8 +144,8 @@ func TestLostSessionMovesOnlySettledWrites(t *testing.T) {
 	s.idle()
 }
 
-// A cancelled write has the true outcome: never sent, refused or in flight. A read is never
-// unknown.
+// A canceled write has its true outcome, whether it was never sent, was rejected, or is in flight.
+// A read is never Unknown.
 func TestCancelByState(t *testing.T) {
 	s := newScript(t, 1, nil)
 	id := s.put()
@@ -170,7 +170,7 @@ func TestCancelByState(t *testing.T) {
 	require.Empty(t, s.done)
 }
 
-// A failed condition is an answer, not a failure.
+// A failed condition is a result, not an error.
 func TestFailedConditionIsOK(t *testing.T) {
 	s := withSession(t, 1, nil)
 	s.submit(Op{Kind: CASVersion, Key: []byte("k"), ExpectVersion: 5, Value: []byte("v")})
@@ -188,15 +188,16 @@ func TestFailedConditionIsOK(t *testing.T) {
 	require.Equal(t, "other", string(d.Result.Value))
 }
 
-// A read with a malformed answer fails.
-func TestMisshapenReadAnswerFails(t *testing.T) {
+// A read with a malformed response fails.
+func TestMalformedReadResponseFails(t *testing.T) {
 	s := newScript(t, 1, nil)
 	s.submit(Op{Kind: Get, Key: []byte("k")})
 	s.code(s.next(), kvpb.Code_OK)
 	s.ended(Failed, ReasonBadAnswer)
 }
 
-// What exceeds a limit is refused with the limit, before anything is sent.
+// An operation that exceeds a limit is rejected before anything is sent, and the error names the
+// limit.
 func TestLimitsAreCheckedFirst(t *testing.T) {
 	s := newScript(t, 1, func(c *Config) { c.MaxKey, c.MaxValue, c.MaxBatch = 4, 8, 2 })
 	long, item := make([]byte, 9), Item{Kind: Put, Key: []byte("k")}
@@ -219,7 +220,7 @@ func TestLimitsAreCheckedFirst(t *testing.T) {
 	s.idle()
 }
 
-// A batch of maxBatchBytes is sent, and one byte more is refused, wherever its bytes are.
+// A batch of maxBatchBytes is sent, and one byte more is rejected, wherever its bytes are.
 func TestBatchBytesAreBounded(t *testing.T) {
 	const each = 1 << 20
 	big := make([]byte, each)
@@ -244,12 +245,12 @@ func TestBatchBytesAreBounded(t *testing.T) {
 	}
 }
 
-// Errors say what was tried, how often, and what the last answer was.
+// Errors say what was tried, how often, and what the last response was.
 func TestErrorText(t *testing.T) {
 	s := withSession(t, 1, nil)
 	s.submit(Op{Kind: Delete, Key: []byte("k"), Deadline: s.now.Add(2 * time.Millisecond)})
 	s.answer(s.next(), &kvpb.Response{Code: kvpb.Code_OVERLOADED, Message: "too busy"})
 	s.wait(time.Second / 100)
-	require.Equal(t, "delete: failed, not applied: deadline exceeded (attempts: 1, last answer: OVERLOADED: too busy)",
+	require.Equal(t, "delete: failed, not applied: deadline exceeded (attempts: 1, last response: OVERLOADED: too busy)",
 		s.completion().Err.Error())
 }

@@ -12,18 +12,19 @@ import (
 
 // position is the start of a page of a scan.
 type position struct {
-	// partition is the number of the partition, 0 in an unsharded cluster; partitions and seed are
-	// those of the cluster.
+	// partition is the partition's number, or 0 in an unsharded cluster. partitions and seed
+	// describe the cluster, so that a cursor from another cluster can be rejected.
 	partition, partitions uint64
 	seed                  uint64
 	prefix                []byte
-	// after is the last key of the previous page, nil at the start of a partition.
+	// after is the last key of the previous page, or nil at the start of a partition.
 	after []byte
 }
 
-// A cursor is a position: version (1), varints partitions and partition, seed (8 bytes, big
-// endian), length of the prefix (varint), the prefix, 1 byte that tells whether a key follows, the
-// key after the prefix, and the CRC-32 (IEEE, big endian) of all that.
+// A cursor is an encoded position. It consists of the version (1), partitions and partition as
+// varints, the seed (8 bytes, big endian), the length of the prefix as a varint, the prefix, one
+// byte that says whether a key follows, the rest of that key after the prefix, and the CRC-32
+// (IEEE, big endian) of all these.
 const cursorVersion = 1
 
 var errCursor = errors.New("invalid cursor: use the one that the previous page returned, or restart without one")
@@ -45,7 +46,7 @@ func (p *position) cursor() []byte {
 
 func sealed(b []byte) []byte { return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)) }
 
-// readCursor decodes a cursor. It copies what it keeps.
+// readCursor decodes a cursor. The result does not share memory with it.
 func readCursor(cursor []byte) (p position, err error) {
 	n := len(cursor) - 4
 	if n < 1 || crc32.ChecksumIEEE(cursor[:n]) != binary.BigEndian.Uint32(cursor[n:]) {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// pairsOf is an answer with the keys.
+// pairsOf is a response with the keys.
 func pairsOf(more bool, keys ...[]byte) *kvpb.Response {
 	resp := &kvpb.Response{Code: kvpb.Code_OK, More: more}
 	for i, key := range keys {
@@ -79,8 +79,8 @@ func TestScanOfOneGroup(t *testing.T) {
 	require.Nil(t, s.completion().Result.Cursor)
 }
 
-// CORE-17: an answer that violates the contract of a scan is an error.
-func TestSensePagesAreDemanded(t *testing.T) {
+// CORE-17: a response that violates the contract of a scan is an error.
+func TestMalformedPagesAreRejected(t *testing.T) {
 	k1, k2 := keyIn(3, 1, 0), keyIn(3, 1, 1)
 	if bytes.Compare(k1, k2) > 0 {
 		k1, k2 = k2, k1
@@ -102,7 +102,7 @@ func TestSensePagesAreDemanded(t *testing.T) {
 	}
 }
 
-// A cursor is refused if it is damaged or belongs to another version, prefix or cluster. So are a
+// A cursor is rejected if it is damaged or belongs to another version, prefix or cluster. So are a
 // limit and a prefix that are too large.
 func TestCursorsAreChecked(t *testing.T) {
 	s := shardScript(t, 3, 3, nil)

@@ -22,8 +22,8 @@ type session struct {
 	// done marks the complete numbers above acked, indexed by number modulo window.
 	done   []bool
 	window int
-	// refreshed is when a write or a keep-alive last succeeded. idleKeepAlives counts the keep-alives
-	// since the last write.
+	// refreshed is when a write or a keep-alive last succeeded. idleKeepAlives counts the
+	// keep-alives since the last write.
 	refreshed      env.Instant
 	idleKeepAlives int
 	// opening and refreshing are the session's internal operations, while they are in progress.

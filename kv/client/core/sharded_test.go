@@ -60,7 +60,7 @@ func (w *shardWorld) step() {
 		}
 	case 23:
 		w.scan()
-	case 24: // a node is wiped and is of another cluster, or it is given back what it had
+	case 24: // a node is wiped and joins another cluster, or gets its old data back
 		node := rapid.IntRange(0, len(w.holds)-1).Draw(w.t, "strays")
 		w.restart(node, !w.strays[node] && w.c.routes.known) // before, the client belongs to no cluster
 	default:
@@ -206,7 +206,8 @@ func (w *shardWorld) verifyOne(tag string, op *Op, d *Completion) {
 	}
 }
 
-// verifyBatch: all writes of a batch are applied or none, and all its reads are of one moment.
+// verifyBatch checks that all writes of a batch are applied or none, and that its reads are a
+// consistent snapshot.
 func (w *shardWorld) verifyBatch(op *Op, d *Completion) {
 	if op.Items[0].Kind != Get {
 		for _, it := range op.Items {
@@ -317,8 +318,8 @@ func TestBatchesOverPartitionsAreAtomic(t *testing.T) {
 	})
 }
 
-// A client whose cluster is wiped and founded again soon reports that, truthfully, and leaves no
-// trace in the new cluster.
+// A client whose cluster is wiped and bootstrapped again soon reports that, truthfully, and leaves
+// no trace in the new cluster.
 func TestWipedClusterIsNoticed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newShardWorld(t, false)

@@ -85,12 +85,12 @@ func (s *script) answerTable(to Send, table *kvpb.RoutingTable) {
 	s.answer(to, &kvpb.Response{Code: kvpb.Code_OK, Node: uint64(to.Endpoint) + 1, Table: proto.Clone(table).(*kvpb.RoutingTable)})
 }
 
-// refuse answers with a refusal from a node whose table has this version.
+// refuse responds with a rejection from a node whose table has this version.
 func (s *script) refuse(to Send, code kvpb.Code, version uint64) {
 	s.answer(to, &kvpb.Response{Code: code, TableVersion: version})
 }
 
-// open answers the request for a session, which must be next.
+// open responds to the request for a session, which must be next.
 func (s *script) open(session uint64) {
 	s.t.Helper()
 	sent := s.next()

@@ -44,7 +44,7 @@ type walk struct {
 	over   bool
 }
 
-// anchors are keys that exist from the beginning and are never erased.
+// anchors are keys that exist from the beginning and are never deleted.
 const anchors = 9
 
 // anchor is one of them; some have a tag.
@@ -102,7 +102,7 @@ func newShardWorld(t *rapid.T, cramped bool) *shardWorld {
 
 func (w *shardWorld) instant() env.Instant { return env.Instant(w.now) }
 
-// write is a random item with a unique value, or a unique key to erase.
+// write is a random item with a unique value, or a unique key to delete.
 func (w *shardWorld) write(tag string) Item {
 	it := Item{Kind: Put, Key: keyNamed(rapid.IntRange(0, 5).Draw(w.t, "key")), Value: []byte(tag)}
 	w.keyOf[tag] = string(it.Key)
@@ -270,7 +270,7 @@ func (w *shardWorld) checkSend(req *kvpb.Request) {
 	session := [2]uint64{req.Partition, req.Session}
 	w.acked[session] = max(w.acked[session], req.Acked)
 	for seq := uint64(1); seq <= req.Acked; seq++ {
-		// Parts of a MultiPut end before the whole does, and aborted transactions begin again.
+		// Parts of a MultiPut end before the whole does, and aborted transactions are retried.
 		number := [3]uint64{req.Partition, req.Session, seq}
 		if tag, ok := w.sent[number]; ok && !strings.Contains(tag, ".") && tag != "" && !w.aborted[number] {
 			require.Contains(w.t, w.done, tag, "CORE-4: acknowledged %d before it completed", seq)
@@ -298,7 +298,7 @@ func (w *shardWorld) close(ep int) {
 // connect connects an endpoint, unless its number is currently unused.
 func (w *shardWorld) connect(ep int) {
 	if w.up[ep] {
-		return // the shell tells once of each connection
+		return // the shell reports each connection once
 	}
 	w.up[ep] = !w.c.endpoints.all[ep].hungUp
 	w.c.Connected(w.instant(), ep)

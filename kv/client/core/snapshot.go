@@ -8,13 +8,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// SnapshotCoordinator takes a snapshot: the states of all partitions at one moment (CORE-20). It is
-// single-threaded and deterministic, like Core. The shell sends the calls and passes on the
-// answers.
+// SnapshotCoordinator is the state machine that takes a cluster snapshot: the state of all
+// partitions at a single point in time (CORE-20). Like Core, it is single-threaded and
+// deterministic. The shell sends its calls and delivers the responses.
 //
-// It first finds all leaders, so that writes are held back for two rounds only. Then each leader
-// holds back writes and keeps its state, and when all have, each confirms that it still leads and
-// still held them back.
+// It first finds all leaders, so that writes are paused for only two round trips. Then each leader
+// raises a write barrier and takes an engine snapshot. When all have done so, each confirms that it
+// is still the leader and that its barrier was still in place.
 type SnapshotCoordinator struct {
 	id      uint64
 	phase   snapshotPhase
@@ -31,13 +31,13 @@ type SnapshotCall struct {
 	part    *coordinatedPart
 }
 
-// SnapshotPart is the state of one partition. The node at Address keeps it.
+// SnapshotPart describes one partition of a cluster snapshot. The node at Address holds its data.
 type SnapshotPart struct {
 	// Partition is 0 in an unsharded cluster.
 	Partition uint64
 	Address   string
-	// Index is the log position of the state. No key in it has a version above Newest, and all
-	// later writes have.
+	// Index is the log index of the partition's state. No key in that state has a version above
+	// Newest, and every later write does.
 	Index, Newest uint64
 	// HasTTLs is false if the node is too old to report the TTLs of keys.
 	HasTTLs bool
@@ -45,7 +45,8 @@ type SnapshotPart struct {
 
 type coordinatedPart struct {
 	SnapshotPart
-	// replicas are the addresses to ask for the leader, next the one to ask next.
+	// replicas are the addresses to ask for the leader, and next is the round-robin position among
+	// them.
 	replicas []string
 	next     int
 	tries    int
@@ -58,15 +59,15 @@ const (
 	findLeaders snapshotPhase = iota
 	takeStates
 	confirmStates
-	giveUpStates
+	releaseStates
 	snapshotDone
 )
 
-// maxFindTries times the number of replicas bounds the search for a leader.
+// The search for a leader gives up after maxFindTries attempts per replica.
 const maxFindTries = 4
 
-// NewSnapshotCoordinator begins a snapshot of the cluster with a routing table. id is random. addresses are nodes
-// of an unsharded cluster, whose table names none.
+// NewSnapshotCoordinator starts a snapshot of the cluster that table describes. id must be random.
+// addresses are the nodes to use for an unsharded cluster, whose table lists none.
 func NewSnapshotCoordinator(id uint64, table *kvpb.RoutingTable, addresses []string) *SnapshotCoordinator {
 	s := &SnapshotCoordinator{id: id}
 	of := map[uint64]string{}
@@ -110,8 +111,8 @@ func (s *SnapshotCoordinator) Calls() []SnapshotCall {
 	return calls
 }
 
-// Done returns the states, ascending by partition, or why there is no snapshot. done is false while
-// calls are in progress.
+// Done returns the parts of the snapshot in ascending partition order, or the reason why the
+// snapshot failed. done is false while calls are in progress.
 func (s *SnapshotCoordinator) Done() (parts []SnapshotPart, failure string, done bool) {
 	if s.phase != snapshotDone {
 		return nil, "", false
@@ -133,10 +134,10 @@ func (s *SnapshotCoordinator) call(p *coordinatedPart, kind kvpb.RequestKind) {
 	}})
 }
 
-// find asks the node at hint, or the next replica, whether it leads.
+// find asks the node at hint, or else the next replica, whether it is the leader.
 func (s *SnapshotCoordinator) find(p *coordinatedPart, hint string) {
 	if p.tries++; len(p.replicas) == 0 || p.tries > maxFindTries*len(p.replicas) {
-		s.fail(fmt.Sprintf("no leader of partition %d answers", p.Partition))
+		s.fail(fmt.Sprintf("no leader of partition %d responds", p.Partition))
 		return
 	}
 	if p.Address = hint; hint == "" {
@@ -146,7 +147,7 @@ func (s *SnapshotCoordinator) find(p *coordinatedPart, hint string) {
 	s.call(p, kvpb.RequestKind_SNAPSHOT_CONFIRM)
 }
 
-// Answered handles the answer to a call, nil if there is none.
+// Answered consumes the response to a call, which is nil if there was none.
 func (s *SnapshotCoordinator) Answered(c *SnapshotCall, resp *kvpb.Response) {
 	s.waiting--
 	p, code := c.part, resp.GetCode()
@@ -155,9 +156,9 @@ func (s *SnapshotCoordinator) Answered(c *SnapshotCall, resp *kvpb.Response) {
 		switch {
 		case s.phase == confirmStates && code != kvpb.Code_OK:
 			s.fail(fmt.Sprintf("partition %d: %s", p.Partition, reasonOf(resp)))
-		case s.phase != findLeaders, s.failure != "", code == kvpb.Code_SNAPSHOT_GONE: // a leader says this of an unknown snapshot
+		case s.phase != findLeaders, s.failure != "", code == kvpb.Code_SNAPSHOT_GONE: // only a leader reports SNAPSHOT_GONE
 		case code == kvpb.Code_INVALID:
-			s.fail(fmt.Sprintf("%s: %s (nodes of older versions have no snapshots)", c.Address, reasonOf(resp)))
+			s.fail(fmt.Sprintf("%s: %s (nodes of older versions do not support snapshots)", c.Address, reasonOf(resp)))
 		default:
 			hint := resp.GetLeaderAddress()
 			if hint == c.Address {
@@ -178,24 +179,24 @@ func (s *SnapshotCoordinator) Answered(c *SnapshotCall, resp *kvpb.Response) {
 
 func reasonOf(resp *kvpb.Response) string {
 	if resp == nil {
-		return "no answer"
+		return "no response"
 	}
 	return cmp.Or(resp.Message, resp.Code.String())
 }
 
-// fail ends the attempt when all calls are answered. The first reason counts.
+// fail makes the snapshot fail once all calls have returned. The first reason is kept.
 func (s *SnapshotCoordinator) fail(why string) {
 	s.failure = cmp.Or(s.failure, why)
 }
 
-// advance begins the next phase if no call is in progress.
+// advance starts the next phase if no call is in progress.
 func (s *SnapshotCoordinator) advance() {
 	if s.waiting > 0 || s.phase == snapshotDone {
 		return
 	}
-	if s.failure != "" && s.phase != giveUpStates {
-		// The nodes let writes pass again, and forget the states.
-		s.phase = giveUpStates
+	if s.failure != "" && s.phase != releaseStates {
+		// Make the nodes resume writes and release their engine snapshots.
+		s.phase = releaseStates
 		for _, p := range s.parts {
 			if p.taken {
 				s.call(p, kvpb.RequestKind_SNAPSHOT_SCAN)

@@ -57,7 +57,7 @@ func TestMultiGetIsSplitByPartition(t *testing.T) {
 
 // CORE-14: each item of a MultiPut reports how it ended, and the whole is Failed only if all items
 // are.
-func TestMultiPutTellsOfEachItem(t *testing.T) {
+func TestMultiPutReportsEachItem(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		parts []Outcome
@@ -212,7 +212,7 @@ func TestPartsFitIntoRequests(t *testing.T) {
 	require.Equal(t, []int{11}, sizes(s))
 }
 
-// An invalid MultiGet or MultiPut is refused before anything is sent.
+// An invalid MultiGet or MultiPut is rejected before anything is sent.
 func TestMultiLimitsAreCheckedFirst(t *testing.T) {
 	s := newScript(t, 1, func(c *Config) { c.MaxItems = 2 })
 	put, get := Item{Kind: Put, Key: []byte("k")}, Item{Kind: Get, Key: []byte("k")}

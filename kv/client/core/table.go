@@ -7,42 +7,42 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Limits of a plausible routing table.
+// A routing table that exceeds these limits is rejected as implausible.
 const (
 	maxPartitions = 1 << 16
 	maxNodes      = 1 << 14
 	maxReplicas   = 64
 )
 
-// table is a valid routing table.
+// table is a routing table that has been validated.
 type table struct {
 	version    uint64
 	partitions int
 	seed       uint64
-	// cluster identifies the cluster, 0 if the node does not know it; tags: the tag of a key
-	// determines its partition.
+	// cluster is the cluster's ID, or 0 if the node does not know it. tags is set if the tag of a
+	// key determines its partition.
 	cluster uint64
 	tags    bool
-	// nodes are the addresses by node, listed the set of addresses.
+	// nodes maps node IDs to addresses, and listed is the set of these addresses.
 	nodes  map[uint64]string
 	listed map[string]bool
-	// places are by partition number - 1.
+	// places is indexed by partition number - 1.
 	places []placement
 }
 
-// placement is where a partition is; the zero value is unknown.
+// placement says which nodes hold a partition. The zero value means that this is unknown.
 type placement struct {
 	epoch    uint64
 	replicas []uint64
 	leader   uint64
 }
 
-// readTable returns the table in an answer, or what is wrong with it. It keeps only the strings of
-// the answer.
+// readTable converts the routing table of a response, or returns a message that explains why it is
+// invalid. The result shares only strings with the response.
 func readTable(p *kvpb.RoutingTable) (t table, message string) {
 	switch {
 	case p == nil:
-		return t, "the answer has no routing table"
+		return t, "the response has no routing table"
 	case p.Partitions > maxPartitions || len(p.Nodes) > maxNodes:
 		return t, fmt.Sprintf("the routing table has %d partitions and %d nodes, the limits are %d and %d",
 			p.Partitions, len(p.Nodes), maxPartitions, maxNodes)
@@ -87,8 +87,8 @@ func (t *table) partitionOf(key []byte) int {
 	return hashing.Partition(t.seed, t.partitions, key)
 }
 
-// partitionOfAll returns the partition of all keys with a prefix, if it is one: that of the tag in
-// the prefix.
+// partitionOfAll reports whether all keys with a prefix are in one partition, and returns that
+// partition. This is the case if the cluster uses key tags and the prefix contains a complete tag.
 func (t *table) partitionOfAll(prefix []byte) (int, bool) {
 	if _, tagged := hashing.Tag(prefix); !t.tags || !tagged {
 		return 0, false
@@ -96,20 +96,21 @@ func (t *table) partitionOfAll(prefix []byte) (int, bool) {
 	return t.partitionOf(prefix), true
 }
 
-// PartitionOf returns the partition of a key, by the routing table of a cluster with partitions.
+// PartitionOf returns the partition of a key according to the routing table of a sharded cluster.
 func PartitionOf(r *kvpb.RoutingTable, key []byte) int { return distribution(r).partitionOf(key) }
 
-// PartitionOfAll returns the partition of all keys with a prefix, if it is one.
+// PartitionOfAll reports whether all keys with a prefix are in one partition, and returns that
+// partition.
 func PartitionOfAll(r *kvpb.RoutingTable, prefix []byte) (int, bool) {
 	return distribution(r).partitionOfAll(prefix)
 }
 
-// distribution has only what determines the partitions of keys.
+// distribution returns a table with only the fields that map keys to partitions.
 func distribution(r *kvpb.RoutingTable) *table {
 	return &table{partitions: int(r.Partitions), seed: r.Seed, tags: r.KeyTags}
 }
 
-// contradicts tells whether two tables differ in what never changes in a cluster.
+// contradicts reports whether two tables differ in a property that never changes within a cluster.
 func (t *table) contradicts(other *table) bool {
 	switch {
 	case t.cluster != other.cluster && t.cluster != 0 && other.cluster != 0, t.partitions != other.partitions:
@@ -120,7 +121,7 @@ func (t *table) contradicts(other *table) bool {
 	return t.seed != other.seed || t.tags != other.tags
 }
 
-// keepNewerPlacements keeps the places of the previous table with a later epoch.
+// keepNewerPlacements retains those placements of the previous table that have a higher epoch.
 func (t *table) keepNewerPlacements(before *table) {
 	for i := range before.places {
 		if before.places[i].epoch > t.places[i].epoch {

@@ -38,9 +38,9 @@ func TestNothingIsSentBeforeTheTableIsKnown(t *testing.T) {
 	require.Equal(t, uint64(1), s.c.TableVersion())
 }
 
-// CORE-12: the request goes to the endpoints in turn, without a storm, until one answers with a
+// CORE-12: the request goes to the endpoints in turn, without a storm, until one returns a
 // valid table.
-func TestQuestionForTheTableGoesRound(t *testing.T) {
+func TestTableRequestsTryEachEndpoint(t *testing.T) {
 	s := askScript(t, 3, nil)
 	s.submit(Op{Kind: Get, Key: []byte("k")})
 	asked := map[int]int{}
@@ -50,7 +50,7 @@ func TestQuestionForTheTableGoesRound(t *testing.T) {
 		require.Empty(t, s.sent, "one question at a time")
 		asked[ask.Endpoint]++
 		if i > 0 && i%(maxRedirects+1) == 0 {
-			require.Positive(t, waited, "a storm of questions")
+			require.Positive(t, waited, "a storm of requests")
 		}
 		nonsense := tableOf(1, 3, 4)
 		switch i % 5 {
@@ -142,7 +142,7 @@ func TestClusterWithoutPartitionsIsOneGroup(t *testing.T) {
 	require.Equal(t, kvpb.RequestKind_TABLE, s.next().Request.Kind, "another refusal says nothing about the cluster")
 }
 
-// CORE-12: after a refusal with a higher version the core requests the table from that endpoint,
+// CORE-12: after a rejection with a higher version the core requests the table from that endpoint,
 // once, and not before a pause since the last request.
 func TestHigherVersionIsAskedForOnce(t *testing.T) {
 	s := shardScript(t, 3, 3, nil)
@@ -155,17 +155,17 @@ func TestHigherVersionIsAskedForOnce(t *testing.T) {
 		require.Equal(t, 1, sent.Endpoint)
 		s.refuse(sent, kvpb.Code_NOT_LEADER, 5)
 	}
-	var questions []Send
+	var requests []Send
 	for _, sent := range s.sent {
 		if sent.Request.Kind == kvpb.RequestKind_TABLE {
-			questions = append(questions, sent)
+			requests = append(requests, sent)
 		}
 	}
-	require.Len(t, questions, 1)
-	require.Equal(t, 1, questions[0].Endpoint, "it has that version")
+	require.Len(t, requests, 1)
+	require.Equal(t, 1, requests[0].Endpoint, "it has that version")
 	s.sent = nil
 	asked := s.now
-	s.answerTable(questions[0], tableOf(4, 3, 3)) // less than it promised
+	s.answerTable(requests[0], tableOf(4, 3, 3)) // a lower version than it announced
 	require.Equal(t, uint64(4), s.c.TableVersion())
 	for _, o := range s.c.ops.slots {
 		if o.state == inFlight {
@@ -189,12 +189,12 @@ func TestHigherVersionIsAskedForOnce(t *testing.T) {
 func TestTableIsAskedForWhileOperationsFail(t *testing.T) {
 	s := shardScript(t, 3, 3, nil)
 	s.submit(Op{Kind: Get, Key: keyIn(3, 2, 0), Deadline: s.now.Add(30 * time.Second)})
-	var questions []env.Instant
+	var requests []env.Instant
 	for s.c.Pending() > 0 {
 		for len(s.sent) > 0 {
 			sent := s.next()
 			if sent.Request.Kind == kvpb.RequestKind_TABLE {
-				questions = append(questions, s.now)
+				requests = append(requests, s.now)
 				s.answerTable(sent, tableOf(1, 3, 3))
 				continue
 			}
@@ -202,9 +202,9 @@ func TestTableIsAskedForWhileOperationsFail(t *testing.T) {
 		}
 		s.wait(s.c.Deadline().Sub(s.now))
 	}
-	require.InDelta(t, 7, len(questions), 1)
-	for i := range questions[1:] {
-		require.GreaterOrEqual(t, questions[i+1].Sub(questions[i]), 4*time.Second)
+	require.InDelta(t, 7, len(requests), 1)
+	for i := range requests[1:] {
+		require.GreaterOrEqual(t, requests[i+1].Sub(requests[i]), 4*time.Second)
 	}
 	s.ended(Failed, ReasonDeadline)
 	s.wait(time.Minute)
@@ -268,7 +268,7 @@ func TestSameCallsSameOutputsInAShardedCluster(t *testing.T) {
 }
 
 // CORE-12: all endpoints are asked for the table in turn, independently of the turns of operations.
-func TestQuestionsTakeTheirOwnTurns(t *testing.T) {
+func TestTableRequestsHaveTheirOwnRoundRobin(t *testing.T) {
 	s := askScript(t, 2, nil)
 	table := tableOf(1, 2, 1)
 	table.Places = nil
@@ -288,9 +288,9 @@ func TestQuestionsTakeTheirOwnTurns(t *testing.T) {
 	require.Equal(t, map[int]int{0: 3, 1: 3}, asked)
 }
 
-// After a long outage dead nodes cost little time: the timeout of the question for the table
+// After a long outage dead nodes cost little time: the timeout of the request for the table
 // doubles once all endpoints had their turn.
-func TestDeadNodesDoNotHoldUpTheQuestion(t *testing.T) {
+func TestDeadNodesDoNotHoldUpTheTableRequest(t *testing.T) {
 	s := askScript(t, 5, nil)
 	s.submit(Op{Kind: Get, Key: []byte("k")})
 	s.next()

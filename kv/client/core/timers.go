@@ -2,11 +2,11 @@ package core
 
 import "github.com/holdfastdb/holdfast/kv/env"
 
-// timer is when Tick handles an operation, or the session of a group.
+// timer is the time at which Tick next handles an operation, or the session of a group.
 type timer struct {
 	// at is env.Never while the timer is stopped.
 	at env.Instant
-	// id breaks ties, so that the order depends only on the calls.
+	// id breaks ties, which makes the order deterministic.
 	id    uint64
 	index int
 	op    *op
@@ -28,7 +28,7 @@ func (h timers) next() env.Instant {
 	return h[0].at
 }
 
-// set starts, changes or, with env.Never, stops a timer.
+// set starts or reschedules a timer. env.Never stops it.
 func (h *timers) set(t *timer, at env.Instant) {
 	before := t.at
 	t.at = at
@@ -56,7 +56,7 @@ func (h timers) swap(i, j int) {
 	h[i].index, h[j].index = i, j
 }
 
-// fix restores the order after the timer at i has changed.
+// fix restores the heap order after the timer at index i has changed.
 func (h timers) fix(i int) {
 	for parent := (i - 1) / 2; i > 0 && h[i].before(h[parent]); parent = (i - 1) / 2 {
 		h.swap(i, parent)

@@ -8,33 +8,35 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// Tx is one run of the function of a transaction: what it read, what it requires, and what it wants
-// to write. Nothing is locked meanwhile. At the end Items has the writes, on the condition that
-// what was read has not changed.
+// Tx is the state of one attempt of a transaction: the keys that it has read, the conditions that
+// it requires, and its buffered writes. No keys are locked during the attempt. Instead, Items
+// returns the writes together with conditions that the keys read have not changed.
 //
-// All that the function read may never have been there at one moment. So its own error, and a
-// transaction without writes, only count once Check has confirmed the reads of Gets.
+// The attempt's reads may be inconsistent with each other. An error of the transaction function, or
+// the success of a read-only attempt, therefore counts only after Check has confirmed the results
+// of Gets. A TxnRun takes care of these steps.
 type Tx struct {
-	// keys are those that were used, in order.
+	// keys are in the order of their first use.
 	keys     []*txKey
 	byName   map[string]*txKey
 	required []Item
-	// reread: a key was read twice, for its time.
+	// reread is set if a key was read a second time to get its TTL.
 	reread bool
 }
 
-// txKey is a key as the function sees it.
+// txKey is a key as the transaction function sees it.
 type txKey struct {
 	key []byte
-	// read is the condition that it is as it was read, with the Kind 0 if it was not.
+	// read is the condition that the key is still as it was read. Its Kind is 0 if the key was not
+	// read.
 	read Item
-	// writes are a put or an erasure, if any, and increments after it.
+	// writes consists of at most one put or delete, followed by any increments.
 	writes []Item
-	// value is nil if the key is absent. known: it was read or written. After an increment it is
-	// not known before the end.
+	// value is nil if the key is absent. known is set if the key was read or written, but not after
+	// an increment, whose sum is known only at commit.
 	value []byte
 	known bool
-	// ttl is the time that the key had left in the cluster, if ttlRead.
+	// ttl is the key's remaining TTL in the cluster, if ttlRead is set.
 	ttl     time.Duration
 	ttlRead bool
 }
@@ -52,8 +54,9 @@ func (t *Tx) at(key []byte) *txKey {
 	return k
 }
 
-// Get returns the value of a key, nil if it is absent. If known is false it must be read from the
-// cluster first, for Read.
+// Get returns the value of key, or nil if it is absent. If known is false, the caller must first
+// read the key from the cluster and pass the result to Read. Get fails if the attempt has
+// incremented the key.
 func (t *Tx) Get(key []byte) (value []byte, known bool, err error) {
 	if known, err = t.knows(key); known {
 		value = bytes.Clone(t.byName[string(key)].value)
@@ -70,7 +73,7 @@ func (t *Tx) knows(key []byte) (bool, error) {
 	return k != nil, nil
 }
 
-// Read notes what the cluster has under a key that Get did not know.
+// Read records the result of reading a key that Get did not know.
 func (t *Tx) Read(key []byte, r *ItemResult) {
 	k := t.at(key)
 	k.known = true
@@ -86,8 +89,8 @@ func (k *txKey) require(r *ItemResult) {
 	}
 }
 
-// TTL returns how long a key has left, 0 if it is absent or does not expire. If known is false it
-// must be read from the cluster first, for ReadTTL.
+// TTL returns the remaining TTL of key, or 0 if it is absent or does not expire. If known is false,
+// the caller must first read the TTL from the cluster and pass the result to ReadTTL.
 func (t *Tx) TTL(key []byte) (ttl time.Duration, known bool) {
 	k := t.byName[string(key)]
 	switch {
@@ -99,10 +102,10 @@ func (t *Tx) TTL(key []byte) (ttl time.Duration, known bool) {
 	return k.ttl, k.ttlRead || k.read.Kind == RequireAbsent
 }
 
-// setsTTL tells whether the writes replace the time that the key has in the cluster.
+// setsTTL reports whether the buffered writes replace the key's TTL.
 func (k *txKey) setsTTL() bool { return len(k.writes) > 0 && !k.writes[len(k.writes)-1].KeepTTL }
 
-// ReadTTL notes what the cluster has under a key whose time TTL did not know.
+// ReadTTL records the result of reading a key whose TTL was not known.
 func (t *Tx) ReadTTL(key []byte, r *ItemResult) {
 	k := t.at(key)
 	switch k.ttl, k.ttlRead = r.TTL, true; {
@@ -115,7 +118,7 @@ func (t *Tx) ReadTTL(key []byte, r *ItemResult) {
 	}
 }
 
-// PutKeepTTL stores value under key, which keeps its time or lease.
+// PutKeepTTL stores value under key, and preserves the key's TTL or lease.
 func (t *Tx) PutKeepTTL(key, value []byte) {
 	k := t.at(key)
 	if k.setsTTL() {
@@ -126,7 +129,7 @@ func (t *Tx) PutKeepTTL(key, value []byte) {
 	k.writes[0].KeepTTL = true
 }
 
-// Put stores value under key, for a time unless ttl is 0.
+// Put stores value under key with a TTL, or without expiry if ttl is 0.
 func (t *Tx) Put(key, value []byte, ttl time.Duration) {
 	k := t.at(key)
 	k.value, k.known = append([]byte{}, value...), true
@@ -143,14 +146,14 @@ func (t *Tx) Delete(key []byte) {
 // Erase is an alias of Delete.
 func (t *Tx) Erase(key []byte) { t.Delete(key) }
 
-// Increment adds delta to the integer under key, which need not be read for that.
+// Increment adds delta to the integer under key, without reading it.
 func (t *Tx) Increment(key []byte, delta int64) {
 	k := t.at(key)
 	k.value, k.known = nil, false
 	k.writes = append(k.writes, Item{Kind: Increment, Key: k.key, Delta: delta})
 }
 
-// Require adds a condition: RequireVersion, RequireValue or RequireAbsent.
+// Require adds a condition, which is an item of kind RequireVersion, RequireValue or RequireAbsent.
 func (t *Tx) Require(it Item) error {
 	if !it.Kind.isRequirement() {
 		return fmt.Errorf("a %s is not a condition", it.Kind)
@@ -160,24 +163,24 @@ func (t *Tx) Require(it Item) error {
 	return nil
 }
 
-// Items is the batch that ends the transaction, nil if it writes nothing.
+// Items returns the batch that commits the attempt, or nil if the attempt writes nothing.
 func (t *Tx) Items() []Item {
 	items, writes := t.required[:len(t.required):len(t.required)], false
 	for _, k := range t.keys {
-		own := k.writes
-		writes = writes || len(own) > 0
+		pending := k.writes
+		writes = writes || len(pending) > 0
 		switch {
 		case k.read.Kind == 0:
-		case len(own) > 0 && own[0].Kind == Put: // one item for both
-			put := own[0]
+		case len(pending) > 0 && pending[0].Kind == Put: // one item checks the read and writes
+			put := pending[0]
 			if put.Kind, put.ExpectVersion = PutIfAbsent, k.read.ExpectVersion; put.ExpectVersion > 0 {
 				put.Kind = CASVersion
 			}
-			items, own = append(items, put), own[1:]
+			items, pending = append(items, put), pending[1:]
 		default:
 			items = append(items, k.read)
 		}
-		items = append(items, own...)
+		items = append(items, pending...)
 	}
 	if !writes {
 		return nil
@@ -185,8 +188,9 @@ func (t *Tx) Items() []Item {
 	return items
 }
 
-// Gets is the batch that reads again what Check needs, nil if nothing is in doubt: a single read is
-// of one moment. tried: the batch of Items had no effect.
+// Gets returns the batch that rereads the keys for Check. It returns nil if no validation is
+// needed, as for a single read, which is always consistent. tried says that the batch of Items was
+// submitted and had no effect.
 func (t *Tx) Gets(tried bool) []Item {
 	var items []Item
 	for _, it := range t.conditions() {
@@ -198,7 +202,7 @@ func (t *Tx) Gets(tried bool) []Item {
 	return items
 }
 
-// conditions are those of the reads, and then the required ones.
+// conditions returns the conditions of the reads, followed by the required conditions.
 func (t *Tx) conditions() []Item {
 	var all []Item
 	for _, k := range t.keys {
@@ -209,8 +213,9 @@ func (t *Tx) conditions() []Item {
 	return append(all, t.required...)
 }
 
-// Check looks at the results of Gets. changed: what the function read has changed, so that it must
-// run again. Otherwise failed is the first required condition that does not hold, if there is one.
+// Check evaluates the results of Gets. changed reports that a key that the attempt read has
+// changed, so that the transaction must be retried. Otherwise failed is the first required
+// condition that does not hold, if any.
 func (t *Tx) Check(now []ItemResult) (changed bool, failed *Item) {
 	conditions := t.conditions()
 	reads := len(conditions) - len(t.required)

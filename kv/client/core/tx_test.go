@@ -7,15 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// there is what the cluster has under a key, and absent that it has nothing.
+// there is the result of reading an existing key, and absent is the result for a missing key.
 func there(value string, version uint64) *ItemResult {
 	return &ItemResult{Found: true, Value: []byte(value), Version: version}
 }
 
 var absent = &ItemResult{}
 
-// What was read becomes a condition of the batch, that of a put where the same key is put. Only the
-// last write of a key counts, and increments after it.
+// Each read becomes a condition of the batch, which is merged into the put if the same key is put.
+// Only the last write of a key counts, along with the increments after it.
 func TestTxBecomesABatch(t *testing.T) {
 	a, b, v := []byte("a"), []byte("b"), []byte("v")
 	for _, c := range []struct {
@@ -27,10 +27,10 @@ func TestTxBecomesABatch(t *testing.T) {
 		{"reads only", func(tx *Tx) { tx.Read(a, there("1", 7)) }, nil},
 		{"read and put", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Put(a, v, 0) }, []Item{{Kind: CASVersion, Key: a, Value: v, ExpectVersion: 7}}},
 		{"absent and put", func(tx *Tx) { tx.Read(a, absent); tx.Put(a, v, time.Second) }, []Item{{Kind: PutIfAbsent, Key: a, Value: v, TTL: time.Second}}},
-		{"read and erased", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Delete(a) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Delete, Key: a}}},
+		{"read and deleted", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Delete(a) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Delete, Key: a}}},
 		{"read, another put", func(tx *Tx) { tx.Read(b, absent); tx.Put(a, v, 0) }, []Item{{Kind: RequireAbsent, Key: b}, {Kind: Put, Key: a, Value: v}}},
 		{"put twice", func(tx *Tx) { tx.Put(a, b, 0); tx.Put(a, v, 0) }, []Item{{Kind: Put, Key: a, Value: v}}},
-		{"put and erased", func(tx *Tx) { tx.Put(a, b, 0); tx.Delete(a) }, []Item{{Kind: Delete, Key: a}}},
+		{"put and deleted", func(tx *Tx) { tx.Put(a, b, 0); tx.Delete(a) }, []Item{{Kind: Delete, Key: a}}},
 		{"incremented and put", func(tx *Tx) { tx.Increment(a, 1); tx.Put(a, v, 0) }, []Item{{Kind: Put, Key: a, Value: v}}},
 		{"read and incremented", func(tx *Tx) { tx.Read(a, there("1", 7)); tx.Increment(a, 2) }, []Item{{Kind: RequireVersion, Key: a, ExpectVersion: 7}, {Kind: Increment, Key: a, Delta: 2}}},
 		{
@@ -88,8 +88,8 @@ func TestTxSeesItsOwnWrites(t *testing.T) {
 	require.Error(t, tx.Require(Item{Kind: Put, Key: key}))
 }
 
-// A single read is of one moment. More are only in doubt until they are read again; a change of
-// what was read comes before a condition that does not hold.
+// A single read is always consistent, but several reads need validation. A changed read takes
+// precedence over a failed condition.
 func TestTxChecksWhatWasRead(t *testing.T) {
 	var tx Tx
 	tx.Read([]byte("a"), there("1", 7))
@@ -108,7 +108,7 @@ func TestTxChecksWhatWasRead(t *testing.T) {
 	}{
 		{"as read", [3]*ItemResult{there("1", 7), absent, there("on", 1)}, false, false},
 		{"newer", [3]*ItemResult{there("1", 8), absent, there("on", 1)}, true, false},
-		{"erased", [3]*ItemResult{absent, absent, there("on", 1)}, true, false},
+		{"deleted", [3]*ItemResult{absent, absent, there("on", 1)}, true, false},
 		{"written", [3]*ItemResult{there("1", 7), there("", 9), there("on", 1)}, true, false},
 		{"condition", [3]*ItemResult{there("1", 7), absent, there("off", 1)}, false, true},
 		{"condition, absent", [3]*ItemResult{there("1", 7), absent, absent}, false, true},

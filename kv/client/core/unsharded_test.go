@@ -54,7 +54,7 @@ func (p *player) submit() {
 	p.ids = append(p.ids, p.c.Submit(p.now, op))
 }
 
-// answer is a random answer to a request, mostly a valid one.
+// answer returns a random response to a request, mostly a valid one.
 func (p *player) answer() {
 	if len(p.requests) == 0 {
 		return

@@ -9,11 +9,12 @@ import (
 
 const (
 	// maxBatchBytes limits the size of a batch: its keys, values and expected values, plus
-	// itemOverhead for each item. A node accepts messages of up to dial.MaxRequestBytes (64 MiB), of
-	// which 4 MiB are left for the envelope. A larger message would break the stream, along with every
-	// other request on it, and would do so again at each retry.
+	// itemOverhead for each item. A node accepts messages of up to dial.MaxRequestBytes (64 MiB),
+	// of which 4 MiB are left for the envelope. A larger message would break the stream, along with
+	// every other request on it, and would do so again at each retry.
 	maxBatchBytes = 60 << 20
-	// itemOverhead is the size that an item is assumed to take in a message besides its byte strings.
+	// itemOverhead is the size that an item is assumed to take in a message besides its byte
+	// strings.
 	itemOverhead = 64
 	// maxPage is the maximum of Op.Limit.
 	maxPage = 1 << 20

@@ -10,8 +10,8 @@ import (
 
 // WatchOp asks for the changes in one partition.
 type WatchOp struct {
-	// Partition is 0 in an unsharded cluster. If it is negative, the operation only returns the Layout
-	// of the cluster, as soon as that is known.
+	// Partition is 0 in an unsharded cluster. If it is negative, the operation only returns the
+	// Layout of the cluster, as soon as that is known.
 	Partition int
 	// Keys are the keys to watch. If there are none, all keys that begin with Prefix are watched.
 	Keys   [][]byte

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// changesUpTo is an answer with the changes behind after, up to index.
+// changesUpTo is a response with the changes from after+1 to index.
 func changesUpTo(after, index uint64, more bool) *kvpb.Response {
 	resp := &kvpb.Response{Code: kvpb.Code_OK, Index: index, ChangesAfter: after, Watching: more}
 	for i := after + 1; i <= index; i++ {
@@ -18,7 +18,7 @@ func changesUpTo(after, index uint64, more bool) *kvpb.Response {
 	return resp
 }
 
-// watchScript watches behind index 5.
+// watchScript watches the changes after index 5.
 func watchScript(t *testing.T) (*script, Send) {
 	s := newScript(t, 3, nil)
 	s.submit(Op{Kind: Watch, Watch: &WatchOp{Keys: [][]byte{[]byte("k")}, After: 5, Wait: time.Second, Credit: 100}})
@@ -40,8 +40,9 @@ func (s *script) results() (indexes []uint64, more bool) {
 	return indexes, more
 }
 
-// CORE-22: a watch gets several answers to one request. A new leader goes on behind the last one.
-func TestWatchGoesOnWithEachAnswer(t *testing.T) {
+// CORE-22: a watch gets several responses to one request. With a new leader it resumes after the
+// last response.
+func TestWatchAdvancesWithEachResponse(t *testing.T) {
 	s, sent := watchScript(t)
 	s.answer(sent, changesUpTo(5, 6, true))
 	s.answer(sent, changesUpTo(6, 8, true))
@@ -50,7 +51,7 @@ func TestWatchGoesOnWithEachAnswer(t *testing.T) {
 	require.True(t, more)
 
 	s.code(sent, kvpb.Code_NOT_LEADER)
-	s.answer(sent, changesUpTo(8, 9, true)) // nothing comes after the last answer
+	s.answer(sent, changesUpTo(8, 9, true)) // nothing comes after the last response
 	s.wait(time.Second)
 	again := s.next()
 	require.Equal(t, uint64(8), again.Request.WatchAfter)
@@ -61,8 +62,8 @@ func TestWatchGoesOnWithEachAnswer(t *testing.T) {
 	require.Zero(t, s.c.Pending())
 }
 
-// CORE-22: answers that are lost, late or doubled neither lose changes nor repeat them.
-func TestWatchAsksForLostAnswers(t *testing.T) {
+// CORE-22: lost, late or duplicated responses neither lose changes nor repeat them.
+func TestWatchRequestsLostChangesAgain(t *testing.T) {
 	for _, last := range []bool{false, true} {
 		s, sent := watchScript(t)
 		s.answer(sent, changesUpTo(5, 6, true))
@@ -79,8 +80,9 @@ func TestWatchAsksForLostAnswers(t *testing.T) {
 	}
 }
 
-// Nodes without credit answer once, and do not say behind which index.
-func TestWatchTakesOneAnswerOfOlderNodes(t *testing.T) {
+// Nodes that do not support credit respond once, and do not say after which index their changes
+// start.
+func TestWatchAcceptsTheSingleResponseOfOlderNodes(t *testing.T) {
 	s, sent := watchScript(t)
 	resp := changesUpTo(5, 7, false)
 	resp.ChangesAfter = 0
@@ -107,8 +109,8 @@ func TestWatchLeavesASilentLeader(t *testing.T) {
 	require.Equal(t, uint64(6), again.Request.WatchAfter)
 }
 
-// A leader that has just answered is alive: only the last answer of the watch was lost.
-func TestWatchStaysWithALeaderThatAnswers(t *testing.T) {
+// A leader that has just responded is alive: only the watch's last response was lost.
+func TestWatchStaysWithALeaderThatResponds(t *testing.T) {
 	s, sent := watchScript(t)
 	s.wait(time.Second + s.c.cfg.AttemptTimeout/2)
 	s.answer(sent, changesUpTo(5, 6, true))

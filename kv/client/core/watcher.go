@@ -8,74 +8,79 @@ import (
 	"time"
 )
 
-// WatchSpec says what to watch.
+// WatchSpec selects the keys to watch, and says where the watch starts.
 type WatchSpec struct {
-	// Keys are those to watch. Without any it is all keys that begin with Prefix.
+	// Keys are the keys to watch. If there are none, all keys that begin with Prefix are watched.
 	Keys   [][]byte
 	Prefix []byte
-	// State begins with the present state of all partitions, as after EventReset. Otherwise the
-	// watch begins with the changes from now on.
+	// State makes the watch start with the current state of every partition, delivered as a reset
+	// (see EventReset). Otherwise the watch reports only the changes from now on.
 	State bool
-	// Token continues an earlier watch of the same keys (Watcher.Take).
+	// Token resumes an earlier watch of the same keys (see Watcher.Take).
 	Token []byte
-	// Wait is how long a node may wait for changes before it answers that there are none (30 s).
+	// Wait is how long a node may wait for changes before it responds that there are none. The
+	// default is 30 seconds.
 	Wait time.Duration
-	// Buffer is how many bytes of keys and values may come from each partition before they are
-	// taken, approximately (64 KiB).
+	// Buffer is roughly how many bytes of keys and values each partition may send before the events
+	// are consumed. The default is 64 KiB.
 	Buffer int
-	// Progress reports a token without events in two more cases: when a watch that continues from a
-	// token has begun, and about once per Wait if writes to other keys have advanced its position.
-	// A recent position is less likely to need a reset when the watch is resumed.
+	// Progress makes the watch report a token without events in two more cases: when a resumed
+	// watch has started, and about once per Wait if writes to other keys have advanced its
+	// position. A watch that is resumed from a recent position is less likely to need a reset.
 	Progress bool
 }
 
-// EventKind is what an Event says.
+// EventKind is the type of an Event.
 type EventKind uint8
 
 const (
-	// EventPut: Key has a new value. Between EventReset and EventSynced it may have had it before.
+	// EventPut reports that Key has a new value. Between EventReset and EventSynced it describes
+	// the current state, so the value may not be new.
 	EventPut EventKind = iota + 1
-	// EventDelete: Key has no value any more.
+	// EventDelete reports that Key was deleted or has expired.
 	EventDelete
-	// EventReset: the present state of a partition follows, as puts. The changes since the last
-	// event of the partition are not known one by one.
+	// EventReset reports that the individual changes since the partition's last event are not
+	// available. The partition's current state follows as EventPut events.
 	EventReset
-	// EventSynced: the state is complete. Keys of the partition that were not in it do not exist.
+	// EventSynced ends a reset. Keys of the partition that did not appear since EventReset do not
+	// exist.
 	EventSynced
 )
 
 // EventErase is an alias of EventDelete.
 const EventErase = EventDelete
 
-// Event is a change of a key, or says something about a partition.
+// Event is a change of a key, or marks the start or the end of a partition's reset.
 type Event struct {
 	Kind EventKind
-	// Partition is 0 in an unsharded cluster. All events of a key have the same one.
+	// Partition is 0 in an unsharded cluster. All events of a key have the same Partition.
 	Partition  int
 	Key, Value []byte
-	// Version is that of the change. It grows with each change of the key.
+	// Version is the version of the change. It increases with each change of the key.
 	Version uint64
 }
 
-// Watcher turns a watch of keys in any partitions into operations of a Core, and their results into
-// events (CORE-22). It is single-threaded and deterministic, like Core.
+// Watcher is the state machine of a watch over keys in any partitions (CORE-22). It returns
+// operations to submit to a Core, and turns their results into events. Like Core, it is
+// single-threaded and deterministic.
 //
-// Only a little comes from a partition before its events are taken (WatchSpec.Buffer). So whoever
-// is slow needs little memory, here and on the nodes.
+// Each partition sends only a limited amount before its events are taken (WatchSpec.Buffer), so a
+// slow consumer needs little memory, both in the client and on the nodes.
 type Watcher struct {
 	spec   WatchSpec
 	sum    keysSum
 	layout *table
 	parts  []*watchedPart
-	// marks has one for each part. Every event needs them all, so they are together in memory.
+	// marks has an entry for each part. Every token needs all of them, so they are contiguous in
+	// memory.
 	marks []mark
 	begun bool
-	// idle is the number of parts without an operation in progress. So while all of them wait for
-	// changes, Ops has nothing to look for.
+	// idle is the number of parts without an operation in progress. It lets Ops return at once
+	// while all parts are waiting for changes.
 	idle int
-	// reads is the number of operations in progress that read a state.
+	// reads is the number of operations in progress that read a partition's state.
 	reads int
-	// filled are the parts with events, and size is the sum of their sizes.
+	// filled are the parts that have events, and size is the total size of these events.
 	filled []*watchedPart
 	size   int
 	// reported is the last token that the caller got, and positioned says whether it has a position
@@ -91,31 +96,31 @@ type watchedPart struct {
 	number  int
 	keys    [][]byte
 	mark    *mark
-	// after is the position up to which all changes are in events; 0 if the state is needed first,
-	// unless fromNow.
+	// after is the index up to which all changes have been turned into events. If it is 0, the
+	// state must be read first, unless fromNow is set.
 	after   uint64
 	fromNow bool
-	// wait is how long the node may wait next. It grows with the age of the watch, since a request
-	// stays on the node for that long after a watch has ended.
+	// wait is WatchOp.Wait for the next request. It grows with the age of the watch, because a
+	// request may stay on the node for that long after the watch has ended.
 	wait time.Duration
-	// reading is where the state is read from next: the cursor of a scan, or the rest of the keys.
-	// covered says up to which key it has been read, and at which index.
+	// reading is set while the state is being read. The read continues at cursor for a prefix, or
+	// with the keys in rest. covered records which key ranges have been read, and at which index.
 	reading bool
 	cursor  []byte
 	rest    [][]byte
 	covered []coveredKeys
-	// busy: an operation is in progress.
+	// busy is set while an operation is in progress.
 	busy bool
-	// events wait to be taken; size is that of their keys and values.
+	// events wait to be taken, and size is the size of their keys and values.
 	events []Event
 	size   int
 }
 
-// mark is what tokens and Synced need to know of a part.
+// mark is the state of a part that tokens and Synced depend on.
 type mark struct {
-	// after is the position to continue from, 0 if the state has to be read again.
+	// after is the position to resume from, or 0 if the state must be read again.
 	after uint64
-	// synced: it has a position, and its state is not being read.
+	// synced is set if the part has a position and its state is not being read.
 	synced bool
 }
 
@@ -127,28 +132,29 @@ func (p *watchedPart) setMark() {
 	}
 }
 
-// coveredKeys are those up to last, or all behind the ones before if last is nil.
+// coveredKeys is a range of keys that was read at index. It starts after the previous range and
+// ends with last, or is unbounded if last is nil.
 type coveredKeys struct {
 	last  []byte
 	index uint64
 }
 
 const (
-	// defaultWait is WatchSpec.Wait.
+	// defaultWait is the default of WatchSpec.Wait.
 	defaultWait = 30 * time.Second
-	// defaultBuffer is WatchSpec.Buffer.
+	// defaultBuffer is the default of WatchSpec.Buffer.
 	defaultBuffer = 64 << 10
-	// firstWait is that of a new watch, at most.
+	// firstWait caps the wait of a new watch.
 	firstWait = time.Second
 	// watchBatch is the number of keys that are read at once.
 	watchBatch = 100
-	// maxState is the size of events from which a state is returned in parts.
+	// maxState is the size of buffered events above which an incomplete state is delivered.
 	maxState = 4 << 20
 	// maxStateReads bounds the partitions whose state is being fetched at a time.
 	maxStateReads = 16
 )
 
-// NewWatcher begins a watch. It copies what it keeps.
+// NewWatcher starts a watch. It copies the slices in spec.
 func NewWatcher(spec WatchSpec) *Watcher {
 	spec.Prefix, spec.Token = bytes.Clone(spec.Prefix), bytes.Clone(spec.Token)
 	keys := make([][]byte, len(spec.Keys))
@@ -160,7 +166,8 @@ func NewWatcher(spec WatchSpec) *Watcher {
 	return &Watcher{spec: spec, sum: sumKeys(&spec)}
 }
 
-// Ops returns the operations to submit now. Their tags are for Done, and none has a deadline.
+// Ops returns the operations to submit now. They have no deadline. Pass the Tag of each to Done
+// along with its result.
 func (w *Watcher) Ops() (ops []Op) {
 	if !w.begun {
 		w.begun = true
@@ -184,7 +191,7 @@ func (w *Watcher) Ops() (ops []Op) {
 	return ops
 }
 
-// next is the next operation of a partition.
+// next returns the partition's next operation.
 func (p *watchedPart) next() Op {
 	spec := &p.watcher.spec
 	switch {
@@ -202,7 +209,7 @@ func (p *watchedPart) next() Op {
 		op.Prefix = spec.Prefix
 	}
 	if len(p.covered) > 0 {
-		op.Wait = 0 // until all that the state has is behind it, there is no position to continue from
+		op.Wait = 0 // the watch cannot be resumed until it has caught up with the state that it read
 	}
 	return Op{Kind: Watch, Watch: &op}
 }
@@ -210,16 +217,17 @@ func (p *watchedPart) next() Op {
 // Buffered returns the size of the keys and values in the events that wait to be taken.
 func (w *Watcher) Buffered() int { return w.size }
 
-// due tells whether the events of a partition are to be taken now. A small state is complete then.
+// due reports whether a partition's events are ready to be taken. A small state is delivered only
+// once it is complete.
 func (w *Watcher) due(p *watchedPart) bool {
 	return len(p.events) > 0 && (!p.reading || w.size > maxState)
 }
 
-// Done takes a result of an operation that goes well. It returns an error if the watch cannot be
-// done.
+// Done consumes a result of a successful operation. It returns an error if the watch cannot
+// continue.
 func (w *Watcher) Done(tag any, r *Result) error {
-	p, of := tag.(*watchedPart)
-	if !of {
+	p, ok := tag.(*watchedPart)
+	if !ok {
 		return w.begin(r.Watched.Layout.table)
 	}
 	defer p.setMark()
@@ -288,7 +296,8 @@ func (w *Watcher) begin(layout *table) error {
 	return nil
 }
 
-// reset begins to read the state, from which the watch goes on behind index.
+// reset starts reading the partition's state. The watch then continues with the changes after
+// index.
 func (p *watchedPart) reset(index uint64) {
 	p.after, p.reading, p.covered = index, true, nil
 	p.rest = p.keys
@@ -312,7 +321,7 @@ func (p *watchedPart) put(key, value []byte, version uint64) {
 	p.event(&Event{Kind: EventPut, Key: key, Value: value, Version: version})
 }
 
-// readKeys takes the state of some keys.
+// readKeys handles the state of a batch of keys.
 func (p *watchedPart) readKeys(r *Result) {
 	for i := range r.Items {
 		if x := &r.Items[i]; x.Found {
@@ -325,7 +334,7 @@ func (p *watchedPart) readKeys(r *Result) {
 	}
 }
 
-// readPage takes a page of the state.
+// readPage handles a page of the state.
 func (p *watchedPart) readPage(r *Result) error {
 	for _, x := range r.Pairs {
 		p.put(x.Key, x.Value, x.Version)
@@ -353,14 +362,14 @@ func (p *watchedPart) synced() {
 	p.uncover()
 }
 
-// uncover forgets what the state covers, once all that is behind the position.
+// uncover forgets the covered ranges once the position has reached all of their indexes.
 func (p *watchedPart) uncover() {
 	if !slices.ContainsFunc(p.covered, func(x coveredKeys) bool { return x.index > p.after }) {
 		p.covered = nil
 	}
 }
 
-// follow takes changes, except for those that the state had already.
+// follow turns changes into events, except for those that the state already included.
 func (p *watchedPart) follow(r *Result) {
 	for _, c := range r.Watched.Changes {
 		i := slices.IndexFunc(p.covered, func(x coveredKeys) bool { return x.last == nil || bytes.Compare(c.Key, x.last) <= 0 })
@@ -381,12 +390,12 @@ func (p *watchedPart) follow(r *Result) {
 	p.uncover()
 }
 
-// Take returns the events that came, and a token to continue after them, also in another process.
-// With it the watch never misses a change, unless it gets EventReset.
+// Take returns the events that are ready, and a token that resumes the watch after them, even in
+// another process. A resumed watch misses no change unless it reports EventReset.
 //
 // Take returns a token without events as soon as the watch has a position in every partition, so
-// that a watch that has seen no change can be continued too; see also WatchSpec.Progress. If there
-// is nothing new, both results are nil.
+// that a watch that has seen no change can be resumed too; see also WatchSpec.Progress. If there is
+// nothing new, both results are nil.
 func (w *Watcher) Take() (events []Event, token []byte) {
 	w.filled = slices.DeleteFunc(w.filled, func(p *watchedPart) bool {
 		if !w.due(p) {
@@ -419,7 +428,8 @@ func (w *Watcher) hasPositions() bool {
 	return !slices.ContainsFunc(w.marks, func(m mark) bool { return m.after == 0 })
 }
 
-// Synced reports whether the watch has begun everywhere, and no partition's state is being read.
+// Synced reports whether the watch has started in every partition, and no partition's state is
+// being read.
 func (w *Watcher) Synced() bool {
 	return w.layout != nil && !slices.ContainsFunc(w.marks, func(m mark) bool { return !m.synced })
 }

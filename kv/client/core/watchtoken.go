@@ -8,9 +8,9 @@ import (
 	"math/bits"
 )
 
-// A token is: version (1), varints partitions, cluster, number of parts, and of each part its
-// position, 0 if its state has to be read again; then the CRC-32 (IEEE, big endian) of all that and
-// of the watched keys.
+// A token consists of the version (1) and, as varints, the number of partitions, the cluster ID,
+// the number of parts, and the position of each part, which is 0 if its state must be read again.
+// It ends with the CRC-32 (IEEE, big endian) of all these and of the watched keys.
 const tokenVersion = 1
 
 // ResetToken returns a token for a watch that was stopped before it had any position. A watch of
@@ -35,8 +35,8 @@ func (w *Watcher) token() []byte {
 // checksum covers a token's positions and the watched keys.
 func (w *Watcher) checksum(b []byte) uint32 { return w.sum.after(crc32.ChecksumIEEE(b)) }
 
-// keysSum continues a CRC-32 with what is watched, without reading that again. Each bit of the sum
-// before has its own effect on the result, and all effects are combined by exclusive or.
+// keysSum extends a CRC-32 with the watched keys without reading them again. A CRC is linear: each
+// bit of the input sum has a fixed effect on the result, and these effects combine by exclusive or.
 type keysSum struct {
 	zero uint32
 	bits [32]uint32
@@ -83,7 +83,7 @@ func (w *Watcher) resume() error {
 	partitions, cluster, parts := number(), number(), number()
 	same := partitions == uint64(w.layout.partitions) && cluster == w.layout.cluster && parts == uint64(len(w.parts))
 	for _, p := range w.parts {
-		p.fromNow, p.after = false, 0 // in another cluster: its state is new
+		p.fromNow, p.after = false, 0 // a token from another cluster leads to a reset
 		if same {
 			p.after = number()
 		}

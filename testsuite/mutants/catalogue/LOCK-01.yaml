@@ -1,5 +1,5 @@
 id: LOCK-01
-title: the lock is taken as soon as the client before it is gone, though others are before that one
+title: a waiter takes the lock as soon as the previous client is gone, although others are still ahead
 origin: external
 source: "etcd-io/etcd#11456: the lock was not checked again after the wait"
 quick: true
@@ -7,5 +7,5 @@ oracles: [locks]
 edits:
   - package: kv/client/core
     func: Lock.watched
-    old: 'l.enter(lockReads, now)'
+    old: 'l.enter(lockReading, now)'
     new: 'l.enter(lockHeld, env.Never)'

@@ -1,5 +1,5 @@
 id: LOCK-02
-title: a renewal counts from its answer instead of its sending
+title: a renewal counts from its response instead of from when it was sent
 origin: own
 source: "LEASE-01 on the side of the client"
 quick: true

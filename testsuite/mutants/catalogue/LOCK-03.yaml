@@ -1,7 +1,7 @@
 id: LOCK-03
-title: a lease that was lost is held again after a late answer
+title: a lease that was lost is held again after a late response
 origin: own
-source: "CORE-23; a client that was paused, and then finds the answer to its renewal"
+source: "CORE-23; a client that was paused, and then finds the response to its renewal"
 oracles: [locks]
 edits:
   - package: kv/client/core

@@ -1,5 +1,5 @@
 id: LOCK-05
-title: the queue is in the order of its keys instead of their versions
+title: the queue is ordered by key instead of by version
 origin: own
 source: "recipes that sort by name"
 quick: true
@@ -7,5 +7,5 @@ oracles: [locks]
 edits:
   - package: kv/client/core
     func: Lock.read
-    old: 'if p.Version < l.token && p.Version > l.before.Version {'
-    new: 'if bytes.Compare(p.Key, l.key) < 0 && bytes.Compare(p.Key, l.before.Key) > 0 {'
+    old: 'if p.Version < l.token && p.Version > l.previous.Version {'
+    new: 'if bytes.Compare(p.Key, l.key) < 0 && bytes.Compare(p.Key, l.previous.Key) > 0 {'

@@ -1,5 +1,5 @@
 id: LOCK-08
-title: a client waits for a place that was given up before its watch began
+title: a client waits for a key that was deleted before its watch began
 origin: own
 source: "lost wake-ups: recipes that read, and then watch from now on"
 seeds: 10000

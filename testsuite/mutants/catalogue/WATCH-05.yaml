@@ -1,7 +1,7 @@
 id: WATCH-05
-title: a watch repeats changes that were in the state before them
+title: a watch repeats changes that the state it read already included
 origin: own
-source: "CORE-22; the state is read in pages while writes go on"
+source: "CORE-22; the state is read in pages while writes continue"
 quick: true
 oracles: [watch]
 edits:

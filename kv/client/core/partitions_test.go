@@ -29,7 +29,7 @@ func TestSessionsOfPartitionsAreApart(t *testing.T) {
 	require.Zero(t, s.c.SessionOf(3), "CORE-15: nothing was written there")
 }
 
-// Leaders belong to one partition: an endpoint's answer about one says nothing about another.
+// Leaders are tracked per partition: a response about one partition says nothing about another.
 func TestLeadersOfPartitionsAreApart(t *testing.T) {
 	s := shardScript(t, 2, 4, nil) // partitions 1 and 3 are led by a, 2 and 4 by b
 	s.submit(Op{Kind: Get, Key: keyIn(4, 1, 0)})
@@ -43,9 +43,9 @@ func TestLeadersOfPartitionsAreApart(t *testing.T) {
 	require.Equal(t, -1, s.c.Leader(), "there is no such thing")
 }
 
-// CORE-12: an operation goes to the node that answered as leader, otherwise to a refusal's hint,
-// the table's leader, the replicas in turn, or any node.
-func TestWhoIsAskedFirst(t *testing.T) {
+// CORE-12: an operation goes to the node that responded as leader. Otherwise it goes to the hint in
+// a rejection, the table's leader, the replicas in turn, or any node.
+func TestOrderOfEndpointsTried(t *testing.T) {
 	get := Op{Kind: Get, Key: keyIn(4, 1, 0)}
 	s := askScript(t, 4, nil)
 	s.submit(get)
@@ -112,8 +112,8 @@ func TestWrongPartitionIsLookedForElsewhere(t *testing.T) {
 	require.Equal(t, 3, s.c.LeaderOf(2))
 }
 
-// CORE-10: follower and stale reads are spread over the replicas of the partition only. One that
-// refuses is skipped for that partition only.
+// CORE-10: follower and stale reads are spread over the partition's replicas only. A replica that
+// rejects a read is skipped for that partition only.
 func TestReadsAnywhereGoRoundTheReplicas(t *testing.T) {
 	for _, stale := range []bool{false, true} {
 		s := shardScript(t, 5, 5, nil)
@@ -210,8 +210,8 @@ func TestBoundsOfAShardedCluster(t *testing.T) {
 	require.Equal(t, uint64(3), s.next().Request.Partition)
 }
 
-// CORE-1: the core's own requests never become completions, whatever the answer is.
-func TestOwnRequestsNeverComplete(t *testing.T) {
+// CORE-1: the core's internal requests never become completions, whatever the response is.
+func TestInternalRequestsHaveNoCompletion(t *testing.T) {
 	for code := range kvpb.Code(14) {
 		s := newScript(t, 2, nil)
 		s.put()
