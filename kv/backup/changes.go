@@ -6,7 +6,7 @@ import (
 	"iter"
 )
 
-// ChainError says that the earlier backups cannot be continued.
+// ChainError means that no incremental backup can be based on the earlier backups.
 type ChainError struct{ Cause error }
 
 func (e ChainError) Error() string { return e.Cause.Error() }
@@ -14,16 +14,17 @@ func (e ChainError) Error() string { return e.Cause.Error() }
 // Unwrap returns the cause.
 func (e ChainError) Unwrap() error { return e.Cause }
 
-var errOtherHistory = errors.New("the cluster's data has diverged from the previous backup")
+var errDiverged = errors.New("the cluster's data has diverged from the previous backup")
 
 // Changes compares the state of a chain with the newer state of the backup h, which continues it.
 // It returns the keys that are new, changed or deleted, and the TTLs that a reader could not
-// estimate. newer may omit the values of unchanged keys. An error of the chain is a ChainError.
+// estimate. newer may omit the values of unchanged keys. An error in reading the chain is returned
+// as a ChainError.
 func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[Entry, error] {
 	chain.now = h.Time
 	return func(yield func(Entry, error) bool) {
 		was, err := chain.Next()
-		// skip passes the keys before e, which do not exist any more, and tells whether to go on.
+		// skip yields the keys before e as deletions, and reports whether to continue.
 		skip := func(e *Entry) bool {
 			for err == nil && (e == nil || order(&was, e) < 0) {
 				if !yield(Entry{Partition: was.Partition, Key: was.Key}, nil) {
@@ -52,7 +53,7 @@ func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[E
 					return
 				}
 			case !known || was.Version != e.Version || was.TTL != 0 && e.TTL == 0:
-				yield(Entry{}, ChainError{errOtherHistory})
+				yield(Entry{}, ChainError{errDiverged})
 				return
 			case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased:
 				if e.Value, e.ttlOnly = nil, true; !yield(e, nil) {
@@ -68,7 +69,7 @@ func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[E
 }
 
 // Removed returns, as deletions, the keys that occur in any backup of the older chain and that the
-// newer chain does not mention. Both chains must be of the same cluster.
+// newer chain does not mention. Both chains must belong to the same cluster.
 func Removed(older, newer *Chain) iter.Seq2[Entry, error] {
 	older.Deletions, newer.Deletions = true, true
 	return func(yield func(Entry, error) bool) {

@@ -17,23 +17,24 @@ const (
 	Suffix = ".backup"
 	// Unfinished is the file that a running backup writes in a directory (Create).
 	Unfinished = "unfinished"
-	// maxChain bounds the increments after a full backup: a restore needs all of them.
+	// maxChain limits the number of incremental backups after a full backup, since a restore needs
+	// all of them.
 	maxChain = 100
 	nameTime = "20060102T150405Z"
 )
 
-// Directory has the backups in a directory.
+// Directory lists the backups in a directory.
 type Directory struct {
 	Path string
-	// Files are those that are complete, the oldest first.
+	// Files are the complete backups, oldest first.
 	Files []*File
-	// Bad are the others, by path.
+	// Bad maps the path of each other file to its error.
 	Bad map[string]error
 
 	fs env.FS
 }
 
-// ReadDirectory finds the backups in a directory. It does not read what is in them.
+// ReadDirectory finds the backups in a directory. It does not read their entries.
 func ReadDirectory(files env.FS, path string) (*Directory, error) {
 	names, err := files.List(path)
 	if err != nil {
@@ -61,14 +62,15 @@ func ReadDirectory(files env.FS, path string) (*Directory, error) {
 	return d, nil
 }
 
-// Order makes a new backup the newest one of its cluster, whatever the clock says.
+// Order adjusts the time of a new backup so that it is the newest of its cluster, even if the clock
+// has gone backwards.
 func (d *Directory) Order(h *Header) {
 	if s := d.seriesOf(h); s != nil && h.Time.UnixMilli() <= s.Newest().Header.Time.UnixMilli() {
 		h.Time = s.Newest().Header.Time.Add(time.Millisecond)
 	}
 }
 
-// Free returns the path of a new backup.
+// Free returns an unused path for a new backup.
 func (d *Directory) Free(at time.Time) (string, error) {
 	name := d.fs.PathJoin(d.Path, at.UTC().Format(nameTime))
 	for i := 1; ; i++ {
@@ -99,7 +101,7 @@ func (d *Directory) Chain(f *File) ([]*File, error) {
 }
 
 // Previous returns the newest backup of the cluster in h, if the cluster's state follows from it.
-// Otherwise it says why not, unless the directory is empty.
+// Otherwise it returns the reason, unless the directory is empty.
 func (d *Directory) Previous(h *Header) (newest *File, why string) {
 	series := d.seriesOf(h)
 	switch {
@@ -136,18 +138,19 @@ func (d *Directory) Parent(h *Header) (chain []*File, why string) {
 	if err != nil {
 		return nil, err.Error()
 	}
-	increments := int64(0)
+	incrementalBytes := int64(0)
 	for _, f := range chain[1:] {
-		increments += f.Size
+		incrementalBytes += f.Size
 	}
-	if len(chain) > maxChain || increments > chain[0].Size+blockSize {
+	if len(chain) > maxChain || incrementalBytes > chain[0].Size+blockSize {
 		return nil, "the incremental backups since the last full one are large or many"
 	}
 	return chain, ""
 }
 
-// Prune deletes the backups of the cluster in h, except for the newest full ones and what continues
-// them, and returns the names. The backups of other clusters stay (BAK-7).
+// Prune deletes the backups of the cluster in h, except for the newest keep full backups and the
+// incremental backups based on them, and returns the deleted names. The backups of other clusters
+// are kept (BAK-7).
 func (d *Directory) Prune(h *Header, keep int) (gone []string, err error) {
 	series, full := d.seriesOf(h), 0
 	for i, f := range slices.Backward(series) {
@@ -168,7 +171,7 @@ func (d *Directory) Prune(h *Header, keep int) (gone []string, err error) {
 				needed[c.Header.ID] = true
 			}
 		}
-		for _, old := range slices.Backward(series[:i]) { // an increment before what it continues
+		for _, old := range slices.Backward(series[:i]) { // delete an incremental backup before its parent
 			if needed[old.Header.ID] {
 				continue
 			}

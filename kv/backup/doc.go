@@ -1,24 +1,25 @@
-// Package backup has the files of backups.
+// Package backup reads and writes backup files.
 //
-// A backup is a point-in-time copy of all keys with their TTLs, and of the users: a header, blocks
-// of entries in the order of partition and key, and a record that ends it (docs/formats.md). An
-// incremental backup has only what has changed since its parent, and the keys that were deleted. It
-// is made by comparing the keys of the cluster with the earlier backups, so the cluster needs no
+// A backup is a point-in-time copy of all keys with their TTLs, and of the users. It consists of a
+// header, blocks of entries sorted by partition and key, and an end record (docs/formats.md). An
+// incremental backup contains only the keys that have changed or been deleted since its parent. It
+// is made by comparing the cluster's keys with the earlier backups, so the cluster needs no
 // history.
 //
-// The package reaches files through env.FS. So the simulation makes backups, too.
+// The package accesses files through env.FS, so the simulation can make backups too.
 //
-// Contract, by number:
+// # Invariants
 //
-//	BAK-1  A backup that is incomplete or damaged is never taken for whole. A file gets its name
-//	       after its content is durable.
+//	BAK-1  An incomplete or corrupt backup is never accepted as intact. A file gets its final name
+//	       only after its content is durable.
 //	BAK-2  Memory is bounded, whatever the size of the cluster.
-//	BAK-3  An increment is only made if the earlier backups are whole and of the same cluster.
-//	       Otherwise the backup is full, and Directory.Parent or a ChainError says why.
-//	BAK-4  Whoever restores reads everything first: nothing is written unless all is intact.
-//	BAK-5  No file is replaced that is not a backup (IsBackup).
+//	BAK-3  An incremental backup is made only if the earlier backups are intact and belong to the
+//	       same cluster. Otherwise a full backup is made, and Directory.Parent or a ChainError gives
+//	       the reason.
+//	BAK-4  A restore first reads all its backups, and writes nothing unless they are all intact.
+//	BAK-5  A file that is not a backup is never overwritten (IsBackup).
 //	BAK-6  The TTL that a chain yields for a key is at least what the key had left at the last
 //	       backup, and at most 4 s and 1% more, whatever the clocks showed.
-//	BAK-7  The backups of each cluster in a directory are a separate Series. A backup never continues
-//	       or deletes the backups of another cluster.
+//	BAK-7  The backups of each cluster in a directory are a separate Series. A backup never
+//	       continues or deletes the backups of another cluster.
 package backup

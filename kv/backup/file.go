@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// File is a file with a backup.
+// File describes a backup file.
 type File struct {
 	Path   string
 	Size   int64
@@ -21,7 +21,7 @@ type File struct {
 // Name is the name without its directory.
 func (f *File) Name() string { return filepath.Base(f.Path) }
 
-// Inspect reads the beginning and the end of a backup, not what is between them.
+// Inspect reads only the header and the end record of a backup.
 func Inspect(files env.FS, name string) (file *File, err error) {
 	f, err := files.Open(name)
 	if err != nil {
@@ -51,7 +51,7 @@ func Inspect(files env.FS, name string) (file *File, err error) {
 	return &File{Path: name, Size: info.Size(), Header: r.header, Totals: totals}, nil
 }
 
-// Verify reads a whole file.
+// Verify reads and verifies a whole file.
 func Verify(files env.FS, name string) error {
 	f, err := files.Open(name)
 	if err != nil {
@@ -62,7 +62,7 @@ func Verify(files env.FS, name string) error {
 	return err
 }
 
-// Scan reads and verifies a whole backup from a stream. It stops at the first damage.
+// Scan reads and verifies a whole backup from a stream. It stops at the first corrupt record.
 func Scan(stream io.Reader, name string) (*File, error) {
 	r, err := newReader(stream)
 	for err == nil {
@@ -75,7 +75,7 @@ func Scan(stream io.Reader, name string) (*File, error) {
 	return &File{Path: name, Size: int64(r.totals.Size()), Header: r.header, Totals: r.totals}, nil
 }
 
-// IsBackup reports whether a file begins as a backup does.
+// IsBackup reports whether a file starts like a backup.
 func IsBackup(files env.FS, name string) (bool, error) {
 	f, err := files.Open(name)
 	if err != nil {
@@ -89,12 +89,12 @@ func IsBackup(files env.FS, name string) (bool, error) {
 // Chain is a chain of files that is being read.
 type Chain struct {
 	*merged
-	// Header is that of the last backup.
+	// Header is the header of the last backup.
 	Header *Header
 	files  []env.File
 }
 
-// Open begins to read backups, each of which continues the one before.
+// Open opens a chain of backups, each of which is based on the previous one.
 func Open(files env.FS, chain []*File) (*Chain, error) {
 	c := &Chain{Header: chain[len(chain)-1].Header}
 	var readers []*reader
@@ -106,7 +106,7 @@ func Open(files env.FS, chain []*File) (*Chain, error) {
 		c.files = append(c.files, f)
 		r, err := newReader(f)
 		if err == nil && r.header.ID != file.Header.ID {
-			err = errors.New("it was replaced meanwhile")
+			err = errors.New("the file has been replaced by another backup")
 		}
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("%s: %w", file.Path, err), c.Close())
@@ -127,7 +127,7 @@ func (c *Chain) Close() error {
 	return errors.Join(errs...)
 }
 
-// Pending is a file that gets its name when it is complete.
+// Pending is a file that gets its final name only when it is complete.
 type Pending struct {
 	*bufio.Writer
 	files env.FS
@@ -135,7 +135,8 @@ type Pending struct {
 	file  env.File
 }
 
-// Create creates a file for a backup beside its later place. What a crash left there is replaced.
+// Create creates a temporary file for a backup next to its final location. A temporary file left by
+// a crash is replaced.
 func Create(files env.FS, beside string) (*Pending, error) {
 	p := &Pending{Writer: bufio.NewWriterSize(nil, BufferSize), files: files, name: beside + env.TempSuffix}
 	return p, p.open()
@@ -148,7 +149,7 @@ func (p *Pending) open() (err error) {
 	return err
 }
 
-// Restart forgets what was written.
+// Restart discards what has been written.
 func (p *Pending) Restart() error {
 	if err := p.file.Close(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 
 var anyTime = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// header returns that of a backup of partitions 1 and 2.
+// header returns the header of a backup of partitions 1 and 2.
 func header(id, parent ID) *Header {
 	return &Header{
 		ID: id, Parent: parent, Time: anyTime, Cluster: 7, ClusterName: "test", Partitions: 2, Seed: 1 << 63, TTLs: true,
@@ -94,7 +94,7 @@ func TestDamageIsAlwaysFound(t *testing.T) {
 		}
 	}
 	_, _, err := decode(append(slices.Clone(whole), 0))
-	require.ErrorContains(t, err, fmt.Sprintf("something follows the end at byte %d", len(whole)))
+	require.ErrorContains(t, err, fmt.Sprintf("unexpected data after the end record at byte %d", len(whole)))
 	_, _, err = decode([]byte("{\"key\":\"a\"}"))
 	require.ErrorIs(t, err, ErrNotBackup)
 	_, _, err = decode(nil)
@@ -114,7 +114,7 @@ func TestMovedRecordsAreDamage(t *testing.T) {
 	require.True(t, damaged, err)
 }
 
-// A chain reads as the state after its last increment.
+// A chain reads as the state after its last incremental backup.
 func TestChainsReadAsTheNewestState(t *testing.T) {
 	read := func(id ID, entries ...Entry) *reader {
 		r, err := newReader(bytes.NewReader(encode(t, header(id, id-1), entries...)))

@@ -31,16 +31,16 @@ func (id *ID) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Header says what a backup is of. It is JSON in the file.
+// Header describes a backup. It is stored as JSON in the file.
 type Header struct {
 	// ID is never 0. It is random, or what DerivedID returns.
 	ID ID `json:"id"`
-	// Parent is the backup that an increment continues, 0 in a full backup.
+	// Parent is the backup that an incremental backup is based on, or 0 in a full backup.
 	Parent ID `json:"parent,omitzero"`
-	// Previous, in a full backup, is the cluster's preceding backup in the directory, or 0. A restore
-	// does not need that backup.
+	// Previous, in a full backup, is the cluster's preceding backup in the directory, or 0. A
+	// restore does not need that backup.
 	Previous ID `json:"previous,omitzero"`
-	// Time is when the state was taken, by the clock of the machine that did it.
+	// Time is when the state was taken, by the clock of the machine that made the backup.
 	Time time.Time `json:"time"`
 	// Cluster is the cluster's id, 0 if it has none.
 	Cluster     ID     `json:"cluster,omitzero"`
@@ -49,7 +49,8 @@ type Header struct {
 	Partitions uint32 `json:"partitions"`
 	Seed       ID     `json:"seed"`
 	KeyTags    bool   `json:"key_tags,omitempty"`
-	// Parts are the states of the partitions, ascending. That of an unsharded cluster is 0.
+	// Parts are the states of the partitions, ascending. An unsharded cluster has the single
+	// partition 0.
 	Parts []Part `json:"parts"`
 	// TTLs reports whether the backup records which keys expire. Users is nil if it does not record
 	// the users. Both are missing in version 1 of the format, and if the nodes were too old.
@@ -61,8 +62,8 @@ type Header struct {
 type Users struct {
 	// Encoded is an exported users.List.
 	Encoded []byte `json:"list"`
-	// OmittedPasswords names the users whose password hashes were withheld from the client that made
-	// the backup.
+	// OmittedPasswords names the users whose password hashes were withheld from the client that
+	// made the backup.
 	OmittedPasswords []string `json:"omitted_passwords,omitempty"`
 }
 
@@ -80,7 +81,7 @@ const checkBits = 22
 
 // DerivedID returns an ID that consists of the time in milliseconds and a hash of that time and the
 // cluster. A restored cluster remembers only the ID of its backup. From a derived ID, TimeOf can
-// tell where the data came from even after the backup has been deleted.
+// determine where the data came from even after the backup has been deleted.
 func (h *Header) DerivedID() ID { return derivedID(h.Cluster, uint64(max(h.Time.UnixMilli(), 1))) }
 
 func derivedID(cluster ID, millis uint64) ID {
@@ -99,14 +100,15 @@ type Part struct {
 	Partition uint64 `json:"partition"`
 	// Index is the log position of the state.
 	Index uint64 `json:"index"`
-	// Newest is a version that none in the state exceeds, and that of every later write does.
+	// Newest is at least every version in the state, and less than the version of every later
+	// write.
 	Newest uint64 `json:"newest"`
 }
 
-// Full tells whether the backup needs no other one.
+// Full reports whether this is a full backup, which depends on no other backup.
 func (h *Header) Full() bool { return h.Parent == 0 }
 
-// Newest is a version that none in the backup exceeds.
+// Newest returns an upper bound of the versions in the backup.
 func (h *Header) Newest() uint64 {
 	newest := uint64(0)
 	for _, p := range h.Parts {
@@ -131,7 +133,7 @@ func decodeHeader(data []byte) (*Header, error) {
 	}
 	ascending := slices.IsSortedFunc(h.Parts, func(a, b Part) int { return cmp.Compare(a.Partition, b.Partition) })
 	if h.ID == 0 || len(h.Parts) == 0 || !ascending {
-		return nil, errors.New("impossible values")
+		return nil, errors.New("invalid values")
 	}
 	if h.Users != nil {
 		if _, err := users.Decode(h.Users.Encoded); err != nil {

@@ -9,21 +9,22 @@ import (
 	"time"
 )
 
-// order is that of the keys in a backup.
+// order compares entries in the order in which a backup stores them.
 func order(a, b *Entry) int {
 	return cmp.Or(cmp.Compare(a.Partition, b.Partition), bytes.Compare(a.Key, b.Key))
 }
 
-// merged reads a chain of backups as one: of each key what the newest of them says.
+// merged reads a chain of backups as a single backup. For each key, the newest entry wins.
 type merged struct {
-	// Deletions also returns the keys that were deleted.
+	// Deletions makes Next also return deleted keys.
 	Deletions bool
-	// readers and heads, their next keys, are in the order of time. done readers are whole.
+	// readers are in chronological order, and heads holds the next entry of each. done is set for a
+	// reader that has reached the end of an intact backup.
 	readers []*reader
 	heads   []Entry
 	done    []bool
 	started bool
-	// now is the time for which TTLs are estimated, by default that of the last backup.
+	// now is the time for which TTLs are estimated, by default the time of the last backup.
 	now time.Time
 }
 
@@ -32,7 +33,7 @@ func merge(readers []*reader) *merged {
 	return &merged{readers: readers, heads: make([]Entry, n), done: make([]bool, n), now: readers[n-1].header.Time}
 }
 
-// All returns the remaining keys. It ends after an error.
+// All returns the remaining keys. It stops after an error.
 func (m *merged) All() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for {
@@ -53,7 +54,7 @@ func (m *merged) advance(i int) error {
 	return err
 }
 
-// Next returns the next key, and io.EOF at the end if all backups are whole.
+// Next returns the next key, and io.EOF at the end if all backups are intact.
 func (m *merged) Next() (Entry, error) {
 	if !m.started {
 		m.started = true

@@ -15,10 +15,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// ErrNotBackup: the data does not begin as a backup does.
-var ErrNotBackup = errors.New("this is not a backup of Holdfast")
+// ErrNotBackup means that the data does not start like a backup.
+var ErrNotBackup = errors.New("this is not a Holdfast backup")
 
-// DamageError is where a backup is damaged or cut off, and how.
+// DamageError describes where and how a backup is corrupt or truncated.
 type DamageError struct {
 	// Offset is the first byte of the damaged part.
 	Offset uint64
@@ -27,11 +27,11 @@ type DamageError struct {
 
 func (e *DamageError) Error() string { return fmt.Sprintf("%s at byte %d", e.What, e.Offset) }
 
-// reader reads a backup. It returns entries before the whole is known to be intact: only io.EOF
-// says that.
+// reader reads a backup. It returns entries before the whole backup is known to be intact, which
+// only io.EOF confirms.
 type reader struct {
 	header *Header
-	// name, if set, is that of the file in errors.
+	// name, if set, is the file name to use in errors.
 	name string
 
 	r *bufio.Reader
@@ -40,7 +40,7 @@ type reader struct {
 	crc    uint32
 	sum    *xxhash.Digest
 	totals Totals // so far
-	// block has the next pairs of partition.
+	// block holds the next pairs of partition.
 	block     []byte
 	pairs     uint64
 	partition uint64
@@ -107,7 +107,7 @@ func (r *reader) record() (kind byte, data []byte, err error) {
 	if n > maxPayload {
 		return 0, nil, r.damaged("a record with an impossible length")
 	}
-	// The length may be wrong, so memory grows only with what is there.
+	// The length may be corrupt, so the buffer grows only as data is actually read.
 	var b bytes.Buffer
 	b.Grow(min(int(n)+recordTail, 2*blockSize))
 	if _, err := io.CopyN(&b, r.r, int64(n)+recordTail); err != nil {
@@ -126,7 +126,7 @@ func (r *reader) record() (kind byte, data []byte, err error) {
 	return head[0], data, nil
 }
 
-// next returns the next key, and io.EOF if there is none and the backup is whole. Entries stay
+// next returns the next key, or io.EOF at the end of an intact backup. Returned entries remain
 // valid.
 func (r *reader) next() (Entry, error) {
 	for r.err == nil && r.pairs == 0 {
@@ -151,7 +151,7 @@ func (r *reader) named(err error) error {
 	return fmt.Errorf("%s: %w", r.name, err)
 }
 
-// nextBlock reads the next block, or the end.
+// nextBlock reads the next block, or the end record.
 func (r *reader) nextBlock() error {
 	kind, data, err := r.record()
 	switch {
@@ -183,7 +183,7 @@ func (r *reader) end(data []byte) error {
 	}
 	r.at += recordHead + endPayload + recordTail
 	if _, err := r.r.ReadByte(); err != io.EOF {
-		return cmp.Or(err, r.damaged("something follows the end"))
+		return cmp.Or(err, r.damaged("unexpected data after the end record"))
 	}
 	return io.EOF
 }

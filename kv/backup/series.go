@@ -11,7 +11,7 @@ type Series []*File
 // Newest returns the last backup.
 func (s Series) Newest() *File { return s[len(s)-1] }
 
-// Produced reports whether a backup is or was of this cluster, even if its file has been deleted.
+// Produced reports whether a backup was made from this cluster, even if its file has been deleted.
 func (s Series) Produced(id ID) bool {
 	_, ours := s.Newest().Header.TimeOf(id)
 	return ours || find(s, id) != nil

@@ -102,7 +102,7 @@ func TestVersion1IsStillRead(t *testing.T) {
 	require.Equal(t, "key=value", fmt.Sprintf("%s=%s", entries[0].Key, entries[0].Value))
 }
 
-// A derived ID tells its cluster and its time.
+// A derived ID identifies its cluster and its time.
 func TestDerivedIDsNameTheirCluster(t *testing.T) {
 	h, other := header(1, 0), header(1, 0)
 	other.Cluster++

@@ -19,12 +19,13 @@ const (
 
 	// blockSize is the size at which a block ends.
 	blockSize = 256 << 10
-	// BufferSize suits whoever writes a backup.
+	// BufferSize is a suitable buffer size for writing a backup.
 	BufferSize = 4 * blockSize
-	// maxPayload bounds that of a record: a pair can have a block of its own.
+	// maxPayload limits the payload of a record. It is large because a single pair can fill a
+	// block.
 	maxPayload = 64 << 20
 
-	// recordHead is the size of kind and length, recordTail that of the checksum.
+	// recordHead is the size of the kind and length, and recordTail the size of the checksum.
 	recordHead = 5
 	recordTail = 4
 )
@@ -50,17 +51,17 @@ type Entry struct {
 	Key       []byte
 	// Value is empty if the key was deleted.
 	Value []byte
-	// Version is 0 if the key was deleted since the parent of an increment.
+	// Version is 0 if the key was deleted since the parent of an incremental backup.
 	Version uint64
-	// TTL is how long the key has left, or 0 if it does not expire. Leased reports whether it expires
-	// with a lease.
+	// TTL is how long the key has left, or 0 if it does not expire. Leased reports whether it
+	// expires with a lease.
 	TTL    time.Duration
 	Leased bool
 	// ttlOnly marks an entry of an incremental backup that leaves the value to an earlier backup.
 	ttlOnly bool
 }
 
-// Deleted tells whether the key was deleted since the parent.
+// Deleted reports whether the key was deleted since the parent.
 func (e *Entry) Deleted() bool { return e.Version == 0 }
 
 // Totals are at the end of a backup.
@@ -76,11 +77,11 @@ type Totals struct {
 // endPayload is the size of Totals in a file.
 const endPayload = 32
 
-// Size is that of the whole file.
+// Size returns the size of the whole file.
 func (t *Totals) Size() uint64 { return t.Bytes + recordHead + endPayload + recordTail }
 
-// Write writes a backup of entries: those of an increment, or all keys. It ends with their first
-// error.
+// Write writes a backup of entries, which are either all keys or the changes for an incremental
+// backup. It stops at the first error that entries yields.
 func Write(out io.Writer, h *Header, entries iter.Seq2[Entry, error]) (Totals, error) {
 	w, err := newWriter(out, h)
 	if err != nil {
@@ -106,7 +107,7 @@ type writer struct {
 	crc    uint32
 	sum    *xxhash.Digest
 	totals Totals
-	// block has the pairs of partition that are not written yet.
+	// block holds the pairs of partition that are not written yet.
 	block     []byte
 	partition uint64
 	pairs     uint64
@@ -133,7 +134,7 @@ func (b *writer) write(data []byte) error {
 	return err
 }
 
-// record writes a record. Its checksum continues that of the one before.
+// record writes a record. Its checksum is chained to the checksum of the previous record.
 func (b *writer) record(kind byte, parts ...[]byte) error {
 	n := 0
 	for _, p := range parts {
@@ -152,7 +153,7 @@ func (b *writer) record(kind byte, parts ...[]byte) error {
 	return b.write(binary.LittleEndian.AppendUint32(nil, b.crc))
 }
 
-// add appends a key. Keys ascend, those of one partition after those of another.
+// add appends a key. Keys must be added in ascending order of partition and key.
 func (b *writer) add(e *Entry) error {
 	if b.pairs > 0 && (b.partition != e.Partition || len(b.block)+len(e.Key)+len(e.Value) > blockSize) {
 		if err := b.flush(); err != nil {
@@ -204,7 +205,7 @@ func (b *writer) flush() error {
 	return err
 }
 
-// end writes the last record, without which a backup is not whole.
+// end writes the last record, without which a backup is incomplete.
 func (b *writer) end() (Totals, error) {
 	if err := b.flush(); err != nil {
 		return Totals{}, err

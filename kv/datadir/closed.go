@@ -7,10 +7,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// ClosedFile is there while the node only accepts callers with certificates.
+// ClosedFile exists while the node belongs to a secure cluster, which accepts only clients with
+// certificates.
 const ClosedFile = "CLOSED"
 
-// WasClosed tells whether the node last ran with SetClosed(true).
+// WasClosed reports whether the node last ran in a secure cluster, as recorded by SetClosed.
 func WasClosed(files env.FS, dir string) (bool, error) {
 	_, found, err := readLines(files, dir, ClosedFile)
 	if errors.Is(err, ErrDamaged) {
@@ -19,7 +20,7 @@ func WasClosed(files env.FS, dir string) (bool, error) {
 	return found, err
 }
 
-// SetClosed records whether the node only accepts callers with certificates.
+// SetClosed records whether the node belongs to a secure cluster.
 func SetClosed(files env.FS, dir string, closed bool) error {
 	if closed {
 		return updateLines(files, dir, ClosedFile, []string{"this node only accepts callers with certificates: start it with --tls-dir"})

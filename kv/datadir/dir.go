@@ -22,21 +22,21 @@ const (
 // LockFile is the name of the file that is locked while a process uses the directory.
 const LockFile = "LOCK"
 
-// Options says which data directory to open, and for whom.
+// Options specifies which data directory to open, and for which node.
 type Options struct {
 	FS env.FS
-	// Path is the directory; it is created if need be.
+	// Path is the directory; it is created if necessary.
 	Path string
-	// Identity is whom the directory must belong to.
+	// Identity is the node that the directory must belong to.
 	Identity Identity
-	// Create allows an empty or missing directory, which then becomes this
-	// node's. It may only be set where it is known that this member never ran
-	// before: with a lost disk it must not come back with an empty log (DDIR-9).
+	// Create allows an empty or missing directory, which then becomes this node's. Set it only if
+	// this member is known never to have run before: a member that lost its disk must not come back
+	// with an empty log (DDIR-9).
 	Create bool
-	// Rejoin allows the same for a member whose disk is lost: where there is no data (any
-	// longer) the directory is marked, and the node has to rejoin its group under a new replica
-	// id (DDIR-3). So is one whose creation did not finish: perhaps it was begun, after the
-	// loss, as that of a new node. Where the data is there, Rejoin changes nothing.
+	// Rejoin allows an empty or missing directory for a member that lost its disk. If the data is
+	// missing, the directory is marked, and the node has to rejoin its group under a new replica id
+	// (DDIR-3). A directory whose creation did not finish is marked too, since it may have been
+	// created after the loss as if for a new node. If the data is present, Rejoin has no effect.
 	Rejoin bool
 }
 
@@ -46,20 +46,19 @@ type Dir struct {
 	path  string
 	id    Identity
 	state state
-	// outdated: IDENTITY has an older form.
+	// outdated is set if IDENTITY has an older format.
 	outdated bool
-	// mark says that the node has to rejoin; nil if not.
+	// mark is the rejoin mark, or nil if the node does not have to rejoin.
 	mark *Mark
 	lock io.Closer
 }
 
-// Open opens and locks a data directory, after checking that it belongs to
-// this node and that what the node promised to remember is there. All errors are
-// *Error. Dir.Start starts the node.
+// Open opens and locks a data directory, after checking that it belongs to this node and that the
+// node's durable state is still present. All errors are *Error. Dir.Start starts the node.
 func Open(opts Options) (*Dir, error) {
 	opts.Identity.Founders = slices.Sorted(slices.Values(opts.Identity.Founders))
 	if f := opts.Identity.Founders; len(f) > 0 && !slices.Contains(f, opts.Identity.Node) {
-		panic(fmt.Sprintf("datadir: Open for node %d, which is not one of the founders %v", opts.Identity.Node, f))
+		panic(fmt.Sprintf("datadir: Open for node %d, which is not one of the initial members %v", opts.Identity.Node, f))
 	}
 	exists, err := inspect(&opts)
 	if err != nil {
@@ -81,17 +80,17 @@ func Open(opts Options) (*Dir, error) {
 	return d, nil
 }
 
-// Lock locks a data directory. Errors are *Error, with ErrLocked where it is in use.
+// Lock locks a data directory. Errors are *Error, with ErrLocked if the directory is in use.
 func Lock(files env.FS, dir string) (io.Closer, error) {
 	lock, err := files.Lock(files.PathJoin(dir, LockFile))
 	if err == nil {
 		return lock, nil
 	}
-	_, opening := errors.AsType[*fs.PathError](err) // else it is the locking that failed
+	_, opening := errors.AsType[*fs.PathError](err) // otherwise the locking itself failed
 	if errors.Is(err, syscall.EAGAIN) || !opening && errors.Is(err, syscall.EACCES) || strings.Contains(err.Error(), "held by current process") {
 		return nil, &Error{
 			Dir: dir, Reason: ErrLocked, Detail: "its LOCK is held",
-			Next: "stop the other holdfast that uses it, or give this one a directory of its own",
+			Next: "stop the other holdfast that uses it, or give this one its own directory",
 		}
 	}
 	return nil, ioError(dir, "lock", err)
@@ -106,10 +105,9 @@ func (d *Dir) EnginePath() string { return d.files.PathJoin(d.path, EngineDir) }
 // Path is the data directory itself.
 func (d *Dir) Path() string { return d.path }
 
-// MarkReady notes durably that the log and the engine are there: from now on
-// the directory is refused should one of them be missing. Start calls it
-// when both are open, before the node votes, acknowledges or answers. It also
-// brings an IDENTITY of an older form up to date.
+// MarkReady durably records that the log and the engine exist. From now on the directory is
+// rejected if either is missing. Start calls it once both are open, before the node votes,
+// acknowledges or responds. It also upgrades an IDENTITY that has an older format.
 func (d *Dir) MarkReady() error {
 	if d.state == stateReady && !d.outdated {
 		return nil
@@ -122,13 +120,12 @@ func (d *Dir) MarkReady() error {
 	return d.identify(d.id, stateReady)
 }
 
-// Close gives up the lock. The log and the engine must be closed before.
+// Close releases the lock. The log and the engine must already be closed.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// claim checks, under the lock, whose directory it is, and takes it if it is
-// nobody's.
+// claim checks, under the lock, which node owns the directory, and takes ownership if none does.
 func (d *Dir) claim(opts *Options) error {
-	// A second look, as another process may have been faster.
+	// Check again, since another process may have got here first.
 	if _, err := inspect(opts); err != nil {
 		return err
 	}
@@ -157,7 +154,8 @@ func (d *Dir) claim(opts *Options) error {
 	}
 	d.id.Level = owner.Level
 	d.state, d.outdated = owner.state, owner.format < d.id.format()
-	// Only the first programs did not write them down: then those given count, once and for all.
+	// The earliest versions did not record the initial members. In that case the given members are
+	// recorded permanently.
 	if len(owner.Founders) > 0 || owner.format > 1 {
 		d.id.Founders = owner.Founders
 	}
@@ -167,7 +165,7 @@ func (d *Dir) claim(opts *Options) error {
 	return d.checkData(opts.Rejoin)
 }
 
-// checkData refuses a directory that lost its log or its engine, unless the node shall rejoin.
+// checkData rejects a directory that has lost its log or its engine, unless the node is to rejoin.
 func (d *Dir) checkData(rejoin bool) error {
 	why := "the creation of the data directory was not finished when the node was told to rejoin"
 	if d.state == stateReady {
@@ -189,7 +187,7 @@ func (d *Dir) checkData(rejoin bool) error {
 	}
 }
 
-// missing says what of the log and the engine is not there, "" if both are.
+// missing describes which of the log and the engine is missing, or returns "" if both exist.
 func (d *Dir) missing() (what string, err error) {
 	for _, sub := range []string{WALDir, EngineDir} {
 		names, err := d.files.List(d.files.PathJoin(d.path, sub))
@@ -210,15 +208,15 @@ func (d *Dir) missing() (what string, err error) {
 	return "", nil
 }
 
-// Foreign returns the names that do not belong into a data directory without IDENTITY. A crash
-// during the creation leaves some of ours, and a fresh file system has lost+found.
+// Foreign returns the names that do not belong in a data directory without IDENTITY. A crash during
+// creation can leave some of this package's files, and a fresh file system has lost+found.
 func Foreign(names []string) []string {
 	ours := []string{LockFile, IdentityFile + env.TempSuffix, MarkFile, MarkFile + env.TempSuffix, "lost+found"}
 	return slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return slices.Contains(ours, name) })
 }
 
-// inspect looks at the directory without changing anything and refuses what is not
-// ours or unexpectedly empty. It reports whether the directory exists.
+// inspect examines the directory without changing it, and rejects it if it has foreign files or is
+// unexpectedly empty. It reports whether the directory exists.
 func inspect(opts *Options) (exists bool, err error) {
 	names, err := opts.FS.List(opts.Path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

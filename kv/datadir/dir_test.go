@@ -85,7 +85,7 @@ var losses = map[string]func(t *testing.T, walPath string){
 	},
 }
 
-// DDIR-8, DDIR-9: each directory that must not be used is refused with its own reason and a next
+// DDIR-8, DDIR-9: each directory that must not be used is rejected with its own reason and a next
 // step, and is left as it was.
 func TestDirRefusals(t *testing.T) {
 	write := func(name, content string) func(*testing.T, string) {
@@ -116,7 +116,7 @@ func TestDirRefusals(t *testing.T) {
 		{"somebody else's files", write("thesis.tex", "x"), nodeOne, true, ErrForeign},
 		{"another node", makeReady, node2, true, ErrOtherNode},
 		{"another cluster", makeReady, cluster2, true, ErrOtherCluster},
-		{"identity of a node that is no member", write(IdentityFile,
+		{"identity of a node that is not a member", write(IdentityFile,
 			`{"format":1,"cluster":"feedfacecafebeef","node":1,"members":[2,3],"state":"ready"}`), nodeOne, true, ErrBadIdentity},
 		{"newer format", write(IdentityFile, `{"format":5,"shape":"unheard of"}`), nodeOne, true, ErrNewerFormat},
 		{"damaged identity", write(IdentityFile, `{"format":1,"clus`), nodeOne, true, ErrBadIdentity},
@@ -142,7 +142,7 @@ func TestDirRefusals(t *testing.T) {
 			require.NotEmpty(t, de.Next)
 			require.Contains(t, err.Error(), path)
 			require.Equal(t, before, listing(t, path))
-			// Refused again: looking must not have changed anything, nor left the lock.
+			// Rejected again: looking must not have changed anything, nor left the lock.
 			_, err = Open(Options{FS: osio.RealFS(), Path: path, Identity: c.id, Create: c.create})
 			require.ErrorIs(t, err, c.want)
 		})
@@ -171,7 +171,7 @@ func listing(t *testing.T, path string) map[string]string {
 
 // DDIR-8: whatever members the directory is opened with, the founders are those it was created
 // with, and the lists that the caller has are left as they are. A node that joined has none.
-func TestFoundersAreThoseOfTheCreation(t *testing.T) {
+func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	makeReady(t, path)
 	for _, given := range [][]env.NodeID{members(5, 1, 2, 3, 4), members(2, 1), nil} {
@@ -185,7 +185,7 @@ func TestFoundersAreThoseOfTheCreation(t *testing.T) {
 	}
 	id := nodeOne
 	id.Node = 7
-	require.Panics(t, func() { _, _ = Open(Options{FS: osio.RealFS(), Path: path, Identity: id}) }, "not a founder itself")
+	require.Panics(t, func() { _, _ = Open(Options{FS: osio.RealFS(), Path: path, Identity: id}) }, "the node is not an initial member")
 
 	joined := Options{FS: osio.RealFS(), Path: filepath.Join(t.TempDir(), "data"), Identity: nodeOne, Create: true}
 	joined.Identity.Founders = nil
@@ -256,8 +256,8 @@ func TestDirIsLocked(t *testing.T) {
 	require.NoError(t, d.Close())
 }
 
-// SRV-2: a directory whose creation was interrupted before MarkReady promised nothing and may be
-// taken up again.
+// SRV-2: a directory whose creation was interrupted before MarkReady has acknowledged nothing, so
+// its creation can be resumed.
 func TestInterruptedCreationContinues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a", "b", "data")
 	opts := Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Create: true}
@@ -319,8 +319,8 @@ func TestDirFileSystemError(t *testing.T) {
 	require.NotEmpty(t, de.Next)
 }
 
-// Goal: who meets an error of the disk is told what to do about it. Method: each error, wrapped as
-// it comes; one that is none.
+// Goal: a disk error comes with advice on what to do about it. Method: each error, wrapped as it is
+// in practice, and one error that is not a disk error.
 func TestAdvice(t *testing.T) {
 	for err, want := range map[error]string{
 		syscall.ENOSPC: "free some space", syscall.EDQUOT: "free some space", syscall.EROFS: "mount it writable", syscall.EIO: "--rejoin",

@@ -1,50 +1,53 @@
-// Package datadir opens what a node has on its disk and starts the node from it: on real files in
-// production, on simulated disks in the simulation. `holdfast check data` reads directories by the
-// same rules.
+// Package datadir opens a node's data directory and starts the node from it, on real files in
+// production and on simulated disks in the simulation. `holdfast check data` reads directories by
+// the same rules.
 //
 //	LOCK            held while a process uses the directory
-//	IDENTITY        JSON: cluster, node, founders, feature level; must the data be there
+//	IDENTITY        JSON: cluster, node, initial members, feature level, whether data must exist
 //	wal/  engine/   the shared log (kv/wal), and the data of the state machines (env.Engine)
-//	REJOIN          the mark: data was set aside or lost, and the node has no new replica yet
-//	damaged-N/      what was set aside the Nth time: wal/, engine/ and reason.txt
+//	REJOIN          the rejoin mark: data was set aside or lost, and there is no new replica yet
+//	damaged-N/      the data that was set aside the Nth time: wal/, engine/ and reason.txt
 //	PEERS           the address book
-//	RUNS, PEERRUNS  the starts of this node, and the newest ones of others
-//	CLOSED          there while the node accepts only callers with certificates
+//	RUNS, PEERRUNS  the runs of this node, and the latest known runs of its peers
+//	CLOSED          exists while the node belongs to a secure cluster
 //
-// Open locks a directory, and refuses one that is not this node's or has lost its data. Dir.Start
-// opens the log and the engine, sets them aside if they are damaged, and starts the node. The
-// caller says how to open an engine and how to make a node; all that is decided about the data is
-// decided here.
+// Open locks a directory, and rejects it if it belongs to another node or has lost its data.
+// Dir.Start opens the log and the engine, sets them aside if they are damaged, and starts the node.
+// The caller supplies the functions that open an engine and create a node, but every decision about
+// the data is made here.
 //
-// Contract, by number:
+// # Invariants
 //
-//	DDIR-1  SetAside is durable when it returns: wal and engine are gone from their places, and the
-//	        mark is there. Nothing of them is deleted or changed, but that a sound log beside a
+//	DDIR-1  SetAside is durable when it returns: wal and engine have been moved away, and the mark
+//	        exists. Their files are neither deleted nor changed, except that an intact log next to a
 //	        damaged engine gets its closing frame.
-//	DDIR-2  A crash at any point of SetAside leaves the directory as before, or with a mark
-//	        whose move is not complete; the next Open completes it under the same number. No crash
+//	DDIR-2  A crash at any point in SetAside leaves the directory either unchanged or with a mark
+//	        whose move is incomplete, which the next Open completes under the same number. No crash
 //	        leaves an empty directory without a mark.
-//	DDIR-3  The mark stays until the log knows of a new replica: however often the node starts in
-//	        between, its old replicas are not its own any longer (one that forgot its log could vote
-//	        twice in one term). It starts without any replica, and votes and acknowledges nothing.
-//	        IDENTITY forgets the founders, so that without the mark the node begins no cluster
-//	        either.
-//	DDIR-4  A mark that cannot be read counts as one whose move is not complete: what is there is
-//	        set aside once more, which costs a transfer and never a promise.
+//	DDIR-3  The mark stays until the log contains a new replica. However often the node restarts in
+//	        between, it does not act as any of its old replicas, since a replica that lost its log
+//	        could vote twice in one term. The node starts without any replica, and neither votes nor
+//	        acknowledges anything. The initial members are removed from IDENTITY, so that the node
+//	        does not bootstrap a cluster even without the mark.
+//	DDIR-4  An unreadable mark counts as a mark whose move is incomplete. The current data is set
+//	        aside again, which costs a state transfer but never breaks a guarantee.
 //	DDIR-5  The newest KeptDamaged damaged directories are kept; older ones are deleted.
-//	DDIR-6  The small files are replaced atomically. After a crash the old or the new content is
-//	        there, and the new one once the call has returned. A PEERS that cannot be read is
-//	        reported and harmless.
-//	DDIR-7  Each start of a node is in RUNS before the node says anything (BeginRun), so that others
-//	        tell a restart from a second copy of its data. A RUNS that cannot be read begins a new
-//	        history, which others accept.
+//	DDIR-6  The small files are replaced atomically. After a crash a file has its old or its new
+//	        content, and always the new content if the call had returned. An unreadable PEERS is
+//	        reported, but is harmless.
+//	DDIR-7  Each start of a node is recorded in RUNS before the node sends any message (BeginRun),
+//	        so that peers can distinguish a restart from a second copy of its data. An unreadable
+//	        RUNS starts a new history, which peers accept.
 //	DDIR-8  A directory is used by one process at a time, and only by the node and cluster it was
-//	        created for. It does not fix the members, but the founders: a node that began with
-//	        another first configuration could elect a second leader.
-//	DDIR-9  A directory whose log or engine was there once and is gone is refused, before anything
-//	        is created in it. So is an empty one, unless the caller says that the node is new
-//	        (Options.Create) or lost its data (Options.Rejoin). Files that hold no log are no log.
-//	DDIR-10 From a loss until the node has rejoined, only the log that was begun after it is opened:
-//	        any other, such as an old copy, may have forgotten what the node promised since.
-//	DDIR-11 An error of input or output, or data of another node, is an error and changes nothing.
+//	        created for. It fixes the initial members, though not the current members: a node that
+//	        started with a different initial configuration could elect a second leader.
+//	DDIR-9  A directory that has lost its log or engine is rejected before anything is created in
+//	        it. So is an empty directory, unless the caller states that the node is new
+//	        (Options.Create) or has lost its data (Options.Rejoin). Empty or unrelated files do not
+//	        count as a log.
+//	DDIR-10 From a loss of data until the node has rejoined, only the log that was created after the
+//	        loss is opened. Any other log, such as an old copy, may lack votes and acknowledgements
+//	        that the node has sent since.
+//	DDIR-11 An I/O error, or data that belongs to another node, is reported as an error and changes
+//	        nothing.
 package datadir

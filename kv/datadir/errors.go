@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Reasons why a data directory, or a file in it, cannot be used; errors wrap one of them.
+// The reasons why a data directory, or a file in it, cannot be used. Errors wrap one of them.
 var (
 	// ErrLocked: another process, or this one, uses the directory.
 	ErrLocked = errors.New("the data directory is in use")
@@ -20,20 +20,20 @@ var (
 	ErrOtherNode = errors.New("the data directory belongs to another node")
 	// ErrOtherCluster: the directory belongs to a node of another cluster.
 	ErrOtherCluster = errors.New("the data directory belongs to another cluster")
-	// ErrOtherKind: the directory belongs to a cluster with partitions, and this node's has none,
-	// or the other way round.
+	// ErrOtherKind: the directory belongs to a sharded cluster and this node to an unsharded
+	// cluster, or vice versa.
 	ErrOtherKind = errors.New("the data directory belongs to another kind of cluster")
-	// ErrBadIdentity: the IDENTITY file cannot be understood.
+	// ErrBadIdentity: the IDENTITY file cannot be parsed.
 	ErrBadIdentity = errors.New("the IDENTITY file is damaged")
-	// ErrDataMissing: the log or the engine was there once and is gone.
+	// ErrDataMissing: the log or the engine once existed and is now missing.
 	ErrDataMissing = errors.New("the node's data is gone")
-	// ErrDamaged: a file does not match its checksum or makes no sense.
+	// ErrDamaged: a file does not match its checksum or is malformed.
 	ErrDamaged = errors.New("the file is damaged")
 	// ErrNewerFormat: a newer version of Holdfast wrote the directory, or the file.
 	ErrNewerFormat = errors.New("a newer version of holdfast wrote it")
 )
 
-// Error says why a data directory cannot be used and what to do next.
+// Error describes why a data directory cannot be used, and what to do next.
 type Error struct {
 	// Dir is the directory.
 	Dir string
@@ -58,11 +58,11 @@ func (e *Error) Unwrap() error { return e.Reason }
 func ioError(path, what string, err error) error {
 	return &Error{
 		Dir: path, Reason: err, Detail: "tried to " + what + " it",
-		Next: cmp.Or(Advice(err), "check that the path, its owner and its permissions are right and that the disk is well"),
+		Next: cmp.Or(Advice(err), "check that the path, its owner and its permissions are right and that the disk is healthy"),
 	}
 }
 
-// Advice says what to do about an error of the disk, or of the permissions; "" for other errors.
+// Advice returns what to do about a disk or permission error, or "" for other errors.
 func Advice(err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
@@ -70,12 +70,12 @@ func Advice(err error) string {
 	case errors.Is(err, syscall.EROFS):
 		return "the file system is read-only, perhaps because of an earlier error: check the system's log, mount it writable, then start the node again"
 	case errors.Is(err, syscall.EIO):
-		return "the disk fails: check the system's log, then start the node again. If the disk has to be replaced, start the node with an empty data " +
+		return "the disk is failing: check the system's log, then start the node again. If the disk has to be replaced, start the node with an empty data " +
 			"directory and --rejoin"
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
 		return "raise the limit on open files (ulimit -n), then start the node again"
 	case errors.Is(err, fs.ErrPermission):
-		return "check that the user who runs the node owns the data directory and all that is in it"
+		return "check that the user who runs the node owns the data directory and everything in it"
 	}
 	return ""
 }

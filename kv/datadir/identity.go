@@ -10,34 +10,36 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// IdentityFile is the name of the file that says whose directory it is.
+// IdentityFile is the name of the file that identifies the directory's owner.
 const IdentityFile = "IDENTITY"
 
 // IdentityFormat is the newest version of the data directory that this program writes and reads.
-// Format 1 fixed the members of the cluster; format 2 is that of an unsharded cluster, format 3 of
-// one with partitions. Format 4 says by itself which of the two it is, and has a feature level.
+// Format 1 fixed the members of the cluster; format 2 is for an unsharded cluster, and format 3 for
+// a sharded cluster. Format 4 has a field for that distinction, and a feature level.
 const IdentityFormat = 4
 
-// Identity says which member of which cluster a data directory belongs to.
+// Identity specifies which member of which cluster a data directory belongs to.
 type Identity struct {
 	Cluster     uint64
 	ClusterName string
 	Node        env.NodeID
-	// Founders are the ids of the nodes that the cluster began with, in any order; none for a
-	// node that joined later. A directory remembers those it was created with, whatever it is
-	// opened with later (Dir.Founders): the first entry of its log is made of
-	// them when it begins, and nodes with other founders are refused (grpcio.Peers.SetFounders).
+	// Founders are the ids of the cluster's initial members, in any order, or empty for a node that
+	// joined later. A directory keeps the initial members that it was created with, whatever it is
+	// opened with later (Dir.Founders). The first entry of its log is built from them, and peers
+	// with different initial members are rejected.
 	Founders []env.NodeID
-	// Sharded says that the cluster has partitions. The same group number means something else
-	// where it has not, so that a directory is only ever used in one way.
+	// Sharded is set if the cluster has partitions. Group numbers have a different meaning in an
+	// unsharded cluster, so a directory can never switch between the two.
 	Sharded bool
 	// Level is the highest feature level that the data may have (Dir.Accept); 0 counts as 1. A
-	// directory is opened with the highest one that the program supports, and a new one gets that.
+	// directory is opened with the highest level that the program supports, and a new directory
+	// records that level.
 	Level uint64
 }
 
-// format is the version of a directory with this identity. It is the lowest one that can say all,
-// so that the program that wrote a directory can still open it until the cluster's level is raised.
+// format returns the format of a directory with this identity. It is the lowest format that can
+// represent the identity, so that the program that wrote a directory can still open it until the
+// cluster's level is raised.
 func (id *Identity) format() int {
 	switch {
 	case id.Level > 1:
@@ -52,14 +54,14 @@ func (id *Identity) format() int {
 type state string
 
 const (
-	// stateCreating: the log and the engine may not be there yet; nothing has
-	// been promised to anyone.
+	// stateCreating: the log and the engine may not exist yet, and the node has not voted or
+	// acknowledged anything.
 	stateCreating state = "creating"
-	// stateReady: the log and the engine are there, and must be from now on.
+	// stateReady: the log and the engine exist, and must exist from now on.
 	stateReady state = "ready"
 )
 
-// Owner is what IDENTITY says.
+// Owner is the content of IDENTITY.
 type Owner struct {
 	Identity
 	state state
@@ -67,12 +69,12 @@ type Owner struct {
 	format int
 }
 
-// Ready says that the log and the engine must be there.
+// Ready reports whether the log and the engine must exist.
 func (o *Owner) Ready() bool { return o.state == stateReady }
 
-// identityJSON is the content of IDENTITY. The cluster id is hexadecimal text,
-// as many JSON readers cannot hold 64-bit numbers. Members are the founders, sorted; the
-// first programs of format 1 did not write them.
+// identityJSON is the content of IDENTITY. The cluster id is hexadecimal text, as many JSON readers
+// cannot hold 64-bit numbers. Members are the initial members, sorted. The earliest programs with
+// format 1 did not write them.
 type identityJSON struct {
 	Format      int          `json:"format"`
 	Cluster     string       `json:"cluster"`
@@ -84,8 +86,8 @@ type identityJSON struct {
 	Level       uint64       `json:"level,omitempty"`
 }
 
-// ReadIdentity tells whose directory it is. Errors: ErrBadIdentity, ErrNewerFormat, those of the
-// file system, among them fs.ErrNotExist for a directory that is nobody's.
+// ReadIdentity returns the owner of a directory. Errors: ErrBadIdentity, ErrNewerFormat and file
+// system errors, including fs.ErrNotExist for a directory without an owner.
 func ReadIdentity(files env.FS, dir string) (o Owner, err error) {
 	data, err := readSmallFile(files, files.PathJoin(dir, IdentityFile))
 	if err != nil {
@@ -106,7 +108,7 @@ func ReadIdentity(files env.FS, dir string) (o Owner, err error) {
 	if err != nil || len(raw.Cluster) != 16 || raw.Format < 1 || raw.Format >= 4 && id.Level < 2 || id.Node < 1 ||
 		raw.State != stateCreating && raw.State != stateReady ||
 		len(id.Founders) > 0 && (!slices.IsSorted(id.Founders) || !slices.Contains(id.Founders, id.Node)) {
-		return o, fmt.Errorf("%w: it makes no sense: format %d, cluster %q, node %d, members %v, state %q",
+		return o, fmt.Errorf("%w: invalid content: format %d, cluster %q, node %d, members %v, state %q",
 			ErrBadIdentity, raw.Format, raw.Cluster, raw.Node, raw.Members, raw.State)
 	}
 	return Owner{Identity: id, state: raw.State, format: raw.Format}, nil
@@ -131,7 +133,7 @@ func writeIdentity(files env.FS, dir string, id Identity, state state) error {
 	return env.ReplaceFile(files, files.PathJoin(dir, IdentityFile), append(data, '\n'))
 }
 
-// HasIdentity tells whether a directory belongs to a node already.
+// HasIdentity reports whether a directory belongs to a node already.
 func HasIdentity(files env.FS, dir string) (bool, error) {
 	_, err := files.Stat(files.PathJoin(dir, IdentityFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -140,7 +142,7 @@ func HasIdentity(files env.FS, dir string) (bool, error) {
 	return err == nil, err
 }
 
-// refusal is why a directory with the identity found may not be opened as another one; nil if it
+// refusal returns why a directory that has the identity found may not be opened as id, or nil if it
 // may.
 func (id *Identity) refusal(path string, found *Identity) error {
 	with := map[bool]string{true: "with partitions", false: "without partitions"}
@@ -149,7 +151,7 @@ func (id *Identity) refusal(path string, found *Identity) error {
 	case found.Cluster != id.Cluster:
 		return &Error{
 			Dir: path, Reason: ErrOtherCluster,
-			Detail: fmt.Sprintf("it is of node %d of cluster %q, id %016x; this is node %d of cluster %q, id %016x",
+			Detail: fmt.Sprintf("it belongs to node %d of cluster %q, id %016x; this is node %d of cluster %q, id %016x",
 				found.Node, found.ClusterName, found.Cluster, id.Node, id.ClusterName, id.Cluster),
 			Next: "check the data directory and the cluster's name",
 		}
@@ -165,27 +167,28 @@ func (id *Identity) refusal(path string, found *Identity) error {
 		}
 	case found.Sharded != id.Sharded:
 		return &Error{
-			Dir: path, Reason: ErrOtherKind, Detail: fmt.Sprintf("it is of a cluster %s, this node is of one %s", with[found.Sharded], with[id.Sharded]),
-			Next: "a cluster stays what it was made as: start the node with --partitions 0 if it has none, and without that flag if it has",
+			Dir: path, Reason: ErrOtherKind, Detail: fmt.Sprintf("it belongs to a cluster %s, but this node is in a cluster %s", with[found.Sharded], with[id.Sharded]),
+			Next: "a cluster cannot change its kind: start the node with --partitions 0 if it has none, and without that flag if it has",
 		}
 	}
 	return nil
 }
 
-// What to do about a directory whose IDENTITY is from a newer program, and about one without it.
+// The advice for a directory whose IDENTITY was written by a newer program, and for a directory
+// that has lost its IDENTITY.
 const (
 	newerNext        = "start it with the newer version of holdfast that wrote it"
 	identityLostNext = "move the directory aside and start this node with an empty one and --rejoin: the other nodes, if they are a majority, " +
 		"replace its replicas; or restore IDENTITY from a backup of this directory"
 )
 
-// Founders are the nodes that the cluster began with, ascending, as the directory was told when
-// it was created; none if the node joined later, or ever had to rejoin. They count, not those
-// that it is opened with.
+// Founders returns the cluster's initial members in ascending order, as recorded when the directory
+// was created. The result is empty if the node joined later or ever had to rejoin. The recorded
+// members take precedence over those passed to Open.
 func (d *Dir) Founders() []env.NodeID { return slices.Clone(d.id.Founders) }
 
 // Level is the highest feature level that the data in the directory may have. Programs that do not
-// support it refuse the directory.
+// support it reject the directory.
 func (d *Dir) Level() uint64 { return max(d.id.Level, 1) }
 
 // Accept raises the level, durably. It may be called from any goroutine, but from one at a time,

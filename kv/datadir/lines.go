@@ -21,8 +21,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 
-// seal makes the content of a file: a head with the version, lines, and the checksum of all
-// of that. It is text, so that a person can read it.
+// seal builds the content of a file: a header with the version, the lines, and a checksum of both.
+// The format is text, so that people can read it.
 func seal(name string, lines []string) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "holdfast %s %d\n", name, formatVersion)
@@ -34,7 +34,7 @@ func seal(name string, lines []string) []byte {
 	return fmt.Appendf(body, "crc32c %08x\n", checksum(body))
 }
 
-// unseal checks a content and returns its lines.
+// unseal verifies the content of a file and returns its lines.
 func unseal(name string, data []byte) ([]string, error) {
 	text, complete := strings.CutSuffix(string(data), "\n")
 	lines := strings.Split(text, "\n")
@@ -55,7 +55,7 @@ func unseal(name string, data []byte) ([]string, error) {
 }
 
 // readLines returns the lines of a file of the directory; found is false if there is none. Errors:
-// ErrDamaged, ErrNewerFormat, those of the file system.
+// ErrDamaged, ErrNewerFormat, and file system errors.
 func readLines(files env.FS, dir, name string) (lines []string, found bool, err error) {
 	data, err := readSmallFile(files, files.PathJoin(dir, name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -74,7 +74,8 @@ func writeLines(files env.FS, dir, name string, lines []string) error {
 	return env.ReplaceFile(files, files.PathJoin(dir, name), seal(name, lines))
 }
 
-// updateLines leaves a file alone that says the same already, though it may not be durable.
+// updateLines is like writeLines, but skips a file that already has this content, even though it
+// may not be durable.
 func updateLines(files env.FS, dir, name string, lines []string) error {
 	if old, err := readSmallFile(files, files.PathJoin(dir, name)); err == nil && bytes.Equal(old, seal(name, lines)) {
 		return nil
@@ -86,7 +87,7 @@ func updateLines(files env.FS, dir, name string, lines []string) error {
 const peersFile = "PEERS"
 
 // ReadPeers returns the addresses that WritePeers stored last, nil if it never did. Errors:
-// ErrDamaged, ErrNewerFormat, those of the file system. They are worth a warning and no more: the
+// ErrDamaged, ErrNewerFormat, and file system errors. They only deserve a warning, because the
 // addresses are also known elsewhere.
 func ReadPeers(files env.FS, dir string) (map[env.NodeID]string, error) {
 	lines, found, err := readLines(files, dir, peersFile)

@@ -123,7 +123,7 @@ func requireSetAside(t *testing.T, fs env.FS, d *Dir) {
 	}
 }
 
-// DDIR-9, DDIR-3: Rejoin opens what is refused otherwise, an empty directory and one whose log or
+// DDIR-9, DDIR-3: Rejoin opens what is rejected otherwise, an empty directory and one whose log or
 // engine is gone, and marks it; a complete one it leaves alone. What was left of a broken one is
 // set aside.
 func TestRejoinAfterLoss(t *testing.T) {

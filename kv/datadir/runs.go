@@ -13,14 +13,14 @@ import (
 // RunsFile is the name of the file with the runs of a data directory.
 const RunsFile = "RUNS"
 
-// KeptRuns is how many earlier runs a directory remembers. A node that was down for more runs of
-// another one cannot tell whether that one's data is a copy.
+// KeptRuns is how many earlier runs a directory remembers. A node that misses more runs of a peer
+// than this cannot determine whether the peer's data is a copy.
 const KeptRuns = 256
 
-// Run is the time from one start of a node on its data directory to its end.
+// Run is the period from one start of a node on its data directory until it stops.
 type Run struct {
-	// History was drawn when the directory got its first run, Number counts its runs from then on,
-	// and ID was drawn for this one. None of them is 0.
+	// History is chosen at random for the directory's first run, Number counts the runs since then,
+	// and ID is chosen at random for this run. None of them is 0.
 	History, Number, ID uint64
 	// Durable is the number of the newest frame in the log when the run began.
 	Durable uint64
@@ -29,15 +29,16 @@ type Run struct {
 // Runs are the runs of a data directory.
 type Runs struct {
 	Current Run
-	// Past are the ids of those before, newest first, at most KeptRuns.
+	// Past are the ids of the earlier runs, newest first, at most KeptRuns.
 	Past []uint64
-	// Address is where the node said it can be reached in this run.
+	// Address is the address that the node advertised in this run.
 	Address string
 }
 
-// BeginRun notes durably that a run begins, before the node says anything to another one. moved:
-// the run before had another address. draw returns random numbers other than 0. With ErrDamaged the
-// file could not be read, and a new history has begun; with other errors no run has.
+// BeginRun durably records the start of a run, before the node sends any message to a peer. moved
+// reports whether the previous run had a different address. draw returns nonzero random numbers.
+// ErrDamaged means that the file could not be read and a new history has begun. After any other
+// error, no run has begun.
 func BeginRun(files env.FS, dir, address string, durable uint64, draw func() uint64) (r Runs, moved bool, err error) {
 	old, _, lost := ReadRuns(files, dir)
 	if lost != nil && !errors.Is(lost, ErrDamaged) {
@@ -50,7 +51,8 @@ func BeginRun(files env.FS, dir, address string, durable uint64, draw func() uin
 	return r, old.Address != "" && old.Address != address, lost
 }
 
-// Next returns the runs with one more; the first one of a directory follows the zero value.
+// Next returns the runs with one more run added. The first run of a directory follows the zero
+// value.
 func (r *Runs) Next(address string, durable uint64, draw func() uint64) Runs {
 	c := r.Current
 	next := Runs{Current: Run{History: c.History, Number: c.Number + 1, Durable: durable}, Address: address}
@@ -75,7 +77,7 @@ func (r *Runs) lines() []string {
 }
 
 // ReadRuns returns the runs of a directory, and whether there are any. Errors: ErrDamaged,
-// ErrNewerFormat, those of the file system.
+// ErrNewerFormat, and file system errors.
 func ReadRuns(files env.FS, dir string) (r Runs, found bool, err error) {
 	lines, found, err := readLines(files, dir, RunsFile)
 	if !found {
@@ -109,24 +111,24 @@ func parseRuns(lines []string) (r Runs, err error) {
 	return r, nil
 }
 
-// PeerRunsFile is the name of the file with what a node knows of the runs of others.
+// PeerRunsFile is the name of the file that records the known runs of a node's peers.
 const PeerRunsFile = "PEERRUNS"
 
 // PeerRun is the newest run of another node that a node knows of.
 type PeerRun struct {
 	Node env.NodeID
-	// Store is the number of that node's log.
+	// Store is the store id of that node's log.
 	Store uint64
-	// History, Number and ID are those of the run.
+	// History, Number and ID identify the run.
 	History, Number, ID uint64
 	// Durable is the newest frame of that log that is known to have been durable.
 	Durable uint64
-	// Address is where the node said it can be reached.
+	// Address is the address that the node advertised.
 	Address string
 }
 
-// WritePeerRuns replaces what is known of the runs of other nodes; it leaves the file alone if it
-// says the same already.
+// WritePeerRuns replaces the known runs of other nodes. It skips the write if the file already has
+// this content.
 func WritePeerRuns(files env.FS, dir string, runs []PeerRun) error {
 	lines := make([]string, 0, len(runs))
 	for _, r := range runs {
@@ -138,7 +140,7 @@ func WritePeerRuns(files env.FS, dir string, runs []PeerRun) error {
 }
 
 // ReadPeerRuns returns what WritePeerRuns stored last, nil if it never did. Errors: ErrDamaged,
-// ErrNewerFormat, those of the file system. All of them are worth a warning and no more.
+// ErrNewerFormat, and file system errors. They only deserve a warning.
 func ReadPeerRuns(files env.FS, dir string) ([]PeerRun, error) {
 	lines, found, err := readLines(files, dir, PeerRunsFile)
 	if !found {

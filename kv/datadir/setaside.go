@@ -11,11 +11,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// MarkFile is the name of the mark.
+// MarkFile is the name of the file with the rejoin mark.
 const MarkFile = "REJOIN"
 
-// KeptDamaged is how many damaged directories are kept; the oldest beyond that are deleted
-// (DDIR-5), as a disk that keeps damaging data would otherwise be filled with it.
+// KeptDamaged is how many damaged directories are kept; older directories are deleted (DDIR-5), as
+// a disk that keeps damaging data would otherwise be filled with it.
 const KeptDamaged = 3
 
 const (
@@ -23,23 +23,23 @@ const (
 	reasonFile    = "reason.txt"
 )
 
-// Mark says that a node's data was set aside or lost, and that it must rejoin its group under a new
-// replica id.
+// Mark records that a node's data was set aside or lost, and that it must rejoin its group under a
+// new replica id.
 type Mark struct {
 	// Number is the N of the damaged-N directory that holds the data; 0 if there was none
 	// to set aside.
 	Number uint64
-	// Reason says for people what was wrong.
+	// Reason is a human-readable description of what was wrong.
 	Reason string
 	// Moving: the move to damaged-N may not be complete.
 	Moving bool
-	// Store is the number of the log that was begun in the place of the old one, 0 before
-	// that: no other log may be opened as long as there is the mark (DDIR-10).
+	// Store is the store id of the log that replaces the old log, or 0 until that is chosen. No
+	// other log may be opened while the mark exists (DDIR-10).
 	Store uint64
 }
 
-// ReadMark returns the mark, and whether there is one. An unreadable one is a mark too
-// (DDIR-4). Errors: ErrNewerFormat, those of the file system.
+// ReadMark returns the mark, and whether there is one. An unreadable mark counts as a mark
+// (DDIR-4). Errors: ErrNewerFormat, and file system errors.
 func ReadMark(files env.FS, dir string) (m Mark, found bool, err error) {
 	lines, found, err := readLines(files, dir, MarkFile)
 	if found {
@@ -101,12 +101,12 @@ func next(numbers []uint64) uint64 {
 	return numbers[len(numbers)-1] + 1
 }
 
-// DamagedPath is the directory with what was set aside under a number.
+// DamagedPath returns the directory with the data that was set aside under a number.
 func DamagedPath(files env.FS, dir string, number uint64) string {
 	return files.PathJoin(dir, damagedPrefix+strconv.FormatUint(number, 10))
 }
 
-// DamagedReason says why the data in a damaged directory was set aside.
+// DamagedReason returns why the data in a damaged directory was set aside.
 func DamagedReason(files env.FS, damaged string) (string, error) {
 	reason, err := readSmallFile(files, files.PathJoin(damaged, reasonFile))
 	return strings.TrimSpace(string(reason)), err
@@ -121,7 +121,7 @@ func (d *Dir) SetAside(reason string) error {
 	return d.resume()
 }
 
-// begin notes durably what is to be done.
+// begin durably records that the data is to be set aside.
 func (d *Dir) begin(reason string) error {
 	m, found, err := ReadMark(d.files, d.path)
 	if err == nil && found && m.Moving {
@@ -140,8 +140,9 @@ func (d *Dir) begin(reason string) error {
 	return nil
 }
 
-// resume reads the mark and completes a move that is under way. IDENTITY says first that the data
-// may be missing: with the mark it is missing on purpose. It also forgets the founders (DDIR-3).
+// resume reads the mark and completes a move that is in progress. It first records in IDENTITY that
+// the data may be missing, which is intended while the mark exists, and removes the initial members
+// from it (DDIR-3).
 func (d *Dir) resume() error {
 	m, found, err := ReadMark(d.files, d.path)
 	if err != nil {
@@ -169,7 +170,7 @@ func (d *Dir) resume() error {
 	return nil
 }
 
-// move renames what is still in its place, and notes that this is done.
+// move renames the directories that have not been moved yet, and records that the move is complete.
 func (d *Dir) move() error {
 	target := DamagedPath(d.files, d.path, d.mark.Number)
 	if err := env.MakeDir(d.files, target, 0o700); err != nil {
@@ -186,7 +187,8 @@ func (d *Dir) move() error {
 		if err := d.files.Rename(d.files.PathJoin(d.path, sub), to); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		// The new name first: a crash in between may leave both names or one, never none.
+		// Sync the new name first: a crash in between may leave one name or both, but never
+		// neither.
 		if err := errors.Join(d.files.SyncDir(target), d.files.SyncDir(d.path)); err != nil {
 			return err
 		}
@@ -199,8 +201,8 @@ func (d *Dir) move() error {
 	return nil
 }
 
-// freeName is path, or path with a number if there is something already: a crash in the middle of
-// a rename may have left both names, and renaming onto the other name of the same directory does
+// freeName returns path, or path with a number appended if it already exists: a crash in the middle
+// of a rename may have left both names, and renaming onto the other name of the same directory does
 // nothing.
 func freeName(files env.FS, path string) (string, error) {
 	name := path
@@ -216,8 +218,7 @@ func freeName(files env.FS, path string) (string, error) {
 	}
 }
 
-// prune deletes the oldest damaged directories. What a bad disk does not let go of is tried again
-// the next time.
+// prune deletes the oldest damaged directories. If a deletion fails, it is retried the next time.
 func (d *Dir) prune() {
 	numbers, _ := Damaged(d.files, d.path)
 	for _, n := range numbers {

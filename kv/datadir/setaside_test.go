@@ -78,7 +78,7 @@ func TestSetAsideOfWhatIsLeft(t *testing.T) {
 	}
 }
 
-// An error of the file system is told, and the next call completes the move.
+// An error of the file system is reported, and the next call completes the move.
 func TestSetAsideReportsErrors(t *testing.T) {
 	disk := newDisk()
 	d := open(t, disk)

@@ -8,7 +8,7 @@ import (
 )
 
 // maxSmallFile is far more than any file of a data directory, other than the log and the engine,
-// ever holds.
+// ever contains.
 const maxSmallFile = 4 << 20
 
 // readSmallFile returns the content of such a file. It truncates a file that has grown beyond

@@ -9,10 +9,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
 
-// StartOptions say how to start a node from its data.
+// StartOptions specify how to start a node from its data.
 type StartOptions struct {
-	// Log needs Store, the number for a log that is created, and may bound sizes. The rest is
-	// filled in.
+	// Log must set Store, the store id for a newly created log, and may set size limits. The other
+	// fields are filled in.
 	Log wal.Options
 	// OpenEngine opens the engine in a directory.
 	OpenEngine func(dir string) (env.Engine, error)
@@ -20,20 +20,21 @@ type StartOptions struct {
 	NewNode func(d *Data) (*node.Node, error)
 }
 
-// Data is what a node stands on, and the node.
+// Data is a started node together with its log and engine.
 type Data struct {
 	Log      *wal.Log
 	Recovery *wal.Recovery
 	Engine   env.Engine
 	Node     *node.Node
-	// Start is what the node is if its log is empty.
+	// Start is how the node starts if its log is empty.
 	Start node.Start
-	// SetAside says why data was set aside, now or earlier, if the node has not rejoined since.
+	// SetAside is the reason why data was set aside, now or earlier, if the node has not rejoined
+	// since.
 	SetAside string
 }
 
-// attempts bounds how often damage is set aside in one start: new files that are damaged again
-// mean a disk that cannot be used.
+// attempts limits how often one call of Start tries to open the data. If newly created files are
+// damaged too, the disk is unusable.
 const attempts = 2
 
 // Start opens the log and the engine and starts the node. The caller closes Data when the node is
@@ -50,13 +51,14 @@ func (d *Dir) Start(o StartOptions) (*Data, error) {
 	}
 }
 
-// errPutBack: an old log may have forgotten what the node promised since.
-var errPutBack = errors.New("this is not the log that was begun when the data was set aside: somebody put another one, perhaps " +
+// errLogReplaced means that the log was replaced. An old log may lack votes and acknowledgements
+// that the node has sent since.
+var errLogReplaced = errors.New("this is not the log that was begun when the data was set aside: somebody put another one, perhaps " +
 	"an old copy, in its place")
 
-// isDamage tells whether what is on the disk lost something that had been durable.
+// isDamage reports whether err means that durable state has been lost.
 func isDamage(err error) bool {
-	return node.IsDamage(err) || errors.Is(err, env.ErrCorrupt) || errors.Is(err, errPutBack)
+	return node.IsDamage(err) || errors.Is(err, env.ErrCorrupt) || errors.Is(err, errLogReplaced)
 }
 
 func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
@@ -69,7 +71,7 @@ func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
 	log.MustExist = d.mustHaveLog()
 	if d.mark != nil {
 		data.Start, data.SetAside = node.StartRejoin, d.mark.Reason
-		if d.mark.Store == 0 { // it is noted before the log is created
+		if d.mark.Store == 0 { // record it before the log is created
 			d.mark.Store = log.Store
 			if err := WriteMark(d.files, d.path, *d.mark); err != nil {
 				return nil, ioError(d.path, "mark", err)
@@ -81,7 +83,7 @@ func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
 		return nil, err
 	}
 	if d.mark != nil && data.Recovery.Store != log.Store {
-		err = fmt.Errorf("%w in %s", errPutBack, log.Dir)
+		err = fmt.Errorf("%w in %s", errLogReplaced, log.Dir)
 	} else {
 		err = d.startNode(o, data)
 	}
@@ -91,13 +93,13 @@ func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
 	return data, nil
 }
 
-// mustHaveLog tells whether there was a log, in whose place no other one may be created.
+// mustHaveLog reports whether a log has existed, so that no new log may be created in its place.
 func (d *Dir) mustHaveLog() bool { return d.state == stateReady && d.mark == nil }
 
 func (d *Dir) startNode(o *StartOptions, data *Data) error {
 	engine, err := o.OpenEngine(d.EnginePath())
 	if err != nil {
-		return err // what was returned beside it is not an engine
+		return err // the engine that was returned with the error is not usable
 	}
 	data.Engine = engine
 	if data.Node, err = o.NewNode(data); err != nil {
@@ -107,8 +109,9 @@ func (d *Dir) startNode(o *StartOptions, data *Data) error {
 		return err
 	}
 	if d.mark != nil && !data.Node.Rejoining() && data.Node.Remembers() {
-		// It is taken back, and its log knows of a replica: it is an ordinary node again. One whose
-		// log is empty might take itself for a founder whose cluster is still to begin.
+		// The node has been readmitted and its log contains a replica, so it is an ordinary node
+		// again. A node with an empty log might mistake itself for an initial member that has yet
+		// to bootstrap.
 		data.SetAside = ""
 		return d.rejoined()
 	}
@@ -131,8 +134,8 @@ func (d *Data) Close() error {
 	return errors.Join(errs...)
 }
 
-// Failed is called with the reason for which a node stopped serving by itself, before it is closed:
-// damage that was found while it ran is remembered for the next start.
+// Failed is called with the error that made a node stop serving, before the node is closed. Damage
+// that was found while the node ran is recorded for the next start.
 func (d *Dir) Failed(reason error) error {
 	if reason == nil || !isDamage(reason) {
 		return nil

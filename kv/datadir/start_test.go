@@ -144,9 +144,9 @@ func TestDamageIsSetAsideAndTheNodeRejoins(t *testing.T) {
 	}
 }
 
-// Goal: DDIR-10, as long as a node has not come back, no other log than the one it began after the
-// loss is opened: an old one may have forgotten promises. Method: put the log that was set aside,
-// which is sound, back in its place.
+// Goal: DDIR-10, until a node has rejoined, only the log that it created after the loss is opened,
+// since an old log may lack votes and acknowledgements. Method: put the log that was set aside,
+// which is intact, back in its place.
 func TestLogThatWasPutBackIsNotOpened(t *testing.T) {
 	disk := used(t)
 	names, err := disk.List(dir + "/engine")
@@ -166,7 +166,7 @@ func TestLogThatWasPutBackIsNotOpened(t *testing.T) {
 	require.NotEmpty(t, files(disk, "/data/damaged-2/wal"))
 }
 
-// Goal: DDIR-9, a log that must be there, and is not, is refused before another takes its place,
+// Goal: DDIR-9, a log that must be there, and is not, is rejected before another takes its place,
 // which would pass for the old one at the next start; a node that rejoins may begin one. Method:
 // start twice without one, then with Rejoin.
 func TestMissingLogIsNotCreatedAgain(t *testing.T) {
@@ -199,9 +199,9 @@ func files(disk *netsim.Disk, dirs ...string) map[string]string {
 	return found
 }
 
-// Goal: DDIR-9, DISK-15: without a log, a node is what it was told to be; with the mark it never
-// bootstraps. Method: all kinds of starts.
-func TestNodeWithoutALogIsWhatItWasToldToBe(t *testing.T) {
+// Goal: DDIR-9, mutant DISK-15: without a log, a node starts as configured, but with the mark it
+// never bootstraps. Method: all kinds of starts.
+func TestNodeWithoutALogStartsAsConfigured(t *testing.T) {
 	for want, tell := range map[node.Start]func(o *starting){
 		node.StartBootstrap: func(*starting) {},
 		node.StartAsIs:      func(o *starting) { o.Identity.Founders = nil },
@@ -221,9 +221,9 @@ func TestNodeWithoutALogIsWhatItWasToldToBe(t *testing.T) {
 	}
 }
 
-// Goal: DDIR-3, the mark goes only when the new replica is a member by a committed configuration.
-// Method: a log with a replica of whose configuration that is not so, then one of which it is.
-func TestMarkGoesWhenTheNewReplicaIsThereForGood(t *testing.T) {
+// Goal: DDIR-3, the mark is removed only when the new replica is a member of a committed
+// configuration. Method: a log in which it is not, then a log in which it is.
+func TestMarkIsRemovedWhenTheNewReplicaIsCommitted(t *testing.T) {
 	disk := newDisk()
 	o := options(disk)
 	o.Rejoin = true
@@ -255,8 +255,8 @@ func TestMarkGoesWhenTheNewReplicaIsThereForGood(t *testing.T) {
 	require.Equal(t, id, d.Node.Replica(0).ID())
 }
 
-// Goal: DDIR-11, what is no damage changes nothing. Method: input errors, another's data, a check
-// that refuses, a node that does not start.
+// Goal: DDIR-11, an error other than damage changes nothing. Method: read errors, another node's
+// data, a check that fails, and a node that does not start.
 func TestOtherErrorsChangeNothing(t *testing.T) {
 	for name, spoil := range map[string]func(o *starting, disk *netsim.Disk){
 		"input": func(_ *starting, disk *netsim.Disk) {

@@ -1,18 +1,17 @@
-// Package env holds the seams between Holdfast's decisions and the world they
-// run in: time, randomness, the network, off-loop work, files and the storage
-// engine. It contains interfaces, plain types, and what every user of an FS needs.
+// Package env defines the interfaces between Holdfast's deterministic core and its environment:
+// time, randomness, the network, off-loop work, files and the storage engine. It contains
+// interfaces, plain types, and a few helpers for users of an FS.
 //
-// Everything above these seams (raft, kv/machine, kv/replica, kv/node,
-// kv/client's core) is single-threaded and deterministic: it is called by one
-// event loop, never starts a goroutine, never reads a clock and never blocks.
-// Two families of implementations exist:
+// Everything above these interfaces (raft, kv/machine, kv/replica, kv/node, kv/client's core) is
+// single-threaded and deterministic: it is called by one event loop, never starts a goroutine,
+// never reads a clock and never blocks. Two families of implementations exist:
 //
 //   - production: kv/osio (clock, loop, lanes, files), kv/grpcio (transport),
 //     kv/storage (engine);
 //   - simulation: testsuite/cluster on netsim (virtual time, simulated network and
 //     disks), kv/storage/memory (engine).
 //
-// Contract, by number:
+// # Invariants
 //
 //	ENV-1  All methods of Host are called on the event loop and return without blocking.
 //	ENV-2  Every call back into the node (Tick, Receive, Job.Done, ...) is made
@@ -22,8 +21,8 @@
 //	ENV-4  After a crash nothing is called back: a Job may have run without Done.
 //	ENV-5  Messages may be lost, duplicated, delayed and reordered, never altered:
 //	       a transport checks what it carries.
-//	ENV-6  A transport that finds that the address of a node refuses new connections
-//	       says so to its own node: the process there has probably ended. That may
-//	       never come, come late, repeatedly or falsely. Nothing else is a sign: a
-//	       connection also breaks, and a node is silent, when only the network fails.
+//	ENV-6  A transport that finds that a node's address refuses new connections notifies its own
+//	       node, since the process at that address has probably exited. This notification may be
+//	       missing, late, repeated or false. No other event is treated as such a sign: connections
+//	       also break, and nodes fall silent, when only the network fails.
 package env

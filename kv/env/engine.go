@@ -3,8 +3,8 @@ package env
 import "errors"
 
 // ErrCorrupt is wrapped by the errors of an Engine whose files are damaged: checksums that do not
-// match, contents that make no sense, missing files. A failing or full disk, or another version, is
-// not damage. A replica on such an engine has lost durable state, and restarting does
+// match, malformed contents or missing files. A failing or full disk, or an unsupported format
+// version, is not damage. A replica on such an engine has lost durable state, and restarting does
 // not help.
 var ErrCorrupt = errors.New("the files are damaged")
 
@@ -17,8 +17,8 @@ type Reader interface {
 	Scan(lo, hi []byte, fn func(key, value []byte) bool) error
 }
 
-// Batch collects writes that are applied atomically: after a crash either all
-// or none of them are there, and never without all earlier batches.
+// Batch collects writes that are applied atomically: after a crash either all or none of them are
+// present, and a batch survives only if all earlier batches do.
 type Batch interface {
 	// Set stores value under key, which has at least one byte.
 	Set(key, value []byte)
@@ -35,8 +35,8 @@ type Batch interface {
 // choice) on. What survives is always a prefix of the applied batches; the Raft log
 // is the redo log for the rest.
 //
-// An Engine is safe for concurrent readers, writers and flushes; writers that work at the
-// same time write different keys.
+// An Engine is safe for concurrent readers, writers and flushes; concurrent writers must write
+// different keys.
 type Engine interface {
 	Reader
 	// NewBatch returns an empty batch.
@@ -52,9 +52,10 @@ type Engine interface {
 	Close() error
 }
 
-// Snapshot is a consistent read view of an Engine at one point in time. It may be read beside all
-// calls of the engine but Close, and holds up no flush; the engine keeps what it can see until
-// it is closed. A Scan that stopped is resumed by another Scan that starts after the last key.
+// Snapshot is a consistent read view of an Engine at one point in time. It may be read concurrently
+// with any engine call except Close, and does not block flushes. The engine retains the data that
+// the snapshot can see until the snapshot is closed. A Scan that stopped is resumed by another Scan
+// that starts after the last key.
 type Snapshot interface {
 	Reader
 	// ScanBack is Scan in descending order.
@@ -64,25 +65,26 @@ type Snapshot interface {
 
 // Sizer is implemented by engines that can estimate how much they hold without reading it.
 type Sizer interface {
-	// Size is about how many bytes the pairs in [lo, hi) take; what is not durable yet may be
-	// missing.
+	// Size estimates how many bytes the pairs in [lo, hi) take. Data that is not yet durable may
+	// not be counted.
 	Size(lo, hi []byte) (uint64, error)
 }
 
-// Reclaimer is what an Engine also is that can be asked to give back disk space.
+// Reclaimer is implemented by engines that can be asked to free disk space.
 type Reclaimer interface {
-	// Reclaim says that [lo, hi) was permanently deleted. It returns at once; most of the space is
-	// given back within half a minute.
+	// Reclaim notifies the engine that [lo, hi) was permanently deleted. It returns immediately,
+	// and most of the space is freed within half a minute.
 	Reclaim(lo, hi []byte)
 }
 
-// RowCache keeps rows in memory that state machines have read or written, beside an Engine.
+// RowCache caches, in front of an Engine, the rows that state machines have read or written.
 type RowCache interface {
 	// View returns an empty view, for the state of one machine.
 	View() RowView
 }
 
-// RowView has rows of one state machine, which makes one call at a time. It may forget any of them.
+// RowView holds the cached rows of one state machine, which makes one call at a time. Any row may
+// be evicted.
 type RowView interface {
 	// Get returns a copy of the value.
 	Get(key []byte) (version uint64, value []byte, found bool)

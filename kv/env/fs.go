@@ -6,30 +6,30 @@ import (
 	"io/fs"
 )
 
-// FS is the file system that holds a node's data. Errors wrap those of io/fs, such as
-// fs.ErrNotExist. Names are made with PathJoin.
+// FS is the file system that holds a node's data. Errors wrap the errors of io/fs, such as
+// fs.ErrNotExist. Names are built with PathJoin.
 type FS interface {
-	// Create makes an empty file. It replaces a file of that name, which stays as it is for those
-	// who have it open.
+	// Create creates an empty file. It replaces an existing file with that name, which remains
+	// unchanged for anyone who has it open.
 	Create(name string) (File, error)
 	// Open opens a file for reading.
 	Open(name string) (File, error)
-	// OpenReadWrite opens a file for reading and writing, and creates it if need be.
+	// OpenReadWrite opens a file for reading and writing, and creates it if necessary.
 	OpenReadWrite(name string) (File, error)
-	// Remove removes a file or an empty directory; RemoveAll also what is in it.
+	// Remove removes a file or an empty directory. RemoveAll also removes a directory's contents.
 	Remove(name string) error
 	RemoveAll(name string) error
 	// Rename replaces a file that has the new name.
 	Rename(oldname, newname string) error
 	// MkdirAll creates a directory with its missing parents.
 	MkdirAll(dir string, perm fs.FileMode) error
-	// SyncDir makes the names in a directory durable: what was created, renamed and removed.
+	// SyncDir makes the creations, renames and removals in a directory durable.
 	SyncDir(dir string) error
 	// List returns the names in a directory, in any order.
 	List(dir string) ([]string, error)
 	Stat(name string) (fs.FileInfo, error)
-	// Lock locks a file for this process, and creates it if need be. Close gives the lock up; so
-	// does the end of the process.
+	// Lock locks a file for this process, and creates it if necessary. The lock is released by
+	// Close or when the process exits.
 	Lock(name string) (io.Closer, error)
 
 	PathJoin(elem ...string) string
@@ -62,8 +62,8 @@ func ReadFile(files FS, name string) ([]byte, error) {
 // TempSuffix ends the names of files that ReplaceFile has not finished.
 const TempSuffix = ".tmp"
 
-// ReplaceFile gives a file a new content, durably. After a crash it has the old content or the new
-// one.
+// ReplaceFile atomically and durably replaces the content of a file. After a crash the file has
+// either the old or the new content.
 func ReplaceFile(files FS, name string, data []byte) error {
 	f, err := files.Create(name + TempSuffix)
 	if err != nil {
@@ -81,8 +81,8 @@ func ReplaceFile(files FS, name string, data []byte) error {
 	return files.SyncDir(files.PathDir(name))
 }
 
-// MakeDir creates a directory with its missing parents, durably. The name of one that is there may
-// not be durable yet, and is synced too.
+// MakeDir creates a directory with its missing parents, durably. The name of an existing directory
+// may not be durable yet, so it is synced too.
 func MakeDir(files FS, dir string, perm fs.FileMode) error {
 	var parents []string
 	for at := dir; files.PathDir(at) != at; {

@@ -38,16 +38,16 @@ type Rand interface {
 	Int64N(n int64) int64
 }
 
-// Channel names a stream of messages to a node. What waits on one channel holds up none
-// of the others; messages of different channels may overtake each other.
+// Channel names a stream of messages to a node. A backlog on one channel does not block the others,
+// and messages on different channels may overtake each other.
 type Channel int
 
 const (
-	// ChannelControl carries what is small and urgent: votes, heartbeats, answers.
+	// ChannelControl carries small, urgent messages: votes, heartbeats and responses.
 	ChannelControl Channel = iota
 	// ChannelLog carries log entries, and their acknowledgements while entries are small.
 	ChannelLog
-	// ChannelSnapshot carries snapshots.
+	// ChannelSnapshot carries Raft snapshots.
 	ChannelSnapshot
 	// NumChannels is the number of channels.
 	NumChannels
@@ -74,11 +74,11 @@ type Transport interface {
 	Send(to NodeID, channel Channel, payload []byte)
 }
 
-// LateTransport is what a Host also is if it can send messages that are encoded later, so that
-// large ones are not copied on the loop.
+// LateTransport is implemented by a Host that can send messages that are encoded later, so that
+// large messages are not copied on the loop.
 type LateTransport interface {
-	// SendLate is like Send of what encode appends to dst, at most size bytes. encode is called at
-	// most once, at any time and from any goroutine.
+	// SendLate is like Send, but the payload is what encode appends to dst, at most size bytes.
+	// encode is called at most once, at any time and from any goroutine.
 	SendLate(to NodeID, channel Channel, size int, encode func(dst []byte) []byte)
 }
 
@@ -93,8 +93,8 @@ const (
 	LaneApply
 	// LaneFetch carries reads of older log entries for slow followers.
 	LaneFetch
-	// LaneSnapshot carries what is slow and can wait: flushes of the engine, and the reading
-	// and staging of snapshots.
+	// LaneSnapshot carries slow work that can wait: flushes of the engine, and the reading and
+	// staging of Raft snapshots.
 	LaneSnapshot
 	moreApplyLanes
 	// NumLanes is the number of lanes.
@@ -158,7 +158,7 @@ type Timer interface {
 	Arm(at Instant)
 }
 
-// Host is all that one node stands on.
+// Host is the complete environment of one node.
 type Host interface {
 	Clock
 	Timer
@@ -169,14 +169,14 @@ type Host interface {
 // Program is what an event loop drives: a node, or a client. The loop, real
 // or simulated, owns it and calls it from one goroutine.
 type Program interface {
-	// Receive hands in one message from the network. The program owns payload.
+	// Receive delivers one message from the network. The program owns payload.
 	Receive(from NodeID, payload []byte)
-	// Tick is the answer to Timer.Arm. It may come late, and may come although
-	// nothing is due.
+	// Tick is called in response to Timer.Arm. It may come late, and may come although nothing is
+	// due.
 	Tick()
-	// Turn ends a turn of the loop: it is called after one or more calls of
-	// Receive, Tick, Job.Done or other inputs, when no further input is waiting.
-	// The program does here what is worth doing once for all of them: proposes a
-	// batch, sends, hands work to lanes, arms its timer.
+	// Turn ends a turn of the loop: it is called after one or more calls of Receive, Tick, Job.Done
+	// or other inputs, when no further input is waiting. Here the program does the work that can be
+	// batched across these inputs: it proposes entries, sends messages, submits jobs to lanes and
+	// arms its timer.
 	Turn()
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// alarm is the loop's timer: one deadline over one time.Timer. A node moves its
-// deadline often and mostly further away, so the time.Timer is only touched
-// when the loop goes to sleep and the deadline is earlier than what is set; one
-// that fires too early finds nothing due and is set again.
+// alarm is the loop's timer: one deadline over one time.Timer. A node moves its deadline often and
+// mostly further away, so the time.Timer is only touched when the loop goes to sleep and the
+// deadline is earlier than its current setting. If it fires too early, nothing is due and it is set
+// again.
 type alarm struct {
 	timer    *time.Timer
 	deadline env.Instant
@@ -34,8 +34,8 @@ func (a *alarm) due(now env.Instant) bool {
 	return true
 }
 
-// wait returns the channel that wakes the loop for the deadline; nil, which
-// blocks permanently, if there is none.
+// wait returns the channel that wakes the loop for the deadline; nil, which blocks forever, if
+// there is none.
 func (a *alarm) wait(now env.Instant) <-chan time.Time {
 	if a.deadline < a.set {
 		a.timer.Reset(a.deadline.Sub(now))

@@ -2,7 +2,7 @@
 
 package osio
 
-// Allocate returns memory full of zeros.
+// Allocate returns zeroed memory.
 func Allocate(size int) ([]byte, error) { return make([]byte, max(size, 0)), nil }
 
 // Free releases what Allocate returned.

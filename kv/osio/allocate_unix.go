@@ -4,8 +4,8 @@ package osio
 
 import "golang.org/x/sys/unix"
 
-// Allocate returns memory outside Go's heap, full of zeros. It takes space once it is written. Free
-// gives it back.
+// Allocate returns zeroed memory outside Go's heap. Pages take physical memory only once they are
+// written. Free releases the memory.
 func Allocate(size int) ([]byte, error) {
 	if size <= 0 {
 		return nil, nil

@@ -20,9 +20,9 @@ type Clock struct {
 	elapsed func() time.Duration
 }
 
-// NewSuspensionClock returns a clock that continues while the machine is suspended, which leader
-// leases need (raft.Config.LeaseReads): a leader that slept must know that its lease is over. It
-// fails with ErrNoSuspensionClock, or the system's error.
+// NewSuspensionClock returns a clock that continues while the machine is suspended, which read
+// leases need (raft.Config.LeaseReads): a leader that slept must know that its read lease has
+// expired. It fails with ErrNoSuspensionClock, or the system's error.
 func NewSuspensionClock() (Clock, error) {
 	begin, err := bootTime()
 	if err != nil {

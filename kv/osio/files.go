@@ -17,7 +17,7 @@ import (
 // RealFS is the file system of the operating system.
 func RealFS() env.FS { return storage.Files(realFS{vfs.Default}) }
 
-// realFS repeats calls that a signal interrupted, as the os package does with most of them:
+// realFS retries calls that a signal interrupted, as the os package does with most of them:
 // vfs.Default makes some system calls by itself.
 type realFS struct{ vfs.FS }
 
@@ -26,21 +26,21 @@ func (f realFS) Unwrap() vfs.FS { return f.FS }
 
 // Create implements vfs.FS.
 func (f realFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return steady(f.FS.Create(name, category))
+	return withRetries(f.FS.Create(name, category))
 }
 
 // Open implements vfs.FS.
 func (f realFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	return steady(f.FS.Open(name, opts...))
+	return withRetries(f.FS.Open(name, opts...))
 }
 
 // OpenReadWrite implements vfs.FS.
 func (f realFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	return steady(f.FS.OpenReadWrite(name, category, opts...))
+	return withRetries(f.FS.OpenReadWrite(name, category, opts...))
 }
 
 // OpenDir implements vfs.FS.
-func (f realFS) OpenDir(name string) (vfs.File, error) { return steady(f.FS.OpenDir(name)) }
+func (f realFS) OpenDir(name string) (vfs.File, error) { return withRetries(f.FS.OpenDir(name)) }
 
 // Lock implements vfs.FS. Within a process vfs.Default distinguishes locks by name, of which a
 // directory may have several.
@@ -52,34 +52,34 @@ func (f realFS) Lock(name string) (lock io.Closer, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = uninterrupted(func() error {
+	err = retryOnEINTR(func() error {
 		lock, err = f.FS.Lock(filepath.Join(dir, filepath.Base(name)))
 		return err
 	})
 	return lock, err
 }
 
-func steady(f vfs.File, err error) (vfs.File, error) {
+func withRetries(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return steadyFile{f}, nil
+	return retryingFile{f}, nil
 }
 
-// steadyFile repeats what a signal interrupted. A sync that ends with EINTR was not complete and
-// has not failed: the pages that were not written are still dirty, and an error of the disk is
-// still to be reported, as EIO, ENOSPC or EDQUOT. Those are final.
-type steadyFile struct{ vfs.File }
+// retryingFile retries calls that a signal interrupted. A sync that returns EINTR has neither
+// completed nor failed: the unwritten pages are still dirty, and a disk error will still be
+// reported as EIO, ENOSPC or EDQUOT. Those errors are final.
+type retryingFile struct{ vfs.File }
 
 // Sync implements vfs.File.
-func (f steadyFile) Sync() error { return uninterrupted(f.File.Sync) }
+func (f retryingFile) Sync() error { return retryOnEINTR(f.File.Sync) }
 
 // SyncData implements vfs.File.
-func (f steadyFile) SyncData() error { return uninterrupted(f.File.SyncData) }
+func (f retryingFile) SyncData() error { return retryOnEINTR(f.File.SyncData) }
 
 // SyncTo implements vfs.File.
-func (f steadyFile) SyncTo(length int64) (full bool, err error) {
-	err = uninterrupted(func() error {
+func (f retryingFile) SyncTo(length int64) (full bool, err error) {
+	err = retryOnEINTR(func() error {
 		full, err = f.File.SyncTo(length)
 		return err
 	})
@@ -87,11 +87,11 @@ func (f steadyFile) SyncTo(length int64) (full bool, err error) {
 }
 
 // Preallocate implements vfs.File.
-func (f steadyFile) Preallocate(offset, length int64) error {
-	return uninterrupted(func() error { return f.File.Preallocate(offset, length) })
+func (f retryingFile) Preallocate(offset, length int64) error {
+	return retryOnEINTR(func() error { return f.File.Preallocate(offset, length) })
 }
 
-func uninterrupted(call func() error) error {
+func retryOnEINTR(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, syscall.EINTR) {
 			return err
@@ -99,9 +99,9 @@ func uninterrupted(call func() error) error {
 	}
 }
 
-// ReadFS is RealFS for programs that only read a stopped node's directory, and perhaps may do no
-// more: where they cannot write a lock file, they lock it as one of several readers. A node that
-// runs, or starts meanwhile, excludes them all the same.
+// ReadFS is like RealFS, for programs that only read a stopped node's directory and may lack write
+// permission. If they cannot write a lock file, they take a shared lock on it. That lock still
+// conflicts with a node that is running or starts in the meantime.
 func ReadFS() env.FS { return storage.Files(readFS{realFS{vfs.Default}}) }
 
 type readFS struct{ realFS }
@@ -109,7 +109,7 @@ type readFS struct{ realFS }
 // Lock implements vfs.FS.
 func (f readFS) Lock(name string) (io.Closer, error) {
 	lock, err := f.realFS.Lock(name)
-	// With a path it is the opening that failed, and not the locking.
+	// A PathError means that opening the file failed, not locking it.
 	if _, opening := errors.AsType[*fs.PathError](err); !opening || !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS) {
 		return lock, err
 	}
@@ -118,7 +118,7 @@ func (f readFS) Lock(name string) (io.Closer, error) {
 		return io.NopCloser(nil), nil // nobody ever locked it
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("it takes the permission to read %s: %w", name, err)
+		return nil, fmt.Errorf("permission to read %s is required: %w", name, err)
 	}
 	return shared, err
 }

@@ -34,9 +34,9 @@ func (f *interrupted) SyncData() error                { return f.answer() }
 func (f *interrupted) SyncTo(int64) (bool, error)     { err := f.answer(); return err == nil, err }
 func (f *interrupted) Preallocate(int64, int64) error { return f.answer() }
 
-// Goal: a signal that interrupts a sync is no failure, and an error of the disk is final: it is
-// reported the first time and not tried again. Method: files whose calls end with EINTR, then with
-// each outcome.
+// Goal: a signal that interrupts a sync is not a failure, and an error of the disk is final: it is
+// reported the first time and not retried. Method: files whose calls end with EINTR, then with each
+// outcome.
 func TestInterruptedSyncsAreRepeated(t *testing.T) {
 	for _, want := range []error{nil, syscall.EIO, syscall.ENOSPC, syscall.EDQUOT} {
 		for name, call := range map[string]func(f vfs.File) error{
@@ -46,7 +46,7 @@ func TestInterruptedSyncsAreRepeated(t *testing.T) {
 			"Preallocate": func(f vfs.File) error { return f.Preallocate(0, 5) },
 		} {
 			inner := &interrupted{times: 3, err: want}
-			f, err := steady(inner, nil)
+			f, err := withRetries(inner, nil)
 			require.NoError(t, err)
 			require.Equal(t, want, call(f), name)
 			require.Equal(t, 4, inner.calls, name)
@@ -66,7 +66,7 @@ func TestFilesOfTheRealFileSystemAreSteady(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("x"), 0o600))
 		f, err := open()
 		require.NoError(t, err, name)
-		require.IsType(t, steadyFile{}, f, name)
+		require.IsType(t, retryingFile{}, f, name)
 		require.NoError(t, f.SyncData(), name)
 		require.NoError(t, f.Close(), name)
 	}

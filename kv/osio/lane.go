@@ -6,15 +6,15 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// maxLaneJobs is the number of jobs a lane holds before Submit takes it for a
-// caller that lost count: callers bound what they have outstanding.
+// maxLaneJobs is the number of queued jobs at which Submit panics. Callers must bound their
+// outstanding jobs, so reaching it is a bug.
 const maxLaneJobs = 1 << 16
 
 // lane runs the jobs of one env.Lane on one goroutine, first in, first out.
 type lane struct {
 	name env.Lane
 	jobs *mailbox[env.Job]
-	// done takes each job after its Run, in order.
+	// done is called for each job after its Run, in order.
 	done func(env.Job)
 }
 

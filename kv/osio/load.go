@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// fullReads is how many bytes a second from disk count as a load of 100 percent. So many are
-	// read only where the data in use does not fit into memory.
+	// fullReads is the disk read rate, in bytes per second, that counts as a load of 100 percent.
+	// It is reached only if the working set does not fit in memory.
 	fullReads = 16 << 20
-	// usualSpeed is the assumed speed of a network interface that reports none, in Mbit/s.
-	usualSpeed = 1000
+	// defaultSpeed is the assumed speed of a network interface that reports none, in Mbit/s.
+	defaultSpeed = 1000
 )
 
 // Meter measures how busy a node is. Its methods must not be called concurrently.
@@ -24,29 +24,31 @@ type Meter struct {
 	last      usage
 }
 
-// usage is what was used up to a time.
+// usage is the cumulative resource usage at a point in time.
 type usage struct {
 	at time.Time
-	// processor is the time of this process on all processors, read what it read from disk.
+	// processor is the CPU time of this process, and read is the number of bytes it has read from
+	// disk.
 	processor time.Duration
 	read      int64
-	// requested is what requests read from files, on disk or in the system's cache.
+	// requested is the number of bytes that requests have read from files, whether from disk or
+	// from the page cache.
 	requested int64
 	// sent are the bytes that the machine sent, by network interface.
 	sent map[string]int64
 }
 
 // NewMeter returns a meter that starts now. requested returns how many bytes requests have read
-// from files so far. No more than that counts as load of the disk: compactions and restarts read as
-// much whoever leads.
+// from files so far. Only that much counts as disk load, because compactions and restarts read the
+// same amount no matter which node leads.
 func NewMeter(requested func() int64) *Meter {
 	m := &Meter{root: os.DirFS("/"), requested: requested}
 	m.last = m.usage()
 	return m
 }
 
-// Load returns how much of its processors, its disk or its network the node has used since the last
-// call, whichever is most: 1 to 100 percent. It is 0 where the system does not report it.
+// Load returns the node's utilization since the last call, from 1 to 100 percent: the highest of
+// its CPU, disk and network utilization. It is 0 if the system does not report it.
 func (m *Meter) Load() int {
 	now := m.usage()
 	if now.processor == 0 {
@@ -80,7 +82,7 @@ func (m *Meter) since(now *usage, processors int) float64 {
 	return load / seconds
 }
 
-// sentBytes reads what each network interface has sent, except the loopback. proc(5) has the
+// sentBytes reads what each network interface has sent, except the loopback. proc(5) describes the
 // format.
 func sentBytes(root fs.FS) map[string]int64 {
 	sent := map[string]int64{}
@@ -98,5 +100,5 @@ func speed(root fs.FS, name string) int64 {
 	if s := value(root, "sys/class/net/"+name+"/speed", ""); s > 0 {
 		return s
 	}
-	return usualSpeed
+	return defaultSpeed
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Goal: the load is that of what is used most. Method: files as Linux writes them.
-func TestLoadIsThatOfWhatIsUsedMost(t *testing.T) {
+// Goal: the load is the utilization of the busiest resource. Method: files as Linux writes them.
+func TestLoadIsTheHighestUtilization(t *testing.T) {
 	const interfaces = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 9999999999 1633    0    0    0     0          0         0 99999999999 1633    0    0    0     0       0          0
@@ -44,7 +44,7 @@ func TestLoadIsThatOfWhatIsUsedMost(t *testing.T) {
 // Goal: the load of a real process is in its range.
 func TestLoadOfThisProcess(t *testing.T) {
 	if processorTime() == 0 {
-		t.Skip("this system does not tell")
+		t.Skip("this system does not report the load")
 	}
 	m := NewMeter(func() int64 { return 0 })
 	for range 3 {

@@ -72,8 +72,8 @@ func (l *Loop) SendLate(to env.NodeID, channel env.Channel, size int, encode fun
 	l.transport.Send(to, channel, encode(make([]byte, 0, size)))
 }
 
-// Arm asks for one Tick at or soon after the instant; it replaces any earlier
-// request. Only on the loop.
+// Arm asks for one Tick at or soon after the instant; it replaces any earlier request. It must be
+// called on the loop.
 func (l *Loop) Arm(at env.Instant) { l.timer.arm(at) }
 
 // Submit queues a job on its lane.
@@ -84,10 +84,9 @@ func (l *Loop) Submit(lane env.Lane, job env.Job) {
 	l.lanes[lane].submit(job)
 }
 
-// Post queues fn to be called on the loop and returns at once, from any
-// goroutine. It reports whether fn was queued: false says that the loop is
-// closed and fn is never called. A queued fn is not called either if the loop
-// closes first.
+// Post queues fn to be called on the loop and returns at once, from any goroutine. It reports
+// whether fn was queued: false means that the loop is closed and fn is never called. A queued fn is
+// not called either if the loop closes first.
 func (l *Loop) Post(fn func()) bool { return l.inbox.put(event{fn: fn}) > 0 }
 
 // Call runs fn on the loop and waits until it returned. It must not be called on the
@@ -113,8 +112,8 @@ func (l *Loop) Call(ctx context.Context, fn func()) error {
 	}
 }
 
-// AtTurnEnd has fn called once at the end of the current turn, after the
-// program's Turn. Only on the loop.
+// AtTurnEnd arranges for fn to be called once at the end of the current turn, after the program's
+// Turn. It must be called on the loop.
 func (l *Loop) AtTurnEnd(fn func()) { l.turnEnd = append(l.turnEnd, fn) }
 
 // Run drives the program on the calling goroutine until Close. It may be
@@ -142,7 +141,8 @@ func (l *Loop) Run(program env.Program) {
 	close(l.stopped)
 }
 
-// labelled runs fn with the label "work" in CPU profiles, which shows what one goroutine must do.
+// labelled runs fn with the label "work" in CPU profiles, so that profiles can be broken down by
+// goroutine.
 func labelled(work string, fn func()) {
 	pprof.Do(context.Background(), pprof.Labels("work", work), func(context.Context) { fn() })
 }
@@ -150,7 +150,7 @@ func labelled(work string, fn func()) {
 // turns runs turn after turn until the inbox is closed.
 func (l *Loop) turns(program env.Program) {
 	for {
-		runtime.Gosched() // whoever is ready to run gets into this turn
+		runtime.Gosched() // let runnable goroutines add their events to this turn
 		events, open := l.inbox.takeAll()
 		if !open {
 			return

@@ -172,8 +172,8 @@ func TestIdleLoopTakesNoTurns(t *testing.T) {
 	require.Equal(t, before+1, after)
 }
 
-// OSIO-4: after Close nothing runs: a running job is waited for, those behind it are dropped, its
-// Done is not called, and Post and Call refuse.
+// OSIO-4: after Close nothing runs: a running job is waited for, the jobs queued after it are
+// dropped, its Done is not called, and Post and Call fail.
 func TestCloseStopsEverything(t *testing.T) {
 	loop := NewLoop(nil)
 	ended := make(chan struct{})

@@ -2,9 +2,8 @@ package osio
 
 import "sync"
 
-// mailbox is an unbounded queue of many writers and one reader. The reader
-// takes all that is waiting at once; two slices change hands, so that a steady
-// state allocates nothing.
+// mailbox is an unbounded queue with many writers and one reader. The reader takes all waiting
+// items at once. Two slices are swapped, so that a steady state allocates nothing.
 type mailbox[T any] struct {
 	// wake holds a token when the mailbox may have become non-empty or closed.
 	wake chan struct{}
@@ -53,7 +52,7 @@ func (m *mailbox[T]) takeAll() (items []T, open bool) {
 	return items, true
 }
 
-// recycle gives a slice of takeAll back.
+// recycle returns a slice from takeAll for reuse.
 func (m *mailbox[T]) recycle(items []T) {
 	if cap(items) == 0 || cap(items) > maxSpare {
 		return
@@ -73,7 +72,7 @@ func (m *mailbox[T]) isClosed() bool {
 	return m.closed
 }
 
-// close drops what is waiting and refuses further items.
+// close drops the waiting items and rejects further items.
 func (m *mailbox[T]) close() {
 	m.mu.Lock()
 	m.closed = true

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Memory returns how many bytes of memory the process may use: those of the machine, or fewer if
-// its control groups have a lower limit. 0 means that it is not known.
+// Memory returns how many bytes of memory the process may use: the machine's memory, or less if its
+// control groups have a lower limit. 0 means that it is not known.
 func Memory() int64 { return memoryIn(os.DirFS("/")) }
 
 func memoryIn(root fs.FS) int64 {

@@ -13,7 +13,7 @@ const (
 	other   = "32 31 0:29 / /sys/fs/cgroup/cpu rw,relatime shared:5 - cgroup cgroup rw,cpu\n21 27 0:20 / /proc rw - proc proc rw\n"
 )
 
-// Goal: the memory is that of the machine, or the lowest limit of the groups that the process is
+// Goal: the memory is the machine's memory, or the lowest limit of the groups that the process is
 // in. Method: files as Linux writes them, for both versions of control groups and for containers.
 func TestMemoryIsTheLowestLimit(t *testing.T) {
 	const unlimited = "cache 0\nhierarchical_memory_limit 9223372036854771712\nhierarchical_memsw_limit 5\n"

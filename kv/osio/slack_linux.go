@@ -9,15 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timerSlack is how late the kernel may end a sleep of a thread, to end several at once. The
+// timerSlack is how much the kernel may delay a thread's wakeup in order to coalesce wakeups. The
 // default is 50 µs.
 const timerSlack = 4 * time.Millisecond
 
-// restarted marks, in the environment, a program that CoarseTimers has started again.
+// restarted marks, in the environment, a program that CoarseTimers has re-executed.
 const restarted = "_HOLDFAST_COARSE_TIMERS"
 
 // CoarseTimers raises the timer slack of all threads of the process. It must be called first in
-// main, and starts the program again, in the same process: a thread inherits the slack when it is
+// main, and re-executes the program in the same process: a thread inherits the slack when it is
 // created, and the Go runtime's monitor thread (sysmon) exists before main.
 //
 // That thread sleeps for only 20 µs at a time after the process has become busy. A node becomes
@@ -35,6 +35,6 @@ func CoarseTimers() {
 	if err != nil || pathErr != nil || slack >= int(timerSlack) || unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0) != nil {
 		return
 	}
-	// Without a new start all works too, only slower.
+	// If the exec fails, everything still works, only more slowly.
 	_ = syscall.Exec(path, os.Args, append(os.Environ(), restarted+"=1"))
 }

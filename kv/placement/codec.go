@@ -10,8 +10,8 @@ import (
 )
 
 // The first byte of every encoded record and message is recordVersion, or levelVersion for the
-// record of a cluster above the first feature level, and for its table. An older program refuses
-// that.
+// record of a cluster above the first feature level, and for its table. An older program rejects
+// levelVersion.
 const (
 	recordVersion = 1
 	levelVersion  = 2
@@ -158,7 +158,7 @@ type reader struct {
 	version byte
 }
 
-// newReader has read the version.
+// newReader returns a reader that is positioned after the version byte.
 func newReader(b []byte) *reader {
 	r := newClusterReader(b)
 	if r.Err() == nil && r.version != recordVersion {
@@ -167,7 +167,7 @@ func newReader(b []byte) *reader {
 	return r
 }
 
-// newClusterReader is for encodings that contain the record of the cluster.
+// newClusterReader is for encodings that contain the cluster record.
 func newClusterReader(b []byte) *reader {
 	r := &reader{Reader: canon.NewReader(b)}
 	r.version = r.Byte()

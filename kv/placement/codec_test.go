@@ -36,7 +36,7 @@ func TestRecordsSurviveTheCodec(t *testing.T) {
 	require.Equal(t, p, gotP)
 }
 
-// Goal: truncated, extended and newer records are refused, each for its reason.
+// Goal: truncated, extended and newer records are rejected, each for its reason.
 func TestDamagedRecordsAreRefused(t *testing.T) {
 	c, n, p := sampleCluster(), sampleNode(), samplePartition()
 	for name, x := range map[string]struct {
@@ -58,7 +58,7 @@ func TestDamagedRecordsAreRefused(t *testing.T) {
 	require.ErrorIs(t, err, canon.ErrTooLarge)
 }
 
-// Goal: records with invalid values are refused. Method: one wrong field at a time.
+// Goal: records with invalid values are rejected. Method: one wrong field at a time.
 func TestImpossibleRecordsAreRefused(t *testing.T) {
 	for name, spoil := range map[string]func(*Cluster){
 		"no partitions":  func(c *Cluster) { c.Partitions = 0 },

@@ -9,20 +9,21 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// ErrRefused is a command that cannot be done as requested. The text says what to do instead.
+// ErrRefused means that a command cannot be executed as requested. The error message says what to
+// do instead.
 var ErrRefused = errors.New("refused")
 
 func refused(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
 }
 
-// The commands return a transaction on the State that they are given. They are declarative: where
-// the State is already as requested, the Txn is empty. A transaction whose condition fails has
-// changed nothing: read the State and call the command again.
+// Each command returns a transaction based on the given State. Commands are declarative: if the
+// State is already as requested, the Txn is empty. A transaction whose condition fails has changed
+// nothing, and the caller should read the State again and retry the command.
 
-// Bootstrap founds the cluster: founders are the initial voters of the metadata group. The driver
-// creates the partitions once the nodes report. If the cluster exists with these parameters, the
-// Txn is empty. Errors: ErrRefused.
+// Bootstrap creates the cluster. founders are its initial members, which become the initial voters
+// of the metadata group. The driver creates the partitions once the nodes report. If the cluster
+// exists with these parameters, the Txn is empty. Errors: ErrRefused.
 func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
 	if c.VirtualNodes == 0 {
 		c.VirtualNodes = hashing.DefaultVirtualNodes
@@ -40,7 +41,7 @@ func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
 		return Txn{}, refused("%v", err)
 	}
 	if len(founders) < 1 || len(founders) > MaxReplicas {
-		return Txn{}, refused("%d founders: there must be 1 to %d; further nodes join", len(founders), MaxReplicas)
+		return Txn{}, refused("%d initial members: there must be 1 to %d; further nodes can join later", len(founders), MaxReplicas)
 	}
 	t := s.change(c)
 	meta := Partition{Group: MetaGroup, Epoch: 1}
@@ -52,11 +53,11 @@ func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
 		if slices.ContainsFunc(founders[:i], func(m Node) bool { return m.ID == n.ID || m.Store == n.Store }) {
 			return Txn{}, refused("node %d, or its data directory, is listed twice", n.ID)
 		}
-		t.putNode(n, fmt.Sprintf("node %d founds the cluster", n.ID))
+		t.putNode(n, fmt.Sprintf("node %d is an initial member", n.ID))
 		meta.Replicas = append(meta.Replicas, n.ID)
 		meta.Initial = append(meta.Initial, Replica{Node: n.ID, Store: n.Store})
 	}
-	t.putPartition(meta, "the metadata group begins with the founders")
+	t.putPartition(meta, "the metadata group starts with the initial members")
 	return *t, nil
 }
 
@@ -68,14 +69,15 @@ func asNew(n Node) Node {
 	return n
 }
 
-// Join adds a node to the cluster. Its weight and zone count only if it is new; of a known node
-// only a new address is recorded.
+// Join adds a node to the cluster. Its weight and zone are used only if the node is new. For a
+// known node, only a changed address is recorded.
 //
-// A known node with another store has lost its data. It is accepted only with rejoin, and not while
-// the store on record still answers (there): an operator who starts a node with the wrong
-// directory, or twice, must not discard good replicas. The new store replaces the old one, and the
-// leaders of its groups replace its replicas. If the old store is found again, it may rejoin in the
-// same way; its replicas that were not replaced by then are used again.
+// A known node with a different store has lost its data. It is accepted only if rejoin is set, and
+// not while the recorded store still responds (see there): an operator who starts a node twice, or
+// with the wrong directory, must not discard good replicas. The new store replaces the old store,
+// and the leaders of the node's groups replace its replicas. If the old store turns up again, it
+// may rejoin in the same way, and those of its replicas that have not been replaced by then are
+// reused.
 //
 // Errors: ErrRefused, also for the id or the store of a removed node.
 func Join(s *State, n Node, rejoin bool, there Evidence) (Txn, error) {
@@ -121,14 +123,14 @@ func (s *State) joinNew(n Node) (Txn, error) {
 		return Txn{}, refused("the cluster has %d nodes, the most there can be", all)
 	}
 	if len(s.Nodes) >= MaxRecords {
-		return Txn{}, refused("%d nodes have joined since the cluster was founded, the most there can be", len(s.Nodes))
+		return Txn{}, refused("%d nodes have joined since the cluster was bootstrapped, the most there can be", len(s.Nodes))
 	}
 	t := s.change(s.Cluster)
 	t.putNode(n, fmt.Sprintf("node %d joins", n.ID))
 	return *t, nil
 }
 
-// changeNode replaces a record, unless it is the same.
+// changeNode replaces a node's record, unless it is unchanged.
 func (s *State) changeNode(old *Node, next Node, note string) (Txn, error) {
 	if next == *old {
 		return Txn{}, nil
@@ -178,8 +180,9 @@ func SetZone(s *State, id uint64, zone string) (Txn, error) {
 	return s.changeNode(n, next, fmt.Sprintf("node %d is in zone %q", id, zone))
 }
 
-// Drain has all replicas of a node moved to others. A replica that no other node can take stays
-// (PLACE-11), unless the drain is forced; only Undrain revokes that. Errors: ErrRefused.
+// Drain requests that all replicas of a node move to other nodes. A replica that no other node can
+// take stays (PLACE-11), unless the drain is forced. Only Undrain cancels a forced drain. Errors:
+// ErrRefused.
 func Drain(s *State, id uint64, force bool) (Txn, error) {
 	n, err := s.serving(id)
 	if err != nil {
@@ -211,9 +214,9 @@ func Undrain(s *State, id uint64) (Txn, error) {
 	return s.changeNode(n, next, fmt.Sprintf("node %d is no longer drained", id))
 }
 
-// Remove removes a node permanently. It must be drained and empty; with force it may be dead
-// instead, and its replicas are replaced. No node is removed while a group has no majority without
-// it: its return is the only hope for that group. Errors: ErrRefused.
+// Remove removes a node permanently. The node must be drained and empty. With force it may be dead
+// instead, and its replicas are then replaced. A node is never removed while a group has no
+// majority without it, because that group can only recover if the node returns. Errors: ErrRefused.
 func Remove(s *State, id uint64, force bool, about Evidence) (Txn, error) {
 	if n := s.Node(id); n != nil && n.State == Removed {
 		return Txn{}, nil
@@ -298,8 +301,8 @@ const (
 )
 
 // RaiseLevel raises the feature level of the cluster. ready reports whether a node in service
-// supports it and protects its store from older programs. A node that does not answer is not ready:
-// it may be restarted with an older program. Errors: ErrRefused.
+// supports it and protects its store from older programs. A node that does not respond is not
+// ready: it may be restarted with an older program. Errors: ErrRefused.
 func RaiseLevel(s *State, level uint64, ready func(node, store uint64) bool) (Txn, error) {
 	if !s.Bootstrapped() {
 		return Txn{}, noCluster()

@@ -45,14 +45,14 @@ func TestBootstrapHappensOnce(t *testing.T) {
 	require.Equal(t, Node{ID: 2, Address: "host2:7000", Store: 200, Weight: 100, State: Up, Version: s.Version}, s.Nodes[1])
 }
 
-// Goal: an invalid cluster is refused. Method: one fault at a time.
+// Goal: an invalid cluster is rejected. Method: one fault at a time.
 func TestImpossibleClustersAreRefused(t *testing.T) {
 	s := newLedger(t).state()
 	good := Cluster{Partitions: 4, Replicas: 3}
 	_, err := Bootstrap(s, Cluster{Partitions: 4}, plains(1))
 	requireRefused(t, err, "0 replicas")
 	_, err = Bootstrap(s, good, nil)
-	requireRefused(t, err, "0 founders")
+	requireRefused(t, err, "0 initial members")
 	_, err = Bootstrap(s, good, plains(1, 2, 1))
 	requireRefused(t, err, "listed twice")
 	_, err = Bootstrap(s, good, []Node{{ID: 1, Store: 1}})
@@ -65,7 +65,7 @@ func TestImpossibleClustersAreRefused(t *testing.T) {
 
 // Goal: joining again changes only the address.
 func TestJoinIsIdempotent(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
 	txn, err := Join(l.state(), plain(2), false, Evidence{})
 	requireNothing(t, txn, err)
 	moved := plain(2)
@@ -81,9 +81,9 @@ func TestJoinIsIdempotent(t *testing.T) {
 }
 
 // Goal: another store is accepted only with rejoin, while the known one is silent, and never if it
-// is that of another node.
-func TestRejoinNeedsTheWordAndSilence(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
+// belongs to another node.
+func TestRejoinNeedsTheFlagAndASilentStore(t *testing.T) {
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
 	wiped := plain(2)
 	wiped.Store = 201
 	_, err := Join(l.state(), wiped, false, Evidence{})
@@ -100,7 +100,7 @@ func TestRejoinNeedsTheWordAndSilence(t *testing.T) {
 
 // Goal: the number of nodes is limited.
 func TestNodesAreBounded(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1)
 	for id := uint64(2); id <= MaxNodes; id++ {
 		l.do(Join(l.state(), plain(id), false, Evidence{}))
 	}
@@ -110,7 +110,7 @@ func TestNodesAreBounded(t *testing.T) {
 
 // Goal: weight, zone and draining can be changed, idempotently, for existing nodes.
 func TestNodesCanBeChanged(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2)
 	ask := map[string]func() (Txn, error){
 		"weight":  func() (Txn, error) { return SetWeight(l.state(), 2, 7) },
 		"zone":    func() (Txn, error) { return SetZone(l.state(), 2, "z") },
@@ -137,7 +137,7 @@ func TestNodesCanBeChanged(t *testing.T) {
 // Goal: a node is removed only if it is drained and empty, or dead, and no group needs it. Its id
 // and store are never used again.
 func TestRemovalIsRefusedUntilItIsSafe(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
 	remove := func(id uint64, force bool, about Evidence) error {
 		_, err := Remove(l.state(), id, force, about)
 		return err
@@ -175,9 +175,9 @@ func TestRemovalIsRefusedUntilItIsSafe(t *testing.T) {
 	}))
 }
 
-// Goal: at the first feature level the record of the cluster has the bytes of older programs;
-// above, they refuse it.
-func TestRecordOfTheFirstLevelIsThatOfOlderPrograms(t *testing.T) {
+// Goal: at the first feature level the cluster record is encoded as in older programs. At higher
+// levels they reject it.
+func TestFirstLevelRecordMatchesOlderPrograms(t *testing.T) {
 	c := Cluster{Name: "old", Partitions: 16, Replicas: 3, Seed: 300, VirtualNodes: 64, Level: feature.LevelFirst}
 	released := []byte{1, 16, 3, 64, 0xac, 2, 3, 'o', 'l', 'd'}
 	require.Equal(t, released, AppendCluster(nil, &c))
@@ -195,7 +195,7 @@ func TestRecordOfTheFirstLevelIsThatOfOlderPrograms(t *testing.T) {
 // Goal: all records can be written to an empty metadata group. Method: more than fit one
 // transaction; then compare them, but for their versions.
 func TestRecordsCanBeWrittenAgain(t *testing.T) {
-	old := founded(t, Cluster{Partitions: 300, Replicas: 3}, 1, 2, 3, 4).state()
+	old := bootstrapped(t, Cluster{Partitions: 300, Replicas: 3}, 1, 2, 3, 4).state()
 	for g := range uint64(300) {
 		old.Partitions = append(old.Partitions, Partition{Group: g + 1, Epoch: g + 1, Replicas: []uint64{1 + g%4}, Initial: []Replica{{1, 100}}, Version: 1})
 	}
@@ -220,7 +220,7 @@ func TestRecordsCanBeWrittenAgain(t *testing.T) {
 
 // Goal: NODE-17, the level rises only when every node in service is ready, and never falls.
 func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3, 4)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3, 4)
 	l.do(Remove(l.state(), 4, true, Evidence{Dead: true}))
 	ready := map[uint64]bool{}
 	is := func(node, _ uint64) bool { return ready[node] }
@@ -247,7 +247,7 @@ func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
 // Goal: a forced drain is recorded until Undrain, also if a plain one follows; not at the first
 // level.
 func TestForcedDrainIsRecorded(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3, Level: feature.LevelFirst}, 1, 2, 3)
 	_, err := Drain(l.state(), 3, true)
 	requireRefused(t, err, "holdfast cluster upgrade")
 	l.do(RaiseLevel(l.state(), feature.MaxLevel, func(_, _ uint64) bool { return true }))

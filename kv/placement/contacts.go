@@ -9,10 +9,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// maxContacts bounds the stores that a driver remembers.
+// maxContacts limits the number of stores that a driver tracks.
 const maxContacts = 4 * MaxNodes
 
-// origin identifies who reports: a node and its store. It tells apart two processes with one id.
+// origin identifies the sender of a report: a node and its store. It distinguishes two processes
+// that use the same node id.
 type origin struct{ node, store uint64 }
 
 func (o origin) compare(p origin) int {
@@ -21,24 +22,25 @@ func (o origin) compare(p origin) int {
 
 // contact is what the driver knows about the liveness of an origin.
 type contact struct {
-	// heard is when it last reported, or when the driver first knew of it.
+	// heard is the time of the last report, or when the driver first learned of the origin.
 	heard    env.Instant
 	reported bool
-	// listed says that this store is in the table.
+	// listed is set if this store is in the table.
 	listed bool
-	// flaps counts its returns from the dead; trusted is when its probation ends.
+	// flaps counts how often the node has returned after being considered dead. trusted is when its
+	// probation ends.
 	flaps   int
 	trusted env.Instant
 	report  Report
 }
 
-// silence is the time without a report, as far as the driver was running.
+// silence returns the time since the last report, counting only while the driver was running.
 func (d *Driver) silence(now env.Instant, x *contact) time.Duration {
 	return now.Sub(max(x.heard, d.began))
 }
 
-// checkPause detects that the driver was not called for long, as when its process was stopped: then
-// the silence of the nodes is not their own, and begins again.
+// checkPause detects that the driver has not been called for a long time, for example because its
+// process was suspended. The nodes are not to blame for that silence, so their timeouts restart.
 func (d *Driver) checkPause(now env.Instant) {
 	if now.Sub(d.called) > suspectAfter*d.cfg.ReportEvery {
 		d.began = now
@@ -69,8 +71,8 @@ func (d *Driver) contact(now env.Instant, o origin) *contact {
 	return x
 }
 
-// evict makes room for another contact: it drops the longest silent one that is not in the table,
-// which has at most MaxNodes.
+// evict makes room for another contact. Of the contacts that are not in the table, it drops the one
+// that has been silent longest. The table accounts for at most MaxNodes contacts.
 func (d *Driver) evict() {
 	if len(d.contacts) < maxContacts {
 		return
@@ -114,10 +116,11 @@ func (d *Driver) noteTable(now env.Instant, s *State) {
 // nodeStatus is the record of a node and its liveness.
 type nodeStatus struct {
 	*Node
-	// dead: it was silent for DeadAfter. recent: it reported recently. eligible: it may get
-	// replicas. answers: it was not silent for long, as far as the driver was running.
+	// dead: the node has been silent for DeadAfter. recent: it has reported recently. eligible: it
+	// may receive replicas. answers: it has not been silent for long, counting only while the
+	// driver was running.
 	dead, recent, eligible, answers bool
-	// load is the one in its last report.
+	// load is the load in the node's last report.
 	load int
 }
 
@@ -131,7 +134,7 @@ func (x nodeStatus) inRing() bool { return x.live() && x.State == Up }
 // (PLACE-11).
 func (x nodeStatus) lingers() bool { return x.live() && x.State == Draining && !x.Forced }
 
-// severity orders the reasons to move replicas off the node, 0 for none.
+// severity ranks the reasons to move replicas off the node. It is 0 if there is no reason.
 func (x nodeStatus) severity() int {
 	switch {
 	case x.Node == nil || x.State == Removed:
@@ -156,8 +159,8 @@ func (d *Driver) status(now env.Instant, n *Node) nodeStatus {
 	return st
 }
 
-// nextDue is when the next node dies, the next probation ends, or the driver must run to show that
-// it was not paused.
+// nextDue returns the earliest time at which a node times out, a probation ends, or the driver must
+// run so as not to appear paused.
 func (d *Driver) nextDue(now env.Instant) env.Instant {
 	due := now.Add(suspectAfter * d.cfg.ReportEvery / 2) // else it would seem paused
 	consider := func(at env.Instant) {

@@ -129,7 +129,7 @@ func TestSleepIsNotSilence(t *testing.T) {
 	require.True(t, r.status(2).dead)
 }
 
-// Goal: invalid configurations are refused. Method: one wrong number at a time.
+// Goal: invalid configurations are rejected. Method: one wrong number at a time.
 func TestDriverConfigIsChecked(t *testing.T) {
 	good := DefaultDriverConfig()
 	require.NoError(t, good.Check())

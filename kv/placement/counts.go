@@ -2,14 +2,14 @@ package placement
 
 import "github.com/holdfastdb/holdfast/kv/env"
 
-// Counts is the state of the cluster in numbers, for monitoring.
+// Counts summarizes the state of the cluster for monitoring.
 type Counts struct {
-	// Groups has the number of groups in each phase, with the metadata group.
+	// Groups has the number of groups in each phase, including the metadata group.
 	Groups map[Phase]int
-	// Nodes has the number of nodes in each Health, without removed ones.
+	// Nodes has the number of nodes in each Health, excluding removed nodes.
 	Nodes map[Health]int
-	// Copies, Bytes and Seconds are what is left of all moves: replicas, their size, and the time
-	// at the present rate, negative if unknown.
+	// Copies, Bytes and Seconds are the remaining work of all moves: the number of replicas, their
+	// size, and the time at the current rate, which is negative if unknown.
 	Copies  int
 	Bytes   uint64
 	Seconds float64
@@ -22,7 +22,7 @@ const (
 	// HealthUp nodes report, HealthDraining ones also give up their replicas.
 	HealthUp Health = iota
 	HealthDraining
-	// HealthSilent nodes have missed several reports, HealthDead ones all for
+	// HealthSilent nodes have missed several reports. HealthDead nodes have not reported for
 	// DriverConfig.DeadAfter.
 	HealthSilent
 	HealthDead
@@ -32,7 +32,7 @@ const (
 // String names the health.
 func (h Health) String() string { return [...]string{"up", "draining", "silent", "dead"}[h] }
 
-// NoCounts has a zero for each phase and health.
+// NoCounts returns Counts with a zero for each phase and health.
 func NoCounts() Counts {
 	c := Counts{Groups: map[Phase]int{}, Nodes: map[Health]int{}}
 	for p := range numPhases {
@@ -44,8 +44,8 @@ func NoCounts() Counts {
 	return c
 }
 
-// Counts returns the present numbers. Other than in Progress, a group is unavailable as soon as a
-// few reports in turn name no leader: here that causes nothing but a warning.
+// Counts returns the current numbers. Unlike in Progress, a group counts as unavailable as soon as
+// a few consecutive reports name no leader, because here the only consequence is a warning.
 func (d *Driver) Counts(now env.Instant, s *State) Counts {
 	c, p := NoCounts(), d.Progress(now, s)
 	for i := range p.Groups {
@@ -71,8 +71,8 @@ func (d *Driver) Counts(now env.Instant, s *State) Counts {
 	return c
 }
 
-// lacksLeader reports whether no leader of the group has reported for as long as makes a node
-// silent.
+// lacksLeader reports whether no leader of the group has reported for the period after which a node
+// counts as silent.
 func (d *Driver) lacksLeader(now env.Instant, group uint64) bool {
 	since := d.began
 	if v := d.views[group]; v != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// DriverConfig sets the timeouts and limits of a driver. Drivers may have different ones; they
-// affect only speed and load.
+// DriverConfig sets the timeouts and limits of a driver. Drivers may be configured differently,
+// which affects only speed and load.
 type DriverConfig struct {
 	// ReportEvery is how often nodes report. A node that misses four reports gets no new replicas.
 	ReportEvery time.Duration
@@ -16,18 +16,18 @@ type DriverConfig struct {
 	// replaced; at least 4 times ReportEvery.
 	DeadAfter time.Duration
 	// FlapDamping is how long a node that was dead must report before it gets replicas again. It
-	// doubles with each further death, up to 64 times, and is reset when the node has lived that
-	// long again.
+	// doubles with each further death, up to 64 times, and is reset when the node has stayed alive
+	// for that long again.
 	FlapDamping time.Duration
-	// MaxMoves limits the partitions that move at a time, 1 to 64; MaxMovesPerNode those that a
-	// node receives or, as leader, sends.
+	// MaxMoves limits the number of partitions that move at a time, from 1 to 64. MaxMovesPerNode
+	// limits the number that one node receives or, as leader, sends.
 	MaxMoves        int
 	MaxMovesPerNode int
-	// GatherAfter is how long nodes must have had little to do before few of them lead all
-	// partitions; 0: never.
+	// GatherAfter is how long the load must stay low before leaders are concentrated on a few
+	// nodes. 0 means never.
 	GatherAfter time.Duration
-	// Expect is the expected number of founding nodes, 0 if unknown: partitions are created when
-	// enough nodes have joined to hold all replicas, or after ExpectFor.
+	// Expect is the expected number of initial members, or 0 if unknown. Partitions are created
+	// when enough nodes have joined to hold all replicas, or after ExpectFor.
 	Expect    int
 	ExpectFor time.Duration
 }
@@ -48,7 +48,7 @@ const (
 	suspectAfter = 4
 )
 
-// Check returns what is wrong with the configuration.
+// Check validates the configuration.
 func (c *DriverConfig) Check() error {
 	switch {
 	case c.ReportEvery <= 0:
@@ -69,7 +69,8 @@ func (c *DriverConfig) Check() error {
 // elected. See the package comment for its contract.
 type Driver struct {
 	cfg DriverConfig
-	// began is when it was created or last resumed after a pause, called when it was last called.
+	// began is when the driver was created or last resumed after a pause. called is when it was
+	// last called.
 	began, called env.Instant
 
 	contacts map[origin]*contact
@@ -78,8 +79,8 @@ type Driver struct {
 	leaders  leaders
 	copyRate copyRate
 
-	// stepped is when Step was last called, due when it must be called even if no report arrives;
-	// fresh says that one did.
+	// stepped is when Step was last called, and due is when it must be called even if no report
+	// arrives. fresh is set if a report has arrived since the last Step.
 	stepped, due env.Instant
 	fresh        bool
 }
@@ -97,7 +98,7 @@ func New(cfg DriverConfig, now env.Instant) *Driver {
 
 // Step returns the next change of the table, empty if there is none. Call it again when the
 // transaction has succeeded or failed, with a State that is not older, and at Deadline. It may be
-// called with any State at any time: a decision on an old State has no effect (PLACE-1).
+// called with any State at any time: a decision on a stale State has no effect (PLACE-1).
 func (d *Driver) Step(now env.Instant, s *State) Txn {
 	d.checkPause(now)
 	d.stepped, d.fresh = now, false
@@ -117,9 +118,9 @@ func (d *Driver) Step(now env.Instant, s *State) Txn {
 	return t
 }
 
-// Deadline is when to call Step unless there is another reason: when the liveness of a node
-// changes, soon after a report, and after a few report intervals at the latest. It is env.Never
-// without a cluster.
+// Deadline returns the latest time for the next call of Step: when the liveness of a node changes,
+// soon after a report, and otherwise after a few report intervals. It is env.Never if the cluster
+// is not bootstrapped.
 func (d *Driver) Deadline() env.Instant {
 	if d.fresh {
 		return min(d.due, d.stepped.Add(d.cfg.ReportEvery/4))

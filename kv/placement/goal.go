@@ -7,8 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/hashing"
 )
 
-// goal is the placement that the driver works towards. It is kept until its inputs change.
-// Recomputed half-way, it is no farther away, since hashing.Place moves as little as possible.
+// goal is the placement that the driver works towards. It is cached until its inputs change. A goal
+// that is recomputed halfway is no farther away, since hashing.Place moves as little as possible.
 type goal struct {
 	ring []hashing.Node
 	rows hashing.Placement
@@ -55,8 +55,8 @@ func (d *Driver) goalOf(b *observation, p *Partition) []uint64 {
 	return b.keep(p, d.leaders.led(d.goal.rows[p.Group-1]), b.s.Cluster.Replicas, b.s.Cluster.Replicas)
 }
 
-// keep adds present holders that have no replacement: draining nodes while there are fewer than
-// enough (PLACE-11), then dead ones, up to most.
+// keep adds the current holders that have no replacement: first draining nodes, while there are
+// fewer than enough nodes (PLACE-11), and then dead nodes, up to a total of most.
 func (b *observation) keep(p *Partition, nodes []uint64, enough, most int) []uint64 {
 	v := b.leader(p.Group)
 	if v == nil {
@@ -85,15 +85,15 @@ func (b *observation) keepDraining(nodes, holders []uint64, enough int) []uint64
 	return nodes
 }
 
-// leastKept is how many replicas a group keeps at least though their nodes are dead: a node that
-// was silent for long still has its copy, and usually returns with it.
+// leastKept is the number of replicas that a group keeps even if their nodes are dead. A node that
+// has been silent for a long time still has its copy, and usually returns with it.
 const leastKept = 3
 
-// keepDead adds dead voters to live nodes: up to leastKept, and one more where the number of nodes
-// is even, since that does not raise the majority. So three nodes with three replicas keep those of
-// a node that is down for long; but of five with two dead ones three remain, of which another one
-// may fail. A node that died before it became a voter is not kept: the group would wait for its
-// copy.
+// keepDead adds dead voters to the live nodes: up to leastKept nodes, and one more if the number of
+// nodes is even, since that does not increase the majority. So a cluster of three nodes with three
+// replicas keeps the replicas of a node that is down for a long time. A group of five with two dead
+// nodes shrinks to three, and can then tolerate another failure. A node that died before it became
+// a voter is not kept, because the group would wait for its copy.
 func (b *observation) keepDead(v *view, p *Partition, nodes, holders []uint64, most int) []uint64 {
 	for _, id := range holders {
 		if len(nodes) >= most || len(nodes) >= leastKept && len(nodes)%2 == 1 {
@@ -111,7 +111,7 @@ func (b *observation) keepDead(v *view, p *Partition, nodes, holders []uint64, m
 }
 
 // create returns a transaction that creates missing partitions. The initial nodes must all have
-// reported recently. Nothing is copied, so the limits of moves do not apply.
+// reported recently. Nothing is copied, so the limits on moves do not apply.
 func (d *Driver) create(b *observation) Txn {
 	if len(d.goal.ring) < min(d.cfg.Expect, b.s.Cluster.Replicas) && b.now.Sub(d.began) < d.cfg.ExpectFor {
 		return Txn{}

@@ -8,7 +8,7 @@ import (
 )
 
 // Goal: partitions are created on nodes that reported, in several transactions if needed.
-func TestPartitionsAreCreatedWhereNodesAnswer(t *testing.T) {
+func TestPartitionsAreCreatedOnResponsiveNodes(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 300, Replicas: 3}, 1, 2, 3)
 	r.report(1, 2)
 	require.Empty(t, r.write(), "a node is missing")
@@ -31,7 +31,7 @@ func TestPartitionsAreCreatedWhereNodesAnswer(t *testing.T) {
 }
 
 // Goal: a node that never reports does not delay the creation permanently.
-func TestCreationGoesOnWithoutTheDead(t *testing.T) {
+func TestCreationContinuesWithoutDeadNodes(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 8, Replicas: 3}, 1, 2, 3, 4)
 	r.step()
 	r.report(1, 2, 3)

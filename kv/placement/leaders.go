@@ -7,28 +7,30 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Few nodes lead all partitions as long as they can do the work: what one node leads shares
-// messages, log writes and acknowledgements, so an operation costs the cluster less. When a node is
-// busy, all of them share the leadership, as hashing.Place says (PLACE-12).
+// Leaders are concentrated on a few nodes as long as these can handle the load. Partitions that are
+// led by the same node share messages, log writes and acknowledgements, so each operation costs the
+// cluster less. When a node is busy, leaders are spread over all nodes as computed by hashing.Place
+// (PLACE-12).
 const (
-	// spreadFrom is the load of one node from which all nodes lead.
+	// spreadFrom is the load on any one node at which leaders are spread over all nodes.
 	spreadFrom = 60
-	// gatherUpTo is the load of all nodes together up to which few lead again. These get at most
-	// that much, since the work does not grow, so they do not reach spreadFrom by that alone.
+	// gatherUpTo is the total load of all nodes at or below which leaders are concentrated again.
+	// Concentrating adds no work, so the new leaders get at most this load, and stay below
+	// spreadFrom.
 	gatherUpTo = 40
 )
 
-// leaders is the choice between few nodes that lead and all of them.
+// leaders holds the choice between concentrating and spreading leaders.
 type leaders struct {
-	// chosen is set once there was a choice; spread says that all nodes lead.
+	// chosen is set once a choice has been made. spread is set if all nodes lead.
 	chosen, spread bool
-	// calm is since when the load is low enough for few nodes, Never if it is not.
+	// calm is the time since which the load has been low enough to concentrate leaders, or Never.
 	calm env.Instant
-	// order has the nodes of the ring; each partition is led by the first one that has it.
+	// order ranks the nodes of the ring. Each partition is led by the first node that holds it.
 	order []uint64
 }
 
-// updateLeaders chooses which nodes are to lead.
+// updateLeaders chooses which nodes should lead.
 func (d *Driver) updateLeaders(b *observation) {
 	l := &d.leaders
 	led := map[uint64]int{}
@@ -46,7 +48,7 @@ func (d *Driver) updateLeaders(b *observation) {
 		return cmp.Or(compareBool(n.answers, m.answers), -cmp.Compare(m.Weight, n.Weight), -cmp.Compare(led[x], led[y]), cmp.Compare(x, y))
 	})
 	if !l.chosen {
-		// The table says what an earlier driver chose.
+		// The table shows what the previous driver chose.
 		l.chosen, l.calm = true, env.Never
 		l.spread = slices.ContainsFunc(b.s.Partitions, func(p Partition) bool {
 			return p.Group != MetaGroup && p.Replicas[0] != l.first(p.Replicas)
@@ -75,7 +77,8 @@ func (d *Driver) weighLoad(b *observation) {
 	}
 }
 
-// first returns which of the nodes leads while few do; 0 if none of them is in the ring.
+// first returns which of the nodes leads while leaders are concentrated, or 0 if none is in the
+// ring.
 func (l *leaders) first(nodes []uint64) uint64 {
 	for _, id := range l.order {
 		if slices.Contains(nodes, id) {

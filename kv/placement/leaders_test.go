@@ -50,12 +50,12 @@ func TestOneNodeLeadsWhileItCan(t *testing.T) {
 	require.Equal(t, all, w.led(), "it may soon be more again")
 	w.working(1, 30, 30, 10)
 	w.working(40, 10, 10, 10)
-	require.Equal(t, all, w.led(), "the minute begins again")
+	require.Equal(t, all, w.led(), "the minute restarts")
 	w.working(61, 10, 10, 10)
 	require.Equal(t, one, w.led())
 }
 
-// Goal: all nodes lead where somebody wants that, or a node cannot tell its load.
+// Goal: all nodes lead if that is configured, or if a node cannot measure its load.
 func TestAllNodesLeadWhereTheLoadDoesNotCount(t *testing.T) {
 	w := calmCluster(t, 1, 2, 3)
 	w.working(1, 1, 0, 1)
@@ -66,8 +66,8 @@ func TestAllNodesLeadWhereTheLoadDoesNotCount(t *testing.T) {
 	require.Equal(t, map[uint64]int{1: 3, 2: 3, 3: 3}, w.led())
 }
 
-// Goal: another node leads while the one that led is silent, and goes on when that returns: each
-// change of leaders costs clients a moment. Method: also with a new driver.
+// Goal: another node leads while the one that led is silent, and keeps leading when that node
+// returns, since each change of leaders delays clients. Method: also with a new driver.
 func TestLeadershipDoesNotFollowNodesThatReturn(t *testing.T) {
 	w := calmCluster(t, 1, 2, 3)
 	require.Equal(t, map[uint64]int{1: 9}, w.led())

@@ -2,8 +2,8 @@ package placement
 
 import "slices"
 
-// MetaVoters is the target number of voters of the metadata group in a cluster of so many Up nodes.
-// It is odd, since an even number tolerates no more failures than one less.
+// MetaVoters returns the target number of voters of the metadata group, given the number of Up
+// nodes. It is odd, since an even number of voters tolerates no more failures than one voter fewer.
 func MetaVoters(up int) int {
 	switch {
 	case up >= 5:
@@ -14,13 +14,14 @@ func MetaVoters(up int) int {
 	return 1
 }
 
-// metaGoal returns the final nodes of the metadata group. Live members stay, up to the size; the
-// others come from the zones with the fewest. A member is replaced only to gain a zone. With fewer
-// than leastKept nodes up, draining members stay as in a partition.
+// metaGoal returns the final nodes of the metadata group. Live members stay, up to the target size,
+// and new members come from the zones with the fewest members. A member is replaced only to cover
+// another zone. If fewer than leastKept nodes are up, draining members stay as they do in a
+// partition.
 func (b *observation) metaGoal(p *Partition) []uint64 {
 	_, up := b.s.inService()
 	if up < b.d.cfg.Expect && b.now.Sub(b.d.began) < b.d.cfg.ExpectFor {
-		return p.Replicas // late founders must find it no smaller
+		return p.Replicas // do not shrink before late initial members arrive
 	}
 	least := min(leastKept, max(up, b.s.Cluster.Replicas))
 	size := max(MetaVoters(up), least)
@@ -41,8 +42,8 @@ func (b *observation) metaGoal(p *Partition) []uint64 {
 		nodes = append(nodes, id)
 	}
 	nodes = b.keep(p, b.spread(nodes), least, size)
-	// Two voters tolerate no failure. They protect against the loss of a disk, so a group that
-	// shrinks keeps two, but one voter does not get a second one alone.
+	// Two voters tolerate no failure, but they protect against the loss of a disk. So a shrinking
+	// group keeps two voters, but a group with one voter does not grow to just two.
 	if n := len(nodes); n > 2 && n%2 == 0 || n == 2 && len(p.Replicas) == 1 {
 		nodes = b.dropOne(nodes)
 	}
@@ -74,7 +75,7 @@ func (b *observation) zones(nodes []uint64) map[zone]int {
 	return count
 }
 
-// dropOne removes the last node of the zone with the most, but never the first node.
+// dropOne removes the last node of the zone with the most nodes, but never the first node.
 func (b *observation) dropOne(nodes []uint64) []uint64 {
 	count := b.zones(nodes)
 	drop := len(nodes) - 1
@@ -86,7 +87,8 @@ func (b *observation) dropOne(nodes []uint64) []uint64 {
 	return slices.Delete(slices.Clone(nodes), drop, drop+1)
 }
 
-// candidate returns the eligible node of the zone with the fewest, the lowest id among those, or 0.
+// candidate returns the eligible node whose zone has the fewest of nodes, or 0 if there is none.
+// The lowest id breaks ties.
 func (b *observation) candidate(nodes []uint64) (best uint64) {
 	count := b.zones(nodes)
 	for i := range b.s.Nodes {
@@ -101,7 +103,7 @@ func (b *observation) candidate(nodes []uint64) (best uint64) {
 	return best
 }
 
-// spread replaces nodes to gain zones. Each replacement gains one, so it terminates.
+// spread replaces nodes to cover more zones. Each replacement adds a zone, so the loop terminates.
 func (b *observation) spread(nodes []uint64) []uint64 {
 	for {
 		id := b.candidate(nodes)

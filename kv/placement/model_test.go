@@ -59,7 +59,7 @@ func (c *chaos) join() {
 	c.ledger.do(Join(c.state(), n, false, Evidence{}))
 }
 
-// command executes a command that may be refused.
+// command executes a command that may be rejected.
 func (c *chaos) command(txn Txn, err error) {
 	if err != nil {
 		require.ErrorIs(c.t, err, ErrRefused)

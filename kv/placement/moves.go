@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// moves are the partitions that move, and the load on nodes from that (PLACE-4).
+// moves counts the partitions that are moving, in total and per node (PLACE-4).
 type moves struct {
 	cfg   *DriverConfig
 	count int
@@ -21,8 +21,8 @@ func (b *observation) takesSlot(p *Partition) bool {
 	case p.Epoch == 1 && b.leader(p.Group) == nil:
 		return false // it is being created: nothing is copied
 	}
-	// Without a leader nothing is copied, and others must not wait for it. But a new driver may
-	// only not know the leader yet.
+	// Without a leader nothing is copied, and other moves must not wait for this one. But a new
+	// driver may simply not know the leader yet.
 	return !b.leaderless(p.Group)
 }
 
@@ -35,8 +35,8 @@ func (b *observation) stuck(p *Partition) bool {
 	})
 }
 
-// currentMoves counts what is in progress. A stuck move takes a slot, but no node: else two of them
-// could wait for each other's nodes permanently (SHARD-18).
+// currentMoves counts the moves in progress. A stuck move takes a slot but does not count against
+// its nodes, or two stuck moves could wait for each other's nodes forever (mutant SHARD-18).
 func (b *observation) currentMoves() *moves {
 	m := &moves{cfg: &b.d.cfg, busy: make(map[uint64]int)}
 	for i := range b.s.Partitions {
@@ -50,8 +50,8 @@ func (b *observation) currentMoves() *moves {
 	return m
 }
 
-// participants are the nodes that take part in a move to these nodes: those without a voter, and
-// the leader.
+// participants returns the nodes that take part in a move to the given nodes: the leader, and the
+// nodes that have no voter yet.
 func (b *observation) participants(p *Partition, nodes []uint64) []uint64 {
 	v := b.leader(p.Group)
 	if v == nil {
@@ -72,14 +72,14 @@ func (m *moves) add(nodes []uint64, n int) {
 
 func (m *moves) free(node uint64) bool { return m.busy[node] < m.cfg.MaxMovesPerNode }
 
-// task is a group that needs another target.
+// task is a group that needs a new target.
 type task struct {
 	p    *Partition
 	goal []uint64
 	why  urgency
 }
 
-// tasks returns the groups that need another target now, the most urgent first.
+// tasks returns the groups that need a new target now, the most urgent first.
 func (b *observation) tasks() (tasks []task) {
 	for i := range b.s.Partitions {
 		p := &b.s.Partitions[i]
@@ -123,7 +123,8 @@ func (d *Driver) retarget(b *observation) Txn {
 	return *t
 }
 
-// start chooses the next target of a group and counts the move; nil if it has to wait.
+// start chooses the next target of a group and counts the move. It returns nil if the group has to
+// wait.
 func (m *moves) start(b *observation, x task) []uint64 {
 	v := b.leader(x.p.Group)
 	c := planner{b: b, p: x.p, goal: x.goal, voters: b.voters(v, x.p), absent: b.absent(v, x.p)}

@@ -61,8 +61,8 @@ func TestReceiversAreNotOverrun(t *testing.T) {
 	}
 }
 
-// Goal: SHARD-18, two moves that cannot end do not wait for each other's nodes. Method: each has a
-// learner on the node that the other one needs.
+// Goal: mutant SHARD-18, two moves that cannot end do not wait for each other's nodes. Method: each
+// has a learner on the node that the other one needs.
 func TestStuckMovementsDoNotWaitForEachOther(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 2, Replicas: 4}, 1, 2, 3, 4, 5, 6)
 	r.d.cfg.MaxMovesPerNode = 1
@@ -116,8 +116,8 @@ func TestCreationTakesNoPlace(t *testing.T) {
 	require.Equal(t, []uint64{2}, partitionsOf(r.write()))
 }
 
-// Goal: SHARD-17, a partition without a leader takes no slot; but a new driver waits for reports of
-// leaders first.
+// Goal: mutant SHARD-17, a partition without a leader takes no slot; but a new driver waits for
+// reports of leaders first.
 func TestUnavailablePartitionsDoNotHoldUpOthers(t *testing.T) {
 	r := drainRig(t, 3, 4, 5, 6)
 	r.d.cfg.MaxMoves = 1

@@ -12,13 +12,13 @@ import (
 type Phase int
 
 const (
-	// PhaseOK: it is where it should be.
+	// PhaseOK: the group is where it should be.
 	PhaseOK Phase = iota
-	// PhaseCreating: it has no record, or no leader yet.
+	// PhaseCreating: the group has no record, or no leader yet.
 	PhaseCreating
 	// PhaseUnknown: this driver knows no leader, and is too new to conclude that there is none.
 	PhaseUnknown
-	// PhaseUnavailable: it has no leader.
+	// PhaseUnavailable: the group has no leader.
 	PhaseUnavailable
 	// PhaseAdding: a target node has no replica yet.
 	PhaseAdding
@@ -26,9 +26,10 @@ const (
 	PhaseCatchingUp
 	// PhaseSwapping: all target replicas have caught up, and become the voters.
 	PhaseSwapping
-	// PhaseWaiting: it waits for other moves.
+	// PhaseWaiting: the group is waiting for other moves.
 	PhaseWaiting
-	// PhaseUnderReplicated: a replica is dead, unreachable or behind, or there are too few.
+	// PhaseUnderReplicated: a replica is dead, unreachable or lagging, or there are too few
+	// replicas.
 	PhaseUnderReplicated
 	// PhaseCleaning: a removed replica is not destroyed yet.
 	PhaseCleaning
@@ -47,8 +48,8 @@ func (p Phase) String() string {
 
 // Progress is the state of the cluster and of its moves.
 type Progress struct {
-	// Nodes are those in the table except removed ones, ascending; UnknownStores report, but are
-	// not in the table.
+	// Nodes are the nodes in the table that have not been removed, in ascending order.
+	// UnknownStores send reports, but are not in the table.
 	Nodes         []NodeProgress
 	UnknownStores []UnknownStore
 	// Groups are all groups of the cluster, ascending.
@@ -68,11 +69,12 @@ type Progress struct {
 // NodeProgress is the state of a node.
 type NodeProgress struct {
 	Node
-	// Heard says that it reported to this driver, Silent how long ago, or since when the driver
-	// waits for it.
+	// Heard is set if the node has reported to this driver. Silent is the time since its last
+	// report, or since the driver began waiting for one.
 	Heard  bool
 	Silent time.Duration
-	// Dead: it was silent for DeadAfter. Probation is how long it gets no replicas because of that.
+	// Dead is set if the node has been silent for DeadAfter. Probation is how much longer it
+	// receives no replicas after having been dead.
 	Dead      bool
 	Probation time.Duration
 	// Wanted counts the groups with this node in the target, Goal in the final placement. Replicas
@@ -91,8 +93,8 @@ type UnknownStore struct {
 type GroupProgress struct {
 	Group, Epoch uint64
 	Phase        Phase
-	// Wanted is the target, Goal the final placement, Voters are the present voters, as far as
-	// known; Leader is 0 without one.
+	// Wanted is the target, Goal the final placement, and Voters the current voters, as far as they
+	// are known. Leader is 0 if there is no leader.
 	Wanted, Goal, Voters []uint64
 	Leader               uint64
 	// Live counts the target nodes that are live voters. Behind are the voters that are inactive,
@@ -104,7 +106,7 @@ type GroupProgress struct {
 	Bytes, Done uint64
 }
 
-// Progress returns the present state. It changes nothing.
+// Progress returns the current state. It has no side effects.
 func (d *Driver) Progress(now env.Instant, s *State) Progress {
 	var out Progress
 	if !s.Bootstrapped() {
@@ -215,8 +217,8 @@ func (b *observation) groupProgress(group uint64) GroupProgress {
 	return out
 }
 
-// countCopies counts the nodes of the target and of the goal without a voter. Those of the target
-// may have a partial copy.
+// countCopies counts the nodes of the target and of the goal that have no voter. Target nodes may
+// already have a partial copy.
 func (b *observation) countCopies(out *GroupProgress, p *Partition, v *view) {
 	for _, id := range append(slices.Clone(p.Replicas), without(out.Goal, p.Replicas)...) {
 		m, ok := b.member(v, p, id)
@@ -337,7 +339,8 @@ func (v *view) learner(replica uint64) bool {
 	return false
 }
 
-// left is how long copying so many bytes takes at the measured rate; negative if that is unknown.
+// left returns how long copying the bytes takes at the measured rate, or a negative value if the
+// rate is unknown.
 func (p *copyRate) left(bytes uint64) time.Duration {
 	switch {
 	case bytes == 0:

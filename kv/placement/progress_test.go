@@ -64,7 +64,7 @@ func TestPhasesFollowAMovement(t *testing.T) {
 
 // Goal: a voter is behind if it is inactive or lacks entries that were applied a report interval
 // ago.
-func TestReplicasThatAreBehindAreNoGoodReplicas(t *testing.T) {
+func TestLaggingReplicasAreNotHealthy(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 1, Replicas: 3}, 1, 2, 3)
 	r.put(1, 1, 1, 2, 3)
 	says := func(index, match uint64, answers bool) GroupProgress {
@@ -84,9 +84,9 @@ func TestReplicasThatAreBehindAreNoGoodReplicas(t *testing.T) {
 	require.Equal(t, []uint64{2}, says(30000, 30000, false).Behind)
 }
 
-// Goal: bytes, rate and remaining time are those of the missing copies. Method: one grows by 50
-// bytes per second, another one waits.
-func TestProgressTellsHowLongCopyingTakes(t *testing.T) {
+// Goal: bytes, rate and remaining time refer to the missing copies. Method: one grows by 50 bytes
+// per second, another one waits.
+func TestProgressEstimatesCopyTime(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 2, Replicas: 1}, 1, 2)
 	r.put(1, 1, 1)
 	r.put(2, 1, 1)

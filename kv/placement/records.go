@@ -23,12 +23,12 @@ const (
 	MaxPartitions = 1024
 	// MaxReplicas bounds the replicas of a partition, and of the metadata group.
 	MaxReplicas = confchange.MaxVoters
-	// MaxNodes bounds the nodes in service, those that were not removed.
+	// MaxNodes bounds the nodes in service, which excludes removed nodes.
 	MaxNodes = hashing.MaxNodes
-	// MaxRecords bounds all nodes. The records of removed ones stay, so that no id is assigned
-	// twice.
+	// MaxRecords bounds the number of all nodes. The records of removed nodes are kept, so that no
+	// id is assigned twice.
 	MaxRecords = 4096
-	// MaxAddress, MaxZone and MaxName bound texts, in bytes.
+	// MaxAddress, MaxZone and MaxName limit the lengths of strings, in bytes.
 	MaxAddress = confchange.MaxInfo
 	MaxZone    = 64
 	MaxName    = 64
@@ -36,27 +36,27 @@ const (
 	maxNode = math.MaxUint32
 )
 
-// Cluster has the parameters of the cluster.
+// Cluster holds the parameters of the cluster.
 type Cluster struct {
-	// Name is for people, and may be empty.
+	// Name is a human-readable name, and may be empty.
 	Name string
 	// Partitions is 1 to MaxPartitions, Replicas 1 to MaxReplicas.
 	Partitions int
 	Replicas   int
-	// Seed is that of the hashes, VirtualNodes a parameter of the ring. They are recorded because
+	// Seed is the hash seed, and VirtualNodes is a parameter of the ring. They are recorded because
 	// all drivers must compute the same placement.
 	Seed         uint64
 	VirtualNodes int
-	// Level is the feature level of the cluster (package machine): every node supports it, and
+	// Level is the feature level of the cluster (package feature): every node supports it, and
 	// protects its data from older programs.
 	Level uint64
 	// KeyTags places keys with the same {tag} in the same partition (hashing.TaggedPartition). It
-	// is fixed when the cluster is founded.
+	// is fixed when the cluster is bootstrapped.
 	KeyTags bool
 	// Recovered is the id that the cluster got when it was recovered from the loss of a majority
 	// (kv/recovery), 0 if it never was.
 	Recovered uint64
-	// Version is that of the record. Every transaction writes this record (PLACE-1).
+	// Version is the version of the record. Every transaction writes this record (PLACE-1).
 	Version uint64
 }
 
@@ -80,7 +80,8 @@ func (s NodeState) String() string {
 	return [...]string{"up", "draining", "removed"}[s-Up]
 }
 
-// Node is a node of the cluster. Whether it is alive is not recorded: only reports say that.
+// Node is a node of the cluster. Whether it is alive is not recorded: liveness is known only from
+// reports.
 type Node struct {
 	// ID is 1 to 1<<32-1.
 	ID uint64
@@ -90,12 +91,12 @@ type Node struct {
 	Store uint64
 	// Weight is the share of the replicas that the node gets, in units of hashing.DefaultWeight.
 	Weight uint32
-	// Zone is the node's failure domain; a node without one is its own.
+	// Zone is the node's failure domain; a node without a zone is a failure domain by itself.
 	Zone  string
 	State NodeState
-	// Forced says that a Draining node gives up even replicas that no other node can take.
+	// Forced is set if a Draining node gives up even replicas that no other node can take.
 	Forced bool
-	// Version is that of the record.
+	// Version is the version of the record.
 	Version uint64
 }
 
@@ -104,7 +105,7 @@ type Replica struct {
 	Node, Store uint64
 }
 
-// Partition says which nodes should have replicas of a group.
+// Partition lists the nodes that should have replicas of a group.
 type Partition struct {
 	Group uint64
 	// Epoch counts the changes of Replicas, from 1.
@@ -114,7 +115,7 @@ type Partition struct {
 	Replicas []uint64
 	// Initial are the initial replicas. They never change.
 	Initial []Replica
-	// Version is that of the record.
+	// Version is the version of the record.
 	Version uint64
 }
 
@@ -225,7 +226,8 @@ func distinct(nodes []uint64) error {
 	return nil
 }
 
-// initialStore is the store on a node in which the group begins, 0 if it does not begin there.
+// initialStore returns the store of the group's initial replica on a node, or 0 if it had none
+// there.
 func (p *Partition) initialStore(node uint64) uint64 {
 	for _, r := range p.Initial {
 		if r.Node == node {
@@ -246,7 +248,7 @@ func (n *Node) key() []byte { return strconv.AppendUint([]byte(nodePrefix), n.ID
 
 func (p *Partition) key() []byte { return strconv.AppendUint([]byte(partitionName), p.Group, 10) }
 
-// number returns the id after the prefix; false if the key is not exactly that.
+// number returns the id after the prefix, or false if the key is not exactly the prefix and an id.
 func number(key, prefix string) (uint64, bool) {
 	digits, ok := strings.CutPrefix(key, prefix)
 	if !ok {

@@ -18,15 +18,15 @@ const (
 	MaxReport = 4 << 20
 )
 
-// Report is what a node stores and leads. It is sent about every DriverConfig.ReportEvery to the
-// leader of the metadata group. It may be lost or late.
+// Report lists the replicas that a node stores and leads. It is sent about every
+// DriverConfig.ReportEvery to the leader of the metadata group. It may be lost or late.
 type Report struct {
 	Node, Store uint64
 	Address     string
-	// Load is how much of its processors, disk or network the node uses, 1 to 100 percent; 0 if it
-	// does not know. It is not in the encoding: kv/node sends it beside the report.
+	// Load is the node's utilization of its CPU, disk or network, from 1 to 100 percent, or 0 if
+	// unknown. It is not part of the encoding: kv/node sends it alongside the report.
 	Load int
-	// Replicas are ascending by group, at most one of each.
+	// Replicas are sorted by group, with at most one per group.
 	Replicas []ReplicaReport
 }
 
@@ -39,8 +39,8 @@ func (r *Report) of(group uint64) *ReplicaReport {
 	return &r.Replicas[i]
 }
 
-// Disclaim makes the node a follower in all groups. A leader's report shows which replicas are gone
-// (PLACE-7), so a node that is not in the table must not be believed to be one.
+// Disclaim marks the node as a follower in all groups. A leader's report determines which replicas
+// are gone (PLACE-7), so a node that is not in the table must not be trusted as a leader.
 func (r *Report) Disclaim() {
 	for i := range r.Replicas {
 		x := &r.Replicas[i]
@@ -54,13 +54,14 @@ type ReplicaReport struct {
 	// Replica is its id (raft.ReplicaID).
 	Replica uint64
 	Term    uint64
-	// Epoch and Generation are those of its configuration.
+	// Epoch and Generation come from its configuration.
 	Epoch      uint64
 	Generation uint32
 	// Index is the applied index, Bytes the size, also of an incomplete copy.
 	Index, Bytes uint64
-	// Leader: it leads its group. Then Settled says that its configuration is committed and not
-	// joint, and Members are its members. Other replicas report neither.
+	// Leader is set if the replica leads its group. In that case Settled is set if its
+	// configuration is committed and not joint, and Members lists the members. Other replicas
+	// report neither.
 	Leader, Settled bool
 	Members         []MemberReport
 }

@@ -41,7 +41,7 @@ func TestReportSurvivesTheCodec(t *testing.T) {
 	require.Equal(t, uint64(3), r.Replicas[1].Members[2].Node())
 }
 
-// Goal: invalid reports are refused. Method: truncate everywhere, and one fault at a time.
+// Goal: invalid reports are rejected. Method: truncate everywhere, and one fault at a time.
 func TestDamagedReportsAreRefused(t *testing.T) {
 	r := sampleReport()
 	whole := AppendReport(nil, &r)

@@ -13,7 +13,7 @@ const (
 	// blocked: the target in progress has a node that is dead, draining or removed and not in the
 	// goal, or no live majority.
 	blocked urgency = iota
-	// underReplicated: a replica is dead, or there are too few.
+	// underReplicated: a replica is dead, or there are too few replicas.
 	underReplicated
 	// draining: a replica is on a draining node.
 	draining
@@ -37,14 +37,14 @@ type planner struct {
 	b    *observation
 	p    *Partition
 	goal []uint64
-	// voters are the live voters, absent the dead ones.
+	// voters are the live voters, and absent the dead voters.
 	voters, absent []uint64
 	// free reports whether a node may take part in another move now.
 	free func(node uint64) bool
 }
 
-// classify returns how urgently the group needs another target; idle also where that must wait
-// (PLACE-5).
+// classify returns how urgently the group needs a new target. It also returns idle if the change
+// must wait (PLACE-5).
 func (b *observation) classify(p *Partition, goal []uint64) urgency {
 	if goal == nil || b.leader(p.Group) == nil {
 		return idle // without a leader no target can be reached
@@ -72,7 +72,7 @@ func (b *observation) classify(p *Partition, goal []uint64) urgency {
 	return idle
 }
 
-// most reports whether a majority of the nodes is so.
+// most reports whether a majority of the nodes satisfies the predicate.
 func (b *observation) most(nodes []uint64, so func(nodeStatus) bool) bool {
 	n := 0
 	for _, id := range nodes {
@@ -83,9 +83,9 @@ func (b *observation) most(nodes []uint64, so func(nodeStatus) bool) bool {
 	return n > len(nodes)/2
 }
 
-// next returns the next target, nil if nothing can be done now. It is the goal, or a step towards
-// it: first replicas are added, then surplus ones dropped, then some replaced, within the limit of
-// PLACE-6.
+// next returns the next target, or nil if nothing can be done now. The result is the goal or a step
+// towards it: replicas are added first, then surplus replicas are dropped, and then replicas are
+// replaced, within the limit of PLACE-6.
 func (c *planner) next() []uint64 {
 	nodes := slices.Clone(c.p.Replicas)
 	adds := slices.DeleteFunc(without(c.goal, nodes), func(id uint64) bool {
@@ -115,8 +115,8 @@ func (c *planner) next() []uint64 {
 	return nodes
 }
 
-// mayAdd reports whether the node may be in the target; a draining one only if it still has a
-// voter, so that nothing is copied to it.
+// mayAdd reports whether the node may be in the target. A draining node qualifies only if it still
+// has a voter, so that nothing is copied to it.
 func (c *planner) mayAdd(id uint64) bool {
 	x := c.b.nodes[id]
 	return x.eligible || x.recent && x.State == Draining && slices.Contains(c.voters, id)
@@ -139,7 +139,7 @@ func (c *planner) exchange(nodes, drops, adds []uint64) []uint64 {
 	return nodes
 }
 
-// pick returns the first node of a zone that the rest lacks, else the first one.
+// pick returns the index of the first node in a zone that rest does not cover, or else 0.
 func (c *planner) pick(rest, adds []uint64) int {
 	taken := c.b.zones(rest)
 	for i, id := range adds {

@@ -144,8 +144,8 @@ func TestMovementsEndBeforeOthersBegin(t *testing.T) {
 	require.Empty(t, r.step())
 }
 
-// Goal: a target is reached only with replicas in the present stores. Method: a founder that lost
-// its data twice.
+// Goal: a target is reached only with replicas in the current stores. Method: an initial member
+// that lost its data twice.
 func TestReplicaInAnotherLogIsNotTheOneThatIsWanted(t *testing.T) {
 	r := newRig(t, Cluster{Partitions: 1, Replicas: 3}, 1, 2, 3)
 	r.put(1, 1, 1, 2, 3)

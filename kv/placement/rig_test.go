@@ -27,7 +27,7 @@ type rig struct {
 
 // newRig is a cluster without any reports.
 func newRig(t *testing.T, c Cluster, ids ...uint64) *rig {
-	r := &rig{ledger: founded(t, c, ids...), says: map[uint64][]ReplicaReport{}}
+	r := &rig{ledger: bootstrapped(t, c, ids...), says: map[uint64][]ReplicaReport{}}
 	r.d = New(testConfig(), 0)
 	return r
 }
@@ -203,8 +203,9 @@ func plains(ids ...uint64) (nodes []Node) {
 	return nodes
 }
 
-// founded is a ledger with a cluster of these nodes, founded by the first three.
-func founded(t require.TestingT, c Cluster, ids ...uint64) *ledger {
+// bootstrapped returns a ledger with a cluster of these nodes, of which the first three are initial
+// members.
+func bootstrapped(t require.TestingT, c Cluster, ids ...uint64) *ledger {
 	l := newLedger(t)
 	c.Level = cmp.Or(c.Level, feature.MaxLevel)
 	founders := min(len(ids), 3)

@@ -104,7 +104,7 @@ func newDisk(store uint64) *simDisk {
 	return &simDisk{store: store, newest: map[uint64]uint64{}, replicas: map[uint64]*simReplica{}}
 }
 
-// ids are those of all nodes ever, ascending.
+// ids returns the ids of all nodes that ever existed, ascending.
 func (w *simWorld) ids() []uint64 { return slices.Sorted(maps.Keys(w.nodes)) }
 
 // begin creates the initial replica of the group on this node.
@@ -278,7 +278,7 @@ func (w *simWorld) checkSwap(g *simGroup) {
 	}
 }
 
-// groupIDs are those of the groups that have begun, ascending.
+// groupIDs returns the ids of the groups that have started, ascending.
 func (w *simWorld) groupIDs() []uint64 { return slices.Sorted(maps.Keys(w.groups)) }
 
 // round is a second in which each event happens with this probability.

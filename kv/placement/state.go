@@ -29,7 +29,8 @@ type State struct {
 	// Partitions are ascending by group, so the metadata group is last. A partition has no record
 	// until the driver has created it.
 	Partitions []Partition
-	// Users is nil until an operator has changed rights. UsersVersion is that of its record.
+	// Users is nil until an operator has changed users or permissions. UsersVersion is the version
+	// of its record.
 	Users        *users.List
 	UsersVersion uint64
 }
@@ -39,8 +40,8 @@ var (
 	errState = errors.New("placement: inconsistent records")
 )
 
-// Decode makes a State of all pairs of the metadata group as of an index. It fails on records that
-// are damaged, unknown or inconsistent.
+// Decode builds a State from all pairs of the metadata group as of an index. It fails on records
+// that are corrupt, unknown or inconsistent.
 func Decode(pairs []Pair, index uint64) (State, error) {
 	s := State{Index: index}
 	for _, p := range pairs {
@@ -88,10 +89,10 @@ func (s *State) add(p Pair) error {
 	return errKey
 }
 
-// Check returns which invariant of the records is violated (PLACE-2).
+// Check returns an error if the records violate an invariant (PLACE-2).
 func (s *State) Check() error {
 	if s.Version != s.Cluster.Version || s.Version > s.Index {
-		return fmt.Errorf("%w: read at index %d, version %d, that of the cluster's record is %d",
+		return fmt.Errorf("%w: read at index %d, version %d, but the cluster record has version %d",
 			errState, s.Index, s.Version, s.Cluster.Version)
 	}
 	if err := s.checkUsers(); err != nil {
@@ -150,7 +151,7 @@ func (s *State) checkPartitions() error {
 			return err
 		}
 		if i > 0 && p.Group <= s.Partitions[i-1].Group || !s.Cluster.has(p.Group) {
-			return fmt.Errorf("%w: group %d is out of order or not of this cluster", errState, p.Group)
+			return fmt.Errorf("%w: group %d is out of order or does not belong to this cluster", errState, p.Group)
 		}
 		for _, id := range p.Replicas {
 			if s.Node(id) == nil {
@@ -203,13 +204,13 @@ func (s *State) Partition(group uint64) *Partition {
 // TargetNode is a node that should have a replica of a group, and the store on it.
 type TargetNode struct {
 	Node, Store uint64
-	// Replaced says that the group began on this node in another store, so that a replica whose
-	// store the configuration does not name is not meant.
+	// Replaced is set if the group's initial replica on this node was in a different store. A
+	// member for which the configuration names no store then does not satisfy the target.
 	Replaced bool
 }
 
 // Target returns the nodes that the group's leader should move it to, the preferred leader first,
-// and their epoch; nothing without a record.
+// and their epoch. It returns zero values if the group has no record.
 func (s *State) Target(group uint64) (epoch uint64, nodes []TargetNode) {
 	p := s.Partition(group)
 	if p == nil {
@@ -223,9 +224,9 @@ func (s *State) Target(group uint64) (epoch uint64, nodes []TargetNode) {
 	return p.Epoch, nodes
 }
 
-// InitialGroups returns the groups that begin with a replica in this store, ascending; a store that
-// has had a replica of the group does not begin it again. The metadata group is never among them:
-// its founders begin before there are records.
+// InitialGroups returns the groups that have an initial replica in this store, in ascending order.
+// A store that has had a replica of a group must not bootstrap it again. The metadata group is
+// never included, because its initial members start before any records exist.
 func (s *State) InitialGroups(node, store uint64) (groups []uint64) {
 	for i := range s.Partitions {
 		if p := &s.Partitions[i]; p.Group != MetaGroup && p.initialStore(node) == store && store != 0 {
@@ -235,7 +236,7 @@ func (s *State) InitialGroups(node, store uint64) (groups []uint64) {
 	return groups
 }
 
-// inService counts the nodes that are not removed, up those that are Up.
+// inService counts the nodes that are not removed (all) and the nodes that are Up (up).
 func (s *State) inService() (all, up int) {
 	for i := range s.Nodes {
 		switch s.Nodes[i].State {

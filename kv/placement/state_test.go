@@ -12,7 +12,7 @@ import (
 // Goal: a State does not depend on the order of the pairs. Method: ids with different numbers of
 // digits.
 func TestStateIsInOrderWhateverTheOrderOfPairs(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 12, Replicas: 3}, 1, 2, 3, 10, 11, 20)
+	l := bootstrapped(t, Cluster{Partitions: 12, Replicas: 3}, 1, 2, 3, 10, 11, 20)
 	pairs := l.all()
 	s, err := Decode(pairs, l.index)
 	require.NoError(t, err)
@@ -27,9 +27,9 @@ func TestStateIsInOrderWhateverTheOrderOfPairs(t *testing.T) {
 	require.Nil(t, s.Partition(1))
 }
 
-// Goal: PLACE-2, inconsistent or unknown records are refused. Method: one wrong pair at a time.
+// Goal: PLACE-2, inconsistent or unknown records are rejected. Method: one wrong pair at a time.
 func TestContradictionsAreRefused(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
+	l := bootstrapped(t, Cluster{Partitions: 4, Replicas: 3}, 1, 2, 3)
 	node := func(n Node) []byte { n.Weight, n.State = 100, Up; return AppendNode(nil, &n) }
 	part := func(group uint64, at ...uint64) []byte {
 		return AppendPartition(nil, &Partition{Group: group, Epoch: 1, Replicas: at, Initial: []Replica{{1, 100}}})
@@ -65,7 +65,7 @@ func TestContradictionsAreRefused(t *testing.T) {
 // Goal: targets and initial groups name the right store. Method: a partition that began on a node
 // that has lost its data since.
 func TestTableSaysWhichLogIsMeant(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 2, Replicas: 2}, 1, 2)
+	l := bootstrapped(t, Cluster{Partitions: 2, Replicas: 2}, 1, 2)
 	txn := l.state().change(l.state().Cluster)
 	txn.putPartition(Partition{Group: 1, Epoch: 1, Replicas: []uint64{2, 1}, Initial: []Replica{{1, 100}, {2, 200}}}, "")
 	require.True(t, l.commit(*txn))
@@ -85,7 +85,7 @@ func TestTableSaysWhichLogIsMeant(t *testing.T) {
 
 // Goal: PLACE-1, NODE-15, of all transactions based on one State one takes effect, once.
 func TestOnlyOneDecisionOnAStateTakesEffect(t *testing.T) {
-	l := founded(t, Cluster{Partitions: 2, Replicas: 2}, 1, 2, 3)
+	l := bootstrapped(t, Cluster{Partitions: 2, Replicas: 2}, 1, 2, 3)
 	s := l.state()
 	one, err := SetZone(s, 1, "a")
 	require.NoError(t, err)

@@ -52,7 +52,7 @@ func TestTableIsCompact(t *testing.T) {
 	require.False(t, none.Bootstrapped())
 }
 
-// Goal: invalid tables are refused. Method: truncate everywhere, and damage by hand.
+// Goal: invalid tables are rejected. Method: truncate everywhere, and damage by hand.
 func TestDamagedTablesAreRefused(t *testing.T) {
 	s := largeTable(t, 2, 3)
 	whole := AppendTable(nil, s)
@@ -81,7 +81,7 @@ func TestDamagedTablesAreRefused(t *testing.T) {
 func FuzzTable(f *testing.F) {
 	f.Add(AppendTable(nil, &State{}))
 	f.Add(AppendTable(nil, largeTable(f, 3, 4)))
-	l := founded(f, Cluster{Partitions: 2, Replicas: 2, Name: "x"}, 1, 2)
+	l := bootstrapped(f, Cluster{Partitions: 2, Replicas: 2, Name: "x"}, 1, 2)
 	txn := l.state().change(l.state().Cluster)
 	txn.putPartition(Partition{Group: 1, Epoch: 7, Replicas: []uint64{2}, Initial: []Replica{{1, 99}, {2, 200}}}, "")
 	l.commit(*txn)

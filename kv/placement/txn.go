@@ -17,8 +17,8 @@ type TxnOp struct {
 	IfVersion uint64
 }
 
-// Txn is an atomic, conditional change of the records. Its first op always writes the record of the
-// cluster, so that of all transactions based on the same State only one takes effect, once
+// Txn is an atomic, conditional change of the records. Its first op always writes the cluster
+// record, so that of all transactions based on the same State only one takes effect, once
 // (PLACE-1). An empty Txn changes nothing.
 type Txn struct {
 	Ops []TxnOp
@@ -46,8 +46,9 @@ func (s *State) change(c Cluster) *Txn {
 	return &Txn{Ops: []TxnOp{{Key: []byte(clusterKey), Value: AppendCluster(nil, &c), IfVersion: s.Version}}}
 }
 
-// Rewrite returns the transactions that write all records to an empty metadata group. The last one
-// writes that of the cluster, which makes them valid; only a stopped node may have fewer.
+// Rewrite returns the transactions that write all records to an empty metadata group. The last
+// transaction writes the cluster record, which makes the others valid. Only a stopped node may hold
+// an incomplete set.
 func (s *State) Rewrite() []Txn {
 	ops := make([]TxnOp, 0, len(s.Nodes)+len(s.Partitions)+1)
 	for i := range s.Nodes {

@@ -10,11 +10,11 @@ import (
 
 const (
 	usersKey = "users"
-	// levelUsers is the first feature level whose programs all know the record of the users.
+	// levelUsers is the first feature level at which all programs know the users record.
 	levelUsers = feature.LevelExpiry
 )
 
-// ChangeUsers changes who may do what.
+// ChangeUsers changes users and their permissions.
 func ChangeUsers(s *State, c *users.Change) (Txn, error) {
 	return s.replaceUsers(func() (*users.List, error) { return s.Users.Apply(c) })
 }
@@ -33,7 +33,7 @@ func RestoreUsers(s *State, encoded []byte, key string) (Txn, error) {
 // replaceUsers records the list that change returns, unless it is the current one.
 func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 	if s.Cluster.Level < levelUsers {
-		return Txn{}, refused("rights need feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first", levelUsers, s.Cluster.Level)
+		return Txn{}, refused("permissions require feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first", levelUsers, s.Cluster.Level)
 	}
 	next, err := change()
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *State) replaceUsers(change func() (*users.List, error)) (Txn, error) {
 		return Txn{}, nil
 	}
 	t := s.change(s.Cluster)
-	t.put(TxnOp{Key: []byte(usersKey), Value: record, IfVersion: s.UsersVersion}, "rights were changed")
+	t.put(TxnOp{Key: []byte(usersKey), Value: record, IfVersion: s.UsersVersion}, "users or permissions were changed")
 	return *t, nil
 }
 

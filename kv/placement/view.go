@@ -9,11 +9,11 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// view is what leaders reported of a group.
+// view is what the leaders of a group have reported about it.
 type view struct {
 	group uint64
-	// These identify the last known leader and its applied index. leading says that it has not
-	// reported a lost leadership since.
+	// These identify the last known leader and its applied index. leading is set unless it has
+	// since reported that it lost leadership.
 	node, store, replica, term, index uint64
 	leading                           bool
 	heard                             env.Instant
@@ -23,16 +23,17 @@ type view struct {
 	bytes   uint64
 	members []MemberReport
 
-	// mark is the index that the leader had applied at markAt, due the mark before it, at least one
-	// report interval ago. A voter whose log lacks due is behind, however busy the group is.
+	// mark is the index that the leader had applied at markAt. due is the previous mark, which is
+	// at least one report interval old. A voter whose log does not reach due is lagging, however
+	// busy the group is.
 	mark, due uint64
 	markAt    env.Instant
 
 	settledConfig settledConfig
 }
 
-// settledConfig is the newest configuration that a leader reported as settled. What follows from it
-// remains true.
+// settledConfig is the newest configuration that a leader reported as settled. Conclusions drawn
+// from it remain true.
 type settledConfig struct {
 	known       bool
 	term, index uint64
@@ -58,8 +59,8 @@ func (d *Driver) HandleReport(now env.Instant, r Report) {
 	}
 }
 
-// deposes reports whether the view's leader no longer leads according to this report. An old report
-// does not count.
+// deposes reports whether the view's leader no longer leads according to this report. A stale
+// report is ignored.
 func (r *Report) deposes(v *view) bool {
 	x := r.of(v.group)
 	if x == nil || x.Replica != v.replica {
@@ -143,7 +144,7 @@ func (d *Driver) Leaders() (hints []LeaderHint) {
 	return hints
 }
 
-// observation is what a decision rests on: the table, and the liveness of its nodes.
+// observation is the input of a decision: the table, and the liveness of its nodes.
 type observation struct {
 	d     *Driver
 	now   env.Instant
@@ -179,7 +180,7 @@ func (b *observation) leaderless(group uint64) bool {
 	return b.leader(group) == nil && b.now.Sub(since) >= b.d.cfg.DeadAfter
 }
 
-// member returns the group's replica on the node, if it is in the node's present store.
+// member returns the group's replica on the node, if it is in the node's current store.
 func (b *observation) member(v *view, p *Partition, node uint64) (MemberReport, bool) {
 	n := b.s.Node(node)
 	i := slices.IndexFunc(v.members, func(m MemberReport) bool {
@@ -191,8 +192,8 @@ func (b *observation) member(v *view, p *Partition, node uint64) (MemberReport, 
 	return v.members[i], true
 }
 
-// isCurrent reports whether the member is in the node's present store. One without a store in the
-// configuration is in the store that the group began in.
+// isCurrent reports whether the member is in the node's current store. If the configuration names
+// no store for the member, it is in the store of the group's initial replica.
 func isCurrent(m *MemberReport, p *Partition, n *Node) bool {
 	if m.Store != 0 {
 		return m.Store == n.Store
@@ -216,7 +217,8 @@ func (b *observation) reached(p *Partition) bool {
 	return true
 }
 
-// voters returns the nodes of live voters, incoming ones in a joint configuration.
+// voters returns the nodes of the live voters. In a joint configuration these are the incoming
+// voters.
 func (b *observation) voters(v *view, p *Partition) (nodes []uint64) {
 	for i := range v.members {
 		m := &v.members[i]
@@ -253,17 +255,17 @@ func without(a, b []uint64) (rest []uint64) {
 	return rest
 }
 
-// Evidence is what a driver knows of a node beside the table, for commands that must not rest on
-// the table alone.
+// Evidence is what a driver knows about a node in addition to the table, for commands that must not
+// rely on the table alone.
 type Evidence struct {
 	// Answers: the store in the table reported recently.
 	Answers bool
-	// Dead: it was silent for DriverConfig.DeadAfter.
+	// Dead: the node has been silent for DriverConfig.DeadAfter.
 	Dead bool
-	// Member are the groups with a replica on the node.
+	// Member lists the groups with a replica on the node.
 	Member []uint64
-	// Unknown are the groups of which that is not known for certain: they have no leader, their
-	// configuration is changing, or it is not of the table's epoch.
+	// Unknown lists the groups for which this is uncertain: they have no leader, their
+	// configuration is changing, or its epoch differs from the table's.
 	Unknown []uint64
 	// Needed are the groups that have no live majority without the node.
 	Needed []uint64
@@ -289,7 +291,7 @@ func (d *Driver) Evidence(now env.Instant, s *State, node uint64) Evidence {
 	return e
 }
 
-// needs reports whether the node is a voter of the group without which the live ones are no
+// needs reports whether the node is a voter of the group without which the live voters are not a
 // majority: in the last known configuration, or in the target, if that may not be reached yet.
 func (b *observation) needs(p *Partition, node uint64) bool {
 	v := b.d.views[p.Group]
@@ -330,5 +332,5 @@ func (x *ballot) add(same, recent bool) {
 	}
 }
 
-// needed reports whether the node is a voter and the live others are no majority.
+// needed reports whether the node is a voter and the other live voters are not a majority.
 func (x *ballot) needed() bool { return x.has && x.others <= x.voters/2 }

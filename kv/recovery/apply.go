@@ -21,17 +21,17 @@ import (
 )
 
 var (
-	// ErrChanged: the data is not what was inspected.
+	// ErrChanged means that the data differs from what was inspected.
 	ErrChanged = errors.New("the data has changed since it was inspected")
-	// ErrDone: the new directory is there already, made by the same plan.
+	// ErrDone means that the same plan has already created the new directory.
 	ErrDone = errors.New("this was done already")
 )
 
 // Paths are the directories of one node.
 type Paths struct {
 	FS env.FS
-	// From is the data directory of the stopped node. To is that for the new cluster; it must be
-	// missing or empty. Both are clean paths, and neither is inside the other.
+	// From is the data directory of the stopped node. To is its directory in the new cluster; it
+	// must be missing or empty. Both are clean paths, and neither is inside the other.
 	From, To string
 	// ClusterID is the id that belongs to the new cluster's name (server.ClusterID).
 	ClusterID uint64
@@ -84,20 +84,20 @@ type conversion struct {
 	log    *wal.Reader
 	old    *wal.Recovery
 	engine env.Engine
-	// newest is the highest version that the node's engine knows of.
+	// newest is the highest version in the node's engine.
 	newest uint64
-	// batch has the beginnings of the new log.
+	// batch holds the initial records of the new log.
 	batch *wal.Batch
 }
 
-// readOld checks that the directory is one of the plan's.
+// readOld opens the old directory, and checks that it belongs to the plan.
 func (c *conversion) readOld() error {
 	owner, err := datadir.ReadIdentity(c.at.FS, c.at.From)
 	if err != nil {
 		return err
 	}
 	if owner.ClusterName != c.plan.From || owner.Sharded != c.plan.Sharded {
-		return refused("use a plan that was made of this cluster's nodes", "%s belongs to cluster %q, the plan is for cluster %q", c.at.From, owner.ClusterName, c.plan.From)
+		return refused("use a plan that was made from this cluster's nodes", "%s belongs to cluster %q, the plan is for cluster %q", c.at.From, owner.ClusterName, c.plan.From)
 	}
 	i := slices.IndexFunc(c.plan.Nodes, func(x Node) bool { return x.ID == uint64(owner.Node) })
 	if i < 0 {
@@ -110,7 +110,7 @@ func (c *conversion) readOld() error {
 	c.node = &c.plan.Nodes[i]
 	c.log, c.old, err = wal.OpenReader(c.at.FS, c.at.FS.PathJoin(c.at.From, datadir.WALDir))
 	if err == nil && c.old.Store != c.node.OldStore {
-		return changed("its log is another one")
+		return changed("it has a different log")
 	}
 	return err
 }
@@ -209,7 +209,8 @@ func (c *conversion) fillEngine(ctx context.Context, dir string) (err error) {
 	return engine.Flush()
 }
 
-// dropOthers deletes all but some groups, and replaces the node's copy of the partition table.
+// dropOthers deletes all groups except the kept ones, and replaces the node's copy of the partition
+// table.
 func (c *conversion) dropOthers(kept []*Group) error {
 	b := c.engine.NewBatch()
 	from, _ := machine.Span(0)
@@ -226,7 +227,7 @@ func (c *conversion) dropOthers(kept []*Group) error {
 	return c.engine.Apply(b)
 }
 
-// keep applies what the log has of a group, and makes its replica the only voter.
+// keep applies the group's remaining log entries, and makes its replica the only voter.
 func (c *conversion) keep(ctx context.Context, g *Group) error {
 	id := raft.GroupID(g.Group)
 	i := slices.IndexFunc(c.old.Groups, func(s wal.GroupState) bool { return s.Group == id })
@@ -269,8 +270,8 @@ func (c *conversion) keep(ctx context.Context, g *Group) error {
 	return nil
 }
 
-// adopt makes a partition part of the new cluster, and moves its versions above those of the old
-// one (RECO-7).
+// adopt makes a partition part of the new cluster, and moves its versions above the old cluster's
+// versions (RECO-7).
 func (c *conversion) adopt(m *machine.Machine) error {
 	if err := m.SetCluster(c.plan.ID, c.plan.Level); err != nil {
 		return err
@@ -317,7 +318,7 @@ func (c *conversion) beginMetadata() error {
 	return m.SetCluster(c.plan.ID, c.plan.Level)
 }
 
-// create makes the first replica of a group, with the state that some commands leave.
+// create makes the first replica of a group, with the state that results from the commands.
 func (c *conversion) create(g raft.GroupID, epoch uint64, commands []machine.Command) (*machine.Machine, error) {
 	id := raft.MakeReplicaID(c.node.ID, 0)
 	m, err := machine.Open(g, id, c.engine, machine.DefaultLimits())
@@ -336,7 +337,7 @@ func (c *conversion) create(g raft.GroupID, epoch uint64, commands []machine.Com
 	}
 	for _, r := range results {
 		if r.Status != machine.StatusOK {
-			return nil, fmt.Errorf("the records of the new cluster were refused: status %d", r.Status)
+			return nil, fmt.Errorf("the records of the new cluster were rejected: status %d", r.Status)
 		}
 	}
 	c.begin(g, id, term, raft.Mark{Index: uint64(len(entries)), Term: term}, confchange.Config{Epoch: epoch, Members: make([]confchange.Member, 1)})

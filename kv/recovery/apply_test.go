@@ -119,7 +119,7 @@ func paths(files env.FS) Paths {
 	return Paths{FS: files, From: oldDir, To: newDir, ClusterID: 8, Now: now}
 }
 
-// Goal: an inspection tells all that a plan needs, also of entries that the engine lacks.
+// Goal: an inspection contains everything that a plan needs, also of entries that the engine lacks.
 func TestInspection(t *testing.T) {
 	files := storage.Files(vfs.NewMem())
 	stoppedNode(t, files)
@@ -293,7 +293,7 @@ func TestAnInterruptedApplyLeavesNothing(t *testing.T) {
 	require.Empty(t, datadir.Foreign(names))
 }
 
-// Goal: RECO-6, data and directories that the plan does not fit are refused, and nothing is made.
+// Goal: RECO-6, data and directories that the plan does not fit are rejected, and nothing is made.
 func TestApplyRefusals(t *testing.T) {
 	write := func(t *testing.T, files env.FS, path string) {
 		require.NoError(t, files.MkdirAll(files.PathDir(path), 0o700))
@@ -301,7 +301,7 @@ func TestApplyRefusals(t *testing.T) {
 	}
 	for because, spoil := range map[string]func(*testing.T, env.FS, *Plan){
 		"the log of partition 1 ends with entry 30 of term 2, not 31 of term 2": func(_ *testing.T, _ env.FS, p *Plan) { p.Groups[0].Index++ },
-		"its log is another one":                       func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes[0].OldStore++ },
+		"it has a different log":                       func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes[0].OldStore++ },
 		"the plan does not use the data of node 1":     func(_ *testing.T, _ env.FS, p *Plan) { p.Nodes[0].ID, p.Groups[0].Node, p.Metadata = 7, 7, 7 },
 		`the plan is for cluster "other"`:              func(_ *testing.T, _ env.FS, p *Plan) { p.From = "other" },
 		"this program does not know such a plan":       func(_ *testing.T, _ env.FS, p *Plan) { p.Level++ },
@@ -345,7 +345,8 @@ func TestEndOfAReplica(t *testing.T) {
 	require.Equal(t, raft.Mark{Index: 20, Term: 3, Config: []byte("at 10")}, end(log, 10, 2, raft.Mark{}))
 	require.Equal(t, raft.Mark{Index: 20, Term: 3, Config: []byte("at 19")}, end(changed, 10, 2, raft.Mark{}))
 	require.Equal(t, raft.Mark{Index: 20, Term: 3, Config: []byte("at 19")}, end(changed, 17, 3, raft.Mark{Index: 16, Term: 3}))
-	// A snapshot was installed, and the log was not told before the crash: it may contradict it.
+	// A snapshot was installed, but not recorded in the log before the crash, so the log may
+	// contradict it.
 	for _, installed := range []raft.Mark{{Index: 30, Term: 4, Config: []byte("at 30")}, {Index: 18, Term: 4, Config: []byte("at 18")}} {
 		require.Equal(t, installed, end(changed, installed.Index, 4, installed))
 	}

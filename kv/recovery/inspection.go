@@ -13,21 +13,21 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// Version is that of Inspection and Plan in JSON.
+// Version is the format version of Inspection and Plan in JSON.
 const Version = 1
 
-// Inspection says what a stopped node holds.
+// Inspection describes what a stopped node holds.
 type Inspection struct {
 	Version int    `json:"version"`
 	Node    uint64 `json:"node"`
 	// Cluster is the name of its cluster.
 	Cluster string `json:"cluster"`
-	// Store is the number of its log, Address where it served last.
+	// Store is the store id of its log, and Address is where it last served.
 	Store   uint64 `json:"store,string"`
 	Address string `json:"address"`
-	// Sharded says that the cluster has partitions.
+	// Sharded is set if the cluster has partitions.
 	Sharded bool `json:"sharded"`
-	// Replicas are those with any data, ascending by group.
+	// Replicas are the replicas that have any data, sorted by group.
 	Replicas []Replica `json:"replicas"`
 	// Table is the node's copy of the partition table (placement.AppendTable), empty without one.
 	Table []byte `json:"table,omitempty"`
@@ -37,11 +37,11 @@ type Inspection struct {
 type Replica struct {
 	Group uint64 `json:"group"`
 	ID    uint64 `json:"replica,string"`
-	// Index and Term are those of the last entry in its log.
+	// Index and Term identify the last entry in its log.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	// Commit is up to where it knows that entries are committed, Applied up to where they are in
-	// the engine.
+	// Commit is the highest index that the replica knows to be committed. Applied is the highest
+	// index that has been applied to the engine.
 	Commit  uint64 `json:"commit"`
 	Applied uint64 `json:"applied"`
 	// LastWrite is the time of its last write, by the leader's clock; zero if there is none.
@@ -56,7 +56,7 @@ type Found struct {
 	Owner  datadir.Owner
 	Log    *wal.Recovery
 	States []machine.GroupReport
-	// Table is nil without one.
+	// Table is nil if the node has no table.
 	Table   *placement.State
 	Address string
 }
@@ -139,7 +139,7 @@ func (r *Replica) findLastWrite(log *wal.Reader) error {
 			if entries[i].Kind != raft.EntryNormal {
 				continue
 			}
-			// What cannot be decoded has no effect, and no time.
+			// A command that cannot be decoded has no effect and no timestamp.
 			if c, err := machine.DecodeCommand(entries[i].Data); err == nil && c.Time > 0 {
 				if at := time.Unix(0, c.Time).UTC(); at.After(r.LastWrite) {
 					r.LastWrite = at
@@ -150,7 +150,7 @@ func (r *Replica) findLastWrite(log *wal.Reader) error {
 	})
 }
 
-// eachEntry calls fn with the entries after one index up to another, in parts.
+// eachEntry calls fn with the entries in (after, last], in batches.
 func eachEntry(log *wal.Reader, g raft.GroupID, after, last uint64, fn func([]raft.Entry) error) error {
 	for after < last {
 		entries, err := log.ReadEntries(g, after+1, last, readBytes)

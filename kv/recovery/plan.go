@@ -16,21 +16,23 @@ import (
 	"github.com/holdfastdb/holdfast/raft/quorum"
 )
 
-// Plan says what becomes of each node and group.
+// Plan describes what becomes of each node and group.
 type Plan struct {
 	Version int `json:"version"`
-	// From is the name of the old cluster, Cluster that of the new one, and ID its random id.
+	// From is the name of the old cluster, Cluster is the name of the new cluster, and ID is the
+	// new cluster's random id.
 	From    string `json:"from"`
 	Cluster string `json:"cluster"`
 	ID      uint64 `json:"id,string"`
 	Sharded bool   `json:"sharded"`
-	// Level is the feature level of the new cluster: that of the program that made the plan.
+	// Level is the feature level of the new cluster, which is the highest level of the program that
+	// made the plan.
 	Level uint64 `json:"level"`
-	// Nodes continue, Removed ones do not.
+	// Nodes become members of the new cluster, and Removed nodes do not.
 	Nodes   []Node   `json:"nodes"`
 	Removed []uint64 `json:"removed,omitempty"`
-	// Groups are ascending. The metadata group is not among them, since it starts empty, on the node
-	// Metadata.
+	// Groups are ascending. The metadata group is not among them, since it starts empty, on the
+	// node Metadata.
 	Groups   []Group `json:"groups"`
 	Metadata uint64  `json:"metadata,omitempty"`
 	// Table is the partition table that the new cluster begins with.
@@ -55,48 +57,49 @@ func (p *Plan) Check() error {
 	return nil
 }
 
-// Node is a node that continues.
+// Node is a node that becomes a member of the new cluster.
 type Node struct {
 	ID      uint64 `json:"node"`
 	Address string `json:"address"`
-	// OldStore and Store are the numbers of its old and its new log.
+	// OldStore and Store are the store ids of its old and its new log.
 	OldStore uint64 `json:"old_store,string"`
 	Store    uint64 `json:"store,string"`
 }
 
-// Group says which replica a group continues with.
+// Group identifies the replica from which a group is recovered.
 type Group struct {
 	Group uint64 `json:"group"`
 	Node  uint64 `json:"node"`
-	// Index and Term are those of the replica's last entry; 0 if the group begins empty.
+	// Index and Term identify the replica's last entry. They are 0 if the group starts empty.
 	Index     uint64    `json:"index,omitempty"`
 	Term      uint64    `json:"term,omitempty"`
 	LastWrite time.Time `json:"last_write,omitzero"`
 	Commit    uint64    `json:"commit,omitempty"`
-	// Complete says that a majority of the group's voters is there, so that no acknowledged write
-	// is missing.
+	// Complete is set if a majority of the group's voters has survived, so that no acknowledged
+	// write is missing.
 	Complete bool `json:"complete"`
-	// Voters are the nodes that voted, Found those of the nodes in the plan that have a replica.
+	// Voters are the nodes of the group's voters. Found are the inspected nodes that have a
+	// replica.
 	Voters []uint64 `json:"voters,omitempty"`
 	Found  []uint64 `json:"found,omitempty"`
 	// Epoch is the version of the group's membership from now on.
 	Epoch uint64 `json:"epoch,omitempty"`
 }
 
-// Empty reports whether nobody has data of the group.
+// Empty reports whether no node has data for the group.
 func (g *Group) Empty() bool { return g.Index == 0 }
 
 // Options are what an operator decides.
 type Options struct {
 	// Cluster is the name of the new cluster, which no cluster had before.
 	Cluster string
-	// AcceptEmpty lets groups begin empty that no node has.
+	// AcceptEmpty allows groups of which no node has a replica to start empty.
 	AcceptEmpty bool
 	// Draw returns random numbers other than 0.
 	Draw func() uint64
 }
 
-// Error is a refusal, with what to do instead.
+// Error is the reason why a recovery step was rejected, with advice on what to do next.
 type Error struct {
 	Reason error
 	Next   string
@@ -110,7 +113,7 @@ func refused(next, format string, args ...any) error {
 }
 
 var (
-	// ErrNotNeeded is the reason of a refusal if the nodes only have to be started.
+	// ErrNotNeeded is the Reason of an Error if the nodes only have to be started.
 	ErrNotNeeded = errors.New("no recovery is needed: a majority of every partition is there")
 	// ErrEmpty is the reason if some groups are lost completely.
 	ErrEmpty = errors.New("no node has any data of")
@@ -152,7 +155,7 @@ func Decide(nodes []Inspection, o Options) (*Plan, error) {
 	return &d.Plan, nil
 }
 
-// check refuses inspections that do not belong together, and an impossible name.
+// check rejects inspections that do not belong together, and an invalid name.
 func check(nodes []Inspection, name string) error {
 	if len(nodes) == 0 {
 		return refused("inspect each node that is left", "there are no inspections")
@@ -173,9 +176,9 @@ func check(nodes []Inspection, name string) error {
 	case name == "":
 		return refused(next, "the new cluster needs a name")
 	case name == nodes[0].Cluster:
-		return refused(next, "the new cluster must not be named %q as the old one", name)
+		return refused(next, "the new cluster must not be named %q like the old one", name)
 	case len(name) > placement.MaxName || !utf8.ValidString(name):
-		return refused("use a shorter name, in UTF-8", "the name %q is not possible", name)
+		return refused("use a shorter name, in UTF-8", "the name %q is invalid", name)
 	}
 	return nil
 }
@@ -189,7 +192,8 @@ type decision struct {
 	load map[uint64]int
 }
 
-// readTable finds the newest table. Only what never changes is needed, and the settings of nodes.
+// readTable finds the newest table. Only its immutable parameters and the settings of the nodes are
+// needed.
 func (d *decision) readTable() error {
 	var complete placement.State
 	for i := range d.nodes {
@@ -220,8 +224,8 @@ func (d *decision) readTable() error {
 	return nil
 }
 
-// choose selects the replica with the newest log. Of equal ones it takes that of the node that has
-// the least to do.
+// choose selects the replica with the most up-to-date log. Among equal replicas it prefers the node
+// with the fewest groups so far.
 func (d *decision) choose(group uint64) Group {
 	out := Group{Group: group}
 	var best *Replica
@@ -244,7 +248,7 @@ func (d *decision) choose(group uint64) Group {
 	}
 	d.load[out.Node]++
 	out.Index, out.Term, out.Commit, out.LastWrite, out.Voters = best.Index, best.Term, best.Commit, best.LastWrite, best.Voters
-	// What cannot be decoded has no known majority; Apply reads it again.
+	// A configuration that cannot be decoded has no known majority. Apply reads it again.
 	if config, err := confchange.Decode(best.Config); err == nil {
 		out.Epoch = config.Epoch
 		out.Complete = config.Quorum().VoteResult(func(voter uint64) quorum.Vote {
@@ -257,7 +261,7 @@ func (d *decision) choose(group uint64) Group {
 	return out
 }
 
-// settle completes the plan: which nodes continue, and where groups begin that nobody has.
+// settle completes the plan: which nodes continue, and where the groups without a replica start.
 func (d *decision) settle(o Options) error {
 	var empty []string
 	for i := range d.Groups {
@@ -305,8 +309,8 @@ func (d *decision) leastLoaded() uint64 {
 	return slices.MinFunc(d.Nodes, func(a, b Node) int { return cmp.Compare(d.load[a.ID], d.load[b.ID]) }).ID
 }
 
-// newTable is the table of the new cluster. Its version is lower than that of the records that it
-// is written to, so that nodes replace their copies.
+// newTable returns the table of the new cluster. Its version is lower than the version of the
+// records that it is written to, so that nodes replace their copies.
 func (d *decision) newTable() *placement.State {
 	const version = 1
 	t := &placement.State{Index: version, Version: version, Cluster: d.old.Cluster, Nodes: slices.Clone(d.old.Nodes)}

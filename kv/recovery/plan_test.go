@@ -74,8 +74,8 @@ func TestNewestLogIsChosen(t *testing.T) {
 	}
 }
 
-// Goal: RECO-5, what needs no recovery is refused, and nothing else. Method: sets of nodes of which
-// some have a majority; in a joint configuration of 1, 2, 3 and 3, 4, 5 both halves count.
+// Goal: RECO-5, what needs no recovery is rejected, and nothing else. Method: sets of nodes of
+// which some have a majority; in a joint configuration of 1, 2, 3 and 3, 4, 5 both halves count.
 func TestMajorityNeedsNoRecovery(t *testing.T) {
 	joint := confchange.Config{}
 	for n := range uint64(5) {
@@ -110,8 +110,8 @@ func TestMajorityNeedsNoRecovery(t *testing.T) {
 	}
 }
 
-// oldTable is that of four partitions on nodes 1 to 5, of which node 5 is drained and node 9 was
-// removed.
+// oldTable returns a table of four partitions on nodes 1 to 5, of which node 5 is drained and node
+// 9 was removed.
 func oldTable(version uint64) *placement.State {
 	s := &placement.State{Index: version, Version: version, Cluster: placement.Cluster{
 		Name: "old", Partitions: 4, Replicas: 3, Seed: 77, VirtualNodes: 64, Level: feature.LevelFirst, Version: version,
@@ -211,7 +211,7 @@ func TestNodeWithoutARecordContinues(t *testing.T) {
 	require.Equal(t, "host:1", s.Node(6).Address)
 }
 
-// Goal: inspections that do not belong together, and impossible names, are refused with a next
+// Goal: inspections that do not belong together, and impossible names, are rejected with a next
 // step.
 func TestPlanRefusals(t *testing.T) {
 	c := config(0, []uint64{1, 2, 3})
@@ -223,13 +223,13 @@ func TestPlanRefusals(t *testing.T) {
 		nodes []Inspection
 		name  string
 	}{
-		"there are no inspections":                  {nil, "new"},
-		"node 1 was inspected twice":                {[]Inspection{one, one}, "new"},
-		`node 2 to cluster "another"`:               {[]Inspection{one, other}, "new"},
-		"version 2, this program knows 1":           {[]Inspection{one, newer}, "new"},
-		"the new cluster needs a name":              {[]Inspection{one}, ""},
-		`must not be named "old" as the old one`:    {[]Inspection{one}, "old"},
-		"is not possible":                           {[]Inspection{one}, "\xff"},
+		"there are no inspections":                 {nil, "new"},
+		"node 1 was inspected twice":               {[]Inspection{one, one}, "new"},
+		`node 2 to cluster "another"`:              {[]Inspection{one, other}, "new"},
+		"version 2, this program knows 1":          {[]Inspection{one, newer}, "new"},
+		"the new cluster needs a name":             {[]Inspection{one}, ""},
+		`must not be named "old" like the old one`: {[]Inspection{one}, "old"},
+		"is invalid": {[]Inspection{one}, "\xff"},
 		"none of the nodes has the partition table": {[]Inspection{sharded(1, nil, copyOf(1, 1, 1, 1, c))}, "new"},
 		"there is nothing to recover":               {[]Inspection{sharded(1, oldTable(1))}, "new"},
 	} {

@@ -19,7 +19,8 @@ const (
 	partialInside = "recovery" + PartialSuffix
 )
 
-// dataNames are what is moved into an existing directory before IDENTITY, which completes it.
+// dataNames are the files that are moved into an existing directory before IDENTITY, which
+// completes it.
 var dataNames = []string{datadir.WALDir, datadir.EngineDir, datadir.ClosedFile}
 
 // target is the new directory while it is built under a temporary name (RECO-2).
@@ -101,8 +102,8 @@ func (t *target) removeRemains() error {
 	return errors.Join(lock.Close(), t.discard())
 }
 
-// discard deletes what was built. The temporary directory goes last, since it marks the rest as
-// ours.
+// discard deletes what was built. The temporary directory is deleted last, since it marks the rest
+// as ours.
 func (t *target) discard() error {
 	if t.lock != nil {
 		for _, name := range dataNames {

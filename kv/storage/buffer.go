@@ -9,12 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// writeBuffer gathers batches in a hash table, and hands them to Pebble as one, sorted by key.
-// Pebble's skip list misses the processor's cache at nearly every step for a random key, and hardly
-// at all for the next key in order. And what each batch writes again, as the applied index and the
-// sessions, reaches it only once.
+// writeBuffer collects batches in a hash table, and passes them to Pebble as a single batch sorted
+// by key. Inserting a random key into Pebble's skip list misses the CPU cache at nearly every step,
+// while inserting keys in order hardly ever does. In addition, keys that every batch rewrites, such
+// as the applied index and the sessions, reach Pebble only once.
 //
-// Two tables take turns, so that writers continue while one is handed over.
+// Two tables alternate, so that writers can continue while one table is handed over to Pebble.
 type writeBuffer struct {
 	// limit is the size at which a table is handed over.
 	limit int
@@ -25,16 +25,16 @@ type writeBuffer struct {
 	turn  sync.Mutex
 	batch *pebble.Batch
 	order []int32
-	// failed is final: the older table stays as it is.
+	// failed is the error of a hand-over. It is final, and the older table then stays unchanged.
 	failed error
 
 	mu sync.RWMutex
-	// active takes the writes. older is being handed over, or empty.
+	// active receives the writes. older is being handed over, or empty.
 	active, older *writeTable
 }
 
-// bufferShare is the size of a table of the buffer, as a part of a memtable. The more keys come
-// together, the nearer they are in the skip list.
+// bufferShare is the ratio of the size of a memtable to the size of a buffer table. The more keys
+// are inserted together, the closer they are in the skip list.
 const bufferShare = 16
 
 func newWriteBuffer(db *pebble.DB, limit int, commit func(*pebble.Batch) error) *writeBuffer {
@@ -44,7 +44,7 @@ func newWriteBuffer(db *pebble.DB, limit int, commit func(*pebble.Batch) error) 
 	}
 }
 
-// takes reports whether a batch without ranges is worth gathering.
+// takes reports whether a batch without range deletions is small enough to buffer.
 func (w *writeBuffer) takes(b *pebble.Batch) bool { return b.Len() <= w.limit/4 }
 
 // add makes a batch of sets and deletes visible to get. It waits if both tables are full.
@@ -77,7 +77,8 @@ func (w *writeBuffer) insert(b *pebble.Batch) (full bool, err error) {
 	}
 }
 
-// get returns a copy of the newest value of key. If that is not known, Pebble has it.
+// get returns a copy of the newest value of key. If known is false, the key must be read from
+// Pebble.
 func (w *writeBuffer) get(key []byte) (value []byte, found, known bool) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -93,7 +94,7 @@ func (w *writeBuffer) get(key []byte) (value []byte, found, known bool) {
 	return nil, false, false
 }
 
-// drain returns when Pebble has all that was added before.
+// drain returns once everything added before the call has been applied to Pebble.
 func (w *writeBuffer) drain() error {
 	w.turn.Lock()
 	defer w.turn.Unlock()
@@ -128,7 +129,7 @@ func (w *writeBuffer) handOver() error {
 		w.order = append(w.order, int32(i))
 	}
 	slices.SortFunc(w.order, func(a, b int32) int { return bytes.Compare(t.key(&t.entries[a]), t.key(&t.entries[b])) })
-	for _, i := range w.order { // only batches with an index can fail here
+	for _, i := range w.order { // only indexed batches can fail here
 		if e := &t.entries[i]; e.deleted {
 			_ = w.batch.Delete(t.key(e), nil)
 		} else {
@@ -145,19 +146,19 @@ func (w *writeBuffer) handOver() error {
 	return nil
 }
 
-// writeTable has the newest write of each key. It has no pointers for the garbage collector to
-// follow, and to empty it costs no more than it has entries.
+// writeTable holds the latest write of each key. It contains no pointers for the garbage collector
+// to follow, and the cost of emptying it is proportional to its number of entries.
 type writeTable struct {
-	// buckets has the number of the first entry of each chain, plus one.
+	// buckets holds the index of the first entry of each chain, plus one.
 	buckets []int32
 	entries []writeEntry
-	// keys are apart from values, so that sorting reads little memory.
+	// keys are stored separately from values, so that sorting reads little memory.
 	keys, values []byte
 }
 
 type writeEntry struct {
 	hash uint32
-	// next is the number of the next entry of the chain, plus one.
+	// next is the index of the next entry of the chain, plus one.
 	next                    int32
 	keyAt, keyLen           int32
 	valueAt, valueLen, room int32

@@ -77,7 +77,8 @@ func apply(t require.TestingT, e env.Engine, fill func(b env.Batch)) {
 	require.NoError(t, e.Apply(b))
 }
 
-// Goal: the bounds of Scan are [lo, hi), in order, stopping when told to. Method: fixed keys.
+// Goal: the bounds of Scan are [lo, hi), in order, stopping when the callback returns false.
+// Method: fixed keys.
 func TestScanHonoursItsBounds(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {
 		e := mustOpen(t, mk, fs)

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// CopyPebble copies a Pebble engine that nobody has open to a new directory. Tables never change,
-// so both directories share them by hard links where the file system allows that.
+// CopyPebble copies a Pebble engine that is not open to a new directory. Tables never change, so
+// both directories share them by hard links where the file system allows that.
 func CopyPebble(from, to string, files env.FS) error {
 	fs := pebbleFS(files)
 	names, err := fs.List(from)

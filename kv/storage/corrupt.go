@@ -19,16 +19,16 @@ type corruptError struct{ err error }
 func (e *corruptError) Error() string   { return e.err.Error() }
 func (e *corruptError) Unwrap() []error { return []error{e.err, env.ErrCorrupt} }
 
-// damageTexts are parts of errors that Pebble gives no type, and that a damaged file leads to: of a
-// table whose size differs from the manifest, and of an OPTIONS file, which has no checksum.
+// damageTexts are fragments of untyped Pebble errors that indicate a damaged file: a table whose
+// size differs from the manifest, or a damaged OPTIONS file, which has no checksum.
 var damageTexts = []string{
 	"object size mismatch",
 	"name from file",
 	"changed from previous options",
 }
 
-// readError is err, from reading the database, marked as damage if a file is missing, too short or
-// changed: Pebble does not always say so itself.
+// readError marks an error from reading the database as damage if a file is missing, truncated or
+// changed. Pebble does not always report that as corruption itself.
 func readError(err error) error {
 	damaged := errors.Is(err, fs.ErrNotExist) ||
 		errors.Is(err, pebble.ErrDBNotPristine) || // there are tables, but the marker of the format is gone
@@ -39,8 +39,8 @@ func readError(err error) error {
 	return workError(err)
 }
 
-// workError is err, from the engine's background work, marked as damage if it read a damaged file,
-// or one that ends where there had been more.
+// workError marks an error from the engine's background work as damage if it read a damaged or
+// truncated file.
 func workError(err error) error {
 	if pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return &corruptError{err}

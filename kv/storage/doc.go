@@ -1,42 +1,43 @@
-// Package storage implements env.Engine on Pebble. Package memory, below, implements it in memory
-// for the simulation; the tests here run over both. No other package imports Pebble. Files makes an
-// env.FS of its file system (vfs), and the engine runs on any env.FS.
+// Package storage implements env.Engine on Pebble. Its subpackage memory implements env.Engine in
+// memory for the simulation, and the tests here run against both. No other package imports Pebble.
+// Files adapts Pebble's file system (vfs) to env.FS, and the engine runs on any env.FS.
 //
-// Neither engine has a write-ahead log: the Raft log is the redo log. What was applied since the
-// last flush is lost in a crash, and what survives is a prefix of the applied batches, each whole.
+// Neither engine has a write-ahead log, because the Raft log is the redo log. Batches applied since
+// the last flush may be lost in a crash. What survives is a prefix of the applied batches, each of
+// them complete.
 //
 // # Contract
 //
-// Batches copy what they are given. A batch belongs to the engine that made it and is
-// used up by Apply; to use it again, or with another engine, panics. An empty range
-// (lo >= hi) writes nothing, and a Scan over it finds nothing.
+// Batches copy their keys and values. A batch belongs to the engine that created it and is consumed
+// by Apply. Reusing it, or applying it to another engine, panics. An empty range (lo >= hi) writes
+// nothing, and a Scan over it finds nothing.
 //
-// The first error of a write, a flush or of the engine's background work is final: it
-// is reported to OnFailure and returned by every later call. Reads report
-// damage they meet; they never skip it.
+// The first error of a write, a flush or of the engine's background work is final: it is reported
+// to OnFailure and returned by every later call. Reads report any damage that they encounter, and
+// never skip it.
 //
-// The Pebble engine takes concurrent readers, writers (of different keys) and flushes. A Flush with
-// nothing to flush is free.
+// The Pebble engine supports concurrent readers, writers (of different keys) and flushes. A Flush
+// with nothing to flush is free.
 //
-// Small batches gather in a buffer, where Get finds them, and reach Pebble together (buffer.go).
-// Scan, Snapshot and Flush first hand over what is there, so they may wait as a write does.
+// Small batches are collected in a buffer, where Get finds them, and are written to Pebble together
+// (buffer.go). Scan, Snapshot and Flush drain the buffer first, so they may block like a write.
 //
-// An open snapshot holds up neither flushes nor compactions; it keeps what they
-// would drop. Reading a snapshot in pieces, each with a Scan of its own, costs a seek a
-// piece (tens of microseconds), and pins no files in between, as an open iterator would.
+// An open engine snapshot blocks neither flushes nor compactions, but retains the data that they
+// would drop. Reading a snapshot in pieces, with a separate Scan for each, costs one seek per piece
+// (tens of microseconds). Unlike an open iterator, it pins no files in between.
 //
-// ReadPebble and VerifyPebble look at the files of an engine that is not open, and change none.
+// ReadPebble and VerifyPebble read the files of an engine that is not open, without changing them.
 //
 // # Invariants
 //
-//	STO-1  A batch is visible, and survives a crash, as a whole or not at all.
-//	STO-2  What survives a crash is a prefix of the applied batches, which has at
-//	       least all that was applied before the last Flush that returned nil.
+//	STO-1  A batch becomes visible, and survives a crash, atomically.
+//	STO-2  What survives a crash is a prefix of the applied batches, which includes at least every
+//	       batch applied before the last Flush that returned nil.
 //	STO-3  A snapshot does not change.
-//	STO-4  Damage to the files is an error, or at worst the loss of a suffix of the
-//	       batches, never a state that no prefix of the batches leads to. The loss
-//	       happens where Pebble's manifest is damaged: Pebble takes any bad record in it
-//	       for a torn end and ignores what follows, about every second time without
-//	       an error, and what is lost may be everything. So the owner must compare the applied
-//	       index with the start of its log, and refuse a gap (SNAP-15).
+//	STO-4  Damage to the files causes an error or, at worst, the loss of a suffix of the batches,
+//	       but never a state that no prefix of the batches produces. Such a loss occurs if Pebble's
+//	       manifest is damaged: Pebble treats any bad record in it as a torn tail and ignores the
+//	       rest, in about half of the cases without an error, and may lose everything. So the
+//	       engine's owner must compare the applied index with the start of its log, and reject a gap
+//	       (mutant SNAP-15).
 package storage

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// hugeValueBytes is the size from which a value is huge. Keys of users never have such values:
-	// they are very large prepared transactions, and results that were saved below feature level 7.
+	// hugeValueBytes is the minimum size of a huge value. User keys never have such values. They
+	// are very large prepared transactions, and results that were saved below feature level 7.
 	hugeValueBytes = 4 << 20
 	// maxHugeKeys is how many of the most recent keys with huge values are remembered.
 	maxHugeKeys = 1024
@@ -17,10 +17,10 @@ const (
 
 // hugeValues gives each huge value a table file of its own.
 //
-// Pebble never splits a value between blocks, and a compaction of the newest level holds one block
-// of each overlapping file in memory. That level may be 32 files deep, and every flushed file
-// overlaps the others at the applied index. A file with a single key does not, so huge values are
-// read one at a time, and are not rewritten with their neighbours.
+// Pebble never splits a value between blocks, and a compaction of level 0 holds one block of each
+// overlapping file in memory. That level may be 32 files deep, and every flushed file overlaps the
+// others at the applied index. A file with a single key does not, so huge values are read one at a
+// time, and are not rewritten with their neighbours.
 type hugeValues struct {
 	mu sync.Mutex
 	// keys are in the order of their writes.

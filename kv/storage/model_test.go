@@ -30,8 +30,8 @@ func drawKey(t *rapid.T, label string) []byte {
 	return rapid.SliceOfN(rapid.ByteRange('a', 'e'), 1, 4).Draw(t, label)
 }
 
-// drawBatch fills b and the model alike. A batch always changes the state, so
-// that states can be told apart.
+// drawBatch fills b and the model alike. A batch always changes the state, so that states can be
+// distinguished.
 func drawBatch(t *rapid.T, b env.Batch, m *model) {
 	set := func(k, v []byte) {
 		b.Set(k, v)

@@ -5,22 +5,23 @@ import (
 	"time"
 )
 
-// pacer delays writes while compactions fall behind. Otherwise the newest level grows until Pebble
-// stops all writes for seconds: a leader whose state machine hangs for that long steps down, and
-// its partitions cannot be used.
+// pacer delays writes while compactions fall behind. Otherwise level 0 grows until Pebble stalls
+// all writes for seconds. A leader whose state machine is blocked for that long steps down, and its
+// partitions become unavailable.
 type pacer struct {
-	// depth returns how many files of the newest level a read may have to look at.
+	// depth returns the number of sublevels in level 0, which is how many of its files a read may
+	// have to search.
 	depth func() int
 	sleep func(time.Duration)
-	// written counts the bytes since the last look at the depth.
+	// written counts the bytes written since the depth was last checked.
 	written atomic.Int64
 }
 
 const (
-	// paceBytes is what is written between two delays.
+	// paceBytes is the number of bytes written between two delays.
 	paceBytes = 1 << 20
-	// paceDepth is the depth from which writes are delayed: a snapshot of a gigabyte stays below
-	// it. Each paceStep more double the delay, up to maxPace.
+	// paceDepth is the depth at which writes start to be delayed. Installing a Raft snapshot of a
+	// gigabyte stays below it. Each further paceStep doubles the delay, up to maxPace.
 	paceDepth, paceStep = 48, 8
 	maxPace             = 256 * time.Millisecond
 )

@@ -32,7 +32,7 @@ func TestWritesSlowDownWhileCompactionsAreBehind(t *testing.T) {
 	}
 }
 
-// Goal: the depth is that of the engine's files. Method: overlapping flushes that are not compacted
+// Goal: the depth reflects the engine's files. Method: overlapping flushes that are not compacted
 // yet.
 func TestDepthCountsOverlappingFiles(t *testing.T) {
 	p, err := OpenPebble(t.TempDir(), Files(vfs.Default), PebbleOptions{})

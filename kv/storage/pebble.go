@@ -23,12 +23,12 @@ type Pebble struct {
 	db   *pebble.DB
 	lock *pebble.Lock
 
-	// failed is the first failure, or errClosed; final.
+	// failed is the first failure, or errClosed. It never clears.
 	failed atomic.Pointer[error]
 	// stopped is closed with the first failure.
 	stopped chan struct{}
-	// ready is set when OpenPebble is through, heard if its caller has given an
-	// OnFailure. wedged is closed when a goroutine of Pebble stopped with locks held.
+	// ready is set when OpenPebble has finished, and heard is set if its caller provided OnFailure.
+	// wedged is closed when a goroutine of Pebble stopped with locks held.
 	ready  atomic.Bool
 	heard  bool
 	wedged chan struct{}
@@ -39,7 +39,7 @@ type Pebble struct {
 	pacer     pacer
 	huge      hugeValues
 
-	// applied counts the applied batches, flushed those of them that are known durable.
+	// applied counts the applied batches, and flushed counts those that are known to be durable.
 	applied, flushed atomic.Uint64
 }
 
@@ -50,8 +50,8 @@ var (
 	_ env.Reclaimer = (*Pebble)(nil)
 )
 
-// OpenPebble opens the engine in dir, which is created if need be. It fails if
-// another process has it open, if its files are damaged, or if a newer build wrote them.
+// OpenPebble opens the engine in dir, which is created if necessary. It fails if another process
+// has it open, if its files are damaged, or if a newer build wrote them.
 func OpenPebble(dir string, fs env.FS, opts PebbleOptions) (*Pebble, error) {
 	p := newPebble(dir, opts)
 	if err := p.open(fs); err != nil {
@@ -95,11 +95,11 @@ func (p *Pebble) openLocked(fs vfs.FS) error {
 		return readError(err)
 	}
 	if !desc.Exists {
-		if err := checkVirgin(fs, p.dir); err != nil {
+		if err := checkNoTables(fs, p.dir); err != nil {
 			return err
 		}
-		// Only what is opened in its format is checked by its rules: the files that the
-		// creation wrote are replaced here.
+		// Pebble applies a format's checks only to files that were written after opening in that
+		// format. Reopening replaces the files that were written during creation.
 		if err := p.openDB(fs); err != nil {
 			return fmt.Errorf("create: %w", err)
 		}
@@ -110,8 +110,8 @@ func (p *Pebble) openLocked(fs vfs.FS) error {
 	return p.openDB(fs)
 }
 
-// checkVirgin refuses to make a new database over the remains of another.
-func checkVirgin(fs vfs.FS, dir string) error {
+// checkNoTables prevents creating a new database over the remains of another.
+func checkNoTables(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func checkVirgin(fs vfs.FS, dir string) error {
 }
 
 // openDB opens the database. If one of Pebble's own goroutines fails meanwhile, as with a full
-// disk, then pebble.Open may never return, and is left behind.
+// disk, then pebble.Open may never return, and is abandoned.
 func (p *Pebble) openDB(fs vfs.FS) error {
 	type opened struct {
 		db  *pebble.DB
@@ -144,12 +144,12 @@ func (p *Pebble) openDB(fs vfs.FS) error {
 		}
 		return readError(o.err)
 	case <-p.wedged:
-		return errors.Unwrap(p.failure()) // what wraps it says that the engine runs
+		return errors.Unwrap(p.failure()) // the wrapper's message is about a running engine
 	}
 }
 
 func (p *Pebble) openHere(fs vfs.FS) (db *pebble.DB, err error) {
-	// Pebble panics by way of its logger where it finds its manifest inconsistent.
+	// Pebble panics through its logger when it finds its manifest inconsistent.
 	defer func() {
 		if r := recover(); r != nil {
 			if err = p.failure(); err == nil {
@@ -174,7 +174,7 @@ func (p *Pebble) fail(err error) error {
 	return *p.failed.Load()
 }
 
-// failure is the final error, nil as long as all is well.
+// failure returns the final error, or nil if the engine is healthy.
 func (p *Pebble) failure() error {
 	if e := p.failed.Load(); e != nil {
 		return *e
@@ -296,7 +296,7 @@ func (p *Pebble) commit(b *pebble.Batch) error {
 	return nil
 }
 
-// drain returns when Pebble has all applied batches, or with the final error.
+// drain waits until all applied batches have reached Pebble, or returns the final error.
 func (p *Pebble) drain() error {
 	if err := p.failure(); err != nil {
 		return err
@@ -328,7 +328,7 @@ func (p *Pebble) Flush() error {
 	if err != nil {
 		return p.fail(fmt.Errorf("flush: %w", err))
 	}
-	// Pebble tries a failed flush again and again; here the first failure is final.
+	// Pebble retries a failed flush forever, but here the first failure is final.
 	select {
 	case <-flushed:
 	case <-p.stopped:
@@ -412,7 +412,7 @@ func (b *pebbleBatch) DeleteRange(lo, hi []byte) {
 func (b *pebbleBatch) Len() int { return b.writes }
 
 var (
-	// errClosed answers calls after Close.
+	// errClosed is returned by calls after Close.
 	errClosed         = errors.New("storage: the engine is closed")
 	errSnapshotClosed = errors.New("storage: the snapshot is closed")
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
-// Goal: a directory that is open elsewhere is refused with a clear message, and
+// Goal: a directory that is open elsewhere is rejected with a clear message, and
 // can be opened once it is free. Method: open it twice.
 func TestADirectoryInUseIsRefused(t *testing.T) {
 	fs := vfs.NewMem()

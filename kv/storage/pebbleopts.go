@@ -14,20 +14,20 @@ import (
 
 // PebbleOptions configure OpenPebble; zero fields mean the defaults.
 type PebbleOptions struct {
-	// CacheBytes is the memory for blocks of the files, by default DefaultCache. What the memtables
-	// do not need of theirs holds blocks, too.
+	// CacheBytes is the memory for blocks of the files, by default DefaultCache. Memory that is
+	// reserved for memtables but unused also holds blocks.
 	CacheBytes int64
 	// MemTableBytes is how much is written before Pebble flushes by itself, by default
 	// 32 MiB. Up to 4 such tables exist when the disk is slow; then Apply waits.
 	MemTableBytes uint64
 	// MaxOpenFiles bounds open table files, by default 1000.
 	MaxOpenFiles int
-	// ReclaimDelay is how long Reclaim gathers what is deleted, by default 5 seconds.
+	// ReclaimDelay is how long Reclaim collects deleted ranges, by default 5 seconds.
 	ReclaimDelay time.Duration
 	// RandomReads counts the bytes that gets and short scans read from files. The data that
 	// compactions and long scans read is not counted.
 	RandomReads *atomic.Int64
-	// Log takes Pebble's messages; by default they are dropped.
+	// Log receives Pebble's messages; by default they are dropped.
 	Log func(message string)
 	// OnFailure is called once, from any goroutine, with the error that made the engine
 	// stop. Calls of the engine may hang from then on, so the process should end soon.
@@ -43,11 +43,11 @@ const (
 	// DefaultMemTables is the most memory that the memtables take by default.
 	DefaultMemTables = maxMemTables * defaultMemTable
 
-	// Writes to a smaller memtable are a little faster, since the processor's cache holds more of
-	// it. But compactions then rewrite as much old data for less new data.
+	// Writes to a smaller memtable are a little faster, since more of it fits in the CPU cache. But
+	// compactions then rewrite as much old data for less new data.
 	defaultMemTable = 32 << 20
 	// stopWrites is the number of memtables at which writes wait, and maxMemTables the number that
-	// exist at most: Pebble keeps one to use it again.
+	// exist at most: Pebble keeps one for reuse.
 	stopWrites   = 4
 	maxMemTables = stopWrites + 1
 )
@@ -76,31 +76,32 @@ func (o *PebbleOptions) setDefaults() {
 	}
 }
 
-// options translates to Pebble's.
+// options translates PebbleOptions to Pebble's own options.
 func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 	o := &pebble.Options{
 		FS:       fs,
 		ReadOnly: p.opts.readOnly,
 		// The Raft log is the redo log.
 		DisableWAL: true,
-		// Pebble's default is its oldest format. The newest notices damage of a log that the oldest
-		// does not; for the manifest it makes no such difference (STO-4).
+		// Pebble's default is its oldest format. The newest detects log corruption that the oldest
+		// misses, but does no better for the manifest (STO-4).
 		FormatMajorVersion: pebble.FormatNewest,
 		// Pebble takes the memory of the memtables from the cache.
 		CacheSize:                   p.opts.CacheBytes + maxMemTables*int64(p.opts.MemTableBytes),
 		MemTableSize:                p.opts.MemTableBytes,
 		MemTableStopWritesThreshold: stopWrites,
 		MaxOpenFiles:                p.opts.MaxOpenFiles,
-		// Consensus must not starve on a small machine: one compaction at a time for four
-		// processors. Writes slow down long before they stop (pacer), since a stall stops every
-		// partition of the node.
+		// Consensus must not starve on a small machine: one compaction at a time per four CPUs.
+		// Writes slow down long before they stop (pacer), since a stall stops every partition of
+		// the node.
 		CompactionConcurrencyRange: func() (int, int) { return 1, max(1, runtime.GOMAXPROCS(0)/4) },
 		L0StopWritesThreshold:      128,
-		// Pebble's 4 compacts as soon as two flushed files overlap, and each time rewrites all that
-		// they cover. Where keys are often written again, later compactions write less. A get looks
-		// at up to sixteen more filters.
+		// Pebble's default of 4 compacts as soon as two flushed files overlap, and each time
+		// rewrites everything that they cover. If keys are overwritten often, compacting later
+		// writes less. In exchange, a get checks up to sixteen more filters.
 		L0CompactionThreshold: 32,
-		// With Pebble's 64 MiB there is one level more, and each key is rewritten more often.
+		// With Pebble's default of 64 MiB there is one more level, and each key is rewritten more
+		// often.
 		LBaseMaxBytes: 512 << 20,
 		Logger:        pebbleLogger{p},
 		EventListener: &pebble.EventListener{
@@ -113,20 +114,21 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 	o.Experimental.SpanPolicyFunc = p.huge.fileEnd
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
-		// Much of a compaction's work is for each block, and Pebble's have only 4 KiB.
+		// Much of a compaction's cost is per block, and Pebble's default block size is only 4 KiB.
 		o.Levels[i].BlockSize = 16 << 10
 		// One index block for each file: a larger index has two levels, and each get reads both.
 		o.Levels[i].IndexBlockSize = 256 << 10
 	}
-	// The files of the base level; those of each level below are twice as large. So MaxOpenFiles
-	// suffice for about 30 GiB. A get from a file that is not open must first read its index again.
+	// This is the file size of the base level. Files in each lower level are twice as large. So
+	// MaxOpenFiles suffice for about 30 GiB. A get from a file that is not open must first read its
+	// index again.
 	o.TargetFileSizes[1] = 8 << 20
-	// Flushed files are as large, so that there are few of them to sync and to keep open.
+	// Flushed files are the same size, so that there are few of them to sync and to keep open.
 	o.TargetFileSizes[0] = 8 << 20
 	return o
 }
 
-// pebbleLogger hands Pebble's messages on.
+// pebbleLogger forwards Pebble's messages.
 type pebbleLogger struct{ p *Pebble }
 
 func (l pebbleLogger) Infof(format string, args ...any) {
@@ -137,10 +139,10 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 	l.p.opts.Log(fmt.Sprintf(format, args...))
 }
 
-// Fatalf must not return: Pebble calls it where it cannot continue, for example after
-// a failed write of its manifest, with locks held. Whoever listens to OnFailure is
-// left the time to end the process gracefully; otherwise it ends here. While the database
-// is opened, openDB returns the failure.
+// Fatalf must not return: Pebble calls it where it cannot continue, for example after a failed
+// write of its manifest, with locks held. If OnFailure is set, its owner gets time to shut down
+// gracefully. Otherwise the process panics here. While the database is being opened, openDB returns
+// the failure.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	err := l.p.fail(newFatalError(format, args))
 	if isOpening() || l.p.ready.Load() && !l.p.heard {
@@ -150,8 +152,8 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	select {}
 }
 
-// isOpening reports whether the caller runs below openHere, where a panic is caught, and not in a
-// goroutine of Pebble's own.
+// isOpening reports whether the caller runs below openHere, where a panic is recovered, and not in
+// one of Pebble's own goroutines.
 func isOpening() bool {
 	callers := make([]uintptr, 64)
 	frames := runtime.CallersFrames(callers[:runtime.Callers(1, callers)])

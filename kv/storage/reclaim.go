@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// maxRewrite bounds the live data that is rewritten to get rid of the rest: meanwhile nothing else
-// is compacted.
+// maxRewrite limits the live data that is rewritten to drop the garbage, because nothing else is
+// compacted in the meantime.
 const maxRewrite = 1 << 30
 
-// reclaimer gives back the disk space of deleted ranges.
+// reclaimer frees the disk space of deleted ranges.
 type reclaimer struct {
-	// ctx ends with the engine.
+	// ctx is canceled when the engine stops.
 	ctx  context.Context
 	stop context.CancelFunc
 	work sync.WaitGroup
@@ -22,7 +22,7 @@ type reclaimer struct {
 	wake chan struct{}
 
 	mu sync.Mutex
-	// ranges are the ends, by beginnings, of what was deleted and may still take space.
+	// ranges maps the start of each deleted range that may still take space to its end.
 	ranges map[string][]byte
 }
 
@@ -52,7 +52,7 @@ func (p *Pebble) Reclaim(lo, hi []byte) {
 	}
 }
 
-// reclaimAll works until the engine ends.
+// reclaimAll runs until the engine stops.
 func (p *Pebble) reclaimAll() {
 	for ok := true; ok; {
 		select {
@@ -64,7 +64,8 @@ func (p *Pebble) reclaimAll() {
 	}
 }
 
-// reclaim does what is worth it for the ranges so far. It reports false if the engine ends.
+// reclaim compacts the ranges collected so far, if that is worthwhile. It returns false if the
+// engine is stopping.
 func (p *Pebble) reclaim() bool {
 	r := p.reclaimer
 	r.mu.Lock()
@@ -91,7 +92,7 @@ func (p *Pebble) reclaim() bool {
 	live := max(uint64(total.Total().TablesSize), garbage) - garbage
 	worth := garbage > 0 && live <= garbage && live <= maxRewrite
 	if worth && p.db.Compact(r.ctx, []byte(lowest), highest, false) != nil {
-		return false // Pebble reports errors of the disk by itself
+		return false // Pebble reports disk errors itself
 	}
 	if worth || garbage == 0 {
 		r.mu.Lock()

@@ -28,7 +28,7 @@ func fill(t require.TestingT, e env.Engine, prefix string, n int) {
 }
 
 // Goal: a snapshot keeps all that one batch drops while another image takes its place, and scans of
-// it that stop can be resumed behind any key (STO-3). Method: DeleteRange of everything, new data
+// it that stop can be resumed after any key (STO-3). Method: DeleteRange of everything, new data
 // under the same and other keys, flushes; read the snapshot in pieces in between.
 func TestASnapshotOutlivesTheDeletionOfEverything(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, fs *vfs.MemFS) {

@@ -108,7 +108,7 @@ func (w *tableWriter) Close() (err error) {
 type tableReader struct {
 	vfs.File
 	buffer *[tableReadBytes]byte // nil once closed
-	// The buffer has the bytes of the file in [from, to).
+	// The buffer holds the bytes of the file in [from, to).
 	from, to int64
 }
 

@@ -13,8 +13,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// ReadPebble opens the durable state of a Pebble engine that nobody has open, for reading; it
-// changes no file. An error that is fs.ErrNotExist and not env.ErrCorrupt says that there is none.
+// ReadPebble opens the durable state of a Pebble engine that is not open, for reading; it changes
+// no file. An error that matches fs.ErrNotExist but not env.ErrCorrupt means that there is no
+// engine.
 func ReadPebble(dir string, files env.FS) (env.Snapshot, error) {
 	p, err := openReadOnly(dir, files)
 	if err != nil {
@@ -60,7 +61,7 @@ func (p *Pebble) openExisting(files vfs.FS) error {
 		return readError(err)
 	}
 	if !desc.Exists {
-		if err := checkVirgin(files, p.dir); err != nil {
+		if err := checkNoTables(files, p.dir); err != nil {
 			return err
 		}
 		return fmt.Errorf("there is no data: %w", fs.ErrNotExist)
@@ -76,10 +77,10 @@ func (p *Pebble) openExisting(files vfs.FS) error {
 	return nil
 }
 
-// VerifyPebble reads all that a Pebble engine's directory holds and checks it: the checksum of each
+// VerifyPebble reads everything in a Pebble engine's directory and checks it: the checksum of each
 // block of each table, the order of keys within tables, and that newer levels hold newer writes. It
-// changes no file. The first damage is an error that wraps env.ErrCorrupt. What it cannot see is a
-// manifest whose end is gone (STO-4).
+// changes no file. It returns an error that wraps env.ErrCorrupt for the first damage it finds. It
+// cannot detect a truncated manifest (STO-4).
 func VerifyPebble(dir string, files env.FS) error {
 	p, err := openReadOnly(dir, files)
 	if err != nil {

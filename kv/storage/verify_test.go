@@ -73,7 +73,7 @@ func TestReadingAndVerifyingChangeNothing(t *testing.T) {
 	})
 }
 
-// Goal: a directory without data is told apart from a damaged one, and none is made. Method:
+// Goal: a directory without data is distinguished from a damaged one, and none is made. Method:
 // nothing, an empty directory, data without its marker.
 func TestNoDataIsNotDamage(t *testing.T) {
 	eachEngine(t, func(t *testing.T, mk maker, files *vfs.MemFS) {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Files returns a file system of Pebble's as an env.FS.
+// Files adapts a Pebble file system to env.FS.
 func Files(files vfs.FS) env.FS { return ownFS{files} }
 
 type ownFS struct{ vfs.FS }
@@ -40,8 +40,9 @@ func (f ownFS) SyncDir(dir string) error {
 // Stat implements env.FS.
 func (f ownFS) Stat(name string) (fs.FileInfo, error) { return f.FS.Stat(name) }
 
-// pebbleFS returns a file system as Pebble wants it. One that came from Files is Pebble's own
-// again, with all that it can do; any other, such as a simulated disk, does what an env.FS can do.
+// pebbleFS adapts an env.FS to Pebble's interface. A file system that came from Files is unwrapped,
+// and keeps all its capabilities. Any other, such as a simulated disk, supports only the operations
+// of env.FS.
 func pebbleFS(files env.FS) vfs.FS {
 	if own, ok := files.(ownFS); ok {
 		return own.FS
@@ -159,10 +160,10 @@ func (f *otherFile) Prefetch(int64, int64) error { return nil }
 func (f *otherFile) Fd() uintptr { return vfs.InvalidFd }
 
 // markerFS makes Pebble's markers safe on file systems that may persist the changes of a directory
-// in any order. A marker is an empty file whose name says which manifest (or which format) is in
-// force. Pebble creates a manifest, creates its marker, removes the previous marker and only then
-// syncs the directory: a crash may leave a marker without its manifest, or, worse, no marker at
-// all, which looks like a new database.
+// in any order. A marker is an empty file whose name identifies the current manifest (or format).
+// Pebble creates a manifest, creates its marker, removes the previous marker and only then syncs
+// the directory: a crash may leave a marker without its manifest, or, worse, no marker at all,
+// which looks like a new database.
 type markerFS struct{ vfs.FS }
 
 // Create implements vfs.FS.
@@ -171,14 +172,14 @@ func (f markerFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 		return f.FS.Create(name, category)
 	}
 	dir := f.PathDir(name)
-	if err := Files(f.FS).SyncDir(dir); err != nil { // what the marker refers to
+	if err := Files(f.FS).SyncDir(dir); err != nil { // sync the file that the marker refers to
 		return nil, err
 	}
 	file, err := f.FS.Create(name, category)
 	if err != nil {
 		return nil, err
 	}
-	if err := Files(f.FS).SyncDir(dir); err != nil { // before the previous marker goes
+	if err := Files(f.FS).SyncDir(dir); err != nil { // before the previous marker is removed
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
@@ -187,7 +188,7 @@ func (f markerFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File,
 // Unwrap implements vfs.FS.
 func (f markerFS) Unwrap() vfs.FS { return f.FS }
 
-// DiskSpace returns the free and the total bytes of the disk that has a directory. The error is
+// DiskSpace returns the free and the total bytes of the disk that holds a directory. The error is
 // errors.ErrUnsupported for a file system without a disk.
 func DiskSpace(files env.FS, dir string) (free, size uint64, err error) {
 	usage, err := pebbleFS(files).GetDiskUsage(dir)

@@ -80,7 +80,7 @@ func (f *sharedFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.io(func(p []byte) (int, error) { return f.File.ReadAt(p, off) }, p)
 }
 
-// Goal: Pebble runs on any env.FS, and keeps its promises on a disk that loses and tears what was
+// Goal: Pebble runs on any env.FS, and keeps its guarantees on a disk that loses and tears what was
 // not synced (STO-1, STO-2). Method: the simulated disk; batches with flushes in between, a stop
 // without flush, a power loss, several times.
 func TestPebbleOnTheSimulatedDisk(t *testing.T) {

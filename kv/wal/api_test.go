@@ -136,7 +136,7 @@ func TestReadsDuringCommits(t *testing.T) {
 	readers.Wait()
 }
 
-// Goal: what no correct core hands over is refused before it reaches the disk.
+// Goal: what no correct core hands over is rejected before it reaches the disk.
 // Method: one wrong hand-off at a time; opened again, the log is as before.
 func TestImpossibleHandOffsPanic(t *testing.T) {
 	base := persist(3, 0, 0, entries(1, 3, 2, 5))

@@ -7,16 +7,16 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// maxSection is about how many bytes one section of a frame takes at most, unless a
-// single entry is larger: reading an entry means reading its section.
+// maxSection is the approximate size limit of a section of a frame, unless a single entry is
+// larger. Reading an entry requires reading its whole section.
 const maxSection = 256 << 10
 
-// Batch collects what one Commit makes durable. It is encoded as it is filled, so
-// the caller's slices are free again after each Add.
+// Batch collects what one Commit makes durable. It is encoded as it is filled, so the caller's
+// slices may be reused after each Add.
 type Batch struct {
 	buf      []byte // room for the frame header, then the payload
 	sections []section
-	runs     []raft.TermRun // what the sections' runs are part of
+	runs     []raft.TermRun // backing storage for the sections' runs
 }
 
 // NewBatch returns an empty batch.
@@ -41,14 +41,14 @@ func (b *Batch) Reset() {
 // with Len 0 needs no Commit.
 func (b *Batch) Len() int { return len(b.sections) }
 
-// Bytes is what the batch takes in the log, in bytes.
+// Bytes returns the size of the batch in the log, in bytes.
 func (b *Batch) Bytes() int { return int(frameSize(int64(len(b.buf) - frameHdrSize))) }
 
-// Add appends a hand-off of the replica to the batch; hand-offs of one group are added in their
-// order. A replica id other than the group's last one starts the group's history from the start: it
-// must have a higher generation. It panics on what no correct core hands over: group or replica 0,
-// entries that do not follow one another, terms that decrease or exceed the hard state's. A batch
-// holds at most 1 GiB.
+// Add appends a hand-off of the replica to the batch. The hand-offs of one group must be added in
+// order. A replica id that differs from the group's last id restarts the group's history, and must
+// have a higher generation. Add panics on input that no correct Raft core produces: group or
+// replica 0, entries that are not consecutive, or terms that decrease or exceed the hard state's
+// term. A batch holds at most 1 GiB.
 func (b *Batch) Add(g raft.GroupID, replica raft.ReplicaID, p *raft.Persist) {
 	checkPersist(g, replica, p)
 	s := section{group: g, replica: replica, state: p.State, mark: p.Mark}
@@ -89,14 +89,13 @@ func checkPersist(g raft.GroupID, replica raft.ReplicaID, p *raft.Persist) {
 	}
 }
 
-// addSection encodes the section with as many of the entries as it takes, and returns how
-// many these are.
+// addSection encodes the section with as many of the entries as fit, and returns their number.
 func (b *Batch) addSection(s section, entries []raft.Entry) int {
 	start, run := len(b.buf), len(b.runs)
 	b.buf = append(b.buf, make([]byte, sectionHdrSize)...)
 	if s.mark.Index > 0 {
 		b.buf = appendMark(b.buf, &s.mark)
-		s.mark.Config = b.buf[len(b.buf)-len(s.mark.Config):] // the caller's is free again
+		s.mark.Config = b.buf[len(b.buf)-len(s.mark.Config):] // the caller may reuse its slice
 	}
 	n := 0
 	for n < len(entries) && (n == 0 || len(b.buf)-start+len(entries[n].Data) < maxSection) {
@@ -115,10 +114,10 @@ func (b *Batch) addSection(s section, entries []raft.Entry) int {
 	return n
 }
 
-// A tombstone is what is left in the log of a replica that was destroyed: a hard state of a term
-// that no replica reaches, and a mark after which there can be no entries. So nothing of the
-// replica can follow (a term does not go back), its entries hold no segment back, and only a
-// replica of a higher generation can take its place (WAL-11).
+// A tombstone is what remains in the log of a destroyed replica: a hard state with a term that no
+// replica reaches, and a mark after which there can be no entries. So the replica can write nothing
+// more (terms never decrease), its entries pin no segment, and only a replica of a higher
+// generation can take its place (WAL-11).
 const (
 	tombTerm  = math.MaxUint64
 	tombIndex = math.MaxUint64 - 1
@@ -127,8 +126,9 @@ const (
 // MaxTerm is the highest term that a replica may reach.
 const MaxTerm = tombTerm - 1
 
-// AddTombstone says that the replica is permanently removed, with all that the log has of it.
-// Whoever must not act again under an id says so before anything of it is deleted.
+// AddTombstone records that the replica is permanently removed, along with all its state in the
+// log. A replica that must never act again under its id commits the tombstone before any of its
+// data is deleted.
 func (b *Batch) AddTombstone(g raft.GroupID, replica raft.ReplicaID) {
 	b.Add(g, replica, &raft.Persist{
 		State: raft.HardState{Term: tombTerm},

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// checkpoint is the content of the frame that starts a segment: what replaying all
-// segments before it yields, but for the entries.
+// checkpoint is the content of the frame that starts a segment: the result of replaying all earlier
+// segments, without the entries.
 type checkpoint struct {
 	// floor is the oldest segment that the log needed when the checkpoint was written.
 	floor  uint64
@@ -21,14 +21,14 @@ type checkpointGroup struct {
 	state state
 }
 
-// appendCheckpoint encodes the state of all groups. There is one encoding only, so
-// that replaying can compare.
+// appendCheckpoint encodes the state of all groups. The encoding is canonical, so that replay can
+// compare checkpoints byte by byte.
 func appendCheckpoint(b []byte, floor uint64, groups map[raft.GroupID]*group) []byte {
 	b = le.AppendUint64(b, floor)
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
 		st := &groups[id].state
 		if st.replica == 0 {
-			continue // nothing was committed of it yet
+			continue // nothing has been committed for it yet
 		}
 		for _, n := range []uint64{
 			uint64(id), uint64(st.replica), st.hard.Term, uint64(st.hard.Vote), st.hard.Commit,
@@ -65,7 +65,7 @@ func decodeCheckpoint(b []byte) (c checkpoint, ok bool) {
 	return c, !d.bad
 }
 
-// decoder reads a checkpoint; what it returns once bad is set means nothing.
+// decoder reads a checkpoint. Its results are meaningless once bad is set.
 type decoder struct {
 	b   []byte
 	bad bool

@@ -61,8 +61,8 @@ func (s *specimen) paths() []string {
 }
 
 // Goal: no flipped bit of a pruned log, in checkpoint, floor, batch, header or zeros, makes it
-// forget: it is refused, harmless, or taken for an interrupted write of the newest frame (WAL-5).
-// Method: flip every bit up to the end of the frames, and some behind.
+// forget: it is rejected, harmless, or taken for an interrupted write of the newest frame (WAL-5).
+// Method: flip every bit up to the end of the frames, and some after it.
 func TestNoFlippedBitOfAPrunedLogMakesItForget(t *testing.T) {
 	s, _ := newPrunedSpecimen(t)
 	paths := s.paths()
@@ -100,7 +100,7 @@ func TestNoFlippedBitOfAPrunedLogMakesItForget(t *testing.T) {
 	}
 }
 
-// Goal: a segment that is missing at the floor or above is refused, also the last one if the floor
+// Goal: a segment that is missing at the floor or above is rejected, also the last one if the floor
 // was raised in it (WAL-5). Method: remove each.
 func TestMissingSegmentOfAPrunedLogIsRefused(t *testing.T) {
 	s, _ := newPrunedSpecimen(t)
@@ -192,10 +192,10 @@ func TestInterruptedCheckpointIsRepeated(t *testing.T) {
 	requireCorrupt(t, err, path, segmentHdrSize)
 }
 
-// Goal: an intact frame that no correct program wrote is refused (WAL-5). Method: write such frames
-// with the log's own writer: floors that go back or too far, a checkpoint in the middle, one that
-// is not what the log adds up to, deleted segments that a group needs, sections that contradict
-// each other.
+// Goal: an intact frame that no correct program wrote is rejected (WAL-5). Method: write such
+// frames with the log's own writer: floors that go back or too far, a checkpoint in the middle, one
+// that is not what the log adds up to, deleted segments that a group needs, sections that
+// contradict each other.
 func TestProgramErrorsInTheLogAreRefused(t *testing.T) {
 	frame := func(payload ...byte) []byte { return append(make([]byte, frameHdrSize), payload...) }
 	floor := func(n uint64) []byte { return le.AppendUint64(frame(), n) }

@@ -154,7 +154,7 @@ func TestDamageInTheMiddleIsRefused(t *testing.T) {
 }
 
 // Goal: damage to the newest frame of a log that was not closed is taken for an interrupted
-// write, never for other data; after a close it is refused (WAL-5).
+// write, never for other data; after a close it is rejected (WAL-5).
 // Method: flip every bit of the newest batch, without and with a closing frame.
 func TestDamageToTheNewestFrame(t *testing.T) {
 	open, closed := newSpecimen(t, 4, 4096, false), newSpecimen(t, 4, 4096, true)
@@ -171,10 +171,10 @@ func TestDamageToTheNewestFrame(t *testing.T) {
 	}
 }
 
-// Goal: a byte that appears behind the newest frame is cut off, and does not hide
-// damage to that frame (WAL-5).
-// Method: put a byte into the zeros behind the frames, then damage the frame's payload too.
-func TestStrayBytesBehindTheLog(t *testing.T) {
+// Goal: a byte that appears after the newest frame is cut off, and does not hide damage to that
+// frame (WAL-5). Method: put a byte into the zeros behind the frames, then damage the frame's
+// payload too.
+func TestStrayBytesAfterTheLog(t *testing.T) {
 	s := newSpecimen(t, 4, 4096, false)
 	last := s.frames[3]
 	data := slices.Clone(s.files[last.path])
@@ -198,7 +198,7 @@ func TestDamagedSegmentHeaderIsRefused(t *testing.T) {
 	}
 }
 
-// Goal: a missing segment is refused wherever a later one shows that it is missing.
+// Goal: a missing segment is rejected wherever a later one shows that it is missing.
 // Method: remove each of several but the last; swap two; cut one between two frames.
 func TestMissingSegmentIsRefused(t *testing.T) {
 	s := newSpecimen(t, 30, 1500, false)
@@ -284,11 +284,10 @@ func TestForeignLogsAreRefused(t *testing.T) {
 	requireModel(t, o, s.models[3])
 }
 
-// Goal: bytes of frames, from elsewhere or inside a payload, are never taken for
-// frames (WAL-6).
-// Method: write a value that is a copy of the log's own frames, then destroy the header of
-// its frame: what follows must count as part of an interrupted write. Then put an old frame's
-// bytes behind the log.
+// Goal: bytes of frames, from elsewhere or inside a payload, are never taken for frames (WAL-6).
+// Method: write a value that is a copy of the log's own frames, then destroy the header of its
+// frame: what follows must count as part of an interrupted write. Then put an old frame's bytes
+// after the log.
 func TestCopiedFramesAreNotFrames(t *testing.T) {
 	s := newSpecimen(t, 4, 4096, false)
 	last := s.frames[3]
@@ -311,9 +310,8 @@ func TestCopiedFramesAreNotFrames(t *testing.T) {
 	require.Positive(t, requireModel(t, s.damaged(t, late.path, data), s.models[14]).TornBytes)
 }
 
-// Goal: frames of another history of the same log, as from a backup, do not mix with
-// this one's (WAL-6).
-// Method: two logs that differ in one vote; put the end of one behind the start of the
+// Goal: frames of another history of the same log, as from a backup, do not mix with this one's
+// (WAL-6). Method: two logs that differ in one vote; put the end of one after the start of the
 // other, before opening and under an open log.
 func TestFramesOfAnotherHistoryAreRefused(t *testing.T) {
 	write := func(vote uint64) (Options, *Log, string) {

@@ -9,15 +9,15 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Verify reads the log in the directory and changes nothing. Its owner is the one
-// its segments name. The Recovery, which holds no entries, says what was
-// found up to the first error; it returns the same errors as Open.
+// Verify reads the log in the directory without changing it, and accepts whichever owner its
+// segments name. The returned Recovery holds no entries, and describes what was found up to the
+// first error. Verify returns the same errors as Open.
 func Verify(fs env.FS, dir string) (*Recovery, error) {
 	return inspect(fs, dir, func(*replay) {})
 }
 
-// Dump is Verify and writes a line for each segment, frame, section and group of a checkpoint to w,
-// and one about the end of the log and each segment that the next start deletes.
+// Dump is like Verify, and also writes a line for each segment, frame, section and group of a
+// checkpoint to w, and one about the end of the log and each segment that the next start deletes.
 func Dump(fs env.FS, dir string, w io.Writer) error {
 	out := bufio.NewWriter(w)
 	found, err := inspect(fs, dir, func(r *replay) {

@@ -9,9 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// CorruptError says that bytes which had been durable are damaged or gone. The
-// node may have voted or acknowledged on the strength of them, so it must not
-// continue from what is left.
+// CorruptError means that data that had been durable is damaged or missing. The node may have voted
+// or acknowledged entries based on that data, so it must not continue with what is left.
 type CorruptError struct {
 	File   string
 	Offset int64 // in bytes from the start of File
@@ -25,7 +24,7 @@ func (e *CorruptError) Error() string {
 		e.File, e.Offset, e.Reason)
 }
 
-// WrongOwnerError says that an intact segment belongs to another node or cluster.
+// WrongOwnerError means that an intact segment belongs to another node or cluster.
 type WrongOwnerError struct {
 	File                 string
 	Cluster, WantCluster uint64
@@ -38,8 +37,8 @@ func (e *WrongOwnerError) Error() string {
 		e.File, e.Node, e.Cluster, e.WantNode, e.WantCluster)
 }
 
-// FormatError says that an intact segment has a format this program does not read: an
-// older one, which only unreleased versions wrote, or a newer one.
+// FormatError means that an intact segment has a format this program does not read: an older one,
+// which only unreleased versions wrote, or a newer one.
 type FormatError struct {
 	File    string
 	Version uint32
@@ -55,15 +54,15 @@ func (e *FormatError) Error() string {
 	return fmt.Sprintf("%s has log format %d, but this program reads format %d only; %s", e.File, e.Version, e.Reads, remedy)
 }
 
-// ErrNoEntries is what ReadEntries answers, wrapped, when the log does not hold
-// the first entry asked for.
+// ErrNoEntries is wrapped by the error of ReadEntries when the log does not hold the first
+// requested entry.
 var ErrNoEntries = errors.New("not in the log")
 
-// ErrCompacted is what ReadEntries answers, wrapped, when the first entry asked for is at
-// or below the group's mark: the state machine covers it.
+// ErrCompacted is wrapped by the error of ReadEntries when the first requested entry is at or below
+// the group's mark, and so is covered by the state machine.
 var ErrCompacted = errors.New("compacted")
 
-// ErrMissing is what Open answers, wrapped, when Options.MustExist is set and there is no log.
+// ErrMissing is wrapped by the error of Open when Options.MustExist is set and there is no log.
 var ErrMissing = errors.New("the log is missing")
 
 // ErrClosed is returned by calls after Close.
@@ -83,11 +82,11 @@ func compacted(g raft.GroupID, lo, mark uint64) error {
 	return fmt.Errorf("wal: group %d: entry %d: %w (the log starts after %d)", g, lo, ErrCompacted, mark)
 }
 
-// failed describes the input or output error that ends the use of a log.
+// failed describes the I/O error that ends the use of a log.
 func failed(op, file string, offset int64, err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) && path.Path == file {
-		err = path.Err // the file is named here
+		err = path.Err // the message already names the file
 	}
 	return fmt.Errorf("wal: cannot %s %s at offset %d: %w", op, file, offset, err)
 }

@@ -15,8 +15,8 @@ const (
 
 	frameMagic   = 0x4d524648 // "HFRM"
 	frameHdrSize = 32
-	// frameAlign is what offsets of frames are multiples of, so that a search for
-	// frames in damaged bytes looks at few places.
+	// frameAlign is the alignment of frames, which limits the offsets that a search for frames in
+	// damaged data has to try.
 	frameAlign = 8
 
 	// maxPayload bounds a frame; offsets within a frame fit 32 bits.
@@ -28,16 +28,16 @@ const (
 	frameBatch = 1
 	// frameClose is written by Close: everything before it is complete.
 	frameClose = 2
-	// frameCheckpoint is the first frame of each segment but segment 1, and is nowhere else: the
-	// state of all groups, so that the segments before may be deleted.
+	// frameCheckpoint is the first frame of every segment except segment 1, and occurs nowhere
+	// else. It holds the state of all groups, so that earlier segments can be deleted.
 	frameCheckpoint = 3
-	// frameFloor says that the segments before a number are needed no more.
+	// frameFloor records that the segments before a number are no longer needed.
 	frameFloor = 4
 
 	lastKind = frameFloor
 )
 
-// kindNames are for people.
+// kindNames are the human-readable names of the frame kinds.
 var kindNames = [lastKind + 1]string{frameBatch: "batch", frameClose: "close", frameCheckpoint: "checkpoint", frameFloor: "floor"}
 
 var (
@@ -57,7 +57,7 @@ type segmentHeader struct {
 	node    env.NodeID
 	number  uint64 // 1, 2, ...
 	frame   uint64 // number of the first frame in this segment
-	store   uint64 // number of the log, drawn when it was created
+	store   uint64 // store id, chosen at random when the log was created
 }
 
 func (h *segmentHeader) encode() []byte {
@@ -153,5 +153,5 @@ func headerSum(b []byte, at place, offset int64) uint32 {
 	return crc32.Update(^sum, crcTable, b[:28])
 }
 
-// frameSize is what a frame takes in its segment, in bytes.
+// frameSize returns the size of a frame in its segment, in bytes.
 func frameSize(payload int64) int64 { return align(frameHdrSize + payload) }

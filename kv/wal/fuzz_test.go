@@ -18,9 +18,8 @@ func isVerdict(err error) bool {
 	return errors.As(err, &corrupt) || errors.As(err, &owner) || errors.As(err, &format)
 }
 
-// Goal: no bytes make recovery panic, allocate beyond their size, or answer with
-// anything but a log or an error of its own.
-// Method: arbitrary bytes behind a valid header, or in its place.
+// Goal: no bytes make recovery panic, allocate beyond their size, or return anything but a log or
+// an error of its own. Method: arbitrary bytes after a valid header, or in its place.
 func FuzzRecoverArbitraryBytes(f *testing.F) {
 	s := newSpecimen(f, 4, 1024, true)
 	valid := s.files[s.frames[0].path]

@@ -5,10 +5,10 @@ import (
 	"sort"
 )
 
-// extent says where a run of entries of one group is. 40 bytes each.
+// extent locates a run of consecutive entries of one group. It takes 40 bytes.
 type extent struct {
 	first   uint64
-	segment uint64 // 0 if the entries were in a segment that is gone: while Open replays the log
+	segment uint64 // 0 during replay if the entries were in a deleted segment
 	offset  int64  // of the section, in the segment
 	length  uint32 // of the section
 	count   uint32 // of its entries still valid: later sections may have replaced its last ones
@@ -17,12 +17,12 @@ type extent struct {
 
 func (x *extent) last() uint64 { return x.first + uint64(x.count) - 1 }
 
-// groupIndex finds the entries of one group. Extents follow one another without a gap, in index
-// and in the order of commits: so the first is in the oldest segment that the group needs.
+// groupIndex finds the entries of one group. Extents are contiguous, and ordered both by index and
+// by commit, so the first is in the oldest segment that the group needs.
 type groupIndex struct {
 	extents []extent
-	// compacted is the index of the group's mark: entries up to it may still be in an extent,
-	// but are no longer answered.
+	// compacted is the index of the group's mark: entries up to it may still be in an extent, but
+	// are no longer returned.
 	compacted uint64
 }
 
@@ -33,7 +33,7 @@ func (x *groupIndex) last() uint64 {
 	return max(x.compacted, x.extents[len(x.extents)-1].last())
 }
 
-// apply takes in a section, which state.apply has seen, and whose frame is at the offset of
+// apply adds a section that state.apply has already processed. frame is the offset of its frame in
 // the segment.
 func (x *groupIndex) apply(s *section, segment uint64, frame int64) {
 	if s.reset {
@@ -58,7 +58,7 @@ func (x *groupIndex) put(e extent) {
 	x.extents = append(x.extents, e)
 }
 
-// drop forgets the extents that the mark covers. Memory that a backlog took is given back.
+// drop forgets the extents that the mark covers. It releases the memory that a backlog has taken.
 func (x *groupIndex) drop() {
 	n := 0
 	for n < len(x.extents) && x.extents[n].last() <= x.compacted {
@@ -81,7 +81,7 @@ func (x *groupIndex) oldest() uint64 {
 	return x.extents[0].segment
 }
 
-// bytes is about what the group's entries take, or something above the limit.
+// bytes returns the approximate size of the group's entries. It stops counting above the limit.
 func (x *groupIndex) bytes(limit int64) int64 {
 	size := int64(0)
 	for i := 0; i < len(x.extents) && size <= limit; i++ {
@@ -99,7 +99,7 @@ func (x *groupIndex) find(lo, hi uint64, maxBytes int) []extent {
 	}
 	to, size := from, 0
 	for to < len(x.extents) && x.extents[to].first <= hi && (to <= from+1 || size < maxBytes) {
-		if to > from { // how much of the first is wanted is not known
+		if to > from { // it is unknown how much of the first extent is needed
 			size += int(x.extents[to].length)
 		}
 		to++

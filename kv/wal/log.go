@@ -14,52 +14,54 @@ const DefaultSegmentBytes = 64 << 20
 // minSegmentBytes leaves room for the header and some frames.
 const minSegmentBytes = 1 << 10
 
-// Options say where a log is and whose.
+// Options specify the location and the owner of a log.
 type Options struct {
 	FS  env.FS
 	Dir string
 	// SegmentBytes is how large a segment gets, 1 KiB to 1 GiB; 0 stands for
 	// DefaultSegmentBytes. A batch that is larger gets a larger segment to itself.
 	SegmentBytes int64
-	// Cluster and Node own the log: they are written into each segment, and a log
-	// of another owner is refused.
+	// Cluster and Node own the log: they are written into each segment, and a log of another owner
+	// is rejected.
 	Cluster uint64
 	Node    env.NodeID
-	// Store is the number that a log gets when it is created, drawn at random by the
-	// caller and not 0: it distinguishes two logs of one node. Recovery.Store is the one found.
+	// Store is the store id of a newly created log. The caller chooses it at random, and it must
+	// not be 0. It distinguishes two logs of the same node. Recovery.Store is the id of the log
+	// that was found.
 	Store uint64
 	// TailBytes is about how many bytes of each group's newest entries Open
 	// returns in Recovery, measured with raft.Entry.Size; 0 for none.
 	TailBytes int
-	// MustExist refuses, with ErrMissing, to create a log: the node had one before.
+	// MustExist makes Open fail with ErrMissing instead of creating a log. Set it if the node has
+	// had a log before.
 	MustExist bool
 }
 
 // Log is the open log of a node.
 //
 // Commit, Prune and Close are called one at a time. ReadEntries, Prunable and Segments may be
-// called by any number of goroutines at any time. What the two sides share is guarded by mu, which
-// is never held during input or output: ReadEntries copies the extents it needs and reads through a
-// file handle of its own, and bytes that an extent points to never change.
+// called by any number of goroutines at any time. The state that readers share with the committer
+// is guarded by mu, which is never held during I/O: ReadEntries copies the extents it needs and
+// reads through its own file handle, and bytes that an extent points to never change.
 type Log struct {
 	options Options
 
-	// Of the committer:
+	// Owned by the committer:
 	active *segment
 	next   cursor
-	floor  uint64 // the newest one on disk
+	floor  uint64 // the newest durable floor
 	noted  note   // on disk
 	buf    []byte // for frames that are not batches
 
 	durable atomic.Uint64 // number of the newest frame that is synced
 
 	mu sync.Mutex
-	// groups is changed under mu, by the committer, which therefore may read the map without
-	// it. Of each group the state is the committer's, the index is guarded by mu.
+	// groups is changed under mu, by the committer, which therefore may read the map without it.
+	// Each group's state is owned by the committer, and its index is guarded by mu.
 	groups map[raft.GroupID]*group
-	// oldest and newest are the segments there are. Extents are within them.
+	// oldest and newest are the first and last existing segments. All extents lie within them.
 	oldest, newest uint64
-	// settled says that Prunable was false and nothing has happened since that could change it.
+	// settled is set if Prunable was false and nothing has happened since that could change it.
 	settled bool
 	err     error // why the log has stopped permanently (WAL-7)
 }
@@ -70,18 +72,18 @@ type group struct {
 	index groupIndex
 }
 
-// Commit makes the batch durable: when it returns nil, all of the batch survives
-// a crash; when it fails, the batch may be found after a restart or not, as a
-// whole. Any error is final: this and all later calls return it.
+// Commit makes the batch durable: when it returns nil, all of the batch survives a crash; when it
+// fails, either all of the batch or none of it is found after a restart. Any error is final: this
+// and all later calls return it.
 //
-// A mark below the group's mark is ignored; so is one equal to it. Commit panics if entries
-// of a group would leave a gap, if a term would go back, or if a replica is followed by one whose
-// generation is not higher: the batch is not what the group's core handed over, in order.
+// A mark at or below the group's mark is ignored. Commit panics if entries of a group would leave a
+// gap, if a term would decrease, or if a replica is followed by one whose generation is not higher:
+// the batch is not what the group's core handed over, in order.
 func (l *Log) Commit(b *Batch) error {
 	if err := l.failure(); err != nil || len(b.sections) == 0 {
 		return err
 	}
-	// Before the batch is taken in: a new segment starts with the state that is durable.
+	// This must precede admit, because a new segment starts with a checkpoint of the durable state.
 	if err := l.reserve(len(b.buf)); err != nil {
 		return l.fail(err)
 	}
@@ -94,7 +96,7 @@ func (l *Log) Commit(b *Batch) error {
 	return nil
 }
 
-// failure is why the log is stopped, if it is.
+// failure returns the error that stopped the log, or nil.
 func (l *Log) failure() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,8 +111,8 @@ func (l *Log) fail(err error) error {
 	return err
 }
 
-// admit takes the batch into the state of the groups, before it is written: should it never be
-// durable, then neither is anything after it.
+// admit applies the batch to the state of the groups before it is written. That is safe: if the
+// batch never becomes durable, neither does anything after it.
 func (l *Log) admit(b *Batch) {
 	for i := range b.sections {
 		s := &b.sections[i]
@@ -127,7 +129,7 @@ func (l *Log) admit(b *Batch) {
 	}
 }
 
-// publish lets readers find what is now durable in the active segment at the offset.
+// publish makes a batch visible to readers once it is durable at the offset in the active segment.
 func (l *Log) publish(b *Batch, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +137,7 @@ func (l *Log) publish(b *Batch, offset int64) {
 		s := &b.sections[i]
 		x := &l.groups[s.group].index
 		if s.reset || s.compacted != x.compacted || s.count > 0 && s.first <= x.last() {
-			l.settled = false // some entries are needed no more
+			l.settled = false // some entries are no longer needed
 		}
 		x.apply(s, l.active.number, offset)
 	}
@@ -228,19 +230,19 @@ func (l *Log) checkpoint() error {
 	return nil
 }
 
-// Segments returns the numbers of the oldest and of the newest segment there are.
+// Segments returns the numbers of the oldest and the newest existing segment.
 func (l *Log) Segments() (oldest, newest uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.oldest, l.newest
 }
 
-// Durable returns the number of the newest frame that is on the disk. It only grows as long as
-// there is the log, however often it is opened: a smaller number indicates an older copy.
+// Durable returns the number of the newest frame that is on the disk. It never decreases during the
+// life of the log, even across restarts, so a smaller number indicates an older copy.
 func (l *Log) Durable() uint64 { return l.durable.Load() }
 
-// Close writes a mark that the log is complete and releases it. After a failure
-// it releases the log and returns the failure.
+// Close writes a closing frame, which shows that the log is complete, and releases the log. After a
+// failure it releases the log and returns the failure.
 func (l *Log) Close() error {
 	err := l.failure()
 	if err == ErrClosed {

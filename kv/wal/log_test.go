@@ -33,7 +33,7 @@ func mustOpen(t testing.TB, o Options) (*Log, *Recovery) {
 	return l, r
 }
 
-// entries makes entries from first on, whose data tells index and term.
+// entries makes entries from first on, whose data encodes index and term.
 func entries(first uint64, n int, term uint64, pad int) []raft.Entry {
 	out := make([]raft.Entry, n)
 	for i := range out {

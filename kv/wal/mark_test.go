@@ -15,9 +15,9 @@ func markAt(index, term uint64) raft.Mark {
 }
 
 // Goal: what survives a mark is decided by the term of the entry at its index, in memory and after
-// a restart (WAL-10; SNAP-14). Method: a log of entries 1-10, terms 1 (1-4), 2 (5-8), 3 (9-10), one
-// mark at each boundary with the right and a wrong term, also with entries behind it; the expected
-// log is written out by hand.
+// a restart (WAL-10; mutant SNAP-14). Method: a log of entries 1-10, terms 1 (1-4), 2 (5-8), 3
+// (9-10), one mark at each boundary with the right and a wrong term, also with entries after it;
+// the expected log is written out by hand.
 func TestMarkKeepsWhatFollowsItsEntryOnly(t *testing.T) {
 	runs := func(v ...uint64) (out []raft.TermRun) {
 		for ; len(v) > 0; v = v[2:] {
@@ -42,7 +42,7 @@ func TestMarkKeepsWhatFollowsItsEntryOnly(t *testing.T) {
 		{markAt(10, 2), nil, nil, 10},
 		{markAt(11, 3), nil, nil, 11},
 		{markAt(1000, 3), nil, nil, 1000},
-		// Entries behind the mark, overlapping the log, and reaching below the mark.
+		// Entries after the mark, overlapping the log, and reaching below the mark.
 		{markAt(8, 2), entries(11, 2, 3, 1), runs(9, 3), 12},
 		{markAt(8, 2), entries(9, 1, 4, 1), runs(9, 4), 9},
 		{markAt(8, 2), entries(8, 3, 2, 1), runs(9, 2), 10},

@@ -20,7 +20,7 @@ type modelGroup struct {
 	replica raft.ReplicaID
 	state   raft.HardState
 	mark    raft.Mark
-	entries []raft.Entry // behind the mark
+	entries []raft.Entry // after the mark
 }
 
 func (g *modelGroup) last() uint64 { return g.mark.Index + uint64(len(g.entries)) }
@@ -228,7 +228,7 @@ func drawPersist(t *rapid.T, g *modelGroup) *raft.Persist {
 }
 
 // drawMark makes a mark at any place: below the one there is, in the log with its term or another,
-// behind the log.
+// beyond the log.
 func drawMark(t *rapid.T, g *modelGroup, newest uint64) raft.Mark {
 	index := rapid.Uint64Range(max(g.mark.Index, 2)-1, g.last()+2).Draw(t, "mark")
 	m := raft.Mark{Index: index, Term: g.mark.Term, Config: fmt.Appendf(nil, "config at %d", index)}
@@ -255,9 +255,9 @@ func entryOf(index, term uint64) raft.Entry {
 	return raft.Entry{Index: index, Term: term, Kind: raft.EntryKind(index % 3), Data: data}
 }
 
-// Goal: the model used by the tests of this package tells logs apart.
-// Method: two hand-offs that overwrite in different ways.
-func TestModelTellsHistoriesApart(t *testing.T) {
+// Goal: the model used by the tests of this package distinguishes different logs. Method: two
+// hand-offs that overwrite in different ways.
+func TestModelDistinguishesHistories(t *testing.T) {
 	base := model{}.with(1, persist(1, 0, 0, entries(1, 3, 1, 1)))
 	a := base.with(1, persist(2, 0, 0, entries(2, 1, 2, 1)))
 	require.Len(t, base[1].entries, 3)

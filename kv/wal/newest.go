@@ -6,11 +6,10 @@ import (
 	"strings"
 )
 
-// A log that lost its newest segment looks like a shorter log. So the directory has an empty file,
-// the note, whose name says which segment is the newest that may hold a batch, and how large
-// segments get. It is renamed when a segment was begun, before the first batch goes into it
-// (WAL-12). Programs that do not know it ignore it: then it may name an older segment, and a
-// directory may have none.
+// A log that lost its newest segment looks like a shorter log. So the directory contains an empty
+// file, the note, whose name records the newest segment that may hold a batch, and the segment
+// size. The note is renamed after a segment is created and before the first batch is written to it
+// (WAL-12). Older programs ignore the note, so it may name an older segment or be missing.
 type note struct {
 	segment uint64 // 0 if there is no note
 	// bytes is Options.SegmentBytes of the program that wrote the segment: how far its file is
@@ -22,7 +21,7 @@ const notePrefix = "newest-"
 
 func (n note) name() string { return fmt.Sprintf("%s%016x-%08x", notePrefix, n.segment, n.bytes) }
 
-// parseNote returns the note whose name this is, or one without a segment.
+// parseNote parses a file name as a note. If the name is not a note's, the result has segment 0.
 func parseNote(name string) note {
 	segment, size, _ := strings.Cut(strings.TrimPrefix(name, notePrefix), "-")
 	var n note
@@ -35,8 +34,8 @@ func parseNote(name string) note {
 	return n
 }
 
-// record makes the note say that the active segment is the newest. The segment's file, header and
-// checkpoint are durable.
+// record updates the note to name the active segment. The segment's file, header and checkpoint are
+// durable.
 func (l *Log) record() error {
 	o := &l.options
 	was, is := l.noted, note{l.active.number, uint64(o.SegmentBytes)}
@@ -71,14 +70,13 @@ func (r *replay) checkNewest() error {
 			"the segment is missing: the log's newest one is gone",
 		}
 	case last > n.segment:
-		return nil // it was begun, and nothing was acknowledged in it; or by a program without notes
+		return nil // it holds nothing acknowledged, or was written by a program without notes
 	case r.unborn:
 		return &CorruptError{r.path, 0, "the segment's header is damaged"}
 	case last > 1 && r.begin == segmentHdrSize && r.scan.torn() == 0:
 		return &CorruptError{r.path, segmentHdrSize, "the segment's content is gone"}
 	}
-	// The file is filled with zeros ahead of the frames, and only the newest frame may not be
-	// synced.
+	// The file is filled with zeros ahead of the frames, and only the newest frame can be unsynced.
 	synced := max(r.scan.last, segmentHdrSize)
 	if r.scan.torn() > 0 {
 		synced = r.scan.end

@@ -66,7 +66,7 @@ func TestMissingNewestSegmentIsDamage(t *testing.T) {
 }
 
 // Goal: a newest segment that was cut short is damaged, wherever it was cut (WAL-12). Method: cut
-// the file at every byte but those of the zeros behind the frames.
+// the file at every byte but in the zeros after the frames.
 func TestNewestSegmentCutShortIsDamage(t *testing.T) {
 	for _, segments := range []int{1, 2} {
 		o, last, _ := written(t, newDisk(), segments, false)

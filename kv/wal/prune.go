@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// maxCarry bounds the entries that one Prune writes again, in bytes. They must also be less than a
-// quarter of what is deleted for it, so that deleting always makes the log shorter.
+// maxCarry limits the entries that one Prune rewrites, in bytes. They must also be less than a
+// quarter of the space that is freed, so that pruning always shrinks the log.
 const maxCarry = 1 << 20
 
 // holder is a group that needs entries of segments before the newest.
@@ -20,8 +20,8 @@ type holder struct {
 	extents []extent
 }
 
-// Prunable reports whether Prune would delete a segment. It costs next to nothing unless
-// entries became obsolete or a segment was begun since the last call.
+// Prunable reports whether Prune would delete a segment. It costs next to nothing unless entries
+// became obsolete or a segment was created since the last call.
 func (l *Log) Prunable() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,13 +33,13 @@ func (l *Log) Prunable() bool {
 	return !l.settled
 }
 
-// Prune deletes the segments that no group needs. A group with few entries left in old
-// segments gets these written again into the active one, up to 1 MiB for all groups; one that has
-// more keeps its segments until a mark is committed for it.
+// Prune deletes the segments that no group needs. If a group has only a few entries left in old
+// segments, Prune rewrites them into the active segment, up to 1 MiB for all groups. A group with
+// more entries keeps its segments until a mark is committed for it.
 //
-// It is called like Commit and not at the same time. A failed read of entries to carry is returned,
-// deletes nothing and does not stop the log, and Prunable is false until something changes; any
-// other error is final.
+// Prune is called like Commit, and never concurrently with it. If reading the entries to rewrite
+// fails, Prune returns the error, deletes nothing and does not stop the log, and Prunable returns
+// false until something changes. Any other error is final.
 func (l *Log) Prune() error {
 	l.mu.Lock()
 	err := l.err
@@ -51,7 +51,7 @@ func (l *Log) Prune() error {
 	}
 	if err := l.carry(holders); err != nil {
 		l.mu.Lock()
-		l.settled = true // no new attempt for nothing
+		l.settled = true // do not retry until something changes
 		l.mu.Unlock()
 		return err
 	}
@@ -60,7 +60,7 @@ func (l *Log) Prune() error {
 		return l.fail(err)
 	}
 	l.mu.Lock()
-	l.oldest = floor // readers that find a segment gone look again (ReadEntries)
+	l.oldest = floor // readers that find a segment deleted retry (ReadEntries)
 	l.mu.Unlock()
 	var gone []uint64
 	for n := oldest; n < floor; n++ {
@@ -72,8 +72,8 @@ func (l *Log) Prune() error {
 	return nil
 }
 
-// plan returns the highest floor that is worth it, and the groups whose entries must be carried
-// for it. The floor is l.oldest if nothing can be deleted. mu is held.
+// plan returns the highest floor that is worth reaching, and the groups whose entries must be
+// carried for it. The floor is l.oldest if nothing can be deleted. mu is held.
 func (l *Log) plan() (floor uint64, carry []holder) {
 	var holders []holder
 	for id, g := range l.groups {
@@ -105,8 +105,8 @@ func (l *Log) plan() (floor uint64, carry []holder) {
 	return floor, holders[:n]
 }
 
-// carry writes all entries of the groups again. They replace themselves, so this is a
-// commit like any other.
+// carry rewrites all entries of the groups into the active segment. They replace themselves, so
+// this is a commit like any other.
 func (l *Log) carry(holders []holder) error {
 	if len(holders) == 0 {
 		return nil
@@ -134,8 +134,8 @@ func (l *Log) carry(holders []holder) error {
 	return l.Commit(b)
 }
 
-// mustNotNeed panics if a group has entries in segments before the floor: it is the last moment to
-// notice.
+// mustNotNeed panics if a group has entries in segments before the floor. This is the last chance
+// to notice such a bug.
 func (l *Log) mustNotNeed(floor uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -146,7 +146,7 @@ func (l *Log) mustNotNeed(floor uint64) {
 	}
 }
 
-// raiseFloor makes it durable that the segments before floor are needed no more.
+// raiseFloor durably records that the segments before floor are no longer needed.
 func (l *Log) raiseFloor(floor uint64) error {
 	if err := l.reserve(frameHdrSize + 8); err != nil {
 		return err

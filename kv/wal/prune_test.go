@@ -68,8 +68,8 @@ func TestSegmentsStayAsLongAsAnyGroupNeedsThem(t *testing.T) {
 }
 
 // Goal: the floor survives restarts, as does everything of groups whose every entry is gone:
-// replica, hard state, mark, terms (WAL-9; SNAP-13). Method: compact all groups, prune to the
-// active segment; open, go on, prune and open again, several times.
+// replica, hard state, mark, terms (WAL-9; mutant SNAP-13). Method: compact all groups, prune to
+// the active segment; open, append, prune and open again, several times.
 func TestTheStateOfIdleGroupsSurvivesPruning(t *testing.T) {
 	o := testOptions(newDisk())
 	l, _ := mustOpen(t, o)

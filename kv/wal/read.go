@@ -7,10 +7,9 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// ReadEntries returns entries of the group from lo on, to hi (inclusive) at most,
-// as many as fit maxBytes as measured by raft.Entry.Size, but at least one. It
-// sees what commits that returned before the call made durable. The entries'
-// data is the caller's.
+// ReadEntries returns entries of the group from lo on, to hi (inclusive) at most, as many as fit
+// maxBytes as measured by raft.Entry.Size, but at least one. It sees what commits that returned
+// before the call made durable. The caller owns the entries' data.
 //
 // It fails with ErrCompacted (wrapped) if the group's mark is at lo or above; with ErrNoEntries
 // (wrapped) if the log does not hold lo or hi < lo; with a *CorruptError if what it read is
@@ -23,7 +22,7 @@ func (l *Log) ReadEntries(g raft.GroupID, lo, hi uint64, maxBytes int) ([]raft.E
 		}
 		entries, err := l.readExtents(g, extents, lo, hi, maxBytes)
 		// The segment may have been deleted meanwhile; then the entries are elsewhere or compacted.
-		// Each new attempt needs another Prune to fail.
+		// Each further retry requires another concurrent Prune.
 		if now, _ := l.Segments(); err != nil && now > oldest {
 			continue
 		}
@@ -59,7 +58,7 @@ func (l *Log) readExtents(g raft.GroupID, extents []extent, lo, hi uint64, maxBy
 	return entries, nil
 }
 
-// locate finds where the entries are, and says which was the oldest segment then.
+// locate returns the extents of the entries, and the oldest segment at that time.
 func (l *Log) locate(g raft.GroupID, lo, hi uint64, maxBytes int) (extents []extent, oldest uint64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

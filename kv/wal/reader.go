@@ -5,11 +5,11 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Reader reads the entries of a log that nobody has open. It changes nothing.
+// Reader reads the entries of a log that is not open. It changes nothing.
 type Reader struct{ log *Log }
 
 // OpenReader opens the log in a directory for reading, and returns what it holds, without entries.
-// Its owner is the one that its segments name. It returns the same errors as Open.
+// It accepts whichever owner the segments name. It returns the same errors as Open.
 func OpenReader(fs env.FS, dir string) (*Reader, *Recovery, error) {
 	r := newReplay(&Options{FS: fs, Dir: dir})
 	r.anyOwner = true

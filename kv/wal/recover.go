@@ -16,16 +16,16 @@ type Recovery struct {
 	// Groups holds every group the log knows of, ascending: also those whose replica was removed,
 	// so that no replica id is ever used again.
 	Groups []GroupState
-	// Cluster and Node own the log, and Store is its number.
+	// Cluster and Node own the log, and Store is its store id.
 	Cluster uint64
 	Node    env.NodeID
 	Store   uint64
-	// Fresh says that there was no log, or one that never finished its creation.
-	// A node that had a log before must take this for the loss of its disk.
+	// Fresh is set if there was no log, or one that never finished its creation. A node that had a
+	// log before must treat this as the loss of its disk.
 	Fresh bool
-	// Clean says that the log had been closed with Close.
+	// Clean is set if the log had been closed with Close.
 	Clean bool
-	// TornBytes is the length of an interrupted write that was cut off, in bytes.
+	// TornBytes is the length of a torn write that was discarded, in bytes.
 	TornBytes int64
 	// Segments, Frames and Bytes count what is in the log.
 	Segments int
@@ -48,11 +48,11 @@ type GroupState struct {
 	Restored raft.Restored
 }
 
-// Open opens the log in the directory, creating both where missing, and returns what it holds. An
-// interrupted last write is cut off, and segments that a Prune did not get to delete are deleted.
-// Open fails with *CorruptError, *WrongOwnerError or *FormatError and then changes nothing, as with
-// ErrMissing; or with an input or output error. It panics on options out of bounds, and if Store is
-// 0 and there is no log yet.
+// Open opens the log in the directory, creating both where missing, and returns what it holds. A
+// torn last write is discarded, and segments that a Prune did not get to delete are deleted. Open
+// fails with *CorruptError, *WrongOwnerError or *FormatError and then changes nothing, as with
+// ErrMissing; or with an I/O error. It panics on options out of bounds, and if Store is 0 and there
+// is no log yet.
 func Open(o Options) (*Log, *Recovery, error) {
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = DefaultSegmentBytes
@@ -61,8 +61,8 @@ func Open(o Options) (*Log, *Recovery, error) {
 		panic(fmt.Sprintf("wal: segments of %d bytes are not within %d and %d", o.SegmentBytes, minSegmentBytes, maxPayload))
 	}
 	if o.MustExist {
-		// Before anything is created, as a log that is there passes for the old one at the next
-		// start.
+		// Check before anything is created, since a new log would be mistaken for the old log at
+		// the next start.
 		if exists, err := Exists(o.FS, o.Dir); err != nil {
 			return nil, nil, err
 		} else if !exists {
@@ -92,9 +92,9 @@ func Open(o Options) (*Log, *Recovery, error) {
 	return l, &found, nil
 }
 
-// Exists reports whether the directory holds a log, sound or damaged, that finished its creation
-// once; a missing directory holds none. It reads no more than the first segment, changes nothing,
-// and is false wherever Open would find Recovery.Fresh.
+// Exists reports whether the directory holds a log, intact or damaged, whose creation was
+// completed; a missing directory holds none. It reads no more than the first segment, changes
+// nothing, and is false wherever Open would find Recovery.Fresh.
 func Exists(files env.FS, dir string) (bool, error) {
 	segments, noted, err := list(files, dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -156,15 +156,15 @@ func (r *replay) activate() (*segment, error) {
 	return s, nil
 }
 
-// settle makes durable what was read, and cuts off an interrupted write. What was
-// read may be in the page cache only, marked clean by a sync that failed under an
-// earlier process, so syncing alone is not enough: the newest frame, the only one
-// that can be in this state, and the zeros after it are written again.
+// settle makes the recovered data durable, and discards a torn write. What was read may be in the
+// page cache only, marked clean by a sync that failed under an earlier process, so syncing alone is
+// not enough: the newest frame, the only one that can be in this state, and the zeros after it are
+// written again.
 func (r *replay) settle(s *segment) error {
 	if err := s.zero(s.end, s.zeroed); err != nil {
 		return err
 	}
-	if err := s.grow(r.options.SegmentBytes); err != nil { // as after each write: checkNewest counts on it
+	if err := s.grow(r.options.SegmentBytes); err != nil { // as after each write; checkNewest relies on it
 		return err
 	}
 	newest := r.data[:segmentHdrSize]

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// replay reads a log: from its floor on, whose checkpoint stands for all that was before.
+// replay reads a log, starting at its floor. The checkpoint there summarizes all earlier segments.
 type replay struct {
 	options *Options
 	// anyOwner takes the owner from the first header read; for Verify and Dump.
@@ -23,18 +23,18 @@ type replay struct {
 	found  Recovery
 	// store is set once found.Store is.
 	store bool
-	// floor is the newest one in the frames read so far.
+	// floor is the newest floor in the frames read so far.
 	floor uint64
 	noted note
 	runs  []raft.TermRun // of the section read last
 
-	// Of the segment read last:
+	// State of the segment read last:
 	header segmentHeader
 	path   string
 	data   []byte
 	scan   scanned
 	begin  int64 // where the checkpoint ends
-	// unborn is set if its creation did not finish.
+	// unborn is set if the segment's creation did not finish.
 	unborn bool
 }
 
@@ -101,7 +101,8 @@ func (r *replay) complete() error {
 }
 
 // findFloor returns the oldest segment that the log needs. The newest checkpoint or floor frame
-// says so, which is in the last segment, or in the one before if the last was just being created.
+// records it. That frame is in the last segment, or in the one before if the last was just being
+// created.
 func (r *replay) findFloor(numbers []uint64) (uint64, error) {
 	for i := len(numbers) - 1; i >= 0 && numbers[i] > 1; i-- {
 		last := i == len(numbers)-1
@@ -206,7 +207,7 @@ func (r *replay) readHeader(number uint64, last bool) error {
 	return nil
 }
 
-// admit checks that an intact header is of this log.
+// admit checks that an intact header belongs to this log.
 func (r *replay) admit(h *segmentHeader, number uint64) error {
 	o := r.options
 	if h.version != formatVersion {
@@ -225,15 +226,14 @@ func (r *replay) admit(h *segmentHeader, number uint64) error {
 		r.found.Cluster, r.found.Node, r.found.Store, r.store = h.cluster, h.node, h.store, true
 	}
 	if h.store != r.found.Store {
-		return &CorruptError{r.path, 0, fmt.Sprintf("the segment is of store %016x, others are of store %016x", h.store, r.found.Store)}
+		return &CorruptError{r.path, 0, fmt.Sprintf("the segment belongs to store %016x, but the others belong to store %016x", h.store, r.found.Store)}
 	}
 	return nil
 }
 
-// partOf reports whether r.data can be what an interrupted creation of a segment
-// with this header left: since that is synced before the first frame is written,
-// there is nothing but bytes of the header and zeros. Nobody knows yet which store number a first
-// segment was to have.
+// partOf reports whether r.data can be the result of an interrupted creation of a segment with this
+// header. The header is synced before the first frame is written, so such a file contains only
+// header bytes and zeros. For a first segment, the intended store id is unknown.
 func (r *replay) partOf(h segmentHeader) bool {
 	if lastNonZero(r.data) > segmentHdrSize {
 		return false
@@ -248,7 +248,7 @@ func (r *replay) partOf(h segmentHeader) bool {
 	return true
 }
 
-// frame takes in one frame; it returns a reason if its content is impossible.
+// frame processes one frame. It returns a reason if the content is invalid.
 func (r *replay) frame(offset int64, h frameHeader, payload []byte) string {
 	var c content
 	reason := ""
@@ -322,8 +322,8 @@ func (r *replay) batch(offset int64, payload []byte, c *content) string {
 	return ""
 }
 
-// checkpoint takes in the checkpoint that starts a segment: it is where reading starts, or it
-// repeats what the segments before yielded.
+// checkpoint processes the checkpoint that starts a segment. Either replay starts from it, or it
+// must match the state that the earlier segments produced.
 func (r *replay) checkpoint(payload []byte, c *content) string {
 	var ok bool
 	if c.checkpoint, ok = decodeCheckpoint(payload); !ok {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 )
 
-// cursor is where in the sequence of frames a scan is.
+// cursor is the position of a scan in the sequence of frames.
 type cursor struct {
 	number uint64 // of the next frame
 	chain  uint32 // checksum of the one before, 0 for none
 }
 
-// damage says what is wrong at an offset of a segment.
+// damage describes what is wrong at an offset of a segment.
 type damage struct {
 	offset int64
 	reason string
@@ -21,18 +21,17 @@ type damage struct {
 type scanned struct {
 	last  int64 // offset of the last valid frame, 0 if none
 	end   int64 // where the valid frames end
-	dirty int64 // where the last byte beyond end that is not zero ends; end if all are zero
-	// damage is set when a frame is damaged that had been followed by others, which an interrupted
-	// write cannot do.
+	dirty int64 // end of the last nonzero byte after end, or end if there is none
+	// damage is set if a damaged frame is followed by other frames, which a torn write cannot
+	// cause.
 	damage *damage
 }
 
 // torn is how many bytes follow the valid frames.
 func (s *scanned) torn() int64 { return s.dirty - s.end }
 
-// scanFrames walks the frames of a segment, whose whole content is data, and calls
-// visit for each valid one in order with its payload. visit may refuse one with a
-// reason.
+// scanFrames walks the frames of a segment, whose whole content is data, and calls visit for each
+// valid one in order with its payload. visit may reject a frame by returning a reason.
 func scanFrames(data []byte, at place, c *cursor, visit func(offset int64, h frameHeader, payload []byte) string) scanned {
 	s := scanned{end: segmentHdrSize}
 	for {
@@ -66,7 +65,7 @@ const (
 	frameBad                   // a valid frame that cannot be here
 )
 
-// frameAt looks at the frame at the offset.
+// frameAt decodes the frame at the offset.
 func frameAt(data []byte, at place, off int64, c *cursor) (h frameHeader, payload []byte, state frameState, reason string) {
 	if off >= int64(len(data)) {
 		return h, nil, frameAbsent, ""
@@ -113,10 +112,10 @@ func findLater(data []byte, last int64, at place, off int64, h frameHeader, head
 	return nil
 }
 
-// zeros are compared with what segments are filled with ahead of their frames.
+// zeros is used to skip quickly over the zeros that follow the frames of a segment.
 var zeros [512]byte
 
-// lastNonZero is where the last byte that is not zero ends.
+// lastNonZero returns the offset after the last nonzero byte.
 func lastNonZero(data []byte) int64 {
 	n := len(data)
 	for n >= len(zeros) && bytes.Equal(data[n-len(zeros):n], zeros[:]) {

@@ -14,8 +14,8 @@ const (
 	markHdrSize    = 16
 )
 
-// section is what a frame holds of one group: its hard state, perhaps a mark, and entries that
-// follow one another from first on.
+// section is what a frame holds of one group: its hard state, an optional mark, and consecutive
+// entries starting at first.
 type section struct {
 	group   raft.GroupID
 	replica raft.ReplicaID
@@ -25,14 +25,14 @@ type section struct {
 	count   uint32
 	offset  uint32 // from the start of the frame
 	length  uint32 // of the whole section
-	sum     uint32 // checksum of all after itself
+	sum     uint32 // checksum of everything after this field
 
 	// runs are the terms of the entries, and configs the configurations among them; Batch
 	// leaves configs out.
 	runs    []raft.TermRun
 	configs []raft.ConfigEntry
-	// reset and compacted say, once state.apply has seen the section, whether the group's older
-	// entries are void, and its mark.
+	// reset and compacted are set by state.apply. reset reports whether the group's older entries
+	// are discarded, and compacted is the index of the group's mark.
 	reset     bool
 	compacted uint64
 }
@@ -40,7 +40,7 @@ type section struct {
 // last is the index of the last entry; it is first-1 without entries.
 func (s *section) last() uint64 { return s.first + uint64(s.count) - 1 }
 
-// markLen is what the mark takes in the section.
+// markLen returns the size of the mark in the section.
 func (s *section) markLen() int {
 	if s.mark.Index == 0 {
 		return 0
@@ -137,9 +137,9 @@ func decodeEntry(b []byte, index uint64) (e raft.Entry, rest []byte, ok bool) {
 	return e, b[end:], true
 }
 
-// eachEntry calls fn for the entries of the section whose bytes are b, until fn
-// returns false. It reports whether what it met was well-formed; whole asks that nothing
-// follows the last one.
+// eachEntry calls fn for the entries of the section whose bytes are b, until fn returns false. It
+// reports whether the entries that it read were well-formed. If whole is set, nothing may follow
+// the last entry.
 func (s *section) eachEntry(b []byte, fn func(e raft.Entry) bool, whole bool) bool {
 	rest := b[sectionHdrSize+s.markLen() : s.length]
 	for i := range s.count {
@@ -163,8 +163,8 @@ func addRun(runs []raft.TermRun, fresh bool, index, term uint64) []raft.TermRun 
 	return runs
 }
 
-// readTerms fills in runs and configs from the section's bytes; runs take the memory
-// given. It reports whether the entries are well-formed.
+// readTerms fills in runs and configs from the section's bytes; runs reuses the given slice. It
+// reports whether the entries are well-formed.
 func (s *section) readTerms(b []byte, runs []raft.TermRun) bool {
 	runs = runs[:0]
 	ok := s.eachEntry(b, func(e raft.Entry) bool {

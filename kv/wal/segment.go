@@ -68,7 +68,7 @@ func readSegment(fs env.FS, path string, buf []byte) ([]byte, error) {
 	return buf, nil
 }
 
-// segment is the one that frames are appended to.
+// segment is the segment that frames are appended to.
 type segment struct {
 	file   env.File
 	path   string
@@ -80,8 +80,8 @@ type segment struct {
 	zeros  []byte
 }
 
-// createSegment makes the file durable before any frame goes into it (WAL-1).
-// What an interrupted attempt left under the name is written over.
+// createSegment makes the file durable before any frame goes into it (WAL-1). It overwrites a file
+// that an interrupted attempt left behind.
 func createSegment(o *Options, h *segmentHeader) (*segment, error) {
 	path := o.FS.PathJoin(o.Dir, segmentName(h.number))
 	f, err := o.FS.OpenReadWrite(path)
@@ -129,7 +129,7 @@ func writeAt(f env.File, b []byte, offset int64) error {
 }
 
 func closing(c io.Closer, err error) error {
-	_ = c.Close() // err is why, and what matters
+	_ = c.Close() // err is the cause, and matters more
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// state is what a group's history amounts to, but for the entries themselves. Commits and
-// recovery keep it by the same rules: those of apply.
+// state is the result of a group's history, without the entries themselves. Commits and recovery
+// both maintain it through apply.
 type state struct {
 	replica raft.ReplicaID
 	hard    raft.HardState
@@ -21,7 +21,7 @@ type state struct {
 	configs []raft.ConfigEntry
 }
 
-// apply takes in one section, or gives the reason why no correct program wrote it. It
+// apply applies one section, or returns the reason why no correct program could have written it. It
 // records for the index, in s.reset and s.compacted, what became of older entries.
 func (st *state) apply(s *section) (reason string) {
 	s.reset = false
@@ -47,8 +47,8 @@ func (st *state) apply(s *section) (reason string) {
 	return st.replace(s)
 }
 
-// advance takes in the section's mark. One below the group's, as a restart may repeat it, changes
-// nothing.
+// advance applies the section's mark. A mark below the group's mark, which can be repeated after a
+// restart, changes nothing.
 func (st *state) advance(s *section) (reason string) {
 	m := &s.mark
 	switch {
@@ -65,7 +65,8 @@ func (st *state) advance(s *section) (reason string) {
 	if m.Index <= st.last && st.term(m.Index) == m.Term {
 		st.compact(m.Index)
 	} else {
-		// Another leader's entries, or none: nothing after the mark is known to follow it.
+		// The log has another leader's entry at the mark, or none, so no entry is known to follow
+		// the mark.
 		st.runs, st.configs, st.last = st.runs[:0], nil, m.Index
 		s.reset = true
 	}
@@ -87,7 +88,7 @@ func (st *state) lastTerm() uint64 {
 	return st.mark.Term
 }
 
-// compact forgets what is at index or below.
+// compact drops the terms and configurations at index or below.
 func (st *state) compact(index uint64) {
 	n := sort.Search(len(st.runs), func(i int) bool { return st.runs[i].First > index+1 })
 	if n > 0 {
@@ -102,7 +103,7 @@ func (st *state) compact(index uint64) {
 	}
 }
 
-// replace takes in the section's entries. Those at the mark or below are covered by it.
+// replace applies the section's entries. Entries at or below the mark are covered by the mark.
 func (st *state) replace(s *section) (reason string) {
 	if s.first > st.last+1 {
 		return fmt.Sprintf("group %d: entries from %d on after entry %d leave a gap", s.group, s.first, st.last)

@@ -51,7 +51,7 @@ func TestInterruptedCreationTakesTheNewStoreNumber(t *testing.T) {
 	}
 }
 
-// Goal: segments and frames of another log of the same node are refused (WAL-6). Method: two logs
+// Goal: segments and frames of another log of the same node are rejected (WAL-6). Method: two logs
 // with the same history and different store numbers; mix their segments, and a segment's frames.
 func TestSegmentsOfAnotherStoreAreRefused(t *testing.T) {
 	write := func(store uint64) (Options, map[string][]byte) {
@@ -83,8 +83,8 @@ func TestSegmentsOfAnotherStoreAreRefused(t *testing.T) {
 	}
 }
 
-// Goal: the number of the newest durable frame only grows, across restarts and pruning: a node is
-// told by it that its log is an old copy. Method: fill, prune and open again.
+// Goal: the number of the newest durable frame only grows, across restarts and pruning: it shows a
+// node that its log is an old copy. Method: fill, prune and open again.
 func TestDurableNeverGoesBack(t *testing.T) {
 	o := testOptions(newDisk())
 	l, _ := mustOpen(t, o)

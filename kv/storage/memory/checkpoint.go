@@ -20,7 +20,7 @@ const (
 	checkpointPrefix  = "checkpoint-"
 	checkpointHeader  = len(checkpointMagic) + 1 + 8 + 8
 	checkpointTrailer = 8
-	// checkpointBuffer is how much is gathered for one write to the file.
+	// checkpointBuffer is how much is buffered for one write to the file.
 	checkpointBuffer = 1 << 20
 )
 
@@ -32,7 +32,7 @@ func (e *Engine) checkpointPath(number uint64) string {
 	return e.files.PathJoin(e.dir, fmt.Sprintf("%s%020d", checkpointPrefix, number))
 }
 
-// save makes the present state the newest checkpoint.
+// save makes the current state the newest checkpoint.
 func (e *Engine) save() error {
 	next := e.checkpoint + 1
 	name := e.checkpointPath(next)
@@ -91,7 +91,8 @@ func (e *Engine) writeCheckpoint(name string, number uint64) (err error) {
 	return f.Sync()
 }
 
-// load reads the newest checkpoint and removes what a crash left of others.
+// load reads the newest checkpoint and removes older or unfinished checkpoints that a crash left
+// behind.
 func (e *Engine) load() error {
 	newest, stale, err := e.find()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -119,8 +120,8 @@ func (e *Engine) load() error {
 	return nil
 }
 
-// find returns the number of the newest checkpoint, 0 if there is none, and the files
-// that it makes superfluous.
+// find returns the number of the newest checkpoint, 0 if there is none, and the files that it makes
+// obsolete.
 func (e *Engine) find() (newest uint64, stale []string, err error) {
 	names, err := e.files.List(e.dir)
 	if err != nil {
@@ -149,7 +150,7 @@ func (e *Engine) find() (newest uint64, stale []string, err error) {
 	return newest, stale, nil
 }
 
-// read makes a checkpoint the state.
+// read loads the state from a checkpoint.
 func (e *Engine) read(number uint64) error {
 	name := e.checkpointPath(number)
 	if err := e.readCheckpoint(name, number); err != nil {
@@ -171,13 +172,13 @@ func (e *Engine) readCheckpoint(name string, number uint64) error {
 	if xxhash.Sum64(body) != binary.BigEndian.Uint64(trailer) {
 		return damaged("its checksum does not match")
 	}
-	// Only now is the version one that somebody wrote, and not damage.
+	// Only after the checksum has matched can an unknown version be distinguished from damage.
 	if v := b[len(checkpointMagic)]; v != checkpointVersion {
 		return fmt.Errorf("it has format version %d, this build knows %d", v, checkpointVersion)
 	}
 	header := body[len(checkpointMagic)+1:]
 	if n := binary.BigEndian.Uint64(header); n != number {
-		return damaged("it is checkpoint %d under another one's name", n)
+		return damaged("it is checkpoint %d under the name of another checkpoint", n)
 	}
 	return e.readPairs(body[checkpointHeader:], binary.BigEndian.Uint64(header[8:]))
 }

@@ -2,8 +2,9 @@
 // goroutines, and with little work per batch. It keeps the contract of package storage, whose tests
 // run over both engines.
 //
-// It is for one goroutine, and a Scan may not be combined with Apply in its callback. A Flush
-// writes the whole state, so how often it is flushed sets the price; one with nothing new is free.
+// The engine is for use by one goroutine, and the callback of a Scan must not call Apply. Flush
+// writes the whole state, so the cost depends on how often the engine is flushed. A Flush with
+// nothing new to write is free.
 //
 // A file checkpoint-N holds the state after N-1 flushes: magic "HFCKPT", a version byte (1), N (8
 // bytes, big endian), the number of pairs (8 bytes), each pair as two byte strings with their

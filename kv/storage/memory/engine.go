@@ -12,12 +12,12 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// errClosed answers calls after Close.
+// errClosed is returned by calls after Close.
 var errClosed = errors.New("memory engine: it is closed")
 
 // Options configure Open.
 type Options struct {
-	// FlushEvery makes each so many batches flush by themselves; 0 leaves it to Flush.
+	// FlushEvery makes the engine flush automatically after this many batches. 0 disables that.
 	FlushEvery int
 }
 
@@ -33,7 +33,7 @@ type Engine struct {
 	// unflushed counts the batches since then.
 	unflushed int
 	failed    error  // final
-	buf       []byte // scratch of checkpoints
+	buf       []byte // scratch space for writing checkpoints
 }
 
 var _ env.Engine = (*Engine)(nil)
@@ -45,8 +45,8 @@ func newEngine(files env.FS, dir string) *Engine {
 	return &Engine{files: files, dir: dir, pairs: btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})}
 }
 
-// Open opens the engine whose checkpoints are in dir, which is created if need be. It fails if the
-// newest checkpoint is damaged or of an unknown version.
+// Open opens the engine whose checkpoints are in dir, which is created if necessary. It fails if
+// the newest checkpoint is damaged or of an unknown version.
 func Open(files env.FS, dir string, opts Options) (*Engine, error) {
 	if opts.FlushEvery < 0 {
 		return nil, fmt.Errorf("memory engine: FlushEvery is %d, it must not be negative", opts.FlushEvery)
@@ -59,8 +59,8 @@ func Open(files env.FS, dir string, opts Options) (*Engine, error) {
 	return e, nil
 }
 
-// Read opens the durable state of an engine for reading; it changes no file. An error that is
-// fs.ErrNotExist says that there is none.
+// Read opens the durable state of an engine for reading; it changes no file. An error that matches
+// fs.ErrNotExist means that there is no engine.
 func Read(files env.FS, dir string) (env.Snapshot, error) {
 	e := newEngine(files, dir)
 	newest, _, err := e.find()

@@ -6,7 +6,7 @@ import (
 )
 
 // A row in the ring: the id of its view, its version, the length of its key, the length of its
-// value and the room for that, then key and value. Rows begin at multiples of align.
+// value and the capacity for the value, then key and value. Rows begin at multiples of align.
 type row []byte
 
 const (
@@ -32,8 +32,8 @@ func (r row) overwrite(version uint64, value []byte) {
 	copy(r[headBytes+r.keyLen():], value)
 }
 
-// A reference is the tag above the position of the row in units of align, plus one. 0 refers to
-// nothing.
+// A reference is the tag in the high bits, followed by the position of the row in units of align,
+// plus one. 0 refers to nothing.
 const (
 	positionBits = 48
 	tagMask      = 1<<(64-positionBits) - 1
@@ -43,8 +43,8 @@ func putRef(ref []byte, tag, position uint64) {
 	le.PutUint64(ref, tag<<positionBits|(position/align+1)&(1<<positionBits-1))
 }
 
-// at returns the position that a reference leads to; false if there is none, or if the row there
-// was overwritten.
+// at returns the position that a reference points to, or false if the reference is empty, or if the
+// row there was overwritten.
 func (s *shard) at(ref uint64) (uint64, bool) {
 	ref &= 1<<positionBits - 1
 	position := (ref - 1) * align
@@ -70,7 +70,7 @@ func (s *shard) find(bucket []byte, tag, view uint64, key []byte) ([]byte, row) 
 	return nil, nil
 }
 
-// oldest returns the reference of a bucket that leads to nothing, or to its oldest row.
+// oldest returns an unused reference of a bucket, or else the reference to its oldest row.
 func (s *shard) oldest(bucket []byte) []byte {
 	oldest, least := bucket[:refBytes], ^uint64(0)
 	for i := 0; i < len(bucket); i += refBytes {
@@ -85,8 +85,8 @@ func (s *shard) oldest(bucket []byte) []byte {
 	return oldest
 }
 
-// add writes a row over the oldest ones and returns its position. Rows do not go around the end of
-// the ring.
+// add writes a row over the oldest ones and returns its position. Rows do not wrap around the end
+// of the ring.
 func (s *shard) add(view uint64, key []byte, version uint64, value []byte) uint64 {
 	size := (rowSize(key, value) + align - 1) / align * align
 	at := s.head % uint64(len(s.ring))

@@ -19,10 +19,10 @@ const (
 
 	refBytes    = 8
 	bucketBytes = 8 * refBytes
-	// tableShare is the part of the memory that the tables take: they suit rows of 64 bytes.
+	// tableShare is the ratio of the memory to the size of the tables, chosen for rows of 64 bytes.
 	tableShare = 8
-	// maxShare is the largest row, as a part of its ring: one row must not push out too many
-	// others.
+	// maxShare is the ratio of a ring's size to the largest row, so that one row cannot evict too
+	// many others.
 	maxShare = 32
 )
 
@@ -32,7 +32,7 @@ type Cache struct {
 	views  atomic.Uint64
 }
 
-// shard has the rows of a part of the hashes.
+// shard holds the rows of a subset of the hashes.
 type shard struct {
 	mu    sync.Mutex
 	table []byte // buckets of references
@@ -41,8 +41,8 @@ type shard struct {
 	_     [64]byte
 }
 
-// New returns a cache in the given memory, which must be zero. It uses the memory as long as the
-// cache or one of its views can be reached.
+// New returns a cache in the given memory, which must be zeroed. It uses the memory as long as the
+// cache or one of its views is reachable.
 func New(memory []byte) *Cache {
 	n := min(max(len(memory)/leastShard, 1), shards)
 	c := &Cache{shards: make([]shard, n)}
@@ -58,11 +58,12 @@ func New(memory []byte) *Cache {
 // View implements env.RowCache.
 func (c *Cache) View() env.RowView { return &view{cache: c, id: c.views.Add(1)} }
 
-// view has the rows of one state machine, which makes one call at a time.
+// view holds the rows of one state machine, which makes one call at a time.
 type view struct {
 	cache *Cache
 	id    uint64
-	// used: there may be rows. Most followers have none, and need not look for what they delete.
+	// used is set once a row has been stored. Most followers never store any, and can skip the
+	// lookup in Delete.
 	used bool
 }
 
@@ -122,8 +123,8 @@ func (v *view) Delete(key []byte) {
 	runtime.KeepAlive(v)
 }
 
-// locate returns the shard and the bucket that a key belongs to, and its tag; no shard if there is
-// no memory.
+// locate returns the shard and the bucket that a key belongs to, and its tag. The shard is nil if
+// the cache has no memory.
 func (v *view) locate(key []byte) (s *shard, bucket []byte, tag uint64) {
 	// The ids of views differ in few bits: the multiplications spread them.
 	h := (xxhash.Sum64(key) ^ v.id*0x9e3779b97f4a7c15) * 0xd6e8feb86659fd93
