@@ -11,15 +11,15 @@ import (
 	"github.com/holdfastdb/holdfast/checker/consistency"
 )
 
-// T is what New needs of a *testing.T. The methods Logf, Deadline, Name and ArtifactDir are used
-// too, if they exist.
+// T is the part that New needs of *testing.T. The methods Logf, Deadline, Name and ArtifactDir are
+// used too, if they exist.
 type T interface {
 	Helper()
 	Errorf(format string, args ...any)
 	Cleanup(f func())
 }
 
-// History is what the clients of a system saw. It is safe for concurrent use.
+// History records what the clients of a system saw. It is safe for concurrent use.
 type History struct {
 	t T
 
@@ -33,7 +33,7 @@ type History struct {
 	judged bool
 }
 
-// settings say how a history is checked.
+// settings specify how a history is checked.
 type settings struct {
 	level    consistency.Level
 	timeout  time.Duration
@@ -174,10 +174,10 @@ func (c call) reject(err error) {
 	c.h.t.Errorf("checker: %v", err)
 }
 
-// Write is an operation that changes something, and whose response says no more than that.
+// Write is an operation that changes something, and whose response carries no result.
 type Write struct{ call }
 
-// Done says that the operation has ended.
+// Done records the end of the operation.
 func (w *Write) Done(err error) {
 	if err := w.end(result{}, err); err != nil {
 		w.h.t.Helper()
@@ -185,10 +185,10 @@ func (w *Write) Done(err error) {
 	}
 }
 
-// Attempt is an operation that happens only under a condition.
+// Attempt is an operation that takes effect only if a condition holds.
 type Attempt struct{ call }
 
-// Done says that the operation has ended, and that the condition held unless there is an error.
+// Done records the end of the operation. A nil error means that the condition held.
 func (a *Attempt) Done(err error) {
 	if err := a.end(result{yes: err == nil}, err); err != nil {
 		a.h.t.Helper()
@@ -196,7 +196,7 @@ func (a *Attempt) Done(err error) {
 	}
 }
 
-// Did says whether the condition held.
+// Did records the end of the operation, and whether its condition held.
 func (a *Attempt) Did(yes bool, err error) {
 	if err := a.end(result{yes: yes && err == nil}, err); err != nil {
 		a.h.t.Helper()

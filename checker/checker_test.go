@@ -208,10 +208,10 @@ var verdicts = map[string]verdict{
 		h.Balances("b").Saw([]int{-20, 120}, nil)
 	}, ""},
 	"a model without a step":       {func(h *checker.History) { h.Do("r", porcupine.Model{}, 1).Saw(1, nil) }, "needs Init"},
-	"a count that is not a number": {func(h *checker.History) { h.Count("c").Saw(1.5, nil) }, `"1.5" is not an integer`},
+	"a count that is not a number": {func(h *checker.History) { h.Count("c").Saw(1.5, nil) }, `"1.5" is not a 64-bit integer`},
 	"members that are not a slice": {func(h *checker.History) { h.Members("s").Saw(1, nil) }, "a slice is expected"},
-	"nothing was recorded":         {func(h *checker.History) { h.First("k", 1) }, "shows nothing"},
-	"nothing was answered":         {func(h *checker.History) { h.Put("k", "v").Done(errLost) }, "shows nothing"},
+	"nothing was recorded":         {func(h *checker.History) { h.First("k", 1) }, "proves nothing"},
+	"nothing was answered":         {func(h *checker.History) { h.Put("k", "v").Done(errLost) }, "proves nothing"},
 	"reported twice": {func(h *checker.History) {
 		p := h.Put("k", "v")
 		p.Done(nil)

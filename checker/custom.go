@@ -193,7 +193,7 @@ func describe(m *porcupine.Model, op *porcupine.Operation) string {
 		return m.DescribeOperation(op.Input, op.Output)
 	}
 	if op.Return == history.Never {
-		return fmt.Sprintf("%v, no answer", op.Input)
+		return fmt.Sprintf("%v, no response", op.Input)
 	}
 	return fmt.Sprintf("%v -> %v", op.Input, op.Output)
 }

@@ -68,7 +68,7 @@
 //
 // Finally, a test fails if the check cannot reach a verdict within its limits ([History.Timeout]).
 //
-// Contract, by number:
+// # Invariants
 //
 //	GOTEST-1  A history passes only if its successful reads verify its writes.
 //	GOTEST-2  Equal values compare equal, and different values compare different.
@@ -78,17 +78,17 @@
 //
 // # Related packages
 //
-// These packages do the work, also for Holdfast's own tests:
+// These packages implement the checks, and are also used by Holdfast's own tests:
 //
 //   - checker/history: what clients of a key-value store saw, and its file format;
-//   - checker/linear: whether that is linearizable; checker/zone decides most of it quickly;
+//   - checker/linear: whether such a history is linearizable, with checker/zone as its fast path;
 //   - checker/txn: whether its transactions satisfy an isolation level;
 //   - checker/objects: the checks for counters, sets, queues, locks, lists and banks;
 //   - checker/consistency: the names of the levels;
 //   - checker/invariant: oracles that watch the replicas of Raft groups;
-//   - checker/verdict: violations, evidence, and the rule that makes a verdict of them.
+//   - checker/verdict: violations, evidence, and the rule that turns them into a verdict.
 //
-// Nothing here knows the implementation: histories and facts are plain data, so that a mistake in
-// the store cannot hide itself. Every oracle and every rule has a test in which it fires, and one
-// in which it is silent.
+// None of these packages depends on the system under test. Histories and facts are plain data, so
+// that a bug in the store cannot hide itself. Every oracle and every rule has a test in which it
+// fires, and a test in which it stays silent.
 package checker

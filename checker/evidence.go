@@ -34,7 +34,8 @@ type objectEvidence struct {
 	verified bool
 	// failed are the failed reads that began after an acknowledged write.
 	failed []failedOp
-	// writer is the latest transaction so far that changed the object, and ownWrites says how often.
+	// writer is the latest transaction so far that changed the object, and ownWrites says how
+	// often.
 	writer    *operation
 	ownWrites int
 }
@@ -73,7 +74,7 @@ func nothingAnswered(ops []*operation) string {
 			failed = append(failed, failedOp{op, unit.err})
 		}
 	}
-	why := "no operation was answered, so this test shows nothing"
+	why := "no operation got a response, so this test proves nothing"
 	if example, count := mostFrequent(failed); count > 0 {
 		why += fmt.Sprintf("\n%s (first at %s) ended with the error %s.", plural(count, "operation"), example.op.place(), quoteError(example.err))
 	}
@@ -209,7 +210,8 @@ func (e *evidence) shortfall() string {
 			"The level %s allows stale reads, so even a store that loses every write satisfies it.", e.level)
 	}
 	for _, o := range unverified {
-		// A long outage can fail any number of reads, so errors that faults cause do not count here.
+		// A long outage can fail any number of reads, so errors that faults cause do not count
+		// here.
 		lasting := slices.DeleteFunc(o.failed, func(f failedOp) bool { return f.op.err == nil || isTransient(f.op.err) })
 		if len(lasting) >= manyReads {
 			return fmt.Sprintf("no read succeeded after a write to %s %s, so this test proves nothing about it\n%s", what, short(o.name), e.explainFailures(lasting))
@@ -239,9 +241,9 @@ func (e *evidence) explainNoRead() string {
 	head := fmt.Sprintf("no read succeeded on any %s, so this test proves nothing\n", noun(e.model))
 	switch {
 	case e.model == objects.Lock:
-		head = "no attempt to acquire a lock was answered, so this test proves nothing\n"
+		head = "no attempt to acquire a lock got a response, so this test proves nothing\n"
 	case e.model == customModel:
-		head = "no operation of Do was answered, so this test proves nothing\n"
+		head = "no operation of Do got a response, so this test proves nothing\n"
 	}
 	switch {
 	case len(e.failed) > 0:

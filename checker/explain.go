@@ -69,16 +69,16 @@ func place(p history.Position) string { return strings.TrimPrefix(p.String(), "o
 func reason(aspect string) string {
 	switch aspect {
 	case linear.AspectNeverWritten:
-		return "a value was read that nobody had written"
+		return "a value was read that was never written"
 	case linear.AspectFailedWrite:
-		return "a value was read though its writes had failed"
+		return "a value was read although its writes had failed"
 	case linear.AspectFuture:
 		return "a value was read before it was written"
 	}
 	return objects.NoOrder
 }
 
-// sentence describes an operation and its answer.
+// sentence describes an operation and its response.
 func sentence(op *history.Operation) string {
 	var s string
 	switch op.Kind {
@@ -97,7 +97,7 @@ func sentence(op *history.Operation) string {
 	}
 	switch {
 	case op.Outcome == history.Unknown:
-		return s + ", no answer"
+		return s + ", no response"
 	case op.Outcome == history.Failed:
 		return s + ", not applied"
 	case op.Kind == history.Get && !op.Result.Found:

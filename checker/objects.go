@@ -6,7 +6,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// Add changes a counter, which begins with 0.
+// Add adds delta to a counter, which starts at 0.
 func (h *History) Add(counter string, delta int64) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindAdd, object: counter, amount: delta})}
 }
@@ -16,17 +16,17 @@ func (h *History) Count(counter string) *Read {
 	return &Read{h.begin(nil, &operation{kind: kindCount, object: counter})}
 }
 
-// Insert adds a value to a set, if it does not have it.
+// Insert adds a value to a set, unless the set already contains it.
 func (h *History) Insert(set string, value any) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindInsert, object: set}, value)}
 }
 
-// Remove removes a value from a set, if it has it.
+// Remove removes a value from a set, if the set contains it.
 func (h *History) Remove(set string, value any) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindRemove, object: set}, value)}
 }
 
-// Contains asks whether a set has a value.
+// Contains asks whether a set contains a value.
 func (h *History) Contains(set string, value any) *Attempt {
 	return &Attempt{h.begin(nil, &operation{kind: kindContains, object: set}, value)}
 }
@@ -41,7 +41,7 @@ func (h *History) Enqueue(queue string, value any) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindEnqueue, object: queue}, value)}
 }
 
-// Dequeue takes the first value of a queue; nil says that it was empty.
+// Dequeue takes the first value of a queue. A nil value means that the queue was empty.
 func (h *History) Dequeue(queue string) *Read {
 	return &Read{h.begin(nil, &operation{kind: kindDequeue, object: queue})}
 }
@@ -52,7 +52,7 @@ func (h *History) Drain(queue string) *Read {
 	return &Read{h.begin(nil, &operation{kind: kindDrain, object: queue})}
 }
 
-// Lock acquires a lock for an owner, or attempts to. No lock expires.
+// Lock acquires a lock for an owner, or attempts to. Locks never expire.
 func (h *History) Lock(lock, owner string) *Attempt {
 	return &Attempt{h.begin(nil, &operation{kind: kindLock, object: lock}, owner)}
 }
@@ -78,7 +78,7 @@ type bank struct {
 	overdrafts bool
 }
 
-// Total says what the balances of a bank add up to. Without it, the sum is taken from the reads.
+// Total sets the sum of the balances of a bank. Without it, the sum is taken from the reads.
 func (h *History) Total(bank string, total int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -110,8 +110,8 @@ func (h *History) Balances(bank string) *Read {
 	return &Read{h.begin(nil, &operation{kind: kindBalances, object: bank})}
 }
 
-// Unknown is the output of an operation of Do whose answer nobody knows. Model.Step must accept it,
-// with the state after the operation.
+// Unknown is the output of an operation of Do whose response is unknown. Model.Step must accept it,
+// and return the state after the operation.
 type Unknown struct{}
 
 // Do begins an operation on an object with a model of your own. All operations on an object need

@@ -105,13 +105,13 @@ type result struct {
 	output any
 }
 
-// errNotApplied marks errors that exclude an effect.
+// errNotApplied marks errors that rule out an effect.
 type errNotApplied struct{ error }
 
 func (e errNotApplied) Unwrap() error { return e.error }
 
-// NotApplied says that an error excludes that the operation took effect, now or later. It returns
-// nil for nil.
+// NotApplied wraps an error to record that the operation has not taken effect and never will. It
+// returns nil for nil.
 func NotApplied(err error) error {
 	if err == nil {
 		return nil

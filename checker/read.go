@@ -12,8 +12,8 @@ import (
 // Read is an operation that reads something.
 type Read struct{ call }
 
-// Saw says what was read. A nil value means that there was nothing, and so does an error that was
-// named with History.NotFound.
+// Saw records the result of the read. A nil value means that nothing was found, and so does an
+// error that was named with History.NotFound.
 func (r *Read) Saw(value any, err error) {
 	if err := r.saw(value, nil, err); err != nil {
 		r.h.t.Helper()
@@ -21,7 +21,7 @@ func (r *Read) Saw(value any, err error) {
 	}
 }
 
-// Found is Saw for stores that say separately whether there was something.
+// Found is like Saw, for stores that report separately whether a value was found.
 func (r *Read) Found(value any, there bool, err error) {
 	if err := r.saw(value, &there, err); err != nil {
 		r.h.t.Helper()

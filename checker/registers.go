@@ -1,7 +1,7 @@
 package checker
 
-// First says what a key has before the first operation on it. Without it there is nothing. Call it
-// before any client uses the key.
+// First sets the initial value of a key. By default a key does not exist. Call First before any
+// client uses the key.
 //
 // The value is recorded as a write. Below consistency.StrictSerializable, transactions may be
 // ordered before that write, so a read that misses the initial value is not a violation there.
@@ -15,7 +15,7 @@ func (h *History) Put(key string, value any) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindPut, object: key}, value)}
 }
 
-// Delete removes a key, if it is there.
+// Delete removes a key, if it exists.
 func (h *History) Delete(key string) *Write {
 	return &Write{h.begin(nil, &operation{kind: kindDelete, object: key})}
 }
@@ -25,9 +25,9 @@ func (h *History) Get(key string) *Read {
 	return &Read{h.begin(nil, &operation{kind: kindGet, object: key})}
 }
 
-// CompareAndSet writes the value of a key if it has an old one; nil is none. If the condition did
-// not hold, the check only verifies that the value was not written, since many stores also reject a
-// compare-and-set under contention.
+// CompareAndSet writes value if the key's current value is old. A nil old means that the key must
+// not exist. If the condition did not hold, the check only verifies that the value was not written,
+// since many stores also reject a compare-and-set under contention.
 func (h *History) CompareAndSet(key string, old, value any) *Attempt {
 	return &Attempt{h.begin(nil, &operation{kind: kindSwap, object: key}, value, old)}
 }

@@ -72,14 +72,14 @@ func (tx *Tx) Done(err error) {
 
 var errRolledBack = NotApplied(errors.New("the transaction was rolled back"))
 
-// Rollback says that the transaction ended without an attempt to commit. After Done it does
+// Rollback records that the transaction ended without an attempt to commit. After Done it does
 // nothing, so it can be deferred like the Rollback of database/sql.
 func (tx *Tx) Rollback() { _ = tx.end(result{}, errRolledBack) }
 
-// Restart says that the statements so far were rolled back, and that a new attempt follows. It is
-// for clients that retry a function until it commits: call Restart first in that function, and Done
-// after the last attempt. If the client also retries after a commit with an unknown outcome, use
-// Begin and Done for each attempt instead.
+// Restart records that the statements so far were rolled back, and that a new attempt follows. It
+// is for clients that retry a function until it commits: call Restart first in that function, and
+// Done after the last attempt. If the client also retries after a commit with an unknown outcome,
+// use Begin and Done for each attempt instead.
 func (tx *Tx) Restart() {
 	h := tx.h
 	h.mu.Lock()

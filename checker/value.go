@@ -489,7 +489,7 @@ func integer(value any) (int64, error) {
 		n, err = strconv.ParseInt(normalizeDecimal(text), 10, 64)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s is not an integer of 64 bits", short(text))
+		return 0, fmt.Errorf("%s is not a 64-bit integer", short(text))
 	}
 	return n, nil
 }

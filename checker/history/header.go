@@ -10,20 +10,20 @@ import (
 const (
 	Format = "holdfast-history"
 	// Version is the newest version. Version 1 has no transactions; histories without any are still
-	// written in it.
+	// written in version 1.
 	Version = 2
 )
 
 // Header is the first line of a history file.
 type Header struct {
-	// Source says what was recorded, such as "simulation" or "live".
+	// Source describes what was recorded, such as "simulation" or "live".
 	Source string
-	// Clock says what the times are: "virtual" (since the start of the run) or "wall" (since the
-	// Unix epoch).
+	// Clock names the clock of the timestamps: "virtual" (since the start of the run) or "wall"
+	// (since the Unix epoch).
 	Clock string
 	// Seed is the seed of the run, 0 if it had none.
 	Seed uint64
-	// Labels are further facts about the run for people to read, sorted by name.
+	// Labels are further human-readable facts about the run, sorted by name.
 	Labels []Label
 }
 

@@ -145,7 +145,7 @@ func TestBadOperationsAreExplained(t *testing.T) {
 		`"kind":"erase","key":"k","outcome":"ok","return":2,"stale":true`:                                                   "cannot be stale",
 		`"kind":"cas_version","key":"k","value":"v","outcome":"ok","return":2`:                                              "expected version is missing",
 		`"kind":"put","key":"k","value":"v","expect_version":1,"outcome":"ok","return":2`:                                   "expects no version",
-		`"kind":"cas_version","key":"k","value":"v","expect_version":2,"outcome":"ok","return":2,"found":true,"result":"w"`: "must tell the actual version",
+		`"kind":"cas_version","key":"k","value":"v","expect_version":2,"outcome":"ok","return":2,"found":true,"result":"w"`: "must report the actual version",
 		`"kind":"cas_value","key":"k","value":"v","outcome":"ok","return":2`:                                                "expect_value is missing",
 		`"kind":"put","key":"k","value":"v","found":true,"outcome":"ok","return":2`:                                         "put reports no state",
 		`"kind":"put","key":"k","value":"v","outcome":"ok","return":2,"operations":1`:                                       "belong to the end line",

@@ -146,9 +146,9 @@ func (l *line) joinInto(op *Operation) error {
 		case err != nil:
 			return err
 		case f.want && !present:
-			return fmt.Errorf("%s is missing, which this %s must have", f.name, op.Kind)
+			return fmt.Errorf("%s is missing, but this %s must have it", f.name, op.Kind)
 		case !f.want && present:
-			return fmt.Errorf("%s is given, which this %s cannot have", f.name, op.Kind)
+			return fmt.Errorf("%s is given, but this %s cannot have it", f.name, op.Kind)
 		}
 		*f.into = s
 	}

@@ -28,9 +28,9 @@ const (
 	CASValue
 	// PutIfAbsent writes Value if the key is absent.
 	PutIfAbsent
-	// Append adds Value to the end of the list under the key. Only transactions have it.
+	// Append adds Value to the end of the list under the key. It occurs only in transactions.
 	Append
-	// Scan reads all keys with a prefix. Only transactions have it.
+	// Scan reads all keys with a prefix. It occurs only in transactions.
 	Scan
 )
 
@@ -65,7 +65,7 @@ type Outcome uint8
 
 // The three outcomes.
 const (
-	// OK: answered; the Result is valid.
+	// OK: the operation got a response, and the Result is valid.
 	OK Outcome = iota + 1
 	// Failed: not applied, and never will be.
 	Failed
@@ -101,11 +101,11 @@ type Input struct {
 	Stale bool
 }
 
-// Result is the answer to an operation with outcome OK.
+// Result is the response to an operation with outcome OK.
 type Result struct {
-	// Found: the key was there when the operation took effect. For a Get there is a value, for an
-	// Erase something was removed, for a conditional write that did not swap Value and Version are
-	// the key's actual ones.
+	// Found reports whether the key existed when the operation took effect. For a Get it means that
+	// there is a value, and for an Erase that the key was deleted. For a conditional write that did
+	// not swap, it means that Value and Version are the key's actual value and version.
 	Found bool
 	// FoundUnknown: the response to an Erase does not say whether there was something to remove.
 	FoundUnknown bool
@@ -113,14 +113,14 @@ type Result struct {
 	Swapped bool
 	// Value is the value read, by a Get or by a conditional write that did not swap.
 	Value string
-	// Version is the version of the value read; after a write that took effect, the version that it
-	// gave to the key. 0 if it is not known, which a CASVersion that found another version must
-	// know.
+	// Version is the version of the value that was read or, after a write that took effect, the new
+	// version of the key. It is 0 if unknown, but is required for a CASVersion that found a
+	// different version.
 	Version uint64
-	// Node is the node that answered, or 0.
+	// Node is the node that responded, or 0.
 	Node uint64
-	// Partition and Index are the operation's witness: its place in the log of its partition. Index
-	// 0 means that there is none.
+	// Partition and Index are the operation's witness: its position in the log of its partition.
+	// Index 0 means that there is none.
 	Partition uint64
 	Index     uint64
 }
@@ -136,8 +136,8 @@ type Operation struct {
 	// outcome is Unknown.
 	Call   int64
 	Return int64
-	// CallTime and ReturnTime are in nanoseconds, of the clock that the header names, for people to
-	// read. ReturnTime of an unknown outcome is when the client gave up, or 0.
+	// CallTime and ReturnTime are timestamps for display, in nanoseconds of the clock that the
+	// header names. For an unknown outcome, ReturnTime is when the client gave up, or 0.
 	CallTime   int64
 	ReturnTime int64
 	Outcome    Outcome
@@ -162,8 +162,9 @@ func (op *Operation) Wrote() bool {
 	return false
 }
 
-// Offset returns by how much the versions that writes gave are above their places in the log. It is
-// the same for all writes of a store: 0, unless it was restored from a backup with higher versions.
+// Offset returns the difference between the versions of writes and their log positions. It is the
+// same for all writes of a store, and is 0 unless the store was restored from a backup with higher
+// versions.
 func Offset(ops []*Operation) uint64 {
 	for _, op := range ops {
 		if r := &op.Result; op.Wrote() && r.Index > 0 && r.Version >= r.Index {
@@ -173,8 +174,8 @@ func Offset(ops []*Operation) uint64 {
 	return 0
 }
 
-// Known is the value and version that the key had, as far as the response shows: what was written,
-// or what was read. ok is false if it shows neither.
+// Known returns the value and version that the key had, as far as the response shows: what was
+// written, or what was read. ok is false if it shows neither.
 func (in *Input) Known(r *Result) (known Result, ok bool) {
 	if in.Kind == Erase {
 		return Result{}, false

@@ -2,8 +2,8 @@ package history
 
 import "fmt"
 
-// Position says where an operation is in the file of another tool, so that messages can refer to it
-// in the terms of that file. The zero value means that the position is not known.
+// Position locates an operation in the file of another tool, so that messages can refer to it in
+// the terms of that file. The zero value means that the position is not known.
 type Position struct {
 	// Line is the line of the operation's completion, or of its invocation if it has no completion.
 	// Lines count from 1.

@@ -61,7 +61,8 @@ func NewReader(r io.Reader) (*Reader, error) {
 // Header is the header of the history.
 func (r *Reader) Header() Header { return r.header }
 
-// Transactions are the transactions that Next has passed; after io.EOF all of the history.
+// Transactions returns the transactions that Next has skipped so far. After io.EOF these are all
+// transactions of the history.
 func (r *Reader) Transactions() []Transaction { return r.transactions.Slice() }
 
 // Next returns the next single operation, or io.EOF after the last one. Any other error names the

@@ -8,7 +8,8 @@ import (
 )
 
 // Recorder records a history. It assigns event numbers in the order of its calls, so events must be
-// reported in the order in which they happen (HIS-4). It is for one goroutine; see SyncRecorder.
+// reported in the order in which they happen (HIS-4). It is not safe for concurrent use; see
+// SyncRecorder.
 type Recorder struct {
 	events       int64
 	operations   []Operation
@@ -28,7 +29,8 @@ type entry struct {
 func NewRecorder() *Recorder { return &Recorder{} }
 
 // Invoke records that a client is about to issue an operation, at a time in nanoseconds. It panics
-// on an input that no client can issue, such as an empty key: the caller checks these before.
+// on an input that no client can issue, such as an empty key: the caller must check its inputs
+// first.
 func (r *Recorder) Invoke(client uint64, in Input, at int64) OpID {
 	r.events++
 	op := Operation{
@@ -60,10 +62,10 @@ func (r *Recorder) InvokeTxn(client uint64, ops []TxnOp, at int64) OpID {
 	return t.ID
 }
 
-// Complete records how an operation ended, at a time in nanoseconds. The result counts for the
-// outcome OK only, the message for the others only. An operation that is never completed has the
-// outcome Unknown. It panics if there is no such operation, if it was completed before, or if the
-// result is not one that the operation can have.
+// Complete records how an operation ended, at a time in nanoseconds. The result is used only for
+// the outcome OK, and the message only for the other outcomes. An operation that is never completed
+// has the outcome Unknown. It panics if there is no such operation, if it was completed before, or
+// if the result is not one that the operation can have.
 func (r *Recorder) Complete(id OpID, outcome Outcome, result Result, message string, at int64) {
 	op := &r.operations[r.open(id, false)]
 	done := *op
@@ -87,7 +89,7 @@ func (r *Recorder) Complete(id OpID, outcome Outcome, result Result, message str
 
 // CompleteTxn is Complete for a transaction. With the outcome OK the operations are what it did,
 // with results: only its reads, if a condition did not hold. Otherwise they are what it would have
-// done; results do not count, and nil keeps the operations of InvokeTxn.
+// done; results are ignored, and nil keeps the operations of InvokeTxn.
 func (r *Recorder) CompleteTxn(id OpID, outcome Outcome, ops []TxnOp, message string, at int64) {
 	t := &r.transactions[r.open(id, true)]
 	done := *t
@@ -146,9 +148,9 @@ func (r *Recorder) History(h Header) *History {
 	return &History{Header: h, Operations: slices.Clone(r.operations), Transactions: slices.Clone(r.transactions)}
 }
 
-// SyncRecorder is a Recorder for many goroutines, for runs against real processes. The lock makes
-// the event numbers agree with real time: an Invoke that starts after a Complete returned has a
-// higher number.
+// SyncRecorder is a Recorder that is safe for concurrent use, for runs against real processes. The
+// lock makes the event numbers agree with real time: an Invoke that starts after a Complete
+// returned has a higher number.
 type SyncRecorder struct {
 	mu       sync.Mutex
 	recorder Recorder

@@ -12,23 +12,23 @@ type Transaction struct {
 	ID OpID
 	// Client is the process that issued the transaction, for display only.
 	Client uint64
-	// Call and Return are event numbers of the same sequence as those of operations (HIS-1).
+	// Call and Return are event numbers from the same sequence as for single operations (HIS-1).
 	Call   int64
 	Return int64
-	// CallTime and ReturnTime are in nanoseconds, for people to read.
+	// CallTime and ReturnTime are timestamps for display, in nanoseconds.
 	CallTime   int64
 	ReturnTime int64
 	Outcome    Outcome
 	// Error is the client's message for an outcome other than OK.
 	Error string
 	// Ops are in the order of their effects: a read sees what the transaction wrote before it. With
-	// an outcome other than OK they are what was asked for, without results.
+	// an outcome other than OK they are the requested operations, without results.
 	Ops []TxnOp
 }
 
 // TxnOp is one operation of a transaction.
 type TxnOp struct {
-	// Kind is Get, Put, Erase, Append or Scan. A condition is recorded as the read that it is.
+	// Kind is Get, Put, Erase, Append or Scan. A condition is recorded as a read.
 	Kind Kind
 	// Key is at least one byte. For a Scan it is the prefix, which may be empty.
 	Key string
@@ -104,17 +104,17 @@ func (op *TxnOp) validate() error {
 	get, erase := op.Kind == Get, op.Kind == Erase
 	switch {
 	case !op.Kind.transactional():
-		return fmt.Errorf("%s is not for transactions", op.Kind)
+		return fmt.Errorf("%s is not allowed in a transaction", op.Kind)
 	case op.Key == "" && op.Kind != Scan:
 		return errors.New("the key is missing")
 	case op.Found && !get && !erase:
-		return fmt.Errorf("%s cannot have found", op.Kind)
+		return fmt.Errorf("%s cannot have the field found", op.Kind)
 	case op.FoundUnknown && (!erase || op.Found):
-		return errors.New("found_unknown is only for an erase that tells nothing else")
+		return errors.New("found_unknown is only allowed on an erase without any other result")
 	case (op.Value != "" || len(op.List) > 0) && !op.Kind.CarriesValue() && !(get && op.Found):
 		return fmt.Errorf("there is a value, but this %s has found none", op.Kind)
 	case len(op.List) > 0 && (!get || op.Value != ""):
-		return errors.New("a list is only what a get has found in place of a value")
+		return errors.New("a list is only allowed as the result of a get, in place of a value")
 	case op.Version != 0 && !op.Found && !op.Kind.CarriesValue():
 		return errors.New("there is a version, but nothing was found or written")
 	case len(op.Pairs) > 0 && op.Kind != Scan:

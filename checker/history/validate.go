@@ -69,7 +69,7 @@ func (op *Operation) validateResult() error {
 	}
 	switch {
 	case r.FoundUnknown && (op.Kind != Erase || r.Found || r.Version != 0):
-		return errors.New("found_unknown is only for an erase whose answer tells nothing else")
+		return errors.New("found_unknown is only allowed on an erase without any other result")
 	case r.Swapped && !op.Kind.Conditional():
 		return fmt.Errorf("%s cannot have swapped", op.Kind)
 	case r.Swapped && r.Found:
@@ -79,7 +79,7 @@ func (op *Operation) validateResult() error {
 	case r.Value != "" && (op.Kind == Erase || !r.Found):
 		return errors.New("there is a result value where none was found")
 	case r.Version == 0 && r.Found && op.Kind == CASVersion:
-		return errors.New("a refused cas_version must tell the actual version")
+		return errors.New("a cas_version that did not swap must report the actual version")
 	case r.Version != 0 && !r.Found && !op.Wrote():
 		return errors.New("there is a result version, but nothing was found or written")
 	}

@@ -30,8 +30,8 @@ func newWriter(w io.Writer, h Header, version int) (*Writer, error) {
 	return &Writer{buf: buf, enc: enc, version: version}, nil
 }
 
-// Write writes one operation. It refuses operations that are not valid. After an error every
-// further call returns it again.
+// Write writes one operation. It rejects invalid operations. After an error every further call
+// returns it again.
 func (w *Writer) Write(op *Operation) error {
 	if w.err != nil {
 		return w.err
@@ -61,8 +61,8 @@ func (w *Writer) writeTransaction(t *Transaction) error {
 	return nil
 }
 
-// Close writes the end line, without which a file counts as cut off, and flushes. It does not close
-// the underlying writer.
+// Close writes the end line, without which a file counts as truncated, and flushes. It does not
+// close the underlying writer.
 func (w *Writer) Close() error {
 	if w.err != nil {
 		return w.err

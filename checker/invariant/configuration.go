@@ -9,11 +9,11 @@ import (
 
 type Member struct {
 	ID, Node uint64
-	// Store is the id of the log that the replica was added for, 0 for the group's first members.
+	// Store is the id of the log that the replica was added for, 0 for the group's initial members.
 	Store uint64
-	// Voter is a voter of the (incoming) configuration, Outgoing one of the configuration that a
-	// joint one replaces. Learner is set on what is a learner, or becomes one when the joint
-	// configuration is left.
+	// Voter is set for a voter of the (incoming) configuration, and Outgoing for a voter of the
+	// configuration that a joint configuration replaces. Learner is set for a member that is a
+	// learner, or becomes one when the joint configuration is left.
 	Voter, Outgoing, Learner bool
 }
 
@@ -24,7 +24,7 @@ func (c Membership) voters() []uint64   { return c.ids(func(m *Member) bool { re
 func (c Membership) outgoing() []uint64 { return c.ids(func(m *Member) bool { return m.Outgoing }) }
 func (c Membership) learners() []uint64 { return c.ids(func(m *Member) bool { return m.Learner }) }
 
-// Joint reports whether the configuration is one between two others.
+// Joint reports whether the configuration is a joint configuration.
 func (c Membership) Joint() bool { return len(c.outgoing()) > 0 }
 
 func (c Membership) ids(want func(*Member) bool) []uint64 {
@@ -46,8 +46,9 @@ func (c Membership) votes(id uint64) bool {
 	return slices.ContainsFunc(c, func(m Member) bool { return m.ID == id && (m.Voter || m.Outgoing) })
 }
 
-// Configurations: the committed configurations of a group are one history, each a legal step from
-// the one before (§6, dissertation §4.3), and every replica follows the newest one of its log.
+// Configurations checks that the committed configurations of a group form a single history, in
+// which each is a legal step from its predecessor (§6, dissertation §4.3), and that every replica
+// uses the latest configuration in its log.
 type Configurations struct {
 	groups map[uint64]*configurations
 }
@@ -78,8 +79,8 @@ func (o *Configurations) of(group uint64) *configurations {
 	return g
 }
 
-// ObserveCommitted records that an entry with a configuration is committed, in the order of
-// indexes, or again. The one that a group starts with has index 0.
+// ObserveCommitted records that a configuration entry is committed. Entries must first be reported
+// in index order, and may be reported again later. A group's initial configuration has index 0.
 func (o *Configurations) ObserveCommitted(r Replica, index uint64, c Membership) *verdict.Violation {
 	g := o.of(r.Group)
 	i, known := slices.BinarySearchFunc(g.history, index, func(c configuration, index uint64) int {
@@ -95,7 +96,7 @@ func (o *Configurations) ObserveCommitted(r Replica, index uint64, c Membership)
 	}
 	if i < len(g.history) {
 		return verdict.Violationf(OracleConfiguration, "late",
-			"node %d of group %d has committed a configuration at index %d, which others passed without one",
+			"node %d of group %d has committed a configuration at index %d, where other replicas have committed no configuration",
 			r.Node, r.Group, index).On(r.Group, r.Node)
 	}
 	var v *verdict.Violation
@@ -131,11 +132,11 @@ func (g *configurations) step(r Replica, index uint64, from, to Membership) *ver
 	case from.Joint() && to.Joint():
 		return bad("illegal-step", "a joint configuration follows a joint one")
 	case from.Joint() && !slices.Equal(from.voters(), to.voters()):
-		return bad("illegal-step", "a joint configuration was left for other voters than its incoming ones")
+		return bad("illegal-step", "a joint configuration was left with voters that differ from its incoming voters")
 	case from.Joint() && !slices.Equal(from.learners(), to.learners()):
-		return bad("illegal-step", "a joint configuration was left for other learners than it named")
+		return bad("illegal-step", "a joint configuration was left with learners that differ from its learners")
 	case to.Joint() && !slices.Equal(from.voters(), to.outgoing()):
-		return bad("illegal-step", "the outgoing voters are not those of the configuration before")
+		return bad("illegal-step", "the outgoing voters are not the voters of the previous configuration")
 	case !from.Joint() && !to.Joint() && !slices.Equal(from.voters(), to.voters()):
 		return bad("illegal-step", "the voters changed without a joint configuration")
 	}
@@ -159,7 +160,7 @@ func (g *configurations) step(r Replica, index uint64, from, to Membership) *ver
 	return nil
 }
 
-// At is the committed configuration in effect at an index; nil if unknown.
+// At returns the committed configuration in effect at an index, or nil if it is unknown.
 func (o *Configurations) At(group, index uint64) Membership {
 	g := o.of(group)
 	for i := len(g.history) - 1; i >= 0; i-- {
@@ -180,7 +181,7 @@ func (o *Configurations) Ever(r Replica) bool {
 func (o *Configurations) ObserveInstalled(r Replica, index uint64, c Membership) *verdict.Violation {
 	if want := o.At(r.Group, index); want != nil && !slices.Equal(want, c) {
 		return verdict.Violationf(OracleConfiguration, "snapshot",
-			"node %d of group %d installed a snapshot at index %d with configuration %v; that in effect there was %v",
+			"node %d of group %d installed a snapshot at index %d with configuration %v, but the configuration at that index was %v",
 			r.Node, r.Group, index, c, want).On(r.Group, r.Node)
 	}
 	return nil
@@ -197,8 +198,9 @@ func (o *Configurations) ObserveInEffect(r Replica, follows, newest Membership) 
 		On(r.Group, r.Node)
 }
 
-// ObserveProposed records that a leader appended a configuration, where the one before it in its
-// log is, and its commit index, at this moment or a little later: one change at a time.
+// ObserveProposed records that a leader appended a configuration, with the index of the previous
+// configuration in its log, and its commit index at that time or slightly later. It checks that
+// only one change is in progress at a time.
 func (o *Configurations) ObserveProposed(r Replica, index, before, commit uint64) *verdict.Violation {
 	if before <= commit {
 		return nil
@@ -209,8 +211,8 @@ func (o *Configurations) ObserveProposed(r Replica, index, before, commit uint64
 }
 
 // ObserveProposer records that a leader appended a configuration, and the term of the newest entry
-// that it knows to be committed: its own, or another change may be in progress (Ongaro, raft-dev
-// 2015).
+// that it knows to be committed. That must be the leader's own term, since another change could
+// otherwise be in progress (Ongaro, raft-dev 2015).
 func (o *Configurations) ObserveProposer(r Replica, index, term, committed uint64) *verdict.Violation {
 	if committed == term {
 		return nil

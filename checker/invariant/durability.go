@@ -53,8 +53,8 @@ func describe(nodes []uint64, has func(node uint64) bool) string {
 // Durable looks up an index in the data that a node would have after a crash now.
 type Durable func(node, index uint64) (term uint64, holding Holding)
 
-// Durability: an acknowledged entry is in the durable bytes of a quorum, when it is acknowledged
-// and ever after.
+// Durability checks that an acknowledged entry is durable on a quorum when it is acknowledged, and
+// at all later times.
 type Durability struct {
 	groups map[uint64]*series[uint64] // the term of each acknowledged entry
 }
@@ -65,8 +65,8 @@ func NewDurability() *Durability {
 }
 
 // ObserveAck records that a replica acknowledged to a client the write in an entry, with the
-// configuration under which it is committed. The cost is one look-up for each of a quorum; without
-// durable, only Recheck looks.
+// configuration under which it is committed. The cost is one lookup for each member of a quorum. If
+// durable is nil, the entry is only checked by Recheck.
 func (o *Durability) ObserveAck(r Replica, index, term uint64, c Config, durable Durable) *verdict.Violation {
 	place, known := perGroup(o.groups, r.Group).at(index)
 	if place == nil {
@@ -87,9 +87,9 @@ func (o *Durability) ObserveAck(r Replica, index, term uint64, c Config, durable
 	return nil
 }
 
-// Recheck looks again at the acknowledged entries of a group from an index on, for example after a
-// crash (from the index of the oldest entry of interest) or after a truncation. The configuration
-// is the one now in force. The cost is one look-up for each entry and voter.
+// Recheck checks the acknowledged entries of a group again, starting at an index, for example after
+// a crash (from the index of the oldest entry of interest) or after a truncation. The configuration
+// is the current configuration. The cost is one look-up for each entry and voter.
 func (o *Durability) Recheck(group, from uint64, c Config, durable Durable) *verdict.Violation {
 	s := perGroup(o.groups, group)
 	for index := max(from, s.base); index <= s.last(); index++ {

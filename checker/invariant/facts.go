@@ -38,7 +38,7 @@ const (
 	Compacted
 )
 
-// View looks up an index of a log. The term counts for Present only.
+// View looks up an index of a log. The term is valid only for Present.
 type View func(index uint64) (term uint64, holding Holding)
 
 // series holds one T for each index of a group, from the first index not yet forgotten.

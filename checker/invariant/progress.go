@@ -7,12 +7,12 @@ type Position struct {
 	Term, Commit, Applied uint64
 }
 
-// Progress: within one incarnation of a replica, term, commit and applied index never go back, and
-// nothing is applied that is not committed; within one leadership, what a leader knows of a
-// follower's log (match) never goes back.
+// Progress checks that within one incarnation of a replica, the term, commit index and applied
+// index never decrease, and that only committed entries are applied. It also checks that a leader's
+// match index for a follower never decreases within one term.
 //
-// After a restart they may be lower than they were in memory: what may not be lost is what a
-// message has acknowledged, which Recovery checks.
+// After a restart these values may be lower than they were in memory. Only state that a message has
+// acknowledged must survive, which Recovery checks.
 type Progress struct {
 	positions map[Replica]Position
 	matches   map[follower]match
@@ -30,7 +30,7 @@ func NewProgress() *Progress {
 	return &Progress{positions: make(map[Replica]Position), matches: make(map[follower]match)}
 }
 
-// Observe records where a replica stands now.
+// Observe records a replica's current position.
 func (o *Progress) Observe(r Replica, now Position) *verdict.Violation {
 	was := o.positions[r]
 	o.positions[r] = now
@@ -52,7 +52,7 @@ func (o *Progress) Observe(r Replica, now Position) *verdict.Violation {
 	return nil
 }
 
-// ObserveRestart records that a replica has started again, and where.
+// ObserveRestart records that a replica has restarted, and its position after the restart.
 func (o *Progress) ObserveRestart(r Replica, now Position) { o.positions[r] = now }
 
 // ObserveMatch records what the leader of a term knows to be durable in a peer's log.

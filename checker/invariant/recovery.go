@@ -2,8 +2,8 @@ package invariant
 
 import "github.com/holdfastdb/holdfast/checker/verdict"
 
-// Recovery: the state that a message has reported to other nodes survives a restart (Figure 2:
-// "persistent state, updated on stable storage before responding to RPCs").
+// Recovery checks that the state that a message has reported to other nodes survives a restart
+// (Figure 2: "persistent state, updated on stable storage before responding to RPCs").
 //
 // A replica commits itself to three things: a term, by every message but a pre-vote; a vote in that
 // term, by a candidate's request and by a granted vote; and log entries, by a follower's
@@ -91,7 +91,7 @@ func (o *Recovery) ObserveRestart(r Replica, now Recovered) *verdict.Violation {
 	p := o.of(r)
 	if now.Term < p.term {
 		return verdict.Violationf(OracleRecovery, "term",
-			"node %d of group %d restarted in term %d, but had promised term %d", r.Node, r.Group, now.Term, p.term).
+			"node %d of group %d restarted in term %d, but had sent a message in term %d", r.Node, r.Group, now.Term, p.term).
 			On(r.Group, r.Node)
 	}
 	if now.Term == p.term && p.vote != 0 && now.Vote != p.vote {

@@ -4,7 +4,7 @@ import "github.com/holdfastdb/holdfast/checker/verdict"
 
 type groupTerm struct{ group, term uint64 }
 
-// ElectionSafety: at most one leader can be elected in a term of a group.
+// ElectionSafety checks that at most one leader can be elected in a term of a group.
 type ElectionSafety struct {
 	leaders map[groupTerm]uint64
 }
@@ -30,7 +30,7 @@ func (o *ElectionSafety) ObserveLeader(r Replica, term uint64) *verdict.Violatio
 		On(r.Group, r.Node)
 }
 
-// LeaderAppendOnly: a leader never overwrites or deletes entries of its log.
+// LeaderAppendOnly checks that a leader never overwrites or deletes entries of its log.
 type LeaderAppendOnly struct {
 	leading map[Replica]*leadership
 }
@@ -43,12 +43,12 @@ func NewLeaderAppendOnly() *LeaderAppendOnly {
 }
 
 // ObserveLeader records that a replica has become leader of a term, with the index of the last
-// entry in its log at this moment.
+// entry in its log at that time.
 func (o *LeaderAppendOnly) ObserveLeader(r Replica, term, last uint64) {
 	o.leading[r] = &leadership{term: term, last: last}
 }
 
-// ObserveFollower records that a replica is leader no more: it stepped down or stopped.
+// ObserveFollower records that a replica is no longer leader: it stepped down or stopped.
 func (o *LeaderAppendOnly) ObserveFollower(r Replica) { delete(o.leading, r) }
 
 // ObserveAppend records an entry appended to a replica's log.
@@ -77,9 +77,9 @@ func (o *LeaderAppendOnly) ObserveTruncate(r Replica, from uint64) *verdict.Viol
 		r.Node, r.Group, l.term, from, l.last).On(r.Group, r.Node)
 }
 
-// LogMatching: if two logs hold an entry with the same index and term, the entries are the same,
-// and so are all before them. It is enough that index and term determine the entry and the term of
-// the entry before it; the rest follows by induction (§5.3).
+// LogMatching checks that if two logs hold an entry with the same index and term, the entries are
+// the same, and so are all earlier entries. It is enough that index and term determine the entry
+// and the term of the entry before it; the rest follows by induction (§5.3).
 type LogMatching struct {
 	groups map[uint64]*series[origin]
 	// more has entries of other terms at an index, which is rare.
@@ -151,8 +151,8 @@ func (o *LogMatching) Forget(group, upTo uint64) {
 	}
 }
 
-// LeaderCompleteness: an entry committed in a term is in the logs of the leaders of all later
-// terms.
+// LeaderCompleteness checks that an entry committed in a term is in the logs of the leaders of all
+// later terms.
 type LeaderCompleteness struct {
 	groups map[uint64]*series[commitment]
 }
@@ -216,8 +216,8 @@ func (o *LeaderCompleteness) ObserveLeader(r Replica, term uint64, log View) *ve
 // leader has compacted.
 func (o *LeaderCompleteness) Forget(group, upTo uint64) { perGroup(o.groups, group).forget(upTo) }
 
-// StateMachineSafety: no two replicas of a group ever apply different entries at one index, and
-// each applies every index once and in order.
+// StateMachineSafety checks that no two replicas of a group ever apply different entries at one
+// index, and each applies every index once and in order.
 type StateMachineSafety struct {
 	groups   map[uint64]*series[applied]
 	replicas map[Replica]uint64 // the last applied index

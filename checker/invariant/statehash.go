@@ -4,7 +4,7 @@ import "github.com/holdfastdb/holdfast/checker/verdict"
 
 type groupIndex struct{ group, index uint64 }
 
-// StateHash: replicas of a group that have applied the same index hold the same state.
+// StateHash checks that replicas of a group that have applied the same index hold the same state.
 type StateHash struct {
 	hashes map[groupIndex]stateOf
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-// Options bound a check; the zero value has defaults.
+// Options bound a check; the zero value selects the defaults.
 type Options struct {
 	// Timeout bounds the wall time for each key, including the time to minimize a finding; 0 is no
 	// bound. With it, the result may depend on the machine.
@@ -21,12 +21,12 @@ type Options struct {
 	// MaxMemory roughly bounds the bytes of each key's search; 0 is DefaultMaxMemory. A key needs
 	// about n²/8 bytes for n operations.
 	MaxMemory int64
-	// MaxFindings stops the check after so many violations; 0 is DefaultMaxFindings. The other keys
-	// are undecided.
+	// MaxFindings stops the check after this many violations; 0 is DefaultMaxFindings. The other
+	// keys are undecided.
 	MaxFindings int
-	// Initial is the initial value of every key; nil is none.
+	// Initial is the initial value of every key. nil means that keys are initially absent.
 	Initial *string
-	// PorcupineOnly disables the faster ways (the witness, checker/zone, the sweep), for
+	// PorcupineOnly disables the faster methods (the witness, checker/zone, the sweep), for
 	// comparison.
 	PorcupineOnly bool
 	// Progress, if not nil, is updated while the check runs.
@@ -55,7 +55,7 @@ type Result struct {
 	Acknowledged, Failed, Unknown int
 	// Findings are the violations, sorted by key.
 	Findings []Finding
-	// Undecided are the keys without an answer, sorted by key.
+	// Undecided are the keys without a verdict, sorted by key.
 	Undecided []Undecided
 }
 
@@ -69,8 +69,9 @@ type Undecided struct {
 	Stopped error
 }
 
-// Check checks each key of a valid history. What cannot be decided is in Result.Undecided. A
-// history with transactions never is: checker/txn checks those.
+// Check checks each key of a valid history. Keys that cannot be decided are listed in
+// Result.Undecided. A history with transactions is always undecided, and must be checked with
+// checker/txn.
 func Check(h *history.History, o Options) *Result {
 	return CheckContext(context.Background(), h, o)
 }
@@ -82,7 +83,7 @@ func CheckContext(ctx context.Context, h *history.History, o Options) *Result {
 	o = o.withDefaults()
 	res := &Result{Operations: len(h.Operations)}
 	if len(h.Transactions) > 0 {
-		res.Undecided = []Undecided{{Reason: "the history has transactions, which are judged by whether they are serializable"}}
+		res.Undecided = []Undecided{{Reason: "the history has transactions, which must be checked for serializability instead"}}
 		return res
 	}
 	byKey := make(map[string][]*history.Operation)
@@ -161,7 +162,7 @@ func (r *Result) checkKey(ctx context.Context, h *history.History, key string, o
 	}
 }
 
-// Case is the result as input of verdict.Judge; the caller may add to it.
+// Case returns the result as the input of verdict.Judge; the caller may add to it.
 func (r *Result) Case() verdict.Case {
 	var c verdict.Case
 	for i := range r.Findings {

@@ -11,11 +11,11 @@ import (
 
 const Oracle = "linearizability"
 
-// Aspects of violations; each with the oracle's name is a fingerprint.
+// Aspects of violations. An aspect and the oracle's name form a fingerprint.
 const (
 	// AspectNeverWritten: a value was seen that no operation wrote.
 	AspectNeverWritten = "value-never-written"
-	// AspectFailedWrite: a value was seen that only operations wrote that failed, or whose
+	// AspectFailedWrite: a value was seen that was written only by operations that failed, or whose
 	// condition did not hold.
 	AspectFailedWrite = "failed-write-seen"
 	// AspectFuture: a value was seen before the operation that wrote it was called.
@@ -34,11 +34,11 @@ type Finding struct {
 	Aspect string
 	// Operation is the inexplicable operation (LIN-5).
 	Operation history.OpID
-	// Related are useful operations next to it: those that wrote what it saw, and the last write
-	// that returned before it was called.
+	// Related are the operations that help to explain it: the writes of the value that it saw, and
+	// the last write that returned before it was called.
 	Related []history.OpID
 	// Contradiction are a few operations that have no linear order by themselves, in the order of
-	// their calls; none if it is not known which.
+	// their calls. It is empty if no such operations are known.
 	Contradiction []history.OpID
 	Message       string
 	// Unminimized is set if the context or the timeout ended the search for the first inexplicable
@@ -148,7 +148,7 @@ func checkOrigins(h *history.History, key string, ops []*history.Operation) (Fin
 		case !known:
 			return newFinding(h, key, AspectNeverWritten, op, ops, "this value was never written"), true
 		case !o.live:
-			return newFinding(h, key, AspectFailedWrite, op, ops, "this value was written only by operations that failed or were refused"), true
+			return newFinding(h, key, AspectFailedWrite, op, ops, "this value was written only by operations that failed or whose condition did not hold"), true
 		case o.first > op.Return:
 			return newFinding(h, key, AspectFuture, op, ops, "this value was only written later"), true
 		}
@@ -198,9 +198,9 @@ func (c *checking) reduced(h *history.History, key string, ops []*history.Operat
 	}
 	why, few := c.contradiction(h, ops, last)
 	if finished {
-		why = "no linear order of this key's operations explains this answer" + why
+		why = "no linear order of this key's operations explains this response" + why
 	} else {
-		why = fmt.Sprintf("no linear order of this key's operations explains the answers up to this one "+
+		why = fmt.Sprintf("no linear order of this key's operations explains the responses up to this one "+
 			"(the violation was not narrowed down further: %v)", c.limits.Err())
 	}
 	f := newFinding(h, key, AspectNoOrder+last.Kind.String(), last, ops, why)

@@ -10,8 +10,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// WriteVisualization draws each finding as an HTML page of its own in a directory, which it creates
-// if need be, and returns the paths. A page shows the key's operations up to the one that cannot be
+// WriteVisualization draws each finding as a separate HTML page in a directory, which it creates if
+// necessary, and returns the paths. A page shows the key's operations up to the one that cannot be
 // explained, and the longest orders that the search found. Clients with several operations in
 // flight take several rows. The order of the alternatives in a page is not fixed.
 func (r *Result) WriteVisualization(dir string) ([]string, error) {

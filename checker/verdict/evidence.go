@@ -19,7 +19,8 @@ type Evidence struct {
 	counters []Counter
 }
 
-// Add adds n to a counter. One that is 0 is in the table too, which shows that it was looked for.
+// Add adds n to a counter. A counter with the value 0 is still listed, which shows that the event
+// was being counted.
 func (e *Evidence) Add(name string, n int64) {
 	i, found := e.find(name)
 	if found {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/consistency"
 )
 
-// CounterAcknowledged counts the client operations that ended with a definite answer from the
+// CounterAcknowledged counts the client operations that ended with a definite response from the
 // system. Every run needs at least one (VER-1).
 const CounterAcknowledged = "operations.acknowledged"
 
@@ -25,7 +25,7 @@ type Requirement struct {
 type Case struct {
 	// Violations are the oracles' reports, in the order of their detection.
 	Violations []Violation
-	// Undecided has each check that ended without an answer, with the reason.
+	// Undecided lists each check that ended without a verdict, with the reason.
 	Undecided    []string
 	Evidence     Evidence
 	Requirements []Requirement

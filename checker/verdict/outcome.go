@@ -10,7 +10,7 @@ const (
 	Pass Outcome = "pass"
 	// Violated: a safety oracle fired.
 	Violated Outcome = "violation"
-	// Unknown: a check ended without an answer, for example at its deadline.
+	// Unknown: a check ended without a verdict, for example at its deadline.
 	Unknown Outcome = "unknown"
 	// Vacuous: nothing went wrong, but the run did not do what was requested, so it proves nothing.
 	Vacuous Outcome = "vacuous"
@@ -26,7 +26,8 @@ const (
 	ExitLiveness  = 12
 )
 
-// ExitCode returns the exit code for the outcome. It panics if that is none of the constants.
+// ExitCode returns the exit code for the outcome. It panics if the outcome is not one of the
+// constants.
 func (o Outcome) ExitCode() int {
 	switch o {
 	case Pass:

@@ -10,7 +10,7 @@ const OracleLiveness = "liveness"
 type Violation struct {
 	// Oracle is the short stable name of the oracle, such as "election-safety".
 	Oracle string `json:"oracle"`
-	// Fingerprint says what kind of violation this is, independent of the run's nodes, times and
+	// Fingerprint identifies the kind of violation, independent of the run's nodes, times and
 	// values (VER-4). It starts with the oracle's name.
 	Fingerprint string `json:"fingerprint"`
 	// Message explains what was expected and what was seen.

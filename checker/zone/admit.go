@@ -102,7 +102,7 @@ func (r *register) admit(horizon int64) *Result {
 			continue // it changes nothing
 		}
 		if !it.open && op.Result.FoundUnknown {
-			return undecided("an erasure does not tell whether there was something to erase")
+			return undecided("a delete does not report whether the key existed")
 		}
 		if j := r.classify(&it); j != nil {
 			return j
@@ -146,12 +146,12 @@ func (r *register) classify(it *item) *Result {
 		held := op.Kind == history.CASValue && op.ExpectValue == result.Value ||
 			op.Kind == history.CASVersion && op.ExpectVersion == result.Version
 		if held {
-			return &Result{Answer: Reject, Rule: RuleRefusal, Set: []int{int(it.at)}, Reason: "it was refused although the state that it tells meets its condition"}
+			return &Result{Answer: Reject, Rule: RuleRefusal, Set: []int{int(it.at)}, Reason: "it did not write although the state that it reports meets its condition"}
 		}
 	default:
 		it.role = misses
 		if op.Kind == history.PutIfAbsent {
-			return &Result{Answer: Reject, Rule: RuleRefusal, Set: []int{int(it.at)}, Reason: "it was refused although the key was absent"}
+			return &Result{Answer: Reject, Rule: RuleRefusal, Set: []int{int(it.at)}, Reason: "it did not write although the key was absent"}
 		}
 	}
 	return nil

@@ -99,7 +99,7 @@ func (r *register) join(b *block, at int32) *Result {
 	for _, reader := range c.readers {
 		it := &r.items[reader]
 		if it.ret < call {
-			return r.reject(RuleBlock, "it returned before an operation was called that comes before what it saw in a chain of compare-and-sets", late, reader)
+			return r.reject(RuleBlock, "it returned before an operation was called that comes before the write that it saw in a chain of compare-and-sets", late, reader)
 		}
 		b.add(reader, it)
 	}
@@ -129,7 +129,7 @@ func (r *register) rejectCycle() *Result {
 			continue
 		}
 		// Each write replaces one and is replaced by one, so this is on the circle.
-		return r.reject(RuleCycle, "compare-and-sets replaced each other's values in a circle", r.circle(int32(i))...)
+		return r.reject(RuleCycle, "compare-and-sets replaced each other's values in a cycle", r.circle(int32(i))...)
 	}
 	return nil
 }
@@ -269,7 +269,7 @@ func (r *register) compareZones() *Result {
 }
 
 func (r *register) rejectPair(a, b *block) *Result {
-	return r.reject(RuleZones, "two writes, each with what was seen of it, must each come before the other one", a.late, a.early, b.late, b.early)
+	return r.reject(RuleZones, "two writes, each with the reads that saw it, must each come before the other one", a.late, a.early, b.late, b.early)
 }
 
 // compareAbsence checks the answers that show the key absent, and the deletes of unknown version,
@@ -304,10 +304,10 @@ func (r *register) compareAbsence() *Result {
 			continue
 		}
 		if it.role == erases && (firstWrite == none || it.ret < r.items[firstWrite].op.Call) {
-			return r.reject(RuleEmpty, "it erased something before anything was written", int32(i))
+			return r.reject(RuleEmpty, "it deleted the key before anything was written", int32(i))
 		}
 		if it.role == misses && lost != none && r.items[lost].ret < it.op.Call && it.ret < firstErasure {
-			return r.reject(RuleNoErasure, "the key was absent after a write, and no erasure had been called", lost, int32(i))
+			return r.reject(RuleNoErasure, "the key was absent after a write, and no delete had been called", lost, int32(i))
 		}
 		at, _ := slices.BinarySearchFunc(zones, it.op.Call, func(z int32, call int64) int { return cmp.Compare(r.blocks[z].ownRet, call) })
 		if at == 0 {

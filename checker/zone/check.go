@@ -37,7 +37,7 @@ const (
 	RuleFuture      = "future"       // seen before its write was called
 	RuleVersions    = "versions"     // two versions for one write
 	RuleSameVersion = "same-version" // one version for two writes
-	RuleRefusal     = "refusal"      // refused though the condition held
+	RuleRefusal     = "refusal"      // no write although the condition held
 	RuleSuccessors  = "successors"   // two compare-and-sets replaced one write
 	RuleCycle       = "cycle"        // compare-and-sets that each need the other first
 	RuleBlock       = "block"        // real time against a chain of compare-and-sets
@@ -56,14 +56,14 @@ type Result struct {
 	// in the order in which they did. Operations of unknown outcome that are not in it did not take
 	// effect.
 	Order []int
-	// Set are the indexes, rising, of the operations that contradict each other in a rejected
-	// history: two or a few. After RuleSearch they have no order by themselves, the others cannot
-	// explain them, and unless that took too long to find out, none of their answers can be
-	// forgotten.
+	// Set holds the ascending indexes of two or a few operations that contradict each other in a
+	// rejected history. After RuleSearch these operations have no linear order by themselves, and
+	// the other operations cannot explain them. Unless minimizing the set took too long, none of
+	// their responses can be dropped.
 	Set []int
 	// Rule is the rule by which the history was rejected.
 	Rule string
-	// Reason says in words why the history was rejected or not decided.
+	// Reason explains why the history was rejected or not decided.
 	Reason string
 }
 
@@ -72,9 +72,9 @@ func undecided(reason string) *Result { return &Result{Reason: reason} }
 // stopped is the result of a check whose limits are exhausted.
 func (r *register) stopped() *Result { return undecided(r.limits.Err().Error()) }
 
-// Check checks the operations of one key, which must be in the order of their calls. Only what
-// happened up to the horizon counts, an event number: later calls are left out, later returns are
-// taken as unknown outcomes. history.Never checks everything. Memory and time are about
+// Check checks the operations of one key, which must be in the order of their calls. Only events up
+// to the horizon, an event number, are considered: later calls are left out, and later returns are
+// treated as unknown outcomes. history.Never checks everything. Memory and time are about
 // proportional to len(ops).
 //
 // The work is charged to limits. If they are exhausted before there is an answer, the result is
@@ -87,7 +87,8 @@ func Check(ops []*history.Operation, horizon int64, limits *budget.Budget) Resul
 	return j
 }
 
-// Decide is Check without the work for a small set: after RuleSearch, Result.Set need not be small.
+// Decide is like Check, but does not minimize the set, so after RuleSearch, Result.Set need not be
+// small.
 func Decide(ops []*history.Operation, horizon int64, limits *budget.Budget) Result {
 	j, _ := attempt(ops, horizon, limits)
 	return j
@@ -158,7 +159,7 @@ func (r *register) conclude(s *search, horizon int64) Result {
 	for i := range r.items {
 		all[i] = int(r.items[i].at)
 	}
-	return Result{Answer: Reject, Rule: RuleSearch, Set: all, Reason: "no order of the writes and erasures agrees with all answers"}
+	return Result{Answer: Reject, Rule: RuleSearch, Set: all, Reason: "no order of the writes and deletes agrees with all responses"}
 }
 
 // reject makes a result of items that contradict each other. What they saw is only a contradiction

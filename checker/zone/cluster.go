@@ -78,7 +78,7 @@ func (r *register) attribute(reader int32) *Result {
 	}
 	w := &r.items[writer]
 	if it.ret < w.op.Call {
-		return r.reject(RuleFuture, "it saw a value before the write of it was called", reader, writer)
+		return r.reject(RuleFuture, "it saw a value before the write of that value was called", reader, writer)
 	}
 	it.cluster, w.effective = w.cluster, true
 	c := &r.clusters[w.cluster]
@@ -86,7 +86,7 @@ func (r *register) attribute(reader int32) *Result {
 	case it.version == 0 || it.version == c.version:
 		return nil
 	case c.version != 0:
-		return r.reject(RuleVersions, "two answers tell different versions of one write", reader, c.teller)
+		return r.reject(RuleVersions, "two responses report different versions of one write", reader, c.teller)
 	}
 	c.version, c.teller = it.version, reader
 	if other, twice := r.told[it.version]; twice {
@@ -100,7 +100,7 @@ func (r *register) attribute(reader int32) *Result {
 func (r *register) distinguish(reader int32) (writer int32, j *Result) {
 	it := &r.items[reader]
 	if it.version == 0 {
-		return none, undecided("a value was written more than once, and an answer shows it without a version")
+		return none, undecided("a value was written more than once, and a response shows it without a version")
 	}
 	if other, ok := r.told[it.version]; ok {
 		if o := &r.items[other]; o.role != writes || o.value != it.value {
@@ -118,12 +118,12 @@ func (r *register) distinguish(reader int32) (writer int32, j *Result) {
 			continue
 		}
 		if writer != none {
-			return none, undecided("a value was written more than once, and the versions do not tell by whom")
+			return none, undecided("a value was written more than once, and the versions do not identify the write")
 		}
 		writer = w
 	}
 	if writer == none {
-		return none, r.reject(RuleOrigin, "it saw a value under a version that none of the writes of it has", reader)
+		return none, r.reject(RuleOrigin, "it saw a value under a version that no write of that value has", reader)
 	}
 	return writer, nil
 }
@@ -205,7 +205,7 @@ func (r *register) replaced(w int32) (before int32, j *Result) {
 		case !ok:
 			r.clusters[it.cluster].blind = true
 		case r.items[before].role == erases:
-			return none, r.reject(RuleOrigin, "it replaced the version of an erasure", w, before)
+			return none, r.reject(RuleOrigin, "it replaced the version of a delete", w, before)
 		case before == w:
 			return none, r.reject(RuleOrigin, "it replaced its own version", w)
 		default:

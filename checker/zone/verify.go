@@ -15,17 +15,18 @@ type replay struct {
 	pinned  bool
 }
 
-// Verify confirms that an order is a linear order of one key's operations up to the horizon (see
-// Check): indexes of operations, each at most once; every answered one is there; none returned
-// before one that stands earlier was called; and a register driven along it gives each answer.
-// Operations that are not in it did not take effect, so their outcome must be unknown.
+// Verify confirms that order is a linear order of one key's operations up to the horizon (see
+// Check). It must list indexes of operations, each at most once, and include every operation that
+// got a response. No operation may have returned before an earlier one in the order was called, and
+// replaying the order on a register must produce every response. Operations that are not in the
+// order did not take effect, so their outcome must be unknown.
 func Verify(ops []*history.Operation, order []int, horizon int64) error {
 	listed := make([]bool, len(ops))
 	var state replay
 	var lastCall int64
 	for _, at := range order {
 		if at < 0 || at >= len(ops) || listed[at] {
-			return fmt.Errorf("zone: index %d is out of range, or there twice", at)
+			return fmt.Errorf("zone: index %d is out of range, or occurs twice", at)
 		}
 		listed[at] = true
 		op := ops[at]
@@ -82,7 +83,7 @@ func (s *replay) answer(op *history.Operation) error {
 		met = s.present && s.version == op.ExpectVersion
 	}
 	if met {
-		return fmt.Errorf("the condition holds, but it was refused")
+		return fmt.Errorf("the condition holds, but the operation did not write")
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (s *replay) effect(op *history.Operation, version uint64) error {
 		}
 	case history.Erase:
 		if !s.present {
-			return fmt.Errorf("there is nothing to erase")
+			return fmt.Errorf("there is nothing to delete")
 		}
 	default:
 		return fmt.Errorf("%s changes nothing", op.Kind)
