@@ -11,8 +11,8 @@ import (
 // MaxDrift is the greatest drift of a clock, in parts per million.
 const MaxDrift = 500_000
 
-// Clock is the clock of one machine. Its monotonic side runs at a rate of its
-// own and never goes back; its wall side follows that and may be displaced.
+// Clock is the clock of one machine. Its monotonic time runs at its own rate and never goes
+// backwards. Its wall time follows the monotonic time, with an offset that can jump.
 type Clock struct {
 	w   *World
 	p   *Process
@@ -88,7 +88,7 @@ func (c *Clock) Jump(d time.Duration) {
 	c.w.happen(KindFault, c.p, "jump", uint64(d))
 }
 
-// Offset returns how far the wall clock has jumped in all.
+// Offset returns how far the wall clock has jumped in total.
 func (c *Clock) Offset() time.Duration { return time.Duration(c.offset) }
 
 // Strobe makes the wall clock jump ahead by amplitude and back again, each after
@@ -106,8 +106,8 @@ type timer struct {
 	gen    uint64      // of that event
 }
 
-// arm asks for a Tick at a local time. An event that is queued for earlier is
-// left to look again, so that re-arming for later costs nothing.
+// arm asks for a Tick at a local time. An event that is queued for an earlier time stays queued and
+// checks again when it fires, so that re-arming for later costs nothing.
 func (p *Process) arm(at env.Instant) {
 	t := &p.timer
 	t.want = at

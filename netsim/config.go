@@ -6,36 +6,35 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// FirstClient is the lowest id of a client process by convention; links with
-// such an end take Config.ClientLink.
+// FirstClient is the lowest id of a client process by convention; links from or to a client use
+// Config.ClientLink.
 const FirstClient env.NodeID = 1000
 
-// Config says what the world is like before any fault. The zero value is a world
-// in which nothing takes time and nothing fails; DefaultConfig is a realistic
-// one.
+// Config describes the world before any fault is injected. The zero value is a world in which
+// nothing takes time and nothing fails. DefaultConfig returns a realistic configuration.
 type Config struct {
-	// Link is how messages between nodes fare.
+	// Link configures the links between nodes.
 	Link LinkConfig
-	// ClientLink is how messages from and to clients fare; nil means Link.
+	// ClientLink configures the links from and to clients. nil means Link.
 	ClientLink *LinkConfig
-	// Lanes says how long jobs take, by kind of lane.
+	// Lanes configures how long jobs take, by kind of lane.
 	Lanes [env.NumLanes]LaneConfig
-	// Disk says what a power loss does.
+	// Disk configures the effects of a power loss.
 	Disk DiskConfig
-	// TimerSlack is how much later than asked for a Tick comes.
+	// TimerSlack is how much later than requested a Tick is delivered.
 	TimerSlack Dist
 	// WallStart is the wall clock at virtual time 0, in nanoseconds since the
 	// Unix epoch. 0 means 2026-01-01T00:00:00Z.
 	WallStart int64
-	// InputsPerTurn is how many inputs that were held back (a paused or slow
-	// process) are handed in between two Turns, at most. 0 means 1.
+	// InputsPerTurn is how many inputs that were held back (a paused or slow process) are delivered
+	// between two Turns, at most. 0 means 1.
 	InputsPerTurn int
 	// MaxEventsPerInstant bounds the events at one instant of virtual time, to
 	// turn a program that never lets time pass into a panic. 0 means 1 << 20.
 	MaxEventsPerInstant int
 }
 
-// LinkConfig is how the messages of one direction between two processes fare.
+// LinkConfig configures the messages in one direction between two processes.
 type LinkConfig struct {
 	Delay     Dist    // from sending to arrival
 	Loss      float64 // probability that a message is lost
@@ -46,8 +45,8 @@ type LinkConfig struct {
 	FIFO bool
 	// BytesPerSecond limits the rate at which each channel takes messages; 0 means no limit.
 	BytesPerSecond int64
-	// MaxInFlight bounds the messages of each channel under way; more are dropped. 0 is
-	// no bound.
+	// MaxInFlight limits the messages in flight on each channel. Further messages are dropped. 0
+	// means no limit.
 	MaxInFlight int
 }
 
@@ -60,16 +59,16 @@ type LaneConfig struct {
 	Done Dist
 }
 
-// DiskConfig says what a power loss does to what was not synced.
+// DiskConfig configures what a power loss does to unsynced data.
 type DiskConfig struct {
 	// Torn is the probability that a sector that is kept is torn inside.
 	Torn float64
 	// Prefix is the probability that a power loss keeps a prefix of the unsynced
 	// operations instead of deciding for each of them.
 	Prefix float64
-	// Keep are the probabilities, of which each power loss draws one, that an
-	// unsynced sector or directory entry is kept; 0 leaves exactly what was
-	// synced and 1 what was written. Empty means 0, 0.1, 0.5, 0.9, 1.
+	// Keep lists probabilities that an unsynced sector or directory entry survives. Each power loss
+	// picks one of them at random. 0 keeps exactly what was synced, and 1 keeps everything that was
+	// written. Empty means 0, 0.1, 0.5, 0.9, 1.
 	Keep []float64
 	// Capacity is the size of the disk in bytes; 0 is unlimited.
 	Capacity int64

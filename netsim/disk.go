@@ -15,8 +15,8 @@ import (
 // SectorSize is the unit in which a power loss keeps or loses data, in bytes.
 const SectorSize = 512
 
-// ErrCrashed is what a disk answers once its machine has crashed, and what file
-// handles of an earlier incarnation answer.
+// ErrCrashed is returned by a disk once its machine has crashed, and by file handles of an earlier
+// incarnation.
 var ErrCrashed = errors.New("netsim: the machine has crashed")
 
 // Disk is a simulated disk with a file system; it implements env.FS. Written
@@ -28,8 +28,8 @@ type Disk struct {
 	seed  uint64
 	stats *Stats
 	own   DiskStats
-	w     *World     // nil for a disk of its own
-	owner env.NodeID // 0 for a disk of its own
+	w     *World     // nil for a standalone disk
+	owner env.NodeID // 0 for a standalone disk
 
 	root      *inode
 	lastInode uint64
@@ -68,7 +68,7 @@ type inode struct {
 	pending []pendingWrite
 	buf     []byte // the bytes of pending
 	alloc   int64  // reserved space, at least len(data)
-	// borrowed says that data is another disk's.
+	// borrowed is set if data belongs to another disk.
 	borrowed bool
 	// newest is the lowest offset that the last sync wrote, syncedAt its number.
 	newest   int
@@ -125,14 +125,14 @@ func (d *Disk) newInode(dir bool) *inode {
 	return n
 }
 
-// Stats returns the counters of a disk of its own, or those of the world.
+// Stats returns the counters of a standalone disk, or else the counters of its world.
 func (d *Disk) Stats() Stats { return *d.stats }
 
 // Ops is the number of mutating operations so far; with it, CrashAfterOps can be
 // aimed at each of them in turn.
 func (d *Disk) Ops() uint64 { return d.ops }
 
-// Own returns what happened to this disk alone.
+// Own returns the counters of this disk alone.
 func (d *Disk) Own() DiskStats { return d.own }
 
 // fused counts a crash by CrashAfterOps.
@@ -147,16 +147,15 @@ func (d *Disk) noSpace() {
 	d.own.NoSpace++
 }
 
-// CrashAfterOps lets k more mutating operations (create, write, sync, rename,
-// remove, mkdir) pass. At the next one the power fails: it does
-// nothing, it and everything after it fails with ErrCrashed, and the owner
-// crashes as soon as its current callback or job returns. It stays armed across
-// other crashes. A negative k disarms it.
+// CrashAfterOps lets k more mutating operations (create, write, sync, rename, remove, mkdir) pass.
+// The power fails at the next operation, which has no effect. That operation and all later ones
+// fail with ErrCrashed, and the owner crashes as soon as its current callback or job returns. The
+// trigger stays armed across other crashes. A negative k disarms it.
 func (d *Disk) CrashAfterOps(k int) {
 	d.armed, d.fuse = k >= 0, Fuse{Pass: k}
 }
 
-// Fuse says at which operation the power fails.
+// Fuse selects the operation at which the power fails.
 type Fuse struct {
 	Ops   Op     // the operations that count; 0 means all mutating ones
 	Match string // part of the path of their file; empty matches all
@@ -183,7 +182,7 @@ func (d *Disk) strikes(op Op, name string) bool {
 	return true
 }
 
-// FuseArmed reports whether CrashAfterOps has not struck yet.
+// FuseArmed reports whether CrashAfterOps is armed and has not triggered yet.
 func (d *Disk) FuseArmed() bool { return d.armed }
 
 // blow is the fuse's strike.
@@ -209,8 +208,8 @@ func (d *Disk) Wipe() {
 	d.note(KindFault, "wipe", 0, 0)
 }
 
-// Swap exchanges what is on two disks that nobody uses, as if they were put into each other's
-// machines.
+// Swap exchanges the contents of two disks that are not in use, as if they were put into each
+// other's machines.
 func (d *Disk) Swap(other *Disk) {
 	for _, disk := range []*Disk{d, other} {
 		disk.epoch++
@@ -223,7 +222,7 @@ func (d *Disk) Swap(other *Disk) {
 	d.used, other.used = other.used, d.used
 }
 
-// SetCapacity changes the size of the disk; 0 is unlimited. What is there stays.
+// SetCapacity changes the size of the disk; 0 is unlimited. Existing data is kept.
 func (d *Disk) SetCapacity(bytes int64) {
 	d.cfg.Capacity = bytes
 	d.note(KindFault, "capacity", 0, uint64(bytes))

@@ -11,8 +11,8 @@ import (
 // FileState describes one file for audits.
 type FileState struct {
 	Path         string
-	Size         int64 // that reads see
-	DurableSize  int64 // that certainly survives, when the name does
+	Size         int64 // the size that reads see
+	DurableSize  int64 // the size that survives a power loss, if the name does
 	DurableName  bool  // the name certainly survives and means this file
 	UnsyncedSize int64 // bytes written and not synced
 }
@@ -38,9 +38,9 @@ func (d *Disk) Files() []FileState {
 	return files
 }
 
-// DurableBytes returns what of a file certainly survives a power loss now; ok is
-// false when its name does not. The bytes are only valid until the next
-// operation on the disk, and must not be changed.
+// DurableBytes returns the content of a file that is certain to survive a power loss now. ok is
+// false if its name is not certain to survive. The bytes are valid only until the next operation on
+// the disk, and must not be modified.
 func (d *Disk) DurableBytes(name string) (b []byte, ok bool) {
 	if n := d.lookup(name, true); n != nil && !n.dir {
 		return n.durable, true
@@ -48,7 +48,7 @@ func (d *Disk) DurableBytes(name string) (b []byte, ok bool) {
 	return nil, false
 }
 
-// VisibleBytes returns what reads of a file see, under the rules of DurableBytes.
+// VisibleBytes returns the content of a file that reads see, under the rules of DurableBytes.
 func (d *Disk) VisibleBytes(name string) (b []byte, ok bool) {
 	if n := d.lookup(name, false); n != nil && !n.dir {
 		return n.data, true
@@ -56,10 +56,10 @@ func (d *Disk) VisibleBytes(name string) (b []byte, ok bool) {
 	return nil, false
 }
 
-// DurableView returns a file system with what certainly survives a power loss now.
-// What is written to it stays in it. It is only valid until the next operation on
-// the disk, and costs time in proportion to the number of files, not to their sizes:
-// a file is copied when it is first written to.
+// DurableView returns a file system with the data that is certain to survive a power loss now.
+// Writes to the view do not affect the disk. It is only valid until the next operation on the disk,
+// and costs time in proportion to the number of files, not to their sizes: a file is copied when it
+// is first written to.
 func (d *Disk) DurableView() env.FS {
 	v := &Disk{stats: new(Stats), view: true, lastInode: d.lastInode, locks: make(map[string]bool)}
 	var view func(n *inode) *inode
@@ -78,8 +78,8 @@ func (d *Disk) DurableView() env.FS {
 	return v
 }
 
-// Clone returns a copy of the disk with all its unsynced state. The copy belongs
-// to no process and has no faults, no fuse and counters of its own.
+// Clone returns a copy of the disk with all its unsynced state. The copy belongs to no process and
+// has no faults, no fuse and its own counters.
 func (d *Disk) Clone() *Disk {
 	c := &Disk{
 		cfg: d.cfg, seed: d.seed, stats: new(Stats), lastInode: d.lastInode, lastSync: d.lastSync,
@@ -118,6 +118,6 @@ func (d *Disk) Clone() *Disk {
 	return c
 }
 
-// Reseed gives the disk another seed for its power losses, so that several
-// outcomes can be had from clones.
+// Reseed gives the disk another seed for its power losses, so that clones can produce different
+// outcomes.
 func (d *Disk) Reseed(seed uint64) { d.seed = Derive(seed, "disk") }

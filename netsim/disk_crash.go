@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Kill ends all open files and locks of the disk, as the end of the process that
-// uses it does. Unsynced data stays.
+// Kill closes all open files and releases all locks of the disk, as the exit of its process does.
+// Unsynced data is kept.
 func (d *Disk) Kill() { d.crash(ProcessKill) }
 
-// PowerLoss is Kill and the loss of what was not synced, or of some of it.
+// PowerLoss is like Kill, but also loses some or all unsynced data.
 func (d *Disk) PowerLoss() {
 	d.stats.PowerLosses++
 	d.crash(PowerLoss)

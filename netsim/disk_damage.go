@@ -49,9 +49,9 @@ func (d *Disk) Truncate(name string, size int64) error {
 	return nil
 }
 
-// LoseNewest removes the last file, by its name, of those under a directory that have a durable
-// name and content; or it cuts off the half of what is in use of it. It reports false if there is
-// none.
+// LoseNewest removes the last file by name among the files under a directory that have a durable
+// name and content. With half, it instead truncates the file to half of its used size. It reports
+// false if there is no such file.
 func (d *Disk) LoseNewest(dir string, half bool) bool {
 	var last *liveFile
 	for _, f := range d.live(dir) {
@@ -76,11 +76,10 @@ func (d *Disk) LoseNewest(dir string, half bool) bool {
 	return true
 }
 
-// Rot inverts one bit at rest of a durable byte that is in use: of the files under a
-// directory whose names are durable, none of the zeros they end in. With old, what the
-// newest of all syncs of these files wrote is spared as well: damage there cannot be distinguished
-// from a write that a crash cut short. Each bit is equally likely; ok is false when there
-// is none.
+// Rot inverts one bit at rest in a durable byte that is in use: a byte of a file under the
+// directory whose name is durable, excluding the file's trailing zeros. With old, the data that the
+// latest sync of these files wrote is spared too, because damage there cannot be distinguished from
+// a torn write. Each bit is equally likely. ok is false if there is no such bit.
 func (d *Disk) Rot(dir string, draw uint64, old bool) (name string, off int64, bit int, ok bool) {
 	files := d.live(dir)
 	sizes, total := make([]uint64, len(files)), uint64(0)

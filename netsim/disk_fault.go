@@ -27,7 +27,7 @@ const (
 	mutating = OpCreate | OpWrite | OpSync | OpSyncDir | OpRename | OpRemove | OpMkdir
 )
 
-// Fault makes operations fail. Give it to Disk.Inject.
+// Fault makes operations fail. Pass it to Disk.Inject.
 type Fault struct {
 	Ops   Op     // which operations
 	Match string // part of the path of the file, as it was opened; empty matches all
@@ -45,7 +45,7 @@ type Fault struct {
 	KeepDirty bool
 	// Lie makes writes and syncs claim success and do nothing.
 	Lie bool
-	// Hits is how often the fault has struck.
+	// Hits is how often the fault has triggered.
 	Hits int
 }
 
@@ -70,8 +70,7 @@ func faultIn(err error) *Fault {
 // Injected reports whether an error was caused by Disk.Inject.
 func Injected(err error) bool { return faultIn(err) != nil }
 
-// Inject adds a fault, after those that are there. The first that matches an
-// operation decides.
+// Inject adds a fault after the existing faults. The first fault that matches an operation applies.
 func (d *Disk) Inject(f Fault) *Fault {
 	if f.Err == nil {
 		f.Err = syscall.EIO
@@ -81,7 +80,7 @@ func (d *Disk) Inject(f Fault) *Fault {
 	return &f
 }
 
-// Eject takes a fault away; nil takes all.
+// Eject removes a fault, or all faults if f is nil.
 func (d *Disk) Eject(f *Fault) {
 	kept := d.faults[:0]
 	for _, g := range d.faults {

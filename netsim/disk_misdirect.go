@@ -5,19 +5,20 @@ import (
 	"strings"
 )
 
-// Misdirection makes one write land where it should not. Give it to Disk.Misdirect.
+// Misdirection makes one write land in the wrong place. Pass it to Disk.Misdirect.
 type Misdirection struct {
 	Match string // part of the path of the file, as it was opened; empty matches all
 	Skip  int    // let that many matching writes pass first
-	// Delta is how far from its place the write lands; at the start of the file at the lowest.
+	// Delta is the distance from the intended offset at which the write lands. The resulting offset
+	// is at least 0.
 	Delta int64
-	// To is the path of the file it lands in; empty means its own. If there is no such file
-	// the write is lost.
+	// To is the path of the file it lands in; empty means the intended file. If there is no such
+	// file the write is lost.
 	To string
-	// Late lets reads see the write in its place, as a page cache does, until it and then
-	// a later write to a matching file were synced; only then both its place and where it
-	// landed are found changed. A crash before that leaves the write where it should be:
-	// the loss of the newest write cannot be distinguished from a write that the crash cut short.
+	// Late lets reads see the write at its intended place, as a page cache does, until it and then
+	// a later write to a matching file have been synced. Only then are the intended and the actual
+	// place both found changed. An earlier crash leaves the write at its intended place, because
+	// the loss of the newest write cannot be distinguished from a torn write.
 	Late bool
 	// Hits is 1 once a write has landed elsewhere.
 	Hits int
@@ -46,7 +47,7 @@ func (d *Disk) Misdirect(m Misdirection) *Misdirection {
 	return &m
 }
 
-// Redirect undoes Misdirect if it has not struck yet; nil undoes all.
+// Redirect undoes Misdirect if it has not triggered yet; nil undoes all.
 func (d *Disk) Redirect(m *Misdirection) {
 	d.misdirects = slices.DeleteFunc(d.misdirects, func(o *Misdirection) bool { return m == nil || o == m })
 	d.note(KindFault, "redirect", 0, uint64(len(d.misdirects)))

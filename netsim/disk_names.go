@@ -85,8 +85,8 @@ func (d *Disk) Remove(name string) error {
 	return nil
 }
 
-// RemoveAll implements env.FS. It removes bottom up, each name in an operation
-// of its own, so that a crash can come in between.
+// RemoveAll implements env.FS. It removes bottom up, each name in a separate operation, so that a
+// crash can come in between.
 func (d *Disk) RemoveAll(name string) error {
 	n := d.lookup(name, false)
 	if n == nil {

@@ -6,8 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// host is what one incarnation stands on. Once that incarnation is over, its
-// calls have no effect.
+// host is the env.Host of one incarnation. Once that incarnation is over, its calls have no effect.
 type host struct {
 	p           *Process
 	incarnation uint64

@@ -25,8 +25,7 @@ func (p *Process) Pause() {
 	p.w.happen(KindPause, p, "", 0)
 }
 
-// Resume undoes Pause. The inputs that waited are delivered first, in the order
-// they came.
+// Resume undoes Pause. Queued inputs are delivered first, in arrival order.
 func (p *Process) Resume() {
 	if !p.inbox.paused {
 		return

@@ -110,8 +110,8 @@ func (p *Process) dropLanes() {
 	}
 }
 
-// SlowLane makes the jobs of all lanes of a kind that start from now on take factor times as
-// long and extra on top. A factor of 0 means 1; (0, 0) undoes it.
+// SlowLane multiplies the latency of future jobs on all lanes of a kind by factor, and adds extra.
+// A factor of 0 means 1, and (0, 0) restores the normal latency.
 func (p *Process) SlowLane(id env.Lane, factor float64, extra time.Duration) {
 	p.lanes[id].factor, p.lanes[id].extra = factor, extra
 	p.w.happen(KindFault, p, "slow "+id.String(), uint64(factor*1000)<<32^uint64(extra))

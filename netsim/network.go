@@ -213,14 +213,14 @@ func (w *World) delivered(r *record) {
 	}
 }
 
-// SetLink gives one direction between two processes its own configuration.
+// SetLink gives one direction between two processes a separate configuration.
 func (w *World) SetLink(from, to env.NodeID, cfg LinkConfig) {
 	l := w.link(from, to)
 	l.cfg, l.override = &cfg, true
 	w.happen(KindFault, nil, fmt.Sprintf("link %d>%d %+v", from, to, cfg), 0)
 }
 
-// ResetLink takes back SetLink.
+// ResetLink undoes SetLink.
 func (w *World) ResetLink(from, to env.NodeID) {
 	l := w.link(from, to)
 	l.cfg, l.override = w.linkDefault(from, to), false
@@ -233,8 +233,9 @@ func (w *World) LinkStats(from, to env.NodeID) LinkStats { return w.link(from, t
 // LinkConfig returns the configuration one direction has now.
 func (w *World) LinkConfig(from, to env.NodeID) LinkConfig { return *w.link(from, to).cfg }
 
-// SetDefaultLink changes the configuration of all links between nodes that have
-// none of their own; with clients, the configuration of links from and to clients.
+// SetDefaultLink changes the configuration of all links between nodes that have no separate
+// configuration. If clients is set, it instead changes the configuration of links from and to
+// clients.
 func (w *World) SetDefaultLink(cfg LinkConfig, clients bool) {
 	if clients {
 		w.cfg.ClientLink = &cfg

@@ -6,9 +6,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Cut severs one direction. A message is lost when the link is cut at the time it
-// is sent or at the time it would arrive; a cut that comes and goes in between
-// does not touch it.
+// Cut severs one direction. A message is lost when the link is cut at the time it is sent or at the
+// time it would arrive; a cut that begins and ends in between does not affect it.
 func (w *World) Cut(from, to env.NodeID) { w.setCut(from, to, true) }
 
 // Heal undoes Cut.
@@ -55,8 +54,8 @@ func (w *World) HealBoth(a, b env.NodeID) {
 	w.Heal(b, a)
 }
 
-// Partition cuts every pair of processes in different groups, in both
-// directions. Pairs within a group and processes in no group keep what they have.
+// Partition cuts every pair of processes in different groups, in both directions. Pairs within a
+// group and processes in no group are unaffected.
 func (w *World) Partition(groups ...[]env.NodeID) {
 	for i, g := range groups {
 		for _, other := range groups[i+1:] {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// CrashMode says what a crash takes along.
+// CrashMode determines what is lost in a crash.
 type CrashMode uint8
 
 const (
@@ -25,9 +25,8 @@ func (m CrashMode) String() string {
 	return [...]string{"none", "kill", "power-loss"}[m]
 }
 
-// Boot makes the program of one incarnation. It runs like a callback: it
-// may use the host and read the disk, and a fuse may crash it. disk holds what
-// the earlier incarnations left.
+// Boot creates the program of one incarnation. It runs like a callback: it may use the host and
+// read the disk, and a fuse may crash it. disk holds what the earlier incarnations left.
 type Boot func(h env.Host, disk *Disk) (env.Program, error)
 
 // Process is a place where programs run, one after the other: a machine with a
@@ -109,8 +108,8 @@ func (p *Process) Stats() ProcessStats { return p.stats }
 // Clock returns the clock of the process.
 func (p *Process) Clock() *Clock { return &p.clock }
 
-// BootError returns why the last start failed; nil if it did not. A start that
-// crashed by a fuse failed with ErrCrashed.
+// BootError returns why the last start failed; nil if it did not. A start that a fuse crashed
+// returns ErrCrashed.
 func (p *Process) BootError() error { return p.bootErr }
 
 // Panicked returns what the last program panicked with, or nil.
@@ -182,10 +181,9 @@ func (p *Process) Restart() error {
 	return p.Start()
 }
 
-// Crash ends the running program at once: nothing of it is ever called again, and
-// what it tries to do has no effect. In the middle of one of the program's own
-// callbacks the crash comes when that returns. A power loss also hits the disk
-// of a process that is down.
+// Crash ends the running program at once: it is never called again, and its calls have no effect.
+// During one of the program's own callbacks, the crash happens when the callback returns. A power
+// loss also hits the disk of a process that is down.
 func (p *Process) Crash(mode CrashMode) {
 	if p.running {
 		p.pending = max(p.pending, mode)
@@ -214,10 +212,9 @@ func (p *Process) die(mode CrashMode) {
 	p.disk.crash(mode)
 }
 
-// Inject calls fn with the program as one of its inputs: a Turn follows, a paused
-// process takes it after resuming, and a crash before loses it. It returns at
-// once; fn runs in an event of its own at the current time. It reports whether
-// the process is alive.
+// Inject calls fn with the program as one of its inputs: a Turn follows, a paused process handles
+// it after resuming, and an earlier crash loses it. It returns at once; fn runs in a separate event
+// at the current time. It reports whether the process is alive.
 func (p *Process) Inject(fn func(env.Program)) bool {
 	if !p.alive {
 		return false

@@ -29,8 +29,8 @@ func splitmix(s *uint64) uint64 {
 	return z ^ (z >> 31)
 }
 
-// Scramble turns a number into one that has nothing to do with the result for any other number;
-// none is lost. It is the finalizer of SplitMix64 (Steele, Lea and Flood 2014).
+// Scramble is a bijection whose results for different numbers are statistically unrelated. It is
+// the finalizer of SplitMix64 (Steele, Lea and Flood 2014).
 func Scramble(x uint64) uint64 { return splitmix(&x) }
 
 // Derive returns the 64-bit number that belongs to the identity (seed, purpose,
@@ -59,9 +59,9 @@ func SeedStream(source *rand.PCG, seed uint64, purpose string, ids ...uint64) {
 	source.Seed(splitmix(&s), splitmix(&s))
 }
 
-// Dist is a distribution of durations: Base plus a uniform part of [0, Jitter],
-// and with probability Tail, on top, a uniform part of [TailMin, TailMax]. The zero
-// value is always 0.
+// Dist is a distribution of durations: Base plus a uniform value from [0, Jitter] and, with
+// probability Tail, an additional uniform value from [TailMin, TailMax]. The zero value always
+// yields 0.
 type Dist struct {
 	Base    time.Duration
 	Jitter  time.Duration

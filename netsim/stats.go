@@ -16,7 +16,7 @@ type Stats struct {
 	DroppedLoss  uint64 // lost by chance
 	DroppedCut   uint64 // lost on a cut link, when sent or on arrival
 	DroppedDead  uint64 // receiver was down or unknown, or crashed before taking it
-	DroppedFull  uint64 // refused, too many under way
+	DroppedFull  uint64 // rejected because too many were in flight
 	DroppedHook  uint64 // dropped by World.OnSend
 	Duplicated   uint64 // second copies handed to a program
 	Reordered    uint64 // handed over after a message sent later on the same link
@@ -29,7 +29,7 @@ type Stats struct {
 	Restarts      uint64 // starts after the first, up or not
 	BootErrors    uint64 // starts that did not come up, other than by a crash
 	Kills         uint64 // crashes that left the page cache
-	PowerLosses   uint64 // crashes that lost it, each run-out fuse included
+	PowerLosses   uint64 // crashes that lost it, including those caused by a fuse
 	FuseCrashes   uint64 // crashes by Disk.CrashAfterOps
 	Panics        uint64 // panics of programs
 	Pauses        uint64
@@ -62,7 +62,7 @@ type Stats struct {
 	SyncErrors        uint64 // injected failures of syncs
 	ReadErrors        uint64 // injected failures of reads
 	MetaErrors        uint64 // injected failures of anything else
-	NoSpace           uint64 // operations refused for lack of space
+	NoSpace           uint64 // operations that failed for lack of space
 	DroppedDirtyBytes uint64 // unsynced bytes dropped by a failed sync
 	SilentLies        uint64 // operations that claimed success and did nothing
 	BitFlips          uint64
@@ -92,16 +92,16 @@ func (s ProcessStats) Sub(o ProcessStats) ProcessStats {
 // DiskStats counts what happened to one disk.
 type DiskStats struct {
 	FuseCrashes uint64 // crashes by CrashAfterOps
-	NoSpace     uint64 // operations refused for lack of space
+	NoSpace     uint64 // operations that failed for lack of space
 }
 
 // LinkStats counts what the configuration of one direction between two processes did.
 type LinkStats struct {
 	Throttled uint64 // messages that waited for bandwidth
-	Refused   uint64 // messages refused, too many under way
+	Refused   uint64 // messages rejected because too many were in flight
 }
 
-// Map returns the counters that are not 0 by name.
+// Map returns the nonzero counters by name.
 func (s Stats) Map() map[string]uint64 {
 	v := reflect.ValueOf(s)
 	m := make(map[string]uint64)

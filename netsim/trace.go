@@ -18,12 +18,12 @@ const (
 	KindTimer          // Tick
 	KindJobRun         // a job's Run
 	KindJobDone        // a job's Done
-	KindCall           // a function handed in with Process.Inject
-	KindAt             // a function handed in with World.At
+	KindCall           // a function passed to Process.Inject
+	KindAt             // a function passed to World.At
 	KindDropLoss       // a message was lost by chance, when sent
 	KindDropCut        // a message was lost on a cut link
 	KindDropDead       // a message came to a process that is down
-	KindDropFull       // a message was refused, its link was full
+	KindDropFull       // a message was rejected because its link was full
 	KindDropHook       // a message was dropped by World.OnSend
 	KindClog           // a message is held back on a clogged link
 	KindStart          // a process was started
@@ -84,11 +84,11 @@ func (e Event) String() string {
 	return s
 }
 
-// TraceHash is a hash of everything that has happened so far. Two runs with
-// equal hashes after the same number of events took the same course.
+// TraceHash is a hash of everything that has happened so far. Two runs with equal hashes after the
+// same number of events executed identically.
 func (w *World) TraceHash() uint64 { return w.hash }
 
-// Trace mixes a fact of the caller's own into the trace hash, and into the trace.
+// Trace mixes a fact supplied by the caller into the trace hash, and into the trace.
 func (w *World) Trace(kind string, values ...uint64) {
 	h := mix(w.hash, xxhash.Sum64String(kind))
 	for _, v := range values {

@@ -19,7 +19,7 @@ type World struct {
 	// Its process is down from then on. When nil, panics go through to the
 	// caller of Step.
 	OnPanic func(p *Process, value any, stack []byte)
-	// OnCrash is called just before a process crashes; Program is still there.
+	// OnCrash is called just before a process crashes; Program still returns its program.
 	OnCrash func(p *Process, mode CrashMode)
 	// OnBoot is called after every start; err is BootError.
 	OnBoot func(p *Process, err error)
@@ -77,8 +77,8 @@ func (w *World) Stream(purpose string, ids ...uint64) *rand.Rand {
 	return NewStream(w.seed, purpose, ids...)
 }
 
-// At calls fn at the given virtual time, or at once in the next event if that
-// is past. Functions for the same time run in the order of the calls.
+// At calls fn at the given virtual time, or in the next event if that time has passed. Functions
+// for the same time run in the order of the calls.
 func (w *World) At(t env.Instant, fn func()) {
 	w.push(t, &record{kind: KindAt, fn: fn})
 }
@@ -113,9 +113,9 @@ func (w *World) RunUntil(t env.Instant) bool {
 // RunFor is RunUntil with a time from now.
 func (w *World) RunFor(d time.Duration) bool { return w.RunUntil(w.now.Add(d)) }
 
-// Last is the process the current or last event was for, so that oracles can look
-// at that one only; nil after an event that was not for a process (KindAt), which
-// may have changed any number of them.
+// Last returns the process that the current or last event was for, so that oracles can check only
+// that process. It is nil after an event that was not for a process (KindAt), which may have
+// changed any number of processes.
 func (w *World) Last() *Process { return w.last }
 
 // push queues a record for time t, or for now when t is past.
