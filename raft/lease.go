@@ -18,11 +18,11 @@ import (
 // voter with the quorum that heard the round: of the same configuration, or of an adjacent one,
 // since only this leader can add configurations, one at a time (§6, CONF-5). The quorum is taken
 // from the configuration in effect when the read is granted, joint ones in both halves; learners
-// and removed replicas do not count (LEASE-06).
+// and removed replicas do not count (mutant LEASE-06).
 //
 // That voter keeps to this:
 //   - It answers no vote and no pre-vote meanwhile, of any candidate and term, also if it has since
-//     learned a higher term and so forgot the leader (leaderActive, LEASE-05).
+//     learned a higher term and so forgot the leader (leaderActive, mutant LEASE-05).
 //   - It does not campaign: each election timeout is at least ElectionTimeout after the last
 //     contact with a leader, and campaign checks that again, with or without pre-vote.
 //   - After a restart it behaves as if it had just heard from a leader. That includes a new
@@ -34,22 +34,22 @@ import (
 //     pre-vote binds nobody; the vote itself is requested later.
 //   - The one exception is a vote request with Transfer, of a candidate that got MsgTimeoutNow from
 //     the leader of the previous term. That leader had no lease when it sent it, nor later in its
-//     term, however the transfer ends and whenever the message arrives (LEASE-03, LEASE-04). A
-//     candidate keeps Transfer for one candidacy, so it cannot reach the voters of a later leader:
-//     in the term of the candidacy they have a leader, and reject it.
+//     term, however the transfer ends and whenever the message arrives (mutants LEASE-03,
+//     LEASE-04). A candidate keeps Transfer for one candidacy, so it cannot reach the voters of a
+//     later leader: in the term of the candidacy they have a leader, and reject it.
 //   - It does all this also if its shell has told it that the leader's process has probably ended
 //     (SuspectLeader): the leader may live, and serve reads.
 //   - The rules are the same for learners, for replicas that were promoted or restored from a
 //     snapshot, and for those unfit to lead. A replica that lost its disk returns under a new id.
 //
 // The leader's lease ends with its leadership. A new leader serves no reads before it committed an
-// entry of its term (LEASE-09).
+// entry of its term (mutant LEASE-09).
 //
 // Requirements on the shell: LeaseReads, MaxClockDrift and ElectionTimeout are the same on all
 // replicas of a group. The clock never stops, not even while the machine is suspended. `now` is
 // read after the input was received: otherwise a leader that was paused in between could serve a
-// read that arrived after its lease (LEASE-08), and a follower would date its last contact too
-// early.
+// read that arrived after its lease (mutant LEASE-08), and a follower would date its last contact
+// too early.
 
 // leaseRounds is how many rounds' start times a leader remembers: a quorum that takes more
 // heartbeat intervals to respond gives no lease.

@@ -175,7 +175,7 @@ func (l *raftLog) startAfter(m Mark) {
 }
 
 // reset empties the log: a snapshot replaces it. Nothing that it held is durable any more but what
-// the state machine covers, even if a write is in progress (REPL-17).
+// the state machine covers, even if a write is in progress (mutant REPL-17).
 func (l *raftLog) reset(m Mark) {
 	l.durable = min(l.durable, l.snapIndex)
 	for i := range l.writes {

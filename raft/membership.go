@@ -147,7 +147,7 @@ func (r *Raft) ProposeChange(now time.Duration, changes []confchange.Change) (in
 }
 
 // appendConfig appends a configuration to the leader's log. With the new quorum, known progress may
-// suffice to commit entries and to grant reads (LIVE-08).
+// suffice to commit entries and to grant reads (mutant LIVE-08).
 func (r *Raft) appendConfig(c confchange.Config) uint64 {
 	e := Entry{Index: r.log.last + 1, Term: r.term, Kind: EntryConfig, Data: c.Append(nil)}
 	r.appendOwn([]Entry{e})
@@ -237,8 +237,8 @@ func (r *Raft) freshPeer(id ReplicaID) peer {
 }
 
 // completeConfigChange makes a leader act on a committed configuration: it leaves a joint one, also
-// of an earlier leader (§6, MEMB-08), and steps down if it is no longer a voter (§6, dissertation
-// §4.2.2). Until then it leads without counting itself.
+// of an earlier leader (§6, mutant MEMB-08), and steps down if it is no longer a voter (§6,
+// dissertation §4.2.2). Until then it leads without counting itself.
 func (r *Raft) completeConfigChange() {
 	c := r.latest()
 	if !r.transitional || c.index > r.commit || !r.committedInTerm() {
@@ -326,6 +326,6 @@ func (r *Raft) onRemoved(*Message) {
 	}
 }
 
-// promotable reports whether this replica may campaign: it is a voter (ELEC-16) and was not
+// promotable reports whether this replica may campaign: it is a voter (mutant ELEC-16) and was not
 // removed.
 func (r *Raft) promotable() bool { return !r.removed && r.mayLead() }

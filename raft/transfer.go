@@ -113,8 +113,8 @@ func (r *Raft) mustStepDown() bool {
 
 // advanceTransfer sends MsgTimeoutNow to the target once it has the whole log, and again with each
 // timed round in case it is lost. From the first time on this leader has no lease: the target's
-// voters do not wait for it (LEASE-03), and the message may arrive after the transfer timed out
-// (LEASE-04).
+// voters do not wait for it (mutant LEASE-03), and the message may arrive after the transfer timed
+// out (mutant LEASE-04).
 func (r *Raft) advanceTransfer() {
 	t := &r.leading.transfer
 	if t.to == 0 {
@@ -137,7 +137,8 @@ func (r *Raft) advanceTransfer() {
 	r.send(Message{Type: MsgTimeoutNow, To: t.to})
 }
 
-// tickTransfer ends a transfer that timed out, so that proposals are accepted again (LIVE-01).
+// tickTransfer ends a transfer that timed out, so that proposals are accepted again (mutant
+// LIVE-01).
 func (r *Raft) tickTransfer() {
 	if t := &r.leading.transfer; t.to == 0 || r.now < t.until {
 		return
@@ -151,7 +152,7 @@ func (r *Raft) tickTransfer() {
 func (r *Raft) endTransfer() { r.leading.transfer = transfer{} }
 
 // onTimeoutNow campaigns at once, without pre-vote, at the request of the current leader. A replica
-// without a vote in its own latest configuration has nothing to campaign for (ELEC-21).
+// without a vote in its own latest configuration has nothing to campaign for (mutant ELEC-21).
 func (r *Raft) onTimeoutNow(m *Message) {
 	if m.From != r.leader || !r.promotable() || !r.config.Contains(uint64(r.id)) || r.diskHangs() {
 		return

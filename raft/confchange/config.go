@@ -31,7 +31,7 @@ type Member struct {
 	Promote bool
 	// Store is the number of the log that the replica was added for; 0 for the replicas a group
 	// starts with. A replica is only created in that store, so that a node that lost its disk
-	// cannot act as its old replica (MEMB-11).
+	// cannot act as its old replica (mutant MEMB-11).
 	Store uint64
 	// Priority: as leader, voters with a higher one are preferred.
 	Priority uint8
