@@ -1,5 +1,5 @@
 id: BACKUP-02
-title: an increment misses keys that were deleted behind the last one
+title: an incremental backup misses deleted keys that sort after the last remaining key
 origin: own
 source: "a merge of two sorted lists that ends with the shorter one"
 quick: true

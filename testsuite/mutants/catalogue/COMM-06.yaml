@@ -1,5 +1,5 @@
 id: COMM-06
-title: the leader counts its own entry before its disk has it
+title: the leader counts its own entry before it is durable
 origin: external
 source: openraft a9f696a9, d-engine#446
 quick: true

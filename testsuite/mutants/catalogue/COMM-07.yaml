@@ -1,5 +1,5 @@
 id: COMM-07
-title: a group of one acknowledges before its disk has the write
+title: a single-voter group acknowledges a write before it is durable
 origin: external
 source: "etcd-io/etcd#14370, etcd-io/raft 437bcb8"
 quick: true

@@ -1,5 +1,5 @@
 id: COMM-15
-title: a follower applies entries that are not yet on its own disk
+title: a follower applies entries that are not yet durable on its own disk
 origin: external
 source: "camunda/camunda PR#30354; tikv/tikv#10078, #7353"
 seeds: 20000

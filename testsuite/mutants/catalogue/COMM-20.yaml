@@ -1,5 +1,5 @@
 id: COMM-20
-title: the state machine is applied before the commit
+title: entries are applied to the state machine before they are committed
 origin: external
 source: "elastic/elasticsearch#20031 (dirty reads); aphyr RethinkDB 2.2.3 report (dirty reads)"
 quick: true

@@ -1,5 +1,5 @@
 id: DISK-02
-title: an error of fsync is ignored
+title: an fsync error is ignored
 origin: external
 source: fsyncgate; tikv/raft-engine 2e465e7
 quick: true

@@ -1,5 +1,5 @@
 id: DISK-07
-title: segments are deleted before the record that nobody needs them is durable
+title: segments are deleted before the record that makes them obsolete is durable
 origin: external
 source: "baidu/braft PR#119, 10cd9e3"
 directed:

@@ -7,7 +7,7 @@ directed:
   run: TestSegmentsBelowTheFloorAreIgnoredAndDeleted
 specification:
   class: covered
-  reason: It needs a crash while segments are deleted; no run then restarted a replica with less than was durable.
+  reason: It requires a crash while segments are being deleted, and no such run restarted a replica with less than its durable state.
 edits:
   - package: kv/wal
     func: replay.findFloor

@@ -1,7 +1,7 @@
 id: DISK-13
 title: a leader whose disk hangs keeps sending heartbeats, so that nothing commits and there is no election
 origin: own
-source: etcd-class; Holdfast, seed 1730
+source: a class of bugs known from etcd; also found in Holdfast by the simulation
 quick: true
 oracles: [liveness]
 specification:

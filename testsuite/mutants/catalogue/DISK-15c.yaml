@@ -1,5 +1,5 @@
 id: DISK-15c
-title: the table has the nodes of the initial replicas, but not their logs
+title: the table records the nodes of the initial replicas, but not their stores
 origin: external
 source: "nats-io/nats-server#6888, #2792; cockroachdb/cockroach#756"
 sharded: true

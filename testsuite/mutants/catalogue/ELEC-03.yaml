@@ -1,5 +1,5 @@
 id: ELEC-03
-title: the vote reply leaves before the vote is durable
+title: the vote response is sent before the vote is durable
 origin: external
 source: sofa-jraft#1241, openraft ee460f37
 quick: true

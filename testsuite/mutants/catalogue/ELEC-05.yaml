@@ -1,5 +1,5 @@
 id: ELEC-05
-title: messages of older terms are believed, such as votes of an earlier candidacy
+title: messages of older terms are accepted, such as votes from an earlier candidacy
 origin: external
 source: xraft#33, akka-raft#46
 seeds: 20000

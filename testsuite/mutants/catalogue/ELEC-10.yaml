@@ -1,5 +1,5 @@
 id: ELEC-10
-title: the term goes back to that of a snapshot
+title: the term is reset to the term of a snapshot
 origin: external
 source: "willemt/raft PR#118.4 (SandTable WRaft#4); RedisLabs/raft 699e87d"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]

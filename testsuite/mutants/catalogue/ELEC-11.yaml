@@ -1,5 +1,5 @@
 id: ELEC-11
-title: the last voter that remains leads by default, without a new term
+title: the last remaining voter becomes leader without an election or a new term
 origin: external
 source: "RedisLabs/raft 004c63e / PR#11"
 quick: true

@@ -1,5 +1,5 @@
 id: ELEC-13
-title: late answers to the pre-vote count as votes
+title: late pre-vote responses count as votes
 origin: external
 source: "databendlabs/openraft 511f33c7 (PR#1839); the variant is inferred"
 quick: true

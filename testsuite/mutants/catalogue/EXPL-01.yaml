@@ -1,7 +1,7 @@
 id: EXPL-01
 title: the explorer finds that votes go to any candidate, whether or not its log is up-to-date
 origin: own
-source: Raft §5.4.1; issue of the explorer
+source: Raft §5.4.1
 quick: true
 directed:
   package: ./raft

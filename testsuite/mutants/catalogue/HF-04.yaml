@@ -1,5 +1,5 @@
 id: HF-04
-title: voters reject the target of a transfer while they hear from their leader
+title: voters reject the target of a leadership transfer while they hear from their leader
 origin: own
 source: Holdfast, found by mutating the code; dissertation §3.10
 quick: true

@@ -1,7 +1,7 @@
 id: HF-09
-title: a group shrinks to the nodes that live though those are too few
+title: a group shrinks to its live nodes although they are too few
 origin: own
-source: Holdfast, seeds 5380 and 20670 with partitions
+source: Holdfast, found by the simulation of a sharded cluster
 directed:
   package: ./kv/placement
   run: TestDeadVotersAreKeptUntilThereAreEnoughCopies

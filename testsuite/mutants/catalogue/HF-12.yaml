@@ -1,7 +1,7 @@
 id: HF-12
-title: a founder that lost its log and rejoined without replicas is a founder again after the next restart
+title: an initial member that lost its log and rejoined without replicas bootstraps again after its next restart
 origin: own
-source: Holdfast, seed 701596 with partitions of a hunt by the portfolio
+source: Holdfast, found by the simulation of a sharded cluster
 directed:
   package: ./kv/datadir
   run: TestSetAsideUntilRejoined

@@ -1,7 +1,7 @@
 id: HF-15
-title: a node takes the data directory of another one
+title: a node accepts the data directory of another node
 origin: own
-source: Holdfast, a likely mistake of operators
+source: Holdfast, a likely operator mistake
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]
 seeds: 10000

@@ -1,5 +1,5 @@
 id: LEASE-01
-title: a lease begins with the response instead of the request
+title: a read lease starts at the time of the response instead of the request
 origin: external
 source: "rule described in apache/ratis PR#898/#928 and Raft thesis 6.4.1"
 quick: true

@@ -1,5 +1,5 @@
 id: LEASE-03
-title: the lease is kept after the leadership has been handed over
+title: the read lease is kept after a leadership transfer
 origin: external
 source: "tikv/tikv#1593, PR#1595; etcd-io/etcd#12704"
 quick: true

@@ -1,5 +1,5 @@
 id: LEASE-04
-title: the lease returns after an aborted transfer, although TimeoutNow may still arrive
+title: the read lease is restored after an aborted transfer, although TimeoutNow may still arrive
 origin: external
 source: "tikv/raft-rs#234; etcd-io/raft#99"
 quick: true

@@ -1,5 +1,5 @@
 id: LEASE-05
-title: voters break the promise behind leases once they know a newer term
+title: voters stop honoring the leader's read lease once they learn of a newer term
 origin: external
 source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
 directed:

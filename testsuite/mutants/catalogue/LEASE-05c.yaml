@@ -1,5 +1,5 @@
 id: LEASE-05c
-title: a restarted voter forgets the promise behind leases
+title: a restarted voter votes while the leader's read lease may still be valid
 origin: external
 source: "logcabin 4f74c25 (#56); vesoft-inc/nebula#5351"
 seeds: 50000

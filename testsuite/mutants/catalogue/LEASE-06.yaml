@@ -1,5 +1,5 @@
 id: LEASE-06
-title: the lease counts any single answer instead of those of a quorum of voters
+title: any single response renews the read lease, instead of responses from a quorum of voters
 origin: external
 source: bootjp/elastickv 9adc6b46, 50d3aa45, 2b86cdc5
 quick: true

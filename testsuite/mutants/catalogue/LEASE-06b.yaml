@@ -1,5 +1,5 @@
 id: LEASE-06b
-title: in a joint configuration one half is enough for a lease, a read and a commit
+title: in a joint configuration one half is enough for a read lease, a read and a commit
 origin: external
 source: bootjp/elastickv 9adc6b46, 50d3aa45, 2b86cdc5
 quick: true

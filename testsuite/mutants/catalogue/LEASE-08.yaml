@@ -1,5 +1,5 @@
 id: LEASE-08
-title: the lease is checked against the time before a pause
+title: the read lease is checked against a time that was read before a pause
 origin: external
 source: "yugabyte/yugabyte-db#16 (frozen machine scenario); rqlite PR#1930 discussion"
 directed:

@@ -1,5 +1,5 @@
 id: LEASE-10
-title: "the lease is as long as the election timeout: no margin for clocks that drift"
+title: the read lease lasts the whole election timeout, with no margin for clock drift
 origin: own
 source: Raft thesis 6.4.1
 quick: true

@@ -1,5 +1,5 @@
 id: LEASE-11
-title: a replica votes during a lease because the leader's process seems to have ended
+title: a replica votes during a read lease because the leader's process seems to have exited
 origin: own
 source: no system in particular
 seeds: 10000

@@ -1,5 +1,5 @@
 id: LIVE-02
-title: writes are accepted during a transfer
+title: writes are accepted during a leadership transfer
 origin: external
 source: "hashicorp/raft 62eaa1c (#581); rabbitmq/ra ed8b7c5c (#636)"
 directed:

@@ -1,5 +1,5 @@
 id: LIVE-03
-title: pipelined replication stays wedged after an append or its answer was lost
+title: pipelined replication stays wedged after an append or its response was lost
 origin: external
 source: hashicorp/raft#612
 quick: true

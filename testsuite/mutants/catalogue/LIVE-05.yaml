@@ -1,5 +1,5 @@
 id: LIVE-05
-title: the same candidate is not granted its vote again after the answer was lost
+title: the same candidate is not granted its vote again after the response was lost
 origin: external
 source: "ktoso/akka-raft#29; vesoft-inc/nebula#2419"
 directed:

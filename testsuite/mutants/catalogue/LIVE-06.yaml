@@ -1,5 +1,5 @@
 id: LIVE-06
-title: a replica whose disk hangs campaigns again and again
+title: a replica whose disk hangs campaigns repeatedly
 origin: external
 source: "hashicorp/raft#614"
 directed:

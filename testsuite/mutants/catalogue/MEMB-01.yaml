@@ -1,5 +1,5 @@
 id: MEMB-01
-title: one voter at a time, without a joint phase, by a leader that has committed nothing in its term
+title: a leader that has committed nothing in its term changes one voter at a time, without a joint phase
 origin: own
 source: Ongaro raft-dev 2015
 quick: true

@@ -1,5 +1,5 @@
 id: MEMB-01b
-title: a leader changes the members before it has committed an entry of its own term
+title: a leader changes the membership before it has committed an entry of its own term
 origin: own
 source: Ongaro raft-dev 2015
 quick: true

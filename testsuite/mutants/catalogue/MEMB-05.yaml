@@ -1,5 +1,5 @@
 id: MEMB-05
-title: a truncation rolls back one configuration only
+title: a truncation rolls back only one configuration
 origin: external
 source: "scylladb/scylladb PR#30936; camunda/camunda#57393; rabbitmq/ra 82e5ca2f"
 directed:

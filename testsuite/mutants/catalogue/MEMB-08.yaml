@@ -1,5 +1,5 @@
 id: MEMB-08
-title: a new leader leaves an inherited joint configuration before that is committed
+title: a new leader leaves an inherited joint configuration before it is committed
 origin: external
 source: "camunda/camunda#60086"
 quick: true

@@ -1,5 +1,5 @@
 id: MEMB-14
-title: a new replica takes over the old one's term and entries
+title: a new replica inherits its predecessor's term and entries
 origin: external
 source: "cockroachdb/cockroach#40470, #21146; tikv/tikv#15439"
 quick: true

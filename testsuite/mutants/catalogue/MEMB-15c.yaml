@@ -1,5 +1,5 @@
 id: MEMB-15c
-title: a replica is removed by one that does not know it yet
+title: a replica is told that it was removed by a replica that does not know of it yet
 origin: external
 source: "logcabin 4f74c25 (#56); hashicorp/raft 99125f5"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability, liveness]

@@ -1,5 +1,5 @@
 id: QUIE-03
-title: a leader keeps its lease while it is quiescent
+title: a leader keeps its read lease while it is quiescent
 origin: own
 source: no system in particular
 sharded: true

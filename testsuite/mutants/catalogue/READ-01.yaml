@@ -1,5 +1,5 @@
 id: READ-01
-title: the leader answers reads without confirming its leadership
+title: the leader serves reads without confirming its leadership
 origin: external
 source: "consul#54, Xline#870"
 seeds: 20000

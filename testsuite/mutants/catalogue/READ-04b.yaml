@@ -1,5 +1,5 @@
 id: READ-04b
-title: followers are told the commit index that was last handed to the disk
+title: the read index sent to followers is the commit index that was last handed to the disk
 origin: external
 source: "tikv/tikv PR#9239 (#9208), #9351"
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]

@@ -1,5 +1,5 @@
 id: READ-10b
-title: a follower accepts a read index from another leader than it asked
+title: a follower accepts a read index from a leader other than the one it asked
 origin: external
 source: "scylladb/scylladb PR#29216"
 directed:

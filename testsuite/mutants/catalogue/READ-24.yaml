@@ -1,5 +1,5 @@
 id: READ-24
-title: a read joins a round of confirmation that began before it
+title: a read joins a leadership confirmation round that began before the read
 origin: own
 source: "package raft, RAFT-10"
 oracles: [specification]

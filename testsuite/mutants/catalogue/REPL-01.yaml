@@ -1,7 +1,7 @@
 id: REPL-01
 title: an append without entries skips the consistency check
 origin: external
-source: "MIT 6.824 student guide (check 2 ); related camunda/camunda PR#30354"
+source: "MIT 6.824 student guide (check 2); related camunda/camunda PR#30354"
 quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:

@@ -1,5 +1,5 @@
 id: REPL-02
-title: a follower truncates after prevLogIndex on every append, so a late one erases acknowledged entries
+title: a follower truncates after prevLogIndex on every append, so a late append deletes acknowledged entries
 origin: external
 source: raftos#26, hashicorp/raft 0f31a01
 quick: true

@@ -1,5 +1,5 @@
 id: REPL-09
-title: a leader accepts responses to an earlier leadership of its own
+title: a leader accepts responses from an earlier term in which it was leader
 origin: external
 source: MIT 6.824 student guide (term confusion); databendlabs/openraft a80579ef, cecb5de8
 directed:

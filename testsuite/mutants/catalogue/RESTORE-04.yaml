@@ -1,5 +1,5 @@
 id: RESTORE-04
-title: a recovered cluster gives out the versions of lost entries again
+title: a recovered cluster reuses the versions of lost entries
 origin: own
 source: "Holdfast: fencing tokens went backwards after a recovery"
 directed:

@@ -1,5 +1,5 @@
 id: SHARD-18
-title: two moves that cannot end wait for each other
+title: two moves that cannot finish wait for each other
 origin: own
 source: MIT 6.824 shardkv folklore
 directed:

@@ -1,5 +1,5 @@
 id: SHARD-20
-title: a drained node loses replicas that no other node can have
+title: a drained node loses replicas that no other node can take
 origin: own
 source: "Holdfast, three nodes with three replicas, one of them drained"
 sharded: true

@@ -1,5 +1,5 @@
 id: SNAP-10
-title: a snapshot replaces newer configurations in the log behind it
+title: a snapshot replaces newer configurations that follow it in the log
 origin: external
 source: "eBay/NuRaft f9c7462 / #566; databendlabs/openraft 01e813a5"
 directed:
