@@ -137,7 +137,7 @@ func requiredFor(it *client.Item) auth.Permissions {
 		return auth.ForOperation(kvop.Get)
 	case client.KindPut:
 		return auth.ForOperation(kvop.Put)
-	case client.KindErase:
+	case client.KindDelete:
 		return auth.ForOperation(kvop.Delete)
 	default: // conditional puts, increments and changes of the TTL both read and write
 		return auth.Data

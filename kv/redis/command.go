@@ -8,19 +8,19 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-// command is one entry of the table of commands. Either plan or local is set.
+// command is an entry in the table of commands. At most one of plan and local is set.
 type command struct {
-	// arity is the number of arguments with the name; if negative, the least.
+	// arity is the number of arguments, including the name. A negative arity is a minimum.
 	arity int
-	// first, last and step say which arguments are keys, as COMMAND tells it.
+	// first, last and step say which arguments are keys, in the form that COMMAND reports.
 	first, last, step int
 	writes            bool
-	// plan says what to do with the store, or what is wrong with the arguments.
+	// plan translates the arguments into a plan, or returns an error reply.
 	plan func(args [][]byte) (*plan, string)
-	// local is executed in the goroutine that reads.
+	// local implements a command that runs on the connection's reading goroutine.
 	local func(*conn, [][]byte, *reply)
-	// outside: the command is refused between MULTI and EXEC.
-	outside bool
+	// notInMulti is set if the command is rejected between MULTI and EXEC.
+	notInMulti bool
 }
 
 func reads(arity, last int, f func([][]byte) (*plan, string)) *command {
@@ -44,7 +44,7 @@ func init() { // COMMAND refers to the table
 		"ttl": reads(2, 1, planTTL), "pttl": reads(2, 1, planTTL),
 
 		"set": writes(-3, 1, 1, planSet), "setnx": writes(3, 1, 1, planSetNX),
-		"setex": writes(4, 1, 1, planSetFor), "psetex": writes(4, 1, 1, planSetFor),
+		"setex": writes(4, 1, 1, planSetEx), "psetex": writes(4, 1, 1, planSetEx),
 		"getset": writes(3, 1, 1, planGetSet), "getdel": writes(2, 1, 1, planGetDel),
 		"mset": writes(-3, -1, 2, planMSet), "msetnx": writes(-3, -1, 2, planMSetNX),
 		"del": writes(-2, -1, 1, planDel), "unlink": writes(-2, -1, 1, planDel),
@@ -59,21 +59,21 @@ func init() { // COMMAND refers to the table
 		"info": local(-1, (*conn).info), "command": local(-1, (*conn).describe),
 		"client": local(-2, (*conn).client), "config": local(-2, (*conn).config), "unwatch": local(1, (*conn).unwatch),
 
-		"auth":  {arity: -2, local: (*conn).auth, outside: true},
-		"hello": {arity: -1, local: (*conn).hello, outside: true},
-		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch, outside: true},
-		"scan":  {arity: -2, local: (*conn).scan, outside: true},
-		// These have a meaning for the state of the connection, see handle.
+		"auth":  {arity: -2, local: (*conn).auth, notInMulti: true},
+		"hello": {arity: -1, local: (*conn).hello, notInMulti: true},
+		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch, notInMulti: true},
+		"scan":  {arity: -2, local: (*conn).scan, notInMulti: true},
+		// These commands change the state of the connection, and are implemented in handle.
 		"multi": {arity: 1}, "exec": {arity: 1}, "discard": {arity: 1}, "quit": {arity: -1},
 	}
 }
 
-// refusals say what to use in place of commands that cannot be served exactly.
-var refusals = map[string]string{
+// unsupportedCommands explains what to use instead of commands that cannot be implemented exactly.
+var unsupportedCommands = map[string]string{
 	"dbsize": "keys are not counted: SCAN lists them",
 }
 
-// find returns the command with a name in any case, nil if there is none.
+// find looks up a command by its case-insensitive name. It returns nil if there is none.
 func find(name []byte) *command {
 	var lower [16]byte
 	if len(name) > len(lower) {
@@ -92,11 +92,11 @@ func wrongArity(name string) string {
 	return fmt.Sprintf("ERR wrong number of arguments for '%s' command", strings.ToLower(name))
 }
 
-// check returns the command, or why it cannot be executed.
+// check returns the command, or the error reply if it is unknown or has the wrong arity.
 func check(args [][]byte) (*command, string) {
 	name, c := args[0], find(args[0])
 	if c == nil {
-		if why := refusals[string(bytes.ToLower(name))]; why != "" {
+		if why := unsupportedCommands[string(bytes.ToLower(name))]; why != "" {
 			return nil, fmt.Sprintf("ERR %s is not supported, as %s", bytes.ToUpper(name), why)
 		}
 		return nil, fmt.Sprintf("ERR unknown command '%.128s'", name)
@@ -119,15 +119,16 @@ func (c *command) keys(args [][]byte) [][]byte {
 	return keys
 }
 
-// handle executes a command or begins to. It returns false if the connection shall end.
+// handle executes a command, or schedules its execution. It returns false if the connection must be
+// closed.
 func (c *conn) handle(in resp.Command) bool {
 	size := c.commandArrived()
 	r := c.reply()
-	cmd, wrong := check(in.Args)
+	cmd, errText := check(in.Args)
 	switch {
-	case wrong != "":
-		c.txn.broken = true
-		r.fail(wrong)
+	case errText != "":
+		c.txn.aborted = true
+		r.fail(errText)
 	case cmd == commands["quit"]:
 		r.ok()
 		c.answer(r, size)
@@ -135,7 +136,7 @@ func (c *conn) handle(in resp.Command) bool {
 	case !c.authenticated.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
 		r.fail(errNoAuth)
 	case c.server.stopping.Load() && (cmd.plan != nil || cmd == commands["exec"]):
-		c.txn.broken = true
+		c.txn.aborted = true
 		r.fail(unavailable + "this node is stopping: use another one")
 	case cmd == commands["exec"] && c.txn.open:
 		c.exec(size)
@@ -149,23 +150,23 @@ func (c *conn) handle(in resp.Command) bool {
 	case cmd.local != nil:
 		cmd.local(c, in.Args, &r)
 	default:
-		if wrong = c.submit(cmd, in.Args, size); wrong == "" {
+		if errText = c.submit(cmd, in.Args, size); errText == "" {
 			return true
 		}
-		r.fail(wrong)
+		r.fail(errText)
 	}
 	c.answer(r, size)
 	return true
 }
 
 // submit schedules a command on keys, or returns the error with which it is rejected.
-func (c *conn) submit(cmd *command, args [][]byte, size int64) (wrong string) {
-	p, wrong := cmd.plan(args)
-	if wrong != "" {
-		return wrong
+func (c *conn) submit(cmd *command, args [][]byte, size int64) (errText string) {
+	p, errText := cmd.plan(args)
+	if errText != "" {
+		return errText
 	}
-	if wrong = c.authorize(p.checkPermissions); wrong != "" {
-		return wrong
+	if errText = c.authorize(p.checkPermissions); errText != "" {
+		return errText
 	}
 	k := &call{reply: c.reply(), size: size}
 	if !c.work.admit(k, p.demand()) {

@@ -15,35 +15,37 @@ import (
 )
 
 const (
-	// maxWaiting bounds the commands of a connection whose replies are not written.
+	// maxWaiting bounds the commands of a connection whose replies have not been written yet.
 	maxWaiting = 1024
 	// writeChunk is how much of a reply is written at once, so that a slow client shows progress.
 	writeChunk = 256 << 10
-	// writeTimeout is how long a client may take no replies.
+	// writeTimeout is how long a client may go without reading replies.
 	writeTimeout = time.Minute
-	// lingerFor is how long a client has to hang up after the last reply. Closing earlier could
-	// discard replies on their way, if the client sends more at the same time.
-	lingerFor = time.Second
-	// quietFor is how long a client must send nothing before a stopping node hangs up. Then it is
-	// not in the middle of a pipeline, all of which it would repeat.
-	quietFor = 100 * time.Millisecond
+	// lingerTimeout is how long a client has to close the connection after the last reply. If the
+	// server closed it while the client is still sending, replies in transit could be discarded.
+	lingerTimeout = time.Second
+	// quietPeriod is how long a client must be silent before a stopping node closes its connection.
+	// The client is then not in the middle of a pipeline, which it would retry as a whole.
+	quietPeriod = 100 * time.Millisecond
 	// writeDelay is how long finished replies wait for the next one, to be sent in one packet.
 	writeDelay = time.Millisecond
 )
 
 var limits = resp.Limits{Args: 2*maxKeys + 2, Bytes: 4 << 20}
 
-// conn is one connection. All fields without another note belong to the goroutine that reads.
+// conn is the connection of one client. Unless noted otherwise, its fields are owned by the reading
+// goroutine.
 type conn struct {
 	server *Server
-	// raw is the accepted connection, stream the same after Config.Admit.
+	// raw is the accepted connection, and stream is the connection that Config.Admit returned for
+	// it.
 	raw, stream net.Conn
 	in          *resp.Reader
 
 	access Access
-	// known: the caller needs no AUTH. Any goroutine may read it, and id.
+	// authenticated is set once the client needs no AUTH. Any goroutine may read this field and id.
 	authenticated atomic.Bool
-	// alive ends with kill.
+	// alive is canceled by kill.
 	alive  context.Context
 	cancel context.CancelFunc
 
@@ -52,10 +54,11 @@ type conn struct {
 	version resp.Version
 	txn     transaction
 	work    schedule
-	// lastRead is when a stopping node reads no more, zero before.
+	// lastRead is the time after which a stopping node reads no more commands. It is zero until the
+	// node begins to stop.
 	lastRead time.Time
 
-	// replies has the calls in the order of their commands, for the goroutine that writes.
+	// replies passes the calls to the writing goroutine, in the order of their commands.
 	replies chan *call
 	// unanswered counts those calls, including the one that is being written.
 	unanswered atomic.Int64
@@ -79,7 +82,7 @@ type call struct {
 	readOnly bool
 	// weight is the call's share of maxReading.
 	weight int64
-	// done is closed when the reply is there; nil if it was there from the beginning.
+	// done is closed when the reply is ready. It is nil if the reply was ready from the start.
 	done <-chan struct{}
 }
 
@@ -90,7 +93,7 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 	}
 	c.work = schedule{conn: c, last: map[string]*unit{}, slots: make(chan struct{}, maxWorking)}
 	c.work.expected.Store(maxValue)
-	c.in = resp.NewReader(eager{c}, limits)
+	c.in = resp.NewReader(eagerReader{c}, limits)
 	c.in.SetAdmit(c.admitArg)
 	c.noteIO()
 	c.alive, c.cancel = context.WithCancel(context.Background())
@@ -100,22 +103,22 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 	return c
 }
 
-// eager is the connection as the parser reads it: before it waits for more, the work of all
-// commands that have arrived begins.
-type eager struct{ *conn }
+// eagerReader is the connection as the parser sees it. Before it waits for more input, it starts
+// the execution of all commands that have arrived.
+type eagerReader struct{ *conn }
 
 // Read implements io.Reader.
-func (e eager) Read(p []byte) (int, error) {
+func (e eagerReader) Read(p []byte) (int, error) {
 	e.work.start()
 	if e.server.stopping.Load() {
 		now := time.Now()
 		if e.lastRead.IsZero() {
-			e.lastRead = now.Add(lingerFor)
+			e.lastRead = now.Add(lingerTimeout)
 		}
 		if now.After(e.lastRead) {
 			return 0, os.ErrDeadlineExceeded
 		}
-		_ = e.raw.SetReadDeadline(now.Add(quietFor))
+		_ = e.raw.SetReadDeadline(now.Add(quietPeriod))
 	}
 	n, err := e.stream.Read(p)
 	e.work.received = time.Now()
@@ -125,10 +128,11 @@ func (e eager) Read(p []byte) (int, error) {
 
 func (c *conn) noteIO() { c.lastIO.Store(int64(c.server.uptime())) }
 
-// stop wakes the connection, which ends when its client is quiet. Any goroutine may call it.
-func (c *conn) stop() { _ = c.raw.SetReadDeadline(time.Now().Add(quietFor)) }
+// stop wakes the reading goroutine, which ends the connection once its client is quiet. Any
+// goroutine may call it.
+func (c *conn) stop() { _ = c.raw.SetReadDeadline(time.Now().Add(quietPeriod)) }
 
-// kill ends the connection at once.
+// kill closes the connection immediately.
 func (c *conn) kill() {
 	c.cancel()
 	_ = c.raw.Close()
@@ -144,18 +148,18 @@ func (c *conn) serve() {
 	c.work.start()
 	close(c.replies)
 	writing.Wait()
-	c.work.settle()
+	c.work.drain()
 	c.resetTxn()
 	c.hangUp()
 }
 
-// admit finds out whether the client may send commands. If not, it tells why, and closes the
-// connection.
+// admit runs Config.Admit, and reports whether the client may send commands. If it may not, admit
+// sends the reason and closes the connection.
 func (c *conn) admit() bool {
 	if c.server.cfg.Admit == nil {
 		return true
 	}
-	_ = c.raw.SetDeadline(time.Now().Add(max(admitWithin, c.server.cfg.Timeout)))
+	_ = c.raw.SetDeadline(time.Now().Add(max(admitTimeout, c.server.cfg.Timeout)))
 	stream, access, err := c.server.cfg.Admit(c.raw)
 	if stream != nil {
 		c.stream = stream
@@ -171,16 +175,17 @@ func (c *conn) admit() bool {
 	return true
 }
 
-// hangUp closes the connection after the client had a chance to read everything.
+// hangUp closes the connection after the client has had a chance to read everything.
 func (c *conn) hangUp() {
 	if half, ok := c.stream.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
-		_ = c.raw.SetReadDeadline(time.Now().Add(lingerFor))
-		_, _ = io.Copy(io.Discard, c.stream) // ends with an error by design
+		_ = c.raw.SetReadDeadline(time.Now().Add(lingerTimeout))
+		_, _ = io.Copy(io.Discard, c.stream) // the deadline is expected to end this
 	}
 	_ = c.stream.Close()
 }
 
-// read takes commands until the client hangs up, sends QUIT or breaks the protocol.
+// read handles commands until the client closes the connection, sends QUIT or violates the
+// protocol.
 func (c *conn) read() {
 	for n := 0; n < maxUnauthenticatedCommands || c.authenticated.Load(); n++ {
 		command, err := c.in.Next()
@@ -194,7 +199,8 @@ func (c *conn) read() {
 	}
 }
 
-// reject replies to a command that could not be read. It reports whether the next one can be.
+// reject replies to a command that could not be read. It reports whether the next command can be
+// read.
 func (c *conn) reject(err error) bool {
 	c.commandSkipped()
 	_, tooLarge := errors.AsType[*resp.TooLargeError](err)
@@ -208,23 +214,24 @@ func (c *conn) reject(err error) bool {
 	default:
 		return false
 	}
-	c.txn.broken = true
+	c.txn.aborted = true
 	c.answer(r, c.commandArrived())
 	return !malformed
 }
 
-// add passes a call to the goroutine that writes. It waits while there are too many.
+// add passes a call to the writing goroutine. It blocks while too many calls are waiting.
 func (c *conn) add(k *call) {
 	c.unanswered.Add(1)
 	select {
 	case c.replies <- k:
 	default:
-		c.work.start() // or nothing would be written
+		c.work.start() // otherwise no reply would ever be written
 		c.replies <- k
 	}
 }
 
-// answer replies at once. size is memory that is already counted, and released with the reply.
+// answer queues a reply that is already complete. size is memory that has been counted, and is
+// released when the reply is written.
 func (c *conn) answer(r reply, size int64) {
 	k := &call{reply: r, size: size}
 	c.executed(k)
@@ -233,17 +240,18 @@ func (c *conn) answer(r reply, size int64) {
 
 func (c *conn) reply() reply { return reply{version: c.version} }
 
-// write sends the replies in order. Once that fails it only waits for the rest.
+// write sends the replies in order. After a write has failed, it only waits for the remaining calls
+// to finish.
 func (c *conn) write() {
-	out := bufio.NewWriter(stubborn{c})
-	patience := time.NewTimer(writeDelay)
-	defer patience.Stop()
+	out := bufio.NewWriter(deadlineWriter{c})
+	flushTimer := time.NewTimer(writeDelay)
+	defer flushTimer.Stop()
 	for k := range c.replies {
 		if k.done != nil {
-			patience.Reset(writeDelay)
+			flushTimer.Reset(writeDelay)
 			select {
 			case <-k.done:
-			case <-patience.C:
+			case <-flushTimer.C:
 				_ = out.Flush() // the error stays in out
 				<-k.done
 			}
@@ -263,11 +271,12 @@ func (c *conn) write() {
 	_ = out.Flush()
 }
 
-// stubborn is a connection whose client has writeTimeout for each piece of the replies.
-type stubborn struct{ *conn }
+// deadlineWriter writes to the connection in chunks, and gives the client writeTimeout to read
+// them.
+type deadlineWriter struct{ *conn }
 
 // Write implements io.Writer.
-func (s stubborn) Write(p []byte) (written int, err error) {
+func (s deadlineWriter) Write(p []byte) (written int, err error) {
 	err = s.stream.SetWriteDeadline(time.Now().Add(writeTimeout))
 	for err == nil && written < len(p) {
 		var n int

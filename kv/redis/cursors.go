@@ -14,7 +14,7 @@ const (
 	// maxScans and maxScanBytes bound the scans that one user can continue. Beyond them the user's
 	// least recently used scan is forgotten.
 	maxScans, maxScanBytes = 4096, 4 << 20
-	// maxAllScanBytes bounds the scans of all users. Beyond it the user with the most loses one.
+	// maxAllScanBytes bounds the scans of all users. Beyond it the user with the most loses a scan.
 	maxAllScanBytes = 64 << 20
 	// scanOverhead estimates the memory of a scan besides its keys.
 	scanOverhead = 256
@@ -44,7 +44,8 @@ type userScans struct {
 	bytes  int
 }
 
-// position is how far a scan is. The previous page can be repeated, in case its reply was lost.
+// position is the progress of a scan. The previous page can be repeated, in case its reply was
+// lost.
 type position struct {
 	scan, page           uint64
 	prefix, before, here []byte

@@ -27,12 +27,12 @@ func (t *transaction) demand() demand {
 	return d
 }
 
-// needs are the keys that the commands read, once each.
-func (t *transaction) needs() (keys [][]byte) {
+// keysRead returns the distinct keys that the commands read.
+func (t *transaction) keysRead() (keys [][]byte) {
 	seen := map[string]bool{}
 	for i := range t.queue {
 		if p := t.queue[i].plan; p != nil {
-			for _, key := range p.needs() {
+			for _, key := range p.keysRead() {
 				if !seen[string(key)] {
 					seen[string(key)] = true
 					keys = append(keys, key)
@@ -43,7 +43,7 @@ func (t *transaction) needs() (keys [][]byte) {
 	return keys
 }
 
-// creates is the size of the values that the commands may create beyond their arguments.
+// creates returns the size of the values that the commands may create beyond their arguments.
 func (t *transaction) creates() (size int) {
 	largest := map[string]int{}
 	for i := range t.queue {
@@ -57,14 +57,14 @@ func (t *transaction) creates() (size int) {
 }
 
 // batch returns the transaction as one batch of the store, or nil if it has to read before it
-// writes. A batch is preferable, because no other client can make it start again.
+// writes. A batch is preferable, because no other client can force it to be retried.
 func (t *transaction) batch() (items []client.Item) {
 	if len(t.watched) > 0 {
 		return nil
 	}
 	for i := range t.queue {
 		if p := t.queue[i].plan; p != nil {
-			if !p.joins || len(items)+len(p.items) > maxAtomic {
+			if !p.batchable || len(items)+len(p.items) > maxAtomic {
 				return nil
 			}
 			items = append(items, p.items...)
@@ -132,7 +132,7 @@ func (t *transaction) runBatch(ctx context.Context, store *client.Client, m *met
 	all.array(len(t.queue))
 	for _, q := range t.queue {
 		if all.data = append(all.data, q.reply...); q.plan != nil {
-			q.plan.answer(&all, &answer{items: res.Items[:len(q.plan.items)]})
+			q.plan.render(&all, &results{items: res.Items[:len(q.plan.items)]})
 			res.Items = res.Items[len(q.plan.items):]
 		}
 		if m.call.readOnly && len(all.data) > maxReply {
@@ -147,9 +147,9 @@ var errTooManyKeys = errors.New("the transaction has too many keys: at most 128 
 // runTxn executes the transaction as a transaction of the Go client, and returns its reply. The
 // reply is complete before the commit, so a transaction whose reply is too large has no effect.
 func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter, empty reply) (all reply, err error) {
-	needs, creates, charged := t.needs(), t.creates(), int64(0)
+	keysRead, creates, charged := t.keysRead(), t.creates(), int64(0)
 	switch {
-	case len(needs) > maxAtomic:
+	case len(keysRead) > maxAtomic:
 		return empty, errTooManyKeys
 	case creates > maxTxnValues:
 		return empty, errTxnTooLarge
@@ -165,15 +165,15 @@ func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter
 				return err
 			}
 		}
-		if len(needs) > 0 { // all in one round
-			if _, err := tx.MultiGet(needs); err != nil {
+		if len(keysRead) > 0 { // fetch all keys in one round trip
+			if _, err := tx.MultiGet(keysRead); err != nil {
 				return err
 			}
 		}
 		for i := range t.queue {
 			q := &t.queue[i]
 			if all.data = append(all.data, q.reply...); q.plan != nil {
-				if err := q.plan.inside(tx, &all); err != nil {
+				if err := q.plan.runInTxn(tx, &all); err != nil {
 					return err
 				}
 			}
@@ -199,7 +199,7 @@ func (t *transaction) run(ctx context.Context, store *client.Client, m *meter, r
 	case errors.Is(err, client.ErrConditionFailed):
 		r.data = r.version.AppendNullArray(r.data)
 	case isInvalid(err), errors.Is(err, errReplyTooLarge), errors.Is(err, errTxnTooLarge):
-		// Perhaps nobody asked for a transaction: redis-py sends pipelines as one.
+		// The user may not have asked for a transaction: redis-py sends pipelines as transactions.
 		r.outcome(err)
 		r.data = append(r.data[:len(r.data)-2], "; what need not be atomic can be sent without MULTI, by redis-py with transaction=False\r\n"...)
 	default:

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// units are the units of the options of SET.
+// units maps the TTL options of SET to their units.
 var units = map[string]time.Duration{"EX": time.Second, "PX": time.Millisecond, "EXAT": time.Second, "PXAT": time.Millisecond}
 
-// lifetime is how long a key shall live, from the argument of an option of SET.
-func lifetime(number []byte, option, command string) (ttl time.Duration, wrong string) {
+// parseTTL converts the argument of a TTL option of SET into a TTL.
+func parseTTL(number []byte, option, command string) (ttl time.Duration, errText string) {
 	n, ok := machine.Integer(number)
 	if !ok {
 		return 0, errInteger
@@ -34,13 +34,13 @@ func lifetime(number []byte, option, command string) (ttl time.Duration, wrong s
 	return ttl, ""
 }
 
-// setOptions are those of SET.
+// setOptions are the options of SET.
 type setOptions struct {
 	nx, xx, get, keep bool
 	ttl               time.Duration
 }
 
-func readSetOptions(args [][]byte) (o setOptions, wrong string) {
+func readSetOptions(args [][]byte) (o setOptions, errText string) {
 	for i := 0; i < len(args); i++ {
 		switch option := strings.ToUpper(string(args[i])); option {
 		case "NX":
@@ -55,8 +55,8 @@ func readSetOptions(args [][]byte) (o setOptions, wrong string) {
 			if i++; i == len(args) || o.ttl != 0 {
 				return o, errSyntax
 			}
-			if o.ttl, wrong = lifetime(args[i], option, "set"); wrong != "" {
-				return o, wrong
+			if o.ttl, errText = parseTTL(args[i], option, "set"); errText != "" {
+				return o, errText
 			}
 		default:
 			return o, errSyntax
@@ -70,21 +70,21 @@ func readSetOptions(args [][]byte) (o setOptions, wrong string) {
 
 func planSet(a [][]byte) (*plan, string) {
 	key, value := a[1], a[2]
-	o, wrong := readSetOptions(a[3:])
+	o, errText := readSetOptions(a[3:])
 	it := client.Item{Kind: client.KindPut, Key: key, Value: value, TTL: o.ttl, KeepTTL: o.keep}
 	switch {
-	case wrong != "":
-		return nil, wrong
+	case errText != "":
+		return nil, errText
 	case o.xx:
 		return replace(it, o.get), ""
 	case o.nx:
 		return &plan{
 			items: []client.Item{{Kind: client.KindPutIfAbsent, Key: key, Value: value, TTL: o.ttl}}, returnsValue: o.get,
-			answer: func(r *reply, a *answer) {
+			render: func(r *reply, a *results) {
 				switch {
-				case !a.refused && !o.get:
+				case !a.conditionFailed && !o.get:
 					r.ok()
-				case a.refused && o.get:
+				case a.conditionFailed && o.get:
 					r.bulk(a.items[0].Value)
 				default:
 					r.null()
@@ -106,7 +106,7 @@ func replace(it client.Item, get bool) *plan {
 			return err
 		}
 		if old != nil {
-			putInside(tx, &it)
+			putInTxn(tx, &it)
 		}
 		switch {
 		case old == nil:
@@ -120,7 +120,7 @@ func replace(it client.Item, get bool) *plan {
 	}}
 }
 
-// planTTL is TTL and PTTL.
+// planTTL plans TTL and PTTL.
 func planTTL(a [][]byte) (*plan, string) {
 	unit := time.Second
 	if strings.EqualFold(string(a[0]), "PTTL") {
@@ -139,12 +139,12 @@ func planTTL(a [][]byte) (*plan, string) {
 }
 
 var (
-	// expireLike has the option of SET that takes the same time as a command.
-	expireLike = map[string]string{"EXPIRE": "EX", "PEXPIRE": "PX", "EXPIREAT": "EXAT", "PEXPIREAT": "PXAT"}
-	expireIfs  = map[string]core.ExpireIf{"NX": core.IfNoTTL, "XX": core.IfTTL, "GT": core.IfLonger, "LT": core.IfShorter}
+	// expireUnits maps each command to the option of SET whose argument has the same meaning.
+	expireUnits = map[string]string{"EXPIRE": "EX", "PEXPIRE": "PX", "EXPIREAT": "EXAT", "PEXPIREAT": "PXAT"}
+	expireIfs   = map[string]core.ExpireIf{"NX": core.IfNoTTL, "XX": core.IfTTL, "GT": core.IfLonger, "LT": core.IfShorter}
 )
 
-func readExpireOptions(args [][]byte) (cond core.ExpireIf, wrong string) {
+func readExpireOptions(args [][]byte) (cond core.ExpireIf, errText string) {
 	for _, option := range args {
 		bit := expireIfs[strings.ToUpper(string(option))]
 		if bit == 0 {
@@ -161,45 +161,46 @@ func readExpireOptions(args [][]byte) (cond core.ExpireIf, wrong string) {
 	return cond, ""
 }
 
-// planExpire is EXPIRE and its relatives.
+// planExpire plans EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT.
 func planExpire(a [][]byte) (*plan, string) {
-	cond, wrong := readExpireOptions(a[3:])
-	if wrong != "" {
-		return nil, wrong
+	cond, errText := readExpireOptions(a[3:])
+	if errText != "" {
+		return nil, errText
 	}
-	option := expireLike[strings.ToUpper(string(a[0]))]
-	ttl, wrong := lifetime(a[2], option, string(a[0]))
+	option := expireUnits[strings.ToUpper(string(a[0]))]
+	ttl, errText := parseTTL(a[2], option, string(a[0]))
 	switch {
-	case wrong == "":
+	case errText == "":
 		return one(client.Item{Kind: client.KindExpire, Key: a[1], TTL: ttl, ExpireIf: cond}, applied)
 	case !isPast(a[2], option):
-		return nil, wrong
+		return nil, errText
 	case cond == 0:
 		return planDel(a[:2])
 	}
-	return eraseIf(a[1], kvop.ExpireIf(cond)), ""
+	return deleteIf(a[1], kvop.ExpireIf(cond)), ""
 }
 
-func applied(r *reply, it *client.ItemResult) { r.truth(it.Applied) }
+func applied(r *reply, it *client.ItemResult) { r.boolean(it.Applied) }
 
-// isPast tells whether the argument of an option of SET is a time that is over.
+// isPast reports whether the argument of a TTL option of SET denotes a time in the past.
 func isPast(number []byte, option string) bool {
 	n, ok := machine.Integer(number)
 	return ok && (n <= 0 || strings.HasSuffix(option, "AT") && n <= time.Now().UnixNano()/int64(units[option]))
 }
 
-// eraseIf is EXPIRE with options and a time that is over.
-func eraseIf(key []byte, cond kvop.ExpireIf) *plan {
+// deleteIf plans an EXPIRE with a condition and a time in the past, which deletes the key if the
+// condition holds.
+func deleteIf(key []byte, cond kvop.ExpireIf) *plan {
 	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
 		var now client.ItemResult
 		if err := read(tx, &client.Item{Key: key, ReadTTL: true}, &now); err != nil {
 			return err
 		}
-		ends := now.Found && cond.Holds(now.TTL, -1)
-		if ends {
-			tx.Erase(key)
+		expires := now.Found && cond.Holds(now.TTL, -1)
+		if expires {
+			tx.Delete(key)
 		}
-		r.truth(ends)
+		r.boolean(expires)
 		return nil
 	}}
 }
@@ -212,15 +213,15 @@ func planGetEx(a [][]byte) (*plan, string) {
 	if len(a) == 2 {
 		return planGet(a)
 	}
-	it, wrong := client.Item{Kind: client.KindExpire, Key: a[1]}, ""
+	it, errText := client.Item{Kind: client.KindExpire, Key: a[1]}, ""
 	switch option := strings.ToUpper(string(a[2])); {
 	case len(a) == 4 && units[option] != 0:
-		it.TTL, wrong = lifetime(a[3], option, "getex")
+		it.TTL, errText = parseTTL(a[3], option, "getex")
 	case len(a) != 3 || option != "PERSIST":
-		wrong = errSyntax
+		errText = errSyntax
 	}
-	if wrong != "" {
-		return nil, wrong
+	if errText != "" {
+		return nil, errText
 	}
 	return swap(it)
 }

@@ -15,7 +15,7 @@ import (
 // possible reply before it starts. A read is charged as its values arrive, and fails if they do not
 // fit.
 const (
-	// maxHeld bounds the memory of all connections. Commands that are pipelined behind others only
+	// maxHeld bounds the memory of all connections. Commands that are pipelined after others only
 	// start within half of it, so that long pipelines leave room for other clients.
 	maxHeld = 256 << 20
 	// allowance is the memory that each connection may hold even when maxHeld is used up.
@@ -160,7 +160,7 @@ func (c *conn) executed(k *call) {
 type meter struct {
 	conn *conn
 	call *call
-	// values and reply are the largest amounts that were charged for values and for the reply.
+	// values and reply are the largest amounts that have been charged for values and for the reply.
 	values, reply int64
 	// err is why the last read was not admitted.
 	err error
@@ -270,4 +270,4 @@ func (s *Server) evictStalled(now time.Duration) {
 	}
 }
 
-func (s *Server) uptime() time.Duration { return time.Since(s.begun) }
+func (s *Server) uptime() time.Duration { return time.Since(s.started) }

@@ -85,8 +85,8 @@ func TestRepeatedKeysInATransactionAreCopiedOnce(t *testing.T) {
 	err := unreachable(t, 0).store.Txn(t.Context(), func(tx *client.Tx) error {
 		tx.Put([]byte("big"), make([]byte, maxValue))
 		runtime.ReadMemStats(&before)
-		require.ErrorIs(t, mget.inside(tx, &r), errReplyTooLarge)
-		require.NoError(t, exists.inside(tx, &r))
+		require.ErrorIs(t, mget.runInTxn(tx, &r), errReplyTooLarge)
+		require.NoError(t, exists.runInTxn(tx, &r))
 		runtime.ReadMemStats(&after)
 		return rollBack
 	})

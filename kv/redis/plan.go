@@ -9,26 +9,26 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// maxAtomic is the number of operations in a transaction of the store.
+// maxAtomic is the maximum number of operations in a transaction of the store.
 const maxAtomic = 128
 
-// plan is what a command does with the store: either items, or change.
+// plan describes what a command does with the store. Either items or change is set.
 type plan struct {
-	// items are executed as one atomic batch. Conditions can only be PutIfAbsent.
+	// items are executed as one atomic batch. The only conditional kind of item is PutIfAbsent.
 	items []client.Item
-	// answer makes the reply of their results.
-	answer func(*reply, *answer)
-	// joins: the items can be part of a larger batch. They have no conditions.
-	joins bool
-	// apart: the items are reads that need not be of the same moment.
-	apart bool
+	// render builds the reply from the results of the items.
+	render func(*reply, *results)
+	// batchable is set if the items have no conditions, so that they can be part of a larger batch.
+	batchable bool
+	// nonAtomic is set if the items are gets that need not be executed atomically.
+	nonAtomic bool
 	// returnsValue is set if the items write, and the reply may contain the key's previous value.
 	returnsValue bool
 	// returnsAll is set if the items are gets, and the reply contains all their values.
 	returnsAll bool
 
-	// change reads before it writes the reply and what is to change. It may be called several
-	// times. It only returns errors of the transaction.
+	// change implements a read-modify-write command: it reads keys, writes to the transaction, and
+	// builds the reply. It may be called several times, and only returns errors of the transaction.
 	change func(*client.Tx, *reply) error
 	// reads are the keys that change reads. It writes no others.
 	reads [][]byte
@@ -47,8 +47,8 @@ type demand struct {
 	reserve int
 }
 
-// createdCopies is how often a value that a transaction creates is in memory: as the result of the
-// command, in the transaction, and in the request.
+// createdCopies is the number of copies in memory of a value that a transaction creates: as the
+// result of the command, in the transaction, and in the request.
 const createdCopies = 3
 
 func (p *plan) demand() demand {
@@ -66,16 +66,16 @@ func (p *plan) demand() demand {
 	return d
 }
 
-// answer has the results of the items of a plan.
-type answer struct {
+// results are the results of a plan's items.
+type results struct {
 	items []client.ItemResult
-	// refused: a condition did not hold, or a number could not be incremented.
-	refused bool
+	// conditionFailed is set if a condition did not hold, or if a value could not be incremented.
+	conditionFailed bool
 }
 
 // run executes the plan of a single command.
 func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply) {
-	a, err := answer{}, error(nil)
+	a, err := results{}, error(nil)
 	switch {
 	case p.change != nil:
 		began := len(r.data)
@@ -88,25 +88,25 @@ func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply
 			r.outcome(m.explain(err))
 		}
 		return
-	case p.apart:
-		a.items, err = readApart(ctx, store, m, p.items)
+	case p.nonAtomic:
+		a.items, err = readNonAtomic(ctx, store, m, p.items)
 	case p.isSingle():
 		res, err := store.Do(ctx, p.single())
-		p.answerSingle(r, &res, err)
+		p.renderSingle(r, &res, err)
 		return
 	default:
 		res := client.Result{}
 		res, err = store.Batch(ctx, p.items)
-		a = answer{items: res.Items, refused: res.ConditionFailed}
+		a = results{items: res.Items, conditionFailed: res.ConditionFailed}
 	}
 	if err != nil {
 		r.outcome(err)
 		return
 	}
-	p.answer(r, &a)
+	p.render(r, &a)
 }
 
-// isSingle tells whether the plan is a single operation.
+// isSingle reports whether the plan is a single operation.
 func (p *plan) isSingle() bool { return len(p.items) == 1 }
 
 func (p *plan) single() client.Op {
@@ -117,17 +117,17 @@ func (p *plan) single() client.Op {
 	}
 }
 
-func (p *plan) answerSingle(r *reply, res *client.Result, err error) {
+func (p *plan) renderSingle(r *reply, res *client.Result, err error) {
 	if err != nil {
 		r.outcome(err)
 		return
 	}
-	p.answer(r, &answer{items: []client.ItemResult{res.ItemResult}, refused: res.ConditionFailed})
+	p.render(r, &results{items: []client.ItemResult{res.ItemResult}, conditionFailed: res.ConditionFailed})
 }
 
-// readApart reads keys in parts, and gives up as soon as their values exceed maxRead. The values
-// are charged twice, because the reply copies them.
-func readApart(ctx context.Context, store *client.Client, m *meter, items []client.Item) ([]client.ItemResult, error) {
+// readNonAtomic reads keys in parts, and gives up as soon as their values exceed maxRead. The
+// values are charged twice, because the reply copies them.
+func readNonAtomic(ctx context.Context, store *client.Client, m *meter, items []client.Item) ([]client.ItemResult, error) {
 	var all []client.ItemResult
 	size := 0
 	ctx = m.limitReads(ctx, 2, func(bytes int) (int, error) {
@@ -158,8 +158,8 @@ func valueBytes(results []client.ItemResult) (size int) {
 	return size
 }
 
-// needs are the keys whose values the plan needs in a transaction.
-func (p *plan) needs() [][]byte {
+// keysRead returns the keys whose values the plan needs in a transaction.
+func (p *plan) keysRead() [][]byte {
 	keys := p.reads
 	for i := range p.items {
 		if p.items[i].Kind != client.KindPut {
@@ -169,16 +169,16 @@ func (p *plan) needs() [][]byte {
 	return keys
 }
 
-// inside executes the plan as part of a transaction.
-func (p *plan) inside(tx *client.Tx, r *reply) error {
+// runInTxn executes the plan as part of a transaction.
+func (p *plan) runInTxn(tx *client.Tx, r *reply) error {
 	if p.change != nil {
 		return p.change(tx, r)
 	}
-	if p.apart {
-		return p.readInside(tx, r)
+	if p.nonAtomic {
+		return p.readInTxn(tx, r)
 	}
-	a := answer{items: make([]client.ItemResult, len(p.items))}
-	for i := range p.items { // conditions are about the state before
+	a := results{items: make([]client.ItemResult, len(p.items))}
+	for i := range p.items { // conditions apply to the state before the command
 		it, now := &p.items[i], &a.items[i]
 		if it.Kind != client.KindPutIfAbsent {
 			continue
@@ -186,24 +186,24 @@ func (p *plan) inside(tx *client.Tx, r *reply) error {
 		if err := read(tx, it, now); err != nil {
 			return err
 		}
-		a.refused = a.refused || now.Found
+		a.conditionFailed = a.conditionFailed || now.Found
 	}
-	if !a.refused {
+	if !a.conditionFailed {
 		for i := range p.items {
 			if err := step(tx, &p.items[i], &a, i); err != nil {
 				return err
 			}
 		}
 	}
-	p.answer(r, &a)
+	p.render(r, &a)
 	return nil
 }
 
-// readInside executes a plan of gets as part of a transaction. A command may name the same large
+// readInTxn executes a plan of gets as part of a transaction. A command may name the same large
 // key a thousand times, so each value is copied only once, and the size of the reply is checked
 // before the reply is built (REDIS-8).
-func (p *plan) readInside(tx *client.Tx, r *reply) error {
-	a := answer{items: make([]client.ItemResult, len(p.items))}
+func (p *plan) readInTxn(tx *client.Tx, r *reply) error {
+	a := results{items: make([]client.ItemResult, len(p.items))}
 	first := make(map[string]int, len(p.items))
 	for i := range p.items {
 		it := &p.items[i]
@@ -219,16 +219,16 @@ func (p *plan) readInside(tx *client.Tx, r *reply) error {
 	if p.returnsAll && len(r.data)+valueBytes(a.items) > maxReply {
 		return errReplyTooLarge
 	}
-	p.answer(r, &a)
+	p.render(r, &a)
 	return nil
 }
 
 // step executes one item in a transaction.
-func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
+func step(tx *client.Tx, it *client.Item, a *results, i int) error {
 	now := &a.items[i]
 	switch it.Kind {
 	case client.KindPut, client.KindPutIfAbsent:
-		putInside(tx, it)
+		putInTxn(tx, it)
 		return nil
 	default:
 	}
@@ -236,14 +236,14 @@ func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
 		return err
 	}
 	switch it.Kind {
-	case client.KindErase:
+	case client.KindDelete:
 		if now.Found {
-			tx.Erase(it.Key)
+			tx.Delete(it.Key)
 		}
 	case client.KindIncrement:
 		sum, ok := machine.Sum(&machine.OpResult{Found: now.Found, Value: now.Value}, it.Delta)
 		if !ok {
-			a.refused = true
+			a.conditionFailed = true
 			return nil
 		}
 		now.Found, now.Value = true, sum
@@ -258,7 +258,7 @@ func step(tx *client.Tx, it *client.Item, a *answer, i int) error {
 	return nil
 }
 
-func putInside(tx *client.Tx, it *client.Item) {
+func putInTxn(tx *client.Tx, it *client.Item) {
 	if it.KeepTTL {
 		tx.PutKeepTTL(it.Key, it.Value)
 	} else {
@@ -266,7 +266,7 @@ func putInside(tx *client.Tx, it *client.Item) {
 	}
 }
 
-// read reads what an item needs to know of its key.
+// read reads the value of an item's key, and its TTL if the item needs that.
 func read(tx *client.Tx, it *client.Item, into *client.ItemResult) (err error) {
 	if it.ReadTTL || it.Kind == client.KindExpire {
 		if into.TTL, err = tx.TTL(it.Key); err != nil {

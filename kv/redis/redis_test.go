@@ -52,7 +52,7 @@ func FuzzPatterns(f *testing.F) {
 	f.Add([]byte("a*[b-"), []byte("abc"))
 	f.Add([]byte(`\`), []byte(`\`))
 	f.Fuzz(func(t *testing.T, pattern, key []byte) {
-		if matches(pattern, key) && !bytes.HasPrefix(key, literal(pattern)) {
+		if matches(pattern, key) && !bytes.HasPrefix(key, literalPrefix(pattern)) {
 			t.Fatalf("%q matches %q", pattern, key)
 		}
 	})
@@ -147,7 +147,7 @@ func TestCommandsGiveTheirMemoryBack(t *testing.T) {
 }
 
 // REDIS-7: clients that do not log in keep nobody out, and cannot send commands without end.
-func TestStrangersGiveWay(t *testing.T) {
+func TestUnauthenticatedClientsAreEvicted(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s, err := Start(Config{

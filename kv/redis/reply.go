@@ -12,7 +12,7 @@ import (
 // bulkOverhead bounds the framing of a string in a reply.
 const bulkOverhead = 16
 
-// reply is the reply to one command, as it is sent.
+// reply is the encoded reply to one command.
 type reply struct {
 	data    []byte
 	version resp.Version
@@ -34,7 +34,7 @@ func (r *reply) bulk(data []byte) {
 
 func (r *reply) isUnavailable() bool { return bytes.HasPrefix(r.data, []byte("-"+unavailable)) }
 
-func (r *reply) truth(is bool) {
+func (r *reply) boolean(is bool) {
 	if is {
 		r.number(1)
 	} else {
@@ -42,7 +42,7 @@ func (r *reply) truth(is bool) {
 	}
 }
 
-// value is a value, or null for a key that does not exist.
+// value appends a value, or null for a key that does not exist.
 func (r *reply) value(it *client.ItemResult) {
 	if it.Found {
 		r.bulk(it.Value)
@@ -51,7 +51,7 @@ func (r *reply) value(it *client.ItemResult) {
 	}
 }
 
-// outcome is the reply for an operation that did not end OK (REDIS-2).
+// outcome appends the error reply for an operation that did not succeed (REDIS-2).
 func (r *reply) outcome(err error) {
 	var e *client.Error
 	errors.As(err, &e)
@@ -69,7 +69,7 @@ func (r *reply) outcome(err error) {
 	}
 }
 
-// reason leaves out what the Go client says to its own users.
+// reason returns the cause of an error, without the text that the Go client adds for its own users.
 func reason(e *client.Error) string { return strings.TrimPrefix(e.Cause.Error(), "holdfast: ") }
 
 // unavailable begins the reply to a command that failed for a temporary reason.

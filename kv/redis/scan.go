@@ -19,15 +19,15 @@ const (
 	maxPattern = 1024
 )
 
-// scanOptions are those of SCAN.
+// scanOptions are the options of SCAN.
 type scanOptions struct {
 	pattern []byte
 	count   int
-	// none: no key has the wanted type.
+	// none is set if TYPE names a type that no key has.
 	none bool
 }
 
-func readScanOptions(args [][]byte) (o scanOptions, wrong string) {
+func readScanOptions(args [][]byte) (o scanOptions, errText string) {
 	o.count = defaultCount
 	if len(args)%2 != 0 {
 		return o, errSyntax
@@ -54,20 +54,20 @@ func readScanOptions(args [][]byte) (o scanOptions, wrong string) {
 	return o, ""
 }
 
-// scan returns a page of the keys.
+// scan implements SCAN, which returns one page of keys.
 func (c *conn) scan(a [][]byte, r *reply) {
 	number, err := strconv.ParseUint(string(a[1]), 10, 64)
 	if err != nil {
 		r.fail("ERR invalid cursor")
 		return
 	}
-	o, wrong := readScanOptions(a[2:])
-	prefix, user := literal(o.pattern), c.access.identity()
-	if wrong == "" {
-		wrong = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(prefix) })
+	o, errText := readScanOptions(a[2:])
+	prefix, user := literalPrefix(o.pattern), c.access.identity()
+	if errText == "" {
+		errText = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(prefix) })
 	}
-	if wrong != "" {
-		r.fail(wrong)
+	if errText != "" {
+		r.fail(errText)
 		return
 	}
 	cursor, err := c.server.cursors.find(user, number, prefix)
@@ -92,16 +92,16 @@ type scanPage struct {
 	next  []byte
 }
 
-// readPage looks at COUNT keys or more, in as many partitions as needed.
+// readPage examines at least COUNT keys, in as many partitions as needed.
 func (c *conn) readPage(o *scanOptions, cursor []byte) (page scanPage, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
 	defer cancel()
-	c.work.settle()
+	c.work.drain()
 	m := &meter{conn: c, call: &call{}}
 	defer func() { c.hold(-m.call.working) }()
 	page.next = cursor
 	for seen := 0; seen < o.count && len(page.keys.data) < maxPageBytes; {
-		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literal(o.pattern), Limit: o.count - seen, Cursor: page.next})
+		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literalPrefix(o.pattern), Limit: o.count - seen, Cursor: page.next})
 		if err != nil {
 			return scanPage{}, err
 		}
@@ -122,16 +122,16 @@ func (c *conn) readPage(o *scanOptions, cursor []byte) (page scanPage, err error
 	return page, nil
 }
 
-// literal is the part of a pattern before the first special character.
-func literal(pattern []byte) []byte {
+// literalPrefix returns the part of a pattern before the first special character.
+func literalPrefix(pattern []byte) []byte {
 	if i := bytes.IndexAny(pattern, `*?[\`); i >= 0 {
 		return pattern[:i]
 	}
 	return pattern
 }
 
-// matches tells whether a key matches a pattern of Redis: * is any text, ? one byte, [a-c] and [^a]
-// one of several, and \ takes the next character as it is.
+// matches reports whether a key matches a Redis glob pattern: * matches any text, ? matches one
+// byte, [a-c] and [^a] match one byte of a class, and \ escapes the next character.
 func matches(pattern, key []byte) bool {
 	p, k, star, from := 0, 0, -1, 0
 	for k < len(key) {
@@ -149,13 +149,13 @@ func matches(pattern, key []byte) bool {
 		if star < 0 {
 			return false
 		}
-		from++ // the last star takes one more
+		from++ // the last star consumes one more byte
 		p, k = star, from
 	}
 	return len(bytes.Trim(pattern[p:], "*")) == 0
 }
 
-// matchByte compares a byte with the beginning of a pattern, of which it takes n bytes.
+// matchByte matches a byte against the first element of a pattern, whose length is n.
 func matchByte(pattern []byte, b byte) (n int, ok bool) {
 	switch {
 	case pattern[0] == '?':

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// maxWorking bounds the units of a connection that are worked on at the same time.
+	// maxWorking bounds the units of a connection that are executed concurrently.
 	maxWorking = 64
-	// maxJoined bounds the operations of one unit, below the 128 of a batch.
-	maxJoined = 64
+	// maxBatched bounds the operations of one unit, below the 128 of a batch.
+	maxBatched = 64
 	// maxReading bounds the weight of a connection's commands whose values have not arrived. A
 	// command weighs as much as the keys that it reads, up to maxWeight.
 	maxReading, maxWeight = 64, 8
@@ -21,9 +21,10 @@ const (
 	maxIdleKeys = 128
 )
 
-// schedule orders the work of one connection: commands on the same key take effect one after the
-// other, others at the same time (REDIS-3). Commands on one key that arrive together are joined
-// into one atomic batch, which has the same effect and takes as long as a single one.
+// schedule orders the execution of one connection's commands: commands on the same key take effect
+// one after the other, and all others concurrently (REDIS-3). Commands on one key that arrive
+// together are combined into one atomic batch, which has the same effect and takes as long as a
+// single command.
 type schedule struct {
 	conn *conn
 	// mu guards last and grown.
@@ -34,27 +35,29 @@ type schedule struct {
 	grown bool
 	// reading is the weight of the calls that have not been executed.
 	reading atomic.Int64
-	// expected is the memory that a read is expected to need, judging by the previous ones.
+	// expected is the memory that a read is expected to need, estimated from the previous reads.
 	expected atomic.Int64
 	// failing is set if the cluster was unavailable for the most recent read.
 	failing atomic.Bool
 	// received is when commands last arrived.
 	received time.Time
-	// ready are the units that have not begun. Their commands have arrived, but more may follow.
+	// ready are the units that have not been started. Their commands have arrived, but more
+	// commands may be added to them.
 	ready []*unit
-	// slots has room for the units that are worked on.
+	// slots has an element for each unit that is being executed.
 	slots chan struct{}
 }
 
-// unit is work for one command, or for several that are joined.
+// unit is the execution of one command, or of several commands that are batched.
 type unit struct {
 	calls []*call
 	plans []*plan
-	// whole is the work if there are no plans.
-	whole func(context.Context, *meter, *reply)
-	keys  [][]byte
-	items int
-	// open: more commands may join. Only the reading goroutine looks at it and at items.
+	// runExec is set instead of plans for a unit that executes EXEC.
+	runExec func(context.Context, *meter, *reply)
+	keys    [][]byte
+	items   int
+	// open is set while more commands may be added. Only the reading goroutine uses this field and
+	// items.
 	open     bool
 	after    []*unit
 	deadline time.Time
@@ -82,8 +85,9 @@ func (s *schedule) admit(k *call, d demand) bool {
 	return true
 }
 
-// executed learns from a call that has its reply and read the given size of values, and updates its
-// memory. The expectation rises at once and falls quickly, but not because of an outage.
+// executed is called when a call has its reply, with the size of the values that it read. It
+// updates the call's memory and the estimate for later reads. The estimate rises immediately and
+// falls quickly, but does not fall because of an outage.
 func (s *schedule) executed(k *call, values int) {
 	if k.weight > 0 {
 		expected := s.expected.Load()
@@ -96,20 +100,20 @@ func (s *schedule) executed(k *call, values int) {
 	s.conn.executed(k)
 }
 
-// plan adds the work of a command on keys.
+// plan schedules a command on keys.
 func (s *schedule) plan(k *call, keys [][]byte, p *plan) {
-	joins := p.joins && len(keys) == 1
-	if joins {
+	batchable := p.batchable && len(keys) == 1
+	if batchable {
 		s.mu.Lock()
 		u := s.last[string(keys[0])]
 		s.mu.Unlock()
-		if u != nil && u.open && u.items+len(p.items) <= maxJoined {
+		if u != nil && u.open && u.items+len(p.items) <= maxBatched {
 			u.calls, u.plans, u.items = append(u.calls, k), append(u.plans, p), u.items+len(p.items)
 			k.done = u.done
 			return
 		}
 	}
-	s.add(k, keys, &unit{plans: []*plan{p}, items: len(p.items), open: joins})
+	s.add(k, keys, &unit{plans: []*plan{p}, items: len(p.items), open: batchable})
 }
 
 func (s *schedule) add(k *call, keys [][]byte, u *unit) {
@@ -127,9 +131,9 @@ func (s *schedule) add(k *call, keys [][]byte, u *unit) {
 	s.grown = s.grown || len(s.last) > maxIdleKeys
 }
 
-// deadline is when a command that was just admitted times out. Its wait for admission only counts
-// during an outage, so that a long pipeline then fails together instead of a few commands at a
-// time.
+// deadline returns when a command that was just admitted times out. Its wait for admission only
+// counts during an outage, so that a long pipeline then fails together instead of a few commands at
+// a time.
 func (s *schedule) deadline() time.Time {
 	if s.failing.Load() {
 		return s.received.Add(s.conn.server.cfg.Timeout)
@@ -151,8 +155,8 @@ func (s *schedule) forget(u *unit) {
 	}
 }
 
-// start begins all work that is ready. It waits while there is too much. What a unit waits for has
-// begun before, so that there is always one that can end.
+// start starts all units that are ready, and blocks while too many are running. A unit only depends
+// on units that were started before it, so some unit can always finish.
 func (s *schedule) start() {
 	for i, u := range s.ready {
 		s.ready[i], u.open = nil, false
@@ -166,8 +170,8 @@ func (s *schedule) start() {
 	s.ready = s.ready[:0]
 }
 
-// settle begins all work and waits for its end.
-func (s *schedule) settle() {
+// drain starts all units that are ready, and waits until all units have finished.
+func (s *schedule) drain() {
 	s.start()
 	for range cap(s.slots) {
 		s.slots <- struct{}{}
@@ -177,12 +181,12 @@ func (s *schedule) settle() {
 	}
 }
 
-// send does the work of a single operation, without a goroutine. That is the usual case, and takes
-// half the processor time of run.
+// send executes a unit with a single operation, without a goroutine. That is the common case, and
+// takes half the CPU time of run.
 func (s *schedule) send(u *unit) {
 	p, r := u.plans[0], &u.calls[0].reply
 	s.conn.server.store.Go(p.single(), max(time.Until(u.deadline), 1), func(res client.Result, err error) {
-		p.answerSingle(r, &res, err)
+		p.renderSingle(r, &res, err)
 		s.executed(u.calls[0], len(res.Value))
 		s.end(u)
 	})
@@ -194,12 +198,12 @@ func (s *schedule) run(u *unit) {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), u.deadline)
 	defer cancel()
-	if u.whole != nil {
+	if u.runExec != nil {
 		k := u.calls[0]
 		m := &meter{conn: s.conn, call: k}
-		u.whole(ctx, m, &k.reply)
+		u.runExec(ctx, m, &k.reply)
 		s.executed(k, int(m.values))
-	} else if len(u.plans) == 1 || !s.together(ctx, u) {
+	} else if len(u.plans) == 1 || !s.runAsBatch(ctx, u) {
 		for i, k := range u.calls {
 			m := &meter{conn: s.conn, call: k}
 			u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
@@ -215,15 +219,15 @@ func (s *schedule) end(u *unit) {
 	}
 	s.forget(u)
 	// Later units still refer to this one while they wait.
-	u.calls, u.plans, u.whole, u.keys, u.after = nil, nil, nil, nil, nil
+	u.calls, u.plans, u.runExec, u.keys, u.after = nil, nil, nil, nil, nil
 	close(u.done)
 	<-s.slots
 	s.conn.signalProgress()
 }
 
-// together executes joined commands as one batch. It returns false, and has changed nothing, if one
-// of them is impossible: then each must get its own answer.
-func (s *schedule) together(ctx context.Context, u *unit) bool {
+// runAsBatch executes the commands of a unit as one batch. It returns false, and has changed
+// nothing, if one of them cannot succeed. Each command must then be executed on its own.
+func (s *schedule) runAsBatch(ctx context.Context, u *unit) bool {
 	items := make([]client.Item, 0, u.items)
 	for _, p := range u.plans {
 		items = append(items, p.items...)
@@ -233,12 +237,12 @@ func (s *schedule) together(ctx context.Context, u *unit) bool {
 		return false
 	}
 	for i, p := range u.plans {
-		var a answer
+		var a results
 		if err != nil {
 			u.calls[i].reply.outcome(err)
 		} else {
 			a.items, res.Items = res.Items[:len(p.items)], res.Items[len(p.items):]
-			p.answer(&u.calls[i].reply, &a)
+			p.render(&u.calls[i].reply, &a)
 		}
 		s.executed(u.calls[i], valueBytes(a.items))
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// defaultTimeout is less than the 2 s after which the first clients give up.
+	// defaultTimeout is less than the 2 s after which some client libraries give up.
 	defaultTimeout  = 1500 * time.Millisecond
 	defaultMaxConns = 1024
-	// admitWithin is the time for Config.Admit.
-	admitWithin = 5 * time.Second
-	// acceptPause follows a failed accept, such as for want of file descriptors.
+	// admitTimeout bounds the duration of Config.Admit.
+	admitTimeout = 5 * time.Second
+	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
 	acceptPause = 100 * time.Millisecond
 )
 
@@ -28,21 +28,21 @@ const (
 type Config struct {
 	// Listener accepts the connections. The Server closes it.
 	Listener net.Listener
-	// Admit does what precedes the first command, such as a handshake. If it refuses the client,
-	// the error is the reply, on the connection that it returns with it, if any. nil admits
-	// everybody.
+	// Admit runs before the first command, for example to perform a TLS handshake. If it rejects
+	// the client, its error is sent as the reply on the connection that it returns, if any. With
+	// nil, all clients are trusted.
 	Admit func(net.Conn) (net.Conn, Access, error)
-	// Guard judges the callers that Admit returns; nil without that.
+	// Guard authorizes the commands of the clients that Admit returns. It is nil if Admit is.
 	Guard *auth.Guard
 	// Client says how to reach the cluster. Its timeouts are replaced.
 	Client client.Config
-	// Version is that of the program, for INFO.
+	// Version is the version of Holdfast that INFO reports.
 	Version string
 	// MaxConns bounds the connections (1024).
 	MaxConns int
-	// Timeout is the time in which each command is answered (1.5 s).
+	// Timeout is the time within which each command gets a reply (1.5 s).
 	Timeout time.Duration
-	// AttemptTimeout is how long a request to a node may stay unanswered before it is repeated (a
+	// AttemptTimeout is how long a request to a node may stay unanswered before it is retried (a
 	// third of Timeout, at most 1 s).
 	AttemptTimeout time.Duration
 	Logger         *slog.Logger
@@ -52,17 +52,17 @@ type Config struct {
 type Server struct {
 	cfg     Config
 	store   *client.Client
-	begun   time.Time
+	started time.Time
 	cursors cursors
 	// held is the memory of all connections.
 	held atomic.Int64
-	// stopping: no more commands are executed.
+	// stopping is set when no more commands are executed.
 	stopping atomic.Bool
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
 	lastID int64
-	ended  bool
+	closed bool
 	// ending is closed when no more connections are accepted.
 	ending  chan struct{}
 	running sync.WaitGroup
@@ -78,7 +78,7 @@ func Start(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("redis: %w", err)
 	}
-	s := &Server{cfg: cfg, store: store, begun: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
+	s := &Server{cfg: cfg, store: store, started: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)
 	return s, nil
@@ -87,17 +87,18 @@ func Start(cfg Config) (*Server, error) {
 // Addr is the address that clients connect to.
 func (s *Server) Addr() string { return s.cfg.Listener.Addr().String() }
 
-// Stop ends the server after it has answered all commands (REDIS-6). That takes at most
-// Config.Timeout and lingerFor twice, for clients that go on sending or do not hang up.
+// Stop stops the server after it has replied to all commands (REDIS-6). That takes at most
+// Config.Timeout plus twice lingerTimeout, for clients that keep sending or do not close their
+// connection.
 func (s *Server) Stop() {
 	s.stopping.Store(true)
 	s.end((*conn).stop)
-	defer time.AfterFunc(s.cfg.Timeout+3*lingerFor, func() { s.end((*conn).kill) }).Stop()
+	defer time.AfterFunc(s.cfg.Timeout+3*lingerTimeout, func() { s.end((*conn).kill) }).Stop()
 	s.running.Wait()
 	_ = s.store.Close() // it returns no error
 }
 
-// Kill ends the server like a crash: commands get no answers.
+// Kill stops the server as a crash would: pending commands get no reply.
 func (s *Server) Kill() {
 	s.end((*conn).kill)
 	_ = s.store.Close()
@@ -107,14 +108,14 @@ func (s *Server) Kill() {
 func (s *Server) end(each func(*conn)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.ended {
-		s.ended = true
+	if !s.closed {
+		s.closed = true
 		close(s.ending)
 	}
 	for c := range s.conns {
 		each(c)
 	}
-	_ = s.cfg.Listener.Close() // accept ends with it
+	_ = s.cfg.Listener.Close() // this ends accept
 }
 
 func (s *Server) accept() {
@@ -133,12 +134,12 @@ func (s *Server) accept() {
 	}
 }
 
-// add serves a connection, or refuses it.
+// add serves a connection, or rejects it if there are too many.
 func (s *Server) add(raw net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.ended || len(s.conns) >= s.cfg.MaxConns && !s.evictUnauthenticated() {
-		// A new connection has room for so little, so this does not wait.
+	if s.closed || len(s.conns) >= s.cfg.MaxConns && !s.evictUnauthenticated() {
+		// The send buffer of a new connection has room for this reply, so the write does not block.
 		_ = raw.SetWriteDeadline(time.Now().Add(time.Second))
 		_, _ = raw.Write([]byte("-ERR max number of clients reached\r\n"))
 		_ = raw.Close()
@@ -155,8 +156,8 @@ func (s *Server) add(raw net.Conn) {
 	})
 }
 
-// evictUnauthenticated disconnects the oldest client that has not proven who it is, so that such
-// clients keep nobody out. The caller holds mu.
+// evictUnauthenticated disconnects the oldest unauthenticated client, so that such clients cannot
+// lock others out. It reports whether there was one. The caller holds mu.
 func (s *Server) evictUnauthenticated() bool {
 	var oldest *conn
 	for c := range s.conns {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-// imitated is the version of Redis whose commands these are like. Valkey names the same.
-const imitated = "7.2.4"
+// redisVersion is the version of Redis that this package imitates. Valkey reports the same version.
+const redisVersion = "7.2.4"
 
 func (c *conn) ping(a [][]byte, r *reply) {
 	switch len(a) {
@@ -37,7 +37,7 @@ func (c *conn) selectDB(a [][]byte, r *reply) {
 	}
 }
 
-// hello chooses the version of the protocol: HELLO [2|3 [AUTH user password] [SETNAME name]].
+// hello selects the protocol version: HELLO [2|3 [AUTH user password] [SETNAME name]].
 func (c *conn) hello(a [][]byte, r *reply) {
 	version, name := c.version, c.name
 	if len(a) > 1 {
@@ -63,8 +63,8 @@ func (c *conn) hello(a [][]byte, r *reply) {
 		}
 	}
 	if login != nil {
-		if wrong := c.login(string(login[0]), login[1]); wrong != "" {
-			r.fail(wrong)
+		if errText := c.login(string(login[0]), login[1]); errText != "" {
+			r.fail(errText)
 			return
 		}
 	}
@@ -74,7 +74,7 @@ func (c *conn) hello(a [][]byte, r *reply) {
 	}
 	c.version, c.name, r.version = version, name, version
 	r.data = version.AppendMap(r.data, 7)
-	for _, field := range [][2]string{{"server", "redis"}, {"version", imitated}, {"mode", "standalone"}, {"role", "master"}} {
+	for _, field := range [][2]string{{"server", "redis"}, {"version", redisVersion}, {"mode", "standalone"}, {"role", "master"}} {
 		r.bulk([]byte(field[0]))
 		r.bulk([]byte(field[1]))
 	}
@@ -86,13 +86,13 @@ func (c *conn) hello(a [][]byte, r *reply) {
 	r.array(0)
 }
 
-// isName tells whether a client may have a name.
+// isName reports whether name is a valid name for a client.
 func isName(name []byte) bool {
 	return len(name) <= 256 && !slices.ContainsFunc(name, func(b byte) bool { return b < '!' || b > '~' })
 }
 
-// client knows the subcommands that clients send at their start. Others must fail: a client that
-// could turn on TRACKING would trust its cache.
+// client implements the subcommands of CLIENT that libraries send when they connect. All others
+// must fail: a library that could enable TRACKING would trust its cache.
 func (c *conn) client(a [][]byte, r *reply) {
 	switch sub := strings.ToUpper(string(a[1])); {
 	case sub == "ID" && len(a) == 2:
@@ -107,7 +107,7 @@ func (c *conn) client(a [][]byte, r *reply) {
 		c.name = string(a[2])
 		r.ok()
 	case sub == "SETINFO" && len(a) == 4:
-		r.ok() // it only is for lists of clients
+		r.ok() // the information would only appear in CLIENT LIST
 	default:
 		r.fail(unknownSub("CLIENT", a[1]))
 	}
@@ -117,7 +117,7 @@ func unknownSub(command string, sub []byte) string {
 	return fmt.Sprintf("ERR unknown subcommand or wrong number of arguments for '%s %.64s'", command, sub)
 }
 
-// settings are those that tools ask for.
+// settings are the configuration parameters that tools ask for.
 var settings = [][2]string{{"save", ""}, {"appendonly", "yes"}}
 
 func (c *conn) config(a [][]byte, r *reply) {
@@ -141,11 +141,11 @@ func (c *conn) config(a [][]byte, r *reply) {
 func (c *conn) info(_ [][]byte, r *reply) {
 	r.bulk(fmt.Appendf(nil, "# Server\r\nredis_version:%s\r\nserver_name:holdfast\r\nholdfast_version:%s\r\nredis_mode:standalone\r\nuptime_in_seconds:%d\r\n\r\n"+
 		"# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n\r\n# Persistence\r\nloading:0\r\n\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n",
-		imitated, c.server.cfg.Version, int(time.Since(c.server.begun).Seconds()), c.server.clients(), c.server.cfg.MaxConns))
+		redisVersion, c.server.cfg.Version, int(time.Since(c.server.started).Seconds()), c.server.clients(), c.server.cfg.MaxConns))
 }
 
-// describe is COMMAND, with the subcommands COUNT and INFO. redis-cli has its own help if DOCS
-// fails.
+// describe implements COMMAND, with the subcommands COUNT and INFO. redis-cli falls back to its
+// built-in help if DOCS fails.
 func (c *conn) describe(a [][]byte, r *reply) {
 	sub := ""
 	if len(a) > 1 {

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// maxValue is the store's limit.
+	// maxValue is the store's limit on the size of a value.
 	maxValue = 1 << 20
-	// maxKeys bounds the keys of commands that need no common moment.
+	// maxKeys bounds the keys of commands that need not be atomic.
 	maxKeys = 1024
 
 	errSyntax   = "ERR syntax error"
@@ -22,11 +22,11 @@ const (
 	errLength   = "ERR string exceeds maximum allowed size (1048576 bytes)"
 )
 
-// one is the plan of a command for a single item.
-func one(it client.Item, tell func(*reply, *client.ItemResult)) (*plan, string) {
+// one returns the plan of a command with a single item.
+func one(it client.Item, render func(*reply, *client.ItemResult)) (*plan, string) {
 	return &plan{
-		items: []client.Item{it}, joins: true,
-		answer: func(r *reply, a *answer) { tell(r, &a.items[0]) },
+		items: []client.Item{it}, batchable: true,
+		render: func(r *reply, a *results) { render(r, &a.items[0]) },
 	}, ""
 }
 
@@ -54,11 +54,12 @@ func planGetRange(a [][]byte) (*plan, string) {
 	if !ok || !ok2 {
 		return nil, errInteger
 	}
-	return one(client.Item{Kind: client.KindGet, Key: a[1]}, func(r *reply, it *client.ItemResult) { r.bulk(between(it.Value, from, to)) })
+	return one(client.Item{Kind: client.KindGet, Key: a[1]}, func(r *reply, it *client.ItemResult) { r.bulk(substring(it.Value, from, to)) })
 }
 
-// between is a part of a value, with both ends. Negative positions count from the end.
-func between(value []byte, from, to int64) []byte {
+// substring returns the bytes of a value from one position to another, both inclusive. Negative
+// positions count from the end.
+func substring(value []byte, from, to int64) []byte {
 	size := int64(len(value))
 	if from < 0 {
 		from = max(from+size, 0)
@@ -72,12 +73,12 @@ func between(value []byte, from, to int64) []byte {
 	return value[from : to+1]
 }
 
-// planMany is MGET and EXISTS.
-func planMany(a [][]byte, tell func(*reply, *answer)) (*plan, string) {
+// planMany plans MGET and EXISTS.
+func planMany(a [][]byte, render func(*reply, *results)) (*plan, string) {
 	if len(a)-1 > maxKeys {
 		return nil, "ERR too many keys: at most 1024 can be read at once"
 	}
-	p := &plan{apart: len(a) > 2, answer: tell, joins: len(a) == 2}
+	p := &plan{nonAtomic: len(a) > 2, render: render, batchable: len(a) == 2}
 	for _, key := range a[1:] {
 		p.items = append(p.items, client.Item{Kind: client.KindGet, Key: key})
 	}
@@ -85,7 +86,7 @@ func planMany(a [][]byte, tell func(*reply, *answer)) (*plan, string) {
 }
 
 func planMGet(a [][]byte) (*plan, string) {
-	p, wrong := planMany(a, func(r *reply, a *answer) {
+	p, errText := planMany(a, func(r *reply, a *results) {
 		r.data = slices.Grow(r.data, valueBytes(a.items)+bulkOverhead*(len(a.items)+1))
 		r.array(len(a.items))
 		for i := range a.items {
@@ -95,12 +96,12 @@ func planMGet(a [][]byte) (*plan, string) {
 	if p != nil {
 		p.returnsAll = true
 	}
-	return p, wrong
+	return p, errText
 }
 
 func planExists(a [][]byte) (*plan, string) { return planMany(a, countFound) }
 
-func countFound(r *reply, a *answer) {
+func countFound(r *reply, a *results) {
 	n := 0
 	for i := range a.items {
 		if a.items[i].Found {
@@ -111,12 +112,12 @@ func countFound(r *reply, a *answer) {
 }
 
 func planDel(a [][]byte) (*plan, string) {
-	p := &plan{answer: countFound, joins: len(a) == 2}
+	p := &plan{render: countFound, batchable: len(a) == 2}
 	seen := make(map[string]bool, len(a))
 	for _, key := range a[1:] {
 		if !seen[string(key)] {
 			seen[string(key)] = true
-			p.items = append(p.items, client.Item{Kind: client.KindErase, Key: key})
+			p.items = append(p.items, client.Item{Kind: client.KindDelete, Key: key})
 		}
 	}
 	if len(p.items) > maxAtomic {
@@ -125,59 +126,59 @@ func planDel(a [][]byte) (*plan, string) {
 	return p, ""
 }
 
-// put is a plan that writes a value and replies OK.
+// put returns a plan that writes a value and replies OK.
 func put(it client.Item) (*plan, string) {
 	return one(it, func(r *reply, _ *client.ItemResult) { r.ok() })
 }
 
-// swap is a plan that returns the value and then changes the key.
+// swap returns a plan that reads the value for the reply and then changes the key.
 func swap(it client.Item) (*plan, string) {
 	return &plan{
-		items: []client.Item{{Kind: client.KindGet, Key: it.Key}, it}, joins: true, returnsValue: true,
-		answer: func(r *reply, a *answer) { r.value(&a.items[0]) },
+		items: []client.Item{{Kind: client.KindGet, Key: it.Key}, it}, batchable: true, returnsValue: true,
+		render: func(r *reply, a *results) { r.value(&a.items[0]) },
 	}, ""
 }
 
 func planGetDel(a [][]byte) (*plan, string) {
-	return swap(client.Item{Kind: client.KindErase, Key: a[1]})
+	return swap(client.Item{Kind: client.KindDelete, Key: a[1]})
 }
 
 func planGetSet(a [][]byte) (*plan, string) {
 	return swap(client.Item{Kind: client.KindPut, Key: a[1], Value: a[2]})
 }
 
-// planSetFor is SETEX and PSETEX.
-func planSetFor(a [][]byte) (*plan, string) {
+// planSetEx plans SETEX and PSETEX.
+func planSetEx(a [][]byte) (*plan, string) {
 	option := "EX"
 	if strings.EqualFold(string(a[0]), "PSETEX") {
 		option = "PX"
 	}
-	ttl, wrong := lifetime(a[2], option, string(a[0]))
-	if wrong != "" {
-		return nil, wrong
+	ttl, errText := parseTTL(a[2], option, string(a[0]))
+	if errText != "" {
+		return nil, errText
 	}
 	return put(client.Item{Kind: client.KindPut, Key: a[1], Value: a[3], TTL: ttl})
 }
 
-func planSetNX(a [][]byte) (*plan, string) { return unlessThere(a[1:]) }
+func planSetNX(a [][]byte) (*plan, string) { return putAllIfAbsent(a[1:]) }
 
 func planMSetNX(a [][]byte) (*plan, string) {
 	if len(a)%2 == 0 {
 		return nil, wrongArity("msetnx")
 	}
-	return unlessThere(a[1:])
+	return putAllIfAbsent(a[1:])
 }
 
-// unlessThere writes pairs if none of the keys exists.
-func unlessThere(pairs [][]byte) (*plan, string) {
-	p, wrong := putAll(pairs)
-	if wrong != "" {
-		return nil, wrong
+// putAllIfAbsent returns a plan that writes pairs if none of the keys exists.
+func putAllIfAbsent(pairs [][]byte) (*plan, string) {
+	p, errText := putAll(pairs)
+	if errText != "" {
+		return nil, errText
 	}
 	for i := range p.items {
 		p.items[i].Kind = client.KindPutIfAbsent
 	}
-	p.joins, p.answer = false, func(r *reply, a *answer) { r.truth(!a.refused) }
+	p.batchable, p.render = false, func(r *reply, a *results) { r.boolean(!a.conditionFailed) }
 	return p, ""
 }
 
@@ -192,7 +193,7 @@ func putAll(pairs [][]byte) (*plan, string) {
 	if len(pairs)/2 > maxAtomic {
 		return nil, errKeys
 	}
-	p := &plan{joins: true, answer: func(r *reply, _ *answer) { r.ok() }}
+	p := &plan{batchable: true, render: func(r *reply, _ *results) { r.ok() }}
 	for i := 0; i < len(pairs); i += 2 {
 		p.items = append(p.items, client.Item{Kind: client.KindPut, Key: pairs[i], Value: pairs[i+1]})
 	}
@@ -216,7 +217,7 @@ func planSetRange(a [][]byte) (*plan, string) {
 	case offset < 0:
 		return nil, "ERR offset is out of range"
 	}
-	p, wrong := edit(a[1], func(old []byte) ([]byte, string) {
+	p, errText := edit(a[1], func(old []byte) ([]byte, string) {
 		end := offset + int64(len(a[3]))
 		switch {
 		case len(a[3]) == 0:
@@ -232,20 +233,20 @@ func planSetRange(a [][]byte) (*plan, string) {
 	if offset <= maxValue {
 		p.creates = int(offset)
 	}
-	return p, wrong
+	return p, errText
 }
 
-// edit is a plan that changes a value and replies with its new length. The function gets nil for a
-// missing key, and returns what it got to change nothing.
-func edit(key []byte, f func(old []byte) (changed []byte, wrong string)) (*plan, string) {
+// edit returns a plan that changes a value and replies with its new length. f receives nil for a
+// missing key, and returns its argument to leave the key unchanged.
+func edit(key []byte, f func(old []byte) (changed []byte, errText string)) (*plan, string) {
 	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
 		old, err := tx.Get(key)
 		if err != nil {
 			return err
 		}
-		changed, wrong := f(old)
-		if wrong != "" {
-			r.fail(wrong)
+		changed, errText := f(old)
+		if errText != "" {
+			r.fail(errText)
 			return nil
 		}
 		if changed != nil && (old == nil || !bytes.Equal(old, changed)) {
@@ -256,16 +257,16 @@ func edit(key []byte, f func(old []byte) (changed []byte, wrong string)) (*plan,
 	}}, ""
 }
 
-// counter is the plan of INCR and its relatives.
+// counter returns the plan of INCR, DECR, INCRBY and DECRBY.
 func counter(key []byte, delta int64) (*plan, string) {
 	return &plan{
-		items: []client.Item{{Kind: client.KindIncrement, Key: key, Delta: delta, KeepTTL: true}}, joins: true,
-		answer: func(r *reply, a *answer) {
+		items: []client.Item{{Kind: client.KindIncrement, Key: key, Delta: delta, KeepTTL: true}}, batchable: true,
+		render: func(r *reply, a *results) {
 			n, ok := machine.Integer(a.items[0].Value)
 			switch {
 			case !ok:
 				r.fail(errInteger)
-			case a.refused:
+			case a.conditionFailed:
 				r.fail(errOverflow)
 			default:
 				r.number(n)

@@ -16,20 +16,21 @@ const (
 	maxQueuedMemory = 2 * maxQueuedBytes
 )
 
-// transaction is what a connection has watched, and the commands since MULTI.
+// transaction holds the keys that a connection watches, and the commands that it has queued since
+// MULTI.
 type transaction struct {
 	open bool
-	// broken: a command was refused, so EXEC must be.
-	broken bool
-	queue  []queued
+	// aborted is set if a command was rejected, so that EXEC must fail.
+	aborted bool
+	queue   []queued
 	// bytes is the size of the queued commands. held is the memory of the queue and the watched
 	// keys.
 	bytes int
 	held  int64
 
-	// watched are the conditions of EXEC. unsure: a WATCH has failed.
-	watched []client.Item
-	unsure  bool
+	// watched are the conditions of EXEC. watchFailed is set if a WATCH has failed.
+	watched     []client.Item
+	watchFailed bool
 }
 
 // queued is a command between MULTI and EXEC, with its reply if it does not need the store.
@@ -47,7 +48,7 @@ func (c *conn) control(cmd *command, r *reply) {
 	case cmd == commands["multi"] && c.txn.open:
 		r.fail("ERR MULTI calls can not be nested")
 	case cmd == commands["multi"]:
-		c.txn.open, c.txn.broken = true, false
+		c.txn.open, c.txn.aborted = true, false
 		r.ok()
 	case c.txn.open: // DISCARD
 		c.resetTxn()
@@ -68,12 +69,12 @@ func (c *conn) resetTxn() {
 func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 	t := &c.txn
 	reject := func(text string) bool {
-		t.broken = true
+		t.aborted = true
 		r.fail(text)
 		return false
 	}
 	switch {
-	case cmd.outside:
+	case cmd.notInMulti:
 		return reject("ERR Command not allowed inside a transaction")
 	case len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory:
 		return reject("ERR the transaction is too large: the limits are 1024 commands and 8 MiB")
@@ -83,17 +84,17 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 	if cmd.local != nil {
 		cmd.local(c, in.Args, &own)
 	} else {
-		var wrong string
-		if q.plan, wrong = cmd.plan(in.Args); wrong != "" {
-			own.fail(wrong)
-		} else if wrong = c.authorize(q.plan.checkPermissions); wrong != "" {
-			return reject(wrong)
+		var errText string
+		if q.plan, errText = cmd.plan(in.Args); errText != "" {
+			own.fail(errText)
+		} else if errText = c.authorize(q.plan.checkPermissions); errText != "" {
+			return reject(errText)
 		}
 		q.keys = cmd.keys(in.Args)
 	}
-	if t.broken { // EXEC will fail, so nothing has to be kept
+	if t.aborted { // EXEC will fail, so nothing has to be kept
 		c.resetTxn()
-		t.open, t.broken = true, true
+		t.open, t.aborted = true, true
 		r.text("QUEUED")
 		return false
 	}
@@ -108,22 +109,22 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 	return true
 }
 
-// watch notes the versions of keys.
+// watch implements WATCH, which records the current versions of keys.
 func (c *conn) watch(args [][]byte, r *reply) {
 	keys := args[1:]
 	if len(c.txn.watched)+len(keys) > maxAtomic {
-		c.txn.unsure = true
+		c.txn.watchFailed = true
 		r.fail("ERR too many keys: at most 128 can be watched")
 		return
 	}
-	if wrong := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(keys, nil) }); wrong != "" {
-		c.txn.unsure = true
-		r.fail(wrong)
+	if errText := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(keys, nil) }); errText != "" {
+		c.txn.watchFailed = true
+		r.fail(errText)
 		return
 	}
 	now, err := c.readWatched(keys)
 	if err != nil {
-		c.txn.unsure = true
+		c.txn.watchFailed = true
 		r.outcome(err)
 		return
 	}
@@ -148,7 +149,7 @@ func (c *conn) readWatched(keys [][]byte) ([]client.ItemResult, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
 	defer cancel()
-	c.work.settle()
+	c.work.drain()
 	m := &meter{conn: c, call: &call{}}
 	now, err := c.server.store.MultiGet(m.limitReads(ctx, 1, func(bytes int) (int, error) { return bytes, nil }), keys)
 	c.hold(-m.call.working)
@@ -160,7 +161,7 @@ func (c *conn) readWatched(keys [][]byte) ([]client.ItemResult, error) {
 	return now, nil
 }
 
-// unwatch forgets what was watched. After MULTI that has no effect, as in Redis.
+// unwatch forgets the watched keys. After MULTI that has no effect, as in Redis.
 func (c *conn) unwatch(_ [][]byte, r *reply) {
 	if !c.txn.open {
 		c.resetTxn()
@@ -168,16 +169,17 @@ func (c *conn) unwatch(_ [][]byte, r *reply) {
 	r.ok()
 }
 
-// exec ends the transaction and begins its execution (REDIS-5). size is that of EXEC itself.
+// exec closes the transaction and schedules its execution (REDIS-5). size is the memory of the EXEC
+// command itself.
 func (c *conn) exec(size int64) {
 	t := c.txn
 	c.txn = transaction{}
 	k := &call{reply: c.reply(), size: size + t.held}
 	var why string
 	switch {
-	case t.broken:
+	case t.aborted:
 		why = "EXECABORT Transaction discarded because of previous errors."
-	case t.unsure:
+	case t.watchFailed:
 		why = "EXECABORT Transaction discarded because WATCH failed."
 	default:
 		why = c.authorize(t.checkPermissions)
@@ -199,6 +201,6 @@ func (c *conn) exec(size int64) {
 		keys = append(keys, t.queue[i].keys...)
 	}
 	store := c.server.store
-	c.work.add(k, keys, &unit{whole: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
+	c.work.add(k, keys, &unit{runExec: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
 	c.add(k)
 }

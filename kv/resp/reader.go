@@ -13,31 +13,31 @@ const (
 	maxLine = 16 << 10
 	maxArgs = 1 << 20
 	maxArg  = 512 << 20
-	// argOverhead is what an argument counts besides its bytes.
+	// argOverhead is the memory that is counted for an argument in addition to its bytes.
 	argOverhead = 32
 	// firstChunk is how much of an argument is allocated before any of it has arrived.
 	firstChunk = 16 << 10
 )
 
-// Limits bound what is kept of a command.
+// Limits bound the size of a command.
 type Limits struct{ Args, Bytes int }
 
 // Command is one command with its arguments.
 type Command struct {
-	// Args are the name and the arguments. There is at least the name.
+	// Args are the name and the arguments. It is never empty.
 	Args [][]byte
 	// Size is roughly the memory of the command, at most Limits.Bytes.
 	Size int
 }
 
-// ProtocolError says that the stream is not RESP. Nothing more can be read from it.
+// ProtocolError means that the stream is not RESP. Nothing more can be read from it.
 type ProtocolError struct{ Reason string }
 
 func (e *ProtocolError) Error() string { return "Protocol error: " + e.Reason }
 
-// TooLargeError says that a command exceeds a limit, and has been skipped.
+// TooLargeError means that a command exceeds a limit, and has been skipped.
 type TooLargeError struct {
-	// Name is the command, "" if it was too long itself.
+	// Name is the name of the command, or "" if the name itself was too long.
 	Name   string
 	Limits Limits
 }
@@ -46,8 +46,8 @@ func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the command is too large: the limits are %d arguments and %d bytes in all", e.Limits.Args, e.Limits.Bytes)
 }
 
-// ErrNotAdmitted says that the function of Reader.SetAdmit rejected an argument. The command has
-// been skipped.
+// ErrNotAdmitted means that the function passed to Reader.SetAdmit rejected an argument. The
+// command has been skipped.
 var ErrNotAdmitted = errors.New("there is no memory for the command")
 
 // Reader reads commands from a stream. It is not safe for concurrent use.
@@ -69,11 +69,12 @@ func (r *Reader) SetLimits(limits Limits) { r.limits = limits }
 // the argument is read. It may block. If it returns false, the whole command is skipped.
 func (r *Reader) SetAdmit(admit func(size int) bool) { r.admit = admit }
 
-// Buffered is the number of bytes that have arrived and belong to later commands.
+// Buffered returns the number of bytes that have arrived and belong to later commands.
 func (r *Reader) Buffered() int { return r.buf.Buffered() }
 
 // Next returns the next command. Its errors are *TooLargeError and ErrNotAdmitted, after which Next
-// can be called again, *ProtocolError, and those of the stream: io.EOF only between two commands.
+// can be called again, *ProtocolError, and the errors of the stream. It returns io.EOF only between
+// two commands.
 func (r *Reader) Next() (Command, error) {
 	for {
 		line, err := readLine(r.buf)
@@ -147,7 +148,7 @@ func (r *Reader) args(count int) (Command, error) {
 	return c, nil
 }
 
-// inline reads a command without lengths (RESP-3).
+// inline parses an inline command, which is a plain line of text (RESP-3).
 func inline(line []byte) (Command, error) {
 	word := bytes.TrimSpace(line)
 	if !bytes.EqualFold(word, []byte("PING")) && !bytes.EqualFold(word, []byte("QUIT")) {
@@ -156,7 +157,7 @@ func inline(line []byte) (Command, error) {
 	return Command{Args: [][]byte{bytes.Clone(word)}, Size: len(word) + argOverhead}, nil
 }
 
-// readLine returns a line without its end. It is valid until the next read.
+// readLine returns a line without its terminator. It is valid until the next read.
 func readLine(r *bufio.Reader) ([]byte, error) {
 	line, err := r.ReadSlice('\n')
 	switch {
@@ -170,7 +171,8 @@ func readLine(r *bufio.Reader) ([]byte, error) {
 	return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
 }
 
-// readBulk reads size bytes and the end of their line. It allocates as they arrive (RESP-1).
+// readBulk reads size bytes and the line terminator after them. It allocates memory as the bytes
+// arrive (RESP-1).
 func readBulk(r *bufio.Reader, size int) ([]byte, error) {
 	data := make([]byte, min(size, firstChunk))
 	for read := 0; ; {
@@ -208,8 +210,8 @@ func endOfBulk(r *bufio.Reader) error {
 
 var errNumber = errors.New("not a length")
 
-// number reads a length of at most most, or -1.
-func number(digits []byte, most int) (int, error) {
+// number parses a length, which is -1 or between 0 and limit.
+func number(digits []byte, limit int) (int, error) {
 	if len(digits) == 0 || len(digits) > 10 {
 		return 0, errNumber
 	}
@@ -223,7 +225,7 @@ func number(digits []byte, most int) (int, error) {
 		}
 		n = n*10 + int(d-'0')
 	}
-	if n > most {
+	if n > limit {
 		return 0, errNumber
 	}
 	return n, nil

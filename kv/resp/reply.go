@@ -7,19 +7,20 @@ import (
 )
 
 const (
-	// maxReply bounds a string in a reply, maxElements an array, and maxDepth arrays in arrays.
+	// maxReply bounds a string in a reply, maxElements an array, and maxDepth the nesting of
+	// arrays.
 	maxReply    = 64 << 20
 	maxElements = 1 << 20
 	maxDepth    = 8
 )
 
-// Error is an error in a reply.
+// Error is an error reply.
 type Error string
 
 func (e Error) Error() string { return string(e) }
 
-// ReadReply reads one reply: a string for a simple text, an Error, an int64, a []byte, nil, or a
-// []any for arrays and maps. It knows the kinds that this package writes.
+// ReadReply reads one reply: a string for a simple string, an Error, an int64, a []byte, nil, or a
+// []any for arrays and maps. It supports the types that this package writes.
 func ReadReply(r *bufio.Reader) (any, error) { return readReply(r, maxDepth) }
 
 func readReply(r *bufio.Reader, depth int) (any, error) {

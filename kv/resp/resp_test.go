@@ -68,7 +68,7 @@ func TestLargeCommandsAreSkippedAndTheNextOneIsRead(t *testing.T) {
 }
 
 // RESP-3: only PING and QUIT may come without lengths.
-func TestWhatIsNoCommandEndsTheStream(t *testing.T) {
+func TestMalformedInputEndsTheStream(t *testing.T) {
 	for _, bad := range []string{
 		"GET / HTTP/1.1\r\n", "POST / HTTP/1.1\r\n", "SET k v\r\n", "*1048577\r\n", "*x\r\n", "*-2\r\n", "*\r\n",
 		"*1\r\n:3\r\n", "*1\r\n$-1\r\n", "*1\r\n$536870913\r\n", "*1\r\n$2\r\nabcd", "*1\r\n\r\n", strings.Repeat("a", maxLine+1),

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Version is the version of the protocol that a client has chosen. What is the same in both has
-// functions without it.
+// Version is the protocol version that a client has chosen. Replies whose encoding depends on it
+// have methods of Version, and all others have plain functions.
 type Version int
 
 const (
@@ -18,7 +18,7 @@ const (
 
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
-// AppendSimple appends a short text without line breaks, such as OK.
+// AppendSimple appends a simple string, such as OK.
 func AppendSimple(b []byte, text string) []byte {
 	return append(append(append(b, '+'), oneLine.Replace(text)...), "\r\n"...)
 }
@@ -31,7 +31,7 @@ func AppendError(b []byte, text string) []byte {
 // AppendInt appends an integer.
 func AppendInt(b []byte, n int64) []byte { return appendLength(b, ':', n) }
 
-// AppendBulk appends a string of any bytes.
+// AppendBulk appends a bulk string, which may contain any bytes.
 func AppendBulk[T []byte | string](b []byte, data T) []byte {
 	return append(append(appendLength(b, '$', int64(len(data))), data...), "\r\n"...)
 }

@@ -17,7 +17,7 @@ import (
 // day is the step of all times, in seconds, so that the time that the test takes does not show.
 const day = 86400
 
-// In these commands k is a key, v a value, and t a time.
+// In these commands k is a key, v a value, and t a TTL.
 var shapes = strings.Split("GET k,SET k v,SET k v EX t,SET k v KEEPTTL,SET k v NX EX t,SET k v XX KEEPTTL GET,SET k v XX,SET k v GET EX t,"+
 	"SETEX k t v,SETNX k v,GETSET k v,GETDEL k,GETEX k EX t,GETEX k PERSIST,MSET k v k v,MSETNX k v k v,MGET k k,DEL k k,EXISTS k k,"+
 	"INCR k,DECRBY k 3,APPEND k v,SETRANGE k 1 v,STRLEN k,TTL k,TTL k,TTL k,TTL k,PERSIST k,EXPIRE k t,EXPIRE k t NX,EXPIRE k t XX,"+
