@@ -15,7 +15,7 @@ import (
 const operationTimeout = 10 * time.Second
 
 // Cluster is the operators' service. Every call but Status and Recent reports its outcome in the
-// response. Callers follow the hint of NOT_LEADER themselves.
+// response. Clients follow the hint of NOT_LEADER themselves.
 type Cluster struct {
 	kvpb.UnimplementedClusterServer
 	loop    Loop
@@ -32,11 +32,11 @@ func NewCluster(loop Loop, backend Backend) *Cluster {
 
 // Status implements the Cluster service.
 func (c *Cluster) Status(ctx context.Context, _ *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
-	s, err := ask(ctx, c.loop, func(reply func(*kvpb.NodeStatus)) { reply(c.backend.Status()) })
+	s, err := callOnLoop(ctx, c.loop, func(reply func(*kvpb.NodeStatus)) { reply(c.backend.Status()) })
 	if err != nil {
 		return nil, err
 	}
-	return sendable(s), nil
+	return withValidUTF8(s), nil
 }
 
 // ChangeMembers implements the Cluster service.
@@ -72,33 +72,33 @@ func (c *Cluster) Recent(ctx context.Context, req *kvpb.RecentRequest) (*kvpb.Re
 	return c.UnimplementedClusterServer.Recent(ctx, req)
 }
 
-// operate passes a request to the backend, if it implements B, and returns its answer or the reason
-// why there is none.
+// operate passes a request to the backend, if the backend implements B. It returns the backend's
+// response, or a response that says why there is none.
 func operate[B, Q any, R proto.Message](ctx context.Context, c *Cluster, req Q, do func(B, Q, func(R))) R {
 	backend, ok := c.backend.(B)
 	if !ok {
-		return unanswered[R](kvpb.Code_UNAVAILABLE, "not supported: the members of this node's cluster are fixed")
+		return errorResponse[R](kvpb.Code_UNAVAILABLE, "not supported: the members of this node's cluster are fixed")
 	}
 	if call := authenticatedCall(ctx); call != nil {
 		if err := call.Reconfirm(); err != nil {
-			return unanswered[R](kvpb.Code_INVALID, err.Error())
+			return errorResponse[R](kvpb.Code_INVALID, err.Error())
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
-	resp, err := ask(ctx, c.loop, func(reply func(R)) { do(backend, req, reply) })
+	resp, err := callOnLoop(ctx, c.loop, func(reply func(R)) { do(backend, req, reply) })
 	switch {
 	case err == nil:
-		return sendable(resp)
-	case errors.Is(err, errClosing):
-		return unanswered[R](kvpb.Code_UNAVAILABLE, "the node is stopping")
+		return withValidUTF8(resp)
+	case errors.Is(err, errStopping):
+		return errorResponse[R](kvpb.Code_UNAVAILABLE, "the node is stopping")
 	}
-	return unanswered[R](kvpb.Code_OUTCOME_UNKNOWN, "no answer in time: check the status, or repeat the request, which is safe")
+	return errorResponse[R](kvpb.Code_OUTCOME_UNKNOWN, "no answer in time: check the status, or repeat the request, which is safe")
 }
 
-// unanswered returns a response with only a code and a message, which all responses of operate
-// have.
-func unanswered[R proto.Message](code kvpb.Code, why string) R {
+// errorResponse returns a response with only a code and a message, fields that all responses of the
+// Cluster service have.
+func errorResponse[R proto.Message](code kvpb.Code, why string) R {
 	var none R
 	resp := none.ProtoReflect().New()
 	fields := resp.Descriptor().Fields()

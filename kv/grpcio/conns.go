@@ -19,7 +19,7 @@ import (
 const (
 	// idleAfter is how long a client's connection must be idle before a new client can replace it.
 	idleAfter = 30 * time.Second
-	// connWarningEvery is the minimum interval between warnings about closed or refused
+	// connWarningEvery is the minimum interval between warnings about closed or rejected
 	// connections.
 	connWarningEvery = time.Minute
 )
@@ -28,39 +28,44 @@ const (
 // descriptors cannot open the files of its engine and fails. So all connections but those of other
 // nodes are bounded (GRPC-9).
 //
-// A connection belongs to a client from its first KV request, and to another node from its Hello.
-// Until then its kind is unknown. Few such connections are allowed, and the oldest is closed when
-// there are more, so that a flood of silent connections does not keep other nodes out.
+// A connection counts as a client's from its first KV request, and as another node's once its Hello
+// is accepted. Until then its kind is unknown. Only a few connections of unknown kind are allowed,
+// and the oldest is closed when there are more, so that a flood of silent connections cannot lock
+// out other nodes.
 type Conns struct {
 	log *slog.Logger
-	// maxClients and maxOthers bound the connections of clients and those of unknown kind. The
-	// latter may also use the free places of clients, unless they are silent or strangers.
+	// maxClients and maxOthers bound the connections of clients and the connections of unknown
+	// kind. The latter may also use the free slots of clients, unless they are silent or
+	// unauthenticated.
 	maxClients, maxOthers int
-	// held is the data held for clients.
+	// held is the memory held for clients.
 	held held
 
 	mu      sync.Mutex
 	clients map[*conn]struct{}
-	// unknown are the connections of the kinds before connClient, oldest first.
+	// unknown has a list for each kind that is not yet connClient or connNode, oldest connection
+	// first.
 	unknown [connClient]list.List
 	ended   bool
-	// noneIdle is the time before which no client can have been idle for idleAfter.
-	noneIdle time.Duration
-	// dropped counts the connections closed or refused since the last warning.
+	// noneIdleUntil is the time before which no client can have been idle for idleAfter.
+	noneIdleUntil time.Duration
+	// dropped counts the connections closed or rejected since the last warning.
 	dropped int
 	warned  time.Duration
 	// readersChecked is the time of the last check for slow readers.
 	readersChecked time.Time
 }
 
-// connKind says who is at the other end.
+// connKind classifies the other end of a connection.
 type connKind uint32
 
 const (
-	// connSilent has said nothing yet, or is in its TLS handshake. It costs little memory.
+	// connSilent has sent nothing yet, or is in its TLS handshake. It costs little memory.
 	connSilent connKind = iota
-	// connUnauthenticated may not call anything in this cluster.
+	// connUnauthenticated has finished its handshake with a secure node without a valid
+	// certificate.
 	connUnauthenticated
+	// connOther has finished its handshake, but has not made a KV request or sent a Hello.
 	connOther
 	connClient
 	connNode
@@ -72,14 +77,14 @@ type conn struct {
 	net.Conn
 	conns  *Conns
 	remote connAddr
-	// kind changes under Conns.mu. place is in Conns.unknown.
+	// kind only changes while Conns.mu is held. place is the connection's element in Conns.unknown.
 	kind  atomic.Uint32
 	place *list.Element
-	// received counts bytes from the other side, up to greetingBytes.
+	// received counts bytes from the other side, up to prefaceBytes.
 	received atomic.Int64
 	// used is the time of a client's last request.
 	used atomic.Int64
-	// unsent is roughly how many bytes of answers gRPC has taken but not written.
+	// unsent is roughly how many bytes of responses gRPC has accepted but not written yet.
 	unsent atomic.Int64
 	out    outflow
 }
@@ -90,7 +95,8 @@ type connAddr struct {
 	conn *conn
 }
 
-// NewConns bounds the connections that are not from other nodes to maximum, at least 2.
+// NewConns returns a Conns that allows at most maximum connections, but at least 2, in addition to
+// the connections of other nodes.
 func NewConns(maximum int, log *slog.Logger) *Conns {
 	others := min(max(1, maximum/4), 1024)
 	return &Conns{log: log, maxClients: max(1, maximum-others), maxOthers: others, clients: make(map[*conn]struct{}), warned: -connWarningEvery}
@@ -110,7 +116,7 @@ func (l *connListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	dial.SetUserTimeout(raw, dial.DeadAfter) // gRPC would, but for its seeing another type
+	dial.SetUserTimeout(raw, dial.DeadAfter) // gRPC only does this for a plain *net.TCPConn
 	return l.conns.add(raw), nil
 }
 
@@ -131,11 +137,11 @@ func (c *Conns) add(raw net.Conn) *conn {
 	return n
 }
 
-// maxUnauthenticated bounds the connections of callers that may not call anything.
+// maxUnauthenticated bounds the connections of kind connUnauthenticated.
 const maxUnauthenticated = 256
 
 // excess returns a connection of unknown kind that must be closed since there are too many, or nil.
-// Silent ones go first. The caller holds mu.
+// Silent connections are closed first. The caller holds mu.
 func (c *Conns) excess() *conn {
 	total := 0
 	for i := range c.unknown {
@@ -151,15 +157,15 @@ func (c *Conns) excess() *conn {
 	return nil
 }
 
-// drop closes a connection that is in excess. It may be closed already, or nil.
+// drop closes a surplus connection, which may be nil or already closed.
 func (n *conn) drop() {
 	if n != nil {
 		_ = n.Close()
 	}
 }
 
-// handshakeDone records that a connection has said something: HTTP/2, or a complete TLS handshake.
-// Then its kind is connOther or connUnauthenticated.
+// handshakeDone records that a connection has begun to speak HTTP/2, or has completed its TLS
+// handshake. kind is connOther or connUnauthenticated.
 func (n *conn) handshakeDone(kind connKind) {
 	if n == nil {
 		return
@@ -167,14 +173,14 @@ func (n *conn) handshakeDone(kind connKind) {
 	c := n.conns
 	c.mu.Lock()
 	if connKind(n.kind.Load()) == connSilent {
-		n.turn(kind)
+		n.setKind(kind)
 	}
 	excess := c.excess()
 	c.mu.Unlock()
 	excess.drop()
 }
 
-// warn logs that connections are closed or refused, at a limited rate. The caller holds mu.
+// warn logs that connections are closed or rejected, at a limited rate. The caller holds mu.
 func (c *Conns) warn() {
 	c.dropped++
 	now := time.Since(started)
@@ -186,19 +192,19 @@ func (c *Conns) warn() {
 	c.warned, c.dropped = now, 0
 }
 
-// greetingBytes is the minimum that an HTTP/2 client sends on its own: the preface and an empty
+// prefaceBytes is the minimum that an HTTP/2 client sends on its own: the preface and an empty
 // SETTINGS frame.
-const greetingBytes = 24 + 9
+const prefaceBytes = 24 + 9
 
-// EndSilent closes all connections that have not sent the HTTP/2 greeting, now and later. gRPC
-// would wait for them before it stops.
+// EndSilent closes all connections that have not sent the HTTP/2 preface, now and later. gRPC would
+// wait for them before it stops.
 func (c *Conns) EndSilent() {
 	c.mu.Lock()
 	c.ended = true
 	var all []*conn
 	for kind := range c.unknown {
 		for e := c.unknown[kind].Front(); e != nil; e = e.Next() {
-			if n := e.Value.(*conn); kind == int(connSilent) || n.received.Load() < greetingBytes {
+			if n := e.Value.(*conn); kind == int(connSilent) || n.received.Load() < prefaceBytes {
 				all = append(all, n)
 			}
 		}
@@ -225,26 +231,26 @@ func (n *conn) RemoteAddr() net.Addr { return &n.remote }
 // Close implements net.Conn.
 func (n *conn) Close() error {
 	n.conns.mu.Lock()
-	n.turn(connClosed)
+	n.setKind(connClosed)
 	n.conns.mu.Unlock()
-	n.written(math.MaxInt)
+	n.removeUnsent(math.MaxInt)
 	return n.Conn.Close()
 }
 
-// hand records that gRPC is about to get size bytes to send. gRPC accepts any number of unary
-// answers, so only the connection knows when they have left.
-func (n *conn) hand(size int) {
+// addUnsent records that size bytes are about to be passed to gRPC. gRPC accepts any number of
+// unary responses, so only the connection knows when they have been written.
+func (n *conn) addUnsent(size int) {
 	if n == nil || size < largeBytes {
 		return
 	}
 	n.unsent.Add(int64(size))
 	n.conns.held.add(size)
 	if connKind(n.kind.Load()) == connClosed {
-		n.written(math.MaxInt)
+		n.removeUnsent(math.MaxInt)
 	}
 }
 
-// waiting returns how many of these bytes are not written yet.
+// waiting returns how many of the bytes passed to addUnsent have not been written yet.
 func (n *conn) waiting() int {
 	if n == nil {
 		return 0
@@ -255,7 +261,7 @@ func (n *conn) waiting() int {
 // Read implements net.Conn.
 func (n *conn) Read(b []byte) (int, error) {
 	size, err := n.Conn.Read(b)
-	if n.received.Load() < greetingBytes {
+	if n.received.Load() < prefaceBytes {
 		n.received.Add(int64(size))
 	}
 	return size, err
@@ -265,12 +271,12 @@ func (n *conn) Read(b []byte) (int, error) {
 func (n *conn) Write(b []byte) (int, error) {
 	size, err := n.Conn.Write(b)
 	n.out.written.Add(int64(size))
-	n.written(size)
+	n.removeUnsent(size)
 	return size, err
 }
 
-// written records that size bytes have left.
-func (n *conn) written(size int) {
+// removeUnsent records that size bytes have been written.
+func (n *conn) removeUnsent(size int) {
 	for {
 		unsent := n.unsent.Load()
 		if unsent == 0 {
@@ -284,8 +290,8 @@ func (n *conn) written(size int) {
 	}
 }
 
-// turn changes the kind of the connection. The caller holds mu.
-func (n *conn) turn(to connKind) {
+// setKind changes the kind of the connection. The caller holds mu.
+func (n *conn) setKind(to connKind) {
 	c := n.conns
 	switch is := connKind(n.kind.Load()); {
 	case is < connClient:
@@ -320,26 +326,26 @@ func connFrom(address net.Addr) *conn {
 	return nil
 }
 
-// ofNode records that a call's connection is from another node.
-func ofNode(ctx context.Context) {
+// markAsPeer records that a call's connection is from another node.
+func markAsPeer(ctx context.Context) {
 	n := connOf(ctx)
 	if n == nil || connKind(n.kind.Load()) == connNode {
 		return
 	}
 	n.conns.mu.Lock()
 	defer n.conns.mu.Unlock()
-	n.turn(connNode)
+	n.setKind(connNode)
 }
 
-// useConn records a client's request on its connection. It returns the answer if there are too many
-// clients.
-func useConn(ctx context.Context) (refused *kvpb.Response) {
+// useConn records a client's request on its connection. It returns the response that rejects the
+// request if there are too many clients.
+func useConn(ctx context.Context) (rejection *kvpb.Response) {
 	n := connOf(ctx)
 	if n == nil {
 		return nil
 	}
 	if connKind(n.kind.Load()) < connClient && isForwarded(ctx) && clientOf(ctx).mayBeNode() {
-		ofNode(ctx)
+		markAsPeer(ctx)
 	}
 	if n.use() {
 		return nil
@@ -349,7 +355,8 @@ func useConn(ctx context.Context) (refused *kvpb.Response) {
 	}
 }
 
-// use records a request, and makes the connection a client's if there is room.
+// use records a request, and makes the connection a client's. It returns false if there are too
+// many clients.
 func (n *conn) use() bool {
 	if n == nil {
 		return true
@@ -368,9 +375,9 @@ func (n *conn) use() bool {
 			c.mu.Unlock()
 			return false
 		}
-		idle.turn(connClosed)
+		idle.setKind(connClosed)
 	}
-	n.turn(connClient)
+	n.setKind(connClient)
 	c.mu.Unlock()
 	if idle != nil {
 		_ = idle.Close() // nobody waits for it
@@ -381,7 +388,7 @@ func (n *conn) use() bool {
 // longestIdle returns the client connection that has been idle longest, or nil if none has been
 // idle for idleAfter. The caller holds mu.
 func (c *Conns) longestIdle(now time.Duration) *conn {
-	if now < c.noneIdle {
+	if now < c.noneIdleUntil {
 		return nil
 	}
 	var idle *conn
@@ -392,7 +399,7 @@ func (c *Conns) longestIdle(now time.Duration) *conn {
 		}
 	}
 	if now-oldest < idleAfter {
-		c.noneIdle = oldest + idleAfter
+		c.noneIdleUntil = oldest + idleAfter
 		return nil
 	}
 	return idle

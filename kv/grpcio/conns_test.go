@@ -86,7 +86,7 @@ func TestSilentConnectionsKeepNobodyOut(t *testing.T) {
 	require.Equal(t, 1, strings.Count(g.log.String(), "too many client connections"), "one warning for many")
 }
 
-// GRPC-9: clients above the limit are refused, as not applied, until one has been idle for long.
+// GRPC-9: clients above the limit are rejected, as not applied, until one has been idle for long.
 // Other nodes are always accepted.
 func TestClientConnectionsAreBounded(t *testing.T) {
 	g := startGuarded(t, 8)
@@ -97,7 +97,7 @@ func TestClientConnectionsAreBounded(t *testing.T) {
 	require.ErrorContains(t, err, "not applied: this node has too many client connections")
 	g.connectPeer(t)
 	g.conns.mu.Lock()
-	g.conns.noneIdle = 0
+	g.conns.noneIdleUntil = 0
 	for c := range g.conns.clients {
 		c.used.Add(-int64(2 * idleAfter))
 		break
@@ -109,8 +109,8 @@ func TestClientConnectionsAreBounded(t *testing.T) {
 	require.Error(t, g.put(t))
 }
 
-// A graceful stop waits neither for connections without a greeting, nor for health watches, nor for
-// tools that use reflection.
+// A graceful stop waits neither for connections without an HTTP/2 preface, nor for health watches,
+// nor for tools that use reflection.
 func TestNothingIdleDelaysAStop(t *testing.T) {
 	conns, health := NewConns(8, slog.New(slog.DiscardHandler)), NewHealth()
 	s := startService(t, &fakeNode{id: 1}, KVConfig{Conns: conns})

@@ -26,9 +26,9 @@ func newForwarder(open dial.Func) *forwarder {
 	return &forwarder{open: open, conns: make(map[string]*grpc.ClientConn)}
 }
 
-// do sends a request to another node and returns its response. If the node did not answer, the
-// response is nil if it has certainly not executed the request, and comes from lost otherwise.
-func (f *forwarder) do(ctx context.Context, to *kvpb.RoutingNode, req *kvpb.Request) (resp *kvpb.Response, answered bool) {
+// do sends a request to another node and returns its response. If the node did not respond, the
+// result is nil if the node has certainly not executed the request, and a lostResponse otherwise.
+func (f *forwarder) do(ctx context.Context, to *kvpb.RoutingNode, req *kvpb.Request) (resp *kvpb.Response, responded bool) {
 	conn, err := f.conn(to.Address)
 	if err != nil || !awaitReady(ctx, conn) {
 		return nil, false
@@ -53,7 +53,7 @@ func (f *forwarder) do(ctx context.Context, to *kvpb.RoutingNode, req *kvpb.Requ
 	if rejected := responseOf(err); rejected != nil {
 		return rejected, true
 	}
-	return lost(req, fmt.Sprintf("forwarded to node %d at %s, which did not answer: %v", to.Node, to.Address, err)), false
+	return lostResponse(req, fmt.Sprintf("forwarded to node %d at %s, which did not answer: %v", to.Node, to.Address, err)), false
 }
 
 // awaitReady waits until the connection is ready, an attempt failed or ctx ends.
@@ -78,7 +78,7 @@ func (f *forwarder) conn(address string) (*grpc.ClientConn, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return nil, errClosing
+		return nil, errStopping
 	}
 	if conn := f.conns[address]; conn != nil {
 		return conn, nil
@@ -96,7 +96,7 @@ func (f *forwarder) close() {
 	defer f.mu.Unlock()
 	f.closed = true
 	for _, conn := range f.conns {
-		_ = conn.Close() // nothing is left to be lost
+		_ = conn.Close() // pending calls fail in any case
 	}
 	clear(f.conns)
 }

@@ -24,8 +24,8 @@ func NewHealth() *Health {
 	return h
 }
 
-// End ends all watches, now and later, after telling their clients that the node does not serve.
-// Call it after Shutdown.
+// End ends all watches, now and later, after sending NOT_SERVING to their clients. Call it after
+// Shutdown.
 func (h *Health) End() { h.leave() }
 
 // watch is the stream of one Watch.
@@ -55,13 +55,13 @@ func (h *Health) Watch(in *healthpb.HealthCheckRequest, stream healthpb.Health_W
 		return err
 	}
 	if w.last != healthpb.HealthCheckResponse_NOT_SERVING && w.last != healthpb.HealthCheckResponse_SERVICE_UNKNOWN {
-		_ = stream.Send(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}) // the end says as much
+		_ = stream.Send(&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_NOT_SERVING}) // the stream ends in any case
 	}
-	return errClosing
+	return errStopping
 }
 
-// reflection ends the streams of the reflection service when the node stops. Otherwise only their
-// clients would.
+// reflection ends the streams of the reflection service when the node stops. Otherwise a graceful
+// stop would wait for their clients to end them.
 func (h *Health) reflection(srv any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
 	if !strings.HasPrefix(info.FullMethod, "/grpc.reflection.") {
 		return handler(srv, stream)
@@ -73,6 +73,6 @@ func (h *Health) reflection(srv any, stream grpc.ServerStream, info *grpc.Stream
 	case err := <-ended:
 		return err
 	case <-h.leaving.Done():
-		return errClosing
+		return errStopping
 	}
 }

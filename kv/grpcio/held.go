@@ -6,16 +6,16 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// largeBytes is the size from which requests and answers are counted by their bytes. Smaller ones
+// largeBytes is the size from which requests and responses are counted by their bytes. Smaller ones
 // are bounded by their number.
 const largeBytes = 1 << 10
 
 // hugeBytes is the size from which the response to a read is dropped when the node is full, even if
-// its client has taken all others. It is more than one value.
+// its client has read all other responses. It is more than one value.
 const hugeBytes = 2 << 20
 
-// held counts the bytes held for all clients: of requests in flight, of answers that wait to be
-// sent, and of answers that gRPC has taken but not written (GRPC-10).
+// held counts the bytes held for all clients: requests in flight, responses that wait to be sent,
+// and responses that gRPC has accepted but not written yet (GRPC-10).
 type held struct {
 	limit int64
 	bytes atomic.Int64
@@ -23,15 +23,15 @@ type held struct {
 
 func (h *held) add(n int) { h.bytes.Add(int64(n)) }
 
-// full tells whether to refuse large requests.
+// full reports whether to reject large requests.
 func (h *held) full() bool { return h.bytes.Load() > h.limit }
 
-// overfull reports whether to drop large responses. It leaves room for those to the requests that
-// were accepted before the node was full.
+// overfull reports whether to drop large responses. It leaves room for the responses to the
+// requests that were accepted before the node was full.
 func (h *held) overfull() bool { return h.bytes.Load() > h.limit+h.limit/4 }
 
-// share is the limit for one client: a part of the free bytes, so that something is left for others
-// even if many clients use their whole share.
+// share returns the limit for one client: a part of the free bytes, so that something is left for
+// others even if many clients use their whole share.
 func (h *held) share() int { return int(max(0, h.limit-h.bytes.Load()) / 4) }
 
 // The approximate memory of messages without their content. smallRequestBytes is charged for each
@@ -76,10 +76,10 @@ func responseBytes(resp *kvpb.Response) int {
 	return baseResponseBytes + len(resp.Message) + len(resp.LeaderAddress) + elementBytes*elements + contentBytes(resp)
 }
 
-// reads tells whether a request changes nothing, so that its answer may be dropped.
-func reads(req *kvpb.Request) bool { return classOf(req) != classWrite }
+// isReadOnly reports whether a request changes nothing, so that its response may be dropped.
+func isReadOnly(req *kvpb.Request) bool { return classOf(req) != classWrite }
 
-// overloaded is the answer to a request for which there is no memory.
+// overloaded returns the response to a request for which there is no memory.
 func overloaded(id uint64) *kvpb.Response {
 	return &kvpb.Response{Id: id, Code: kvpb.Code_OVERLOADED, Message: "too much data in flight on this node: retry later"}
 }

@@ -110,8 +110,8 @@ func TestUnsentAnswersCount(t *testing.T) {
 		a, b := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, b) }()
 		c := conns.add(a)
-		c.hand(1 << 20)
-		c.hand(1) // too small to count
+		c.addUnsent(1 << 20)
+		c.addUnsent(1) // too small to count
 		require.Equal(t, 1<<20, c.waiting())
 		if write {
 			for range 4 {
@@ -121,7 +121,7 @@ func TestUnsentAnswersCount(t *testing.T) {
 			require.Zero(t, c.waiting())
 		}
 		require.NoError(t, c.Close())
-		c.hand(1 << 20)
+		c.addUnsent(1 << 20)
 		require.Zero(t, c.waiting())
 		require.Zero(t, conns.held.bytes.Load())
 	}

@@ -20,9 +20,9 @@ type KVConfig struct {
 	Backend Backend
 	// Dial opens connections to other nodes for forwarded calls; nil means TCP.
 	Dial dial.Func
-	// Secure encrypts these connections; nil leaves them open.
+	// Secure encrypts these connections; nil means no TLS.
 	Secure *dial.Secure
-	// Watch carries out calls of that name, until stopping is closed; nil refuses them.
+	// Watch serves a call of KV.Watch until stopping is closed. With nil, such calls are rejected.
 	Watch func(stopping <-chan struct{}, in *kvpb.WatchRequest, call *WatchCall) error
 	// Metrics counts requests; nil means no metrics.
 	Metrics *Metrics
@@ -33,13 +33,13 @@ type KVConfig struct {
 	RouteTimeout time.Duration
 	// MaxOutstanding bounds the requests in flight on one Stream; 0 means 16384.
 	MaxOutstanding int
-	// MaxBuffered bounds the bytes held for one Stream (see GRPC-10) and the unary answers not yet
-	// written to one connection. At the limit no more requests are read from the client. 0 means 16
-	// MiB.
+	// MaxBuffered bounds the bytes held for one Stream (see GRPC-10) and the unary responses not
+	// yet written to one connection. At the limit no more requests are read from the client. 0
+	// means 16 MiB.
 	MaxBuffered int
 	// Conns are the connections that carry the calls; nil means that they are not bounded.
 	Conns *Conns
-	// MaxHeld bounds the bytes held for all clients together. Above it large requests are refused.
+	// MaxHeld bounds the bytes held for all clients together. Above it large requests are rejected.
 	// 0 means 256 MiB.
 	MaxHeld int
 }
@@ -73,7 +73,8 @@ func NewKV(cfg KVConfig) *KV {
 	return k
 }
 
-// Stop ends each stream when its requests in flight are answered. Call it after stopping the node.
+// Stop ends each stream once all its requests in flight have a response. Call it after stopping the
+// node.
 func (k *KV) Stop() { k.stopOnce.Do(func() { close(k.stopping) }) }
 
 // Close releases the connections to other nodes.
@@ -124,8 +125,8 @@ func (k *KV) CompareAndSet(ctx context.Context, in *kvpb.CompareAndSetRequest) (
 
 // Watch implements the KV service.
 func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
-	if refused := useConn(stream.Context()); refused != nil {
-		return statusOf(refused)
+	if rejection := useConn(stream.Context()); rejection != nil {
+		return statusOf(rejection)
 	}
 	if k.cfg.Watch == nil {
 		return k.UnimplementedKVServer.Watch(in, stream)
@@ -177,13 +178,14 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 // run executes a request within the limits of GRPC-10.
 func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	from := connOf(ctx)
-	if k.refuses(req, requestBytes(req)) || reads(req) && from.waiting() > k.cfg.MaxBuffered {
+	if k.lacksMemoryFor(req, requestBytes(req)) || isReadOnly(req) && from.waiting() > k.cfg.MaxBuffered {
 		return overloaded(req.Id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.UnaryTimeout)
 	defer cancel()
 	resp := k.local(ctx, req)
-	// The client of a snapshot must know which node keeps it.
+	// Requests for a cluster snapshot are not forwarded, because the client must know which node
+	// keeps it.
 	if redirects(resp) && req.Snapshot == 0 && !isForwarded(ctx) {
 		resp = k.route(ctx, req, resp)
 	}
@@ -191,44 +193,44 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	if content < largeBytes {
 		return resp
 	}
-	if reads(req) && (k.held.full() || from.waiting()+content > 2*k.cfg.MaxBuffered) {
+	if isReadOnly(req) && (k.held.full() || from.waiting()+content > 2*k.cfg.MaxBuffered) {
 		return overloaded(req.Id)
 	}
 	if k.lacksRoomFor(resp, classOf(req), from.waiting()) {
 		return dropped(resp, classOf(req))
 	}
-	from.hand(content)
+	from.addUnsent(content)
 	return resp
 }
 
-// refuses reports whether there is no memory for a request of size bytes. Small writes and requests
-// for the routing table are always accepted.
-func (k *KV) refuses(req *kvpb.Request, size int) bool {
+// lacksMemoryFor reports whether there is no memory for a request of size bytes. Small writes and
+// requests for the routing table are always accepted.
+func (k *KV) lacksMemoryFor(req *kvpb.Request, size int) bool {
 	if !k.held.full() {
 		return false
 	}
 	k.cfg.Conns.closeSlowReaders(time.Now())
-	return size >= largeBytes || reads(req) && req.Kind != kvpb.RequestKind_TABLE
+	return size >= largeBytes || isReadOnly(req) && req.Kind != kvpb.RequestKind_TABLE
 }
 
 // local runs a request on this node.
 func (k *KV) local(ctx context.Context, req *kvpb.Request) *kvpb.Response {
-	req.WatchCredit = 0 // there is one response
+	req.WatchCredit = 0 // a unary call has only one response
 	size := requestBytes(req)
 	k.held.add(size)
-	resp, err := ask(ctx, k.cfg.Loop, func(reply func(*kvpb.Response)) {
+	resp, err := callOnLoop(ctx, k.cfg.Loop, func(reply func(*kvpb.Response)) {
 		k.cfg.Backend.Request(req, func(resp *kvpb.Response) {
-			k.held.add(-size) // not earlier: the caller may have given up long ago
+			k.held.add(-size) // not earlier: the client may have given up long ago
 			reply(resp)
 		})
 	})
 	switch {
 	case err == nil:
 		return resp
-	case errors.Is(err, errClosing):
+	case errors.Is(err, errStopping):
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_UNAVAILABLE, Message: "the node is stopping"}
 	}
-	return lost(req, "no answer in time")
+	return lostResponse(req, "no answer in time")
 }
 
 // forwardedKey is the metadata key of calls that another node forwarded.

@@ -74,10 +74,10 @@ func unauthenticated(c net.Conn) bool {
 	return n != nil && connKind(n.kind.Load()) == connUnauthenticated
 }
 
-// keepReports charges the large responses of the Cluster service to their calls, since gRPC keeps
-// them for as long as the client does not read. Access is exempt: it may have changed something,
-// and only operators can call it.
-func keepReports(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
+// chargeLargeResponses charges the large responses of the Cluster service to their calls, since
+// gRPC keeps them for as long as the client does not read. Access is exempt: it may have changed
+// something, and only operators can call it.
+func chargeLargeResponses(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	resp, err := handler(ctx, req)
 	if err != nil || !strings.HasPrefix(info.FullMethod, clusterMethods) {
 		return resp, err

@@ -9,44 +9,44 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// errClosing ends calls when the node stops.
-var errClosing = status.Error(codes.Unavailable, "the node is stopping")
+// errStopping ends calls when the node stops.
+var errStopping = status.Error(codes.Unavailable, "the node is stopping")
 
 // Loop is the event loop of the node; *osio.Loop implements it.
 type Loop interface {
-	// Post queues fn to be called on the loop, from any goroutine. It returns false if the loop is
-	// closed, and then fn is never called.
+	// Post queues fn to be called on the loop. It may be called from any goroutine. It returns
+	// false if the loop is closed, in which case fn is never called.
 	Post(fn func()) bool
-	// AtTurnEnd has fn called once at the end of the current turn. Call it only on the loop.
+	// AtTurnEnd schedules fn for the end of the current turn. It must be called on the loop.
 	AtTurnEnd(fn func())
 }
 
-// ask calls do on the loop and returns what it replies. Its error is errClosing, or the gRPC error
-// for the end of ctx.
-func ask[R any](ctx context.Context, loop Loop, do func(reply func(R))) (answer R, err error) {
+// callOnLoop calls do on the loop, and returns the value that do passes to reply. The error is
+// errStopping, or the gRPC error for the end of ctx.
+func callOnLoop[R any](ctx context.Context, loop Loop, do func(reply func(R))) (result R, err error) {
 	replies := make(chan R, 1)
 	if !loop.Post(func() { do(func(r R) { replies <- r }) }) {
-		return answer, errClosing
+		return result, errStopping
 	}
 	select {
-	case answer = <-replies:
-		return answer, nil
+	case result = <-replies:
+		return result, nil
 	case <-ctx.Done():
-		return answer, status.FromContextError(ctx.Err()).Err()
+		return result, status.FromContextError(ctx.Err()).Err()
 	}
 }
 
 // Backend is the node; *node.Node implements it. The methods of this and the following interfaces
 // are called on the loop. They reply on the loop, exactly once, possibly before they return.
 type Backend interface {
-	// Request executes a request. The response carries the request's id. After one with Watching it
-	// replies again.
+	// Request executes a request. The response carries the request's ID. A response with Watching
+	// set is followed by another response.
 	Request(req *kvpb.Request, reply func(*kvpb.Response))
-	// Status returns what the node knows about itself.
+	// Status returns the node's status.
 	Status() *kvpb.NodeStatus
 }
 
-// Operator is implemented by a Backend whose members and leader operators can change.
+// Operator is implemented by a Backend that lets operators change its members and its leader.
 type Operator interface {
 	// ChangeMembers takes one step towards the requested change and reports whether it is done. It
 	// is idempotent.
@@ -61,15 +61,15 @@ type Upgrader interface {
 	Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeResponse))
 }
 
-// UserManager is implemented by a Backend that records who may do what.
+// UserManager is implemented by a Backend that stores users and their permissions.
 type UserManager interface {
-	// Access is called like the methods of Operator. key is random, for users.Change.
+	// Access reads or changes the list of users. key is random, and is used for users.Change.Key.
 	Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.AccessResponse))
 }
 
-// Recorder is implemented by a Backend that keeps samples of what it measured.
+// Recorder is implemented by a Backend that keeps samples of its metrics.
 type Recorder interface {
-	// Recent returns those of the last hour. It is called from any goroutine.
+	// Recent returns the samples of the last hour. It is called from any goroutine.
 	Recent() *kvpb.RecentResponse
 }
 

@@ -96,7 +96,7 @@ func (f *fakeNode) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	}
 	resp := &kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Node: f.id, Index: 7}
 	for _, op := range req.Ops {
-		resp.Results = append(resp.Results, &kvpb.OpResult{Found: true, Version: 7, Value: op.Value, Applied: !reads(req)})
+		resp.Results = append(resp.Results, &kvpb.OpResult{Found: true, Version: 7, Value: op.Value, Applied: !isReadOnly(req)})
 	}
 	reply(resp)
 }

@@ -18,18 +18,17 @@ type Metrics struct {
 	latencies []prometheus.Observer
 }
 
-// NewMetrics registers the metrics of the client service and, if peers is not nil, of the
-// transport.
+// NewMetrics registers the metrics of the client service.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_requests_total", Help: "Client requests received, by kind.",
 	}, []string{"kind"})
 	responses := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "holdfast_responses_total", Help: "Client requests answered, by code.",
+		Name: "holdfast_responses_total", Help: "Responses to client requests, by code.",
 	}, []string{"code"})
 	latencies := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_request_seconds",
-		Help:    "Time from a request's arrival to its answer, by kind; of streams one request per batch is measured.",
+		Help:    "Time from a request's arrival to its response, by kind. On streams, one request per batch is measured.",
 		Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18),
 	}, []string{"kind"})
 	reg.MustRegister(requests, responses, latencies)
@@ -41,7 +40,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// Responses are the counters of answers.
+// Responses returns the counters of responses, by code.
 func (m *Metrics) Responses() map[kvpb.Code]prometheus.Metric {
 	all := map[kvpb.Code]prometheus.Metric{}
 	for code := range kvpb.Code_name {
@@ -50,8 +49,8 @@ func (m *Metrics) Responses() map[kvpb.Code]prometheus.Metric {
 	return all
 }
 
-// Latencies are the histograms for reads, writes and transactions. Other requests wait on purpose,
-// or are those of programs in the background.
+// Latencies returns the histograms for reads, writes and transactions. Other requests either wait
+// on purpose or come from background jobs.
 func (m *Metrics) Latencies() (all []prometheus.Metric) {
 	for _, kind := range []kvpb.RequestKind{kvpb.RequestKind_READ, kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN} {
 		all = append(all, m.latencies[kind].(prometheus.Histogram))
@@ -59,8 +58,8 @@ func (m *Metrics) Latencies() (all []prometheus.Metric) {
 	return all
 }
 
-// byNumber returns a metric for each number of an enum. Numbers without a name share that of 0,
-// unspecified.
+// byNumber returns a metric for each number of an enum. Numbers without a name share the metric of
+// 0, the unspecified value.
 func byNumber[M any](names map[int32]string, labelled func(...string) M) []M {
 	all := make([]M, slices.Max(slices.Collect(maps.Keys(names)))+1)
 	for i := range all {
@@ -76,8 +75,8 @@ func (m *Metrics) received(kind kvpb.RequestKind) {
 	}
 }
 
-// answered counts a response.
-func (m *Metrics) answered(code kvpb.Code) {
+// responded counts a response.
+func (m *Metrics) responded(code kvpb.Code) {
 	if m != nil {
 		m.responses[known(int(code), len(m.responses))].Inc()
 	}
@@ -93,11 +92,11 @@ func (m *Metrics) latency(kind kvpb.RequestKind, d time.Duration) {
 // unary counts a whole unary call.
 func (m *Metrics) unary(kind kvpb.RequestKind, code kvpb.Code, d time.Duration) {
 	m.received(kind)
-	m.answered(code)
+	m.responded(code)
 	m.latency(kind, d)
 }
 
-// known maps numbers that a newer or broken client may send to 0, unspecified.
+// known maps numbers that a newer or broken client may send to 0, the unspecified value.
 func known(i, n int) int {
 	if i < 0 || i >= n {
 		return 0

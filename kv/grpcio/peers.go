@@ -24,5 +24,5 @@ type peerService struct {
 // Connect implements the Peer service.
 func (s *peerService) Connect(stream kvpb.Peer_ConnectServer) error {
 	ctx := stream.Context()
-	return s.transport.Serve(stream, clientOf(ctx).authorizeNode, func() { ofNode(ctx) })
+	return s.transport.Serve(stream, clientOf(ctx).authorizeNode, func() { markAsPeer(ctx) })
 }

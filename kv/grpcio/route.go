@@ -14,8 +14,8 @@ import (
 // only forwarded to the node that the Backend names as the leader.
 type Router interface {
 	// ReplicaNodes returns the nodes that should have a replica of a partition, or nil if there is
-	// no such partition. The list is empty if the partition has no replicas yet. It is called on the
-	// loop.
+	// no such partition. The list is empty if the partition has no replicas yet. It is called on
+	// the loop.
 	ReplicaNodes(partition uint64) []*kvpb.RoutingNode
 }
 
@@ -70,7 +70,7 @@ func (k *KV) sleep(ctx context.Context, d time.Duration) bool {
 }
 
 // unreachable is the response to a request for which no leader was found. WRONG_PARTITION would
-// tell the client that it has asked the wrong node.
+// make the client think that it has contacted the wrong node.
 func unreachable(redirect *kvpb.Response) *kvpb.Response {
 	if redirect.Code == kvpb.Code_WRONG_PARTITION {
 		redirect.Code = kvpb.Code_UNAVAILABLE
@@ -102,8 +102,8 @@ func (s *leaderSearch) run(ctx context.Context, redirect *kvpb.Response) *kvpb.R
 			break
 		}
 		s.asked = append(s.asked, to.Node)
-		switch resp, answered := s.send(ctx, to); {
-		case resp == nil, !answered && reads(s.req):
+		switch resp, responded := s.send(ctx, to); {
+		case resp == nil, !responded && isReadOnly(s.req):
 		case redirects(resp):
 			s.last = resp
 		case resp.Code == kvpb.Code_UNAVAILABLE:
@@ -128,7 +128,7 @@ func (s *leaderSearch) next(ctx context.Context, partition uint64) *kvpb.Routing
 	}
 	if routes && s.replicas == nil {
 		// After an error there are no candidates, which ends the search.
-		s.replicas, _ = ask(ctx, s.kv.cfg.Loop, func(reply func([]*kvpb.RoutingNode)) { reply(router.ReplicaNodes(partition)) })
+		s.replicas, _ = callOnLoop(ctx, s.kv.cfg.Loop, func(reply func([]*kvpb.RoutingNode)) { reply(router.ReplicaNodes(partition)) })
 	}
 	for _, node := range s.replicas {
 		if node.Address != "" && !slices.Contains(s.asked, node.Node) {
@@ -140,14 +140,14 @@ func (s *leaderSearch) next(ctx context.Context, partition uint64) *kvpb.Routing
 
 // send forwards the request. A write waits for its response as long as the call lasts, because it
 // cannot be sent again. So does a watch, whose response is meant to take long.
-func (s *leaderSearch) send(ctx context.Context, to *kvpb.RoutingNode) (resp *kvpb.Response, answered bool) {
+func (s *leaderSearch) send(ctx context.Context, to *kvpb.RoutingNode) (resp *kvpb.Response, responded bool) {
 	if c := classOf(s.req); c == classWrite || c == classWatch {
 		return s.kv.forward.do(ctx, to, s.req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.readTimeout)
 	defer cancel()
-	if resp, answered = s.kv.forward.do(ctx, to, s.req); ctx.Err() != nil {
+	if resp, responded = s.kv.forward.do(ctx, to, s.req); ctx.Err() != nil {
 		s.readTimeout *= 2
 	}
-	return resp, answered
+	return resp, responded
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Services are the services of one node, on one port.
+// Services are the gRPC services of one node, which share one port.
 type Services struct {
 	KV      *KV
 	Cluster *Cluster
 	Peers   PeerTransport
-	// Health is set to SERVING. Its owner reports when that ends.
+	// Health is set to SERVING by NewServer. Its owner changes that when the node stops serving.
 	Health *Health
-	// Gate decides who may call them; nil means everybody.
+	// Gate authorizes calls; nil allows all calls.
 	Gate *Gate
 }
 
@@ -33,7 +33,7 @@ func NewServer(s Services) *grpc.Server {
 	cfg := intake.Config{
 		Credentials: &handshaker{secure: gate.Secure}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
 	}
-	options := append(ServerOptions(), grpc.ChainStreamInterceptor(s.Health.reflection), grpc.ChainUnaryInterceptor(keepReports))
+	options := append(ServerOptions(), grpc.ChainStreamInterceptor(s.Health.reflection), grpc.ChainUnaryInterceptor(chargeLargeResponses))
 	if gate.Secure != nil {
 		cfg.Authorize = gate.authorize
 		options = append(options, grpc.UnaryInterceptor(gate.audit))
@@ -51,13 +51,14 @@ func NewServer(s Services) *grpc.Server {
 }
 
 const (
-	// greetWithin bounds the time until a new connection speaks HTTP/2, with the TLS handshake.
-	greetWithin = 5 * time.Second
+	// handshakeTimeout bounds the time until a new connection speaks HTTP/2, including the TLS
+	// handshake.
+	handshakeTimeout = 5 * time.Second
 	// maxHeaderBytes bounds the headers of a call.
 	maxHeaderBytes = 64 << 10
 )
 
-// ServerOptions are the settings of a node's gRPC server.
+// ServerOptions returns the settings of a node's gRPC server.
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.ForceServerCodecV2(dial.Codec{}),
@@ -67,7 +68,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.ReadBufferSize(dial.BufferBytes),
 		grpc.WriteBufferSize(dial.BufferBytes),
 		grpc.MaxConcurrentStreams(1 << 14),
-		grpc.ConnectionTimeout(greetWithin),
+		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 5 * time.Second, Timeout: dial.DeadAfter}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),

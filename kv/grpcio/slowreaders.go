@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// A client that takes fewer than slowReaderBytes of its responses in slowReaderAfter is
+	// A client that reads fewer than slowReaderBytes of its responses in slowReaderAfter is
 	// disconnected if the node has no memory for other clients (GRPC-10).
 	slowReaderBytes = 64 << 10
 	slowReaderAfter = 10 * time.Second
@@ -14,7 +14,7 @@ const (
 	slowReaderCheckEvery = time.Second
 )
 
-// outflow tracks whether a client takes its responses.
+// outflow tracks whether a client reads its responses.
 type outflow struct {
 	// written counts the bytes written to the connection, and sending the streams that are in Send.
 	written atomic.Int64

@@ -29,12 +29,12 @@ func TestSlowReadersGiveWayToOtherClients(t *testing.T) {
 			return n
 		}
 		stuck, blocked, reading, idle := client(), client(), client(), client()
-		stuck.hand(20 << 20)
-		reading.hand(8 << 20)
+		stuck.addUnsent(20 << 20)
+		reading.addUnsent(8 << 20)
 		go func() { _ = blocked.send(func() error { <-t.Context().Done(); return nil }) }()
 		synctest.Wait()
 		begin := time.Now()
-		for kv.refuses(&kvpb.Request{Kind: kvpb.RequestKind_READ}, 0) {
+		for kv.lacksMemoryFor(&kvpb.Request{Kind: kvpb.RequestKind_READ}, 0) {
 			require.LessOrEqual(t, time.Since(begin), slowReaderAfter)
 			time.Sleep(time.Second)
 			_, err := reading.Write(make([]byte, slowReaderBytes/4))

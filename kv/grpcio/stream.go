@@ -24,15 +24,15 @@ type clientStream struct {
 	stream kvpb.KV_StreamServer
 	// conn is nil if connections are not bounded.
 	conn *conn
-	// caller is nil if it may do everything. It is owned by the loop.
+	// call is nil if the client did not have to authenticate. It is owned by the loop.
 	call *auth.Call
-	// revoked has a token when the caller may do nothing any more.
+	// revoked has a token when the client has lost all access.
 	revoked chan struct{}
-	// replies take the answers to writes, reads and scans.
+	// replies are the callbacks that collect the responses to small requests, one for each class.
 	replies [numClasses]func(*kvpb.Response)
-	// answered has a token when there may be something to send.
-	answered chan struct{}
-	// room has a token when less data is held.
+	// sendReady has a token when there may be something to send.
+	sendReady chan struct{}
+	// room has a token when memory has been released.
 	room chan struct{}
 	// posted has a token for each batch that waits for the loop.
 	posted chan struct{}
@@ -42,14 +42,14 @@ type clientStream struct {
 	turnBytes int
 	// turnHeld is the part of turnBytes that is already counted in kv.held.
 	turnHeld int
-	// settled is what this turn removes from pending, and between the number of answers after which
-	// more will come to the same request. They are owned by the loop.
+	// settled is what this turn removes from pending. interim counts this turn's responses that
+	// will be followed by more responses to the same request. Both are owned by the loop.
 	settled pending
-	between int
-	// behind are the watches that were refused since the client does not read their answers. The
-	// next ones are dropped, up to the last one of each. It is owned by the loop.
-	behind map[uint64]bool
-	// typical is the approximate size of recent answers. It is owned by the loop.
+	interim int
+	// lagging are the watches that got OVERLOADED because the client does not read their responses.
+	// All further responses but the final one of each watch are dropped. It is owned by the loop.
+	lagging map[uint64]bool
+	// typical is the approximate size of recent responses. It is owned by the loop.
 	typical [numClasses]int
 
 	mu  sync.Mutex
@@ -62,11 +62,11 @@ type clientStream struct {
 	pending     pending
 	// expected is the value of typical after the last turn.
 	expected [numClasses]int
-	// ended: nothing more is sent.
+	// ended is set once nothing more will be sent.
 	ended bool
 }
 
-// class groups requests by the size of their answers.
+// class groups requests by the size of their responses.
 type class int
 
 const (
@@ -92,14 +92,14 @@ func classOf(req *kvpb.Request) class {
 	return classWrite
 }
 
-// pending is what the node has yet to answer for a stream.
+// pending describes the requests of a stream to which the node has not responded yet.
 type pending struct {
 	requests [numClasses]int
-	// bytes is the size of the large requests, and watched that of the watches among them.
+	// bytes is the size of the large requests, and watched is the size of the watches among them.
 	bytes, watched int
 }
 
-// memory is what the requests are charged (GRPC-10).
+// memory returns the memory that is charged for the requests (GRPC-10).
 func (p *pending) memory() int {
 	memory := p.bytes
 	for _, n := range p.requests {
@@ -116,17 +116,17 @@ func (p *pending) subtract(q *pending) {
 	p.watched -= q.watched
 }
 
-// scanBytes is the expected size of the first answer to a scan: a full page.
+// scanBytes is the expected size of the first response to a scan: a full page.
 const scanBytes = 1 << 20
 
 // Stream implements the KV service.
 func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
-	if refused := useConn(stream.Context()); refused != nil {
-		return statusOf(refused)
+	if rejection := useConn(stream.Context()); rejection != nil {
+		return statusOf(rejection)
 	}
 	s := &clientStream{
 		kv: k, stream: stream, conn: connOf(stream.Context()), call: authenticatedCall(stream.Context()), revoked: make(chan struct{}, 1),
-		behind: map[uint64]bool{}, answered: make(chan struct{}, 1), room: make(chan struct{}, 1), posted: make(chan struct{}, maxBatchesWaiting),
+		lagging: map[uint64]bool{}, sendReady: make(chan struct{}, 1), room: make(chan struct{}, 1), posted: make(chan struct{}, maxBatchesWaiting),
 	}
 	s.typical[classScan] = scanBytes
 	s.expected = s.typical
@@ -134,14 +134,14 @@ func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
 		s.replies[c] = func(resp *kvpb.Response) { s.collect(resp, c, 0) }
 	}
 	defer s.end()
-	// Recv can only be interrupted by returning from here, so another goroutine reads. It ends when
-	// this one has returned.
+	// Only returning from the handler interrupts Recv, so another goroutine does the reading. It
+	// ends soon after this function has returned.
 	read := make(chan error, 1)
 	go func() { read <- s.read() }()
 	return s.send(read)
 }
 
-// end releases what is not sent.
+// end releases the memory of the responses that were not sent.
 func (s *clientStream) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -184,7 +184,7 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 		if size > 0 {
 			reply = func(resp *kvpb.Response) { s.collect(resp, c, size) }
 		}
-		if shed || s.kv.refuses(req, size) {
+		if shed || s.kv.lacksMemoryFor(req, size) {
 			reply(overloaded(req.Id))
 			continue
 		}
@@ -194,8 +194,8 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 			continue
 		}
 		if s.call != nil {
-			if refused := s.call.AuthorizeRequest(req); refused != nil {
-				reply(refused)
+			if rejection := s.call.AuthorizeRequest(req); rejection != nil {
+				reply(rejection)
 				continue
 			}
 			if auth.NeedsAmending(req) {
@@ -218,7 +218,7 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 // large. Called on the loop.
 func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 	more, size := resp.Watching, responseBytes(resp)
-	if more && s.behind[resp.Id] {
+	if more && s.lagging[resp.Id] {
 		return
 	}
 	if len(s.turn) == 0 {
@@ -228,7 +228,7 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 	droppable := more || size >= baseResponseBytes+largeBytes && c != classWrite
 	if droppable && s.crowded(size) || size >= largeBytes && s.kv.lacksRoomFor(resp, c, s.waiting()) {
 		if more {
-			s.behind[resp.Id] = true
+			s.lagging[resp.Id] = true
 		}
 		resp = dropped(resp, c)
 		size = responseBytes(resp)
@@ -239,12 +239,12 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 		s.kv.held.add(size)
 		s.turnHeld += size
 	}
-	s.kv.cfg.Metrics.answered(resp.Code)
+	s.kv.cfg.Metrics.responded(resp.Code)
 	if more {
-		s.between++
+		s.interim++
 		return
 	}
-	delete(s.behind, resp.Id)
+	delete(s.lagging, resp.Id)
 	s.settled.requests[c]++
 	s.settled.bytes += request
 	if c == classWatch {
@@ -252,8 +252,8 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 	}
 }
 
-// crowded tells whether an answer to a read must be dropped, because answers were larger than
-// expected and there is no room.
+// crowded reports whether the response to a read must be dropped, because responses were larger
+// than expected and there is no room for it.
 func (s *clientStream) crowded(size int) bool {
 	waiting := s.waiting()
 	return waiting > 0 && (waiting+size > 2*s.kv.cfg.MaxBuffered || s.kv.held.full())
@@ -270,7 +270,7 @@ func (s *clientStream) waiting() int {
 func (s *clientStream) flush() {
 	s.mu.Lock()
 	s.pending.subtract(&s.settled)
-	s.outstanding += s.between
+	s.outstanding += s.interim
 	s.expected = s.typical
 	s.kv.held.add(-s.settled.memory() - s.turnHeld)
 	if !s.ended {
@@ -284,11 +284,11 @@ func (s *clientStream) flush() {
 	}
 	s.mu.Unlock()
 	clear(s.turn)
-	s.turn, s.turnBytes, s.turnHeld, s.settled, s.between = s.turn[:0], 0, 0, pending{}, 0
-	signal(s.answered)
+	s.turn, s.turnBytes, s.turnHeld, s.settled, s.interim = s.turn[:0], 0, 0, pending{}, 0
+	signal(s.sendReady)
 }
 
-// send sends responses until the stream ends. read delivers how reading ended.
+// send sends responses until the stream ends. read delivers the result of the reading goroutine.
 func (s *clientStream) send(read <-chan error) error {
 	var batch []*kvpb.Response
 	stopping := s.kv.stopping
@@ -307,7 +307,7 @@ func (s *clientStream) send(read <-chan error) error {
 			return end
 		}
 		select {
-		case <-s.answered:
+		case <-s.sendReady:
 		case err := <-read:
 			if err != nil {
 				return err
@@ -316,7 +316,7 @@ func (s *clientStream) send(read <-chan error) error {
 		case <-s.revoked:
 			ending, end = true, errRevoked
 		case <-stopping:
-			ending, end, stopping = true, errClosing, nil
+			ending, end, stopping = true, errStopping, nil
 		case <-s.stream.Context().Done():
 			return s.stream.Context().Err()
 		}
@@ -324,7 +324,7 @@ func (s *clientStream) send(read <-chan error) error {
 }
 
 // take removes the responses that wait to be sent. outstanding counts all requests without a
-// response except watches, which may wait for long.
+// response except watches, which may wait indefinitely.
 func (s *clientStream) take(spare []*kvpb.Response) (batch []*kvpb.Response, outstanding int) {
 	clear(spare)
 	s.mu.Lock()
@@ -346,7 +346,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 			content += contentBytes(batch[n])
 			n++
 		}
-		s.conn.hand(content)
+		s.conn.addUnsent(content)
 		if err := s.conn.send(func() error { return s.stream.Send(&kvpb.ResponseBatch{Responses: batch[:n]}) }); err != nil {
 			return err
 		}

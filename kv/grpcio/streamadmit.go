@@ -48,7 +48,7 @@ func (s *clientStream) submit(batch []*kvpb.Request) error {
 		s.kv.held.add(memory)
 		if !s.kv.cfg.Loop.Post(func() { s.execute(part, shed) }) {
 			s.kv.held.add(-memory)
-			return errClosing
+			return errStopping
 		}
 		rest = rest[n:]
 	}
@@ -95,8 +95,8 @@ func (s *clientStream) admit(reqs []sizedRequest) (n int, shed bool, err error) 
 
 // fitting returns how many of the requests the limits allow, and at least one if nothing else is in
 // flight. Responses to come are assumed to be like recent ones. Watches take no room, as they may
-// wait for long; the node bounds them. But they are not accepted from a client that does not read
-// its responses. The caller holds mu.
+// wait indefinitely; the node bounds them. But they are not accepted from a client that does not
+// read its responses. The caller holds mu.
 func (s *clientStream) fitting(reqs []sizedRequest) int {
 	limit := min(s.kv.cfg.MaxBuffered, s.kv.held.share())
 	size := s.buffered + s.pending.bytes - s.pending.watched

@@ -8,14 +8,14 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// sendable replaces invalid UTF-8 in the strings of an answer, such as a path in an error. protobuf
-// would refuse to encode it, and the caller would get no answer at all.
-func sendable[M proto.Message](m M) M {
-	cleanTexts(m.ProtoReflect())
+// withValidUTF8 replaces invalid UTF-8 in the strings of a response, such as a path in an error
+// message. Otherwise protobuf would fail to encode the response, and the client would get none.
+func withValidUTF8[M proto.Message](m M) M {
+	repairStrings(m.ProtoReflect())
 	return m
 }
 
-func cleanTexts(m protoreflect.Message) {
+func repairStrings(m protoreflect.Message) {
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		text, message := f.Kind() == protoreflect.StringKind, f.Message() != nil
 		switch {
@@ -23,13 +23,13 @@ func cleanTexts(m protoreflect.Message) {
 		case f.IsList():
 			for l, i := v.List(), 0; i < l.Len(); i++ {
 				if message {
-					cleanTexts(l.Get(i).Message())
+					repairStrings(l.Get(i).Message())
 				} else if s := l.Get(i).String(); !utf8.ValidString(s) {
 					l.Set(i, protoreflect.ValueOfString(strings.ToValidUTF8(s, "\uFFFD")))
 				}
 			}
 		case message:
-			cleanTexts(v.Message())
+			repairStrings(v.Message())
 		case !utf8.ValidString(v.String()):
 			m.Set(f, protoreflect.ValueOfString(strings.ToValidUTF8(v.String(), "\uFFFD")))
 		}

@@ -16,7 +16,7 @@ func TestAnswersAreUTF8(t *testing.T) {
 	}
 	_, err := proto.Marshal(s)
 	require.Error(t, err)
-	_, err = proto.Marshal(sendable(s))
+	_, err = proto.Marshal(withValidUTF8(s))
 	require.NoError(t, err)
 	require.Equal(t, []string{"caf\uFFFD", "fine", "/data/\uFFFD"}, []string{s.ClusterName, s.Failure, s.Groups[0].HealthReason})
 }

@@ -71,7 +71,8 @@ func casResponse(resp *kvpb.Response, res *kvpb.OpResult) *kvpb.CompareAndSetRes
 	return out
 }
 
-// grpcCodes maps the outcomes that unary calls report as gRPC errors. Other codes are answers.
+// grpcCodes maps the outcomes that unary calls report as gRPC errors. OK and CONDITION_FAILED are
+// regular results.
 var grpcCodes = map[kvpb.Code]codes.Code{
 	kvpb.Code_NOT_LEADER:       codes.Unavailable,
 	kvpb.Code_OVERLOADED:       codes.ResourceExhausted,
@@ -88,7 +89,7 @@ var grpcCodes = map[kvpb.Code]codes.Code{
 	kvpb.Code_ABORTED:          codes.Aborted,
 }
 
-// statusOf returns the gRPC error for a response, or nil if it is an answer. The response is
+// statusOf returns the gRPC error for a response, or nil if it is a regular result. The response is
 // attached, so that programs need not parse the message.
 func statusOf(resp *kvpb.Response) error {
 	if resp.Code == kvpb.Code_OK || resp.Code == kvpb.Code_CONDITION_FAILED {
@@ -136,11 +137,11 @@ func responseOf(err error) *kvpb.Response {
 	return nil
 }
 
-// lost is the answer to a request whose fate is unknown after it was passed on: a write may have
-// been applied, a read changed nothing.
-func lost(req *kvpb.Request, why string) *kvpb.Response {
+// lostResponse returns the response for a request that was passed on but got no response. A write
+// may have been applied, so its outcome is unknown. A read has changed nothing.
+func lostResponse(req *kvpb.Request, why string) *kvpb.Response {
 	code := kvpb.Code_UNAVAILABLE
-	if !reads(req) {
+	if !isReadOnly(req) {
 		code = kvpb.Code_OUTCOME_UNKNOWN
 	}
 	return &kvpb.Response{Id: req.Id, Code: code, Message: why}

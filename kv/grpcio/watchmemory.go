@@ -45,6 +45,6 @@ func (c *WatchCall) Release(bytes int) {
 
 // Send implements kvpb.KV_WatchServer.
 func (c *WatchCall) Send(resp *kvpb.WatchResponse) error {
-	c.conn.hand(proto.Size(resp))
+	c.conn.addUnsent(proto.Size(resp))
 	return c.conn.send(func() error { return c.KV_WatchServer.Send(resp) })
 }

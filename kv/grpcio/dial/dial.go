@@ -16,7 +16,7 @@ const (
 	// MaxRequestBytes is the largest message that a node accepts: a batch of requests or a frame
 	// from a peer.
 	MaxRequestBytes = 64 << 20
-	// maxResponseBytes fits the answer to one read with the largest number and size of values
+	// maxResponseBytes fits the response to one read with the largest number and size of values
 	// allowed.
 	maxResponseBytes = 256 << 20
 
@@ -61,7 +61,7 @@ func Node(address string, open Func, more ...grpc.DialOption) (*grpc.ClientConn,
 			grpc.MaxCallSendMsgSize(MaxRequestBytes),
 		),
 		KeepAlive(DeadAfter),
-		// Short first pauses: a restarted node is reached at once.
+		// The first pauses are short, so that a restarted node is reached quickly.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: FirstRetry, Multiplier: 1.6, Jitter: 0.2, MaxDelay: LastRetry},
 			MinConnectTimeout: time.Second,

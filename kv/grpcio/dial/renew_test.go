@@ -44,8 +44,8 @@ func (l *secureListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		conn, caller, err := l.credentials.ServerHandshake(raw)
-		if err == nil && caller.Problem == "" {
+		conn, client, err := l.credentials.ServerHandshake(raw)
+		if err == nil && client.Problem == "" {
 			l.accepted.Add(1)
 			return conn, nil
 		}

@@ -13,15 +13,16 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// Secure encrypts connections to nodes and checks who answers. A nil *Secure leaves them open.
+// Secure encrypts connections to nodes and authenticates the node at the other end. A nil *Secure
+// makes connections without TLS.
 type Secure struct {
 	Credentials *secure.Credentials
 	// Optional accepts nodes that do not speak TLS yet.
 	Optional bool
 }
 
-// Open returns open with TLS. node is the expected node, 0 if any of the cluster will do. deadAfter
-// is that of KeepAlive, which gRPC cannot set for these connections.
+// Open wraps open with TLS. node is the expected node, or 0 for any node of the cluster. deadAfter
+// is the timeout given to KeepAlive, which gRPC cannot apply to these connections itself.
 func (s *Secure) Open(open Func, node uint64, deadAfter time.Duration) Func {
 	if open == nil {
 		open = TCP
@@ -49,8 +50,8 @@ const (
 	TokenScheme = "Bearer "
 )
 
-// TokenOptions returns the options that send the caller's token, if it has one, on connections from
-// Open. A unary call that is rejected is repeated if the token was replaced in its file. Callers of
+// TokenOptions returns the options that send the client's token, if it has one, on connections from
+// Open. A unary call that is rejected is retried if the token was replaced in its file. Callers of
 // streams do that themselves, with Token and RetryWithNewToken.
 func (s *Secure) TokenOptions() []grpc.DialOption {
 	if s.Token() == "" {
@@ -95,7 +96,8 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 // Open.
 func (bearer) RequireTransportSecurity() bool { return false }
 
-// Refused tells whether a node refused a call because of who made it. Then nothing was done.
+// Refused reports whether a node rejected a call because the client is not authenticated or lacks a
+// permission. The node has then executed nothing.
 func Refused(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unauthenticated || code == codes.PermissionDenied

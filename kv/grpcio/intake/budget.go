@@ -150,7 +150,7 @@ func (c *call) unlist() {
 }
 
 // end tells the handler to return an error. gRPC keeps the stream and its buffers until the client
-// has taken all responses, so the connection is closed if it does not. The caller holds Intake.mu.
+// has read all responses, so the connection is closed if it does not. The caller holds Intake.mu.
 func (c *call) end(reason error) {
 	if c.reason != nil || c.isClosed {
 		return

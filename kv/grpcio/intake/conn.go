@@ -129,7 +129,7 @@ func (n *conn) beginFrame() error {
 	return nil
 }
 
-// awaitRejections delays a new call while the client does not take the rejections of earlier ones.
+// awaitRejections delays a new call while the client does not read the rejections of earlier ones.
 func (n *conn) awaitRejections() {
 	if n.intake.cfg.Untrusted(n.Conn) {
 		// gRPC queues its own rejections, which can quote the headers, while a write is blocked.

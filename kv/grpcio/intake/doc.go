@@ -10,7 +10,7 @@
 // charges every call to the Budget of its method. It also walks over each message before it is
 // decoded.
 //
-// Contract, by number:
+// # Invariants
 //
 //	INTAKE-1  The open calls of a Budget are bounded, with their headers and their decoded
 //	          requests. A call is open until its HTTP/2 stream is closed, even if its handler has

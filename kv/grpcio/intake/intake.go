@@ -35,7 +35,7 @@ type Config struct {
 	// Stalled is the time without progress after which a call may be ended to make room; 0 means 2
 	// s.
 	Stalled time.Duration
-	// Grace is the time within which a client must take the end of such a call; 0 means 5 s.
+	// Grace is the time within which a client must read the end of such a call; 0 means 5 s.
 	Grace time.Duration
 }
 
@@ -194,7 +194,7 @@ func Pressure(ctx context.Context) <-chan struct{} {
 	return c.limits.Budget.pressureSignal()
 }
 
-// Keep charges a response of size bytes to a call until the client has taken it. If there is no
+// Keep charges a response of size bytes to a call until the client has read it. If there is no
 // room, it returns the error to send instead.
 func Keep(ctx context.Context, size int) error {
 	c := callOf(ctx)
