@@ -17,7 +17,7 @@ var app = &Principal{Identity: secure.Identity{Role: secure.User, Name: "app"}}
 
 func newGuard() *Guard { return NewGuard(nil, slog.New(slog.DiscardHandler), func(Reason) {}) }
 
-// permitOf is that of a user who may read "r", write "w", and do both with "x".
+// permitOf returns the permit of a user who may read "r", write "w", and do both with "x".
 func permitOf(t *testing.T) *Permit {
 	g := newGuard()
 	g.SetUsers(&users.List{Key: "key", Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app", Grants: users.Grants{
@@ -28,9 +28,9 @@ func permitOf(t *testing.T) *Permit {
 	return &p
 }
 
-// ACCESS-1, ACCESS-2, ACCESS-3: each kind of operation, also a future one, is allowed on the right
-// keys alone, wherever it is in a request.
-func TestOperationsNeedRightsToTheirKeys(t *testing.T) {
+// ACCESS-1, ACCESS-2, ACCESS-3: each kind of operation, also a future one, is allowed only on the
+// keys for which the user has its permissions, wherever it is in a request.
+func TestOperationsNeedPermissionsForTheirKeys(t *testing.T) {
 	p := permitOf(t)
 	allowed := func(op *kvpb.Op) (keys string) {
 		for _, key := range []string{"o", "r", "w", "x"} {

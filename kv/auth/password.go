@@ -14,9 +14,9 @@ import (
 
 const (
 	saltBytes = 16
-	// The costs of Argon2id are part of the format of the list.
+	// The cost parameters of Argon2id are part of the format of the list of users.
 	hashPasses, hashKiB = 2, 19 << 10
-	// maxConcurrentHashes bounds the memory and processors that guessing can take.
+	// maxConcurrentHashes bounds the memory and CPU time that guessing passwords can consume.
 	maxConcurrentHashes = 2
 )
 
@@ -24,11 +24,12 @@ const (
 type passwords struct {
 	// slots has an element for each hash that is being computed.
 	slots chan struct{}
-	// right has quick hashes of those that were right, since pools open many connections at once.
+	// verified caches fast hashes of the passwords that were correct, because connection pools open
+	// many connections at once.
 	verified sync.Map
 }
 
-// HashPassword returns what a cluster keeps of a password.
+// HashPassword returns the salt and the hash that a cluster stores for a password.
 func HashPassword(password []byte) []byte {
 	salt := make([]byte, saltBytes)
 	_, _ = rand.Read(salt) // it never fails
@@ -46,7 +47,7 @@ func (g *Guard) checkPassword(ctx context.Context, name string, password []byte)
 		return nil, ErrNoList
 	}
 	u := index.list.Find(users.RoleUser, name)
-	stored := make([]byte, users.PasswordBytes) // unknown names take as long as others
+	stored := make([]byte, users.PasswordBytes) // checking an unknown name takes as long as checking a known one
 	if u != nil {
 		copy(stored, u.Password)
 	}

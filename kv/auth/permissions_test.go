@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// ACCESS-1: each method, and each field and value that a caller can send, has a rule; and no rule
+// ACCESS-1: each method, and each field and value that a client can send, has a rule; and no rule
 // is for something that does not exist. Method: walk through the wire interface.
 func TestEverythingOnTheWireHasARule(t *testing.T) {
 	seen := map[protoreflect.FullName]bool{}
@@ -95,7 +95,7 @@ func TestRolesAndRequests(t *testing.T) {
 	}
 }
 
-// What this version does not know is refused.
+// What this version does not know is rejected.
 func TestUnknownThingsAreRefused(t *testing.T) {
 	_, _, known := methodRule("/holdfast.v1.KV/Destroy")
 	require.False(t, known)

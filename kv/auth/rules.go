@@ -9,7 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// rules are what each method, field and value of the wire interface needs.
+// rules maps each method, field and value of the wire interface to the permissions that it requires
+// (ACCESS-1).
 var rules = buildRules(map[Permissions]string{
 	None: `
 		KV.Do KV.Stream

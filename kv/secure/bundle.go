@@ -153,8 +153,8 @@ func wrongUsage(err error) bool {
 
 var usageNames = map[x509.ExtKeyUsage]string{x509.ExtKeyUsageClientAuth: "client authentication", x509.ExtKeyUsageServerAuth: "server authentication"}
 
-// verifyPeer says what is wrong with the chain at the other end of a connection, as the predicate
-// of a sentence. It returns "" if the chain is valid.
+// verifyPeer verifies the chain of the other end of a connection. If the chain is not valid, it
+// also returns the problem, phrased to follow the subject of a sentence.
 func (b *Bundle) verifyPeer(chain []*x509.Certificate, now time.Time, usage x509.ExtKeyUsage) (Validity, string) {
 	v, err := b.Verify(chain, now, usage)
 	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)

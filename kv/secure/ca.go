@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// caLifetime and certificateLifetime are how long certificates are valid. Access ends by
-	// removing a node or changing the authority, and seldom by time: certificates of one day end on
-	// one day.
+	// caLifetime and certificateLifetime are how long certificates are valid. They are long,
+	// because certificates that were issued on the same day all expire on the same day. Access is
+	// normally ended by removing a node or replacing the CA, not by expiry.
 	caLifetime          = 10 * 365 * 24 * time.Hour
 	certificateLifetime = 5 * 365 * 24 * time.Hour
-	// backdated allows for clocks that are behind.
+	// backdated allows for clocks that are slow.
 	backdated = time.Hour
 )
 
@@ -32,11 +32,11 @@ type CA struct {
 	key  crypto.Signer
 	// intermediates follow each certificate that an intermediate CA issues.
 	intermediates []*x509.Certificate
-	// Certificate is its certificate, in PEM format.
+	// Certificate is the CA's certificate, in PEM format.
 	Certificate []byte
 }
 
-// NewCA makes an authority for a cluster, and returns its key in PEM format.
+// NewCA creates a CA for a cluster, and also returns its key in PEM format.
 func NewCA(cluster string, now time.Time) (*CA, []byte, error) {
 	if cluster == "" {
 		return nil, nil, errors.New("the name of the cluster is empty")
@@ -58,7 +58,7 @@ func NewCA(cluster string, now time.Time) (*CA, []byte, error) {
 	return a, keyPEM, err
 }
 
-// OpenCA returns the authority with a certificate and its key, in PEM format.
+// OpenCA returns the CA with a certificate and its key, in PEM format.
 func OpenCA(certificate, key []byte) (*CA, error) {
 	chain, err := ParseCertificates(certificate)
 	if err != nil {
@@ -79,7 +79,8 @@ func OpenCA(certificate, key []byte) (*CA, error) {
 	return a, nil
 }
 
-// Cluster is the name of the cluster that the authority was made for, "" if it does not say.
+// Cluster returns the name of the cluster that the CA was created for, or "" if its certificate
+// does not say.
 func (a *CA) Cluster() string {
 	if len(a.cert.Subject.Organization) != 1 {
 		return ""
@@ -87,11 +88,11 @@ func (a *CA) Cluster() string {
 	return a.cert.Subject.Organization[0]
 }
 
-// Expires is when the authority's certificate ends.
+// Expires returns when the CA's certificate expires.
 func (a *CA) Expires() time.Time { return a.cert.NotAfter }
 
-// Issue makes a certificate with its key, in PEM format. hosts are names and addresses of a node,
-// for callers that check them, such as grpcurl.
+// Issue creates a certificate and its key, in PEM format. hosts are the names and addresses of a
+// node, for clients that verify them, such as grpcurl.
 func (a *CA) Issue(id Identity, hosts []string, now time.Time) (certificate, key []byte, err error) {
 	if err := id.Check(); err != nil {
 		return nil, nil, err
@@ -125,7 +126,7 @@ func (a *CA) Issue(id Identity, hosts []string, now time.Time) (certificate, key
 	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), EncodeCertificates(a.intermediates...)...), key, nil
 }
 
-// template has a random serial number of 127 bits.
+// template returns a certificate template with a random serial number of 127 bits.
 func template(now time.Time, valid time.Duration) *x509.Certificate {
 	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
 	if err != nil {

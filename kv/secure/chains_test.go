@@ -132,7 +132,7 @@ func connect(t *testing.T, client, node *Credentials) *link {
 	go func() {
 		defer close(l.closed)
 		var err error
-		l.answered, l.caller, err = node.ServerHandshake(nodeEnd)
+		l.answered, l.client, err = node.ServerHandshake(nodeEnd)
 		if close(answered); err != nil {
 			serve(nodeEnd)
 		} else {
@@ -155,7 +155,7 @@ func works(t *testing.T, client, node *Credentials) *link {
 	t.Helper()
 	l := connect(t, client, node)
 	require.NoError(t, l.callErr)
-	require.Empty(t, l.caller.Problem)
+	require.Empty(t, l.client.Problem)
 	return l
 }
 
@@ -202,7 +202,7 @@ func TestCertificatesExpireWithTheirChain(t *testing.T) {
 		// It can be shown, and the error blames the CA.
 		orphan := sign(t, expired, -2*day, year, nil, as(User, "app")).load(t, expired, root)
 		require.ErrorContains(t, orphan.Validity().Check(time.Now()), "its CA (CN=expired) expired on 1999-12-31")
-		require.Contains(t, connect(t, orphan, short.load(t, root, expired)).caller.Problem, "whose CA (CN=expired) expired on 1999-12-31")
+		require.Contains(t, connect(t, orphan, short.load(t, root, expired)).client.Problem, "whose CA (CN=expired) expired on 1999-12-31")
 	})
 }
 
@@ -274,7 +274,7 @@ func TestConnectionsEndWithTheirCertificates(t *testing.T) {
 			require.False(t, l.openAfter(time.Millisecond), expiring)
 			again := connect(t, client, node)
 			if again.callErr == nil {
-				require.Contains(t, again.caller.Problem, "expired on", expiring)
+				require.Contains(t, again.client.Problem, "expired on", expiring)
 			} else {
 				require.ErrorContains(t, again.callErr, "expired on", expiring)
 			}
@@ -316,8 +316,8 @@ func TestRejectedClientsGetAnotherChance(t *testing.T) {
 		node := one.load(t, root)
 		early, unknown := sign(t, root, time.Minute, year, nil, as(User, "app")).load(t, root), added.user(t, year).load(t, root, added)
 		first, second := connect(t, early, node), connect(t, unknown, node)
-		require.Contains(t, first.caller.Problem, "not valid until 2000-01-01 00:01:00 UTC")
-		require.Contains(t, second.caller.Problem, "unknown authority")
+		require.Contains(t, first.client.Problem, "not valid until 2000-01-01 00:01:00 UTC")
+		require.Contains(t, second.client.Problem, "unknown authority")
 		require.True(t, first.openAfter(time.Minute-time.Second))
 		require.False(t, first.openAfter(2*time.Second))
 		works(t, early, node)

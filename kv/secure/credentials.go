@@ -15,13 +15,13 @@ import (
 // Credentials are a certificate with its key, and the CAs that are trusted.
 type Credentials struct {
 	dir string
-	// tokenFile is set for a caller with a token in the place of a certificate.
+	// tokenFile is set for a client that has a token instead of a certificate.
 	tokenFile string
 	tokens    tokenCache
 	log       *slog.Logger
 
 	loaded atomic.Pointer[loaded]
-	// handshakeSlots has a place for each handshake that may use a processor.
+	// handshakeSlots has an element for each handshake that is using a CPU.
 	handshakeSlots chan struct{}
 
 	reloader reloader
@@ -73,7 +73,7 @@ func load(dir, tokenFile string, log *slog.Logger) (*Credentials, error) {
 	return c, nil
 }
 
-// Identity is whom the certificate names.
+// Identity returns the identity in the certificate.
 func (c *Credentials) Identity() Identity { return c.loaded.Load().identity }
 
 // Expires returns when the certificate in use stops being accepted: when it expires, or a CA in its
@@ -123,7 +123,7 @@ func (c *Credentials) parse(f files) (l *loaded, err error) {
 			return nil, fmt.Errorf("the certificate of %s in %s is never valid at the same time as its CA: %s is valid from %s to %s",
 				l.identity, c.dir, ca.Subject, timestamp(ca.NotBefore), timestamp(ca.NotAfter))
 		case err != nil:
-			return nil, fmt.Errorf("the certificate of %s in %s was not issued by an authority in %s (intermediate CAs belong in %s, after the certificate): %w",
+			return nil, fmt.Errorf("the certificate of %s in %s was not issued by a CA in %s (intermediate CAs belong in %s, after the certificate): %w",
 				l.identity, c.dir, CAFile, CertificateFile, err)
 		}
 	}

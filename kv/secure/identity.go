@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// Role says what the owner of a certificate may do.
+// Role determines what the owner of a certificate may do.
 type Role string
 
 const (
 	// Node is a node of the cluster. It may do everything.
 	Node Role = "node"
-	// Operator may do everything but speak for a node.
+	// Operator may do everything except act as a node.
 	Operator Role = "operator"
 	// Viewer may see the state of the cluster, but no keys.
 	Viewer Role = "viewer"
@@ -23,13 +23,13 @@ const (
 	User Role = "user"
 )
 
-// maxName bounds names, which also are names of directories.
+// maxName bounds the length of a name, which is also used as the name of a directory.
 const maxName = 128
 
 // scheme begins the URI of an identity: holdfast:/CLUSTER/ROLE/NAME.
 const scheme = "holdfast"
 
-// Identity is whom a certificate names.
+// Identity is the owner of a certificate.
 type Identity struct {
 	// Cluster is the cluster's name.
 	Cluster string
@@ -38,12 +38,12 @@ type Identity struct {
 	Name string
 }
 
-// NodeIdentity is the identity of a node.
+// NodeIdentity returns the identity of a node.
 func NodeIdentity(cluster string, id uint64) Identity {
 	return Identity{Cluster: cluster, Role: Node, Name: strconv.FormatUint(id, 10)}
 }
 
-// NodeID returns the id of a node, 0 if the identity is not one.
+// NodeID returns the ID of a node, or 0 if the identity is not a node.
 func (i Identity) NodeID() uint64 {
 	if i.Role != Node {
 		return 0
@@ -52,24 +52,25 @@ func (i Identity) NodeID() uint64 {
 	return id
 }
 
-// String is for people, as in "node 3" and "user app1".
+// String returns the identity for messages, such as "node 3" and "user app1".
 func (i Identity) String() string { return string(i.Role) + " " + i.Name }
 
-// Mismatch says whom a certificate names, and who uses it instead.
+// Mismatch describes, for an error message, that a certificate with identity i is used by another
+// identity.
 func (i Identity) Mismatch(user Identity) string {
 	return fmt.Sprintf("%s of cluster %q, and this is %s of cluster %q", i, i.Cluster, user, user.Cluster)
 }
 
-// URI is the name in a certificate.
+// URI returns the identity as it appears in a certificate.
 func (i Identity) URI() *url.URL {
 	u, err := url.Parse(scheme + ":/" + url.PathEscape(i.Cluster) + "/" + string(i.Role) + "/" + url.PathEscape(i.Name))
 	if err != nil {
-		panic(fmt.Sprintf("secure: an escaped path is no URI: %v", err))
+		panic(fmt.Sprintf("secure: an escaped path is not a URI: %v", err))
 	}
 	return u
 }
 
-// Check says what is wrong with an identity.
+// Check returns an error if the identity is not valid.
 func (i Identity) Check() error {
 	switch {
 	case i.Cluster == "":
@@ -103,7 +104,7 @@ func parse(u *url.URL) (Identity, error) {
 	return i, nil
 }
 
-// IdentityOf returns whom a certificate names. It must name exactly one.
+// IdentityOf returns the identity in a certificate, which must have exactly one.
 func IdentityOf(cert *x509.Certificate) (Identity, error) {
 	var found []Identity
 	for _, u := range cert.URIs {

@@ -15,18 +15,18 @@ import (
 // protocols are offered in each handshake: gRPC runs over HTTP/2.
 var protocols = []string{"h2"}
 
-// Client is who is at the other end of an accepted connection.
+// Client describes the other end of an accepted connection.
 type Client struct {
 	Identity
-	// Problem is why the identity is not known: what is wrong with the certificate, and what to do.
-	// It is empty if the identity is known.
+	// Problem says what is wrong with the client's certificate, and what to do. It is empty if the
+	// client is authenticated, and only then is Identity valid.
 	Problem string
-	// NoCertificate: it has shown none, and may have a token.
+	// NoCertificate is set if the client presented no certificate. It may still have a token.
 	NoCertificate bool
 }
 
-// ServerHandshake does the handshake of an accepted connection (SEC-2). Its time is bounded by the
-// deadline of raw. It does not close raw if it fails.
+// ServerHandshake performs the TLS handshake of an accepted connection (SEC-2). The deadline of raw
+// bounds its duration. It does not close raw if it fails.
 func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
 	c.handshakeSlots <- struct{}{}
 	defer func() { <-c.handshakeSlots }()
@@ -36,9 +36,10 @@ func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
 	l := c.loaded.Load()
 	conn := tls.Server(&handshakeConn{Conn: raw, handshakeSlots: c.handshakeSlots}, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols, Certificates: []tls.Certificate{l.certificate},
-		// Who is refused here would only see a broken connection.
+		// The certificate is verified afterwards, because a client that is rejected during the
+		// handshake only sees a broken connection.
 		ClientAuth: tls.RequestClientCert,
-		// Tickets would carry an identity past a change of the authorities.
+		// Session tickets would let an identity outlive a change of the trusted CAs.
 		SessionTicketsDisabled:      true,
 		DynamicRecordSizingDisabled: true,
 	})
@@ -68,7 +69,7 @@ func (c *Credentials) ServerHandshake(raw net.Conn) (net.Conn, Client, error) {
 	return c.track(l, conn, x509.ExtKeyUsageClientAuth, peer), client, nil
 }
 
-// clientOf returns whom a valid certificate names.
+// clientOf returns the client that a valid certificate identifies.
 func clientOf(l *loaded, cert *x509.Certificate) Client {
 	is, err := IdentityOf(cert)
 	switch {
@@ -80,12 +81,12 @@ func clientOf(l *loaded, cert *x509.Certificate) Client {
 	return Client{Identity: is}
 }
 
-// maxConcurrentHandshakes is how many handshakes may compute at the same time. The other half of
-// the processors is left to the node.
+// maxConcurrentHandshakes returns how many handshakes may use a CPU at the same time. The other
+// half of the CPUs is left to the node.
 func maxConcurrentHandshakes() int { return max(1, runtime.GOMAXPROCS(0)/2) }
 
-// waiting is a connection during its handshake. While it waits for bytes of the other side, another
-// handshake may compute (SEC-5).
+// handshakeConn is a connection during its handshake. While it waits for input, it gives its slot
+// to another handshake (SEC-5).
 type handshakeConn struct {
 	net.Conn
 	// handshakeSlots is nil after the handshake.
@@ -103,7 +104,7 @@ func (w *handshakeConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// ErrNotTLS: the caller does not begin a TLS handshake.
+// ErrNotTLS means that the client did not begin a TLS handshake.
 var ErrNotTLS = errors.New("not a TLS handshake")
 
 // DetectTLS waits for the first byte of an accepted connection, and reports whether it begins a TLS
@@ -116,7 +117,7 @@ func DetectTLS(raw net.Conn) (conn net.Conn, encrypted bool, err error) {
 	return &peekedConn{raw, first}, first[0] == 22, nil
 }
 
-// peekedConn is a connection whose first byte was read already.
+// peekedConn is a connection whose first byte has already been read.
 type peekedConn struct {
 	net.Conn
 	first []byte

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// RefusedError says why a caller does not talk to whoever is at an address.
+// RefusedError means that a client does not accept the server at an address.
 type RefusedError struct {
-	// Reason names the address, the mistake and what to do.
+	// Reason names the address, the problem and what to do.
 	Reason string
-	// Plain: the other side does not speak TLS.
+	// Plain is set if the server does not speak TLS.
 	Plain bool
 }
 
 func (e *RefusedError) Error() string { return e.Reason }
 
-// ClientHandshake encrypts a new connection to a node at address and checks who answers (SEC-1).
-// node is the expected id, 0 if any node of the cluster will do. It closes the connection if it
-// fails; the error is a *RefusedError unless the connection broke.
+// ClientHandshake encrypts a new connection to the node at address, and authenticates the node
+// (SEC-1). node is the expected ID, or 0 for any node of the cluster. If it fails, it closes the
+// connection, and the error is a *RefusedError unless the connection broke.
 func (c *Credentials) ClientHandshake(ctx context.Context, raw net.Conn, address string, node uint64) (net.Conn, error) {
 	c.Refresh()
 	l := c.loaded.Load()
@@ -30,9 +30,9 @@ func (c *Credentials) ClientHandshake(ctx context.Context, raw net.Conn, address
 	var peer Validity
 	conn := tls.Client(raw, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: protocols,
-		// A caller with a token has an empty one.
+		// The certificate is empty for a client with a token.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &l.certificate, nil },
-		// VerifyConnection does all of it: host names do not count.
+		// VerifyConnection does all the verification, and ignores host names.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			var why string
@@ -76,7 +76,8 @@ func (c *Credentials) checkNode(l *loaded, chain []*x509.Certificate, address st
 	return v, c.checkNodeIdentity(l, chain[0], address, node)
 }
 
-// checkNodeIdentity says why a valid certificate does not name the expected node, or "".
+// checkNodeIdentity returns the problem if a valid certificate does not name the expected node, and
+// otherwise "".
 func (c *Credentials) checkNodeIdentity(l *loaded, cert *x509.Certificate, address string, node uint64) string {
 	is, err := IdentityOf(cert)
 	switch {

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// pki is the authority of a cluster.
+// pki is the CA of a cluster.
 type pki struct {
 	*CA
 	cluster string
@@ -56,13 +56,13 @@ func (p *pki) load(t *testing.T, role Role, name string) *Credentials {
 type met struct {
 	called, answered net.Conn
 	callErr          error
-	caller           Client
+	client           Client
 }
 
-// meet connects a caller to a node.
-func meet(t *testing.T, caller, node *Credentials, id uint64) met {
+// meet connects a client to a node.
+func meet(t *testing.T, client, node *Credentials, id uint64) met {
 	return meetBy(t, node, func(raw net.Conn) (net.Conn, error) {
-		return caller.ClientHandshake(t.Context(), raw, "10.0.0.3:7001", id)
+		return client.ClientHandshake(t.Context(), raw, "10.0.0.3:7001", id)
 	})
 }
 
@@ -77,7 +77,7 @@ func meetBy(t *testing.T, node *Credentials, call func(net.Conn) (net.Conn, erro
 		if err != nil {
 			return
 		}
-		if m.answered, m.caller, err = node.ServerHandshake(raw); err != nil {
+		if m.answered, m.client, err = node.ServerHandshake(raw); err != nil {
 			_ = raw.Close()
 		}
 	}()
@@ -95,9 +95,9 @@ func meetBy(t *testing.T, node *Credentials, call func(net.Conn) (net.Conn, erro
 	return m
 }
 
-// SEC-1: a caller accepts only the expected node of its own cluster, and says what is wrong with
+// SEC-1: a client accepts only the expected node of its own cluster, and says what is wrong with
 // any other. Method: one wrong certificate for each thing that is checked.
-func TestCallersCheckWhoAnswers(t *testing.T) {
+func TestClientsAuthenticateNodes(t *testing.T) {
 	mine, other := newPKI(t, "mine"), newPKI(t, "mine")
 	old := &pki{mine.CA, "mine", mine.now.Add(-certificateLifetime - 48*time.Hour)}
 	foreign := &pki{mine.CA, "theirs", mine.now}
@@ -118,7 +118,7 @@ func TestCallersCheckWhoAnswers(t *testing.T) {
 		m := meet(t, me, x.node, x.id)
 		if x.why == "" {
 			require.NoError(t, m.callErr)
-			require.Equal(t, Client{Identity: NodeIdentity("mine", 1)}, m.caller)
+			require.Equal(t, Client{Identity: NodeIdentity("mine", 1)}, m.client)
 			continue
 		}
 		require.ErrorContains(t, m.callErr, x.why)
@@ -126,16 +126,16 @@ func TestCallersCheckWhoAnswers(t *testing.T) {
 	}
 }
 
-// SEC-2: a node knows a caller by a valid certificate of its cluster only, and can tell any other
-// what is wrong.
-func TestNodesKnowTheirCallers(t *testing.T) {
+// SEC-2: a node authenticates a client only by a valid certificate of its cluster, and can tell any
+// other client what is wrong.
+func TestNodesAuthenticateClients(t *testing.T) {
 	mine, other := newPKI(t, "mine"), newPKI(t, "mine")
 	old := &pki{mine.CA, "mine", mine.now.Add(-certificateLifetime - 48*time.Hour)}
 	foreign := &pki{mine.CA, "theirs", mine.now}
 	node := mine.load(t, Node, "1")
 	for _, x := range []struct {
-		caller   *Credentials
-		stranger string
+		client  *Credentials
+		problem string
 	}{
 		{mine.load(t, User, "app1"), ""},
 		{mine.load(t, Viewer, "grafana"), ""},
@@ -147,24 +147,24 @@ func TestNodesKnowTheirCallers(t *testing.T) {
 	} {
 		m := meetBy(t, node, func(raw net.Conn) (net.Conn, error) {
 			config := &tls.Config{InsecureSkipVerify: true}
-			if x.caller != nil {
-				config.Certificates = []tls.Certificate{x.caller.loaded.Load().certificate}
+			if x.client != nil {
+				config.Certificates = []tls.Certificate{x.client.loaded.Load().certificate}
 			}
 			conn := tls.Client(raw, config)
 			return conn, conn.Handshake()
 		})
 		require.NoError(t, m.callErr)
-		if x.stranger == "" {
-			require.Equal(t, Client{Identity: x.caller.Identity()}, m.caller)
+		if x.problem == "" {
+			require.Equal(t, Client{Identity: x.client.Identity()}, m.client)
 			continue
 		}
-		require.Contains(t, m.caller.Problem, x.stranger)
-		require.Empty(t, m.caller.Role, "a stranger has no role")
+		require.Contains(t, m.client.Problem, x.problem)
+		require.Empty(t, m.client.Role, "a stranger has no role")
 	}
 }
 
 // A server without TLS is named as such.
-func TestCallersNoticePlainServers(t *testing.T) {
+func TestClientsDetectPlaintextServers(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -185,7 +185,7 @@ func TestCallersNoticePlainServers(t *testing.T) {
 }
 
 // SEC-3, SEC-4: new files are used for new connections; files that do not fit together are not; and
-// when an authority goes, so do the connections that depended on it.
+// when a CA is removed, the connections that depended on it are closed.
 func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	before, after := newPKI(t, "mine"), newPKI(t, "mine")
 	dir := t.TempDir()
@@ -195,7 +195,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	require.NoError(t, err)
 	first := meet(t, before.load(t, User, "old"), node, 1)
 	require.NoError(t, first.callErr)
-	require.Empty(t, first.caller.Problem)
+	require.Empty(t, first.client.Problem)
 
 	// A key without its certificate, as in the middle of a copy.
 	certificate, key, err := after.Issue(NodeIdentity("mine", 1), nil, time.Now())
@@ -206,13 +206,13 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	require.Equal(t, 1, strings.Count(said.String(), "cannot be used"), "it is logged once")
 	require.NoError(t, meet(t, before.load(t, User, "old"), node, 1).callErr)
 
-	// Both authorities are trusted, and the node has a new certificate.
+	// Both CAs are trusted, and the node has a new certificate.
 	both := append(bytes.Clone(before.Certificate), after.Certificate...)
 	writeFiles(t, dir, both, certificate, key)
 	node.Refresh()
 	second := meet(t, after.load(t, User, "new"), node, 1)
 	require.NoError(t, second.callErr)
-	require.Empty(t, second.caller.Problem)
+	require.Empty(t, second.client.Problem)
 
 	// The old one goes.
 	writeFiles(t, dir, after.Certificate, certificate, key)
@@ -226,7 +226,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 		conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{before.load(t, User, "old").loaded.Load().certificate}})
 		return conn, conn.Handshake()
 	})
-	require.Contains(t, m.caller.Problem, "unknown authority")
+	require.Contains(t, m.client.Problem, "unknown authority")
 
 	// A certificate of somebody else is a mistake, not a renewal.
 	after.write(t, dir, Node, "2")
@@ -234,8 +234,8 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 	require.Equal(t, uint64(1), node.Identity().NodeID())
 }
 
-// SEC-4: an authority that goes during a handshake ends that connection, too.
-func TestAuthoritiesMayGoDuringAHandshake(t *testing.T) {
+// SEC-4: a CA that is removed during a handshake ends that connection, too.
+func TestCAMayBeRemovedDuringAHandshake(t *testing.T) {
 	before, after := newPKI(t, "mine"), newPKI(t, "mine")
 	dir := t.TempDir()
 	before.write(t, dir, Node, "1")
@@ -260,7 +260,7 @@ func TestAuthoritiesMayGoDuringAHandshake(t *testing.T) {
 	require.Error(t, err)
 }
 
-// SEC-5: callers that begin a handshake and then say nothing keep nobody out.
+// SEC-5: clients that begin a handshake and then say nothing keep nobody out.
 func TestUnfinishedHandshakesKeepNobodyOut(t *testing.T) {
 	mine := newPKI(t, "mine")
 	node, me := mine.load(t, Node, "1"), mine.load(t, User, "app1")
@@ -301,7 +301,7 @@ func TestLoadNamesTheMistake(t *testing.T) {
 	require.NoError(t, err)
 	for why, files := range map[string][3][]byte{
 		"tls.crt and tls.key in ":      {mine.Certificate, certificate, otherKey},
-		"not issued by an authority":   {other.Certificate, certificate, key},
+		"not issued by a CA":   {other.Certificate, certificate, key},
 		"no certificate in PEM format": {nil, certificate, key},
 		"is not a CA certificate":      {certificate, certificate, key},
 		"should have only":             {key, certificate, key},

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// A token is tokenPrefix, the name of its cluster, "_" and tokenBytes random bytes, both in hex. So
-// it needs no quoting in URLs and shells, and its owner knows to which nodes it may be shown.
+// A token consists of tokenPrefix, the name of its cluster, "_", and tokenBytes random bytes. The
+// name and the random bytes are in hex, so a token needs no quoting in URLs and shells. The name
+// tells a client which nodes it may send the token to.
 const (
 	tokenPrefix = "holdfast_"
 	tokenBytes  = 32
@@ -22,13 +23,14 @@ func NewToken(cluster string) string {
 	return fmt.Sprintf("%s%x_%x", tokenPrefix, cluster, secret)
 }
 
-// HashToken returns what a cluster keeps of a token. A quick hash is enough for 256 random bits.
+// HashToken returns the hash that a cluster stores for a token. A fast hash is enough for 256
+// random bits.
 func HashToken(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return string(sum[:])
 }
 
-// ClusterOfToken returns the cluster that a token names; ok is false if the text is no token.
+// ClusterOfToken returns the cluster that a token names; ok is false if the text is not a token.
 func ClusterOfToken(token string) (cluster string, ok bool) {
 	rest, ok := strings.CutPrefix(token, tokenPrefix)
 	first, second, _ := strings.Cut(rest, "_")

@@ -28,12 +28,12 @@ const (
 	tokenPollInterval = 50 * time.Millisecond
 )
 
-// LoadClient is Load if tokenFile is empty. Otherwise the caller proves who it is with the token in
-// that file, and dir only needs the authorities. Its Identity has nothing but the cluster.
+// LoadClient is Load if tokenFile is empty. Otherwise the client authenticates with the token in
+// that file, and dir only needs CAFile. Its Identity then has only the cluster.
 func LoadClient(dir, tokenFile string) (*Credentials, error) { return load(dir, tokenFile, nil) }
 
-// Token returns the token that is in the caller's file now or, while the file is unusable, the last
-// token that was. It returns "" if the caller has a certificate.
+// Token returns the token that is in the client's file now or, while the file is unusable, the last
+// token that was. It returns "" if the client has a certificate.
 func (c *Credentials) Token() string {
 	if c.tokenFile == "" {
 		return ""

@@ -25,7 +25,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
-// guarded is a closed cluster in which the user "app" may read and write "a/" and its locks, read
+// guarded is a secure cluster in which the user "app" may read and write "a/" and its locks, read
 // "r/" and write "w/".
 type guarded struct {
 	*cluster
@@ -74,9 +74,9 @@ func (g *guarded) act(action kvpb.AccessAction, role, name string, hash []byte) 
 	g.change(&kvpb.AccessRequest{Action: action, Role: role, Names: []string{name}, Hash: hash})
 }
 
-func (g *guarded) grant(name, rights string, prefixes ...string) {
+func (g *guarded) grant(name, permissions string, prefixes ...string) {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_GRANT, Role: "user", Names: []string{name}}
-	req.Read, req.Write = strings.Contains(rights, "r"), strings.Contains(rights, "w")
+	req.Read, req.Write = strings.Contains(permissions, "r"), strings.Contains(permissions, "w")
 	for _, p := range prefixes {
 		req.Prefixes = append(req.Prefixes, []byte(p))
 	}
@@ -103,7 +103,7 @@ func (g *guarded) dial(dir, tokenFile string) *client.Client {
 // withToken returns a client that has no certificate.
 func (g *guarded) withToken() *client.Client {
 	dir := g.t.TempDir()
-	require.NoError(g.t, os.WriteFile(filepath.Join(dir, secure.CAFile), g.keys.authority.Certificate, 0o600))
+	require.NoError(g.t, os.WriteFile(filepath.Join(dir, secure.CAFile), g.keys.ca.Certificate, 0o600))
 	return g.dial(dir, g.tokenFile())
 }
 
@@ -138,7 +138,7 @@ func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
 		}
 	}
 	require.ErrorContains(t, errOf(g.dial(g.keys.of(secure.User, "other"), "").Get(ctx, []byte("a/1"))), "user other has no rights")
-	for id := range g.members { // some would forward the call with their own rights
+	for id := range g.members { // some would forward the call with their own permissions
 		_, err := kvpb.NewKVClient(g.conn(id, secure.User, "app")).Put(ctx, &kvpb.PutRequest{Key: []byte("w/1"), IfAbsent: true})
 		require.Equal(t, codes.PermissionDenied, status.Code(err))
 	}
@@ -148,7 +148,8 @@ func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
 	require.NotRegexp(t, "secret key|secret value|hash:|"+token, g.log.String())
 }
 
-// ACCESS-4: open streams and watches lose their rights, and a node that starts alone knows that.
+// ACCESS-4: open streams and watches lose their permissions, and a node that starts alone knows
+// that.
 func TestRevocationReachesOpenConnections(t *testing.T) {
 	t.Parallel()
 	g, ctx := newGuarded(t, 3), t.Context()
@@ -229,7 +230,7 @@ func TestSessionsBelongToTheirUsers(t *testing.T) {
 	require.Equal(t, kvpb.Code_INVALID, g.do(secure.User, "other", &kvpb.Request{Kind: kvpb.RequestKind_SCAN, Partition: placement.MetaGroup}).Code)
 }
 
-// The certificate of a node that is no member, as after its removal, reaches no key.
+// The certificate of a node that is not a member, as after its removal, reaches no key.
 func TestRemovedNodesReadNoKeys(t *testing.T) {
 	t.Parallel()
 	g := newGuarded(t, 1)

@@ -11,10 +11,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 )
 
-// addressBook follows the members of the cluster. The transport gets their addresses at once. The
-// data directory gets them soon afterwards, so that the node finds its cluster even if its log is
-// damaged and its --peers are out of date. It also saves the newest run of each peer, which
-// distinguishes a peer from copies of its data.
+// addressBook tracks the addresses of the cluster's members. It passes changes to the transport
+// immediately, and saves them in the data directory soon afterwards, so that the node finds its
+// cluster even if its log is damaged and its --peers are out of date. It also saves the newest run
+// of each peer, which distinguishes a peer from copies of its data.
 type addressBook struct {
 	fs    env.FS
 	dir   *datadir.Dir
@@ -36,8 +36,8 @@ func newAddressBook(fs env.FS, dir *datadir.Dir, peers *peer.Transport, log *slo
 	return &addressBook{fs: fs, dir: dir, peers: peers, log: log, wake: make(chan struct{}, 1), ends: make(chan struct{})}
 }
 
-// changed takes the members' addresses, on the loop, without waiting for the disk. Members without
-// an address keep the one they had.
+// changed is called on the loop with the members' addresses, and does not wait for the disk. A
+// member without an address keeps its previous one.
 func (b *addressBook) changed(addresses map[env.NodeID]string) {
 	known := b.peers.Addresses()
 	addresses = maps.Clone(addresses)
@@ -56,7 +56,7 @@ func (b *addressBook) changed(addresses map[env.NodeID]string) {
 	b.write()
 }
 
-// write makes run save what is new soon. It may be called from any goroutine.
+// write asks run to save the current state soon. It may be called from any goroutine.
 func (b *addressBook) write() {
 	select {
 	case b.wake <- struct{}{}:
@@ -93,8 +93,8 @@ func (b *addressBook) run() {
 // end makes run return.
 func (b *addressBook) end() { b.once.Do(func() { close(b.ends) }) }
 
-// knownAddresses are the addresses to start with: the saved ones, which come from the cluster, and
-// the configured ones for other nodes. Where both differ the transport tries both.
+// knownAddresses returns the addresses to start with: the saved ones, which come from the cluster,
+// and the configured ones for other nodes. Where both differ the transport tries both.
 func (s *Server) knownAddresses() map[env.NodeID]string {
 	addresses := maps.Clone(s.cfg.Members)
 	written, err := datadir.ReadPeers(s.cfg.FS, s.dir.Path())

@@ -27,7 +27,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	}
 	own := k.of(secure.Node, "1")
 	for _, dir := range []string{own, removed.of(secure.User, "u"), removed.of(secure.Node, "2")} {
-		trust(dir, k.authority.Certificate, removed.authority.Certificate)
+		trust(dir, k.ca.Certificate, removed.ca.Certificate)
 	}
 	c.tune = func(cfg *Config) { cfg.TLSDir, cfg.RedisAddress, cfg.RedisTimeout = own, "127.0.0.1:0", hang }
 	s := c.start(1, true)
@@ -54,7 +54,7 @@ func TestAllConnectionsEndWithTheirCA(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, hello.Hello.Refused)
 
-	trust(own, k.authority.Certificate)
+	trust(own, k.ca.Certificate)
 	s.secure.Credentials.Refresh()
 	_, err = stream.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err), err)

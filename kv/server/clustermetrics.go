@@ -14,15 +14,15 @@ import (
 
 var (
 	partitionsDesc = prometheus.NewDesc("holdfast_partitions",
-		"Partitions of the cluster by phase, with the metadata group; unavailable: without a leader. Only from the node that drives the placement.", []string{"phase"}, nil)
+		"Partitions of the cluster by phase, including the metadata group. An unavailable partition has no leader. Reported only by the node that drives the placement.", []string{"phase"}, nil)
 	nodesDesc = prometheus.NewDesc("holdfast_nodes",
-		"Nodes of the cluster by state; silent: for a few seconds. Only from the node that drives the placement.", []string{"state"}, nil)
+		"Nodes of the cluster by state. A silent node has not been heard from for a few seconds. Reported only by the node that drives the placement.", []string{"state"}, nil)
 	copiesDesc = prometheus.NewDesc("holdfast_rebalance_replicas_left",
-		"Replicas that must still be copied to another node. Only from the node that drives the placement.", nil, nil)
+		"Replicas that must still be copied to another node. Reported only by the node that drives the placement.", nil, nil)
 	copyBytesDesc = prometheus.NewDesc("holdfast_rebalance_bytes_left",
-		"Size of these replicas, without the part that is copied. Only from the node that drives the placement.", nil, nil)
+		"Bytes of replicas that must still be copied to another node. Reported only by the node that drives the placement.", nil, nil)
 	copyTimeDesc = prometheus.NewDesc("holdfast_rebalance_seconds_left",
-		"Time to copy them at the present rate, if that is known. Only from the node that drives the placement.", nil, nil)
+		"Time to copy the remaining replicas at the present rate, if that is known. Reported only by the node that drives the placement.", nil, nil)
 	freeDesc = prometheus.NewDesc("holdfast_disk_free_bytes", "Free space of the file system with the data directory.", nil, nil)
 	sizeDesc = prometheus.NewDesc("holdfast_disk_size_bytes", "Size of the file system with the data directory.", nil, nil)
 )
@@ -42,7 +42,7 @@ func (c *clusterCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *clusterCollector) Collect(ch chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(context.Background(), scrapeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	counts, known := c.counts(ctx)
 	if !known {
@@ -64,7 +64,8 @@ func (c *clusterCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// counts asks the node; false if another one drives the placement, or if it does not answer.
+// counts returns the node's counts. It returns false if another node drives the placement, or if
+// the loop does not respond.
 func (s *Server) counts(ctx context.Context) (placement.Counts, bool) {
 	var c placement.Counts
 	var known bool
@@ -107,15 +108,15 @@ func (c *diskCollector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(freeDesc, prometheus.GaugeValue, float64(s.free))
 			ch <- prometheus.MustNewConstMetric(sizeDesc, prometheus.GaugeValue, float64(s.size))
 		}
-	case <-time.After(scrapeTime):
+	case <-time.After(scrapeTimeout):
 	}
 }
 
 // registerNode registers the metrics of the node and the cluster.
 func (s *Server) registerNode() {
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "holdfast_build_info", Help: "1, with the versions of the program and of Go.",
-		ConstLabels: prometheus.Labels{"version": validText(s.cfg.Version), "go": runtime.Version()},
+		Name: "holdfast_build_info", Help: "Always 1. The labels are the versions of Holdfast and of Go.",
+		ConstLabels: prometheus.Labels{"version": validUTF8(s.cfg.Version), "go": runtime.Version()},
 	})
 	info.Set(1)
 	s.registry.MustRegister(

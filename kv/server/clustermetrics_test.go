@@ -135,7 +135,7 @@ func TestAlertsAndDashboardNameWhatNodesReport(t *testing.T) {
 	}
 }
 
-// A disk without an answer costs a scrape nothing but its own metrics, and gets one question at a
+// A disk that hangs costs a scrape only the disk's own metrics, and is queried by one scrape at a
 // time.
 func TestADiskThatHangsHidesNoOtherMetrics(t *testing.T) {
 	t.Parallel()

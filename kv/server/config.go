@@ -28,14 +28,14 @@ import (
 type Config struct {
 	// Node is this node's id. Members must contain it.
 	Node env.NodeID
-	// ClusterName names the cluster. Nodes with different names refuse each other.
+	// ClusterName names the cluster. Nodes with different names reject each other.
 	ClusterName string
 	// Version is the program's version, shown by Status.
 	Version string
-	// Members are addresses ("host:port") by node id, including this node's. At the first start
-	// they are the founders of the cluster, and must have the same ids on each of them. Later the
-	// log determines the members, and this list only helps to find them, so it may be incomplete
-	// and out of date. Peers and clients use the same address.
+	// Members are addresses ("host:port") by node ID, including this node's. At the first start
+	// they are the initial members of the cluster, and must have the same IDs on each of those
+	// nodes. Later the log determines the members, and this list only helps to find them, so it may
+	// be incomplete or out of date. Peers and clients use the same address.
 	Members map[env.NodeID]string
 	// Seeds are further addresses of nodes of the cluster, with unknown ids. They help if all nodes
 	// have new addresses.
@@ -47,17 +47,18 @@ type Config struct {
 	Listen func(network, address string) (net.Listener, error)
 	// Dial opens connections to other nodes; nil means TCP.
 	Dial dial.Func
-	// TLSDir has this node's certificate, its key and the authorities that are trusted (tls.crt,
-	// tls.key, ca.crt). With it connections are encrypted, and callers need a certificate, too.
-	// Without it the node is open to everybody who reaches it.
+	// TLSDir has this node's certificate, its key and the trusted CAs (tls.crt, tls.key, ca.crt).
+	// If it is set, the node is secure: connections are encrypted, and clients must authenticate.
+	// Otherwise anybody who can reach the node may do everything.
 	TLSDir string
-	// TLSOptional also accepts callers and nodes without TLS, while a cluster changes over.
+	// TLSOptional also accepts clients and nodes without TLS, while a cluster is being made secure.
 	TLSOptional bool
-	// Insecure says that an open node on an address that other machines reach is meant.
+	// Insecure confirms that the node is meant to run without TLS, even at an address that other
+	// machines can reach.
 	Insecure bool
 	// RedisAddress is where Redis clients are served; "" means nowhere. See CheckRedisAddress.
-	// RedisTimeout is the time in which each of their commands is answered; 0 means the default of
-	// kv/redis.
+	// RedisTimeout is the time within which each of their commands gets a reply; 0 means the
+	// default of kv/redis.
 	RedisAddress string
 	RedisTimeout time.Duration
 	// MetricsAddress is where HTTP serves /metrics and /debug/pprof; "" means nowhere.
@@ -75,19 +76,20 @@ type Config struct {
 	// Join starts a node that is not a member yet and waits to be added. Members are then this node
 	// and the known nodes of the running cluster.
 	Join bool
-	// Rejoin lets a member that lost its disk return. The others give it new replicas with new ids,
-	// which have made no promises. Dir may be empty.
+	// Rejoin lets a member that lost its disk return. The other nodes give it new replicas with new
+	// IDs, which have not voted or acknowledged anything. Dir may be empty.
 	Rejoin bool
 
 	// Partitions and Replicas (0 means 3) are the numbers of partitions and of replicas of each, if
-	// this node founds a cluster. An existing cluster keeps its own. With 0 partitions the cluster
-	// is unsharded, and operators change its members by hand. All nodes must be of the same kind.
+	// this node bootstraps a cluster. An existing cluster keeps its own. With 0 partitions the
+	// cluster is unsharded, and operators change its members by hand. All nodes must be of the same
+	// kind.
 	Partitions, Replicas int
-	// SettingsGiven says that the operator set Partitions or Replicas, and should be told if the
-	// cluster has others.
+	// SettingsGiven is set if the operator specified Partitions or Replicas, and should be warned
+	// if the cluster has other values.
 	SettingsGiven bool
-	// KeyTags places keys with the same {tag} in the same partition, if this node founds a cluster.
-	// Clients from before key tags cannot use such a cluster.
+	// KeyTags places keys with the same {tag} in the same partition, if this node bootstraps a
+	// cluster. Clients from before key tags cannot use such a cluster.
 	KeyTags bool
 	// Zone is the failure domain of this node. Weight is its share of the replicas; 0 means 100.
 	// Both apply when it joins.
@@ -96,7 +98,8 @@ type Config struct {
 	// DeadAfter is how long a node may be silent before its replicas are replaced; 0 means the
 	// default of kv/placement.
 	DeadAfter time.Duration
-	// SpreadLeaders lets all nodes lead partitions, also while one could do it alone.
+	// SpreadLeaders spreads the leaders of partitions over all nodes, even while one node could
+	// handle the load alone.
 	SpreadLeaders bool
 	// Load replaces the measurement of how busy this process is (node.Deps.Load).
 	Load func() int
@@ -105,16 +108,16 @@ type Config struct {
 	// process.
 	MaxFiles int
 
-	// CacheBytes is the memory for rows and for blocks of the engine's files, beside its memtables;
-	// 0 means the default of kv/storage.
+	// CacheBytes is the memory for rows and for blocks of the engine's files, in addition to its
+	// memtables; 0 means the default of kv/storage.
 	CacheBytes int64
 
 	// CompactBytes is the size of applied log entries at which the engine is flushed and the log
-	// truncated; 0 means the default of kv/node.
+	// compacted; 0 means the default of kv/node.
 	CompactBytes int
-	// LeaseReads lets a leader answer reads for a while without asking the others. All nodes must
-	// have the same setting, and the rates of their clocks must differ from true time by at most
-	// MaxClockDrift parts per million.
+	// LeaseReads lets a leader serve reads under a read lease, without a leadership check. All
+	// nodes must have the same setting, and the rates of their clocks must differ from true time by
+	// at most MaxClockDrift parts per million.
 	LeaseReads    bool
 	MaxClockDrift int
 
@@ -130,7 +133,7 @@ type Config struct {
 	redisAttemptTimeout, handOverTimeout time.Duration
 }
 
-// ClusterID returns the id of the cluster with a name.
+// ClusterID returns the ID of the cluster with the given name.
 func ClusterID(name string) uint64 { return xxhash.Sum64String(name) }
 
 func (c *Config) setDefaults() {
@@ -172,10 +175,10 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// checkTexts refuses strings that cannot be sent to other nodes and clients. A node whose data was
-// created by a version that accepted them starts nevertheless, and shows them with replacement
-// characters.
-func (c *Config) checkTexts() error {
+// checkUTF8 rejects settings that are not valid UTF-8, which cannot be sent to other nodes and
+// clients. A node whose data was created by a version that accepted such settings still starts, and
+// shows them with replacement characters.
+func (c *Config) checkUTF8() error {
 	for _, text := range []struct{ what, is string }{{"name of the cluster", c.ClusterName}, {"zone", c.Zone}} {
 		if utf8.ValidString(text.is) {
 			continue
@@ -188,14 +191,14 @@ func (c *Config) checkTexts() error {
 	return nil
 }
 
-// validText returns a string as it can be sent.
-func validText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+// validUTF8 replaces invalid UTF-8, which protobuf cannot encode.
+func validUTF8(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-// nodeConfig returns the configuration of kv/node. members are the founders of a new cluster, or
-// all nodes with known addresses.
+// nodeConfig returns the configuration of kv/node. members are the initial members of a new
+// cluster, or all nodes with known addresses.
 func (c *Config) nodeConfig(members []env.NodeID, addresses map[env.NodeID]string) node.Config {
 	nc := node.DefaultConfig()
-	nc.ID, nc.Cluster, nc.ClusterName, nc.Version = c.Node, ClusterID(c.ClusterName), validText(c.ClusterName), c.Version
+	nc.ID, nc.Cluster, nc.ClusterName, nc.Version = c.Node, ClusterID(c.ClusterName), validUTF8(c.ClusterName), c.Version
 	nc.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, nc.HeartbeatInterval)
 	nc.ElectionTimeout = cmp.Or(c.ElectionTimeout, nc.ElectionTimeout)
 	nc.Address = c.Members[c.Node]
@@ -217,8 +220,8 @@ func (c *Config) cacheBytes() int64 { return cmp.Or(c.CacheBytes, storage.Defaul
 const (
 	defaultReplicas = 3
 	reportEvery     = time.Second
-	// quiesceAfter is a few election timeouts: to wake a group costs a round, to keep it awake
-	// twenty a second.
+	// quiesceAfter is a few election timeouts. Waking a group costs one round of messages, whereas
+	// keeping it awake costs twenty rounds per second.
 	quiesceAfter = time.Second
 )
 
@@ -227,7 +230,7 @@ const (
 func (c *Config) shard(nc *node.Config) {
 	nc.Join = c.Join
 	nc.Sharding = node.Sharding{
-		Partitions: c.Partitions, Replicas: cmp.Or(c.Replicas, defaultReplicas), KeyTags: c.KeyTags, Zone: validText(c.Zone), Weight: c.Weight,
+		Partitions: c.Partitions, Replicas: cmp.Or(c.Replicas, defaultReplicas), KeyTags: c.KeyTags, Zone: validUTF8(c.Zone), Weight: c.Weight,
 		ReportEvery: reportEvery, QuiesceAfter: quiesceAfter, Driver: placement.DefaultDriverConfig(),
 	}
 
@@ -286,7 +289,8 @@ const (
 	// minClients and maxClients bound the connections of clients. Each takes about 200 KiB of
 	// memory.
 	minClients, maxClients = 16, 1 << 14
-	// redisShare is the part of them that Redis clients may have, up to maxRedis.
+	// redisShare is the divisor of the share of these connections that Redis clients may have, up
+	// to maxRedis.
 	redisShare, maxRedis = 4, 1024
 )
 
@@ -294,7 +298,7 @@ const (
 // fails.
 type files struct {
 	// engine is the number of tables that the engine keeps open, clients the maximum number of
-	// connections that are not from other nodes. redis is that of Redis clients.
+	// connections that are not from other nodes. redis is the maximum number of Redis connections.
 	engine, clients, redis int
 }
 
@@ -309,7 +313,7 @@ func shareFiles(limit int) files {
 	return f
 }
 
-// files returns the shares of this node.
+// files returns how this node divides its file descriptors.
 func (c *Config) files() files {
 	limit := c.MaxFiles
 	if limit <= 0 {

@@ -19,8 +19,8 @@ func (c *cluster) gone(key string) {
 	}, "%s does not expire", key)
 }
 
-// Keys stay while their lease is renewed, in all partitions, and disappear after its end, and so do
-// keys with a time of their own.
+// Keys in all partitions remain while their lease is renewed, and disappear when it expires. So do
+// keys with their own TTL.
 func TestKeysExpire(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

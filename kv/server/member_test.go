@@ -55,8 +55,8 @@ func (c *cluster) written(id env.NodeID) []env.NodeID {
 }
 
 // A node started with Join waits, becomes a voter when it is added, and PEERS of all nodes follow.
-// Restarted with only its own address, it finds its cluster. When a founder is removed PEERS follow
-// again.
+// Restarted with only its own address, it finds its cluster. When an initial member is removed
+// PEERS follow again.
 func TestNodeJoinsAndPeersFollowTheMembership(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

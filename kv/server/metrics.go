@@ -26,7 +26,8 @@ import (
 
 const (
 	// The connections to the metrics port are bounded by a fraction of those of clients, between
-	// minMetricsConns and maxMetricsConns. A further one replaces the quietest.
+	// minMetricsConns and maxMetricsConns. At the limit, a new connection replaces the one that has
+	// been idle longest.
 	minMetricsConns, maxMetricsConns, metricsShare = 16, 256, 8
 	// maxScrapes bounds the concurrent requests for metrics and profiles. Probes never wait for
 	// them.
@@ -67,7 +68,7 @@ func newMetricsServer(cfg *Config, registry *prometheus.Registry, probes *probes
 	} {
 		handler = onlyForHosts(ownHosts(cfg), limiter.Expensive(handler).ServeHTTP)
 		if cfg.TLSDir != "" {
-			handler = onlyFromHere(handler)
+			handler = onlyLoopback(handler)
 		}
 		mux.HandleFunc("/debug/pprof/"+name, handler)
 	}
@@ -96,7 +97,7 @@ func onlyForHosts(hosts []string, handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		host := hostOf(r.Host)
 		ip := net.ParseIP(host)
-		if !slices.Contains(hosts, host) && !ip.IsLoopback() && (ip == nil || isFromHere(r)) {
+		if !slices.Contains(hosts, host) && !ip.IsLoopback() && (ip == nil || isLoopback(r)) {
 			http.Error(w, "profiles are not served for this host name: use localhost, the node's IP address or its advertised name", http.StatusForbidden)
 			return
 		}
@@ -104,16 +105,16 @@ func onlyForHosts(hosts []string, handler http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func isFromHere(r *http.Request) bool {
+func isLoopback(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	return err == nil && from.Addr().Unmap().IsLoopback()
 }
 
-// onlyFromHere rejects clients on other machines. Profiles of a secure node show keys, values and
+// onlyLoopback rejects clients on other machines. Profiles of a secure node show keys, values and
 // its private key.
-func onlyFromHere(handler http.HandlerFunc) http.HandlerFunc {
+func onlyLoopback(handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !isFromHere(r) {
+		if !isLoopback(r) {
 			http.Error(w, "profiles of a node with certificates can only be read on its own machine", http.StatusForbidden)
 			return
 		}
@@ -125,11 +126,12 @@ func onlyFromHere(handler http.HandlerFunc) http.HandlerFunc {
 func (m *metricsServer) serve() { _ = m.http.Serve(m.listener) }
 
 func (m *metricsServer) close() {
-	_ = m.http.Close()     // pending answers are given up
-	_ = m.listener.Close() // for the case that serve was not called
+	_ = m.http.Close()     // pending responses are abandoned
+	_ = m.listener.Close() // in case serve was not called
 }
 
-// timedHost measures how long the jobs of each lane take. Those of lane wal are the log's commits.
+// timedHost measures how long the jobs of each lane take. The jobs of the lane wal are the commits
+// of the log.
 type timedHost struct {
 	*osio.Loop
 	seconds [env.NumLanes]prometheus.Observer
@@ -138,7 +140,7 @@ type timedHost struct {
 func newTimedHost(loop *osio.Loop, reg prometheus.Registerer) *timedHost {
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "holdfast_job_seconds",
-		Help:    "Time that work off the event loop took, by lane; wal: commits of the log, with their sync.",
+		Help:    "Time that work off the event loop took, by lane. The lane wal commits the log, including its sync.",
 		Buckets: prometheus.ExponentialBuckets(20e-6, 2, 18),
 	}, []string{"lane"})
 	reg.MustRegister(seconds)
@@ -154,8 +156,8 @@ func (h *timedHost) Submit(lane env.Lane, job env.Job) {
 	h.Loop.Submit(lane, &timedJob{Job: job, seconds: h.seconds[lane]})
 }
 
-// keepSamples keeps samples of the metrics of clients' requests and log commits.
-func (s *Server) keepSamples(m *grpcio.Metrics) {
+// startSampling starts to take samples of the metrics of clients' requests and log commits.
+func (s *Server) startSampling(m *grpcio.Metrics) {
 	s.recent = recent.New(recent.Sources{
 		Responses: m.Responses(), Latencies: m.Latencies(), Commits: s.host.seconds[env.LaneWAL].(prometheus.Histogram),
 	})
@@ -177,26 +179,26 @@ func (j *timedJob) Run() {
 }
 
 var (
-	heldDesc       = prometheus.NewDesc("holdfast_groups_held", "Partitions of which this node has a replica, with the metadata group.", nil, nil)
-	leaderlessDesc = prometheus.NewDesc("holdfast_groups_leaderless", "Those of them for which this node knows no leader.", nil, nil)
+	heldDesc       = prometheus.NewDesc("holdfast_groups_held", "Partitions of which this node has a replica, including the metadata group.", nil, nil)
+	leaderlessDesc = prometheus.NewDesc("holdfast_groups_leaderless", "Partitions with a replica on this node for which it knows no leader.", nil, nil)
 	levelDesc      = prometheus.NewDesc("holdfast_feature_level", "Feature level of the cluster, 0 if unknown.", nil, nil)
 	maxLevelDesc   = prometheus.NewDesc("holdfast_feature_level_supported", "Highest feature level that this node supports.", nil, nil)
 
-	ledDesc       = prometheus.NewDesc("holdfast_groups_led", "Partitions that this node leads, with the metadata group.", nil, nil)
+	ledDesc       = prometheus.NewDesc("holdfast_groups_led", "Partitions that this node leads, including the metadata group.", nil, nil)
 	restoringDesc = prometheus.NewDesc("holdfast_groups_restoring", "Partitions led by this node that reject clients because a restore has not finished.", nil, nil)
 	// A follower here is one node, with its replicas of all groups led by this node.
 	unreachableDesc = prometheus.NewDesc("holdfast_follower_unreachable_replicas",
 		"Replicas on the follower that this node, their leader, has not heard from for a second.", []string{"follower"}, nil)
 	lagDesc = prometheus.NewDesc("holdfast_follower_lag_entries",
-		"Committed log entries that the follower lacks, of the partition led here in which these are most.", []string{"follower"}, nil)
+		"Committed log entries that the follower lacks: the maximum over the partitions that this node leads.", []string{"follower"}, nil)
 )
 
 const (
-	// scrapeTime bounds the wait for the loop.
-	scrapeTime = time.Second
-	// heardLately is the time in milliseconds within which a reachable follower has been heard
-	// from.
-	heardLately = 1000
+	// scrapeTimeout bounds the wait for the loop.
+	scrapeTimeout = time.Second
+	// reachableWithinMs is the time in milliseconds within which a reachable follower has been
+	// heard from.
+	reachableWithinMs = 1000
 )
 
 // followerCollector reports what this node knows about its partitions and their followers.
@@ -211,9 +213,9 @@ func (c *followerCollector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. It reports nothing if the node does not answer in time.
+// Collect implements prometheus.Collector. It reports nothing if the node does not respond in time.
 func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(context.Background(), scrapeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)
 	defer cancel()
 	s, err := c.status(ctx)
 	if err != nil {
@@ -232,7 +234,7 @@ func (c *followerCollector) Collect(ch chan<- prometheus.Metric) {
 			restoring++
 		}
 		for _, p := range g.Peers {
-			if p.SinceHeardMs >= heardLately {
+			if p.SinceHeardMs >= reachableWithinMs {
 				unreachable[p.Node]++
 			}
 			lag[p.Node] = max(lag[p.Node], g.Commit-min(g.Commit, p.Match))

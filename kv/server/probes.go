@@ -9,33 +9,34 @@ import (
 )
 
 const (
-	// beatEvery is the interval between two calls of the event loop, shorter until the node is ready.
-	beatEvery        = time.Second
-	beatEveryAtStart = 200 * time.Millisecond
-	// hungAfter is how long the loop may be silent.
+	// heartbeatEvery is the interval at which the event loop is checked. The interval is shorter
+	// until the node is ready.
+	heartbeatEvery        = time.Second
+	heartbeatEveryAtStart = 200 * time.Millisecond
+	// hungAfter is how long the loop may be unresponsive before /livez fails.
 	hungAfter = 10 * time.Second
 )
 
-// probes answers /livez and /readyz (SRV-10), without waiting for the event loop. Its zero value is
-// that of a node that starts.
+// probes serves /livez and /readyz (SRV-10) without waiting for the event loop. The zero value
+// describes a node that is starting.
 type probes struct {
 	mu sync.Mutex
-	// beat is when the event loop last answered, zero until it runs.
+	// beat is when the event loop last responded, or zero if it is not running yet.
 	beat time.Time
-	// waitsFor is what the node waited for then.
+	// waitsFor is what the node was waiting for at that time in order to become ready.
 	waitsFor string
-	// ended is why the node does not serve any more, "" while it does.
+	// ended is why the node has stopped serving, or "" while it serves.
 	ended string
 }
 
-// watch calls the event loop until it is closed.
+// watch checks the event loop periodically until the loop is closed.
 func (p *probes) watch(s *Server) {
 	p.note("the event loop has not answered yet")
 	var beat func()
 	beat = func() {
-		every, waitsFor := beatEvery, s.node.WaitsFor()
+		every, waitsFor := heartbeatEvery, s.node.WaitsFor()
 		if p.note(waitsFor); waitsFor != "" {
-			every = beatEveryAtStart
+			every = heartbeatEveryAtStart
 		}
 		time.AfterFunc(every, func() { s.loop.Post(beat) })
 	}
@@ -48,7 +49,7 @@ func (p *probes) note(waitsFor string) {
 	p.beat, p.waitsFor = time.Now(), waitsFor
 }
 
-// end says that the node serves no more, and why.
+// end records that the node has stopped serving, and why.
 func (p *probes) end(why string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,7 +58,7 @@ func (p *probes) end(why string) {
 	}
 }
 
-// unready is why the node is not ready, "" if it is.
+// unready returns why the node is not ready, or "" if it is.
 func (p *probes) unready() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,8 +71,8 @@ func (p *probes) unready() string {
 	return p.waitsFor
 }
 
-// hung says how long the event loop has been silent, "" if it is not. A node that starts or ends is
-// alive: a restart would not make it faster.
+// hung describes how long the event loop has been unresponsive, or returns "" if it is responsive.
+// A node that is starting or stopping counts as alive, because a restart would not make it faster.
 func (p *probes) hung() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,13 +82,13 @@ func (p *probes) hung() string {
 	return ""
 }
 
-// live is /livez.
+// live serves /livez.
 func (p *probes) live(w http.ResponseWriter, _ *http.Request) { answer(w, "alive", p.hung()) }
 
-// ready is /readyz.
+// ready serves /readyz.
 func (p *probes) ready(w http.ResponseWriter, _ *http.Request) { answer(w, "ready", p.unready()) }
 
-// answer sends one line: what is true, or the problem.
+// answer responds with one line: the good state, or else the problem with status 503.
 func answer(w http.ResponseWriter, good, problem string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")

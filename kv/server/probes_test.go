@@ -37,8 +37,8 @@ func (c *cluster) awaitReady(ids ...env.NodeID) {
 	}
 }
 
-// awaitLevel waits until all nodes are at their highest feature level. If a founder is late, as on
-// a busy machine, an unsharded cluster begins at the first level.
+// awaitLevel waits until all nodes are at their highest feature level. If an initial member is
+// late, as on a busy machine, an unsharded cluster begins at the first level.
 func (c *cluster) awaitLevel() {
 	c.t.Helper()
 	for id := range c.servers {
@@ -49,8 +49,8 @@ func (c *cluster) awaitLevel() {
 	}
 }
 
-// awaitWhole waits until each of these groups has all its replicas. If a founder is late, as on a
-// busy machine, they begin with fewer.
+// awaitWhole waits until each of these groups has all its replicas. If an initial member is late,
+// as on a busy machine, they begin with fewer.
 func (c *cluster) awaitWhole(groups int) {
 	c.t.Helper()
 	eventually(c.t, func() bool {
@@ -73,14 +73,14 @@ func TestReadyMeansCaughtUpOnce(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 4)
 			all := c.members
-			founders := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
+			initialMembers := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
 			c.tune = func(cfg *Config) {
 				cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
-				if cfg.Members = founders; cfg.Node == 4 {
+				if cfg.Members = initialMembers; cfg.Node == 4 {
 					cfg.Members, cfg.Join = all, true
 				}
 			}
-			for id := range founders {
+			for id := range initialMembers {
 				c.start(id, true)
 			}
 			c.awaitReady(1, 2, 3)

@@ -13,10 +13,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// CheckRedisAddress refuses to serve Redis clients without certificates where other machines could
-// reach them. closed: the node asks them for certificates. insecure: the operator wants an open
-// node.
-func CheckRedisAddress(address string, closed, insecure bool) error {
+// CheckRedisAddress returns an error if other machines could reach the Redis port without
+// authenticating. requiresTLS is set if the node only accepts clients with TLS. insecure is set if
+// the operator has confirmed that the node is meant to be insecure.
+func CheckRedisAddress(address string, requiresTLS, insecure bool) error {
 	if address == "" {
 		return nil
 	}
@@ -24,7 +24,7 @@ func CheckRedisAddress(address string, closed, insecure bool) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("the address %q for Redis clients is invalid: %w", address, err)
-	case closed || insecure || at.IP.IsLoopback():
+	case requiresTLS || insecure || at.IP.IsLoopback():
 		return nil
 	}
 	return fmt.Errorf("other machines could reach %s, and every Redis client can read, write and delete everything", address)
@@ -71,7 +71,7 @@ func (s *Server) serveRedis() (err error) {
 	return err
 }
 
-// How Redis clients learn what they need. redis-cli has these names for its options.
+// redisTLS explains to a rejected Redis client how to connect, with the option names of redis-cli.
 const redisTLS = "connect with TLS and ca.crt, and with a token or the tls.crt and tls.key of a user " +
 	"(redis-cli: --tls --cacert, and --askpass or --cert and --key)"
 
@@ -111,7 +111,7 @@ func redisDenial(err error) string {
 	}
 }
 
-// RedisAddr is the address for Redis clients, "" if there is none.
+// RedisAddr returns the address for Redis clients, or "" if there is none.
 func (s *Server) RedisAddr() string {
 	if s.redis == nil {
 		return ""
@@ -119,7 +119,8 @@ func (s *Server) RedisAddr() string {
 	return s.redis.Addr()
 }
 
-// endRedis answers all commands of Redis clients, or none after a crash, and disconnects them.
+// endRedis disconnects the Redis clients. Unless crash is set, it first replies to all their
+// commands.
 func (s *Server) endRedis(crash bool) {
 	switch {
 	case s.redis == nil:

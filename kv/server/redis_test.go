@@ -493,7 +493,7 @@ func TestRedisClientsAreServedOnlyWhereOthersCannotListen(t *testing.T) {
 // redisWith connects with TLS and this certificate, "" for none.
 func (c *cluster) redisWith(k *keyring, dir string) *redisClient {
 	authorities := x509.NewCertPool()
-	require.True(c.t, authorities.AppendCertsFromPEM(k.authority.Certificate))
+	require.True(c.t, authorities.AppendCertsFromPEM(k.ca.Certificate))
 	cfg := &tls.Config{RootCAs: authorities, ServerName: "127.0.0.1"}
 	if dir != "" {
 		certificate, err := tls.LoadX509KeyPair(filepath.Join(dir, secure.CertificateFile), filepath.Join(dir, secure.KeyFile))
@@ -506,9 +506,9 @@ func (c *cluster) redisWith(k *keyring, dir string) *redisClient {
 	return &redisClient{c.t, conn, bufio.NewReader(conn)}
 }
 
-// SRV-11: in a closed cluster Redis clients need TLS and a certificate that may read and write, and
+// SRV-11: in a secure cluster Redis clients need TLS and a certificate that may read and write, and
 // others are told what they lack. While the cluster changes over, they may omit both.
-func TestRedisClientsOfClosedClustersNeedCertificates(t *testing.T) {
+func TestRedisClientsOfSecureClustersNeedCertificates(t *testing.T) {
 	t.Parallel()
 	k, c := newKeyring(t), newCluster(t, 1)
 	optional := false

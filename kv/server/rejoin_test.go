@@ -50,7 +50,7 @@ func (c *cluster) member(via, id env.NodeID) *kvpb.GroupMember {
 	return nil
 }
 
-// isVoter tells whether a node is a voter, with an address, in a committed configuration that is
+// isVoter reports whether a node is a voter, with an address, in a committed configuration that is
 // not joint.
 func (c *cluster) isVoter(via, id env.NodeID) bool {
 	g, m := c.group(via), c.member(via, id)
@@ -162,7 +162,7 @@ func TestDamagedLogHealsByItself(t *testing.T) {
 // reports it and is repaired at the next start.
 func TestDamagedEngineHealsByItself(t *testing.T) {
 	t.Parallel()
-	const reason = "is damaged|checksum mismatch" // the engine tells of it, or the read fails first
+	const reason = "is damaged|checksum mismatch" // the engine reports it, or the read fails first
 	c, victim := filled(t)
 	c.stop(victim)
 	dir := c.config(victim, false).Dir
@@ -183,9 +183,9 @@ func TestDamagedEngineHealsByItself(t *testing.T) {
 	c.requireRejoined(victim, reason)
 }
 
-// A restored old copy of a log lacks what the node promised. The engine shows that in the middle of
-// the start, which is repeated with the same host and metrics.
-func TestOldCopyOfALogIsFoundOut(t *testing.T) {
+// A restored old copy of a log lacks what the node acknowledged. The engine shows that in the
+// middle of the start, which is repeated with the same host and metrics.
+func TestOldCopyOfALogIsDetected(t *testing.T) {
 	t.Parallel()
 	c, victim := filled(t)
 	c.stop(victim)

@@ -33,8 +33,9 @@ func (s *Server) beginRun() {
 // violationPause is the minimum interval between log lines about violations.
 const violationPause = 10 * time.Second
 
-// violated logs, on the loop, a dropped message that no member of a correct cluster sends.
-func (s *Server) violated(what string) {
+// logViolation logs that the node has dropped a message that no member of a correct cluster sends.
+// It is called on the loop.
+func (s *Server) logViolation(what string) {
 	if now := time.Now(); now.Sub(s.violation) >= violationPause {
 		s.violation = now
 		s.log.Error("dropped a message that contradicts the state of the cluster: a node has lost part of its data, or another process uses its id; "+
@@ -42,8 +43,8 @@ func (s *Server) violated(what string) {
 	}
 }
 
-// compareSettings tells the operator once that the cluster has other settings than this node was
-// started with. Called on the loop.
+// compareSettings warns once if the cluster has other settings than this node was started with. It
+// is called on the loop.
 func (s *Server) compareSettings() {
 	t := s.node.Table()
 	if !s.cfg.SettingsGiven || s.compared || t == nil || !t.Bootstrapped() {

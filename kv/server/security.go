@@ -19,7 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// ErrWasSecure: the node ran with certificates before, and would now be open to everybody.
+// ErrWasSecure means that the node was secure in its previous run, and would now be insecure.
 var ErrWasSecure = errors.New("this node only accepted callers with certificates before, and --tls-dir is missing")
 
 // loadCredentials reads the certificate in TLSDir, which must be this node's.
@@ -36,7 +36,7 @@ func (s *Server) loadCredentials() error {
 	}
 	is, want := credentials.Identity(), secure.NodeIdentity(s.cfg.ClusterName, uint64(s.cfg.Node))
 	if is != want {
-		return fmt.Errorf("the certificate in %s is that of %s: give each node its own directory", s.cfg.TLSDir, is.Mismatch(want))
+		return fmt.Errorf("the certificate in %s names %s: give each node its own directory", s.cfg.TLSDir, is.Mismatch(want))
 	}
 	if err := credentials.Validity().Check(time.Now()); err != nil {
 		s.log.Error("nobody will accept the certificate of this node: check the clock, or renew it; no restart is needed", "directory", s.cfg.TLSDir, "error", err)
@@ -45,22 +45,23 @@ func (s *Server) loadCredentials() error {
 	return nil
 }
 
-// checkClosed refuses to open a node to everybody by mistake, and records whether it is closed.
-func (s *Server) checkClosed() error {
-	closed, err := datadir.WasClosed(s.cfg.FS, s.dir.Path())
-	switch is := s.secure != nil; {
+// checkSecureMode fails if a secure node would become insecure by mistake (SRV-9), and records the
+// current mode.
+func (s *Server) checkSecureMode() error {
+	wasSecure, err := datadir.WasClosed(s.cfg.FS, s.dir.Path())
+	switch isSecure := s.secure != nil; {
 	case err != nil:
-		return fmt.Errorf("cannot tell whether the node accepted everybody before: %w", err)
-	case closed && !is && !s.cfg.Insecure:
+		return fmt.Errorf("cannot determine whether the node was secure before: %w", err)
+	case wasSecure && !isSecure && !s.cfg.Insecure:
 		return ErrWasSecure
-	case closed != is:
-		return datadir.SetClosed(s.cfg.FS, s.dir.Path(), is)
+	case wasSecure != isSecure:
+		return datadir.SetClosed(s.cfg.FS, s.dir.Path(), isSecure)
 	}
 	return nil
 }
 
-// exposed tells whether everybody who reaches this node from another machine may do everything, and
-// the operator has not said that this is meant.
+// exposed reports whether clients on other machines may do everything without authenticating,
+// although the operator has not confirmed that with --insecure.
 func (s *Server) exposed() bool {
 	if s.secure != nil && !s.secure.Optional || s.cfg.Insecure {
 		return false
@@ -69,8 +70,9 @@ func (s *Server) exposed() bool {
 	return ok && !tcp.IP.IsLoopback()
 }
 
-// openGate prepares who may call, and tells the operator.
-func (s *Server) openGate() *grpcio.Gate {
+// newGate sets up the authorization of clients and the related metrics, and warns if the node is
+// exposed.
+func (s *Server) newGate() *grpcio.Gate {
 	denied := newDeniedCounter(s.registry)
 	gauge := func(name, help string, value func() float64) {
 		s.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
@@ -129,7 +131,7 @@ func (s *Server) refreshCredentials(ctx context.Context) {
 	}
 }
 
-// describeSecurity adds to a status who may call the node.
+// describeSecurity adds the node's security settings to a status.
 func (s *Server) describeSecurity(st *kvpb.NodeStatus) {
 	st.Security = &kvpb.Security{Exposed: s.exposed()}
 	if s.secure != nil {
@@ -138,7 +140,7 @@ func (s *Server) describeSecurity(st *kvpb.NodeStatus) {
 	}
 }
 
-// backend is the node, with a status that says who may call it, and samples of its metrics.
+// backend extends the node with its security settings and with the samples of its metrics.
 type backend struct {
 	*node.Node
 	server *Server

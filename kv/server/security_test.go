@@ -23,9 +23,9 @@ import (
 
 // keyring makes certificates for a test.
 type keyring struct {
-	t         *testing.T
-	dir       string
-	authority *secure.CA
+	t   *testing.T
+	dir string
+	ca  *secure.CA
 }
 
 func newKeyring(t *testing.T) *keyring {
@@ -40,11 +40,11 @@ func (k *keyring) of(role secure.Role, name string) string {
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
-	certificate, key, err := k.authority.Issue(secure.Identity{Cluster: "test", Role: role, Name: name}, []string{"127.0.0.1"}, time.Now())
+	certificate, key, err := k.ca.Issue(secure.Identity{Cluster: "test", Role: role, Name: name}, []string{"127.0.0.1"}, time.Now())
 	require.NoError(k.t, err)
 	require.NoError(k.t, os.Mkdir(dir, 0o700))
 	for name, data := range map[string][]byte{
-		secure.CAFile: k.authority.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key,
+		secure.CAFile: k.ca.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key,
 	} {
 		require.NoError(k.t, os.WriteFile(filepath.Join(dir, name), data, 0o600))
 	}
@@ -58,18 +58,18 @@ func (k *keyring) opener(role secure.Role, name string) dial.Func {
 	return (&dial.Secure{Credentials: credentials}).Open(nil, 0, time.Minute)
 }
 
-func closedNode(t *testing.T) (*cluster, *keyring) {
+func secureNode(t *testing.T) (*cluster, *keyring) {
 	k, c := newKeyring(t), newCluster(t, 1)
 	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
 	c.start(1, true)
 	return c, k
 }
 
-// GRPC-12: who calls a closed node may do what the certificate says, and is told why if that is not
-// enough. Method: each role, and a caller without TLS, on each service.
-func TestClosedNodesAskWhoCalls(t *testing.T) {
+// GRPC-12: a client of a secure node may do what the role in its certificate allows, and is told
+// why if that is not enough. Method: each role, and a client without TLS, calls each service.
+func TestSecureNodeAuthorizesByRole(t *testing.T) {
 	t.Parallel()
-	c, k := closedNode(t)
+	c, k := secureNode(t)
 	for _, x := range []struct {
 		who                      string
 		open                     dial.Func
@@ -80,7 +80,7 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 		{"viewer", k.opener(secure.Viewer, "v"), codes.PermissionDenied, codes.OK, codes.PermissionDenied, codes.PermissionDenied},
 		{"operator", k.opener(secure.Operator, "o"), codes.OK, codes.OK, codes.OK, codes.PermissionDenied},
 		{"node", k.opener(secure.Node, "1"), codes.OK, codes.OK, codes.OK, codes.OK},
-		{"a node that is no member", k.opener(secure.Node, "9"), codes.PermissionDenied, codes.OK, codes.PermissionDenied, codes.OK},
+		{"a node that is not a member", k.opener(secure.Node, "9"), codes.PermissionDenied, codes.OK, codes.PermissionDenied, codes.OK},
 	} {
 		conn := dialNode(t, c.members[1], x.open)
 		check := func(want codes.Code, call func() error) {
@@ -110,7 +110,7 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 		check(x.peer, func() error {
 			stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
 			if err == nil {
-				_ = stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{}}) // Recv tells the reason
+				_ = stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{}}) // Recv returns the reason
 				_, err = stream.Recv()
 			}
 			return err
@@ -130,7 +130,7 @@ func TestClosedNodesAskWhoCalls(t *testing.T) {
 // A viewer may ask for the partition table where users read and write, and for nothing else.
 func TestViewersReadNoKeys(t *testing.T) {
 	t.Parallel()
-	c, k := closedNode(t)
+	c, k := secureNode(t)
 	conn := dialNode(t, c.members[1], k.opener(secure.Viewer, "v"))
 	for kind, allowed := range map[kvpb.RequestKind]bool{
 		kvpb.RequestKind_TABLE: true, kvpb.RequestKind_READ: false, kvpb.RequestKind_SCAN: false, kvpb.RequestKind_WRITE: false, kvpb.RequestKind_OPEN_SESSION: false,
@@ -155,10 +155,10 @@ func TestViewersReadNoKeys(t *testing.T) {
 	}
 }
 
-// GRPC-12: a node speaks only for itself.
+// GRPC-12: a node can only send messages as itself.
 func TestNodesCannotSpeakForOthers(t *testing.T) {
 	t.Parallel()
-	c, k := closedNode(t)
+	c, k := secureNode(t)
 	conn := dialNode(t, c.members[1], k.opener(secure.Node, "2"))
 	for from, refused := range map[uint64]string{2: "", 3: "your certificate names node 2, but you say that you are node 3"} {
 		stream, err := kvpb.NewPeerClient(conn).Connect(t.Context())
@@ -176,10 +176,10 @@ func TestNodesCannotSpeakForOthers(t *testing.T) {
 	}
 }
 
-// SRV-9: a forgotten flag does not open a closed node.
-func TestClosedNodesStayClosed(t *testing.T) {
+// SRV-9: a forgotten flag does not make a secure node insecure.
+func TestSecureNodeDoesNotRestartInsecure(t *testing.T) {
 	t.Parallel()
-	c, k := closedNode(t)
+	c, k := secureNode(t)
 	tls := c.tune
 	c.stop(1)
 	c.tune = nil
@@ -198,15 +198,15 @@ func TestClosedNodesStayClosed(t *testing.T) {
 	c.stop(1)
 	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, "2") }
 	_, err = Start(c.config(1, false))
-	require.ErrorContains(t, err, `is that of node 2 of cluster "test", and this is node 1`)
+	require.ErrorContains(t, err, `names node 2 of cluster "test", and this is node 1`)
 	c.tune = func(cfg *Config) { cfg.TLSDir = t.TempDir() }
 	_, err = Start(c.config(1, false))
 	require.ErrorContains(t, err, "holdfast certs create")
 }
 
 // Nodes with certificates form a cluster, and forward calls to the leader; one with the certificate
-// of another authority does not get in.
-func TestClosedClusterServesOnEachNode(t *testing.T) {
+// of another CA does not get in.
+func TestSecureClusterServesOnEachNode(t *testing.T) {
 	t.Parallel()
 	k, c := newKeyring(t), newCluster(t, 3)
 	c.tune = func(cfg *Config) { cfg.TLSDir = k.of(secure.Node, fmt.Sprint(cfg.Node)) }
@@ -236,9 +236,9 @@ func TestClosedClusterServesOnEachNode(t *testing.T) {
 	require.Equal(t, "there", string(c.get(leader, "still").Value))
 }
 
-// Profiles of a closed node stay on its machine.
-func TestProfilesOfClosedNodesStayThere(t *testing.T) {
-	handler := onlyFromHere(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
+// Profiles of a secure node stay on its machine.
+func TestSecureNodeServesProfilesOnlyLocally(t *testing.T) {
+	handler := onlyLoopback(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) })
 	for from, code := range map[string]int{
 		"127.0.0.1:5": http.StatusOK, "[::1]:5": http.StatusOK, "[::ffff:127.0.0.1]:5": http.StatusOK, "10.0.0.1:5": http.StatusForbidden, "": http.StatusForbidden,
 	} {

@@ -60,7 +60,7 @@ type Server struct {
 	loop  *osio.Loop
 	host  *timedHost
 	peers *peer.Transport
-	// addresses are those known at the start, of all nodes.
+	// addresses are the addresses of all nodes that were known at startup.
 	addresses map[env.NodeID]string
 	book      *addressBook
 	node      *node.Node
@@ -69,7 +69,7 @@ type Server struct {
 	grpc      *grpc.Server
 	// conns are the incoming connections.
 	conns *grpcio.Conns
-	// secure and guard are nil if the node is open to everybody.
+	// secure and guard are nil if the node is insecure.
 	secure     *dial.Secure
 	guard      *auth.Guard
 	watches    watches
@@ -79,7 +79,7 @@ type Server struct {
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time
-	// compared: compareSettings has compared; owned by the loop.
+	// compared is set once compareSettings has run. It is owned by the loop.
 	compared bool
 
 	// running are the goroutines of the loop and the gRPC server.
@@ -95,7 +95,7 @@ type Server struct {
 }
 
 // Start opens everything and returns with the node serving. Its errors are *ListenError,
-// *datadir.Error, those of the log (package wal) and of the engine, and mistakes in the
+// *datadir.Error, those of the log (package wal) and of the engine, and errors in the
 // configuration.
 func Start(cfg Config) (*Server, error) {
 	cfg.setDefaults()
@@ -130,31 +130,31 @@ func (s *Server) openPorts() (err error) {
 	}
 	if s.cfg.MetricsAddress != "" {
 		if s.metrics, err = newMetricsServer(&s.cfg, s.registry, &s.probes); err == nil {
-			s.running.Go(s.metrics.serve) // already: opening the data may take longer than a prober waits
+			s.running.Go(s.metrics.serve) // now, because opening the data may take longer than a probe waits
 		}
 	}
 	return err
 }
 
 func (s *Server) openData() (err error) {
-	if err := s.cfg.checkTexts(); err != nil {
+	if err := s.cfg.checkUTF8(); err != nil {
 		return err
 	}
-	founders := sortedIDs(s.cfg.Members)
+	initialMembers := sortedIDs(s.cfg.Members)
 	if s.cfg.Join || s.cfg.Rejoin {
-		founders = nil
+		initialMembers = nil
 	}
 	s.dir, err = datadir.Open(datadir.Options{
 		FS: s.cfg.FS, Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
 		Identity: datadir.Identity{
-			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, Founders: founders,
+			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, Founders: initialMembers,
 			Sharded: s.cfg.Partitions > 0, Level: feature.MaxLevel,
 		},
 	})
 	if err != nil {
 		return err
 	}
-	if err := s.checkClosed(); err != nil {
+	if err := s.checkSecureMode(); err != nil {
 		return err
 	}
 	s.addresses = s.knownAddresses()
@@ -182,7 +182,7 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 		members = s.dir.Founders()
 	}
 	cfg := s.cfg.nodeConfig(members, s.addresses)
-	cfg.Start, cfg.Damage, cfg.OnViolation = d.Start, d.SetAside, s.violated
+	cfg.Start, cfg.Damage, cfg.OnViolation = d.Start, d.SetAside, s.logViolation
 	load := s.cfg.Load
 	if load == nil {
 		load = osio.NewMeter(s.randomReads.Load).Load
@@ -193,13 +193,15 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	})
 }
 
-// engineBytes is the part of the cache for blocks of the engine's files; single rows have the rest.
-// Indexes and filters come first, without which a get reads several blocks. Beyond that rows are
-// worth more: a block also holds others that random gets do not need.
+// engineBytes returns the part of the cache that holds blocks of the engine's files. The row cache
+// gets the rest. Indexes and filters have priority, because without them a get reads several
+// blocks. Beyond that, rows are worth more, since a block also holds neighboring rows that random
+// gets do not need.
 func engineBytes(cache int64) int64 { return max(min(cache/4*3, 256<<20), cache/4) }
 
-// newRowCache returns a cache of rows. Its memory is not in Go's heap, where it would let as much
-// garbage pile up. It stays empty if the system refuses that memory, as for more than there is.
+// newRowCache returns the row cache. Its memory is outside Go's heap, where it would allow the same
+// amount of garbage to pile up. The cache stays empty if the operating system refuses the memory,
+// for example because the machine has less.
 func (s *Server) newRowCache() *rowcache.Cache {
 	size := s.cfg.cacheBytes() - engineBytes(s.cfg.cacheBytes())
 	memory, err := osio.Allocate(int(size))
@@ -212,8 +214,8 @@ func (s *Server) newRowCache() *rowcache.Cache {
 }
 
 // openEngine opens the engine, and passes failures of its background work to the node, from any
-// goroutine. When the loop runs that, the node may have another engine, opened after this one was
-// set aside.
+// goroutine. By the time the loop handles such a failure, the node may have another engine, opened
+// after this one was set aside.
 func (s *Server) openEngine(dir string) (env.Engine, error) {
 	var engine *storage.Pebble
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
@@ -259,7 +261,7 @@ func (s *Server) serve() {
 	s.conns, s.watches.cfg = grpcio.NewConns(s.cfg.files().clients, s.log), &s.cfg
 	s.registry.MustRegister(s.peers.Collector())
 	metrics := grpcio.NewMetrics(s.registry)
-	s.keepSamples(metrics)
+	s.startSampling(metrics)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
 		Watch: s.watches.serve,
@@ -267,7 +269,7 @@ func (s *Server) serve() {
 	s.registerNode()
 	s.health = grpcio.NewHealth()
 	s.grpc = grpcio.NewServer(grpcio.Services{
-		KV: s.kv, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.openGate(),
+		KV: s.kv, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.newGate(),
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)
@@ -295,7 +297,7 @@ func (s *Server) nodeFailed(err error) {
 	}
 }
 
-// program is the node, with a check for its failure.
+// program wraps the node, to check after each turn whether it has failed.
 type program struct {
 	*node.Node
 	turned func()
@@ -315,10 +317,10 @@ func (p *program) Turn() {
 	}
 }
 
-// Addr is the address the node listens on.
+// Addr returns the address the node listens on.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// MetricsAddr is the address of the HTTP listener, "" if there is none.
+// MetricsAddr returns the address of the HTTP listener, or "" if there is none.
 func (s *Server) MetricsAddr() string {
 	if s.metrics == nil {
 		return ""
@@ -330,7 +332,7 @@ func (s *Server) MetricsAddr() string {
 // Kill.
 func (s *Server) Failed() <-chan error { return s.failed }
 
-// Status returns what the node knows about itself.
+// Status returns the node's status.
 func (s *Server) Status(ctx context.Context) (*kvpb.NodeStatus, error) {
 	var st *kvpb.NodeStatus
 	if err := s.loop.Call(ctx, func() { st = s.node.Status() }); err != nil {

@@ -139,9 +139,9 @@ func TestStartFailures(t *testing.T) {
 	require.ErrorIs(t, err, datadir.ErrDataMissing)
 }
 
-// A node that ran keeps the founders of its cluster, whatever list it is started with later: with
-// more nodes in the list it still leads alone, and without the others it still waits for them.
-func TestFoundersStay(t *testing.T) {
+// A node that ran keeps the initial members of its cluster, whatever list it is started with later:
+// with more nodes in the list it still leads alone, and without the others it still waits for them.
+func TestInitialMembersDoNotChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1, true)

@@ -26,9 +26,9 @@ func (c *cluster) connect() *client.Client {
 	return cl
 }
 
-// A snapshot shows all partitions at one moment, in both directions, while writes go on. Method:
-// each writer writes rounds, key after key. At any moment the rounds of its keys descend, by one in
-// all: any other order is a state that never was.
+// A cluster snapshot is a point-in-time view of all partitions, in both scan directions, while
+// writes continue. Method: each writer writes rounds, key after key. At any instant the rounds of
+// its keys descend, by at most one in total; any other order is a state that never existed.
 func TestSnapshotsAreOneMoment(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{0, 8} {
@@ -94,7 +94,8 @@ func TestSnapshotsAreOneMoment(t *testing.T) {
 	}
 }
 
-// A snapshot stays as it was, tells what has changed since another one, and says when it is gone.
+// A cluster snapshot does not change, reports what has changed since another snapshot, and reports
+// when it is gone.
 func TestSnapshotsStay(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

@@ -11,22 +11,23 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 )
 
-// maxGrace bounds how long Stop waits for clients to receive their answers.
+// maxGrace bounds how long Stop waits for clients to receive their responses.
 const maxGrace = 5 * time.Second
 
 // maxHandOver bounds how long Stop waits for other nodes to take over the leadership.
 const maxHandOver = 2 * time.Second
 
-// handOverer is a node that can give up its leadership. HandOver is called on the loop. It calls
-// done there when the node leads nothing any more or cannot transfer the rest.
-type handOverer interface {
+// leadershipHolder is a node that can give up its leadership. HandOver is called on the loop. It
+// calls done there when the node no longer leads any group, or cannot transfer the remaining ones.
+type leadershipHolder interface {
 	HandOver(done func())
 }
 
-// Stop ends the node gracefully: it transfers its leadership, so that the others need not wait for
-// an election timeout, refuses new requests, ends the pending ones with their true outcome, flushes
-// the engine and closes everything. If ctx ends first, Stop returns its error and the rest
-// continues in the background. After an earlier Stop or Kill it waits for that one.
+// Stop stops the node gracefully. It transfers its leaderships, so that the other nodes need not
+// wait for an election timeout. It then rejects new requests, completes the pending ones with their
+// true outcome, flushes the engine and closes everything. If ctx ends first, Stop returns its error
+// and the shutdown continues in the background. After an earlier Stop or Kill, it waits for that
+// call to finish.
 func (s *Server) Stop(ctx context.Context) error {
 	go s.ending.Do(func() {
 		s.endErr = s.shutDown(ctx)
@@ -40,8 +41,8 @@ func (s *Server) Stop(ctx context.Context) error {
 	}
 }
 
-// Kill ends the node like a crash: pending requests get no answer and nothing is flushed. It
-// returns when the files are closed. Closing the log makes nothing more durable.
+// Kill stops the node as a crash would: pending requests get no response, and nothing is flushed.
+// It returns when the files are closed. Closing the log does not make any more of it durable.
 func (s *Server) Kill() {
 	s.ending.Do(func() {
 		s.endRedis(true)
@@ -60,7 +61,7 @@ func (s *Server) shutDown(ctx context.Context) error {
 	s.endRedis(false) // its clients still need this node
 	handOver(ctx, s.loop, s.node, cmp.Or(s.cfg.handOverTimeout, maxHandOver))
 	var failure error
-	// An error means that ctx has ended. What follows then ends the rest abruptly.
+	// An error means that ctx has ended. The following steps then stop everything abruptly.
 	_ = s.loop.Call(ctx, func() {
 		failure = s.node.Failed()
 		s.node.Stop()
@@ -83,8 +84,8 @@ func (s *Server) shutDown(ctx context.Context) error {
 	return errors.Join(err, s.release())
 }
 
-// handOver waits until the node has transferred its leadership, within limits.
-func handOver(ctx context.Context, loop grpcio.Loop, node handOverer, timeout time.Duration) {
+// handOver waits until the node has transferred its leadership, or until the timeout.
+func handOver(ctx context.Context, loop grpcio.Loop, node leadershipHolder, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan struct{})
@@ -114,7 +115,7 @@ func (s *Server) stopGRPC(ctx context.Context) {
 	}
 }
 
-// release closes everything that is open, in reverse order, also after a failed Start.
+// release closes everything that is open, in reverse order. It also cleans up after a failed Start.
 func (s *Server) release() error {
 	var errs []error
 	add := func(what string, err error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// watches are those of callers without a client of their own: the node has one for all of them,
-// from the first on.
+// watches serves KV.Watch, for programs that do not use the Go client. All these calls share one Go
+// client, which is created for the first of them.
 type watches struct {
 	cfg    *Config
 	mu     sync.Mutex
@@ -55,11 +55,11 @@ func (w *watches) close() {
 }
 
 var eventKinds = map[client.EventKind]kvpb.WatchEventKind{
-	client.EventPut: kvpb.WatchEventKind_CHANGED, client.EventErase: kvpb.WatchEventKind_ERASED,
+	client.EventPut: kvpb.WatchEventKind_CHANGED, client.EventDelete: kvpb.WatchEventKind_ERASED,
 	client.EventReset: kvpb.WatchEventKind_RESET, client.EventSynced: kvpb.WatchEventKind_SYNCED,
 }
 
-// serve carries out a watch. It takes the next changes when the last ones are sent.
+// serve serves one watch. It fetches more changes only when the previous ones have been sent.
 func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *grpcio.WatchCall) error {
 	c, err := w.open()
 	if err != nil {
@@ -115,8 +115,8 @@ func watchResponses(changes *client.Changes, previous []byte) []*kvpb.WatchRespo
 	return all
 }
 
-// watchStatus is the status of a watch that ended with an error. cause is why its context ended,
-// nil if it did not.
+// watchStatus returns the status of a watch that ended with an error. cause is why its context
+// ended, nil if it did not.
 func watchStatus(cause, err error) error {
 	switch {
 	case errors.Is(cause, errStopping):

@@ -94,7 +94,7 @@ func (w *watched) follow(cl *client.Client, keys, last int, began chan struct{})
 }
 
 // A watch sees each change of each key once and in order, while each node restarts in turn, and
-// goes on from a token (CORE-22, REP-19). Method: ascending numbers under some keys.
+// resumes from a token (CORE-22, REP-19). Method: ascending numbers under some keys.
 func TestWatchesMissNothing(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{0, 4} {
@@ -138,7 +138,7 @@ func TestWatchesMissNothing(t *testing.T) {
 	}
 }
 
-// Callers in other languages watch through any node, and learn that it stops.
+// Clients in other languages watch through any node, and learn that it stops.
 func TestWatchesThroughAnyNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

@@ -11,11 +11,11 @@ import (
 type Action uint8
 
 const (
-	// SetGrants sets the Rights to each of Prefixes; without rights it removes their grants. A user
-	// that gets a grant is created, or no longer revoked.
+	// SetGrants sets the permissions for each of Prefixes, or removes their grants if there are no
+	// permissions. A user that receives a grant is created if necessary, and is no longer revoked.
 	SetGrants Action = iota + 1
-	// AddToken adds Hash, in the place of the oldest token if there are too many. ReplaceTokens
-	// makes it the only one.
+	// AddToken adds the token with Hash, and removes the oldest token if there are too many.
+	// ReplaceTokens makes it the only token.
 	AddToken
 	ReplaceTokens
 	// SetPassword sets Hash, or removes the password if that is empty.
@@ -24,7 +24,7 @@ const (
 	Revoke
 )
 
-// Change is a change of some users of one role.
+// Change modifies some users of one role.
 type Change struct {
 	Action   Action
 	Role     string
@@ -32,11 +32,11 @@ type Change struct {
 	Prefixes []string
 	Rights   Permissions
 	Hash     string
-	// Key is random, and becomes that of the list if this is the first change.
+	// Key is random. It becomes the key of the list if this is the first change.
 	Key string
 }
 
-// Apply returns the list after a change, or why that is refused.
+// Apply returns the list after a change, or an error if the change is not valid.
 func (l *List) Apply(c *Change) (*List, error) {
 	if len(c.Names) == 0 || len(c.Names) > MaxUsers || len(c.Prefixes) > MaxGrants {
 		return nil, fmt.Errorf("a change has 1 to %d names, and at most %d prefixes", MaxUsers, MaxGrants)
@@ -55,7 +55,8 @@ func (l *List) Apply(c *Change) (*List, error) {
 			return nil, err
 		}
 	}
-	// A user without grants may do nothing anyway: revoked ones must not fill the list.
+	// In a restricted list a user without grants has no access anyway, so revoked users need not
+	// take up room.
 	next.Users = slices.DeleteFunc(next.Users, func(u User) bool { return next.Restricted && u.Revoked && u.Role == RoleUser })
 	if err := next.check(); err != nil {
 		return nil, err

@@ -81,11 +81,11 @@ func (l *List) check() error {
 			return fmt.Errorf("%.20s %.128q: %w", u.Role, u.Name, err)
 		}
 		if i > 0 && l.Users[i-1].compare(u.Role, u.Name) <= 0 {
-			return errors.New("the users are not ascending")
+			return errors.New("the users are not in ascending order")
 		}
 		for _, hash := range u.Tokens {
 			if len(hash) != TokenBytes || tokens[hash] {
-				return fmt.Errorf("a token belongs to one caller, and its hash has %d bytes", TokenBytes)
+				return fmt.Errorf("a token must belong to only one user, and its hash must have %d bytes", TokenBytes)
 			}
 			tokens[hash] = true
 		}
@@ -117,7 +117,7 @@ func (u *User) check() error {
 		case len(g.Prefix) > maxPrefix:
 			return fmt.Errorf("a prefix has at most %d bytes, like keys", maxPrefix)
 		case g.Rights == 0 || g.Rights > Read|Write || i > 0 && g.Prefix <= u.Grants[i-1].Prefix:
-			return errors.New("the grants are not ascending, or have unknown rights")
+			return errors.New("the grants are not in ascending order, or have unknown permissions")
 		}
 	}
 	return nil

@@ -11,13 +11,14 @@ const (
 	MaxUsers  = 1000
 	MaxGrants = 256
 	MaxBytes  = 256 << 10
-	// MaxTokens are valid at a time, so that one can be replaced while it is in use.
+	// MaxTokens is the number of a user's tokens that are valid at a time. With two, a token can be
+	// replaced while it is in use.
 	MaxTokens = 2
 	maxName   = 128
 	maxPrefix = 4 << 10
 )
 
-// Sizes in bytes: of List.Key, of the hash of a token, and of salt and hash of a password.
+// The sizes in bytes of List.Key, of the hash of a token, and of the salt and hash of a password.
 const (
 	KeyBytes      = 32
 	TokenBytes    = 32
@@ -31,16 +32,16 @@ const (
 	RoleUser     = "user"
 )
 
-// Permissions are what may be done with a key.
+// Permissions is a set of permissions for a key.
 type Permissions uint8
 
 const (
-	// Read is for all that tells a value, Write for all that changes one.
+	// Read allows everything that reveals a value, and Write everything that changes one.
 	Read Permissions = 1 << iota
 	Write
 )
 
-// PermissionsOf returns the rights that two flags stand for.
+// PermissionsOf returns the permissions that two flags stand for.
 func PermissionsOf(read, write bool) (r Permissions) {
 	if read {
 		r |= Read
@@ -51,24 +52,24 @@ func PermissionsOf(read, write bool) (r Permissions) {
 	return r
 }
 
-// String names the rights, as a verb.
+// String returns the permissions as a verb.
 func (r Permissions) String() string {
 	return [...]string{"use", "read", "write", "read and write"}[r&(Read|Write)]
 }
 
-// Grant gives rights to all keys that begin with a prefix.
+// Grant gives permissions for all keys that begin with a prefix.
 type Grant struct {
 	Prefix string
 	Rights Permissions
 }
 
-// Grants are ascending by prefix. They add up: none takes a right away.
+// Grants are sorted by prefix. They add up: no grant takes a permission away.
 type Grants []Grant
 
 // Everything grants all keys.
 func Everything() Grants { return Grants{{Rights: Read | Write}} }
 
-// On returns the rights to a key, which also are those to all keys that begin with it.
+// On returns the permissions for a key, which also apply to all keys that begin with it.
 func (g Grants) On(key []byte) (r Permissions) {
 	for i := range g {
 		if p := g[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
@@ -78,10 +79,11 @@ func (g Grants) On(key []byte) (r Permissions) {
 	return r
 }
 
-// User is a caller with any role.
+// User is an entry of the list, with any role.
 type User struct {
 	Role, Name string
-	// Revoked: its certificates are refused. It has nothing else then.
+	// Revoked is set if the user's certificates are rejected. It then has no grants, tokens or
+	// password.
 	Revoked bool
 	Grants  Grants
 	// Tokens are hashes, the oldest first. Password is a salt and a hash, or empty.
@@ -89,13 +91,13 @@ type User struct {
 	Password string
 }
 
-// List is the users of a cluster.
+// List holds the users of a cluster.
 type List struct {
 	// Key is the secret with which nodes bind sessions to users. It never changes.
 	Key string
-	// Restricted: there has been a grant (USER-2).
+	// Restricted is set from the first grant on (USER-2).
 	Restricted bool
-	// Users are ascending by role and name.
+	// Users are sorted by role and name.
 	Users []User
 }
 
@@ -107,7 +109,7 @@ func (l *List) search(role, name string) (int, bool) {
 	return sort.Find(len(l.Users), func(i int) int { return l.Users[i].compare(role, name) })
 }
 
-// Find returns a user, nil if there is none.
+// Find returns a user, or nil if there is none.
 func (l *List) Find(role, name string) *User {
 	if l == nil {
 		return nil
@@ -118,7 +120,7 @@ func (l *List) Find(role, name string) *User {
 	return nil
 }
 
-// HasSecret reports whether a hash is that of one of the user's tokens, or of its password.
+// HasSecret reports whether hash belongs to one of the user's tokens or to its password.
 func (u *User) HasSecret(hash string) bool {
 	return u != nil && hash != "" && (u.Password == hash || slices.Contains(u.Tokens, hash))
 }

@@ -68,7 +68,7 @@ func TestBadChangesAreRefused(t *testing.T) {
 	}
 	for reason, c := range map[string]*Change{
 		"there is no user": change(AddToken, RoleUser, "other", hash(2)), "was revoked": change(AddToken, RoleViewer, "gone", hash(2)),
-		"have no tokens": change(AddToken, RoleOperator, "o", hash(2)), "belongs to one caller": change(AddToken, RoleViewer, "v", hash(1)),
+		"have no tokens": change(AddToken, RoleOperator, "o", hash(2)), "must belong to only one user": change(AddToken, RoleViewer, "v", hash(1)),
 		"the role must be": change(Revoke, "node", "1", ""), "unknown action": change(0, RoleUser, "u", ""),
 		"a name has": grant("\xff", Read, ""), "needs a prefix": grant("u", Read), "1000 users": many, "256 KiB": large,
 	} {

@@ -1,7 +1,7 @@
 // Package httplimit bounds the connections and requests of an HTTP server without letting idle,
 // slow or stuck clients keep others out.
 //
-// Contract, by number:
+// # Invariants
 //
 //	HTTP-1  At most the given number of connections is served. A further one is accepted too, and
 //	        replaces the connection that has been quiet for the longest time.

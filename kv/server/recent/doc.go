@@ -1,9 +1,9 @@
-// Package recent keeps samples of what a node measured in the last hour, for people who look at a
+// Package recent keeps samples of a node's metrics from the last hour, for people who look at a
 // cluster without Prometheus.
 //
-// Contract, by number:
+// # Invariants
 //
-//	REC-1  Samples are differences of metrics that exist anyway. Requests and commits cost nothing
-//	       more.
-//	REC-2  There are at most 360 samples, with about 300 bytes each.
+//	REC-1  Samples are differences of metrics that exist anyway, so they add no cost to requests
+//	       and commits.
+//	REC-2  At most 360 samples are kept, of about 300 bytes each.
 package recent

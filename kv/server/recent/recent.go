@@ -27,24 +27,24 @@ type Sources struct {
 	Commits   prometheus.Metric
 }
 
-// Samples are those of the last hour.
+// Samples holds the samples of the last hour.
 type Samples struct {
 	sources Sources
 
 	mu sync.Mutex
-	// last is what the metrics were at the end of the newest sample.
+	// last holds the values of the metrics at the end of the newest sample.
 	last    totals
 	samples []sample
 }
 
-// sample is what was counted in one interval.
+// sample holds the counts in one interval.
 type sample struct {
 	end                           time.Time
 	length                        time.Duration
 	responses, latencies, commits []uint32
 }
 
-// New returns no samples yet. The first one begins now.
+// New returns an empty Samples, whose first interval begins now.
 func New(sources Sources) *Samples {
 	return &Samples{sources: sources, last: sources.read()}
 }
@@ -78,7 +78,7 @@ func (s *Samples) take() {
 	s.last = now
 }
 
-// Response returns the samples of a node, as it answers Recent.
+// Response returns the samples of a node, as the response to Cluster.Recent.
 func (s *Samples) Response(node uint64) *kvpb.RecentResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
