@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 )
 
 // Goal: without faults each backup is made, all but some are increments, and the restored cluster
@@ -26,7 +27,7 @@ func TestCalmClustersAreBackedUpAndRestored(t *testing.T) {
 	}
 	const backups = 8
 	for i := range backups {
-		p.ClientSnapshots = append(p.ClientSnapshots, plan.ClientSnapshot{At: time.Duration(i+1) * time.Second, Page: 7, Backup: true})
+		snapshots.Workload.Add(p, snapshots.Snapshot{At: time.Duration(i+1) * time.Second, Page: 7, Backup: true})
 	}
 	p.Restored = calm()
 	require.NoError(t, p.Validate())

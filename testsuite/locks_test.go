@@ -10,14 +10,15 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 )
 
 // withLocks is a calm plan with clients that want the same lock.
-func withLocks(clients int, l plan.ClientLock) *plan.Plan {
+func withLocks(clients int, l locks.Client) *plan.Plan {
 	p := calm()
 	p.HealAt = 20 * time.Second
 	for range clients {
-		p.ClientLocks = append(p.ClientLocks, l)
+		locks.Workload.Add(p, l)
 	}
 	return p
 }
@@ -35,7 +36,7 @@ func runLocks(t *testing.T, p *plan.Plan) *verdict.Verdict {
 func TestCalmClientsTakeTurnsWithALock(t *testing.T) {
 	for name, sharding := range map[string]*plan.Sharding{"unsharded": nil, "partitions": {}, "key tags": {KeyTags: true}} {
 		t.Run(name, func(t *testing.T) {
-			p := withLocks(4, plan.ClientLock{Name: "a", TTL: time.Second, Hold: 500 * time.Millisecond, WriteEvery: 20 * time.Millisecond})
+			p := withLocks(4, locks.Client{Name: "a", TTL: time.Second, Hold: 500 * time.Millisecond, WriteEvery: 20 * time.Millisecond})
 			if p.Sharding = sharding; sharding != nil {
 				sharding.Partitions, sharding.Replicas, sharding.ReportEvery, sharding.DeadAfter = 8, 3, 100*time.Millisecond, time.Minute
 				sharding.MaxMoves, sharding.ExpectFor = 1, 800*time.Millisecond
@@ -51,7 +52,7 @@ func TestCalmClientsTakeTurnsWithALock(t *testing.T) {
 // Goal: a holder that stops for longer than its TTL loses the lock, and what it writes then is
 // refused (CORE-24). Method: pauses of the first client.
 func TestPausedHoldersLoseTheirLock(t *testing.T) {
-	p := withLocks(2, plan.ClientLock{Name: "a", TTL: time.Second, Hold: 5 * time.Second, WriteEvery: 20 * time.Millisecond})
+	p := withLocks(2, locks.Client{Name: "a", TTL: time.Second, Hold: 5 * time.Second, WriteEvery: 20 * time.Millisecond})
 	for at := time.Second; at < p.HealAt; at += 5 * time.Second {
 		p.Faults = append(p.Faults, plan.Fault{At: at, For: 4 * time.Second, Kind: plan.SilentClient, Param: int64(p.Clients) + 1})
 	}
@@ -65,8 +66,9 @@ func TestPausedHoldersLoseTheirLock(t *testing.T) {
 // nodes.
 func TestClocksWithinTheBoundNeverShareALock(t *testing.T) {
 	const drift = netsim.MaxDrift / 2
-	p := withLocks(2, plan.ClientLock{Name: "a", TTL: 8 * time.Second, Hold: time.Minute})
-	p.ClientLocks[0].Drift, p.ClientLocks[1].At = -drift, time.Second
+	p := withLocks(2, locks.Client{Name: "a", TTL: 8 * time.Second, Hold: time.Minute})
+	clients := locks.Workload.Of(p)
+	clients[0].Drift, clients[1].At = -drift, time.Second
 	for node := 1; node <= p.Nodes; node++ {
 		p.Faults = append(p.Faults, plan.Fault{For: p.HealAt, Kind: plan.ClockDrift, Param: drift, Targets: []int{node}})
 	}
@@ -80,7 +82,7 @@ func TestClocksWithinTheBoundNeverShareALock(t *testing.T) {
 // Goal: a client that never gets a lock is a liveness violation. Method: its first request is lost
 // before healing, and it waits a day for the answer.
 func TestClientThatNeverGetsALockIsStalled(t *testing.T) {
-	p := withLocks(1, plan.ClientLock{Name: "a", TTL: time.Second})
+	p := withLocks(1, locks.Client{Name: "a", TTL: time.Second})
 	p.Operations, p.HealAt = nil, time.Second
 	p.Settings.AttemptTimeout = 24 * time.Hour
 	p.Faults = []plan.Fault{{For: time.Second, Kind: plan.DeafClient, Param: int64(p.Clients) + 1}}
@@ -91,7 +93,7 @@ func TestClientThatNeverGetsALockIsStalled(t *testing.T) {
 
 // Goal: clients that only try a lock get it when it is free, and never share it (CORE-24).
 func TestClientsThatTryALockNeverShareIt(t *testing.T) {
-	p := withLocks(3, plan.ClientLock{Name: "a", TTL: time.Second, Hold: 200 * time.Millisecond, Pause: 50 * time.Millisecond, Try: true})
+	p := withLocks(3, locks.Client{Name: "a", TTL: time.Second, Hold: 200 * time.Millisecond, Pause: 50 * time.Millisecond, Try: true})
 	p.HealAt = 8 * time.Second
 	v := runLocks(t, p)
 	require.Greater(t, v.Evidence.Count("locks taken"), int64(10))

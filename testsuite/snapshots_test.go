@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 )
 
 // Goal: without faults most attempts to take a snapshot succeed while clients write, and all can be
@@ -32,7 +33,7 @@ func TestCalmSnapshotsSucceed(t *testing.T) {
 		}
 		const attempts = 20
 		for i := range attempts {
-			p.ClientSnapshots = append(p.ClientSnapshots, plan.ClientSnapshot{At: 3*time.Second + time.Duration(i)*300*time.Millisecond, Page: 1})
+			snapshots.Workload.Add(p, snapshots.Snapshot{At: 3*time.Second + time.Duration(i)*300*time.Millisecond, Page: 1})
 		}
 		require.NoError(t, p.Validate())
 		v := run.Execute(p, run.Options{}).Verdict

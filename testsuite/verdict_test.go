@@ -17,7 +17,7 @@ import (
 func calm() *plan.Plan {
 	p := bench.Steady(1)
 	p.Nodes, p.Clients, p.HealAt = 3, 2, time.Second
-	p.Operations, p.Increments, p.Expiring, p.Faults = nil, nil, nil, nil
+	p.Operations, p.Faults = nil, nil
 	for at := time.Duration(0); at < p.HealAt; at += 50 * time.Millisecond {
 		p.Operations = append(p.Operations, plan.Operation{At: at, Client: 1, Kind: history.Put, Key: "k", Value: at.String()})
 	}

@@ -35,8 +35,8 @@ func Steady(seed uint64) *plan.Plan {
 	p.Settings = plan.ServerSettings()
 	p.Network = plan.Network{DelayBase: 200 * time.Microsecond, DelayJitter: 800 * time.Microsecond}
 	p.Disk = plan.Disk{FsyncBase: 150 * time.Microsecond, FsyncJitter: 150 * time.Microsecond, ApplyJitter: 50 * time.Microsecond}
-	p.Operations, p.Increments, p.Expiring, p.Transactions = nil, nil, nil, nil
-	p.ClientSnapshots, p.Faults, p.Quirks = nil, nil, plan.Quirks{}
+	p.Operations, p.Faults, p.Quirks = nil, nil, plan.Quirks{}
+	p.ClearSections()
 	s := netsim.NewStream(seed, "bench/steady")
 	for at, i := time.Duration(0), 0; at < length; i++ {
 		op := plan.Operation{At: at, Client: 1 + i%clients, Kind: history.Get, Key: fmt.Sprintf("k%d", s.IntN(50))}

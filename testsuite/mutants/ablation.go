@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 )
 
 // Ablation says which parts of the testbed are needed to find a mutant. Each question is tried with
@@ -25,7 +26,7 @@ type Ablation struct {
 }
 
 // outside are the oracles that do not look into nodes.
-var outside = []string{linear.Oracle, txn.Oracle, verdict.OracleLiveness, run.OracleRouting, run.OracleRestore, run.OracleCrash}
+var outside = []string{linear.Oracle, txn.Oracle, verdict.OracleLiveness, run.OracleRouting, backups.Oracle, run.OracleCrash}
 
 // patience times the seeds that a mutant took first are tried for each question, and at least
 // enough.

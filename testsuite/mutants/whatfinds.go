@@ -9,18 +9,26 @@ import (
 	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // oracles are the names of all oracles.
-var oracles = append(
-	slices.Clone(outside),
+var oracles = slices.Concat(outside, []string{
 	oracle.Specification,
-	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex, oracle.Snapshot, oracle.Watch, oracle.Locks, workload.Counters, workload.Leases,
+	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex,
+}, workloadOracles(), []string{
 	invariant.OracleElectionSafety, invariant.OracleLeaderAppendOnly, invariant.OracleLogMatching, invariant.OracleLeaderCompleteness,
 	invariant.OracleStateMachineSafety, invariant.OracleProgress, invariant.OracleStateHash, invariant.OracleDurability,
 	invariant.OracleRecovery, invariant.OracleConfiguration,
-)
+})
+
+// workloadOracles returns the oracles of the workloads that are not listed in outside.
+func workloadOracles() (names []string) {
+	for _, w := range all.Workloads {
+		names = append(names, w.Oracles()...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(outside, name) })
+}
 
 // alone explains why there are oracles that no bug needs.
 //

@@ -15,7 +15,7 @@ var commitProgram = sync.OnceValue(commitcheck.Compile)
 // newCommitChecker returns the checker of two-phase commit for the oracle's cluster.
 func newCommitChecker(o *Oracle) *commitcheck.Checker {
 	return commitcheck.New(commitProgram(), func(r commitcheck.Rejection) {
-		o.check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(r.Partition), 0))
+		o.Check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(r.Partition), 0))
 	})
 }
 

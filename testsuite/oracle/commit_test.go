@@ -16,7 +16,7 @@ func TestOnlyShardedRunsListUnusedCommitSteps(t *testing.T) {
 		o := New(1)
 		o.sharded, o.specification = sharded, newSpecification(o)
 		if restored {
-			o.Restored(1)
+			o.Restored()
 		}
 		o.CountSteps()
 		return slices.ContainsFunc(o.Evidence.Counters(), func(c verdict.Counter) bool { return c.Name == stepPrefix+"Prepare" })

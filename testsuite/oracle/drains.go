@@ -65,7 +65,7 @@ func (o *Oracle) checkDrains(m *cluster.Member, old, t *placement.State) {
 			if slices.Contains(is.Replicas, id) || n.State != placement.Draining || d.dead[id] || o.Forced(int(id)) {
 				continue
 			}
-			o.check(verdict.Violationf(Placement, "drained-too-far", "node %d is being drained, and group %d moved from nodes %v to %v, but it should have %d replicas",
+			o.Check(verdict.Violationf(Placement, "drained-too-far", "node %d is being drained, and group %d moved from nodes %v to %v, but it should have %d replicas",
 				id, was.Group, was.Replicas, is.Replicas, wanted).On(was.Group, id))
 		}
 		o.Count("drains that were checked", 1)

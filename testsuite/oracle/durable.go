@@ -12,7 +12,7 @@ import (
 func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	w := o.nodes[m.Number]
 	if w == nil || index == 0 || index > w.last() {
-		o.check(verdict.Violationf(invariant.OracleDurability, "no-such-entry",
+		o.Check(verdict.Violationf(invariant.OracleDurability, "no-such-entry",
 			"node %d acknowledged entry %d, which is not in its log", m.Number, index).On(o.id, uint64(m.Number)))
 		return
 	}
@@ -22,7 +22,7 @@ func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	}
 	core := w.replica.Raft()
 	if !due && core.ConfigIndex() <= o.auditedConfig {
-		o.check(o.durability.ObserveAck(of(w.replica), index, e.Term, invariant.Config{}, nil))
+		o.Check(o.durability.ObserveAck(of(w.replica), index, e.Term, invariant.Config{}, nil))
 		return
 	}
 	o.Count("durability audits", 1)
@@ -34,7 +34,7 @@ func (o *groupWatch) answering(m *cluster.Member, index uint64, due bool) {
 	if v != nil {
 		v = o.durability.ObserveAck(of(w.replica), index, e.Term, configOf(core.CommittedConfiguration()), durable)
 	}
-	o.check(v)
+	o.Check(v)
 }
 
 func configOf(c confchange.Config) invariant.Config {
@@ -62,7 +62,7 @@ func (o *groupWatch) finish() {
 		return
 	}
 	config := newest.replica.Raft().CommittedConfiguration()
-	o.check(o.durability.Recheck(o.id, 1, configOf(config), o.durable()))
+	o.Check(o.durability.Recheck(o.id, 1, configOf(config), o.durable()))
 }
 
 // durable opens the durable image of each node once, on first use. Voters are replica ids.
@@ -85,7 +85,7 @@ func (o *groupWatch) durable() invariant.Durable {
 			term, holding, err = img.Holds(index)
 		}
 		if err != nil {
-			o.check(verdict.Violationf(invariant.OracleDurability, "unreadable",
+			o.Check(verdict.Violationf(invariant.OracleDurability, "unreadable",
 				"the durable bytes of node %d cannot be recovered: %v", number, err).On(o.id, voter))
 		}
 		return term, holding

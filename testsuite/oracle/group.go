@@ -47,15 +47,15 @@ type groupWatch struct {
 	newestTerm uint64
 	// newestCommit is the newest committed index that any replica knows.
 	newestCommit uint64
-	// past is nil if the plan has no snapshots, watches or locks of clients.
-	past *past
+	// history is nil unless a workload has called KeepHistory.
+	history *History
 	// forgotten is the last forgotten index.
 	forgotten uint64
 }
 
 func newGroupWatch(o *Oracle, id raft.GroupID) *groupWatch {
 	return &groupWatch{
-		Oracle: o, id: uint64(id), past: newPast(o.cluster, id),
+		Oracle: o, id: uint64(id), history: o.newHistory(id),
 		election: invariant.NewElectionSafety(), appendOnly: invariant.NewLeaderAppendOnly(),
 		matching: invariant.NewLogMatching(), complete: invariant.NewLeaderCompleteness(),
 		machine: invariant.NewStateMachineSafety(), progress: invariant.NewProgress(),

@@ -25,8 +25,8 @@ type leases struct {
 	// echoes are the voters' newest echoes of a round, backings their promises: a voter supports no
 	// other candidate until some time, even if it restarts.
 	echoes, backings map[raft.ReplicaID]backing
-	// invited are the candidacies that a leader asked for. All are kept, because the vote request of
-	// an earlier one may still be on its way.
+	// invited are the candidacies that a leader asked for. All are kept, because the vote request
+	// of an earlier one may still be on its way.
 	invited map[candidacy]bool
 }
 
@@ -98,7 +98,7 @@ func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
 	case (msg.Type == raft.MsgVoteResp || msg.Type == raft.MsgPreVoteResp) && !msg.Reject:
 		b := l.backings[msg.From]
 		if msg.Term > b.term && now < b.until && !l.invited[candidacy{msg.To, msg.Term}] {
-			o.check(verdict.Violationf(Leadership, "vote-within-lease",
+			o.Check(verdict.Violationf(Leadership, "vote-within-lease",
 				"replica %d supports replica %d in term %d, %v before the end of its promise to the leader of term %d",
 				msg.From, msg.To, msg.Term, time.Duration(b.until-now), b.term).On(o.id, r.Node))
 		}
@@ -137,7 +137,7 @@ func (o *groupWatch) observeBacking(w *watched, core *raft.Raft) {
 			}
 		}
 		if voters > 0 && 2*backers <= voters {
-			o.check(verdict.Violationf(Leadership, "lease-without-majority",
+			o.Check(verdict.Violationf(Leadership, "lease-without-majority",
 				"replica %d has a lease in term %d that lasts up to %v, but only %d of %d voters support it for so long",
 				core.ID(), core.Term(), left, backers, voters).On(o.id, uint64(core.ID())))
 		}
@@ -170,7 +170,7 @@ func (o *groupWatch) observeLease(w *watched, core *raft.Raft) {
 
 func (o *groupWatch) checkLease(w *watched, core *raft.Raft, now time.Duration, elected uint64) {
 	if end := core.LeaseEnd(); now < end {
-		o.check(verdict.Violationf(Leadership, "elected-within-lease", "the leader of term %d was elected %v before the lease of replica %d, leader of term %d, ends",
+		o.Check(verdict.Violationf(Leadership, "elected-within-lease", "the leader of term %d was elected %v before the lease of replica %d, leader of term %d, ends",
 			elected, end-now, core.ID(), core.Term()).On(o.id, uint64(core.ID())))
 	}
 }
@@ -206,7 +206,7 @@ func (o *groupWatch) observeQuorum(w *watched, core *raft.Raft) {
 		return
 	}
 	if now > w.alone.since+limit {
-		o.check(verdict.Violationf(Leadership, "without-quorum", "replica %d has led term %d for %v without a response from a majority",
+		o.Check(verdict.Violationf(Leadership, "without-quorum", "replica %d has led term %d for %v without a response from a majority",
 			core.ID(), core.Term(), now-w.alone.since+limit).On(o.id, uint64(core.ID())))
 	}
 }

@@ -44,7 +44,7 @@ func (o *groupWatch) baseConfig(w *watched, core *raft.Raft) {
 			panic(fmt.Sprintf("oracle: the log of replica %d starts at %d and knows no mark there", core.ID(), w.base))
 		}
 		w.configBase = decode(mark.Config)
-		o.check(o.configs.ObserveInstalled(of(w.replica), w.base, w.configBase))
+		o.Check(o.configs.ObserveInstalled(of(w.replica), w.base, w.configBase))
 		return
 	}
 	w.configBase = nil
@@ -54,7 +54,7 @@ func (o *groupWatch) baseConfig(w *watched, core *raft.Raft) {
 			o.newestMembers = o.initial
 		}
 		w.configBase = o.initial
-		o.check(o.configs.ObserveCommitted(of(w.replica), 0, o.initial))
+		o.Check(o.configs.ObserveCommitted(of(w.replica), 0, o.initial))
 	}
 }
 
@@ -66,10 +66,10 @@ func (o *groupWatch) configured(w *watched, e *raft.Entry, commit uint64) {
 	// It may have become leader in this turn.
 	if core := w.replica.Raft(); core.Role() == raft.Leader && e.Term == core.Term() {
 		if n := len(w.configs); n > 0 {
-			o.check(o.configs.ObserveProposed(of(w.replica), e.Index, w.configs[n-1].index, commit))
+			o.Check(o.configs.ObserveProposed(of(w.replica), e.Index, w.configs[n-1].index, commit))
 		}
 		committed, _ := core.TermAt(commit)
-		o.check(o.configs.ObserveProposer(of(w.replica), e.Index, e.Term, committed))
+		o.Check(o.configs.ObserveProposer(of(w.replica), e.Index, e.Term, committed))
 	}
 	c := configIn(e.Data)
 	w.configs = append(w.configs, logConfig{e.Index, c.Epoch, membersOf(c)})
@@ -120,7 +120,7 @@ func (o *groupWatch) observeConfig(w *watched, core *raft.Raft) {
 		return
 	}
 	w.checkedConfig, w.checkedIndex = newest, core.ConfigIndex()
-	o.check(o.configs.ObserveInEffect(of(w.replica), membersOf(core.Configuration()), newest))
+	o.Check(o.configs.ObserveInEffect(of(w.replica), membersOf(core.Configuration()), newest))
 }
 
 // committedConfigs reports the committed configurations up to an index.
@@ -136,7 +136,7 @@ func (o *groupWatch) committedConfigs(w *watched, from, to uint64) {
 				o.Count("joint configurations committed", 1)
 			}
 		}
-		o.check(o.configs.ObserveCommitted(of(w.replica), c.index, c.members))
+		o.Check(o.configs.ObserveCommitted(of(w.replica), c.index, c.members))
 		o.epochs(c.index, c.epoch)
 	}
 }
@@ -145,7 +145,7 @@ func (o *groupWatch) committedConfigs(w *watched, from, to uint64) {
 // configuration has none of them.
 func (o *groupWatch) observeExcluded(w *watched) {
 	for _, id := range w.excluded {
-		o.check(o.configs.ObserveExcluded(of(w.replica), uint64(id)))
+		o.Check(o.configs.ObserveExcluded(of(w.replica), uint64(id)))
 	}
 	w.excluded = w.excluded[:0]
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -41,8 +42,8 @@ type Oracle struct {
 	// groups are ascending.
 	groups []*groupWatch
 	tables tables
-	// all are the groups; turns counts the turns of each node, by number, since its start. turned is
-	// scratch for the groups that took part in one.
+	// all are the groups; turns counts the turns of each node, by number, since its start. turned
+	// is scratch for the groups that took part in one.
 	all, turned []raft.GroupID
 	turns       []uint64
 	// stores are the log ids that the nodes last started with.
@@ -50,9 +51,9 @@ type Oracle struct {
 	done   bool
 	// Evidence counts what was seen.
 	Evidence verdict.Evidence
-	// watches are those of clients.
-	watches []*clientWatch
-	locks   locks
+	// keepHistory is set if each partition has a History.
+	keepHistory bool
+	onCommit    []func(group uint64, before, after []machine.Pair)
 	// specification is nil if that oracle is muted.
 	specification *specification
 	// leases: leaders may have leases.
@@ -76,7 +77,6 @@ func New(auditEvery uint64) *Oracle {
 func (o *Oracle) Watch(c *cluster.Cluster) {
 	o.cluster, o.sharded, o.leases, o.all = c, c.Plan().Sharded(), c.Plan().Settings.LeaseReads, c.Groups()
 	o.specification = newSpecification(o)
-	o.locks.plan, o.locks.tokens = c.Plan(), map[string]uint64{}
 	o.turns, o.tables.seen = make([]uint64, c.Size()+1), make([]seenTable, c.Size()+1)
 	if o.sharded {
 		return
@@ -86,6 +86,9 @@ func (o *Oracle) Watch(c *cluster.Cluster) {
 		g.initial = append(g.initial, invariant.Member{ID: uint64(n), Node: uint64(n), Voter: true})
 	}
 }
+
+// Restored notes that the cluster is restored from a backup.
+func (o *Oracle) Restored() { o.restored = true }
 
 func (o *Oracle) group(id raft.GroupID) *groupWatch {
 	at := 0
@@ -106,7 +109,8 @@ func (o *Oracle) each(fn func(*groupWatch)) {
 	}
 }
 
-func (o *Oracle) check(v *verdict.Violation) {
+// Check reports a violation, unless it is nil, its oracle is muted, or another was reported before.
+func (o *Oracle) Check(v *verdict.Violation) {
 	if v == nil || o.done || o.Mute != nil && o.Mute(v.Oracle) {
 		return
 	}
@@ -139,7 +143,7 @@ func (o *Oracle) Recovered(m *cluster.Member) {
 func (o *Oracle) AfterTurn(m *cluster.Member) {
 	if err := m.Failed(); err != nil && !o.done {
 		if !o.MayFail(m.Number) {
-			o.check(verdict.Violationf(NodeFailure, "stopped", "node %d stopped serving: %v", m.Number, err).On(0, uint64(m.Number)))
+			o.Check(verdict.Violationf(NodeFailure, "stopped", "node %d stopped serving: %v", m.Number, err).On(0, uint64(m.Number)))
 		}
 		return
 	}
@@ -191,7 +195,7 @@ func (o *Oracle) Sending(m *cluster.Member, to env.NodeID, channel env.Channel, 
 		return
 	}
 	if o.tables.dead[deadReplica{msg.Group, msg.From, o.cluster.Store(m.Number)}] {
-		o.check(verdict.Violationf(Placement, "zombie", "replica %d of group %d, which was destroyed or replaced before, sends a message",
+		o.Check(verdict.Violationf(Placement, "zombie", "replica %d of group %d, which was destroyed or replaced before, sends a message",
 			msg.From, msg.Group).On(uint64(msg.Group), uint64(msg.From)))
 	}
 	if rep := m.Replica(msg.Group); rep != nil && msg.From == rep.ID() {

@@ -58,14 +58,14 @@ func (o *Oracle) observeTable(m *cluster.Member) {
 		return
 	}
 	if t.Version < seen.version {
-		o.check(verdict.Violationf(Placement, "table-goes-back", "node %d had the table of version %d, and now that of version %d",
+		o.Check(verdict.Violationf(Placement, "table-goes-back", "node %d had the table of version %d, and now that of version %d",
 			m.Number, seen.version, t.Version).On(placement.MetaGroup, uint64(m.Number)))
 		return
 	}
 	seen.version = t.Version
 	hash := xxhash.Sum64(placement.AppendTable(nil, t))
 	if known, ok := o.tables.hashes[t.Version]; ok && known != hash {
-		o.check(verdict.Violationf(Placement, "two-tables", "nodes have different tables of version %d", t.Version).On(placement.MetaGroup, uint64(m.Number)))
+		o.Check(verdict.Violationf(Placement, "two-tables", "nodes have different tables of version %d", t.Version).On(placement.MetaGroup, uint64(m.Number)))
 		return
 	}
 	o.tables.hashes[t.Version] = hash
@@ -90,14 +90,14 @@ func (o *Oracle) compare(old, t *placement.State) {
 		is := t.Partition(was.Group)
 		switch {
 		case is == nil || is.Epoch < was.Epoch:
-			o.check(verdict.Violationf(Placement, "epoch-goes-back", "group %d had epoch %d in table %d, and has not in table %d",
+			o.Check(verdict.Violationf(Placement, "epoch-goes-back", "group %d had epoch %d in table %d, and has not in table %d",
 				was.Group, was.Epoch, old.Version, t.Version).On(was.Group, 0))
 		case is.Epoch > was.Epoch:
 			o.Count("placements changed", 1)
 		}
 	}
 	if was, is := old.Cluster, t.Cluster; was.Seed != is.Seed || was.Partitions != is.Partitions {
-		o.check(verdict.Violationf(Placement, "keys-move", "how keys map to partitions has changed from table %d to %d", old.Version, t.Version).
+		o.Check(verdict.Violationf(Placement, "keys-move", "how keys map to partitions has changed from table %d to %d", old.Version, t.Version).
 			On(placement.MetaGroup, 0))
 	}
 	o.Count("nodes that joined", int64(len(t.Nodes)-len(old.Nodes)))
@@ -116,7 +116,7 @@ func (o *groupWatch) observeReplica(m *cluster.Member, rep *replica.Replica) {
 	o.present[m.Number] = is
 	if was.replica != 0 {
 		if o.tables.dead[was] = true; was.store == o.cluster.Store(m.Number) && o.needs(was.replica) {
-			o.check(verdict.Violationf(Placement, "member-destroyed", "node %d destroyed replica %d of group %d, which is a member",
+			o.Check(verdict.Violationf(Placement, "member-destroyed", "node %d destroyed replica %d of group %d, which is a member",
 				m.Number, was.replica, o.id).On(o.id, uint64(was.replica)))
 		}
 		if is.replica == 0 {
@@ -124,7 +124,7 @@ func (o *groupWatch) observeReplica(m *cluster.Member, rep *replica.Replica) {
 		}
 	}
 	if o.tables.dead[is] {
-		o.check(verdict.Violationf(Placement, "zombie", "node %d has replica %d of group %d again, which was destroyed or replaced before",
+		o.Check(verdict.Violationf(Placement, "zombie", "node %d has replica %d of group %d again, which was destroyed or replaced before",
 			m.Number, is.replica, o.id).On(o.id, uint64(is.replica)))
 	}
 }
@@ -147,7 +147,7 @@ func (o *groupWatch) needs(id raft.ReplicaID) bool {
 // epochs checks that the epochs of a group's committed configurations never decrease.
 func (o *groupWatch) epochs(index, epoch uint64) {
 	if last := o.newestEpoch; index > last.index && epoch < last.epoch || index < last.index && epoch > last.epoch {
-		o.check(verdict.Violationf(Placement, "configuration-goes-back",
+		o.Check(verdict.Violationf(Placement, "configuration-goes-back",
 			"the configuration at entry %d is of epoch %d, that at entry %d of epoch %d", index, epoch, last.index, last.epoch).On(o.id, 0))
 	}
 	if index > o.newestEpoch.index {

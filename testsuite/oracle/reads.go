@@ -61,6 +61,6 @@ func (o *Oracle) ObserveRead(committed []uint64, partition, index uint64) {
 	if partition = max(partition, 1); partition >= uint64(len(committed)) || index >= committed[partition] {
 		return
 	}
-	o.check(verdict.Violationf(ReadIndex, "old-state", "a read saw the state of partition %d at entry %d, but entry %d was committed when it began",
+	o.Check(verdict.Violationf(ReadIndex, "old-state", "a read saw the state of partition %d at entry %d, but entry %d was committed when it began",
 		partition, index, committed[partition]).On(partition, 0))
 }

@@ -55,7 +55,7 @@ func (s *specification) replica(group raft.GroupID, id raft.ReplicaID) *raftchec
 	if g == nil {
 		g = raftcheck.NewGroup(raftProgram())
 		g.OnRejection = func(r *raftcheck.Rejection) {
-			s.oracle.check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(group), r.Replica.Node()))
+			s.oracle.Check(verdict.Violationf(Specification, r.Rule, "%s", r.Message).On(uint64(group), r.Replica.Node()))
 		}
 		s.groups[group] = g
 	}

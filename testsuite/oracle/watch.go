@@ -26,7 +26,7 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	w.baseTerm, _ = core.TermAt(w.base)
 	o.nodes[m.Number] = w
 	o.appendOnly.ObserveFollower(r)
-	o.check(o.recovery.ObserveRestart(r, invariant.Recovered{
+	o.Check(o.recovery.ObserveRestart(r, invariant.Recovered{
 		Term: core.Term(), Vote: uint64(core.Vote()), Log: viewOf(core),
 	}))
 	w.position = invariant.Position{Term: w.term, Commit: core.Commit(), Applied: w.applied}
@@ -39,16 +39,16 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	mark, installs := rep.Installed()
 	w.installs = installs
 	if mark.Index > o.machine.Applied(r) {
-		o.check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
+		o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
 	}
 	for i := o.machine.Applied(r); i < w.applied; i++ {
 		e, ok := w.entry(i + 1)
 		if !ok {
 			break
 		}
-		o.check(o.machine.ObserveApply(r, e))
+		o.Check(o.machine.ObserveApply(r, e))
 	}
-	o.check(o.machine.ObserveRestart(r, w.applied))
+	o.Check(o.machine.ObserveRestart(r, w.applied))
 	return w
 }
 
@@ -73,7 +73,7 @@ func (o *groupWatch) readLog(w *watched, last uint64) {
 			if o.MayFail(w.member.Number) {
 				return
 			}
-			o.check(verdict.Violationf(invariant.OracleRecovery, "unreadable",
+			o.Check(verdict.Violationf(invariant.OracleRecovery, "unreadable",
 				"node %d: recovered log ends at %d but entry %d cannot be read: %v", w.member.Number, last, next, err).On(o.id, uint64(w.member.Number)))
 			return
 		}
@@ -120,12 +120,12 @@ func (w *watched) trim(index uint64) {
 
 func (o *groupWatch) appended(w *watched, e *raft.Entry) {
 	r, entry := of(w.replica), entryOf(e)
-	o.check(o.matching.ObserveAppend(r, entry, w.termAt(e.Index-1)))
+	o.Check(o.matching.ObserveAppend(r, entry, w.termAt(e.Index-1)))
 	if w.leads {
-		o.check(o.appendOnly.ObserveAppend(r, entry))
+		o.Check(o.appendOnly.ObserveAppend(r, entry))
 	}
 	w.log = append(w.log, entry)
-	o.past.appended(e)
+	o.history.appended(e)
 	o.configured(w, e, w.replica.Raft().Commit())
 }
 
@@ -140,7 +140,7 @@ func (o *groupWatch) afterTurn(m *cluster.Member, rep *replica.Replica) {
 	}
 	core, r := rep.Raft(), of(rep)
 	if err := core.CheckInvariants(); err != nil {
-		o.check(verdict.Violationf(CoreInvariant, aspect(err), "node %d: %v", m.Number, err).On(o.id, uint64(m.Number)))
+		o.Check(verdict.Violationf(CoreInvariant, aspect(err), "node %d: %v", m.Number, err).On(o.id, uint64(m.Number)))
 		if o.done {
 			return
 		}
@@ -218,16 +218,16 @@ func (o *groupWatch) observeInstall(w *watched, core *raft.Raft) {
 	w.installs = installs
 	o.Count("snapshots installed", 1)
 	r := of(w.replica)
-	o.check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
+	o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
 	w.applied, w.committed = max(w.applied, mark.Index), max(w.committed, mark.Index)
 	if w.termAt(mark.Index) != mark.Term || mark.Index > w.last() {
 		if mark.Index < w.last() {
-			o.check(o.recovery.ObserveTruncate(r, core.Term(), mark.Index+1, mark.Term))
+			o.Check(o.recovery.ObserveTruncate(r, core.Term(), mark.Index+1, mark.Term))
 		}
 		w.log, w.base, w.baseTerm = w.log[:0], mark.Index, mark.Term
 		o.baseConfig(w, core)
 	}
-	o.check(o.configs.ObserveInstalled(r, mark.Index, decode(mark.Config)))
+	o.Check(o.configs.ObserveInstalled(r, mark.Index, decode(mark.Config)))
 }
 
 // observeLog finds the entries that this turn truncated and appended.
@@ -241,8 +241,8 @@ func (o *groupWatch) observeLog(w *watched, core *raft.Raft) {
 	}
 	r := of(w.replica)
 	if keep < w.last() {
-		o.check(o.appendOnly.ObserveTruncate(r, keep+1))
-		o.check(o.recovery.ObserveTruncate(r, core.Term(), keep+1, w.termAt(keep)))
+		o.Check(o.appendOnly.ObserveTruncate(r, keep+1))
+		o.Check(o.recovery.ObserveTruncate(r, core.Term(), keep+1, w.termAt(keep)))
 		w.log = w.log[:keep-w.base]
 		w.unconfigure(keep)
 	}
@@ -262,9 +262,9 @@ func (o *groupWatch) observeRole(w *watched, core *raft.Raft, r invariant.Replic
 	if leads && !w.leads {
 		o.elected(core.ID(), core.Term())
 		o.observeLeases(w, core.Term())
-		o.check(o.configs.ObserveLeader(r, w.possible(core.Commit())))
-		o.check(o.election.ObserveLeader(r, core.Term()))
-		o.check(o.complete.ObserveLeader(r, core.Term(), viewOf(core)))
+		o.Check(o.configs.ObserveLeader(r, w.possible(core.Commit())))
+		o.Check(o.election.ObserveLeader(r, core.Term()))
+		o.Check(o.complete.ObserveLeader(r, core.Term(), viewOf(core)))
 		o.appendOnly.ObserveLeader(r, core.Term(), core.LastIndex())
 	}
 	w.leads, w.term = leads, core.Term()
@@ -287,7 +287,7 @@ func (o *groupWatch) observeMatches(w *watched, core *raft.Raft, r invariant.Rep
 			continue
 		}
 		matches[i] = match{w.term, id, index}
-		o.check(o.progress.ObserveMatch(r, w.term, id, index))
+		o.Check(o.progress.ObserveMatch(r, w.term, id, index))
 	}
 }
 
@@ -296,17 +296,17 @@ func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r invariant
 	applied, hash := rep.Applied()
 	if is := (invariant.Position{Term: core.Term(), Commit: core.Commit(), Applied: applied}); is != w.position {
 		w.position = is
-		o.check(o.progress.Observe(r, is))
+		o.Check(o.progress.Observe(r, is))
 	}
-	for ; o.past != nil && o.newestCommit < core.Commit(); o.newestCommit++ {
-		o.past.committed(o.newestCommit+1, w.termAt(o.newestCommit+1), o.cluster.World.Now())
-		o.observeGuarded()
+	for ; o.history != nil && o.newestCommit < core.Commit(); o.newestCommit++ {
+		o.history.committed(o.newestCommit+1, w.termAt(o.newestCommit+1), o.cluster.World.Now())
+		o.notifyCommit()
 	}
 	o.newestCommit = max(o.newestCommit, core.Commit())
 	o.committedConfigs(w, w.committed, core.Commit())
 	for ; w.committed < core.Commit() && w.committed < w.last(); w.committed++ {
 		if e, ok := w.entry(w.committed + 1); ok {
-			o.check(o.complete.ObserveCommitted(r, e, core.Term()))
+			o.Check(o.complete.ObserveCommitted(r, e, core.Term()))
 		}
 	}
 	if applied == w.applied {
@@ -314,10 +314,10 @@ func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r invariant
 	}
 	for ; w.applied < applied && w.applied < w.last(); w.applied++ {
 		if e, ok := w.entry(w.applied + 1); ok {
-			o.check(o.machine.ObserveApply(r, e))
+			o.Check(o.machine.ObserveApply(r, e))
 		}
 	}
-	o.check(o.hashes.ObserveStateHash(r, applied, hash))
+	o.Check(o.hashes.ObserveStateHash(r, applied, hash))
 }
 
 // sending records the promises of a message.
@@ -327,10 +327,10 @@ func (o *groupWatch) sending(rep *replica.Replica, msg *raft.Message) {
 	o.backs(r, msg)
 	switch msg.Type {
 	case raft.MsgVote:
-		o.check(o.recovery.PromiseTerm(r, msg.Term, uint64(msg.From)))
+		o.Check(o.recovery.PromiseTerm(r, msg.Term, uint64(msg.From)))
 	case raft.MsgVoteResp:
 		if !msg.Reject {
-			o.check(o.recovery.PromiseTerm(r, msg.Term, uint64(msg.To)))
+			o.Check(o.recovery.PromiseTerm(r, msg.Term, uint64(msg.To)))
 		}
 	case raft.MsgRemoved:
 		if w := o.nodes[rep.ID().Node()]; w != nil {
@@ -338,7 +338,7 @@ func (o *groupWatch) sending(rep *replica.Replica, msg *raft.Message) {
 		}
 	case raft.MsgAppendResp:
 		if !msg.Reject && msg.LogIndex > 0 {
-			o.check(o.recovery.PromiseTerm(r, msg.Term, 0))
+			o.Check(o.recovery.PromiseTerm(r, msg.Term, 0))
 			if term, ok := rep.Raft().TermAt(msg.LogIndex); ok {
 				o.recovery.PromiseEntries(r, msg.Term, msg.LogIndex, term)
 			}

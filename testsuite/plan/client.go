@@ -102,6 +102,6 @@ func (p *Plan) drawStrays(s *rand.Rand) {
 	if s.IntN(5) != 0 {
 		return
 	}
-	f := Fault{At: between(s, 0, p.HealAt/2), For: between(s, p.HealAt/8, p.HealAt/2), Kind: StrayClient, Param: 1 + s.Int64N(int64(p.Clients))}
+	f := Fault{At: Between(s, 0, p.HealAt/2), For: Between(s, p.HealAt/8, p.HealAt/2), Kind: StrayClient, Param: 1 + s.Int64N(int64(p.Clients))}
 	p.Faults = append(p.Faults, f)
 }

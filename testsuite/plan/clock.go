@@ -49,7 +49,7 @@ var ClockDrift = FaultKind{&kind{
 	story: "The clocks of node {target} run {param} parts per million fast (slow if negative), for {for}.",
 	draw: func(p *Plan, s *rand.Rand, f *Fault) {
 		f.For += 200 * time.Millisecond // for a timer to fire
-		f.Param = pick[int64](s, -1, 1) * pick[int64](s, 200, 20_000, 200_000)
+		f.Param = Pick[int64](s, -1, 1) * Pick[int64](s, 200, 20_000, 200_000)
 		if st := &p.Settings; st.LeaseReads {
 			// At most what leases allow for.
 			f.Param = max(min(f.Param, int64(st.MaxClockDrift)), -int64(st.MaxClockDrift))
@@ -76,7 +76,7 @@ var ClockDrift = FaultKind{&kind{
 }}
 
 func drawDisplacement(_ *Plan, s *rand.Rand, f *Fault) {
-	f.Param = pick[int64](s, -1, 1) * pick[int64](s, 50, 5000, 3600_000)
+	f.Param = Pick[int64](s, -1, 1) * Pick[int64](s, 50, 5000, 3600_000)
 }
 
 func drawLongDisplacement(p *Plan, s *rand.Rand, f *Fault) {

@@ -48,9 +48,9 @@ var FailWrite = FaultKind{&kind{
 var FullDisk = FaultKind{&kind{
 	Name: "full-disk", Class: ClassDisk, story: "The disk of node {target} is full for {for}.",
 	draw: func(_ *Plan, s *rand.Rand, f *Fault) {
-		f.Param = pick[int64](s, 0, 1, 1)
+		f.Param = Pick[int64](s, 0, 1, 1)
 		// Segments are preallocated, so it takes a while until space is needed.
-		f.For = between(s, 300*time.Millisecond, 6*time.Second)
+		f.For = Between(s, 300*time.Millisecond, 6*time.Second)
 		if f.For%3 == 0 {
 			f.Param |= 2
 		}
@@ -127,7 +127,7 @@ var Misdirect = FaultKind{&kind{
 	Name: "misdirect", Class: ClassDisk, Loses: true,
 	story: "A log write of node {target} lands {param} bytes from its place; the node restarts after {for}.",
 	draw: func(_ *Plan, s *rand.Rand, f *Fault) {
-		f.Param = pick[int64](s, -1, 1) * pick[int64](s, 32, 512, 4096)
+		f.Param = Pick[int64](s, -1, 1) * Pick[int64](s, 32, 512, 4096)
 	},
 	check: func(f *Fault) error {
 		if f.Param == 0 {
@@ -151,7 +151,7 @@ var Misdirect = FaultKind{&kind{
 // meanwhile. A node may consider an unreadable log damaged.
 var FailRead = FaultKind{&kind{
 	Name: "fail-read", Class: ClassDisk, Loses: true, story: "The log of node {target} cannot be read for {for}.",
-	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = pick[int64](s, 0, 1, 1) },
+	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = Pick[int64](s, 0, 1, 1) },
 	Begin: func(a *ActiveFault) {
 		a.inject(a.Process.Disk().FailReads(logFiles))
 		if a.Param == 1 {

@@ -26,14 +26,9 @@ var (
 	commonParts = []part{
 		{"plan/settings", (*Plan).drawSettings},
 		{"plan/apply-delay", func(p *Plan, s *rand.Rand) {
-			p.Settings.ApplyDelay = pick[time.Duration](s, 0, 0, 1, 4) * p.Settings.ElectionTimeout / 4
+			p.Settings.ApplyDelay = Pick[time.Duration](s, 0, 0, 1, 4) * p.Settings.ElectionTimeout / 4
 		}},
 		{"plan/network", (*Plan).drawNetwork},
-		{"plan/operations", (*Plan).drawOperations},
-		{"plan/follower-reads", (*Plan).drawFollowerReads},
-		{"plan/several", (*Plan).DrawItems},
-		{"plan/keys", (*Plan).drawManyKeys},
-		{"plan/sizes", (*Plan).drawSizes},
 		{"plan/snapshots", (*Plan).drawSnapshots},
 		{"plan/leadership", (*Plan).drawLeadership},
 		{"plan/quirks", (*Plan).drawQuirks},
@@ -47,11 +42,7 @@ var (
 		{"plan/ranks", (*Plan).drawRanks},
 		{"plan/restarts", (*Plan).drawRestarts},
 		{"plan/upgrade", (*Plan).drawUpgrade},
-		{"plan/moments", (*Plan).drawMoments},
-		{"plan/client-snapshots", (*Plan).drawClientSnapshots},
-		{"plan/increments", (*Plan).drawIncrements},
-		{"plan/expiring", (*Plan).drawExpiring},
-		{"plan/transactions", (*Plan).drawTransactions},
+		{"plan/moments", (*Plan).drawTriggers},
 	}
 	shardedParts = []part{
 		{"plan/faults", (*Plan).drawFaults},
@@ -62,12 +53,8 @@ var (
 		{"plan/ranks", (*Plan).drawRanks},
 		{"plan/restarts", (*Plan).drawRestarts},
 		{"plan/upgrade", (*Plan).drawUpgrade},
-		{"plan/moments", (*Plan).drawMoments},
+		{"plan/moments", (*Plan).drawTriggers},
 		{"sharded/forged-orders", (*Plan).drawForgedOrders},
-		{"plan/client-snapshots", (*Plan).drawClientSnapshots},
-		{"plan/increments", (*Plan).drawIncrements},
-		{"plan/expiring", (*Plan).drawExpiring},
-		{"plan/transactions", (*Plan).drawTransactions},
 	}
 )
 
@@ -76,9 +63,10 @@ var (
 func Draw(seed uint64) *Plan {
 	p := &Plan{Version: Version, Seed: seed}
 	s := netsim.NewStream(seed, "plan/size")
-	p.Nodes = pick(s, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7)
+	p.Nodes = Pick(s, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7)
 	p.Clients = 1 + s.IntN(6)
-	p.HealAt = between(s, time.Second, 10*time.Second)
+	p.HealAt = Between(s, time.Second, 10*time.Second)
+	p.drawWorkloads(BeforeFaults)
 	p.drawParts(commonParts)
 	if s.IntN(3) == 0 {
 		for n := 1; n <= (p.Nodes-1)/2; n++ {
@@ -89,26 +77,26 @@ func Draw(seed uint64) *Plan {
 	}
 	// The core must make progress while the others stay down.
 	if p.Nodes >= 3 && len(p.StayDead) == 0 && s.IntN(8) == 0 {
-		f := Fault{At: between(s, 0, p.HealAt), For: p.HealAt, Kind: HangDisk, Param: s.Int64N(2), Leader: true, Targets: []int{1 + s.IntN(p.Nodes)}}
+		f := Fault{At: Between(s, 0, p.HealAt), For: p.HealAt, Kind: HangDisk, Param: s.Int64N(2), Leader: true, Targets: []int{1 + s.IntN(p.Nodes)}}
 		p.Faults = append(p.Faults, f)
 	}
 	p.drawParts(unshardedParts)
-	p.sortFaults()
+	p.drawWorkloads(AfterFaults)
+	p.SortFaults()
 	return p
 }
 
-func (p *Plan) sortFaults() {
+// SortFaults sorts the faults by time.
+func (p *Plan) SortFaults() {
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
-func (p *Plan) sortOperations() {
-	slices.SortStableFunc(p.Operations, func(a, b Operation) int { return cmp.Compare(a.At, b.At) })
-}
+// Pick returns one of its arguments at random.
+func Pick[T any](s *rand.Rand, from ...T) T { return from[s.IntN(len(from))] }
 
-func pick[T any](s *rand.Rand, from ...T) T { return from[s.IntN(len(from))] }
-
-// between prefers small values: it uses the square of a uniform draw.
-func between(s *rand.Rand, lo, hi time.Duration) time.Duration {
+// Between returns a random duration in a range. It prefers small values, because it squares a
+// uniform draw.
+func Between(s *rand.Rand, lo, hi time.Duration) time.Duration {
 	u := s.Float64()
 	return (lo + time.Duration(u*u*float64(hi-lo))).Round(time.Microsecond)
 }
@@ -126,37 +114,37 @@ func ServerSettings() Settings {
 
 func (p *Plan) drawSettings(s *rand.Rand) {
 	st := &p.Settings
-	st.Heartbeat = pick[time.Duration](s, 20, 50, 50, 100) * time.Millisecond
+	st.Heartbeat = Pick[time.Duration](s, 20, 50, 50, 100) * time.Millisecond
 	st.ElectionTimeout = st.Heartbeat * time.Duration(2+s.IntN(5))
 	st.NoPreVote = s.IntN(5) == 0
 	st.NoCheckQuorum = s.IntN(4) == 0
-	st.MaxAppendBytes = pick(s, 1, 200, 4<<10, 256<<10)
-	st.MaxInflightAppends = pick(s, 1, 2, 8, 64)
-	st.MaxUncommittedBytes = pick(s, 2<<10, 64<<10, 32<<20)
-	st.MaxCacheBytes = pick(s, 1, 1<<10, 1<<20)
-	st.MaxApplyBytes = pick(s, 1, 500, 1<<20)
-	st.SegmentBytes = pick[int64](s, 4<<10, 16<<10, 64<<10)
-	st.FlushEvery = pick(s, 1, 5, 30, 1000)
-	st.SessionTTL = pick(s, 2*time.Second, 10*time.Minute, 10*time.Minute)
-	st.SessionWindow = pick(s, 2, 16, 1024)
-	st.MaxSessions = pick(s, 8, 64, 1<<16)
-	st.AttemptTimeout = pick[time.Duration](s, 1, 2, 5) * st.ElectionTimeout
-	st.OperationTimeout = between(s, time.Second, 6*time.Second)
+	st.MaxAppendBytes = Pick(s, 1, 200, 4<<10, 256<<10)
+	st.MaxInflightAppends = Pick(s, 1, 2, 8, 64)
+	st.MaxUncommittedBytes = Pick(s, 2<<10, 64<<10, 32<<20)
+	st.MaxCacheBytes = Pick(s, 1, 1<<10, 1<<20)
+	st.MaxApplyBytes = Pick(s, 1, 500, 1<<20)
+	st.SegmentBytes = Pick[int64](s, 4<<10, 16<<10, 64<<10)
+	st.FlushEvery = Pick(s, 1, 5, 30, 1000)
+	st.SessionTTL = Pick(s, 2*time.Second, 10*time.Minute, 10*time.Minute)
+	st.SessionWindow = Pick(s, 2, 16, 1024)
+	st.MaxSessions = Pick(s, 8, 64, 1<<16)
+	st.AttemptTimeout = Pick[time.Duration](s, 1, 2, 5) * st.ElectionTimeout
+	st.OperationTimeout = Between(s, time.Second, 6*time.Second)
 }
 
 // drawSnapshots draws how often the log is compacted and how snapshots travel.
 func (p *Plan) drawSnapshots(s *rand.Rand) {
 	st := &p.Settings
-	st.CompactBytes = pick[int64](s, 2<<10, 2<<10, 16<<10, 1<<20, 0)
-	st.SnapshotChunkBytes = pick(s, 64, 1<<10, 256<<10)
-	st.SnapshotWindow = pick(s, 1, 2, 8)
+	st.CompactBytes = Pick[int64](s, 2<<10, 2<<10, 16<<10, 1<<20, 0)
+	st.SnapshotChunkBytes = Pick(s, 64, 1<<10, 256<<10)
+	st.SnapshotWindow = Pick(s, 1, 2, 8)
 }
 
 // drawLeadership draws leases and priorities.
 func (p *Plan) drawLeadership(s *rand.Rand) {
 	st := &p.Settings
 	st.LeaseReads = s.IntN(2) == 0 && !st.NoCheckQuorum
-	st.MaxClockDrift = pick(s, 200, 20_000, 200_000)
+	st.MaxClockDrift = Pick(s, 200, 20_000, 200_000)
 	if s.IntN(4) == 0 {
 		for range p.Nodes {
 			st.Priorities = append(st.Priorities, s.IntN(3))
@@ -167,19 +155,19 @@ func (p *Plan) drawLeadership(s *rand.Rand) {
 func (p *Plan) drawNetwork(s *rand.Rand) {
 	us, ms := time.Microsecond, time.Millisecond
 	p.Network = Network{
-		DelayBase:   pick(s, 50*us, 200*us, ms, 5*ms),
-		DelayJitter: pick(s, 100*us, ms, 10*ms),
-		Tail:        pick(s, 0, 0.002, 0.02, 0.05),
-		TailMax:     pick[time.Duration](s, 1, 3, 8) * p.Settings.ElectionTimeout,
-		Loss:        pick(s, 0, 0, 0.01, 0.05, 0.2),
-		Duplicate:   pick(s, 0, 0, 0.02, 0.2),
+		DelayBase:   Pick(s, 50*us, 200*us, ms, 5*ms),
+		DelayJitter: Pick(s, 100*us, ms, 10*ms),
+		Tail:        Pick(s, 0, 0.002, 0.02, 0.05),
+		TailMax:     Pick[time.Duration](s, 1, 3, 8) * p.Settings.ElectionTimeout,
+		Loss:        Pick(s, 0, 0, 0.01, 0.05, 0.2),
+		Duplicate:   Pick(s, 0, 0, 0.02, 0.2),
 		FIFO:        s.IntN(3) == 0,
 	}
 	p.Disk = Disk{
-		FsyncBase:   pick(s, 0, 150*us, ms, 5*ms),
-		FsyncJitter: pick(s, 100*us, ms, 20*ms),
-		StallChance: pick(s, 0, 0.001, 0.01),
-		StallMax:    pick[time.Duration](s, 1, 4) * p.Settings.ElectionTimeout,
-		ApplyJitter: pick(s, 50*us, ms, 20*ms),
+		FsyncBase:   Pick(s, 0, 150*us, ms, 5*ms),
+		FsyncJitter: Pick(s, 100*us, ms, 20*ms),
+		StallChance: Pick(s, 0, 0.001, 0.01),
+		StallMax:    Pick[time.Duration](s, 1, 4) * p.Settings.ElectionTimeout,
+		ApplyJitter: Pick(s, 50*us, ms, 20*ms),
 	}
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"reflect"
+	"sync"
 
 	"github.com/holdfastdb/holdfast/internal/bounded"
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/netsim"
 )
+
+// maxFileBytes limits what Decode reads. A typical plan is smaller than 100 KiB.
+const maxFileBytes = 32 << 20
 
 // Encode writes the plan as indented JSON.
 func (p *Plan) Encode(w io.Writer) error {
@@ -26,10 +28,8 @@ func Decode(r io.Reader) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading a plan: %w", err)
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
 	p := new(Plan)
-	if err := d.Decode(p); err != nil {
+	if err := p.UnmarshalJSON(data); err != nil {
 		return nil, fmt.Errorf("reading a plan: %w", err)
 	}
 	if err := p.Validate(); err != nil {
@@ -39,186 +39,81 @@ func Decode(r io.Reader) (*Plan, error) {
 	return p, nil
 }
 
-// Limits of a plan, against absurd files.
-const (
-	MaxNodes   = 9
-	MaxSpares  = 4
-	MaxClients = 64
-	// maxFileBytes bounds what Decode reads. A typical plan has less than 100 KiB.
-	maxFileBytes = 32 << 20
-	// maxPartitions keeps a run small.
-	maxPartitions = 64
-)
-
-// Validate returns an error if the plan cannot be executed.
-func (p *Plan) Validate() error {
-	switch {
-	case p.Version < oldestVersion || p.Version > Version:
-		return fmt.Errorf("plan: format version %d, this program understands %d to %d", p.Version, oldestVersion, Version)
-	case p.Nodes < 1 || p.Nodes > MaxNodes:
-		return fmt.Errorf("plan: %d nodes, allowed are 1 to %d", p.Nodes, MaxNodes)
-	case p.Spares < 0 || p.Spares > MaxSpares:
-		return fmt.Errorf("plan: %d spare nodes, allowed are 0 to %d", p.Spares, MaxSpares)
-	case p.Clients < 1 || p.Clients > MaxClients:
-		return fmt.Errorf("plan: %d clients, allowed are 1 to %d", p.Clients, MaxClients)
-	case p.HealAt < 0:
-		return fmt.Errorf("plan: heal_at is negative")
-	}
-	if err := p.Settings.check(); err != nil {
-		return err
-	}
-	if err := p.Quirks.check(); err != nil {
-		return err
-	}
-	if p.Sharded() {
-		if err := p.Sharding.check(); err != nil {
-			return err
-		}
-	}
-	values := make(map[string]bool, len(p.Operations))
-	for i := range p.Operations {
-		op := &p.Operations[i]
+// fileFormat returns the struct type that plans are encoded as. It has the exported fields of Plan,
+// and one field for each Section in place of Plan.sections. Restored stays raw JSON, so that
+// decoding can reject deeper nesting before it descends.
+var fileFormat = sync.OnceValue(func() reflect.Type {
+	var fields []reflect.StructField
+	for f := range reflect.TypeFor[Plan]().Fields() {
 		switch {
-		case op.Client < 1 || op.Client > p.Clients:
-			return fmt.Errorf("plan: operation %d: client %d is not one of 1 to %d", i, op.Client, p.Clients)
-		case op.Key == "":
-			return fmt.Errorf("plan: operation %d: the key is empty", i)
-		case op.Kind.CarriesValue() && values[op.Value]:
-			return fmt.Errorf("plan: operation %d: value %q is written twice: values must be unique", i, op.Value)
-		case op.At < 0 || i > 0 && op.At < p.Operations[i-1].At:
-			return fmt.Errorf("plan: operation %d is out of order in time", i)
-		}
-		values[op.Value] = true
-		if err := op.checkItems(values); err != nil {
-			return fmt.Errorf("plan: operation %d: %w", i, err)
+		case f.Name == "sections":
+			for s := range Workloads[section] {
+				name, list := s.describe()
+				tag := reflect.StructTag(fmt.Sprintf(`json:"%s,omitempty" section:"%[1]s"`, name))
+				fields = append(fields, reflect.StructField{Name: fmt.Sprint("Section", len(fields)), Type: list, Tag: tag})
+			}
+		case f.Name == restoredField:
+			fields = append(fields, reflect.StructField{Name: f.Name, Type: reflect.TypeFor[*json.RawMessage](), Tag: f.Tag})
+		case f.IsExported():
+			fields = append(fields, f)
 		}
 	}
-	keys := p.Keys()
-	if err := errors.Join(p.checkIncrements(keys), p.checkExpiring(keys), p.checkTransactions(keys), p.checkSnapshots()); err != nil {
+	return reflect.StructOf(fields)
+})
+
+const restoredField = "Restored"
+
+var errRestoredTwice = errors.New("plan: a restored cluster cannot be restored into a third cluster")
+
+// MarshalJSON implements json.Marshaler.
+func (p *Plan) MarshalJSON() ([]byte, error) {
+	file := reflect.New(fileFormat()).Elem()
+	for f, value := range file.Fields() {
+		switch name := f.Tag.Get("section"); {
+		case name != "":
+			if list, ok := p.sections[name]; ok {
+				value.Set(reflect.ValueOf(list))
+			}
+		case f.Name != restoredField:
+			value.Set(reflect.ValueOf(p).Elem().FieldByName(f.Name))
+		case p.Restored != nil:
+			restored, err := p.Restored.MarshalJSON()
+			if err != nil {
+				return nil, err
+			}
+			value.Set(reflect.ValueOf((*json.RawMessage)(&restored)))
+		}
+	}
+	return json.Marshal(file.Addr().Interface())
+}
+
+// UnmarshalJSON implements json.Unmarshaler. It rejects unknown fields, but does not validate the
+// plan.
+func (p *Plan) UnmarshalJSON(data []byte) error { return p.unmarshal(data, false) }
+
+func (p *Plan) unmarshal(data []byte, nested bool) error {
+	file := reflect.New(fileFormat())
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.DisallowUnknownFields()
+	if err := d.Decode(file.Interface()); err != nil {
 		return err
 	}
-	for i := range p.Faults {
-		if err := p.checkFault(i); err != nil {
-			return err
+	*p = Plan{}
+	for f, value := range file.Elem().Fields() {
+		switch name := f.Tag.Get("section"); {
+		case name != "":
+			p.setSection(name, value.Interface(), value.Len())
+		case f.Name != restoredField:
+			reflect.ValueOf(p).Elem().FieldByName(f.Name).Set(value)
+		case value.IsNil():
+		case nested:
+			return errRestoredTwice
+		default:
+			p.Restored = new(Plan)
+			if err := p.Restored.unmarshal(value.Elem().Bytes(), true); err != nil {
+				return err
+			}
 		}
-	}
-	if err := errors.Join(p.checkWatches(), p.checkLocks(keys)); err != nil {
-		return err
-	}
-	if err := p.checkRestored(); err != nil {
-		return err
-	}
-	if lost := p.lost(); lost > 0 && lost > p.spare() {
-		return fmt.Errorf("plan: %d of %d nodes do not come back or lose their disk: a majority, also of any partition, must not", lost, p.Nodes)
-	}
-	return nil
-}
-
-// lost is the maximum number of nodes that stay down or lose their copy of the data. A fault that
-// targets the leader may hit any node.
-func (p *Plan) lost() int {
-	lost := make(map[int]bool)
-	leaders := 0
-	for _, n := range p.StayDead {
-		lost[n] = true
-	}
-	for i := range p.Faults {
-		switch f := &p.Faults[i]; {
-		case !f.Kind.Loses:
-		case f.Leader:
-			leaders++
-		case len(f.Targets) > 0:
-			lost[f.Targets[0]] = true
-		}
-	}
-	return len(lost) + leaders
-}
-
-func (s *Sharding) check() error {
-	switch {
-	case s.Partitions < 1 || s.Partitions > maxPartitions:
-		return fmt.Errorf("plan: %d partitions, allowed are 1 to %d", s.Partitions, maxPartitions)
-	case s.Replicas < 1 || s.Replicas > MaxNodes:
-		return fmt.Errorf("plan: %d replicas, allowed are 1 to %d", s.Replicas, MaxNodes)
-	case s.ApplyLanes < 0 || s.ApplyLanes > env.ApplyLanes:
-		return fmt.Errorf("plan: %d apply lanes, allowed are 0 to %d", s.ApplyLanes, env.ApplyLanes)
-	case s.Busy < 0 || s.Busy > 1:
-		return fmt.Errorf("plan: nodes are busy at a rate of %v, allowed are 0 to 1", s.Busy)
-	case s.ReportEvery <= 0 || s.DeadAfter < 4*s.ReportEvery || s.FlapDamping < 0 || s.QuiesceAfter < 0 || s.GatherAfter < 0 || s.MaxMoves < 1:
-		return fmt.Errorf("plan: sharding: report_every must be positive, dead_after at least four times that, max_moves at least 1, " +
-			"and no time negative")
-	}
-	return nil
-}
-
-func (s *Settings) check() error {
-	switch {
-	case s.LeaseReads && s.NoCheckQuorum:
-		return fmt.Errorf("plan: leases need check-quorum")
-	case s.MaxClockDrift < 0 || s.MaxClockDrift > netsim.MaxDrift:
-		return fmt.Errorf("plan: a clock drift of %d parts per million, allowed are 0 to %d", s.MaxClockDrift, netsim.MaxDrift)
-	case s.ApplyDelay < 0:
-		return fmt.Errorf("plan: apply_delay must not be negative")
-	case s.CompactBytes < 0 || s.SnapshotChunkBytes < 0 || s.SnapshotWindow < 0:
-		return fmt.Errorf("plan: compact_bytes, snapshot_chunk_bytes and snapshot_window must not be negative")
-	}
-	for i, priority := range s.Priorities {
-		if priority < 0 || priority > 255 {
-			return fmt.Errorf("plan: node %d has priority %d, allowed are 0 to 255", i+1, priority)
-		}
-	}
-	return nil
-}
-
-func (p *Plan) checkFault(i int) error {
-	f := &p.Faults[i]
-	if f.Kind.kind == nil {
-		return fmt.Errorf("plan: fault %d: its kind is not known", i)
-	}
-	if f.Concerned && f.During == "" {
-		return fmt.Errorf("plan: fault %d hits the node that its moment is about, but waits for none", i)
-	}
-	if !f.During.valid() {
-		return fmt.Errorf("plan: fault %d waits for %q, known are %v", i, f.During, Moments)
-	}
-	if f.At < 0 || f.For < 0 || i > 0 && f.At < p.Faults[i-1].At {
-		return fmt.Errorf("plan: fault %d is out of order in time", i)
-	}
-	switch {
-	case f.Kind.Changes() && f.Kind.Sharded != p.Sharded():
-		return fmt.Errorf("plan: fault %d (%s) is not for this kind of cluster, with or without partitions", i, f.Kind)
-	case f.Kind.Aim != AtNobody && len(f.Targets) == 0:
-		return fmt.Errorf("plan: fault %d (%s) has no target", i, f.Kind)
-	case f.Kind.Aim == AtPair && len(f.Targets) < 2:
-		return fmt.Errorf("plan: fault %d (%s) needs the node to remove and the one to add", i, f.Kind)
-	case f.Kind.Class == ClassClient && (f.Param < 1 || f.Param > int64(p.hittable(f.Kind))):
-		return fmt.Errorf("plan: fault %d (%s): client %d is not one of 1 to %d", i, f.Kind, f.Param, p.hittable(f.Kind))
-	}
-	for _, t := range f.Targets {
-		if t < 1 || t > p.Machines() {
-			return fmt.Errorf("plan: fault %d: node %d is not one of 1 to %d", i, t, p.Machines())
-		}
-	}
-	if f.Kind.check != nil {
-		if err := f.Kind.check(f); err != nil {
-			return fmt.Errorf("plan: fault %d (%s): %w", i, f.Kind, err)
-		}
-	}
-	return nil
-}
-
-// hittable is the number of clients that a kind of fault can hit.
-func (p *Plan) hittable(kind FaultKind) int {
-	if slices.Contains(clientFaults, kind) {
-		return p.AllClients()
-	}
-	return p.Clients
-}
-
-// positive requires a positive parameter.
-func positive(f *Fault) error {
-	if f.Param < 1 {
-		return errors.New("needs a positive parameter: bytes a second, or microseconds")
 	}
 	return nil
 }

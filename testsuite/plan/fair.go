@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // Clone returns a deep copy.
@@ -15,16 +14,8 @@ func (p *Plan) Clone() *Plan {
 	for i := range c.Operations {
 		c.Operations[i].Also = slices.Clone(c.Operations[i].Also)
 	}
-	c.Increments, c.Expiring = slices.Clone(p.Increments), slices.Clone(p.Expiring)
-	c.Transactions = slices.Clone(p.Transactions)
-	for i := range c.Transactions {
-		t := &c.Transactions[i]
-		t.Reads, t.Puts, t.Erases, t.Lists = slices.Clone(t.Reads), slices.Clone(t.Puts), slices.Clone(t.Erases), slices.Clone(t.Lists)
-	}
-	c.ClientSnapshots = slices.Clone(p.ClientSnapshots)
-	c.ClientWatches, c.ClientLocks = slices.Clone(p.ClientWatches), slices.Clone(p.ClientLocks)
-	for i := range c.ClientWatches {
-		c.ClientWatches[i].Keys = slices.Clone(c.ClientWatches[i].Keys)
+	for s := range Workloads[section] {
+		s.cloneItems(&c)
 	}
 	c.Faults = slices.Clone(p.Faults)
 	for i := range c.Faults {
@@ -41,34 +32,6 @@ func (p *Plan) Clone() *Plan {
 	return &c
 }
 
-// Begins yields when everything begins that clients do.
-func (p *Plan) Begins(yield func(at *time.Duration) bool) {
-	var all []*time.Duration
-	for i := range p.Operations {
-		all = append(all, &p.Operations[i].At)
-	}
-	for i := range p.Increments {
-		all = append(all, &p.Increments[i].At)
-	}
-	for i := range p.Expiring {
-		all = append(all, &p.Expiring[i].At)
-	}
-	for i := range p.Transactions {
-		all = append(all, &p.Transactions[i].At)
-	}
-	for i := range p.ClientSnapshots {
-		all = append(all, &p.ClientSnapshots[i].At)
-	}
-	for i := range p.ClientLocks {
-		all = append(all, &p.ClientLocks[i].At)
-	}
-	for _, at := range all {
-		if !yield(at) {
-			return
-		}
-	}
-}
-
 // Fair returns an error if the plan asks for more than Draw ever does, so that a correct cluster
 // may fail it. Plans that are made of others must be fair.
 func (p *Plan) Fair() error {
@@ -82,17 +45,10 @@ func (p *Plan) Fair() error {
 			return fmt.Errorf("plan: operation %d comes after healing", i)
 		}
 	}
-	if n := len(p.Increments); n > 0 && p.Increments[n-1].At > p.HealAt {
-		return fmt.Errorf("plan: an increment comes after healing")
-	}
-	if n := len(p.Expiring); n > 0 && p.Expiring[n-1].At > p.HealAt {
-		return fmt.Errorf("plan: a key that expires comes after healing")
-	}
-	if n := len(p.Transactions); n > 0 && p.Transactions[n-1].At > p.HealAt {
-		return fmt.Errorf("plan: a transaction comes after healing")
-	}
-	if n := len(p.ClientSnapshots); n > 0 && p.ClientSnapshots[n-1].At > p.HealAt {
-		return fmt.Errorf("plan: a snapshot of a client comes after healing")
+	for s := range Workloads[section] {
+		if err := s.checkFair(p); err != nil {
+			return err
+		}
 	}
 	s := &p.Settings
 	if s.ElectionTimeout < 2*s.Heartbeat || s.AttemptTimeout < s.ElectionTimeout {

@@ -18,7 +18,7 @@ var (
 	}
 	memberChanges = []FaultKind{AddNode, RemoveNode, Promote, Demote, Replace, TransferLeader}
 	nodeChanges   = []FaultKind{Join, Drain, Retire, Reweight, Rezone}
-	clientFaults  = []FaultKind{DeafClient, DivertClient, SilentClient, CrashClient}
+	ClientFaults  = []FaultKind{DeafClient, DivertClient, SilentClient, CrashClient}
 	// rare kinds are in few plans.
 	rare = []FaultKind{Swizzle, Throttle, SlowProcess, ClockOffset, ClockStrobe, FloodSessions, SwapDisks}
 	// single are drawn elsewhere: by Draw, by drawRanks and DrawRanked, in place of some BitRot and
@@ -28,13 +28,13 @@ var (
 
 // Kinds are all kinds of faults, in a fixed order.
 func Kinds() []FaultKind {
-	return slices.Concat(single, swarm, memberChanges, clientFaults, rare, nodeChanges)
+	return slices.Concat(single, swarm, memberChanges, ClientFaults, rare, nodeChanges)
 }
 
 // schedule draws successive faults, the first by the time first at the latest. draw completes each,
 // or refuses it.
-func (p *Plan) schedule(s *rand.Rand, mean, first, end time.Duration, draw func(f *Fault) bool) {
-	for at := min(between(s, 0, mean), first); at < end; at += time.Millisecond + between(s, 0, 3*mean) {
+func (p *Plan) ScheduleFaults(s *rand.Rand, mean, first, end time.Duration, draw func(f *Fault) bool) {
+	for at := min(Between(s, 0, mean), first); at < end; at += time.Millisecond + Between(s, 0, 3*mean) {
 		if f := (Fault{At: at}); draw(&f) {
 			p.Faults = append(p.Faults, f)
 		}
@@ -56,10 +56,10 @@ func bag(s *rand.Rand, kinds []FaultKind, few, most int) (list []FaultKind) {
 // drawFaults draws a few kinds for each seed.
 func (p *Plan) drawFaults(s *rand.Rand) {
 	kinds := bag(s, swarm, 5, 4)
-	mean := pick[time.Duration](s, 50, 150, 400, 1000, 3000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt/2, p.HealAt, func(f *Fault) bool {
-		f.Kind, f.Leader = pick(s, kinds...), s.IntN(3) == 0
-		f.For = between(s, 10*time.Millisecond, 3*time.Second)
+	mean := Pick[time.Duration](s, 50, 150, 400, 1000, 3000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt/2, p.HealAt, func(f *Fault) bool {
+		f.Kind, f.Leader = Pick(s, kinds...), s.IntN(3) == 0
+		f.For = Between(s, 10*time.Millisecond, 3*time.Second)
 		return p.aim(s, f)
 	})
 }
@@ -106,14 +106,14 @@ func (p *Plan) drawMemberChanges(s *rand.Rand) {
 	if s.IntN(2) == 0 {
 		return
 	}
-	p.Spares = pick(s, 0, 1, 1, 2, 3)
+	p.Spares = Pick(s, 0, 1, 1, 2, 3)
 	kinds := bag(s, memberChanges, 4, 3)
-	mean := pick[time.Duration](s, 100, 500, 2000) * time.Millisecond
+	mean := Pick[time.Duration](s, 100, 500, 2000) * time.Millisecond
 	// Changes take time, so the first comes early and the last not at the end.
 	const least = 300 * time.Millisecond
-	p.schedule(s, mean, p.HealAt/4, p.HealAt-least, func(f *Fault) bool {
-		f.Kind, f.Leader = pick(s, kinds...), s.IntN(2) == 0
-		f.For = between(s, 10*time.Millisecond, min(2*time.Second, p.HealAt/4))
+	p.ScheduleFaults(s, mean, p.HealAt/4, p.HealAt-least, func(f *Fault) bool {
+		f.Kind, f.Leader = Pick(s, kinds...), s.IntN(2) == 0
+		f.For = Between(s, 10*time.Millisecond, min(2*time.Second, p.HealAt/4))
 		f.Targets, f.Param = []int{1 + s.IntN(p.Machines())}, s.Int64N(2)
 		return p.complete(s, f)
 	})
@@ -124,12 +124,12 @@ func (p *Plan) drawNodeChanges(s *rand.Rand) {
 	if s.IntN(5) == 0 {
 		return
 	}
-	p.Spares = pick(s, 0, 1, 1, 2, 3)
+	p.Spares = Pick(s, 0, 1, 1, 2, 3)
 	kinds := bag(s, nodeChanges, 4, 1)
-	mean := pick[time.Duration](s, 300, 1000, 3000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt/4, p.HealAt-p.HealAt/8, func(f *Fault) bool {
-		f.Kind, f.Targets = pick(s, kinds...), []int{1 + s.IntN(p.Machines())}
-		f.For = between(s, 100*time.Millisecond, p.HealAt/3)
+	mean := Pick[time.Duration](s, 300, 1000, 3000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt/4, p.HealAt-p.HealAt/8, func(f *Fault) bool {
+		f.Kind, f.Targets = Pick(s, kinds...), []int{1 + s.IntN(p.Machines())}
+		f.For = Between(s, 100*time.Millisecond, p.HealAt/3)
 		return p.complete(s, f)
 	})
 }
@@ -139,9 +139,9 @@ func (p *Plan) drawForgedOrders(s *rand.Rand) {
 	if s.IntN(4) != 0 {
 		return
 	}
-	mean := pick[time.Duration](s, 1000, 3000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt/2, p.HealAt-p.HealAt/8, func(f *Fault) bool {
-		f.Kind, f.Leader, f.For = ForgedOrder, s.IntN(2) == 0, between(s, 500*time.Millisecond, 3*time.Second)
+	mean := Pick[time.Duration](s, 1000, 3000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt/2, p.HealAt-p.HealAt/8, func(f *Fault) bool {
+		f.Kind, f.Leader, f.For = ForgedOrder, s.IntN(2) == 0, Between(s, 500*time.Millisecond, 3*time.Second)
 		return p.aim(s, f)
 	})
 }
@@ -154,10 +154,10 @@ func (p *Plan) drawClientFaults(s *rand.Rand) {
 }
 
 func (p *Plan) scheduleClientFaults(s *rand.Rand) {
-	mean := pick[time.Duration](s, 200, 1000, 3000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt/4, p.HealAt, func(f *Fault) bool {
-		f.Kind, f.Param = pick(s, clientFaults...), 1+s.Int64N(int64(p.Clients))
-		f.For = between(s, 50*time.Millisecond, p.HealAt/2)
+	mean := Pick[time.Duration](s, 200, 1000, 3000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt/4, p.HealAt, func(f *Fault) bool {
+		f.Kind, f.Param = Pick(s, ClientFaults...), 1+s.Int64N(int64(p.Clients))
+		f.For = Between(s, 50*time.Millisecond, p.HealAt/2)
 		return p.complete(s, f)
 	})
 }
@@ -168,10 +168,10 @@ func (p *Plan) drawRareFaults(s *rand.Rand) {
 		return
 	}
 	kinds := bag(s, rare, 3, 1)
-	mean := pick[time.Duration](s, 300, 1000, 3000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt/4, p.HealAt-p.HealAt/8, func(f *Fault) bool {
-		f.Kind, f.Leader, f.Targets = pick(s, kinds...), s.IntN(2) == 0, []int{1 + s.IntN(p.Nodes)}
-		f.For = between(s, 100*time.Millisecond, 3*time.Second)
+	mean := Pick[time.Duration](s, 300, 1000, 3000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt/4, p.HealAt-p.HealAt/8, func(f *Fault) bool {
+		f.Kind, f.Leader, f.Targets = Pick(s, kinds...), s.IntN(2) == 0, []int{1 + s.IntN(p.Nodes)}
+		f.For = Between(s, 100*time.Millisecond, 3*time.Second)
 		return p.complete(s, f)
 	})
 }
@@ -187,10 +187,10 @@ func (p *Plan) drawRestarts(s *rand.Rand) {
 		return
 	}
 	timeout := p.Settings.ElectionTimeout
-	kind, quiet := pick(s, Bridge, Bridge, OneWay, Isolate, Split), s.IntN(2) == 0
-	at := between(s, 0, p.HealAt/2)
+	kind, quiet := Pick(s, Bridge, Bridge, OneWay, Isolate, Split), s.IntN(2) == 0
+	at := Between(s, 0, p.HealAt/2)
 	for range maxEpisodes {
-		cut := Fault{At: at, For: 2*timeout + between(s, timeout, 6*timeout), Kind: kind, Leader: s.IntN(2) == 0}
+		cut := Fault{At: at, For: 2*timeout + Between(s, timeout, 6*timeout), Kind: kind, Leader: s.IntN(2) == 0}
 		if cut.At+cut.For > p.HealAt || !p.aim(s, &cut) {
 			return
 		}
@@ -204,9 +204,9 @@ func (p *Plan) drawRestarts(s *rand.Rand) {
 			p.Faults = append(p.Faults, Fault{
 				At:   at + timeout + time.Duration(s.Int64N(int64(cut.For-timeout))).Round(time.Microsecond),
 				For:  time.Millisecond + time.Duration(s.Int64N(int64(timeout/3))).Round(time.Microsecond),
-				Kind: pick(s, Kill, Kill, PowerLoss, Pause), Targets: []int{pick(s, 1, 1+s.IntN(p.Nodes))}, // 1 is the Bridge
+				Kind: Pick(s, Kill, Kill, PowerLoss, Pause), Targets: []int{Pick(s, 1, 1+s.IntN(p.Nodes))}, // 1 is the Bridge
 			})
 		}
-		at += cut.For + between(s, timeout, 20*timeout)
+		at += cut.For + Between(s, timeout, 20*timeout)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // up, or if Param is 1 as a learner.
 var AddNode = FaultKind{&kind{
 	Name: "add-node", Class: ClassMembers, story: "The operator adds node {target}.",
-	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Leader, f.Param = false, pick[int64](s, 0, 0, 1) },
+	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Leader, f.Param = false, Pick[int64](s, 0, 0, 1) },
 	fair: needsSpare,
 	Steps: func(m Members, f *Fault, target int) []Step {
 		return m.step(Add, target, m.absent, f.Param == 1)

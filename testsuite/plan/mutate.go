@@ -34,7 +34,7 @@ func Mutate(seed uint64, parent, other *Plan) *Plan {
 			i := s.IntN(len(p.Faults))
 			p.Faults = slices.Delete(p.Faults, i, i+1)
 		}
-		p.sortFaults()
+		p.SortFaults()
 		if p.Sharded() {
 			p.spareDriver()
 		}
@@ -71,12 +71,12 @@ func (p *Plan) addFault(s *rand.Rand) {
 	if p.HealAt == 0 {
 		return
 	}
-	f := Fault{At: time.Duration(s.Int64N(int64(p.HealAt))), Kind: pick(s, slices.Concat(swarm, rare)...), Leader: s.IntN(2) == 0}
+	f := Fault{At: time.Duration(s.Int64N(int64(p.HealAt))), Kind: Pick(s, slices.Concat(swarm, rare)...), Leader: s.IntN(2) == 0}
 	if len(p.Faults) > 0 && s.IntN(2) == 0 {
-		f.At = pick(s, p.Faults...).At + between(s, 0, 2*p.Settings.ElectionTimeout)
+		f.At = Pick(s, p.Faults...).At + Between(s, 0, 2*p.Settings.ElectionTimeout)
 	}
 	f.At = min(f.At, p.HealAt-1).Round(time.Microsecond)
-	f.For = between(s, 10*time.Millisecond, 3*time.Second)
+	f.For = Between(s, 10*time.Millisecond, 3*time.Second)
 	if p.aim(s, &f) {
 		p.Faults = append(p.Faults, f)
 	}
@@ -90,9 +90,9 @@ func (p *Plan) changeFault(s *rand.Rand) {
 	f := &p.Faults[s.IntN(len(p.Faults))]
 	switch s.IntN(4) {
 	case 0:
-		f.At = max(0, f.At+between(s, 0, 4*p.Settings.ElectionTimeout)-2*p.Settings.ElectionTimeout)
+		f.At = max(0, f.At+Between(s, 0, 4*p.Settings.ElectionTimeout)-2*p.Settings.ElectionTimeout)
 	case 1:
-		f.For = max(time.Millisecond, f.For*pick[time.Duration](s, 1, 1, 4, 8)/2)
+		f.For = max(time.Millisecond, f.For*Pick[time.Duration](s, 1, 1, 4, 8)/2)
 	case 2:
 		if !f.Kind.Changes() && len(f.Targets) == 1 {
 			f.Targets[0], f.Leader = 1+s.IntN(p.Nodes), s.IntN(2) == 0

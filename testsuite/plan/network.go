@@ -167,7 +167,7 @@ var Throttle = FaultKind{&kind{
 	Name: "throttle", Class: ClassNetwork, nodes: 2,
 	story: "The links from node {target} to other nodes carry only {param} bytes a second, for {for}.",
 	draw: func(_ *Plan, s *rand.Rand, f *Fault) {
-		f.Param = pick[int64](s, 10_000, 30_000, 100_000)
+		f.Param = Pick[int64](s, 10_000, 30_000, 100_000)
 		f.For += 300 * time.Millisecond // for messages to meet
 	},
 	check: positive,

@@ -54,7 +54,7 @@ var Retire = FaultKind{&kind{
 // Reweight sets the target's weight to Param.
 var Reweight = FaultKind{&kind{
 	Name: "reweight", Class: ClassMembers, Sharded: true, story: "The operator gives node {target} the weight {param}.",
-	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = pick[int64](s, 25, 50, 100, 200, 400) },
+	draw: func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = Pick[int64](s, 25, 50, 100, 200, 400) },
 	Begin: func(a *ActiveFault) {
 		r := a.request(kvpb.NodeAction_SET_WEIGHT)
 		r.Weight = uint32(a.Param)

@@ -33,16 +33,9 @@ type Plan struct {
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
 	// Operations are sorted by time.
 	Operations []Operation `json:"operations"`
-	// Increments are sorted by time.
-	Increments []Increment `json:"increments,omitempty"`
-	// Expiring are sorted by time.
-	Expiring []Expiring `json:"expiring,omitempty"`
-	// Transactions are sorted by time.
-	Transactions []Transaction `json:"transactions,omitempty"`
-	// ClientSnapshots are sorted by time.
-	ClientSnapshots []ClientSnapshot `json:"client_snapshots,omitempty"`
-	ClientWatches   []ClientWatch    `json:"client_watches,omitempty"`
-	ClientLocks     []ClientLock     `json:"client_locks,omitempty"`
+	// sections holds the items of the other workloads, by Section.Field.
+	sections map[string]any
+	forwarded
 	// Restored is the plan of a second cluster, which one of the backups is restored into. It runs
 	// after the first one. nil restores none.
 	Restored *Plan `json:"restored,omitempty"`
@@ -114,8 +107,8 @@ type Sharding struct {
 	KeyTags bool `json:"key_tags,omitempty"`
 	// ApplyLanes is how many groups of a node may apply entries at the same time; 0 means 1.
 	ApplyLanes int `json:"apply_lanes,omitempty"`
-	// GatherAfter is how long nodes have little to do before few of them lead; 0: never. Busy is how
-	// often a node has much to do until HealAt, 0 to 1.
+	// GatherAfter is how long nodes have little to do before few of them lead; 0: never. Busy is
+	// how often a node has much to do until HealAt, 0 to 1.
 	GatherAfter time.Duration `json:"gather_after,omitempty"`
 	Busy        float64       `json:"busy,omitempty"`
 }
@@ -184,7 +177,7 @@ type Fault struct {
 	Targets []int `json:"targets,omitempty"`
 	Param   int64 `json:"param,omitempty"`
 	// During delays the fault until the cluster is in this state, but not for long.
-	During Moment `json:"during,omitempty"`
+	During Trigger `json:"during,omitempty"`
 	// Concerned makes the node that the moment is about the target, such as a candidate, or the
 	// receiver of a snapshot.
 	Concerned bool `json:"concerned,omitempty"`

@@ -31,7 +31,7 @@ func TestDrawnPlansOfAllKindsSurviveTheirFile(t *testing.T) {
 			seen[p.Faults[i].Kind]++
 		}
 	}
-	for _, k := range slices.Concat(swarm, memberChanges, clientFaults, rare, []FaultKind{HangDisk, RankLinks, LoseFile, FuseFile}) {
+	for _, k := range slices.Concat(swarm, memberChanges, ClientFaults, rare, []FaultKind{HangDisk, RankLinks, LoseFile, FuseFile}) {
 		require.Positive(t, seen[k], "%s", k)
 		delete(seen, k)
 	}

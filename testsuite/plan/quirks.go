@@ -36,9 +36,9 @@ const (
 // drawQuirks gives half of the plans some.
 func (p *Plan) drawQuirks(s *rand.Rand) {
 	q := Quirks{
-		Crowd: pick(s, 0, 2, 8, 64), LoopBusy: pick(s, 0, 20*time.Microsecond, 200*time.Microsecond, time.Millisecond),
-		SpareTick: pick(s, 0, 0, 0.01, 0.2), LateTick: pick(s, 0, 0, 0.01, 0.1),
-		LateDone: pick(s, 0, 0, 0.005, 0.05), FullQueue: pick(s, 0, 0, 0.0005, 0.005),
+		Crowd: Pick(s, 0, 2, 8, 64), LoopBusy: Pick(s, 0, 20*time.Microsecond, 200*time.Microsecond, time.Millisecond),
+		SpareTick: Pick(s, 0, 0, 0.01, 0.2), LateTick: Pick(s, 0, 0, 0.01, 0.1),
+		LateDone: Pick(s, 0, 0, 0.005, 0.05), FullQueue: Pick(s, 0, 0, 0.0005, 0.005),
 	}
 	if s.IntN(2) == 0 {
 		p.Quirks = q
@@ -48,7 +48,7 @@ func (p *Plan) drawQuirks(s *rand.Rand) {
 // drawRefusals gives most plans reports of refused connections, since they are usual, and some
 // plans false ones.
 func (p *Plan) drawRefusals(s *rand.Rand) {
-	p.Quirks.Refusal, p.Quirks.FalseRefusal = pick(s, 0, 0.5, 1, 1), pick(s, 0, 0, 0.001, 0.02)
+	p.Quirks.Refusal, p.Quirks.FalseRefusal = Pick(s, 0, 0.5, 1, 1), Pick(s, 0, 0, 0.001, 0.02)
 }
 
 func (q *Quirks) check() error {

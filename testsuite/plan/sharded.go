@@ -12,9 +12,10 @@ import (
 func DrawSharded(seed uint64) *Plan {
 	p := &Plan{Version: Version, Seed: seed, Sharding: &Sharding{}}
 	s := netsim.NewStream(seed, "sharded/size")
-	p.Nodes = pick(s, 3, 3, 3, 4, 5, 5, 1, 2, 6)
+	p.Nodes = Pick(s, 3, 3, 3, 4, 5, 5, 1, 2, 6)
 	p.Clients = 1 + s.IntN(5)
-	p.HealAt = between(s, 2*time.Second, 15*time.Second)
+	p.HealAt = Between(s, 2*time.Second, 15*time.Second)
+	p.drawWorkloads(BeforeFaults)
 	p.drawParts(commonParts)
 	p.Settings.MaxCacheBytes = max(p.Settings.MaxCacheBytes, 1<<10) // groups share the lane that reads the log
 	p.drawSharding(netsim.NewStream(seed, "sharded/sharding"))
@@ -22,13 +23,14 @@ func DrawSharded(seed uint64) *Plan {
 	if netsim.NewStream(seed, "sharded/tags").IntN(3) == 0 {
 		p.tagKeys()
 	}
-	p.Sharding.ApplyLanes = pick(netsim.NewStream(seed, "sharded/lanes"), 0, 0, 2, 4)
+	p.Sharding.ApplyLanes = Pick(netsim.NewStream(seed, "sharded/lanes"), 0, 0, 2, 4)
 	p.drawLeaders(netsim.NewStream(seed, "sharded/leaders"))
 	if s.IntN(4) == 0 && p.spare() > 0 {
 		p.StayDead = []int{1 + s.IntN(p.Nodes)}
 	}
 	p.drawParts(shardedParts)
-	p.sortFaults()
+	p.drawWorkloads(AfterFaults)
+	p.SortFaults()
 	p.spareDriver()
 	return p
 }
@@ -63,21 +65,21 @@ func (p *Plan) spareDriver() {
 
 func (p *Plan) drawSharding(s *rand.Rand) {
 	h := p.Sharding
-	h.Partitions = pick(s, 1, 2, 4, 4, 8)
-	h.Replicas = pick(s, 3, 3, 3, 1, 2, 5)
-	h.ReportEvery = pick[time.Duration](s, 1, 2, 5) * p.Settings.ElectionTimeout / 2
-	h.DeadAfter = pick[time.Duration](s, 4, 8, 40) * h.ReportEvery
-	h.FlapDamping = pick[time.Duration](s, 0, 2, 10) * h.ReportEvery
-	h.MaxMoves = pick(s, 1, 2, 8)
-	h.QuiesceAfter = pick[time.Duration](s, 0, 1, 3, 10) * p.Settings.ElectionTimeout
+	h.Partitions = Pick(s, 1, 2, 4, 4, 8)
+	h.Replicas = Pick(s, 3, 3, 3, 1, 2, 5)
+	h.ReportEvery = Pick[time.Duration](s, 1, 2, 5) * p.Settings.ElectionTimeout / 2
+	h.DeadAfter = Pick[time.Duration](s, 4, 8, 40) * h.ReportEvery
+	h.FlapDamping = Pick[time.Duration](s, 0, 2, 10) * h.ReportEvery
+	h.MaxMoves = Pick(s, 1, 2, 8)
+	h.QuiesceAfter = Pick[time.Duration](s, 0, 1, 3, 10) * p.Settings.ElectionTimeout
 	if s.IntN(3) == 0 {
 		for range p.Nodes + MaxSpares {
-			h.Weights = append(h.Weights, pick[uint32](s, 50, 100, 100, 200))
+			h.Weights = append(h.Weights, Pick[uint32](s, 50, 100, 100, 200))
 		}
 	}
 	if s.IntN(3) == 0 {
 		for range p.Nodes + MaxSpares {
-			h.Zones = append(h.Zones, pick(s, "a", "b", "c"))
+			h.Zones = append(h.Zones, Pick(s, "a", "b", "c"))
 		}
 	}
 }
@@ -85,8 +87,8 @@ func (p *Plan) drawSharding(s *rand.Rand) {
 // drawLeaders draws whether few nodes lead, and how often they are too busy for that.
 func (p *Plan) drawLeaders(s *rand.Rand) {
 	if h := p.Sharding; s.IntN(3) > 0 {
-		h.GatherAfter = pick[time.Duration](s, 1, 4, 20) * h.ReportEvery
-		h.Busy = pick(s, 0, 0.1, 0.4)
+		h.GatherAfter = Pick[time.Duration](s, 1, 4, 20) * h.ReportEvery
+		h.Busy = Pick(s, 0, 0.1, 0.4)
 	}
 }
 

@@ -61,7 +61,7 @@ var StallSnapshot = FaultKind{&kind{
 // SlowProcess makes each input keep the process busy for Param microseconds.
 var SlowProcess = FaultKind{&kind{
 	Name: "slow-process", Class: ClassSpeed, always: true, story: "{node} takes {param} µs longer for each input, for {for}.",
-	draw:  func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = pick[int64](s, 200, 1000, 5000) },
+	draw:  func(_ *Plan, s *rand.Rand, f *Fault) { f.Param = Pick[int64](s, 200, 1000, 5000) },
 	check: positive,
 	Begin: func(a *ActiveFault) {
 		p, before := a.Process, a.Process.Stats()
@@ -75,14 +75,14 @@ var SlowProcess = FaultKind{&kind{
 }}
 
 func drawSlowness(_ *Plan, s *rand.Rand, f *Fault) {
-	f.Param = pick[int64](s, 5, 50, 400)
+	f.Param = Pick[int64](s, 5, 50, 400)
 	f.For += 100 * time.Millisecond // for a job to come
 }
 
 // drawSnapshotFault draws a long fault: snapshot jobs are rare.
 func drawSnapshotFault(_ *Plan, s *rand.Rand, f *Fault) {
-	f.Param = pick[int64](s, 5, 50, 400)
-	f.For = between(s, time.Second, 6*time.Second)
+	f.Param = Pick[int64](s, 5, 50, 400)
+	f.For = Between(s, time.Second, 6*time.Second)
 }
 
 func usesSnapshots(p *Plan, _ *Fault) bool { return p.compacts() }

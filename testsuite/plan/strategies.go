@@ -8,15 +8,13 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-// Swarm is Draw or, for a cluster with partitions, DrawSharded. Some plans also have backups,
-// watches and clients of locks.
-func Swarm(seed uint64, sharded bool) *Plan {
+// Swarm returns the plan of Draw or DrawSharded, plus the workloads of the stage SwarmOnly.
+func Swarm(seed uint64, sharded bool) *Plan { return SwarmWithout(seed, sharded) }
+
+// SwarmWithout is like Swarm, but leaves out the named workloads of the stage SwarmOnly.
+func SwarmWithout(seed uint64, sharded bool, names ...string) *Plan {
 	p := drawCluster(seed, sharded)
-	p.addWatches(netsim.NewStream(seed, "plan/watches"))
-	p.addLocks(netsim.NewStream(seed, "plan/locks"))
-	if s := netsim.NewStream(seed, "plan/backups"); len(p.ClientSnapshots) > 0 && s.IntN(3) == 0 {
-		p.addBackups(s)
-	}
+	p.drawWorkloads(SwarmOnly, names...)
 	return p
 }
 
@@ -36,7 +34,7 @@ func (p *Plan) sound() bool { return p.Validate() == nil && p.Fair() == nil }
 func DrawFocused(seed uint64, sharded bool) *Plan {
 	p := Swarm(seed, sharded)
 	s := netsim.NewStream(seed, "focused")
-	class := pick(s, Classes()...)
+	class := Pick(s, Classes()...)
 	spares := p.Spares
 	p.Faults = slices.DeleteFunc(p.Faults, func(f Fault) bool { return f.Kind.Class == class || s.IntN(4) != 0 })
 	var kinds []FaultKind
@@ -61,7 +59,7 @@ func DrawFocused(seed uint64, sharded bool) *Plan {
 
 // orSwarm returns the plan, sorted, or the swarm's if it is not sound.
 func (p *Plan) orSwarm(seed uint64, sharded bool) *Plan {
-	p.sortFaults()
+	p.SortFaults()
 	if sharded {
 		p.spareDriver()
 	}
@@ -73,10 +71,10 @@ func (p *Plan) orSwarm(seed uint64, sharded bool) *Plan {
 
 // drawFocus draws successive faults of some kinds.
 func (p *Plan) drawFocus(s *rand.Rand, kinds []FaultKind) {
-	mean := pick[time.Duration](s, 20, 80, 250) * time.Millisecond
-	longest := pick[time.Duration](s, 100, 500, 2000) * time.Millisecond
-	p.schedule(s, mean, p.HealAt, p.HealAt, func(f *Fault) bool {
-		f.Kind, f.Leader, f.For = pick(s, kinds...), s.IntN(2) == 0, between(s, 10*time.Millisecond, longest)
+	mean := Pick[time.Duration](s, 20, 80, 250) * time.Millisecond
+	longest := Pick[time.Duration](s, 100, 500, 2000) * time.Millisecond
+	p.ScheduleFaults(s, mean, p.HealAt, p.HealAt, func(f *Fault) bool {
+		f.Kind, f.Leader, f.For = Pick(s, kinds...), s.IntN(2) == 0, Between(s, 10*time.Millisecond, longest)
 		return p.aim(s, f)
 	})
 }
@@ -88,7 +86,7 @@ func (p *Plan) drawRanks(s *rand.Rand) {
 	}
 	for range 1 + s.IntN(3) {
 		p.Faults = append(p.Faults, Fault{
-			At: between(s, 0, p.HealAt), For: between(s, p.HealAt/8, p.HealAt/2), Kind: RankLinks, Param: 1 + s.Int64N(1<<30),
+			At: Between(s, 0, p.HealAt), For: Between(s, p.HealAt/8, p.HealAt/2), Kind: RankLinks, Param: 1 + s.Int64N(1<<30),
 		})
 	}
 }

@@ -23,9 +23,9 @@ func (p *Plan) drawUpgrade(s *rand.Rand) {
 	if s.IntN(4) != 0 {
 		return
 	}
-	u := &Upgrade{RaiseAt: between(s, 0, p.HealAt)}
+	u := &Upgrade{RaiseAt: Between(s, 0, p.HealAt)}
 	for range p.Nodes {
-		at := between(s, 0, p.HealAt)
+		at := Between(s, 0, p.HealAt)
 		if s.IntN(8) == 0 {
 			at = 0
 		}
@@ -33,7 +33,7 @@ func (p *Plan) drawUpgrade(s *rand.Rand) {
 	}
 	if s.IntN(2) == 0 {
 		u.Back = 1 + s.IntN(p.Nodes)
-		u.BackAt = between(s, u.At[u.Back-1], p.HealAt)
+		u.BackAt = Between(s, u.At[u.Back-1], p.HealAt)
 	}
 	p.Upgrade = u
 }

@@ -16,7 +16,7 @@ import (
 
 // check checks the history and makes the verdict.
 func (r *runner) check(bounds linear.Options) *Result {
-	h := r.clients.History(history.Header{Source: "simulation", Clock: "virtual", Seed: r.plan.Seed})
+	h := r.clients.Recorder.History(history.Header{Source: "simulation", Clock: "virtual", Seed: r.plan.Seed})
 	res := &Result{
 		Plan: r.plan, History: h, TraceHash: r.world.TraceHash(),
 		Virtual: time.Duration(r.world.Now()), Events: r.world.Stats().Events,
@@ -35,16 +35,7 @@ func (r *runner) check(bounds linear.Options) *Result {
 	if v := scattered(h); v != nil {
 		c.Violations = append(c.Violations, *v)
 	}
-	answered, wrong := r.clients.CheckCounters()
-	if wrong != nil {
-		c.Violations = append(c.Violations, *wrong)
-	}
-	r.evidence.Add("increments acknowledged", answered)
-	expired, early := r.clients.ExpiredKeys()
-	if early != nil {
-		c.Violations = append(c.Violations, *early)
-	}
-	r.evidence.Add("keys expired", expired)
+	c.Violations = append(c.Violations, r.clients.Check(&r.evidence)...)
 	if r.mute != nil {
 		c.Violations = slices.DeleteFunc(c.Violations, func(v verdict.Violation) bool { return r.mute(v.Oracle) })
 	}
@@ -107,7 +98,6 @@ func (r *runner) collect(h *history.History) {
 // Names of the oracles of this package, beside verdict.OracleLiveness.
 const (
 	OracleRouting = "routing"
-	OracleRestore = "restore"
 	OracleCrash   = "crash"
 )
 

@@ -19,7 +19,7 @@ import (
 func underClientFault(t *testing.T, f plan.Fault) (r *Result, during []history.Operation) {
 	f.At, f.For, f.Param = 300*time.Millisecond, 400*time.Millisecond, 1
 	p := quiet(f)
-	p.Clients, p.Increments, p.Expiring = 2, nil, nil
+	p.Clients = 2
 	for i := range p.Operations {
 		p.Operations[i].Client = 1 + i%2
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
+	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 )
 
 // quiet is a plan of a second with a write each 20 ms, small segments and one fault.
@@ -19,7 +21,8 @@ func quiet(f plan.Fault) *plan.Plan {
 	p := plan.Draw(1)
 	p.Upgrade = nil
 	p.Nodes, p.Spares, p.Clients, p.HealAt, p.StayDead = 3, 0, 1, time.Second, nil
-	p.Increments, p.Expiring = nil, nil
+	counters.Workload.Set(p, nil)
+	leases.Workload.Set(p, nil)
 	p.Settings = plan.Settings{
 		Heartbeat: 50 * time.Millisecond, ElectionTimeout: 200 * time.Millisecond,
 		MaxAppendBytes: 256 << 10, MaxInflightAppends: 64, MaxUncommittedBytes: 32 << 20,

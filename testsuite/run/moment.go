@@ -31,7 +31,7 @@ func (n *nemesis) await(f *plan.Fault) {
 }
 
 // now returns the node that a moment is about, if any group is in it, and 0 otherwise.
-func (n *nemesis) now(m plan.Moment) int {
+func (n *nemesis) now(m plan.Trigger) int {
 	for number := 1; number <= n.cluster.Size(); number++ {
 		member := n.cluster.Alive(number)
 		if member == nil {
@@ -47,7 +47,7 @@ func (n *nemesis) now(m plan.Moment) int {
 }
 
 // concerned is the replica that a moment is about, 0 if this replica is not in it.
-func concerned(core *raft.Raft, m plan.Moment) raft.ReplicaID {
+func concerned(core *raft.Raft, m plan.Trigger) raft.ReplicaID {
 	role := core.Role()
 	if m == plan.DuringElection && (role == raft.Candidate || role == raft.PreCandidate) {
 		return core.ID()

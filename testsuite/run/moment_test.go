@@ -12,7 +12,7 @@ import (
 // Goal: a fault waits for its moment, and hits the node that the moment is about; one whose moment
 // does not come begins later. Method: kills for each moment, in a cluster that gets a new member.
 func TestFaultsWaitForTheirMoment(t *testing.T) {
-	kill := func(at time.Duration, m plan.Moment) plan.Fault {
+	kill := func(at time.Duration, m plan.Trigger) plan.Fault {
 		return plan.Fault{At: at, For: 50 * time.Millisecond, Kind: plan.Kill, Targets: []int{1}, During: m, Concerned: true}
 	}
 	p := quiet(kill(250*time.Millisecond, plan.DuringChange))

@@ -222,7 +222,7 @@ func (n *nemesis) CrashClient(number int) { n.clients.Crash(number) }
 
 // OpenSessions implements plan.Nemesis.
 func (n *nemesis) OpenSessions(a *plan.ActiveFault, count int) {
-	n.clients.Crowd(int(a.Param), n.flooded(a.Fault), count)
+	n.clients.FloodSessions(int(a.Param), n.flooded(a.Fault), count)
 }
 
 // Stray implements plan.Nemesis.

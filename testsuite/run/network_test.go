@@ -51,7 +51,7 @@ func TestFaultsOfTheNetworkBlockWhatTheySay(t *testing.T) {
 		f := c.fault
 		f.At, f.For = at, lasts
 		p := quiet(f)
-		p.Nodes, p.Clients, p.Increments, p.Expiring = 4, 2, nil, nil
+		p.Nodes, p.Clients = 4, 2
 		require.NoError(t, p.Validate())
 		Execute(p, Options{LookEvery: 50 * time.Millisecond, Look: func(now time.Duration, cl *cluster.Cluster) {
 			want := ""

@@ -22,7 +22,7 @@ func (r *runner) unrepaired() string {
 		return ""
 	}
 	if r.plan.Sharded() {
-		return cmp.Or(r.unplaced(), r.behindLevel(nil), r.behind(), r.unfinished(), r.oracle.WatchesBehind())
+		return cmp.Or(r.unplaced(), r.behindLevel(nil), r.behind(), r.unfinished(), r.clients.Lagging())
 	}
 	leader := r.cluster.Leader()
 	if leader == 0 {
@@ -53,7 +53,7 @@ func (r *runner) unrepaired() string {
 			return fmt.Sprintf("node %d waits for its promotion", number)
 		}
 	}
-	return cmp.Or(r.behindLevel(&config), r.behind(), r.oracle.WatchesBehind())
+	return cmp.Or(r.behindLevel(&config), r.behind(), r.clients.Lagging())
 }
 
 // unfinished returns a partition in which something is left of a transaction.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // ReportFile is the name of the report in a run's directory.
@@ -70,16 +71,18 @@ func (r *Result) seedCommand() string {
 	if r.Plan.Sharded() {
 		flags = " --sharded"
 	}
-	switch {
-	case sameText(r.Plan, plan.Swarm(r.Plan.Seed, r.Plan.Sharded())):
-	case sameText(r.Plan, plan.DrawWithBackups(r.Plan.Seed, r.Plan.Sharded())):
-		flags += " --backups"
-	case sameText(r.Plan, plan.DrawWithLocks(r.Plan.Seed, r.Plan.Sharded())):
-		flags += " --locks"
-	default:
-		return ""
+	command := func(flags string) string {
+		return fmt.Sprintf("go run ./cmd/holdfast sim run%s --from %d --seeds 1", flags, r.Plan.Seed)
 	}
-	return fmt.Sprintf("go run ./cmd/holdfast sim run%s --from %d --seeds 1", flags, r.Plan.Seed)
+	if sameText(r.Plan, plan.Swarm(r.Plan.Seed, r.Plan.Sharded())) {
+		return command(flags)
+	}
+	for _, w := range all.Workloads {
+		if _, ok := w.(plan.Ensurer); ok && sameText(r.Plan, plan.DrawWith(w.Name(), r.Plan.Seed, r.Plan.Sharded())) {
+			return command(flags + " --" + w.Name())
+		}
+	}
+	return ""
 }
 
 // sameText reports whether two plans are saved as the same file.

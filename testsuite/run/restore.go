@@ -4,14 +4,13 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
 // executeBoth executes a plan and then, if all went well, that of the cluster which one of the
 // backups is restored into. The second one begins at time 0 again.
 func executeBoth(p *plan.Plan, o Options) *Result {
 	first := execute(p, o, sabotage{}, nil)
-	if p.Restored == nil || first.backup == nil || !sound(&first.Verdict) {
+	if p.Restored == nil || first.exported == nil || !sound(&first.Verdict) {
 		return first
 	}
 	if o.Restores != nil {
@@ -20,7 +19,7 @@ func executeBoth(p *plan.Plan, o Options) *Result {
 	if o.Events != nil {
 		o.Events.Reset()
 	}
-	return first.then(execute(p.Restored, o, sabotage{}, first.backup))
+	return first.then(execute(p.Restored, o, sabotage{}, first.exported))
 }
 
 func sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
@@ -41,10 +40,10 @@ func (r *Result) then(again *Result) *Result {
 	return again
 }
 
-// backup reads all backups at the end of a run, and returns the one to restore.
-func (r *runner) backup() *workload.Backup {
+// export returns the input of the second cluster, which is a backup, or nil.
+func (r *runner) export() any {
 	if len(r.violations) > 0 {
 		return nil
 	}
-	return r.clients.Backup()
+	return r.clients.Export()
 }

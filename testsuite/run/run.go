@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // Options change what is recorded of a run, never its course.
@@ -61,7 +62,8 @@ type Result struct {
 	// Virtual is how long the run was in virtual time.
 	Virtual time.Duration
 	Events  uint64
-	backup  *workload.Backup
+	// exported is the input of the second cluster, or nil.
+	exported any
 }
 
 // auditEvery is the number of acknowledged writes between two audits of durable bytes. An audit
@@ -74,7 +76,7 @@ type runner struct {
 	world    *netsim.World
 	cluster  *cluster.Cluster
 	oracle   *oracle.Oracle
-	clients  *workload.Clients
+	clients  *workload.Run
 	nemesis  *nemesis
 	observer *observer
 
@@ -99,8 +101,8 @@ type sabotage struct {
 	world func(*netsim.Config)
 }
 
-// execute executes the plan of one cluster, which is restored from a backup unless that is nil.
-func execute(p *plan.Plan, o Options, s sabotage, from *workload.Backup) *Result {
+// execute executes the plan of one cluster. imported is nil for the first cluster.
+func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 	cfg := worldConfig(p)
 	if s.world != nil {
 		s.world(&cfg)
@@ -141,25 +143,19 @@ func execute(p *plan.Plan, o Options, s sabotage, from *workload.Backup) *Result
 	r.oracle.Damaged = r.nemesis.lostCopy
 	r.oracle.Forced = func(number int) bool { return r.nemesis.forced[number] }
 	r.world.OnBoot = r.booted
-	r.clients = workload.New(r.world, p)
-	r.clients.Opened, r.clients.Acknowledged = r.nemesis.opened, r.nemesis.acknowledged
-	r.clients.Strayed = r.nemesis.strayed
-	r.clients.Committed, r.clients.ReadAt, r.clients.Snapshots = r.oracle.Committed, r.oracle.ObserveRead, r.oracle
-	r.clients.Watches, r.clients.Locks = r.oracle, r.oracle
-	if from != nil {
-		r.clients.RestoreRefused = func(message string) {
-			r.violate(verdict.Violationf(OracleRestore, "refused", "a restore into a new cluster is refused: %s", message))
-			r.world.Stop()
-		}
-		r.clients.Restore(from)
-		r.oracle.Restored(from.Base)
+	if imported != nil {
+		r.oracle.Restored()
 	}
+	r.clients = workload.New(workload.Config{
+		World: r.world, Plan: p, Oracle: r.oracle, Imported: imported, Abort: r.abort,
+		Acknowledged: r.nemesis.acknowledged, SessionOpened: r.nemesis.opened, StrayAnswered: r.nemesis.strayed,
+	}, all.Workloads)
 	if err := r.cluster.Start(); err == nil {
 		r.phases(&o)
 	}
-	backup := r.backup()
+	exported := r.export()
 	res := r.check(o.Linear)
-	res.backup = backup
+	res.exported = exported
 	return res
 }
 
@@ -179,7 +175,7 @@ func (r *runner) phases(o *Options) {
 	r.nemesis.heal()
 	r.clients.Final()
 	limit := env.Instant(r.plan.HealAt + recoveryBound(r.plan))
-	for !r.clients.Finished() && r.world.Now() < limit {
+	for r.clients.Pending() != 0 && r.world.Now() < limit {
 		if !r.world.RunUntil(min(limit, r.world.Now().Add(50*time.Millisecond))) {
 			return
 		}
@@ -189,10 +185,10 @@ func (r *runner) phases(o *Options) {
 			return
 		}
 	}
-	if late := r.clients.Late(); late != "" {
+	if late := r.clients.Unfinished(); late != "" {
 		r.violate(verdict.Violationf(verdict.OracleLiveness, "no-progress-after-healing",
 			"%v after everything was healed %s", recoveryBound(r.plan), late))
-	} else if n := r.clients.Open(); n > 0 {
+	} else if n := r.clients.Pending(); n > 0 {
 		r.violate(verdict.Violationf(verdict.OracleLiveness, "operations-without-end",
 			"%v after everything was healed %d operations have not ended, though they have deadlines", recoveryBound(r.plan), n))
 	}
@@ -204,17 +200,24 @@ func (r *runner) phases(o *Options) {
 	r.oracle.Finish()
 }
 
-// recoveryBound is how long the last client may take after healing: some elections and retries,
-// with the plan's own timeouts, and the backlog, for which the log may have several copies of each
-// operation.
+// recoveryBound returns how long the clients may take after healing. It allows for several
+// elections and retries with the plan's own timeouts, and for whatever the workloads add.
 func recoveryBound(p *plan.Plan) time.Duration {
 	s := &p.Settings
-	const copies, entriesOfTxn = 4, 4
-	backlog := copies * time.Duration(len(p.Operations)+entriesOfTxn*len(p.Transactions)) * p.Disk.ApplyJitter
+	bound := 10*time.Second + 40*s.ElectionTimeout + 4*s.OperationTimeout
 	if p.Sharded() {
-		backlog += 2 * p.Sharding.ExpectFor // until partitions are made, perhaps by the second driver
+		bound += 2 * p.Sharding.ExpectFor // until the partitions are created, perhaps by a second driver
 	}
-	return 10*time.Second + 40*s.ElectionTimeout + 4*s.OperationTimeout + backlog + p.LocksPass()
+	for w := range plan.Workloads[plan.RecoveryExtender] {
+		bound += w.RecoveryTime(p)
+	}
+	return bound
+}
+
+// abort reports a violation and ends the run.
+func (r *runner) abort(v *verdict.Violation) {
+	r.violate(v)
+	r.world.Stop()
 }
 
 func (r *runner) violate(v *verdict.Violation) {

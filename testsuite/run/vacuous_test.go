@@ -17,7 +17,7 @@ import (
 func suited(kind plan.FaultKind) *plan.Plan {
 	f := plan.Fault{At: 300 * time.Millisecond, For: 400 * time.Millisecond, Kind: kind, Leader: true, Targets: []int{1}, Param: 1}
 	p := quiet(f)
-	p.Clients, p.Increments, p.Expiring = 2, nil, nil
+	p.Clients = 2
 	for i := range p.Operations {
 		p.Operations[i].Client = 1 + i%2
 	}

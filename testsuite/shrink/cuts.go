@@ -31,115 +31,23 @@ func restored(ps pass) pass {
 
 // cuts remove faults, operations and clients.
 func cuts() []pass {
-	return []pass{
-		{"drop faults", func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
-			p.Faults = slices.Delete(p.Faults, from, to)
-		}},
-		{"drop keys", func(p *plan.Plan) int { return len(p.Keys()) }, func(p *plan.Plan, from, to int) {
-			gone := p.Keys()[from:to]
-			p.Operations = slices.DeleteFunc(p.Operations, func(op plan.Operation) bool { return slices.Contains(gone, op.Key) })
-			for i := range p.Operations {
-				op := &p.Operations[i]
-				if op.Also = slices.DeleteFunc(op.Also, func(item plan.Item) bool { return slices.Contains(gone, item.Key) }); len(op.Also) == 0 {
-					op.Also = nil
-				}
-			}
-		}},
-		{"drop clients", func(p *plan.Plan) int { return p.Clients }, dropClients},
-		{"drop operations", func(p *plan.Plan) int { return len(p.Operations) }, func(p *plan.Plan, from, to int) {
-			p.Operations = slices.Delete(p.Operations, from, to)
-		}},
-		{"drop extra keys", extraKeys, dropExtraKeys},
-		drop("drop increments", func(p *plan.Plan) *[]plan.Increment { return &p.Increments }),
-		drop("drop keys that expire", func(p *plan.Plan) *[]plan.Expiring { return &p.Expiring }),
-		drop("drop transactions", func(p *plan.Plan) *[]plan.Transaction { return &p.Transactions }),
-		drop("drop snapshots of clients", func(p *plan.Plan) *[]plan.ClientSnapshot { return &p.ClientSnapshots }),
-		drop("drop watches", func(p *plan.Plan) *[]plan.ClientWatch { return &p.ClientWatches }),
-		{"drop clients of locks", func(p *plan.Plan) int { return len(p.ClientLocks) }, func(p *plan.Plan, from, to int) {
-			dropFaultsOfClients(p, p.Clients+from, p.Clients+to)
-			if p.ClientLocks = slices.Delete(p.ClientLocks, from, to); len(p.ClientLocks) == 0 {
-				p.ClientLocks = nil
-			}
-		}},
-		{"restore nothing", func(p *plan.Plan) int {
-			if p.Restored == nil {
-				return 0
-			}
-			return 1
-		}, func(p *plan.Plan, _, _ int) { p.Restored = nil }},
-		{"raise the dead", func(p *plan.Plan) int { return len(p.StayDead) }, func(p *plan.Plan, from, to int) {
-			p.StayDead = slices.Delete(p.StayDead, from, to)
-		}},
+	passes := []pass{{"drop faults", func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
+		p.Faults = slices.Delete(p.Faults, from, to)
+	}}}
+	for w := range plan.Workloads[plan.Workload] {
+		passes = append(passes, passesOf(w.Cuts())...)
 	}
+	return append(passes, pass{"restart dead nodes", func(p *plan.Plan) int { return len(p.StayDead) }, func(p *plan.Plan, from, to int) {
+		p.StayDead = slices.Delete(p.StayDead, from, to)
+	}})
 }
 
-// drop removes elements of a list, which is nil if it is empty.
-func drop[T any](name string, list func(*plan.Plan) *[]T) pass {
-	return pass{name, func(p *plan.Plan) int { return len(*list(p)) }, func(p *plan.Plan, from, to int) {
-		if l := list(p); to-from == len(*l) {
-			*l = nil
-		} else {
-			*l = slices.Delete(*l, from, to)
-		}
-	}}
-}
-
-// dropClients removes clients with their operations, and renumbers the others.
-func dropClients(p *plan.Plan, from, to int) {
-	p.Operations = ofOthers(p.Operations, from, to, func(op *plan.Operation) *int { return &op.Client })
-	p.Increments = ofOthers(p.Increments, from, to, func(is *plan.Increment) *int { return &is.Client })
-	p.Expiring = ofOthers(p.Expiring, from, to, func(e *plan.Expiring) *int { return &e.Client })
-	p.Transactions = ofOthers(p.Transactions, from, to, func(t *plan.Transaction) *int { return &t.Client })
-	dropFaultsOfClients(p, from, to)
-	p.Clients -= to - from
-}
-
-// ofOthers removes what clients do that are dropped, and renumbers the other clients.
-func ofOthers[T any](list []T, from, to int, client func(*T) *int) []T {
-	list = slices.DeleteFunc(list, func(x T) bool { c := *client(&x); return c > from && c <= to })
-	for i := range list {
-		if c := client(&list[i]); *c > to {
-			*c -= to - from
-		}
+// passesOf converts the edits of a workload.
+func passesOf(edits []plan.Edit) (passes []pass) {
+	for _, e := range edits {
+		passes = append(passes, pass{e.Name, e.Items, e.Apply})
 	}
-	return list
-}
-
-// dropFaultsOfClients removes the faults of clients, and renumbers those of the others.
-func dropFaultsOfClients(p *plan.Plan, from, to int) {
-	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
-		return f.Kind.Class == plan.ClassClient && f.Param > int64(from) && f.Param <= int64(to)
-	})
-	for i := range p.Faults {
-		if f := &p.Faults[i]; f.Kind.Class == plan.ClassClient && f.Param > int64(to) {
-			f.Param -= int64(to - from)
-		}
-	}
-}
-
-// dropExtraKeys turns multi-key operations and scans into single ones.
-func dropExtraKeys(p *plan.Plan, from, to int) {
-	n := 0
-	for i := range p.Operations {
-		op := &p.Operations[i]
-		if op.Scan == 0 && len(op.Also) == 0 {
-			continue
-		}
-		if n >= from && n < to {
-			op.Scan, op.Also = 0, nil
-		}
-		n++
-	}
-}
-
-// extraKeys counts the multi-key operations.
-func extraKeys(p *plan.Plan) (n int) {
-	for i := range p.Operations {
-		if op := &p.Operations[i]; op.Scan > 0 || len(op.Also) > 0 {
-			n++
-		}
-	}
-	return n
+	return passes
 }
 
 // machines removes nodes, partitions and replicas.

@@ -5,38 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // words simplifies what cannot be removed.
 func words() []pass {
-	operations := func(name string, change func(op *plan.Operation)) pass {
-		return pass{name, func(p *plan.Plan) int { return len(p.Operations) }, func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				change(&p.Operations[i])
-			}
-		}}
+	var passes []pass
+	for w := range plan.Workloads[plan.Simplifier] {
+		passes = append(passes, passesOf(w.Simplifications())...)
 	}
-	return []pass{
-		operations("one client", func(op *plan.Operation) { op.Client = 1 }),
-		{"one key", func(p *plan.Plan) int { return len(p.Operations) }, func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				p.Operations[i].Key = p.Operations[0].Key
-			}
-		}},
-		operations("plain operations", func(op *plan.Operation) { op.NoSession, op.Stale, op.Follower = false, false, false }),
-		operations("plain writes", func(op *plan.Operation) {
-			if op.Kind.Conditional() {
-				op.Kind = history.Put
-			}
-		}),
-		{"plain clients of locks", func(p *plan.Plan) int { return len(p.ClientLocks) }, func(p *plan.Plan, from, to int) {
-			for i := from; i < to; i++ {
-				l := &p.ClientLocks[i]
-				l.At, l.Pause, l.GiveUp, l.WriteEvery, l.StopEvery, l.Keys, l.Drift = 0, 0, 0, 0, 0, 0, 0
-			}
-		}},
+	return append(passes, []pass{
 		{"plain faults", func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
 			for i := from; i < to; i++ {
 				plainFault(&p.Faults[i])
@@ -49,7 +27,7 @@ func words() []pass {
 			}
 		}},
 		{"short names", func(*plan.Plan) int { return 2 }, shortNames},
-	}
+	}...)
 }
 
 // plainFault replaces a fault by a simpler one.

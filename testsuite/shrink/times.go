@@ -16,12 +16,7 @@ func (s *search) tail() pass {
 			return // found after healing: the whole plan came before
 		}
 		p.HealAt = min(p.HealAt, (at + at/4 + 200*ms).Round(ms))
-		p.Operations = slices.DeleteFunc(p.Operations, func(op plan.Operation) bool { return op.At > at })
-		p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.At > at })
-		p.Increments = slices.DeleteFunc(p.Increments, func(is plan.Increment) bool { return is.At > at })
-		p.Expiring = slices.DeleteFunc(p.Expiring, func(e plan.Expiring) bool { return e.At > at })
-		p.Transactions = slices.DeleteFunc(p.Transactions, func(t plan.Transaction) bool { return t.At > at })
-		p.ClientSnapshots = slices.DeleteFunc(p.ClientSnapshots, func(s plan.ClientSnapshot) bool { return s.At > at })
+		p.DropAfter(at)
 	}}
 }
 
@@ -61,7 +56,7 @@ var grains = []time.Duration{100 * ms, 10 * ms, ms, 100 * us}
 // moments are the times at which anything begins, ascending; the last is HealAt.
 func moments(p *plan.Plan) []time.Duration {
 	list := []time.Duration{p.HealAt}
-	for at := range p.Begins {
+	for at := range p.StartTimes {
 		list = append(list, min(*at, p.HealAt))
 	}
 	for i := range p.Faults {
@@ -82,7 +77,7 @@ func closeGaps(p *plan.Plan, from, to int, most time.Duration) {
 		}
 		earlier[at], before = shift, at
 	}
-	for at := range p.Begins {
+	for at := range p.StartTimes {
 		*at -= earlier[min(*at, p.HealAt)]
 	}
 	for i := range p.Faults {
@@ -93,16 +88,15 @@ func closeGaps(p *plan.Plan, from, to int, most time.Duration) {
 
 // roundTimes rounds all times down, but HealAt up, so that the order stays.
 func roundTimes(p *plan.Plan, grain time.Duration) {
-	for at := range p.Begins {
+	for at := range p.StartTimes {
 		*at = at.Truncate(grain)
 	}
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		f.At, f.For = f.At.Truncate(grain), max(f.For.Truncate(grain), min(f.For, grain))
 	}
-	for i := range p.ClientLocks {
-		l := &p.ClientLocks[i]
-		l.Hold, l.Pause = l.Hold.Truncate(grain), l.Pause.Truncate(grain)
+	for w := range plan.Workloads[plan.Rounder] {
+		w.Round(p, grain)
 	}
 	p.HealAt = (p.HealAt + grain - 1).Truncate(grain)
 }

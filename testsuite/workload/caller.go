@@ -1,92 +1,77 @@
 package workload
 
 import (
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
-// caller is a client process that sends each request as a call of its own, as kv/client does for
-// snapshots and restores. It implements env.Program.
-type caller struct {
-	all   *Clients
-	proc  *netsim.Process
-	host  env.Host
-	nodes map[string]env.NodeID
-	// timeout bounds one call.
+// Caller is a client process that sends each request as a separate call, as kv/client does for
+// cluster snapshots and restores. It implements env.Program.
+type Caller struct {
+	world     *netsim.World
+	proc      *netsim.Process
+	host      env.Host
+	addresses []string
+	// timeout limits one call.
 	timeout time.Duration
-	// calls are the pending ones, by request id.
+	// calls are the callbacks of the pending calls, by request id.
 	calls  map[uint64]func(*kvpb.Response)
 	nextID uint64
 }
 
-// newCaller adds the process behind the plan's clients.
-func (c *Clients) newCaller(number int, timeout time.Duration) *caller {
-	s := &caller{all: c, nodes: map[string]env.NodeID{}, timeout: timeout, calls: map[uint64]func(*kvpb.Response){}}
-	for n := 1; n <= c.plan.Machines(); n++ {
-		s.nodes[cluster.Address(n)] = env.NodeID(n)
-	}
-	s.proc = c.world.AddProcess(netsim.FirstClient+env.NodeID(c.plan.AllClients()+number), func(h env.Host, _ *netsim.Disk) (env.Program, error) {
-		s.host = h
-		return s, nil
+// NewCaller adds a Caller in a process slot (see NextSlot).
+func (r *Run) NewCaller(slot int, timeout time.Duration) *Caller {
+	c := &Caller{world: r.World, addresses: r.Addresses(), timeout: timeout, calls: map[uint64]func(*kvpb.Response){}}
+	c.proc = r.AddProcess(slot, func(h env.Host) (env.Program, error) {
+		c.host = h
+		return c, nil
 	})
-	return s
+	return c
 }
 
-func (c *caller) start() {
-	if err := c.proc.Start(); err != nil {
-		panic(fmt.Sprintf("workload: client process %d: %v", c.proc.ID(), err))
-	}
-}
+// Start starts the process.
+func (c *Caller) Start() { MustStart(c.proc) }
 
-// after calls fn as an input of the client.
-func (c *caller) after(d time.Duration, fn func()) {
-	c.all.world.After(d, func() { c.proc.Inject(func(env.Program) { fn() }) })
+// After calls fn as an input of the process after a delay.
+func (c *Caller) After(d time.Duration, fn func()) {
+	c.world.After(d, func() { c.proc.Inject(func(env.Program) { fn() }) })
 }
 
 // Receive implements env.Program.
-func (c *caller) Receive(_ env.NodeID, payload []byte) {
-	var batch kvpb.ResponseBatch
-	if batch.UnmarshalVT(payload) != nil {
-		panic("workload: a node sent bytes that do not decode")
-	}
-	for _, resp := range batch.Responses {
-		c.answered(resp.Id, resp)
+func (c *Caller) Receive(_ env.NodeID, payload []byte) {
+	for _, resp := range DecodeResponses(payload) {
+		c.complete(resp.Id, resp)
 	}
 }
 
 // Tick implements env.Program.
-func (c *caller) Tick() {}
+func (c *Caller) Tick() {}
 
 // Turn implements env.Program.
-func (c *caller) Turn() {}
+func (c *Caller) Turn() {}
 
-// call sends a request, and passes on its answer, or nil after a time.
-func (c *caller) call(address string, req *kvpb.Request, answered func(*kvpb.Response)) {
+// Call sends a request and calls done with the response, or with nil after the timeout.
+func (c *Caller) Call(address string, req *kvpb.Request, done func(*kvpb.Response)) {
 	c.nextID++
 	id := c.nextID
-	c.calls[id] = answered
+	c.calls[id] = done
 	req.Id = id
-	node, known := c.nodes[address]
-	if !known {
-		c.after(0, func() { c.answered(id, nil) })
+	index := slices.Index(c.addresses, address)
+	if index < 0 {
+		c.After(0, func() { c.complete(id, nil) })
 		return
 	}
-	payload, err := (&kvpb.RequestBatch{Requests: []*kvpb.Request{req}}).MarshalVT()
-	if err != nil {
-		panic("workload: encoding a request: " + err.Error())
-	}
-	c.host.Send(node, env.ChannelControl, payload)
-	c.after(c.timeout, func() { c.answered(id, nil) })
+	c.host.Send(env.NodeID(index+1), env.ChannelControl, EncodeRequests(req))
+	c.After(c.timeout, func() { c.complete(id, nil) })
 }
 
-func (c *caller) answered(id uint64, resp *kvpb.Response) {
-	if answered := c.calls[id]; answered != nil {
+func (c *Caller) complete(id uint64, resp *kvpb.Response) {
+	if done := c.calls[id]; done != nil {
 		delete(c.calls, id)
-		answered(resp)
+		done(resp)
 	}
 }

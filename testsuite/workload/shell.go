@@ -1,92 +1,122 @@
 package workload
 
 import (
+	"strings"
+
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
-// shell carries the messages of a client's core, like kv/client.
-type shell struct {
-	host env.Host
-	core *core.Core
-	// life is the number of the client's starts. Connections end with the process, but here all
-	// lives share the simulated links, so requests carry it.
-	life  uint64
-	armed env.Instant
+// Shell carries the messages and timers of a client's core, as kv/client does in production. A
+// client that embeds it only has to add Turn to be an env.Program.
+type Shell struct {
+	Host env.Host
+	Core *core.Core
+	// incarnation counts the client's restarts. Real connections end with their process, but all
+	// incarnations share the simulated links, so request ids include the incarnation.
+	incarnation uint64
+	armed       env.Instant
 }
 
-// lifeShift is the position of the life in request ids.
-const lifeShift = 48
+// incarnationShift is the position of the incarnation in a request id.
+const incarnationShift = 48
 
-// boot begins a life of a client.
-func (s *shell) boot(all *Clients, number int, h env.Host) error {
-	t := &all.plan.Settings
+// Boot starts a new incarnation of the client with the given number.
+func (s *Shell) Boot(r *Run, number int, h env.Host) error {
+	t := &r.Plan.Settings
 	cfg := core.Config{
-		Endpoints: all.plan.Machines(), Seed: netsim.Derive(all.plan.Seed, "client", uint64(number)),
+		Endpoints: r.Plan.Machines(), Seed: netsim.Derive(r.Plan.Seed, "client", uint64(number)),
 		AttemptTimeout: t.AttemptTimeout, SessionWindow: t.SessionWindow, KeepAlive: t.SessionTTL / 4,
 	}
-	if all.plan.Sharded() {
-		cfg.Sharded = true
-		for n := 1; n <= all.plan.Machines(); n++ {
-			cfg.Addresses = append(cfg.Addresses, cluster.Address(n))
-		}
+	if r.Plan.Sharded() {
+		cfg.Sharded, cfg.Addresses = true, r.Addresses()
 	}
+	err := s.Connect(cfg, h)
+	s.incarnation = r.Process(number).Incarnation() - 1
+	return err
+}
+
+// Connect creates a core that is connected to all nodes. A client that never restarts may call it
+// instead of Boot.
+func (s *Shell) Connect(cfg core.Config, h env.Host) error {
 	if err := cfg.Check(); err != nil {
 		return err
 	}
-	*s = shell{host: h, core: core.New(cfg, h.Now()), life: all.Process(number).Incarnation() - 1, armed: env.Never}
-	for ep := range all.plan.Machines() {
-		s.core.Connected(h.Now(), ep)
+	*s = Shell{Host: h, Core: core.New(cfg, h.Now()), armed: env.Never}
+	for endpoint := range cfg.Endpoints {
+		s.Core.Connected(h.Now(), endpoint)
 	}
 	return nil
 }
 
-// answered passes an answer to the core, unless it is for an earlier life.
-func (s *shell) answered(from env.NodeID, resp *kvpb.Response) {
-	if resp.Id>>lifeShift == s.life {
-		resp.Id &= 1<<lifeShift - 1
-		s.core.Response(s.host.Now(), int(from)-1, resp)
+// Receive implements env.Program.
+func (s *Shell) Receive(from env.NodeID, payload []byte) {
+	for _, resp := range DecodeResponses(payload) {
+		s.deliver(from, resp)
+	}
+}
+
+// deliver passes a response to the core, unless it is for an earlier incarnation.
+func (s *Shell) deliver(from env.NodeID, resp *kvpb.Response) {
+	if resp.Id>>incarnationShift == s.incarnation {
+		resp.Id &= 1<<incarnationShift - 1
+		s.Core.Response(s.Host.Now(), int(from)-1, resp)
 	}
 }
 
 // Tick implements env.Program.
-func (s *shell) Tick() {
+func (s *Shell) Tick() {
 	s.armed = env.Never
-	s.core.Tick(s.host.Now())
+	s.Core.Tick(s.Host.Now())
 }
 
-func (s *shell) arm(at env.Instant) {
+// Arm requests a Tick at the given time, unless an earlier one is already requested.
+func (s *Shell) Arm(at env.Instant) {
 	if at < s.armed {
 		s.armed = at
-		s.host.Arm(at)
+		s.Host.Arm(at)
 	}
 }
 
-// send batches requests by endpoint, in the order of their first request.
-func (s *shell) send(sends []core.Send) {
-	batches := make(map[int]*kvpb.RequestBatch, 1)
+// Send sends one batch to each endpoint, in the order of the endpoints' first requests.
+func (s *Shell) Send(sends []core.Send) {
+	batches := make(map[int][]*kvpb.Request, 1)
 	var order []int
 	for _, x := range sends {
-		b := batches[x.Endpoint]
-		if b == nil {
-			b = new(kvpb.RequestBatch)
-			batches[x.Endpoint] = b
+		if batches[x.Endpoint] == nil {
 			order = append(order, x.Endpoint)
 		}
-		x.Request.Id |= s.life << lifeShift
-		b.Requests = append(b.Requests, x.Request)
+		x.Request.Id |= s.incarnation << incarnationShift
+		batches[x.Endpoint] = append(batches[x.Endpoint], x.Request)
 	}
-	for _, ep := range order {
-		payload, err := batches[ep].MarshalVT()
-		if err != nil {
-			panic("workload: encoding requests: " + err.Error())
-		}
-		s.host.Send(env.NodeID(ep+1), env.ChannelControl, payload)
-		for _, r := range batches[ep].Requests {
-			r.Id &= 1<<lifeShift - 1 // the core may send it again
+	for _, endpoint := range order {
+		s.Host.Send(env.NodeID(endpoint+1), env.ChannelControl, EncodeRequests(batches[endpoint]...))
+		for _, r := range batches[endpoint] {
+			r.Id &= 1<<incarnationShift - 1 // the core may send the request again
 		}
 	}
 }
+
+// EncodeRequests returns the payload of a message to a node.
+func EncodeRequests(requests ...*kvpb.Request) []byte {
+	payload, err := (&kvpb.RequestBatch{Requests: requests}).MarshalVT()
+	if err != nil {
+		panic("workload: encoding requests: " + err.Error())
+	}
+	return payload
+}
+
+// DecodeResponses decodes the payload of a message from a node.
+func DecodeResponses(payload []byte) []*kvpb.Response {
+	var batch kvpb.ResponseBatch
+	if batch.UnmarshalVT(payload) != nil {
+		panic("workload: a node sent bytes that do not decode")
+	}
+	return batch.Responses
+}
+
+// NeedsUpgrade reports whether a request was rejected because the cluster's feature level is too
+// low. kvpb.Reason has no code for this rejection, so the message has to be matched.
+func NeedsUpgrade(message string) bool { return strings.Contains(message, "holdfast cluster upgrade") }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
 // The kinds that Draw uses.
@@ -46,7 +47,7 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 		DelayBase: pick[time.Duration](s, 0, 0, 1, 5) * time.Millisecond, DelayJitter: pick[time.Duration](s, 0, 1, 10) * time.Millisecond, FIFO: true,
 	}
 	drawOperations(netsim.NewStream(seed, "live/operations"), p)
-	p.DrawItems(netsim.NewStream(seed, "live/several"))
+	registers.DrawMultiKey(p, netsim.NewStream(seed, "live/several"))
 	drawFaults(netsim.NewStream(seed, "live/faults"), p)
 	if err := p.Validate(); err != nil {
 		panic(fmt.Sprintf("ATTACK-4: the plan of seed %d is not valid: %v", seed, err))
@@ -71,7 +72,7 @@ func drawOperations(s *rand.Rand, p *plan.Plan) {
 		at[i] = time.Duration(s.Int64N(int64(p.HealAt))).Round(time.Microsecond)
 	}
 	slices.Sort(at)
-	p.Operations, p.Increments, p.Expiring, p.Transactions = nil, nil, nil, nil
+	p.ClearSharedClients()
 	for i, t := range at {
 		op := plan.Operation{At: t, Client: 1 + s.IntN(p.Clients), Kind: pick(s, kinds...), Key: fmt.Sprintf("k%d", 1+s.IntN(keys))}
 		if op.Kind.CarriesValue() {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
 // played are the kinds of faults that any process can have, with a remark where they are weaker
@@ -63,15 +65,11 @@ func Translate(p *plan.Plan, store target.Store) *Translation {
 	return t
 }
 
-// skipWorkloads lists what the clients of a plan do besides operations on single keys.
+// skipWorkloads lists the workloads of a plan that live clients cannot run yet.
 func (t *Translation) skipWorkloads(p *plan.Plan) {
-	for name, planned := range map[string]bool{
-		"transactions": len(p.Transactions) > 0, "counters": len(p.Increments) > 0, "keys that expire": len(p.Expiring) > 0,
-		"watches": len(p.ClientWatches) > 0, "locks": len(p.ClientLocks) > 0, "snapshots": len(p.ClientSnapshots) > 0,
-		"the restore": p.Restored != nil,
-	} {
-		if planned {
-			note(&t.Skipped, name+": live clients only put, get, delete and compare-and-set")
+	for _, w := range all.Workloads {
+		if w.In(p) && w.Name() != registers.Workload.Name() {
+			note(&t.Skipped, w.Name()+": live runs do not support this workload yet, only registers")
 		}
 	}
 }

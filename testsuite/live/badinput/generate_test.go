@@ -143,7 +143,7 @@ func (g *generator) mutate(message proto.Message, times int) {
 
 func (g *generator) op(p *partition, kind kvpb.OpKind) *kvpb.Op {
 	op := &kvpb.Op{Kind: kind, Key: pick(g, p.keys...), Value: g.bytes(), Delta: int64(g.number()), Version: 1 + g.number()}
-	if kind >= kvpb.OpKind_LEASED_PUT && kind <= kvpb.OpKind_END_LEASE {
+	if slices.Contains([]kvpb.OpKind{kvpb.OpKind_LEASED_PUT, kvpb.OpKind_LEASE, kvpb.OpKind_KEEP_LEASE, kvpb.OpKind_END_LEASE}, kind) {
 		op.Lease = 1<<63 + g.Uint64N(4)
 	}
 	if kind == kvpb.OpKind_LEASED_PUT && g.IntN(2) == 0 {

@@ -1,0 +1,340 @@
+package locks
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
+)
+
+// lockClient acquires a lock repeatedly. Like kv/client, it is a shell around core.Core and
+// core.Lock. It implements env.Program.
+type lockClient struct {
+	Client
+	workload.Shell
+	driver *driver
+	run    *workload.Run
+	// index is the client's position among the lock clients.
+	index  int
+	proc   *netsim.Process
+	random *rand.Rand
+	// layout is nil until the client has learned the layout of the cluster.
+	layout *core.Layout
+	// wanted is nil while the client neither waits for the lock nor holds it.
+	wanted *wantedLock
+	// leased is nil while the client has no leased keys.
+	leased *leasedKeys
+	// final is set when the client must acquire the lock one last time, and done when it has.
+	final, done bool
+	// renewals counts the renewals of the lock's lease.
+	renewals int
+	// submitted is set if an operation was submitted in this turn and may have to be sent.
+	submitted bool
+	// lastFailure describes why the previous attempt did not get the lock.
+	lastFailure string
+}
+
+// wantedLock is a lock that a client waits for, or holds.
+type wantedLock struct {
+	lock *core.Lock
+	held bool
+	// ops are the lock's operations, which are canceled when the client leaves.
+	ops []core.OpID
+	// renewed and trueRenewed are when the last acknowledged renewal was sent, by the client's
+	// clock and in true time. They are 0 before the first one.
+	renewed, trueRenewed env.Instant
+}
+
+// lockCall is the tag of an operation of a lock client.
+type lockCall struct {
+	// of is nil if the operation asks for the layout.
+	of  *wantedLock
+	tag any
+	// renews is set for a renewal of the lease, and guarded for a guarded write.
+	renews, guarded bool
+	// sent and trueSent are when the operation was submitted, by the client's clock and in true
+	// time.
+	sent, trueSent env.Instant
+}
+
+// number returns the client's number in the plan.
+func (l *lockClient) number() int { return l.driver.checker.firstClient + l.index }
+
+// boot starts a new incarnation, which first asks for the layout of the cluster.
+func (l *lockClient) boot(h env.Host) error {
+	l.layout, l.wanted, l.leased = nil, nil, nil
+	if err := l.Boot(l.run, l.number(), h); err != nil {
+		return err
+	}
+	l.Core.Submit(h.Now(), core.Op{Kind: core.Watch, Watch: &core.WatchOp{Partition: -1}, Tag: &lockCall{}})
+	return nil
+}
+
+// report reports a violation, unless it is the zero value.
+func (l *lockClient) report(v violation) {
+	if v.aspect != "" {
+		l.run.Oracle.Check(verdict.Violationf(Oracle, v.aspect, "client %d, lock %q: %s", l.number(), l.Name, v.message))
+	}
+}
+
+// after calls fn as an input of the client after a delay, unless l.wanted has changed by then.
+func (l *lockClient) after(d time.Duration, fn func()) {
+	wanted := l.wanted
+	l.run.World.After(d, func() {
+		l.proc.Inject(func(env.Program) {
+			if l.wanted == wanted {
+				fn()
+			}
+		})
+	})
+}
+
+// Turn implements env.Program. Like kv/client, it processes results before it checks for expiry.
+func (l *lockClient) Turn() {
+	for l.submitted = true; l.submitted; {
+		l.submitted = false
+		out := l.Core.Output()
+		l.Send(out.Sends)
+		for i := range out.Done {
+			l.complete(&out.Done[i])
+		}
+		l.observe()
+		if w := l.wanted; w != nil {
+			for _, op := range w.lock.Ops(l.Host.Now()) {
+				renews := op.Kind == core.KeepLease || op.Kind == core.Batch && op.Items[0].Kind == core.BeginLease
+				w.ops = append(w.ops, l.call(op, &lockCall{of: w, tag: op.Tag, renews: renews}))
+				if renews {
+					l.maybePause()
+				}
+			}
+		}
+		if l.leased != nil {
+			l.leased.turn()
+		}
+	}
+	at := l.Core.Deadline()
+	if l.wanted != nil {
+		at = min(at, l.wanted.lock.Deadline())
+	}
+	if l.leased != nil {
+		at = min(at, l.leased.lease.Deadline())
+	}
+	l.Arm(at)
+}
+
+func (l *lockClient) call(op core.Op, c *lockCall) core.OpID {
+	c.sent, c.trueSent = l.Host.Now(), l.run.World.Now()
+	op.Tag = c
+	l.submitted = true
+	return l.Core.Submit(c.sent, op)
+}
+
+// maybePause occasionally pauses the process for so long that its lease may expire.
+func (l *lockClient) maybePause() {
+	if l.renewals++; l.StopEvery == 0 || l.renewals%l.StopEvery != 0 || l.final {
+		return
+	}
+	l.run.World.After(0, func() {
+		if !l.proc.Alive() || l.proc.Paused() {
+			return
+		}
+		l.proc.Pause()
+		l.run.World.After(l.TTL/2+time.Duration(l.random.Int64N(int64(l.TTL))), func() {
+			if l.proc.Paused() {
+				l.proc.Resume()
+			}
+		})
+	})
+}
+
+// complete handles the completion of an operation.
+func (l *lockClient) complete(d *core.Completion) {
+	r, now := &d.Result, l.Host.Now()
+	if d.Outcome != core.OK {
+		r = nil
+	}
+	c, ofLock := d.Tag.(*lockCall)
+	if !ofLock {
+		d.Tag.(*leasedCall).complete(r, d.Err)
+		return
+	}
+	switch {
+	case c.of == nil && r == nil:
+		panic("workload: a lock client cannot learn the layout of the cluster: " + d.Err.Error())
+	case c.of == nil:
+		l.layout = &r.Watched.Layout
+		l.want()
+		l.leaseKeys()
+	case c.guarded:
+		if r != nil {
+			l.countGuardedWrite(r.ConditionFailed)
+		}
+	case c.of == l.wanted:
+		c.of.lock.Done(now, c.tag, r, d.Err)
+		if c.renews && r != nil && !r.ConditionFailed {
+			l.renewed(c, now)
+		}
+	}
+}
+
+func (l *lockClient) countGuardedWrite(rejected bool) {
+	counter := "guarded writes"
+	if rejected {
+		counter = "guarded writes refused"
+	}
+	l.run.Oracle.Count(counter, 1)
+}
+
+// deadline returns the deadline of an operation that starts now.
+func (l *lockClient) deadline() env.Instant {
+	return l.Host.Now().Add(l.run.Plan.Settings.OperationTimeout)
+}
+
+// renewed records an acknowledged renewal, unless the response came too late.
+func (l *lockClient) renewed(c *lockCall, now env.Instant) {
+	w := c.of
+	if w.renewed == 0 || now.Sub(w.renewed) < safeTTL(l.TTL, l.driver.checker.drift) {
+		w.renewed, w.trueRenewed = c.sent, c.trueSent
+	}
+}
+
+// want starts to wait for the lock.
+func (l *lockClient) want() {
+	if l.done || l.layout == nil {
+		return
+	}
+	l.wanted = &wantedLock{lock: core.NewLock(core.LockSpec{
+		Name: l.Name, Layout: *l.layout, Value: strconv.AppendInt(nil, int64(l.index), 10),
+		Lease: l.leaseSpec(l.random.Uint64() | 1<<63), Try: l.Try && !l.final,
+	})}
+	if l.GiveUp > 0 {
+		l.after(l.GiveUp, func() {
+			if !l.wanted.held && !l.final {
+				l.leave()
+			}
+		})
+	}
+}
+
+func (l *lockClient) leaseSpec(id uint64) core.LeaseSpec {
+	return core.LeaseSpec{ID: id, TTL: l.TTL, MaxClockDrift: int(l.driver.checker.drift)}
+}
+
+// holds reports whether the client would act as the holder of the lock if it ran now.
+func (l *lockClient) holds() bool {
+	return l.proc.Alive() && l.wanted != nil && l.wanted.held && l.wanted.lock.Held(l.Host.Now())
+}
+
+// observe detects that the client has acquired or lost the lock, and checks that.
+func (l *lockClient) observe() {
+	w, now := l.wanted, l.Host.Now()
+	if w == nil {
+		return
+	}
+	since := now.Sub(w.renewed)
+	switch {
+	case w.lock.Ended(now):
+		if err := w.lock.Err(); !errors.Is(err, core.ErrLeaseLost) && !errors.Is(err, core.ErrLockKeyLost) {
+			if l.lastFailure = "it failed: " + err.Error(); l.final && workload.NeedsUpgrade(err.Error()) {
+				l.end() // this cluster does not support locks
+			}
+		} else if l.lastFailure = "its lease expired"; w.renewed != 0 {
+			l.run.Oracle.Count("locks lost", 1)
+			l.report(l.driver.checker.lost(l.index, since, l.run.World.Now().Sub(w.trueRenewed)))
+		}
+		l.leave()
+		return
+	case w.renewed != 0:
+		l.report(l.driver.checker.kept(l.index, since))
+	}
+	if w.held || !w.lock.Held(now) {
+		return
+	}
+	w.held = true
+	var others []int
+	for _, other := range l.driver.clients {
+		if other != l && other.Name == l.Name && other.holds() {
+			others = append(others, other.index)
+		}
+	}
+	l.run.Oracle.Count("locks taken", 1)
+	l.report(l.driver.checker.acquired(l.index, w.lock.Token(), others))
+	if l.final {
+		l.end()
+		l.leave()
+		return
+	}
+	l.after(l.Hold, l.leave)
+	l.write()
+}
+
+// write writes the guarded key repeatedly until the client leaves. Each write is sent a while after
+// the client saw that it holds the lock, so only the guard can establish that it still does.
+func (l *lockClient) write() {
+	if l.WriteEvery == 0 {
+		return
+	}
+	w, guard := l.wanted, l.wanted.lock.Guard()
+	key := l.layout.Near([]byte(guardedKey(l.Name)), guard.Key)
+	value := strconv.AppendUint(nil, guard.ExpectVersion, 10)
+	l.run.World.After(l.WriteEvery, func() {
+		l.proc.Inject(func(env.Program) {
+			op := core.Op{Kind: core.Batch, Items: []core.Item{guard, {Kind: core.Put, Key: key, Value: value}}}
+			op.Deadline = l.deadline()
+			l.call(op, &lockCall{of: w, guarded: true})
+		})
+	})
+	l.after(l.WriteEvery, l.write)
+}
+
+// minPause precedes every attempt, and failurePause is added after a failed one. Without them, a
+// slow cluster would spend all its time on attempts that were already given up.
+const (
+	minPause     = 10 * time.Millisecond
+	failurePause = 300 * time.Millisecond
+)
+
+// leave releases the lock or the place in its queue, and schedules the next attempt.
+func (l *lockClient) leave() {
+	w := l.wanted
+	l.wanted = nil
+	for _, id := range w.ops {
+		l.Core.Cancel(l.Host.Now(), id)
+	}
+	if op, needed := w.lock.Leave(); needed && l.random.IntN(8) != 0 { // otherwise the client just stops renewing
+		op.Deadline = l.deadline()
+		l.call(op, &lockCall{of: w})
+	}
+	pause := minPause
+	if !l.final {
+		pause += l.Pause
+	}
+	if !w.held {
+		pause += failurePause
+	}
+	l.after(pause, l.want)
+}
+
+// end stops the client from acquiring the lock again.
+func (l *lockClient) end() {
+	l.done, l.leased = true, nil
+	l.run.DoneWork()
+}
+
+// finish makes the client acquire the lock one last time. If it holds the lock, it releases it
+// first.
+func (l *lockClient) finish() {
+	l.run.AddWork()
+	l.final = true
+	l.proc.Inject(func(env.Program) {
+		if l.wanted != nil && l.wanted.held {
+			l.leave()
+		}
+	})
+}

@@ -1,0 +1,135 @@
+package watches
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
+)
+
+type driver struct {
+	run     *workload.Run
+	clients []*client
+}
+
+// client is a client that only watches. Like kv/client, it is a shell around core.Core and
+// core.Watcher. It implements env.Program.
+type client struct {
+	Watch
+	workload.Shell
+	run     *workload.Run
+	number  int
+	proc    *netsim.Process
+	watcher *core.Watcher
+	// batches counts the batches of events since the last restart.
+	batches int
+	paused  bool
+	// progress is nil until the first batch.
+	progress *progress
+}
+
+// pollTimeout is how long a node waits for changes. It is shorter than in production, so that a
+// lost message does not stall a watch for most of a run.
+const pollTimeout = 300 * time.Millisecond
+
+func (def definition) NewDriver(r *workload.Run) workload.Driver {
+	d := &driver{run: r}
+	for i, spec := range def.Of(r.Plan) {
+		r.Oracle.KeepHistory()
+		w := &client{Watch: spec, run: r, number: i}
+		w.proc = r.AddProcess(r.NextSlot(), func(h env.Host) (env.Program, error) { return w, w.boot(h) })
+		d.clients = append(d.clients, w)
+	}
+	return d
+}
+
+func (d *driver) Start() {
+	for _, w := range d.clients {
+		d.run.World.After(w.At, func() {
+			workload.MustStart(w.proc)
+			w.proc.Inject(func(env.Program) {})
+		})
+	}
+}
+
+func (w *client) boot(h env.Host) error {
+	p := w.run.Plan
+	w.begin(nil)
+	return w.Connect(core.Config{
+		Endpoints: p.Machines(), Seed: netsim.Derive(p.Seed, "watch", uint64(w.number)), AttemptTimeout: p.Settings.AttemptTimeout,
+		Sharded: p.Sharded(), Addresses: w.run.Addresses(),
+	}, h)
+}
+
+// begin starts the watch, or resumes it from a token.
+func (w *client) begin(token []byte) {
+	spec := core.WatchSpec{State: w.State, Token: token, Wait: pollTimeout, Buffer: w.Buffer}
+	for _, key := range w.Keys {
+		spec.Keys = append(spec.Keys, []byte(key))
+	}
+	w.watcher, w.batches = core.NewWatcher(spec), 0
+}
+
+// tagged is the tag of a watcher's operation. Operations of earlier watchers are ignored.
+type tagged struct {
+	watcher *core.Watcher
+	tag     any
+}
+
+// Turn implements env.Program.
+func (w *client) Turn() {
+	for w.submit() {
+	}
+	w.Arm(w.Core.Deadline())
+}
+
+// submit submits and sends the operations that are due, and reports whether any operation has
+// ended.
+func (w *client) submit() bool {
+	if !w.paused {
+		for _, op := range w.watcher.Ops() {
+			op.Tag = &tagged{w.watcher, op.Tag}
+			w.Core.Submit(w.Host.Now(), op)
+		}
+	}
+	out := w.Core.Output()
+	for _, s := range out.Sends {
+		w.Host.Send(env.NodeID(s.Endpoint+1), env.ChannelControl, workload.EncodeRequests(s.Request))
+	}
+	for i := range out.Done {
+		d := &out.Done[i]
+		tag := d.Tag.(*tagged)
+		switch {
+		case tag.watcher != w.watcher:
+		case d.Err != nil:
+			panic("workload: a watch failed: " + d.Err.Error())
+		default:
+			if err := w.watcher.Done(tag.tag, &d.Result); err != nil {
+				panic("workload: a watch cannot continue: " + err.Error())
+			}
+		}
+	}
+	w.take()
+	return len(out.Done) > 0
+}
+
+// take takes the next batch of events and checks it.
+func (w *client) take() {
+	if w.paused {
+		return
+	}
+	events, token := w.watcher.Take()
+	if token == nil {
+		return
+	}
+	w.check(events)
+	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery {
+		w.begin(token)
+	}
+	if w.Pause > 0 {
+		w.paused = true
+		w.run.World.After(w.Pause, func() { w.proc.Inject(func(env.Program) { w.paused = false }) })
+	}
+}
