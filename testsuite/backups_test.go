@@ -18,7 +18,7 @@ import (
 // goes on from its state (BAK-1, BAK-3, CORE-21). Method: one every second, and a cluster
 // that reads keys which only the backup has.
 func TestCalmClustersAreBackedUpAndRestored(t *testing.T) {
-	p := calm()
+	p := basePlan()
 	p.Operations, p.HealAt = nil, 10*time.Second
 	for i := range 1000 {
 		p.Operations = append(p.Operations, plan.Operation{
@@ -29,7 +29,7 @@ func TestCalmClustersAreBackedUpAndRestored(t *testing.T) {
 	for i := range backups {
 		snapshots.Workload.Add(p, snapshots.Snapshot{At: time.Duration(i+1) * time.Second, Page: 7, Backup: true})
 	}
-	p.Restored = calm()
+	p.Restored = basePlan()
 	require.NoError(t, p.Validate())
 	res := run.Execute(p, run.Options{})
 	v := res.Verdict

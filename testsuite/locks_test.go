@@ -13,9 +13,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 )
 
-// withLocks is a calm plan with clients that want the same lock.
+// withLocks is a fault-free plan with clients that want the same lock.
 func withLocks(clients int, l locks.Client) *plan.Plan {
-	p := calm()
+	p := basePlan()
 	p.HealAt = 20 * time.Second
 	for range clients {
 		locks.Workload.Add(p, l)

@@ -18,7 +18,7 @@ import (
 // read (REP-18, NODE-20, CORE-20). Method: one every 300 ms.
 func TestCalmSnapshotsSucceed(t *testing.T) {
 	for _, partitions := range []int{0, 8} {
-		p := calm()
+		p := basePlan()
 		if partitions > 0 {
 			p.Sharding = &plan.Sharding{
 				Partitions: partitions, Replicas: 3, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1,

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// calm is a plan without faults and with an operation every 50 ms for a second.
-func calm() *plan.Plan {
+// basePlan returns a plan without faults and with an operation every 50 ms for a second.
+func basePlan() *plan.Plan {
 	p := bench.Steady(1)
 	p.Nodes, p.Clients, p.HealAt = 3, 2, time.Second
 	p.Operations, p.Faults = nil, nil
@@ -31,12 +31,12 @@ func outcome(t *testing.T, p *plan.Plan) verdict.Outcome {
 
 // Goal: a calm run passes, so that the tests below fail for their own reasons.
 func TestCalmRunPasses(t *testing.T) {
-	require.Equal(t, verdict.Pass, outcome(t, calm()))
+	require.Equal(t, verdict.Pass, outcome(t, basePlan()))
 }
 
 // Goal: a run in which nothing happened is inconclusive (RUN-3). Method: no operations.
 func TestRunWithoutOperationsIsVacuous(t *testing.T) {
-	p := calm()
+	p := basePlan()
 	p.Operations = nil
 	require.Equal(t, verdict.Vacuous, outcome(t, p))
 }
@@ -44,7 +44,7 @@ func TestRunWithoutOperationsIsVacuous(t *testing.T) {
 // Goal: operations that do not succeed after healing are a liveness violation. Method: the request
 // that opens the session is lost before healing, and the client has a timeout of a day.
 func TestClientThatWaitsForeverIsStalled(t *testing.T) {
-	p := calm()
+	p := basePlan()
 	p.Settings.AttemptTimeout = 24 * time.Hour
 	p.Settings.OperationTimeout = 500 * time.Millisecond
 	p.Network.Loss = 0.9

@@ -89,7 +89,7 @@ type watched struct {
 	// leaseEnd is the end of its lease that was checked last, by its clock.
 	leaseEnd time.Duration
 	// alone is since when this leader lacks a majority.
-	alone loneliness
+	alone isolation
 	// seen is the state after the last turn that changed it.
 	seen state
 	// installs is the number of installed snapshots.

@@ -175,13 +175,13 @@ func (o *groupWatch) checkLease(w *watched, core *raft.Raft, now time.Duration, 
 	}
 }
 
-// Within quorumPatience times the election timeout a leader must notice that it lacks a majority,
-// and then step down.
-const quorumPatience = 3
+// quorumTimeouts is the number of election timeouts within which a leader must notice that it lacks
+// a majority, and step down.
+const quorumTimeouts = 3
 
-// loneliness is since when a leader lacks a majority, by its own clock, and the number of inputs
-// that its process had to hold back until then: while it does not run it cannot step down.
-type loneliness struct {
+// isolation records since when a leader has lacked a majority, by its own clock, and how many
+// inputs its process had deferred by then. A process that does not run cannot step down.
+type isolation struct {
 	lonely bool
 	since  time.Duration
 	held   uint64
@@ -195,14 +195,14 @@ func (o *groupWatch) observeQuorum(w *watched, core *raft.Raft) {
 	if s.NoCheckQuorum || o.cluster.World.Now() < w.alone.next {
 		return
 	}
-	limit := quorumPatience * s.ElectionTimeout
+	limit := quorumTimeouts * s.ElectionTimeout
 	if core.Quiescent() || heardFrom(core.Status(), limit) {
-		w.alone = loneliness{next: o.cluster.World.Now().Add(s.ElectionTimeout)}
+		w.alone = isolation{next: o.cluster.World.Now().Add(s.ElectionTimeout)}
 		return
 	}
 	now, held := time.Duration(w.member.Process.Host().Now()), w.member.Process.Stats().HeldInputs
 	if !w.alone.lonely || w.alone.held != held {
-		w.alone = loneliness{lonely: true, since: now, held: held}
+		w.alone = isolation{lonely: true, since: now, held: held}
 		return
 	}
 	if now > w.alone.since+limit {

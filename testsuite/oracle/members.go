@@ -141,8 +141,8 @@ func (o *groupWatch) committedConfigs(w *watched, from, to uint64) {
 	}
 }
 
-// observeExcluded checks whom a replica told that they were removed for good: the newest committed
-// configuration has none of them.
+// observeExcluded checks the replicas that were notified of their permanent removal. None of them
+// may be in the newest committed configuration.
 func (o *groupWatch) observeExcluded(w *watched) {
 	for _, id := range w.excluded {
 		o.Check(o.configs.ObserveExcluded(of(w.replica), uint64(id)))

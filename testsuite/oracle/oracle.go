@@ -119,7 +119,7 @@ func (o *Oracle) Check(v *verdict.Violation) {
 	o.Report(v)
 }
 
-// Recovered implements cluster.Watcher: promises must survive a restart.
+// Recovered implements cluster.Watcher. Votes and acknowledged entries must survive a restart.
 func (o *Oracle) Recovered(m *cluster.Member) {
 	store := o.cluster.Store(m.Number)
 	again := o.stores[m.Number] != 0 && o.stores[m.Number] != store && o.Damaged(m.Number)
@@ -127,9 +127,9 @@ func (o *Oracle) Recovered(m *cluster.Member) {
 	o.turns[m.Number] = 0
 	o.each(func(g *groupWatch) {
 		if w := g.nodes[m.Number]; w != nil && again && !g.configs.Ever(of(w.replica)) {
-			// Its promises are lost with its log. If the entry that added it is lost too, another
-			// replica may get its id in the new log; if it becomes a member all the same,
-			// invariant.Configurations finds the second one.
+			// Its votes and acknowledgements are lost with its log. If the entry that added it is
+			// lost too, another replica may get its id in the new log; if it becomes a member all
+			// the same, invariant.Configurations finds the second one.
 			g.recovery.Forget(of(w.replica))
 		}
 		g.nodes[m.Number] = nil
@@ -165,7 +165,7 @@ func (o *Oracle) AfterTurn(m *cluster.Member) {
 // everyGroup is the number of a node's turns between two checks of all its groups.
 const everyGroup = 32
 
-// toLookAt are the groups that may have changed in the node's last turn. The node promises that
+// toLookAt are the groups that may have changed in the node's last turn. The node guarantees that
 // others did not (NODE-10), so all are checked now and then.
 func (o *Oracle) toLookAt(m *cluster.Member) []raft.GroupID {
 	o.turns[m.Number]++
@@ -181,14 +181,14 @@ func (o *Oracle) toLookAt(m *cluster.Member) []raft.GroupID {
 	return o.turned
 }
 
-// Sending implements cluster.Watcher: it records the promises of messages.
+// Sending implements cluster.Watcher: it records what messages guarantee.
 func (o *Oracle) Sending(m *cluster.Member, to env.NodeID, channel env.Channel, payload []byte) {
 	o.carried(channel, payload)
 	if to < netsim.FirstClient && channel == env.ChannelControl {
 		o.specification.sending(m, payload)
 	}
 	if !o.leases && len(o.tables.dead) == 0 && node.IsHeartbeat(payload) {
-		return // most messages; without leases they promise nothing
+		return // most messages; without read leases they guarantee nothing
 	}
 	msg, ok := node.PeekRaft(payload)
 	if !ok || o.done {

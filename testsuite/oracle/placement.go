@@ -58,7 +58,7 @@ func (o *Oracle) observeTable(m *cluster.Member) {
 		return
 	}
 	if t.Version < seen.version {
-		o.Check(verdict.Violationf(Placement, "table-goes-back", "node %d had the table of version %d, and now that of version %d",
+		o.Check(verdict.Violationf(Placement, "table-goes-back", "node %d had table version %d, and now has version %d",
 			m.Number, seen.version, t.Version).On(placement.MetaGroup, uint64(m.Number)))
 		return
 	}
@@ -90,7 +90,7 @@ func (o *Oracle) compare(old, t *placement.State) {
 		is := t.Partition(was.Group)
 		switch {
 		case is == nil || is.Epoch < was.Epoch:
-			o.Check(verdict.Violationf(Placement, "epoch-goes-back", "group %d had epoch %d in table %d, and has not in table %d",
+			o.Check(verdict.Violationf(Placement, "epoch-goes-back", "group %d had epoch %d in table %d, but is older or missing in table %d",
 				was.Group, was.Epoch, old.Version, t.Version).On(was.Group, 0))
 		case is.Epoch > was.Epoch:
 			o.Count("placements changed", 1)
@@ -148,7 +148,7 @@ func (o *groupWatch) needs(id raft.ReplicaID) bool {
 func (o *groupWatch) epochs(index, epoch uint64) {
 	if last := o.newestEpoch; index > last.index && epoch < last.epoch || index < last.index && epoch > last.epoch {
 		o.Check(verdict.Violationf(Placement, "configuration-goes-back",
-			"the configuration at entry %d is of epoch %d, that at entry %d of epoch %d", index, epoch, last.index, last.epoch).On(o.id, 0))
+			"the configuration at entry %d has epoch %d, but the configuration at entry %d has epoch %d", index, epoch, last.index, last.epoch).On(o.id, 0))
 	}
 	if index > o.newestEpoch.index {
 		o.newestEpoch.index, o.newestEpoch.epoch = index, epoch

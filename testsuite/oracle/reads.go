@@ -8,9 +8,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
-// ReadIndex requires that a read sees all that was committed when its client asked for it.
-// Linearizability requires that only of what was acknowledged, and finds it out only if another
-// client wrote the same key in that moment.
+// ReadIndex requires that a read sees everything that was committed when its client sent it.
+// Linearizability requires that only for acknowledged writes, and detects a violation only if
+// another client wrote the same key at just that time.
 const ReadIndex = "read-index"
 
 // Reading implements cluster.Watcher: it follows a read from its request to its response.
@@ -39,8 +39,8 @@ func (o *Oracle) Reading(m *cluster.Member, group raft.GroupID) (answered func(*
 	}
 }
 
-// Committed returns the newest committed index of each partition, by number; that of an unsharded
-// cluster is 1.
+// Committed returns the highest committed index of each partition, by partition number. An
+// unsharded cluster counts as partition 1.
 func (o *Oracle) Committed() []uint64 {
 	var out []uint64
 	o.each(func(g *groupWatch) {

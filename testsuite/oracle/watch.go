@@ -21,7 +21,7 @@ func of(r *replica.Replica) invariant.Replica {
 func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched {
 	core, r := rep.Raft(), of(rep)
 	w := &watched{member: m, replica: rep, term: core.Term(), base: core.FirstIndex() - 1}
-	w.committed = w.base // what it knows as committed is told of in its first turn, in case nobody else was asked
+	w.committed = w.base // its committed entries are reported in its first turn, in case no other replica did
 	w.applied, _ = rep.Applied()
 	w.baseTerm, _ = core.TermAt(w.base)
 	o.nodes[m.Number] = w
@@ -320,7 +320,7 @@ func (o *groupWatch) observeCommit(w *watched, rep *replica.Replica, r invariant
 	o.Check(o.hashes.ObserveStateHash(r, applied, hash))
 }
 
-// sending records the promises of a message.
+// sending records the vote or acknowledgement in a message.
 func (o *groupWatch) sending(rep *replica.Replica, msg *raft.Message) {
 	o.told(msg)
 	r := of(rep)

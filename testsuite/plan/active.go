@@ -22,7 +22,7 @@ type Nemesis interface {
 	// OpenSessions makes the client open sessions that nobody uses. Each one beyond a full table is
 	// an effect.
 	OpenSessions(a *ActiveFault, count int)
-	// Stray makes the client ask for what the nodes must refuse. Each refusal is an effect.
+	// Stray makes the client ask for what the nodes must reject. Each rejection is an effect.
 	Stray(client int)
 	// Join starts the target, a spare node, and waits until the cluster knows it. Manage requests
 	// changes of nodes, one after the other, until each is recorded. Each success is an effect.

@@ -11,7 +11,7 @@ import (
 
 // DeafClient drops all that nodes send to client Param.
 var DeafClient = FaultKind{&kind{
-	Name: "deaf-client", Class: ClassClient, Aim: AtNobody, story: "{client} loses all answers for {for}.",
+	Name: "deaf-client", Class: ClassClient, Aim: AtNobody, story: "{client} loses all responses for {for}.",
 	Begin: cut,
 	Links: func(f *Fault, _, nodes, _ int) (links []Link) {
 		for _, from := range others(0, nodes) {
@@ -80,7 +80,7 @@ var FloodSessions = FaultKind{&kind{
 const strayBursts = 8
 
 // StrayClient makes client Param ask all nodes for keys in partitions that do not have them, and as
-// a client of another cluster. They must refuse.
+// a client of another cluster. The nodes must reject these requests.
 var StrayClient = FaultKind{&kind{
 	Name: "stray-client", Class: ClassClient, Aim: AtNobody,
 	story: "{client} asks for keys in the wrong partitions, and as a client of another cluster, for {for}.",

@@ -1,22 +1,26 @@
-// Package plan describes one simulated run as data: the cluster and its settings, the network, what
-// clients do, and faults, each at a virtual time. A plan is drawn from a seed (Draw) or read from a
-// file. The same plan always takes the same course.
+// Package plan describes one simulated run as data: the cluster and its settings, the network, the
+// work of the clients, and the faults, each with a virtual time. A plan is drawn from a seed (Draw,
+// Swarm) or read from a file (Decode). The same plan always produces the same execution.
 //
-// A Fault says when it begins, how long it lasts and which nodes it hits. Its FaultKind is one
-// value that knows the rest: how such faults are drawn, when they make sense, how they are carried
-// out and ended, how their effects are counted, and how they are described. A kind is declared
-// beside the others of its class (process.go, network.go, speed.go, clock.go, disk.go, member.go,
-// placement.go, client.go) and listed in faults.go. What it does in a run it does to an
-// ActiveFault, with the help of a Nemesis (package run).
+// This package does not know the individual workloads. They implement Workload and keep their items
+// in a Section, and package workload/all registers them. Only Plan.Operations is a plain field,
+// because faults and other workloads are drawn around the operations.
+//
+// A Fault says when it begins, how long it lasts and which nodes it hits. Its FaultKind is a single
+// value that defines the rest: how such faults are drawn, validated, injected, ended and described,
+// and how their effects are counted. Each kind is declared with the others of its class
+// (process.go, network.go, speed.go, clock.go, disk.go, member.go, placement.go, client.go) and
+// listed in faults.go. In a run it acts on an ActiveFault, with the help of a Nemesis (package
+// run).
 //
 // Invariants:
 //
-//	PLAN-1  Draw is a pure function of the seed; each part of a plan comes from a random stream of
-//	        its own, so that a change to one leaves the others as they are.
-//	PLAN-2  A plan that Validate accepts can be executed: removing operations, faults or clients
-//	        from it gives a plan that can be executed too (shrinking). It costs at most a minority
-//	        of the nodes their data or their return.
-//	PLAN-3  Encoding is stable byte for byte; Decode refuses what Validate refuses and fields it
-//	        does not know.
-//	PLAN-4  What Draw and DrawSharded return is Fair: a correct cluster survives it.
+//	PLAN-1  Draw is a pure function of the seed. Each part of a plan comes from its own random
+//	        stream, so a change to one part leaves the others unchanged.
+//	PLAN-2  A plan that Validate accepts can be executed, and so can that plan with operations,
+//	        faults or clients removed (shrinking). At most a minority of its nodes lose their data
+//	        or stay down.
+//	PLAN-3  The encoding is stable byte for byte. Decode rejects unknown fields and everything that
+//	        Validate rejects.
+//	PLAN-4  The plans of Draw and DrawSharded are Fair: a correct cluster survives them.
 package plan

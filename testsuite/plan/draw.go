@@ -21,7 +21,7 @@ func (p *Plan) drawParts(parts []part) {
 	}
 }
 
-// The parts beside the size of the cluster.
+// The parts of a plan, other than the size of the cluster and the workloads.
 var (
 	commonParts = []part{
 		{"plan/settings", (*Plan).drawSettings},
@@ -58,8 +58,8 @@ var (
 	}
 )
 
-// Draw returns the plan of a seed: a swarm draw of everything. No two seeds test the same mixture,
-// since a fault that is always on hides what another would find.
+// Draw returns a seed's plan for an unsharded cluster. It uses swarm testing: each seed enables a
+// different mixture of faults, because a fault that is always on hides what another would find.
 func Draw(seed uint64) *Plan {
 	p := &Plan{Version: Version, Seed: seed}
 	s := netsim.NewStream(seed, "plan/size")
@@ -101,7 +101,7 @@ func Between(s *rand.Rand, lo, hi time.Duration) time.Duration {
 	return (lo + time.Duration(u*u*float64(hi-lo))).Round(time.Microsecond)
 }
 
-// ServerSettings are like those of a server, with a log that is compacted early.
+// ServerSettings returns settings like a real server's, except that the log is compacted early.
 func ServerSettings() Settings {
 	return Settings{
 		Heartbeat: 50 * time.Millisecond, ElectionTimeout: 200 * time.Millisecond,
@@ -132,7 +132,7 @@ func (p *Plan) drawSettings(s *rand.Rand) {
 	st.OperationTimeout = Between(s, time.Second, 6*time.Second)
 }
 
-// drawSnapshots draws how often the log is compacted and how snapshots travel.
+// drawSnapshots draws how often the log is compacted and how Raft snapshots are sent.
 func (p *Plan) drawSnapshots(s *rand.Rand) {
 	st := &p.Settings
 	st.CompactBytes = Pick[int64](s, 2<<10, 2<<10, 16<<10, 1<<20, 0)
@@ -140,7 +140,7 @@ func (p *Plan) drawSnapshots(s *rand.Rand) {
 	st.SnapshotWindow = Pick(s, 1, 2, 8)
 }
 
-// drawLeadership draws leases and priorities.
+// drawLeadership draws read leases and leadership priorities.
 func (p *Plan) drawLeadership(s *rand.Rand) {
 	st := &p.Settings
 	st.LeaseReads = s.IntN(2) == 0 && !st.NoCheckQuorum

@@ -32,8 +32,8 @@ func (p *Plan) Clone() *Plan {
 	return &c
 }
 
-// Fair returns an error if the plan asks for more than Draw ever does, so that a correct cluster
-// may fail it. Plans that are made of others must be fair.
+// Fair returns an error if the plan demands more than Draw ever does, so that a correct cluster may
+// fail it. Plans that are derived from other plans must be fair.
 func (p *Plan) Fair() error {
 	for i := range p.Faults {
 		if err := p.fairFault(&p.Faults[i]); err != nil {
@@ -52,7 +52,7 @@ func (p *Plan) Fair() error {
 	}
 	s := &p.Settings
 	if s.ElectionTimeout < 2*s.Heartbeat || s.AttemptTimeout < s.ElectionTimeout {
-		return fmt.Errorf("plan: an election takes two heartbeats at least, and a client's attempt one election")
+		return fmt.Errorf("plan: the election timeout must be at least two heartbeats, and the attempt timeout at least one election timeout")
 	}
 	if p.Restored != nil {
 		if err := p.Restored.Fair(); err != nil {
@@ -75,16 +75,16 @@ func (p *Plan) fairFault(f *Fault) error {
 	return nil
 }
 
-// fairSharding checks what the driver may remove, by itself or on request.
+// fairSharding checks which nodes the placement driver may remove, by itself or on request.
 func (p *Plan) fairSharding() error {
 	h, lost := p.Sharding, p.lost()
 	switch leaving := p.emptied(); {
 	case leaving > 0 && p.Nodes-leaving < p.staying():
 		return fmt.Errorf("plan: %d of %d nodes leave, %d must stay", leaving, p.Nodes, p.staying())
 	case h.ExpectFor < 8*h.ReportEvery:
-		return fmt.Errorf("plan: nodes that the cluster begins with are given up after %v, before they can report", h.ExpectFor)
+		return fmt.Errorf("plan: initial members are given up after %v, before they can report", h.ExpectFor)
 	case lost > 0 && (h.DeadAfter < p.HealAt || h.ExpectFor < 4*p.HealAt):
-		return fmt.Errorf("plan: the driver may give up nodes, beside those that are lost")
+		return fmt.Errorf("plan: the placement driver may give up nodes in addition to those that are lost")
 	}
 	return nil
 }

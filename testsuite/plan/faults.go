@@ -31,8 +31,8 @@ func Kinds() []FaultKind {
 	return slices.Concat(single, swarm, memberChanges, ClientFaults, rare, nodeChanges)
 }
 
-// schedule draws successive faults, the first by the time first at the latest. draw completes each,
-// or refuses it.
+// ScheduleFaults draws successive faults until end, with a mean interval. The first one begins no
+// later than first. draw completes each fault, or returns false to skip it.
 func (p *Plan) ScheduleFaults(s *rand.Rand, mean, first, end time.Duration, draw func(f *Fault) bool) {
 	for at := min(Between(s, 0, mean), first); at < end; at += time.Millisecond + Between(s, 0, 3*mean) {
 		if f := (Fault{At: at}); draw(&f) {
@@ -64,7 +64,7 @@ func (p *Plan) drawFaults(s *rand.Rand) {
 	})
 }
 
-// aim draws the target and the rest.
+// aim draws a fault's target and its remaining fields.
 func (p *Plan) aim(s *rand.Rand, f *Fault) bool {
 	f.Targets = []int{1 + s.IntN(p.Nodes)}
 	return p.complete(s, f)
@@ -134,7 +134,7 @@ func (p *Plan) drawNodeChanges(s *rand.Rand) {
 	})
 }
 
-// drawForgedOrders gives a quarter of the plans with partitions false orders.
+// drawForgedOrders gives a quarter of the sharded plans forged orders.
 func (p *Plan) drawForgedOrders(s *rand.Rand) {
 	if s.IntN(4) != 0 {
 		return
@@ -179,9 +179,10 @@ func (p *Plan) drawRareFaults(s *rand.Rand) {
 // maxEpisodes bounds the partitions of drawRestarts.
 const maxEpisodes = 10
 
-// drawRestarts gives some plans short partitions in which nodes restart or pause within an election
-// timeout, as under a supervisor: what they promised before must still hold. In half of them
-// clients only read meanwhile, so that a node that was cut off may still be elected.
+// drawRestarts gives some plans short network partitions during which nodes restart or pause within
+// an election timeout, as under a supervisor. Their earlier votes and acknowledgements must still
+// hold. In half of these plans clients only read meanwhile, so that a node that was cut off may
+// still be elected.
 func (p *Plan) drawRestarts(s *rand.Rand) {
 	if p.Nodes < 3 || s.IntN(4) != 0 {
 		return

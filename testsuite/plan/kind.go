@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-// FaultKind is a kind of fault. Each is one value that knows how such faults are drawn, checked,
-// carried out, ended, counted and described. One of the lists in faults.go says which plans have
-// it.
+// FaultKind is a kind of fault. Each kind is a single value that defines how such faults are drawn,
+// validated, injected, ended, counted and described. The lists in faults.go determine which plans
+// have it.
 type FaultKind struct{ *kind }
 
 type kind struct {
@@ -125,6 +126,9 @@ func (k FaultKind) Changes() bool { return k.Class == ClassMembers }
 // Counter names the counter of effects.
 func (k FaultKind) Counter() string { return "fault " + k.Name + " took effect" }
 
+// RequiredCounter names the counter that must be positive in a conclusive run with this kind.
+func (k FaultKind) RequiredCounter() string { return cmp.Or(k.Group(), k.Counter()) }
+
 // Group names a counter that several kinds share, because each often has nothing to do: a change
 // that is already made, an empty disk, an idle lane. It is "" for other kinds.
 func (k FaultKind) Group() string {
@@ -145,18 +149,16 @@ func (k FaultKind) Group() string {
 	return ""
 }
 
-// Requirements: each kind must have taken effect, or one of its Group; many runs together show that
-// each of those works. The counters are created, so that a kind without effect is in the evidence.
+// Requirements returns what a conclusive run must show: that each fault kind, or one kind of its
+// Group, took effect. Many runs together show that every kind of a group works. It also creates the
+// counters, so that a kind without effect appears in the evidence.
 func Requirements(faults []Fault, e *verdict.Evidence) []verdict.Requirement {
 	var out []verdict.Requirement
 	for i := range faults {
 		kind := faults[i].Kind
-		name := kind.Counter()
+		name := kind.RequiredCounter()
+		e.Add(kind.Counter(), 0)
 		e.Add(name, 0)
-		if group := kind.Group(); group != "" {
-			name = group
-			e.Add(name, 0)
-		}
 		if !slices.ContainsFunc(out, func(q verdict.Requirement) bool { return q.Counter == name }) {
 			out = append(out, verdict.Requirement{Counter: name, AtLeast: 1, Because: fmt.Sprintf("the plan has faults of kind %s", kind)})
 		}

@@ -4,7 +4,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// Keys are all keys of the operations, in the order of their first use.
+// Keys returns the keys of all operations, in the order of their first use.
 func (p *Plan) Keys() []string {
 	var keys []string
 	known := make(map[string]bool)
@@ -22,8 +22,8 @@ func (p *Plan) Keys() []string {
 	return keys
 }
 
-// Input is what a client requests. Conditions use what it last saw of the key, so that many hold
-// and many fail.
+// Input returns what the client requests. Conditions use what the client last saw of the key, so
+// that many of them hold and many fail.
 func (op *Operation) Input(seen history.Result) history.Input {
 	in := history.Input{Kind: op.Kind, Key: op.Key, Value: op.Value, Stale: op.Stale}
 	switch op.Kind {

@@ -77,14 +77,14 @@ func (a *ActiveFault) request(action kvpb.NodeAction) *kvpb.ManageNodeRequest {
 	return &kvpb.ManageNodeRequest{Node: uint64(a.Target), Action: action}
 }
 
-// leavesEnough: enough nodes remain, whatever else the plan removes.
+// leavesEnough reports whether enough nodes remain, whatever else the plan removes.
 func leavesEnough(p *Plan, _ *Fault) bool { return p.Nodes-p.emptied() > p.staying() }
 
 // emptied is the number of nodes that the plan empties.
 func (p *Plan) emptied() int { return p.count(func(k FaultKind) bool { return k.empties }) }
 
-// staying is the number of nodes that must keep replicas, even if a founder has not been heard from
-// yet.
+// staying returns the number of nodes that must keep replicas, even if an initial member has not
+// reported yet.
 func (p *Plan) staying() int {
 	if p.lost() > 0 {
 		return 4

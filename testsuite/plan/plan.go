@@ -16,11 +16,11 @@ const (
 // Plan is one run.
 type Plan struct {
 	Version int `json:"version"`
-	// Seed is for all random streams of the run: lost messages, latencies, election timeouts.
+	// Seed determines all random streams of the run: message loss, latencies, election timeouts.
 	Seed uint64 `json:"seed"`
 	// Nodes are numbered 1..Nodes.
 	Nodes int `json:"nodes"`
-	// Spares is the number of further nodes, which are no members at first.
+	// Spares is the number of additional nodes, which are not members at first.
 	Spares   int      `json:"spares,omitempty"`
 	Clients  int      `json:"clients"`
 	Settings Settings `json:"settings"`
@@ -31,23 +31,23 @@ type Plan struct {
 	Sharding *Sharding `json:"sharding,omitempty"`
 	// Upgrade is nil if all nodes run the current program.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
-	// Operations are sorted by time.
+	// Operations are the operations on registers, sorted by time.
 	Operations []Operation `json:"operations"`
 	// sections holds the items of the other workloads, by Section.Field.
 	sections map[string]any
 	forwarded
-	// Restored is the plan of a second cluster, which one of the backups is restored into. It runs
-	// after the first one. nil restores none.
+	// Restored is the plan of a second cluster, into which one of the backups is restored. It runs
+	// after the first cluster. If it is nil, nothing is restored.
 	Restored *Plan `json:"restored,omitempty"`
 	// Faults are sorted by time.
 	Faults []Fault `json:"faults"`
 	// HealAt is when all faults end; the cluster must recover then.
 	HealAt time.Duration `json:"heal_at"`
-	// StayDead are nodes that are not restarted at HealAt, a minority.
+	// StayDead are the nodes that are not restarted at HealAt. They must be a minority.
 	StayDead []int `json:"stay_dead,omitempty"`
 }
 
-// Machines is the number of nodes with the spare ones.
+// Machines returns the number of nodes, including the spare nodes.
 func (p *Plan) Machines() int { return p.Nodes + p.Spares }
 
 // Settings configure the nodes.
@@ -72,19 +72,19 @@ type Settings struct {
 	MaxSessions   int           `json:"max_sessions"`
 	// CompactBytes is the size of the log between two compactions; 0 disables them.
 	CompactBytes int64 `json:"compact_bytes,omitempty"`
-	// SnapshotChunkBytes is the size of a snapshot chunk, SnapshotWindow the number of
-	// unacknowledged ones; 0 is the default.
+	// SnapshotChunkBytes is the chunk size of Raft snapshots, and SnapshotWindow is the number of
+	// unacknowledged chunks. 0 selects the default.
 	SnapshotChunkBytes int `json:"snapshot_chunk_bytes,omitempty"`
 	SnapshotWindow     int `json:"snapshot_window,omitempty"`
-	// LeaseReads enables leader leases, which are safe while every clock's rate is within
-	// MaxClockDrift parts per million. It needs check-quorum.
+	// LeaseReads enables read leases, which are safe while every clock's rate is within
+	// MaxClockDrift parts per million. It requires check-quorum.
 	LeaseReads    bool `json:"lease_reads,omitempty"`
 	MaxClockDrift int  `json:"max_clock_drift,omitempty"`
-	// Priorities are the leadership priorities, of node i at i-1; 0 if missing.
+	// Priorities holds the leadership priority of node i at index i-1. Missing entries are 0.
 	Priorities []int `json:"priorities,omitempty"`
-	// AttemptTimeout is the clients' timeout of one request.
+	// AttemptTimeout is the clients' timeout for one request.
 	AttemptTimeout time.Duration `json:"attempt_timeout"`
-	// OperationTimeout is their timeout of one operation.
+	// OperationTimeout is the clients' timeout for one operation, including retries.
 	OperationTimeout time.Duration `json:"operation_timeout"`
 }
 
@@ -92,14 +92,14 @@ type Settings struct {
 type Sharding struct {
 	Partitions int `json:"partitions"`
 	Replicas   int `json:"replicas"`
-	// Weights and Zones have those of node i at i-1; 0 and "" are the defaults.
+	// Weights and Zones hold the weight and zone of node i at index i-1. 0 and "" are the defaults.
 	Weights     []uint32      `json:"weights,omitempty"`
 	Zones       []string      `json:"zones,omitempty"`
 	ReportEvery time.Duration `json:"report_every"`
 	DeadAfter   time.Duration `json:"dead_after"`
 	FlapDamping time.Duration `json:"flap_damping"`
 	MaxMoves    int           `json:"max_moves"`
-	// ExpectFor is how long the cluster waits for founders.
+	// ExpectFor is how long the cluster waits for its initial members.
 	ExpectFor time.Duration `json:"expect_for,omitempty"`
 	// QuiesceAfter is the idle time after which a group quiesces; 0 disables that.
 	QuiesceAfter time.Duration `json:"quiesce_after,omitempty"`
@@ -107,8 +107,9 @@ type Sharding struct {
 	KeyTags bool `json:"key_tags,omitempty"`
 	// ApplyLanes is how many groups of a node may apply entries at the same time; 0 means 1.
 	ApplyLanes int `json:"apply_lanes,omitempty"`
-	// GatherAfter is how long nodes have little to do before few of them lead; 0: never. Busy is
-	// how often a node has much to do until HealAt, 0 to 1.
+	// GatherAfter is how long the nodes must be nearly idle before leadership is gathered on a few
+	// of them. 0 means never. Busy is the probability that a node reports a high load, until
+	// HealAt.
 	GatherAfter time.Duration `json:"gather_after,omitempty"`
 	Busy        float64       `json:"busy,omitempty"`
 }
@@ -176,9 +177,9 @@ type Fault struct {
 	// Targets are numbers of nodes, also of spare ones.
 	Targets []int `json:"targets,omitempty"`
 	Param   int64 `json:"param,omitempty"`
-	// During delays the fault until the cluster is in this state, but not for long.
+	// During delays the fault, for a limited time, until the cluster is in this state.
 	During Trigger `json:"during,omitempty"`
-	// Concerned makes the node that the moment is about the target, such as a candidate, or the
-	// receiver of a snapshot.
+	// Concerned makes the fault target the node that the trigger is about, such as a candidate or
+	// the receiver of a Raft snapshot.
 	Concerned bool `json:"concerned,omitempty"`
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-// DrawSharded returns the plan of a seed for a cluster with partitions: like Draw's, but with
-// changes of nodes (joins, drains, removals, weights, zones) instead of membership changes.
+// DrawSharded returns a seed's plan for a sharded cluster. It is like Draw, but has node changes
+// (joins, drains, removals, weights, zones) instead of membership changes.
 func DrawSharded(seed uint64) *Plan {
 	p := &Plan{Version: Version, Seed: seed, Sharding: &Sharding{}}
 	s := netsim.NewStream(seed, "sharded/size")
@@ -35,7 +35,7 @@ func DrawSharded(seed uint64) *Plan {
 	return p
 }
 
-// tagKeys enables key tags, and gives about half of the keys the same one.
+// tagKeys enables key tags, and gives about half of the keys the same tag.
 func (p *Plan) tagKeys() {
 	p.Sharding.KeyTags = true
 	tagged := make(map[string]string)
@@ -53,8 +53,8 @@ func (p *Plan) tagKeys() {
 	}
 }
 
-// spareDriver keeps the driver from replacing nodes in a plan that loses one permanently: together
-// that is more than the one loss that three replicas survive.
+// spareDriver keeps the placement driver from replacing nodes in a plan that loses a node
+// permanently. Together, that would exceed the single loss that three replicas survive.
 func (p *Plan) spareDriver() {
 	h := p.Sharding
 	h.ExpectFor = 8 * h.ReportEvery
@@ -84,7 +84,8 @@ func (p *Plan) drawSharding(s *rand.Rand) {
 	}
 }
 
-// drawLeaders draws whether few nodes lead, and how often they are too busy for that.
+// drawLeaders draws whether leadership is gathered on a few nodes, and how often they are too busy
+// for that.
 func (p *Plan) drawLeaders(s *rand.Rand) {
 	if h := p.Sharding; s.IntN(3) > 0 {
 		h.GatherAfter = Pick[time.Duration](s, 1, 4, 20) * h.ReportEvery
@@ -92,8 +93,8 @@ func (p *Plan) drawLeaders(s *rand.Rand) {
 	}
 }
 
-// spare is the number of nodes that may be lost permanently without any partition losing its
-// majority, wherever it is placed.
+// spare returns how many nodes may be lost permanently without any partition losing its majority,
+// wherever it is placed.
 func (p *Plan) spare() int {
 	if !p.Sharded() {
 		return (p.Nodes - 1) / 2

@@ -25,12 +25,11 @@ func drawCluster(seed uint64, sharded bool) *Plan {
 	return Draw(seed)
 }
 
-// sound reports whether a plan that was made of others can be executed, and a correct cluster
-// survives it.
+// sound reports whether a derived plan can be executed, and a correct cluster survives it.
 func (p *Plan) sound() bool { return p.Validate() == nil && p.Fair() == nil }
 
-// DrawFocused returns a plan with many faults, mostly of one class. It finds what needs several of
-// a kind in a row.
+// DrawFocused returns a plan with many faults, mostly of one class. It finds bugs that need several
+// similar faults in a row.
 func DrawFocused(seed uint64, sharded bool) *Plan {
 	p := Swarm(seed, sharded)
 	s := netsim.NewStream(seed, "focused")
@@ -57,7 +56,7 @@ func DrawFocused(seed uint64, sharded bool) *Plan {
 	return p.orSwarm(seed, sharded)
 }
 
-// orSwarm returns the plan, sorted, or the swarm's if it is not sound.
+// orSwarm returns the plan with its faults sorted, or the plan of Swarm if it is not sound.
 func (p *Plan) orSwarm(seed uint64, sharded bool) *Plan {
 	p.SortFaults()
 	if sharded {
@@ -79,7 +78,7 @@ func (p *Plan) drawFocus(s *rand.Rand, kinds []FaultKind) {
 	})
 }
 
-// drawRanks gives some plans links that are slow for a time, each in its own way.
+// drawRanks gives some plans periods in which each link has a different delay.
 func (p *Plan) drawRanks(s *rand.Rand) {
 	if p.Nodes < 2 || s.IntN(8) != 0 {
 		return

@@ -7,29 +7,29 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-// Moment is a state of the cluster that a fault waits for. Few of the times that a plan draws would
-// hit one: it lasts for milliseconds.
+// Trigger is a state of the cluster that a fault waits for. These states last for milliseconds, so
+// randomly drawn times rarely hit them.
 type Trigger string
 
-// The moments, in any group.
+// The triggers. Any group can be in these states.
 const (
 	// DuringElection: a replica asks for votes.
 	DuringElection Trigger = "election"
-	// DuringTransfer: a leader hands over its leadership.
+	// DuringTransfer: a leader transfers its leadership.
 	DuringTransfer Trigger = "transfer"
 	// DuringChange: a configuration is joint, or a learner awaits its promotion.
 	DuringChange Trigger = "change"
-	// DuringSnapshot: a follower needs one, or is receiving it.
+	// DuringSnapshot: a follower needs a Raft snapshot, or is receiving one.
 	DuringSnapshot Trigger = "snapshot"
 )
 
-// Moments are all moments.
+// Triggers lists all triggers.
 var Triggers = []Trigger{DuringElection, DuringTransfer, DuringChange, DuringSnapshot}
 
 func (m Trigger) valid() bool { return m == "" || slices.Contains(Triggers, m) }
 
-// drawMoments lets some faults wait for a moment, in every other plan. It depends on each fault
-// alone, so that a plan with more faults has the same moments.
+// drawTriggers gives some faults a trigger, in every other plan. The choice depends only on the
+// fault itself, so adding faults does not change the triggers of the others.
 func (p *Plan) drawTriggers(s *rand.Rand) {
 	if s.IntN(2) == 0 {
 		return

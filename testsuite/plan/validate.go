@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-// Limits of a plan, against absurd files.
+// Limits that reject absurd plan files.
 const (
 	MaxNodes   = 9
 	MaxSpares  = 4
@@ -91,8 +91,8 @@ func (p *Plan) checkRestored() error {
 	}
 }
 
-// lost is the maximum number of nodes that stay down or lose their copy of the data. A fault that
-// targets the leader may hit any node.
+// lost returns the maximum number of nodes that stay down or lose their data. A fault that targets
+// the leader may hit any node.
 func (p *Plan) lost() int {
 	lost := make(map[int]bool)
 	leaders := 0
@@ -153,10 +153,10 @@ func (p *Plan) checkFault(i int) error {
 		return fmt.Errorf("plan: fault %d: its kind is not known", i)
 	}
 	if f.Concerned && f.During == "" {
-		return fmt.Errorf("plan: fault %d hits the node that its moment is about, but waits for none", i)
+		return fmt.Errorf("plan: fault %d sets concerned, but has no trigger in during", i)
 	}
 	if !f.During.valid() {
-		return fmt.Errorf("plan: fault %d waits for %q, known are %v", i, f.During, Triggers)
+		return fmt.Errorf("plan: fault %d waits for %q, but the known triggers are %v", i, f.During, Triggers)
 	}
 	if f.At < 0 || f.For < 0 || i > 0 && f.At < p.Faults[i-1].At {
 		return fmt.Errorf("plan: fault %d is out of order in time", i)
@@ -184,7 +184,7 @@ func (p *Plan) checkFault(i int) error {
 	return nil
 }
 
-// hittable is the number of clients that a kind of fault can hit.
+// hittable returns the number of clients that a fault kind can target.
 func (p *Plan) hittable(kind FaultKind) int {
 	if slices.Contains(ClientFaults, kind) {
 		return p.AllClients()

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Build makes a plan of what the script has up to a time, when all faults end. Plans that are drawn
-// or read have their own length.
+// Build converts the script's actions up to a time into a plan, in which all faults end at that
+// time. Plans that are drawn or read from a file keep their own length.
 func (s *Script) Build(length time.Duration) (*plan.Plan, error) {
 	p, err := s.base()
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Script) Build(length time.Duration) (*plan.Plan, error) {
 	return b.finish()
 }
 
-// Open reports whether the cluster runs as long as one likes.
+// Open reports whether the caller chooses the length of the run.
 func (s *Script) Open() bool { return s.Cluster == Group || s.Cluster == Partitions }
 
 // base is the plan without the actions.
@@ -57,7 +57,7 @@ func (s *Script) base() (*plan.Plan, error) {
 	}
 	switch s.Cluster {
 	case Group, Partitions:
-		return calm(s.Seed, s.Cluster == Partitions), nil
+		return basePlan(s.Seed, s.Cluster == Partitions), nil
 	case Drawn, DrawnPartitions:
 		return plan.Swarm(s.Seed, s.Cluster == DrawnPartitions), nil
 	case Planned:
@@ -118,7 +118,7 @@ func (b *builder) add(a *Action) error {
 		return nil
 	}
 	if a.Do == Trouble {
-		b.trouble(a.Seed, at)
+		b.addRandomFaults(a.Seed, at)
 		return nil
 	}
 	return b.request(a, at)
@@ -144,7 +144,7 @@ func (b *builder) finish() (*plan.Plan, error) {
 	slices.SortStableFunc(p.Faults, func(x, y plan.Fault) int { return cmp.Compare(x.At, y.At) })
 	slices.SortStableFunc(p.Operations, func(x, y plan.Operation) int { return cmp.Compare(x.At, y.At) })
 	if err := p.Validate(); err != nil {
-		return nil, errors.Join(errors.New("this cannot be executed"), err)
+		return nil, errors.Join(errors.New("the script cannot be executed"), err)
 	}
 	return p, nil
 }

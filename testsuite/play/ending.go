@@ -60,7 +60,7 @@ func describeFault(f *plan.Fault, target int) string {
 	case plan.SlowDisk:
 		return fmt.Sprintf("The disk of node %d becomes slow: each write takes %d ms longer.", target, f.Param)
 	case plan.Drain:
-		return fmt.Sprintf("The operator drains node %d: its replicas are to move to other nodes.", target)
+		return fmt.Sprintf("The operator drains node %d: its replicas will move to other nodes.", target)
 	}
 	short := *f
 	short.For = f.For.Round(time.Millisecond)
@@ -98,7 +98,7 @@ func (r *recorder) readHistory(h *history.History) {
 		}
 		rec.Events = append(rec.Events, Event{At: q.At, Kind: "client", Text: fmt.Sprintf("%s asks: %s.", who, q.What)})
 		if q.End >= 0 {
-			rec.Events = append(rec.Events, Event{At: q.End, Kind: "client", Text: fmt.Sprintf("%s asked: %s. The answer: %s.", who, q.What, q.Answer)})
+			rec.Events = append(rec.Events, Event{At: q.End, Kind: "client", Text: fmt.Sprintf("%s asked: %s. The response: %s.", who, q.What, q.Answer)})
 		}
 	}
 }
@@ -113,7 +113,7 @@ func what(in *history.Input) string {
 	case history.Erase:
 		return "delete " + key
 	case history.PutIfAbsent:
-		return "write " + key + " = " + show(in.Value) + " if there is none"
+		return "write " + key + " = " + show(in.Value) + " if the key does not exist"
 	case history.CASValue:
 		return "write " + key + " = " + show(in.Value) + " if it is " + show(in.ExpectValue)
 	}
@@ -123,9 +123,9 @@ func what(in *history.Input) string {
 func answer(op *history.Operation) string {
 	switch op.Outcome {
 	case history.Failed:
-		return "not done, and it will not be"
+		return "failed, without any effect"
 	case history.Unknown:
-		return "none in time, so it may be done or not"
+		return "timed out, so it may or may not have taken effect"
 	}
 	seen, saw := op.Observed()
 	switch {
@@ -143,7 +143,8 @@ func answer(op *history.Operation) string {
 	return "done"
 }
 
-// trim removes what came after a time. A verdict is only left if a promise was broken before.
+// trim removes what came after a time. A verdict is only left if a guarantee was violated before
+// that time.
 func (r *Recording) trim(end int64) {
 	r.Length = min(r.Length, end)
 	r.Processes = until(r.Processes, end, func(s *ProcessState) *int64 { return &s.At }, nil)

@@ -31,9 +31,9 @@ func story() *Script {
 	}}
 }
 
-func recorded(t *testing.T, s *Script, length time.Duration, judge bool) *Recording {
+func recorded(t *testing.T, s *Script, length time.Duration, final bool) *Recording {
 	t.Helper()
-	rec, err := Run(s, length, judge)
+	rec, err := Run(s, length, final)
 	require.NoError(t, err)
 	return rec
 }
@@ -61,7 +61,7 @@ func TestLaterActionsChangeNothingBefore(t *testing.T) {
 }
 
 // Goal: the sentences tell the story. Method: some that must be there, in this order.
-func TestSentencesTellWhatHappens(t *testing.T) {
+func TestSentencesDescribeWhatHappens(t *testing.T) {
 	text := ""
 	for _, e := range recorded(t, story(), 10*time.Second, true).Events {
 		text += fmt.Sprintln(e.Text)
@@ -75,7 +75,7 @@ func TestSentencesTellWhatHappens(t *testing.T) {
 		"leads term 3",
 		"The entry k1 = two is on 2 of 3 disks: it is committed.",
 		"Node 3 is connected to the others again.",
-		"The client asked: read k1. The answer: k1 = two.",
+		"The client asked: read k1. The response: k1 = two.",
 		"All faults end.",
 	} {
 		_, rest, found := strings.Cut(text, want)
@@ -125,7 +125,7 @@ func TestPlansReplay(t *testing.T) {
 }
 
 // PLAY-3: what exceeds the limits or makes no sense is refused, with a reason.
-func TestBadScriptsAreRefused(t *testing.T) {
+func TestBadScriptsAreRejected(t *testing.T) {
 	long := strings.Repeat("x", MaxText+1)
 	for want, s := range map[string]*Script{
 		"cluster \"moon\" is not known":   {Cluster: "moon"},
@@ -165,19 +165,19 @@ func TestInconclusiveVerdictsSayWhatToDo(t *testing.T) {
 	rec := recorded(t, s, 3*time.Second, true)
 	require.Equal(t, "vacuous", rec.Verdict.Outcome)
 	require.Equal(t, []string{
-		"No request of a client was answered: write or read a key first.",
+		"No client request was answered: write or read a key first.",
 		"\"slow-disk\" had no effect yet: let more time pass, or write something meanwhile.",
 	}, rec.Verdict.Reasons)
 }
 
-// Goal: a broken promise is told at its time, also while the cluster goes on. Method: the verdict
-// of a run with a violation, made up.
-func TestBrokenPromisesAreTold(t *testing.T) {
+// Goal: a violation is reported at its time, even while the cluster keeps running. Method: the
+// verdict of a run with a violation, made up.
+func TestViolationsAreReported(t *testing.T) {
 	bad := verdict.Violationf("election-safety", "two-leaders", "nodes 1 and 2 both lead term 4\nmore").On(0, 2)
 	bad.At = 2 * second * 1000
 	v := verdict.Judge(verdict.Case{Violations: []verdict.Violation{*bad}})
 	rec := &Recording{Length: 5 * second}
-	rec.judge(&v, nil, nil)
+	rec.addVerdict(&v, nil, nil)
 	rec.trim(3 * second)
 	require.Equal(t, "violation", rec.Verdict.Outcome)
 	require.Empty(t, rec.Verdict.Reasons)
@@ -190,7 +190,7 @@ func TestBrokenPromisesAreTold(t *testing.T) {
 }
 
 // Goal: a wrong answer is explained by the requests around it. Method: a history with an old read.
-func TestWrongAnswersAreExplained(t *testing.T) {
+func TestWrongResponsesAreExplained(t *testing.T) {
 	r := history.NewRecorder()
 	at := int64(0)
 	for _, op := range []struct {
@@ -210,11 +210,11 @@ func TestWrongAnswersAreExplained(t *testing.T) {
 	require.Len(t, found, 1)
 	v := verdict.Judge(verdict.Case{Violations: []verdict.Violation{found[0].Violation()}})
 	rec := &Recording{}
-	rec.judge(&v, found, h)
+	rec.addVerdict(&v, found, h)
 	bad := rec.Verdict.Violations[0]
-	require.Equal(t, "Client 1 asked at 3.000 s: read k. The answer at 3.001 s: k = old. "+
-		"No order of the requests explains that: it was already replaced, or not yet written.", bad.Message)
-	require.Contains(t, bad.Others, "Client 1 asked at 2.000 s: write k = new. The answer at 2.001 s: done.")
+	require.Equal(t, "Client 1 asked at 3.000 s: read k. The response at 3.001 s: k = old. "+
+		"No order of the requests explains this response: the value was already overwritten, or not yet written.", bad.Message)
+	require.Contains(t, bad.Others, "Client 1 asked at 2.000 s: write k = new. The response at 2.001 s: done.")
 }
 
 // Goal: a node that restarts has lost no election. Method: the leader is killed.

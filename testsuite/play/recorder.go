@@ -172,7 +172,7 @@ func (r *recorder) observe(n int) {
 		if _, known := r.replicas[key]; known && !held[key.group] {
 			delete(r.replicas, key)
 			r.recording.Replicas = append(r.recording.Replicas, ReplicaState{At: micros(r.now), Node: n, Group: g.ID})
-			r.tell("placement", n, g.ID, "Node %d has deleted its replica of %s, which is elsewhere now.", n, r.name(g.ID))
+			r.narrate("placement", n, g.ID, "Node %d has deleted its replica of %s, which is elsewhere now.", n, r.name(g.ID))
 		}
 	}
 }
@@ -195,8 +195,8 @@ func (r *recorder) replica(key replicaKey, core *raft.Raft) {
 	is.At = micros(r.now)
 	r.replicas[key] = is
 	r.recording.Replicas = append(r.recording.Replicas, is)
-	r.tellRole(&was, &is, core)
-	r.tellCommit(&was, &is, core)
+	r.narrateRole(&was, &is, core)
+	r.narrateCommit(&was, &is, core)
 }
 
 func same(a, b *ReplicaState) bool {
@@ -216,9 +216,9 @@ func (r *recorder) sent(now time.Duration, m *netsim.Message) {
 		describeRaft(&out, &rm)
 		r.learn(rm.Group, rm.Entries)
 	} else if node.DescribeRounds(m.Payload) != "" {
-		out.Kind, out.Text = "other", "confirmation of the leader before reads"
+		out.Kind, out.Text = "other", "leadership check before a read"
 	} else {
-		out.Kind, out.Text = "other", "status report, partition table or part of a snapshot"
+		out.Kind, out.Text = "other", "status report, partition table or chunk of a Raft snapshot"
 	}
 	if len(r.recording.Messages) == maxMessages {
 		if r.recording.MessagesEnd == 0 {

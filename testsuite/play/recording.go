@@ -135,12 +135,12 @@ type Verdict struct {
 	Violations []Violation `json:"violations,omitempty"`
 }
 
-// Violation is a broken promise.
+// Violation is a violated guarantee.
 type Violation struct {
 	// At is 0 if the time is not known.
 	At     int64  `json:"at"`
 	Oracle string `json:"oracle"`
-	// Promise is what should hold, Message what was seen.
+	// Promise is the guarantee that should hold, and Message is what was observed.
 	Promise string `json:"promise"`
 	Message string `json:"message"`
 	// Others are requests that contradict a wrong answer.

@@ -11,21 +11,21 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// Run executes a script up to a length and records it. With judge the recording goes on while the
-// cluster recovers from all faults, and the verdict covers that too; otherwise the verdict is only
-// about what happened before. Scripts that are not Open are always judged.
-func Run(s *Script, length time.Duration, judge bool) (*Recording, error) {
+// Run executes a script up to a length and records it. If final is set, the recording continues
+// while the cluster recovers from all faults, and the verdict includes the recovery. Otherwise the
+// verdict covers only what happened before. Scripts that are not Open are always final.
+func Run(s *Script, length time.Duration, final bool) (*Recording, error) {
 	p, err := s.Build(length)
 	if err != nil {
 		return nil, err
 	}
-	return record(p, judge || !s.Open()), nil
+	return record(p, final || !s.Open()), nil
 }
 
 // maxEvents bounds the log of events, which has few for each fault and election.
 const maxEvents = 100_000
 
-func record(p *plan.Plan, judge bool) *Recording {
+func record(p *plan.Plan, final bool) *Recording {
 	if p.Restored != nil { // the page shows one cluster
 		p = p.Clone()
 		p.Restored = nil
@@ -48,8 +48,11 @@ func record(p *plan.Plan, judge bool) *Recording {
 	if result.Linear != nil {
 		findings = result.Linear.Findings
 	}
-	rec.judge(&result.Verdict, findings, result.History)
-	if !judge {
+	rec.addVerdict(&result.Verdict, findings, result.History)
+	if len(result.Verdict.Violations) == 0 {
+		rec.Verdict.Reasons = advise(result)
+	}
+	if !final {
 		rec.trim(rec.Healed)
 	}
 	rec.order()

@@ -85,14 +85,15 @@ const (
 	Write  Do = "write"
 	Read   Do = "read"
 	Delete Do = "delete"
-	// Trouble draws faults and requests from Seed, for the next troubleFor.
+	// Trouble draws faults and requests from Seed, for the next randomFaultsPeriod.
 	Trouble Do = "trouble"
 )
 
 // slowBy is in milliseconds.
 const slowBy = 250
 
-// begin has the fault that an action begins, end the action that an action ends.
+// begin maps an action to the fault that it begins, and end maps an action to the action that it
+// undoes.
 var (
 	begin = map[Do]plan.Fault{
 		Cut:   {Kind: plan.Isolate, Param: 1},

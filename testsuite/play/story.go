@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// tell adds a sentence about what happens now.
-func (r *recorder) tell(kind string, node int, group uint64, format string, args ...any) {
+// narrate adds a sentence about the current event.
+func (r *recorder) narrate(kind string, node int, group uint64, format string, args ...any) {
 	r.recording.Events = append(r.recording.Events, Event{micros(r.now), fmt.Sprintf(format, args...), kind, node, group})
 }
 
@@ -31,8 +31,8 @@ func (r *recorder) name(group uint64) string {
 	return "the " + metadata + " group"
 }
 
-// tellRole says how a replica's role has changed.
-func (r *recorder) tellRole(was, is *ReplicaState, core *raft.Raft) {
+// narrateRole describes how a replica's role has changed.
+func (r *recorder) narrateRole(was, is *ReplicaState, core *raft.Raft) {
 	if was.Role == is.Role && was.Term == is.Term {
 		return
 	}
@@ -41,17 +41,17 @@ func (r *recorder) tellRole(was, is *ReplicaState, core *raft.Raft) {
 	why := fmt.Sprintf("Node %d heard no leader%s for %d ms", n, of, (r.now-r.heard[key])/time.Millisecond)
 	switch is.Role {
 	case raft.PreCandidate.String():
-		r.tell("election", n, is.Group, "%s, and asks the others whether they would vote for it.", why)
+		r.narrate("election", n, is.Group, "%s, and asks the others whether they would vote for it.", why)
 	case raft.Candidate.String():
 		switch {
 		case r.asked[key]:
-			why = fmt.Sprintf("Node %d is to take over from the leader%s", n, of)
+			why = fmt.Sprintf("Node %d was asked to take over from the leader%s", n, of)
 		case was.Role == raft.PreCandidate.String():
 			why = fmt.Sprintf("Node %d can win an election%s", n, of)
 		}
-		r.tell("election", n, is.Group, "%s, and asks the others for their votes to lead term %d.", why, is.Term)
+		r.narrate("election", n, is.Group, "%s, and asks the others for their votes to lead term %d.", why, is.Term)
 	case raft.Leader.String():
-		r.tell("leader", n, is.Group, "Node %d leads term %d%s: a majority of the %d members voted for it.", n, is.Term, of, len(core.Voters()))
+		r.narrate("leader", n, is.Group, "Node %d leads term %d%s: a majority of the %d members voted for it.", n, is.Term, of, len(core.Voters()))
 	}
 	delete(r.asked, key)
 	if was.Role == raft.Leader.String() {
@@ -63,12 +63,12 @@ func (r *recorder) tellRole(was, is *ReplicaState, core *raft.Raft) {
 		if of != "" {
 			of = " " + r.name(is.Group)
 		}
-		r.tell("leader", n, is.Group, "Node %d no longer leads%s: %s.", n, of, why)
+		r.narrate("leader", n, is.Group, "Node %d no longer leads%s: %s.", n, of, why)
 	}
 }
 
-// tellCommit says which writes of clients a leader has committed.
-func (r *recorder) tellCommit(was, is *ReplicaState, core *raft.Raft) {
+// narrateCommit describes the client writes that a leader has committed.
+func (r *recorder) narrateCommit(was, is *ReplicaState, core *raft.Raft) {
 	if is.Role != raft.Leader.String() || was.Role != is.Role {
 		return
 	}
@@ -76,7 +76,7 @@ func (r *recorder) tellCommit(was, is *ReplicaState, core *raft.Raft) {
 		term, _ := core.TermAt(index)
 		if e := r.entries[entryKey{raft.GroupID(is.Group), index, term}]; e.Client {
 			have, all := acknowledged(core, index)
-			r.tell("write", is.Node, is.Group, "The entry %s is on %d of %d disks: it is committed.", e.Text, have, all)
+			r.narrate("write", is.Node, is.Group, "The entry %s is on %d of %d disks: it is committed.", e.Text, have, all)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func acknowledged(leader *raft.Raft, index uint64) (have, all int) {
 	return have, len(voters)
 }
 
-// placed says how a new table of partitions differs from the last one.
+// placed describes how a new partition table differs from the previous one.
 func (r *recorder) placed(t *placement.State) {
 	if t == nil || r.table != nil && t.Version <= r.table.Version {
 		return
@@ -102,16 +102,16 @@ func (r *recorder) placed(t *placement.State) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		if last == nil || last.Partition(p.Group) == nil {
-			r.tell("placement", 0, p.Group, "The table of partitions puts %s on the nodes %s.", r.name(p.Group), list(p.Replicas))
+			r.narrate("placement", 0, p.Group, "The partition table places %s on nodes %s.", r.name(p.Group), list(p.Replicas))
 			continue
 		}
 		was := last.Partition(p.Group).Replicas
 		added, removed := without(p.Replicas, was), without(was, p.Replicas)
 		switch {
 		case len(added) == 1 && len(removed) == 1:
-			r.tell("placement", int(added[0]), p.Group, "The replica of %s on node %d is to move to node %d.", r.name(p.Group), removed[0], added[0])
+			r.narrate("placement", int(added[0]), p.Group, "The replica of %s on node %d will move to node %d.", r.name(p.Group), removed[0], added[0])
 		case len(added)+len(removed) > 0:
-			r.tell("placement", 0, p.Group, "The replicas of %s are to move to the nodes %s.", r.name(p.Group), list(p.Replicas))
+			r.narrate("placement", 0, p.Group, "The replicas of %s will move to nodes %s.", r.name(p.Group), list(p.Replicas))
 		}
 	}
 }

@@ -2,6 +2,7 @@ package play
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -10,10 +11,12 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// judge adds the verdict. findings are the violations that are in the history.
-func (r *Recording) judge(v *verdict.Verdict, findings []linear.Finding, h *history.History) {
+// addVerdict adds the outcome and the violations. findings are the violations of linearizability.
+func (r *Recording) addVerdict(v *verdict.Verdict, findings []linear.Finding, h *history.History) {
 	r.Verdict = Verdict{Outcome: string(v.Outcome), Meaning: meanings[v.Outcome]}
 	for _, bad := range v.Violations {
 		first, _, _ := strings.Cut(bad.Message, "\n")
@@ -33,15 +36,31 @@ func (r *Recording) judge(v *verdict.Verdict, findings []linear.Finding, h *hist
 			})
 		}
 	}
-	if len(v.Violations) > 0 {
-		return // the rest does not matter
-	}
-	for _, reason := range v.Reasons {
-		r.Verdict.Reasons = append(r.Verdict.Reasons, advise(reason))
-	}
 }
 
-// explain says which answer is wrong, and which requests contradict it.
+// advise explains why a run without violations did not pass, and what the user can do about it.
+func advise(result *run.Result) (reasons []string) {
+	v, faults := &result.Verdict, result.Plan.Faults
+	for _, check := range result.Undecided {
+		reasons = append(reasons, "A check reached its limit: "+check)
+	}
+	if v.Evidence.Count(verdict.CounterAcknowledged) == 0 {
+		reasons = append(reasons, "No client request was answered: write or read a key first.")
+	}
+	for _, q := range result.Requirements {
+		if v.Evidence.Count(q.Counter) >= max(q.AtLeast, 1) {
+			continue
+		}
+		text := fmt.Sprintf("The counter %q is too low, although %s.", q.Counter, q.Because)
+		if i := slices.IndexFunc(faults, func(f plan.Fault) bool { return f.Kind.RequiredCounter() == q.Counter }); i >= 0 {
+			text = fmt.Sprintf("%q had no effect yet: let more time pass, or write something meanwhile.", faults[i].Kind.Name)
+		}
+		reasons = append(reasons, text)
+	}
+	return reasons
+}
+
+// explain describes the wrong response, and the requests that contradict it.
 func (v *Violation) explain(f *linear.Finding, h *history.History) {
 	const most = 6
 	others := f.Contradiction
@@ -58,7 +77,7 @@ func (v *Violation) explain(f *linear.Finding, h *history.History) {
 		if op.Outcome == 0 {
 			return text, true
 		}
-		return text + fmt.Sprintf(" The answer at %.3f s: %s.", float64(op.ReturnTime)/1e9, answer(op)), true
+		return text + fmt.Sprintf(" The response at %.3f s: %s.", float64(op.ReturnTime)/1e9, answer(op)), true
 	}
 	if text, ok := about(f.Operation); ok {
 		v.Message = text + " " + wrong(f.Aspect)
@@ -70,26 +89,15 @@ func (v *Violation) explain(f *linear.Finding, h *history.History) {
 	}
 }
 
-// wrong says what is wrong about an answer.
+// wrong describes what is wrong with a response.
 func wrong(aspect string) string {
 	switch aspect {
 	case linear.AspectNeverWritten:
-		return "Nobody ever wrote that."
+		return "No client ever wrote that value."
 	case linear.AspectFailedWrite:
-		return "Only requests that failed wrote that."
+		return "Only failed requests wrote that value."
 	case linear.AspectFuture:
-		return "That was written only later."
+		return "That value was not written until later."
 	}
-	return "No order of the requests explains that: it was already replaced, or not yet written."
-}
-
-// advise says what to do about a reason of an inconclusive verdict.
-func advise(reason string) string {
-	if strings.HasPrefix(reason, verdict.CounterAcknowledged+" ") {
-		return "No request of a client was answered: write or read a key first."
-	}
-	if _, kind, ok := strings.Cut(reason, "the plan has faults of kind "); ok {
-		return fmt.Sprintf("%q had no effect yet: let more time pass, or write something meanwhile.", kind)
-	}
-	return reason
+	return "No order of the requests explains this response: the value was already overwritten, or not yet written."
 }

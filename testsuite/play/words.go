@@ -34,7 +34,7 @@ const metadata = "metadata"
 // sessions are the commands that only concern sessions and the like.
 var sessions = map[machine.CommandKind]string{
 	machine.CmdOpenSession: "new client session", machine.CmdCloseSession: "end of a client session",
-	machine.CmdKeepAlive: "client session goes on", machine.CmdRaiseLevel: "feature level",
+	machine.CmdKeepAlive: "client session keep-alive", machine.CmdRaiseLevel: "feature level",
 }
 
 // describeEntry says what an entry contains, and whether a client wrote it.
@@ -52,7 +52,7 @@ func describeEntry(group raft.GroupID, e *raft.Entry) (text string, client bool)
 	case c.Kind != machine.CmdApply:
 		return sessions[c.Kind], false
 	case group == placement.MetaGroup:
-		return "table of partitions", false
+		return "partition table", false
 	}
 	var ops []string
 	for i := range c.Ops {
@@ -110,9 +110,9 @@ func describeRaft(out *Message, m *raft.Message) {
 	case raft.MsgTimeoutNow:
 		set(kindVote, false, "Take over: ask for votes now")
 	case raft.MsgReadIndex:
-		set(kindRequest, false, "How far must I be to answer a read?")
+		set(kindRequest, false, "Which entry must I apply before I serve a read?")
 	case raft.MsgReadIndexResp:
-		set(kindRequest, true, "You must have entry %d to answer the read", m.LogIndex)
+		set(kindRequest, true, "Apply entry %d before you serve the read", m.LogIndex)
 	case raft.MsgRemoved:
 		set(kindOther, true, "You are no longer a member")
 	}
@@ -141,7 +141,7 @@ func span(first, last uint64) string {
 
 // requests describe the requests that carry no key.
 var requests = map[kvpb.RequestKind]string{
-	kvpb.RequestKind_OPEN_SESSION: "Open a session", kvpb.RequestKind_CLOSE_SESSION: "Close my session", kvpb.RequestKind_KEEP_ALIVE: "Keep my session",
+	kvpb.RequestKind_OPEN_SESSION: "Open a session", kvpb.RequestKind_CLOSE_SESSION: "Close my session", kvpb.RequestKind_KEEP_ALIVE: "Keep my session alive",
 	kvpb.RequestKind_SCAN: "List keys", kvpb.RequestKind_TABLE: "Which node leads which partition?",
 }
 
@@ -150,9 +150,9 @@ func describeRequest(out *Message, payload []byte) {
 	out.Kind, out.Answer = kindRequest, out.To < 0
 	if out.Answer {
 		var b kvpb.ResponseBatch
-		out.Text = "Answer"
+		out.Text = "Response"
 		if b.UnmarshalVT(payload) == nil && len(b.Responses) > 0 && b.Responses[0].Code != kvpb.Code_OK {
-			out.Text = "Refused: " + strings.ToLower(strings.ReplaceAll(b.Responses[0].Code.String(), "_", " "))
+			out.Text = "Rejected: " + strings.ToLower(strings.ReplaceAll(b.Responses[0].Code.String(), "_", " "))
 		}
 		return
 	}
@@ -177,7 +177,7 @@ func describeRequest(out *Message, payload []byte) {
 var meanings = map[verdict.Outcome]string{
 	verdict.Pass:     "Every promise was kept: no answer was wrong, nothing was lost, and the cluster recovered after all faults had ended.",
 	verdict.Violated: "A promise was broken: the cluster answered, decided or stored something wrong.",
-	verdict.Stalled:  "No answer was wrong, but the cluster did not recover in time after all faults had ended.",
+	verdict.Stalled:  "No response was wrong, but the cluster did not recover in time after all faults had ended.",
 	verdict.Unknown:  "Nothing wrong was found, but a check reached its limit, so it is not proven.",
 	verdict.Vacuous:  "Nothing wrong was found, but that proves little: something that was to be tested did not happen.",
 }

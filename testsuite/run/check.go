@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// check checks the history and makes the verdict.
+// check checks the history and the workloads' results, and computes the verdict.
 func (r *runner) check(bounds linear.Options) *Result {
 	h := r.clients.Recorder.History(history.Header{Source: "simulation", Clock: "virtual", Seed: r.plan.Seed})
 	res := &Result{
@@ -31,7 +31,7 @@ func (r *runner) check(bounds linear.Options) *Result {
 			c.Undecided = append(c.Undecided, fmt.Sprintf("key %q: %s", u.Key, u.Reason))
 		}
 	}
-	res.Transactions = r.judgeTransactions(h, &c)
+	res.Transactions = r.checkTransactions(h, &c)
 	if v := scattered(h); v != nil {
 		c.Violations = append(c.Violations, *v)
 	}
@@ -46,19 +46,19 @@ func (r *runner) check(bounds linear.Options) *Result {
 	r.collect(h)
 	c.Requirements = r.requirements() // which makes counters
 	c.Evidence = r.evidence
-	res.Verdict = verdict.Judge(c)
+	res.Verdict, res.Undecided, res.Requirements = verdict.Judge(c), c.Undecided, c.Requirements
 	return res
 }
 
-// judgeTransactions checks the transactions. They have keys of their own, so the other operations
-// tell nothing about them.
-func (r *runner) judgeTransactions(h *history.History, c *verdict.Case) *txn.Result {
+// checkTransactions checks the transactions. They have their own keys, so they are checked without
+// the other operations.
+func (r *runner) checkTransactions(h *history.History, c *verdict.Case) *txn.Result {
 	if len(h.Transactions) == 0 {
 		return nil
 	}
 	res := txn.Check(&history.History{Header: h.Header, Transactions: h.Transactions}, txn.Options{})
-	judged := res.Case()
-	c.Violations, c.Undecided = append(c.Violations, judged.Violations...), append(c.Undecided, judged.Undecided...)
+	checked := res.Case()
+	c.Violations, c.Undecided = append(c.Violations, checked.Violations...), append(c.Undecided, checked.Undecided...)
 	r.evidence.Add("transactions acknowledged", int64(res.Acknowledged))
 	r.evidence.Add("transactions failed", int64(res.Failed))
 	r.evidence.Add("transactions unknown", int64(res.Unknown))
@@ -104,7 +104,8 @@ const (
 // audits is the name of the counter of durability audits.
 const audits = "durability audits"
 
-// requirements: each kind of fault that the plan has must have taken effect (RUN-3).
+// requirements returns what the evidence must show: above all, that each fault kind of the plan
+// took effect (RUN-3).
 func (r *runner) requirements() []verdict.Requirement {
 	var out []verdict.Requirement
 	if r.oracle.AuditDue() {
@@ -114,7 +115,7 @@ func (r *runner) requirements() []verdict.Requirement {
 	return append(out, plan.Requirements(r.plan.Faults, &r.evidence)...)
 }
 
-// scattered finds a key that two partitions served, which never may happen.
+// scattered finds a key that was served by two partitions, which must never happen.
 func scattered(h *history.History) *verdict.Violation {
 	served := map[string]uint64{}
 	for i := range h.Operations {

@@ -134,7 +134,7 @@ func (r *Result) writeTrace(w io.Writer, log *events.Log) error {
 		Restores: func() { fmt.Fprintln(w, "--- a new cluster, restored from a backup") },
 	})
 	if again.TraceHash != r.TraceHash {
-		return fmt.Errorf("the second execution took another course (trace hash %016x, first %016x): "+
+		return fmt.Errorf("the second execution diverged (trace hash %016x, first %016x): "+
 			"the simulation is not deterministic, please report this", again.TraceHash, r.TraceHash)
 	}
 	return nil

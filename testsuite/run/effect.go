@@ -57,8 +57,8 @@ func (n *nemesis) meanwhile() {
 	}
 }
 
-// tellEffects records the first effect of each fault.
-func (n *nemesis) tellEffects() {
+// recordFirstEffects records the first effect of each fault.
+func (n *nemesis) recordFirstEffects() {
 	for _, a := range n.active {
 		if !n.observer.effective[a] && effectsOf(a) > 0 {
 			n.observer.tookEffect(a)

@@ -32,7 +32,7 @@ func (r *runner) maintain() {
 const handOverTries = 8
 
 // handOver has a group transfer its leadership, which must succeed without an election timeout: in
-// the next term. It reports whether the run goes on.
+// the next term. It reports whether the run continues.
 func (r *runner) handOver(group raft.GroupID) bool {
 	timeout := r.plan.Settings.ElectionTimeout
 	for limit := r.world.Now().Add(recoveryBound(r.plan)); ; {
@@ -50,7 +50,7 @@ func (r *runner) handOver(group raft.GroupID) bool {
 		}
 	}
 	r.violate(verdict.Violationf(verdict.OracleLiveness, "no-handover",
-		"group %d did not hand over its leadership in %d tries, though nothing disturbs it", group, handOverTries))
+		"group %d did not hand over its leadership in %d tries, although there are no faults", group, handOverTries))
 	return false
 }
 
@@ -93,7 +93,7 @@ func (r *runner) tryHandOver(group raft.GroupID) (done, goesOn bool) {
 	return false, true
 }
 
-// pass lets time pass, and reports whether the run goes on.
+// pass lets time pass, and reports whether the run continues.
 func (r *runner) pass(d time.Duration) bool { return r.world.RunUntil(r.world.Now().Add(d)) }
 
 // restart restarts a node, which must reach what is committed, and leave every group with a leader.

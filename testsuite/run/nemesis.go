@@ -61,8 +61,7 @@ func (n *nemesis) schedule() {
 	}
 }
 
-// begin begins a fault and schedules its end. It hits the node concerned by its moment, unless that
-// is 0.
+// begin begins a fault and schedules its end. If concerned is not 0, the fault targets that node.
 func (n *nemesis) begin(f *plan.Fault, concerned int) {
 	if n.healed {
 		return
@@ -183,7 +182,7 @@ func (n *nemesis) heal() {
 }
 
 // reviveLate restarts nodes that learn only after healing that their disk failed
-// (plan.Quirks.LateDone). Nodes that stop without a reason are the oracle's matter.
+// (plan.Quirks.LateDone). Nodes that stop without a reason are reported by the oracle.
 func (n *nemesis) reviveLate() {
 	for number := 1; number <= n.plan.Machines(); number++ {
 		if m := n.cluster.Member(number); m != nil && m.Failed() != nil && n.failing[number] {
@@ -228,7 +227,7 @@ func (n *nemesis) OpenSessions(a *plan.ActiveFault, count int) {
 // Stray implements plan.Nemesis.
 func (n *nemesis) Stray(client int) { n.clients.Stray(client) }
 
-// strayed is called for each answer to a stray client, with what is wrong about it, if anything.
+// strayed is called for each response to a stray request. wrong is "" if the response is correct.
 func (n *nemesis) strayed(client int, wrong string) {
 	if wrong != "" && (n.mute == nil || !n.mute(OracleRouting)) {
 		n.violate(verdict.Violationf(OracleRouting, "stray-request", "client %d %s", client, wrong))
@@ -250,8 +249,8 @@ func (n *nemesis) flooded(f *plan.Fault) uint64 {
 	return 1 + uint64(f.At/time.Microsecond)%uint64(n.plan.Sharding.Partitions)
 }
 
-// opened is called for each session that a node opened for a client's crowd. It is an effect if the
-// table is full, because then sessions are evicted.
+// opened is called for each session that a node opened during a flood. It counts as an effect if
+// the session table is full, because sessions are then evicted.
 func (n *nemesis) opened(client, number int) {
 	for _, a := range n.active {
 		if a.Kind != plan.FloodSessions || int(a.Param) != client {

@@ -14,8 +14,10 @@ type nodeRequests struct {
 	attempt  int
 }
 
-// patience is the operator's timeout.
-func (n *nemesis) patience() time.Duration { return 100*time.Millisecond + n.plan.Sharding.ReportEvery }
+// requestTimeout returns the operator's timeout for one request.
+func (n *nemesis) requestTimeout() time.Duration {
+	return 100*time.Millisecond + n.plan.Sharding.ReportEvery
+}
 
 // Manage implements plan.Nemesis.
 func (n *nemesis) Manage(a *plan.ActiveFault, requests ...*kvpb.ManageNodeRequest) {
@@ -46,7 +48,7 @@ func (n *nemesis) ask(a *plan.ActiveFault, t *nodeRequests) {
 			}
 		})
 	}
-	n.world.After(n.patience(), func() {
+	n.world.After(n.requestTimeout(), func() {
 		if attempt == t.attempt {
 			n.ask(a, t)
 		}
@@ -78,5 +80,5 @@ func (n *nemesis) awaitJoin(a *plan.ActiveFault) {
 		a.Seen++
 		return
 	}
-	n.world.After(n.patience(), func() { n.awaitJoin(a) })
+	n.world.After(n.requestTimeout(), func() { n.awaitJoin(a) })
 }

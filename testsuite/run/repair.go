@@ -14,9 +14,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// unrepaired returns a running node that should be useful after healing, but is not: one that lost
-// its data needs a new replica, a learner that awaits its promotion must become a voter, a watch
-// must see the last changes. It is empty if there is none. Nodes with a hung disk are exempt.
+// unrepaired describes something that should have been repaired after healing, or returns "". A
+// node that lost its data needs a new replica, a learner that awaits promotion must become a voter,
+// and a watch must see the last changes. Plans with a hung disk are exempt.
 func (r *runner) unrepaired() string {
 	if slices.ContainsFunc(r.plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.HangDisk }) {
 		return ""
@@ -31,7 +31,7 @@ func (r *runner) unrepaired() string {
 	core := r.cluster.Member(leader).Replica(node.TheGroup).Raft()
 	config := core.CommittedConfiguration()
 	if config.Joint() {
-		return fmt.Sprintf("the joint configuration %v is not left", config)
+		return fmt.Sprintf("the joint configuration %v was not left", config)
 	}
 	for number := 1; number <= r.cluster.Size(); number++ {
 		m := r.cluster.Alive(number)
@@ -56,20 +56,20 @@ func (r *runner) unrepaired() string {
 	return cmp.Or(r.behindLevel(&config), r.behind(), r.clients.Lagging())
 }
 
-// unfinished returns a partition in which something is left of a transaction.
+// unfinished describes a partition that still has state of a transaction, or returns "".
 func (r *runner) unfinished() string {
 	for _, group := range r.cluster.Groups() {
 		if leader := r.cluster.LeaderOf(group); leader != 0 {
 			if left := r.cluster.Member(leader).Replica(group).Txns(); left.Any() {
-				return fmt.Sprintf("group %d still has %d promises and %d decisions of transactions", group, left.Prepared, left.Decisions)
+				return fmt.Sprintf("group %d still has %d prepared transactions and %d commit decisions", group, left.Prepared, left.Decisions)
 			}
 		}
 	}
 	return ""
 }
 
-// asks reports whether a replica asks a running member for its vote. If all that it knows were
-// replaced, nobody can tell it that it was, too.
+// asks reports whether a replica asks a running member for its vote. If all the members that it
+// knows were replaced, none of them can notify it of its own removal.
 func (r *runner) asks(core *raft.Raft, config *confchange.Config) bool {
 	return (core.Role() == raft.Candidate || core.Role() == raft.PreCandidate) &&
 		slices.ContainsFunc(core.Voters(), func(id raft.ReplicaID) bool {
@@ -78,8 +78,8 @@ func (r *runner) asks(core *raft.Raft, config *confchange.Config) bool {
 		})
 }
 
-// behind returns a running member that has not reached what its leader had committed when the
-// clients had ended. Sessions are still kept alive, so there are later entries.
+// behind describes a running member that has not applied what its leader had committed when the
+// clients finished. There are later entries, because sessions are still kept alive.
 func (r *runner) behind() string {
 	for _, group := range r.cluster.Groups() {
 		leader := r.cluster.LeaderOf(group)
@@ -97,7 +97,7 @@ func (r *runner) behind() string {
 			}
 			rep := m.Replica(group)
 			if rep == nil || rep.ID() != raft.ReplicaID(member.ID) {
-				continue // unplaced tells
+				continue // unplaced reports that
 			}
 			if applied, _ := rep.Applied(); applied < r.committed[group] {
 				return fmt.Sprintf("node %d has applied entry %d of group %d, but entry %d was committed long ago", m.Number, applied, group, r.committed[group])
@@ -107,9 +107,9 @@ func (r *runner) behind() string {
 	return ""
 }
 
-// repairPatience times recoveryBound is the limit for repairs that make progress: a long log may be
-// copied entry by entry.
-const repairPatience = 20
+// maxRepairBounds is the time limit for repairs that make progress, as a multiple of recoveryBound.
+// A long log may be copied entry by entry.
+const maxRepairBounds = 20
 
 // repairing watches the progress of repairs.
 type repairing struct {
@@ -117,8 +117,8 @@ type repairing struct {
 	since    time.Duration
 }
 
-// goesOn reports whether a repair is unfinished and made progress lately.
-func (p *repairing) goesOn(r *runner) bool {
+// inProgress reports whether a repair is unfinished and has made progress recently.
+func (p *repairing) inProgress(r *runner) bool {
 	if r.unrepaired() == "" {
 		return false
 	}
@@ -135,7 +135,7 @@ func (p *repairing) goesOn(r *runner) bool {
 		p.progress, p.since = progress, now
 	}
 	bound := recoveryBound(r.plan) + placementBound(r.plan)
-	return now-p.since < bound && now < r.plan.HealAt+repairPatience*bound
+	return now-p.since < bound && now < r.plan.HealAt+maxRepairBounds*bound
 }
 
 // placementBound is how long the plan's driver may wait for a silent node, or one that was dead
@@ -246,7 +246,7 @@ func (r *runner) misplaced(t *placement.State, p *placement.Partition) string {
 	return ""
 }
 
-// known counts the members that the table knows. A founder that was never heard from may stay.
+// known counts the members that are in the table. An initial member that never reported may remain.
 func known(t *placement.State, c confchange.Config) (n int) {
 	for _, m := range c.Members {
 		if t.Node(m.Node()) != nil {

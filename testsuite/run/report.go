@@ -42,10 +42,10 @@ func (r *Result) WriteReport(w io.Writer, dir string, log *events.Log, pictures 
 	}
 	d.Replay = []report.Replay{
 		{Command: "holdfast sim replay " + dir, Shows: "Repeats this run, with the same events."},
-		{Command: "holdfast sim replay " + dir + " --trace", Shows: "The same, and prints every event."},
+		{Command: "holdfast sim replay " + dir + " --trace", Shows: "Repeats the run and prints every event."},
 	}
 	if command := r.seedCommand(); command != "" {
-		d.Replay = append(d.Replay, report.Replay{Command: command, Shows: "The same from the source tree. Another version of the code may draw another plan."})
+		d.Replay = append(d.Replay, report.Replay{Command: command, Shows: "Repeats the run from the source tree. A different version of the code may draw a different plan."})
 	}
 	return report.Write(w, d)
 }
@@ -65,7 +65,8 @@ func ReportGroups(p *plan.Plan) (out []report.Group) {
 	return out
 }
 
-// seedCommand is the command that draws the plan from its seed, "" if the plan was changed.
+// seedCommand returns the command that draws the plan from its seed, or "" if the plan was edited.
+// `sim run` has a flag for each plan.Ensurer, with the workload's name.
 func (r *Result) seedCommand() string {
 	flags := ""
 	if r.Plan.Sharded() {
@@ -95,7 +96,7 @@ func sameText(a, b *plan.Plan) bool {
 func (r *Result) writeReplay(w io.Writer, dir string) error {
 	text := fmt.Sprintf("Repeat this run:\n\n    holdfast sim replay %s\n", dir)
 	if command := r.seedCommand(); command != "" {
-		text += fmt.Sprintf("\nThe same from the source tree, without these files:\n\n    %s\n", command)
+		text += fmt.Sprintf("\nOr repeat it from the source tree, without these files:\n\n    %s\n", command)
 	}
 	_, err := io.WriteString(w, text)
 	return err

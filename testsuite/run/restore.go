@@ -6,8 +6,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// executeBoth executes a plan and then, if all went well, that of the cluster which one of the
-// backups is restored into. The second one begins at time 0 again.
+// executeBoth executes a plan and then, if the run was sound, the plan of the cluster that a backup
+// is restored into. The second run starts at time 0 again.
 func executeBoth(p *plan.Plan, o Options) *Result {
 	first := execute(p, o, sabotage{}, nil)
 	if p.Restored == nil || first.exported == nil || !sound(&first.Verdict) {
@@ -24,7 +24,7 @@ func executeBoth(p *plan.Plan, o Options) *Result {
 
 func sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
 
-// then returns the result of both runs. The history and the events are those of the second one.
+// then combines the results of both runs. The history and the events come from the second run.
 func (r *Result) then(again *Result) *Result {
 	again.Restored = again.Plan
 	again.Plan = r.Plan
@@ -34,6 +34,7 @@ func (r *Result) then(again *Result) *Result {
 	v := &again.Verdict
 	if sound(v) { // the second run may be inconclusive: the first one has the faults of the seed
 		v.Outcome, v.Reasons = r.Verdict.Outcome, r.Verdict.Reasons
+		again.Undecided, again.Requirements = r.Undecided, r.Requirements
 	}
 	v.Evidence.Merge(&r.Verdict.Evidence)
 	v.Evidence.Add("backups restored", 1)

@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
-// Options change what is recorded of a run, never its course.
+// Options change what is recorded of a run, but never its execution.
 type Options struct {
 	// Sink receives the trace; nil for none.
 	Sink func(netsim.Event)
@@ -50,8 +50,8 @@ type Options struct {
 // Result is a finished run.
 type Result struct {
 	Plan *plan.Plan
-	// Restored is the plan of the cluster that a backup was restored into, nil if there was none.
-	// History and Linear are of that cluster then.
+	// Restored is the plan of the cluster that a backup was restored into, or nil. If it is set,
+	// History and Linear belong to that cluster.
 	Restored *plan.Plan
 	Verdict  verdict.Verdict
 	History  *history.History
@@ -62,6 +62,11 @@ type Result struct {
 	// Virtual is how long the run was in virtual time.
 	Virtual time.Duration
 	Events  uint64
+	// Undecided are the checks that reached their bounds, and Requirements are what the evidence
+	// must
+	// show for the run to be conclusive.
+	Undecided    []string
+	Requirements []verdict.Requirement
 	// exported is the input of the second cluster, or nil.
 	exported any
 }
@@ -130,7 +135,7 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 	r.nemesis = newNemesis(r)
 	r.nemesis.inert = s.kinds
 	if r.observer != nil {
-		r.world.AfterEvent = r.nemesis.tellEffects
+		r.world.AfterEvent = r.nemesis.recordFirstEffects
 	}
 	r.oracle.MayFail = r.nemesis.diskFailing
 	r.world.OnSend = r.nemesis.sent
@@ -180,7 +185,7 @@ func (r *runner) phases(o *Options) {
 			return
 		}
 	}
-	for repair := (repairing{}); repair.goesOn(r); {
+	for repair := (repairing{}); repair.inProgress(r); {
 		if !r.world.RunUntil(r.world.Now().Add(100 * time.Millisecond)) {
 			return
 		}
@@ -247,7 +252,7 @@ func panicAspect(value any) string {
 	return string(out[:min(len(out), 80)])
 }
 
-// booted is called for each start. One that fails without a cause is a violation.
+// booted is called for each start of a process. A start that fails without cause is a violation.
 func (r *runner) booted(p *netsim.Process, err error) {
 	if err == nil || r.nemesis.mayNotBoot(p) {
 		return

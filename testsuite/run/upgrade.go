@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
-// upgradePatience is the time between two requests for the new level.
-const upgradePatience = 300 * time.Millisecond
+// upgradeInterval is the time between two requests for the new feature level.
+const upgradeInterval = 300 * time.Millisecond
 
 // scheduleUpgrade schedules the restarts with other programs, and the requests for the new level.
 func (n *nemesis) scheduleUpgrade() {
@@ -50,7 +50,7 @@ func (n *nemesis) askLevel() {
 	if leader := n.cluster.Leader(); leader != 0 {
 		n.cluster.Upgrade(leader, func(*kvpb.UpgradeResponse) {})
 	}
-	n.world.After(upgradePatience, n.askLevel)
+	n.world.After(upgradeInterval, n.askLevel)
 }
 
 // behindLevel returns a group that did not get to the highest feature level after an upgrade,

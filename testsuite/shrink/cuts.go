@@ -11,15 +11,15 @@ import (
 func (s *search) passes() []pass {
 	passes := slices.Concat(
 		[]pass{s.tail(), each("plain sharding", sharding)},
-		machines(), cuts(), calm(), s.times(), words(),
+		machines(), cuts(), quieten(), s.times(), simplifications(),
 	)
-	for _, ps := range slices.Concat(machines(), cuts(), calm(), words()) {
+	for _, ps := range slices.Concat(machines(), cuts(), quieten(), simplifications()) {
 		passes = append(passes, restored(ps))
 	}
 	return passes
 }
 
-// restored does the same to the plan of the restored cluster.
+// restored applies a pass to the plan of the restored cluster.
 func restored(ps pass) pass {
 	return pass{ps.name + " of the restored cluster", func(p *plan.Plan) int {
 		if p.Restored == nil {
@@ -29,7 +29,7 @@ func restored(ps pass) pass {
 	}, func(p *plan.Plan, from, to int) { ps.edit(p.Restored, from, to) }}
 }
 
-// cuts remove faults, operations and clients.
+// cuts returns the passes that remove faults and the work of clients.
 func cuts() []pass {
 	passes := []pass{{"drop faults", func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
 		p.Faults = slices.Delete(p.Faults, from, to)

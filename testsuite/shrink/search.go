@@ -109,7 +109,7 @@ func Minimize(p *plan.Plan, o Options) (*Report, error) {
 	r.Runs, r.Bound, r.Plan, r.After = s.runs, s.bound, s.plan, SizeOf(s.plan)
 	for range confirmations {
 		if again := o.Probe(r.Plan); again != s.found {
-			return nil, fmt.Errorf("the same plan took two courses (%s, trace hash %016x; %s, trace hash %016x): "+
+			return nil, fmt.Errorf("the same plan had two different executions (%s, trace hash %016x; %s, trace hash %016x): "+
 				"the simulation is not deterministic, please report this", s.found.Fingerprint, s.found.TraceHash, again.Fingerprint, again.TraceHash)
 		}
 	}

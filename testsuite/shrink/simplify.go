@@ -8,8 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// words simplifies what cannot be removed.
-func words() []pass {
+// simplifications returns the passes that simplify what cannot be removed.
+func simplifications() []pass {
 	var passes []pass
 	for w := range plan.Workloads[plan.Simplifier] {
 		passes = append(passes, passesOf(w.Simplifications())...)
@@ -92,9 +92,9 @@ func each(name string, changes []change) pass {
 	}}
 }
 
-// calm removes delays of messages and disks, and simplifies settings.
-func calm() []pass {
-	return []pass{each("calm the network", network), each("calm the disks", disks), each("no quirks", quirks), each("plain settings", settings)}
+// quieten returns the passes that remove delays of messages and disks, and simplify settings.
+func quieten() []pass {
+	return []pass{each("simplify the network", network), each("simplify the disks", disks), each("no quirks", quirks), each("plain settings", settings)}
 }
 
 const (

@@ -227,7 +227,7 @@ func (s *story) operation(op *history.Operation) {
 	s.add(time.Duration(op.CallTime), lane, fmt.Sprintf("Client %d asks to %s.", op.Client, ask), short)
 	switch op.Outcome {
 	case history.OK:
-		s.add(time.Duration(op.ReturnTime), lane, fmt.Sprintf("Client %d gets the answer to its %s: %s.", op.Client, short, answered(op)), "-> "+brief(op))
+		s.add(time.Duration(op.ReturnTime), lane, fmt.Sprintf("Client %d gets the response to its %s: %s.", op.Client, short, answered(op)), "-> "+brief(op))
 	case history.Failed:
 		s.add(time.Duration(op.ReturnTime), lane, fmt.Sprintf("The %[2]s of client %[1]d fails, and was not applied: %[3]s.", op.Client, short, op.Error), "-> failed")
 	case history.Unknown:

@@ -29,7 +29,7 @@ const (
 // times shortens the plan and rounds its times.
 func (s *search) times() []pass {
 	gaps := func(name string, most time.Duration) pass {
-		return pass{name, func(p *plan.Plan) int { return len(moments(p)) }, func(p *plan.Plan, from, to int) { closeGaps(p, from, to, most) }}
+		return pass{name, func(p *plan.Plan) int { return len(startTimes(p)) }, func(p *plan.Plan, from, to int) { closeGaps(p, from, to, most) }}
 	}
 	faults := func(name string, change func(f *plan.Fault)) pass {
 		return pass{name, func(p *plan.Plan) int { return len(p.Faults) }, func(p *plan.Plan, from, to int) {
@@ -53,8 +53,8 @@ func (s *search) times() []pass {
 // grains are the units for rounding, the coarsest first.
 var grains = []time.Duration{100 * ms, 10 * ms, ms, 100 * us}
 
-// moments are the times at which anything begins, ascending; the last is HealAt.
-func moments(p *plan.Plan) []time.Duration {
+// startTimes returns the times at which anything begins, in ascending order. The last is HealAt.
+func startTimes(p *plan.Plan) []time.Duration {
 	list := []time.Duration{p.HealAt}
 	for at := range p.StartTimes {
 		list = append(list, min(*at, p.HealAt))
@@ -66,10 +66,10 @@ func moments(p *plan.Plan) []time.Duration {
 	return slices.Compact(list)
 }
 
-// closeGaps shortens the gaps before the given moments.
+// closeGaps shortens the gaps before the start times in the range [from, to).
 func closeGaps(p *plan.Plan, from, to int, most time.Duration) {
-	list := moments(p)
-	earlier := make(map[time.Duration]time.Duration, len(list)) // by how much each moment moves
+	list := startTimes(p)
+	earlier := make(map[time.Duration]time.Duration, len(list)) // by how much each time moves
 	shift, before := time.Duration(0), time.Duration(0)
 	for i, at := range list {
 		if gap := at - before; i >= from && i < to && gap > most {

@@ -18,7 +18,7 @@ func asked(in *history.Input) (long, short string) {
 	case history.Put:
 		return fmt.Sprintf("write %s to %s", quote(in.Value), key), fmt.Sprintf("put %s=%s", key, quote(in.Value))
 	case history.Erase:
-		return "erase " + key, "erase " + key
+		return "delete " + key, "delete " + key
 	case history.CASVersion:
 		return fmt.Sprintf("write %s to %s if its version is %d", quote(in.Value), key, in.ExpectVersion), fmt.Sprintf("cas %s=%s", key, quote(in.Value))
 	case history.CASValue:

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -73,9 +74,10 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 // Kinds that processes cannot have are skipped and listed, and weaker forms have a remark.
 func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	p := &plan.Plan{
-		HealAt: time.Second, Network: plan.Network{Loss: 0.1}, Transactions: make([]plan.Transaction, 1),
+		HealAt: time.Second, Network: plan.Network{Loss: 0.1},
 		Faults: []plan.Fault{{Kind: plan.Kill}, {Kind: plan.BitRot}, {Kind: plan.PowerLoss}, {Kind: plan.BitRot}, {Kind: plan.AddNode}, {Kind: plan.Wipe}},
 	}
+	transactions.Workload.Add(p, transactions.Transaction{})
 	tr := Translate(p, &still{})
 	require.Len(t, tr.Faults, 3)
 	require.Equal(t, []plan.FaultKind{plan.Kill, plan.PowerLoss, plan.Wipe}, []plan.FaultKind{tr.Faults[0].Kind, tr.Faults[1].Kind, tr.Faults[2].Kind})
@@ -83,7 +85,7 @@ func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	require.Equal(t, []string{
 		"add-node: 1 faults; it cannot be done to processes of this store", "bit-rot: 2 faults; it cannot be done to processes of this store",
 		"loss and duplication of single messages: TCP hides the one and cannot do the other",
-		"transactions: live clients only put, get, delete and compare-and-set",
+		"transactions: live runs do not support this workload yet, only registers",
 	}, tr.Skipped)
 }
 

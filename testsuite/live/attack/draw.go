@@ -23,8 +23,8 @@ var (
 	partitions = []plan.FaultKind{plan.Join, plan.Drain, plan.Retire, plan.Reweight, plan.Rezone}
 )
 
-// Draw returns the plan of a seed for real processes: like the simulation's, but with longer times,
-// only faults that can be carried out, and more operations.
+// Draw returns a seed's plan for real processes. It is like the simulation's, but has longer times,
+// more operations, and only faults that can be applied to processes.
 func Draw(seed uint64, sharded bool) *plan.Plan {
 	p := plan.Swarm(seed, sharded)
 	if sharded {
@@ -57,8 +57,8 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 
 func pick[T any](s *rand.Rand, from ...T) T { return from[s.IntN(len(from))] }
 
-// perSecond is the mean number of operations: enough for most faults to hit some, few enough for a
-// small machine.
+// perSecond is the mean rate of operations. It is high enough for most faults to hit some, and low
+// enough for a small machine.
 const perSecond = 80
 
 func drawOperations(s *rand.Rand, p *plan.Plan) {

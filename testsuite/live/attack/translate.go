@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
-// played are the kinds of faults that any process can have, with a remark where they are weaker
+// played are the fault kinds that can be applied to any process, with a remark if they are weaker
 // than in the simulation.
 var played = map[plan.FaultKind]string{
 	plan.Kill: "", plan.Pause: "", plan.Isolate: "", plan.OneWay: "", plan.Bridge: "", plan.Ring: "", plan.Clog: "",
@@ -19,11 +19,12 @@ var played = map[plan.FaultKind]string{
 	plan.Blackout:  "as kill -9 of all nodes: what was written and not synced is not lost",
 }
 
-// Translation is the part of a plan that real processes can have.
+// Translation is the part of a plan that can be applied to real processes.
 type Translation struct {
-	// Faults are carried out.
+	// Faults are the faults that are injected.
 	Faults []plan.Fault `json:"-"`
-	// Differently has remarks on weaker faults, Skipped on what is left out.
+	// Differently describes faults that are weaker than in the simulation, and Skipped describes
+	// what is left out.
 	Differently []string `json:"differently"`
 	Skipped     []string `json:"skipped"`
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// calm is a cluster without faults. Its network is slow, like one between continents, so that one
-// can watch messages travel.
-func calm(seed uint64, partitions bool) *plan.Plan {
+// basePlan returns a cluster without faults. Its network is as slow as one between continents, so
+// that the user can watch messages travel.
+func basePlan(seed uint64, partitions bool) *plan.Plan {
 	p := &plan.Plan{
 		Version: plan.Version, Seed: seed, Nodes: 3, Clients: 1,
 		Settings: plan.ServerSettings(),
@@ -32,20 +32,21 @@ func calm(seed uint64, partitions bool) *plan.Plan {
 	return p
 }
 
-// troubleFor is how long the faults of one Trouble begin.
-const troubleFor = 8 * time.Second
+// randomFaultsPeriod is the period within which the faults of one Trouble action begin.
+const randomFaultsPeriod = 8 * time.Second
 
-// trouble adds faults and requests that a seed draws. A correct cluster survives them.
-func (b *builder) trouble(seed uint64, from time.Duration) {
+// addRandomFaults adds faults and requests that are drawn from a seed. A correct cluster survives
+// them.
+func (b *builder) addRandomFaults(seed uint64, from time.Duration) {
 	s := netsim.NewStream(seed, "play/trouble", uint64(from))
 	pause := func(mean time.Duration) time.Duration { return mean/2 + time.Duration(s.Int64N(int64(mean))) }
-	for at := from + pause(400*time.Millisecond); at < from+troubleFor; at += pause(1500 * time.Millisecond) {
+	for at := from + pause(400*time.Millisecond); at < from+randomFaultsPeriod; at += pause(1500 * time.Millisecond) {
 		f := drawFault(s, b.plan.Nodes)
 		if f.At = at; at < b.plan.HealAt {
 			b.faults = append(b.faults, f)
 		}
 	}
-	for at, i := from, 1; at < from+troubleFor; at, i = at+pause(400*time.Millisecond), i+1 {
+	for at, i := from, 1; at < from+randomFaultsPeriod; at, i = at+pause(400*time.Millisecond), i+1 {
 		op := plan.Operation{At: at, Client: 1, Kind: history.Get, Key: fmt.Sprintf("k%d", 1+s.IntN(3))}
 		if i%2 == 1 {
 			op.Kind, op.Value = history.Put, fmt.Sprintf("s%d.%d", seed, i)

@@ -7,18 +7,18 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// momentPatience times the election timeout is how long a fault waits for its moment, but at most
-// half of the time until healing.
-const momentPatience = 20
+// maxTriggerTimeouts is how many election timeouts a fault waits for its trigger at most. It never
+// waits for more than half of the time until healing.
+const maxTriggerTimeouts = 20
 
-// await begins a fault in the moment that it is meant for, or a little later than planned.
+// await begins a fault when its trigger occurs, or when it has waited too long.
 func (n *nemesis) await(f *plan.Fault) {
 	now, timeout := time.Duration(n.world.Now()), n.plan.Settings.ElectionTimeout
-	if f.During == "" || now >= f.At+min(momentPatience*timeout, (n.plan.HealAt-f.At)/2) {
+	if f.During == "" || now >= f.At+min(maxTriggerTimeouts*timeout, (n.plan.HealAt-f.At)/2) {
 		n.begin(f, 0)
 		return
 	}
-	concerned := n.now(f.During)
+	concerned := n.triggered(f.During)
 	if concerned == 0 {
 		n.world.After(max(timeout/50, 100*time.Microsecond), func() { n.await(f) })
 		return
@@ -30,8 +30,9 @@ func (n *nemesis) await(f *plan.Fault) {
 	n.begin(f, concerned)
 }
 
-// now returns the node that a moment is about, if any group is in it, and 0 otherwise.
-func (n *nemesis) now(m plan.Trigger) int {
+// triggered returns the node that a trigger is about if any group is in that state, and 0
+// otherwise.
+func (n *nemesis) triggered(m plan.Trigger) int {
 	for number := 1; number <= n.cluster.Size(); number++ {
 		member := n.cluster.Alive(number)
 		if member == nil {
@@ -46,7 +47,7 @@ func (n *nemesis) now(m plan.Trigger) int {
 	return 0
 }
 
-// concerned is the replica that a moment is about, 0 if this replica is not in it.
+// concerned returns the replica that a trigger is about, or 0 if core is not in that state.
 func concerned(core *raft.Raft, m plan.Trigger) raft.ReplicaID {
 	role := core.Role()
 	if m == plan.DuringElection && (role == raft.Candidate || role == raft.PreCandidate) {
