@@ -13,13 +13,17 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/webstyle"
 )
 
 //go:embed assets/page.html
 var pageHTML string
 
 //go:embed assets/style.css
-var style string
+var layoutCSS string
+
+// style is inlined into each page, so that a report is a single file.
+var style = webstyle.CSS + layoutCSS
 
 //go:embed assets/view.js
 var viewScript string

@@ -16,13 +16,20 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/webstyle"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 //go:embed page.html
 var pageHTML string
 
-var pages = template.Must(template.New("page").Funcs(template.FuncMap{"bytes": style.Size[int64]}).Parse(pageHTML))
+//go:embed style.css
+var layoutCSS string
+
+var pages = template.Must(template.New("page").Funcs(template.FuncMap{
+	"bytes":      style.Size[int64],
+	"stylesheet": func() template.CSS { return template.CSS(webstyle.CSS + layoutCSS) },
+}).Parse(pageHTML))
 
 // mostRuns bounds the list.
 const mostRuns = 1000

@@ -2,15 +2,22 @@ package loopback
 
 import (
 	"encoding/json"
+	"io"
 	"io/fs"
 	"net/http"
+
+	"github.com/holdfastdb/holdfast/internal/webstyle"
 )
 
 // File is a file of a page, with its content type.
 type File struct{ Name, Kind string }
 
-// Files serves files by their patterns.
+// Files serves files by their patterns, and the shared stylesheet as /base.css.
 func Files(mux *http.ServeMux, from fs.FS, files map[string]File) {
+	mux.HandleFunc("GET /base.css", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/css; charset=utf-8")
+		_, _ = io.WriteString(w, webstyle.CSS) // fails if the reader is gone
+	})
 	for pattern, f := range files {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
 			content, err := fs.ReadFile(from, f.Name)

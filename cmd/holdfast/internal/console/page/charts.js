@@ -116,8 +116,8 @@ function prepare() {
     scroll.setAttribute('role', 'group');
     scroll.setAttribute('aria-labelledby', title.id);
     const summary = make('summary', '', `${m.title} as a table`);
-    const section = make('section', '', title, ...(m.about ? [make('p', 'about', m.about)] : []), charts,
-      make('details', '', summary, make('p', 'about', `For each 5 minutes${m.unit && ', in milliseconds'}.`), scroll));
+    const section = make('section', '', title, ...(m.about ? [make('p', 'hint', m.about)] : []), charts,
+      make('details', '', summary, make('p', 'hint', `For each 5 minutes${m.unit && ', in milliseconds'}.`), scroll));
     section.setAttribute('aria-labelledby', title.id);
     return section;
   }));

@@ -58,8 +58,8 @@ function nodeRow(n) {
   const [disk, level] = disks[n.node] || ['–', 'ok'];
   const name = make('th', '', n.node);
   name.scope = 'row';
-  return make('tr', '', name, make('td', n.level, n.state), make('td', '', n.zone || '–'), make('td', 'n', n.held), make('td', 'n', n.led),
-    make('td', '', n.heard), make('td', level === 'ok' ? '' : level, disk), make('td', '', n.address));
+  return make('tr', '', name, make('td', `badge ${n.level}`, n.state), make('td', '', n.zone || '–'), make('td', 'n', n.held), make('td', 'n', n.led),
+    make('td', '', n.heard), make('td', level === 'ok' ? '' : `badge ${level}`, disk), make('td', '', n.address));
 }
 
 function showNodes() {
@@ -72,7 +72,7 @@ function showDisks(found) {
 }
 
 function groupCell(g) {
-  return make('li', g.level, make('b', '', g.name), g.leader ? `leader ${g.leader}` : 'no leader', make('span', '', g.phase));
+  return make('li', g.level, make('b', '', g.name), g.leader ? `leader ${g.leader}` : 'no leader', make('span', `badge ${g.level}`, g.phase));
 }
 
 function moveRow(m) {
@@ -88,8 +88,8 @@ function showState(s) {
   nodes = s.nodes;
   showNodes();
   fill('counts', [s.leaderless, s.under_replicated], ([leaderless, few]) => [
-    make('span', leaderless ? 'bad' : '', `Without a leader: ${leaderless}`), ', ',
-    make('span', few === '0' ? '' : 'warning', `under-replicated: ${few}`),
+    make('span', leaderless ? 'badge bad' : '', `Without a leader: ${leaderless}`), ', ',
+    make('span', few === '0' ? '' : 'badge warning', `under-replicated: ${few}`),
   ]);
   fill('partitions', s.groups, (groups) => groups.map(groupCell));
   fill('moving', s.moving, (moving) => [moving]);
