@@ -110,7 +110,7 @@ func (r *reader) one(e *events.Event) {
 	case events.Snapshot:
 		r.mark(at, e.Node, "installed a snapshot of "+r.names[e.Group])
 	case events.Table:
-		r.mark(at, e.Node, "got a new table of partitions")
+		r.mark(at, e.Node, "received a new partition table")
 	case events.Healed:
 		r.course.Healed = at
 	}

@@ -214,7 +214,7 @@ func (p *page) headlines(v *verdict.Verdict) {
 		}
 		if i < len(p.Violations) && p.Violations[i].Finding != nil {
 			f := p.Violations[i].Finding
-			p.Headlines = append(p.Headlines, fmt.Sprintf("%s: key %s: no order explains the answer to operation %s of client %s (%s): %s",
+			p.Headlines = append(p.Headlines, fmt.Sprintf("%s: key %s: no order explains the response to operation %s of client %s (%s): %s",
 				p.Violations[i].Oracle, quote(f.key, 40), f.Operation.Ref, f.Operation.Client, plain(f.Operation.What, 60), plain(f.Operation.Answer, 60)))
 			continue
 		}
@@ -407,7 +407,7 @@ func answer(op *history.Operation) string {
 	case observed && op.Kind == history.Get:
 		text = "saw " + quote(seen, most)
 	case observed:
-		text = "refused, saw " + quote(seen, most)
+		text = "condition failed, saw " + quote(seen, most)
 	case op.Kind == history.Get:
 		text = "not found"
 	case op.Kind.Conditional() && !op.Result.Swapped:

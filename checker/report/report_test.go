@@ -97,7 +97,7 @@ func TestEachOutcomeIsExplained(t *testing.T) {
 	h := lost("k", "v")
 	for outcome, words := range map[verdict.Outcome]string{
 		verdict.Pass: "found nothing wrong", verdict.Violated: "stored something wrong", verdict.Stalled: "did not recover in time",
-		verdict.Unknown: "reached its bound", verdict.Vacuous: "did not happen",
+		verdict.Unknown: "reached its limit", verdict.Vacuous: "did not exercise",
 	} {
 		page := write(t, &report.Data{Title: "t", Verdict: verdict.Verdict{Outcome: outcome}, History: h})
 		require.True(t, strings.Contains(page, `<header class="`+string(outcome)+`">`), outcome)

@@ -15,37 +15,37 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // meanings explain the outcomes.
 var meanings = map[verdict.Outcome]string{
-	verdict.Pass:     "Every check finished and found nothing wrong, and everything that was to be tested happened.",
-	verdict.Violated: "The system answered, decided or stored something wrong. This is a bug of the system, of its settings, or of the check.",
-	verdict.Stalled:  "No answer was wrong, but the system did not recover in time after all faults had ended.",
-	verdict.Unknown:  "Inconclusive: a check reached its bound. Nothing wrong was found in what was checked.",
-	verdict.Vacuous:  "Inconclusive: nothing wrong was found, but something that was to be tested did not happen.",
+	verdict.Pass:     "Every check finished and found nothing wrong, and the run exercised everything that it was meant to test.",
+	verdict.Violated: "The system returned, decided or stored something wrong. This is a bug in the system, in its settings, or in the check.",
+	verdict.Stalled:  "No response was wrong, but the system did not recover in time after all faults had ended.",
+	verdict.Unknown:  "Inconclusive: a check reached its limit. Nothing wrong was found in what was checked.",
+	verdict.Vacuous:  "Inconclusive: nothing wrong was found, but the run did not exercise everything that it was meant to test.",
 }
 
 // properties are what the oracles check.
 var properties = map[string]string{
-	txn.Oracle:             "Transactions appear to take effect one after the other, each at one moment between its call and its return.",
-	linear.Oracle:          "Each operation appears to take effect at one moment between its call and its return, in an order that explains every answer.",
-	verdict.OracleLiveness: "Once all faults have ended, the system makes progress within a bound of time.",
+	txn.Oracle:             "Transactions appear to take effect one after the other, each atomically between its call and its return.",
+	linear.Oracle:          "Each operation appears to take effect atomically between its call and its return, in an order that explains every response.",
+	verdict.OracleLiveness: "Once all faults have ended, the system makes progress within a time limit.",
 	"election-safety":      "At most one leader is elected in a term (Raft, Figure 3).",
-	"leadership":           "Nobody is elected before the lease of the last leader ends, and a leader without a majority steps down.",
+	"leadership":           "No node is elected before the previous leader's read lease expires, and a leader without a majority steps down.",
 	"leader-append-only":   "A leader never overwrites or deletes entries of its log; it only appends (Raft, Figure 3).",
 	"log-matching":         "Two logs that have an entry with the same index and term are the same up to it (Raft, Figure 3).",
 	"leader-completeness":  "A committed entry is in the logs of the leaders of all later terms (Raft, Figure 3).",
 	"state-machine-safety": "No two replicas apply different entries at the same index (Raft, Figure 3).",
 	"monotone-progress":    "Terms, commit indexes, applied indexes and the progress of followers never decrease.",
 	"state-hash":           "Replicas that applied the same log have the same state.",
-	"durability":           "An acknowledged write is in the durable bytes of a majority.",
-	"recovery":             "What a node promised before a crash survives its restart.",
-	"configuration":        "The members of a group change only by legal steps, one after the other, and only former members are told so.",
+	"durability":           "An acknowledged write is durable on a majority of the replicas.",
+	"recovery":             "A node's term, vote and acknowledged entries survive a crash.",
+	"configuration":        "The members of a group change only by legal steps, one at a time, and only former members are notified that they were removed.",
 	"placement":            "Partition tables only get newer, destroyed replicas stay destroyed, and without moves each partition is where the table says.",
 	"specification":        "Each step of Raft and of two-phase commit is one that their proved specifications allow.",
 	"core-invariant":       "The consensus core keeps the invariants of its own state.",
 	"node-failure":         "A node does not stop serving without a cause.",
 	"crash":                "No program panics.",
 	"process":              "A node's process ends only when it is told to.",
-	"routing":              "A key belongs to one partition permanently, and a cluster refuses requests for another one.",
-	"read-index":           "A read sees all that was committed when its client asked.",
+	"routing":              "A key belongs to one partition permanently, and a cluster rejects requests that are meant for another.",
+	"read-index":           "A read sees everything that was committed when its client sent it.",
 }
 
 // Property says what an oracle checks, "" if it is not known.
@@ -106,7 +106,7 @@ func explain(aspect string) string {
 		return s
 	}
 	kind := strings.TrimPrefix(aspect, linear.AspectNoOrder)
-	return "No order of the operations on this key explains the answer of this " + kind + ". It returned a state that was already replaced, or not yet written. " +
+	return "No order of the operations on this key explains the response to this " + kind + ". It returned a state that was already replaced, or not yet written. " +
 		"Without it there is such an order."
 }
 

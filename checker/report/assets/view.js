@@ -131,10 +131,10 @@ function describeOp(i) {
   s += "\n" + D.outcomes[ops.outcome[i]];
   if (ops.result[i]) s += ": saw " + T[ops.result[i]];
   else if (ops.outcome[i] === OK && kind === "get") s += ": not found";
-  else if (ops.outcome[i] === OK && /cas|absent/.test(kind)) s += flags & 2 ? ": written" : ": refused";
+  else if (ops.outcome[i] === OK && /cas|absent/.test(kind)) s += flags & 2 ? ": written" : ": condition failed";
   if (ops.error[i]) s += ": " + T[ops.error[i]];
   if (ops.version[i]) s += `\nversion ${ops.version[i]}`;
-  if (ops.node[i]) s += `\nanswered by node ${ops.node[i]}`;
+  if (ops.node[i]) s += `\nserved by node ${ops.node[i]}`;
   if (ops.partition[i] && D.groups.length > 1) s += `, partition ${ops.partition[i]}`;
   if (ops.index[i]) s += `, log index ${ops.index[i]}`;
   const took = ops.took[i];

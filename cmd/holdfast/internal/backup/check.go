@@ -25,9 +25,9 @@ func CheckCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup DIR|FILE|-",
 		Short: "Check backups for damage",
-		Long: "Read everything in a backup, or in all backups of a directory, without changing it. For each damage the command\n" +
-			"reports its place, and it says what can still be restored.\n\n" +
-			"Exit codes: 0 intact, 10 damaged or incomplete, 11 no backup there, 1 unreadable or something else.",
+		Long: "Read a whole backup, or all backups in a directory, without changing anything. The command reports the location of\n" +
+			"any damage, and what can still be restored.\n\n" +
+			"Exit codes: 0 intact, 10 damaged or incomplete, 11 no backup found, 1 unreadable or not a backup.",
 		Example: "  holdfast check backup /var/backups/holdfast",
 		Args:    exit.Args(1, 1),
 		RunE:    func(c *cobra.Command, args []string) error { return s.check(c.Context(), args[0]) },
@@ -168,7 +168,7 @@ func (x *inspection) restorable(f *backup.File) ([]*backup.File, error) {
 	}
 	for _, c := range chain {
 		if err := x.damage[c.Path]; err != nil {
-			return nil, fmt.Errorf("it continues %s, which is damaged", c.Name())
+			return nil, fmt.Errorf("it is based on %s, which is damaged", c.Name())
 		}
 	}
 	return chain, nil

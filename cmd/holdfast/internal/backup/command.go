@@ -64,10 +64,10 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create DIR|FILE|-",
 		Short: "Write a point-in-time backup of all keys and users",
-		Long: "Write a point-in-time backup of all keys with their TTLs, and of the users, while the cluster is in use. In a directory\n" +
-			"each backup is a new file, which only has what changed since the last one. A file, a pipe or standard output (-) gets\n" +
-			"a full backup. A directory must exist, or end with a slash. Password hashes are only included with the certificate\n" +
-			"of an operator.",
+		Long: "Write a point-in-time backup of all keys with their TTLs, and of the users, while the cluster is in use. In a\n" +
+			"directory, each backup is a new file, and is incremental: it has only the changes since the previous backup. A file,\n" +
+			"a pipe or standard output (-) gets a full backup. A directory must exist, or its name must end with a slash.\n" +
+			"Password hashes are included only with an operator's certificate.",
 		Example: "  holdfast backup create /var/backups/holdfast/\n" +
 			"  holdfast backup create - | zstd > all.backup.zst",
 		Args: exit.Args(1, 1),
@@ -75,9 +75,9 @@ func (s *commands) createCommand(endpoints []string) *cobra.Command {
 	}
 	o.AddFlags(c, endpoints, connect.StallTimeout, connect.StallTimeoutHelp)
 	f := c.Flags()
-	f.BoolVar(&o.full, "full", false, "make a full backup, also if the directory has one to continue")
-	f.StringVar(&o.rate, "rate", autoRate, "read at most this much per second, such as 20MiB (auto = leave most of the cluster to others, 0 = no limit)")
-	f.IntVar(&o.keep, "keep", 0, "then delete old backups of this cluster: keep this many full ones and what continues them (0 = delete none)")
+	f.BoolVar(&o.full, "full", false, "make a full backup even if an incremental backup is possible")
+	f.StringVar(&o.rate, "rate", autoRate, "maximum bytes to read per second, such as 20MiB (auto = leave most of the cluster's capacity to clients, 0 = no limit)")
+	f.IntVar(&o.keep, "keep", 0, "afterwards delete this cluster's old backups, except this many full backups and their incremental backups (0 = keep all)")
 	f.StringVar(&o.metrics, "metrics-file", "", "on success write the time of the backup to this file, for node_exporter's textfile collector")
 	config.Argument(f, "full")
 	return c

@@ -27,8 +27,8 @@ type output interface {
 type creation struct {
 	// take takes a snapshot of the cluster.
 	take func(context.Context) (snapshot, *backup.Header, error)
-	// dir is the directory that gets the backup, nil for a file or a stream. full makes the backup a
-	// full one even if it could continue an earlier one.
+	// dir is the directory that gets the backup, nil for a file or a stream. full makes the backup
+	// a full one even if it could continue an earlier one.
 	dir  *backup.Directory
 	full bool
 	pace *pace
@@ -52,7 +52,7 @@ func (c *creation) write(ctx context.Context, out output) (result, error) {
 		if again := out.Restart(); again != nil {
 			return r, errors.Join(err, again)
 		}
-		c.say("beginning again: %v", err)
+		c.say("restarting the backup: %v", err)
 	}
 }
 

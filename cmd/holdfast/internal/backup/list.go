@@ -22,9 +22,9 @@ func (s *commands) listCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "list DIR|FILE|-",
 		Short: "List the backups in a directory",
-		Long: "List the backups in a directory: those of each cluster together, the oldest first. KEYS counts the keys that a backup\n" +
-			"has, which in an incremental backup are those written since the backup before it. `holdfast check backup` also reads\n" +
-			"what is in them.",
+		Long: "List the backups in a directory, grouped by cluster, oldest first. KEYS counts the keys in a backup; in an\n" +
+			"incremental backup these are the keys written since the previous backup. `holdfast check backup` also verifies the\n" +
+			"contents.",
 		Example: "  holdfast backup list /var/backups/holdfast",
 		Args:    exit.Args(1, 1),
 		RunE:    func(c *cobra.Command, args []string) error { return s.list(c.Context(), args[0]) },

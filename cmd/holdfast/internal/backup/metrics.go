@@ -18,7 +18,7 @@ func writeMetrics(path string, w *written, took time.Duration) error {
 		g.Set(value)
 		registry.MustRegister(g)
 	}
-	gauge("holdfast_backup_last_success_timestamp_seconds", "Moment whose state the newest backup has.", float64(min(w.Time.Unix(), time.Now().Unix())))
+	gauge("holdfast_backup_last_success_timestamp_seconds", "Point in time of the newest backup.", float64(min(w.Time.Unix(), time.Now().Unix())))
 	gauge("holdfast_backup_last_size_bytes", "Size of the newest backup.", float64(w.Bytes))
 	gauge("holdfast_backup_last_duration_seconds", "Time that the newest backup took.", took.Seconds())
 	return prometheus.WriteToTextfile(path, registry)

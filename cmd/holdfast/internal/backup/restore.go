@@ -36,14 +36,15 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	var o restoreOptions
 	c := &cobra.Command{
 		Use:   "restore DIR|FILE|-",
-		Short: "Write a backup into a new cluster",
-		Long: "Write a backup into a new cluster without keys, which may have other nodes and another number of partitions. Keys get\n" +
-			"the TTLs that they had left, and users their permissions and credentials. The backup is read completely before\n" +
-			"anything is written. Until the end the cluster serves nobody else. Repeat the command to continue a restore that was\n" +
-			"interrupted.\n\n" +
-			"With --update the cluster may also be one that was restored from an earlier backup of the same cluster. It then gets\n" +
-			"what was written and deleted since, which replaces what was written to these keys in the cluster itself. If some of\n" +
-			"the backups in between are gone, it is made equal to the backup, and keys that only it has are deleted.",
+		Short: "Restore a backup into a new cluster",
+		Long: "Restore a backup into a new, empty cluster, which may have different nodes and a different number of partitions.\n" +
+			"Keys get the TTLs that they had left, and users get their permissions and credentials. The whole backup is verified\n" +
+			"before anything is written. The cluster rejects other clients until the restore has finished. Repeat the command to\n" +
+			"resume an interrupted restore.\n\n" +
+			"With --update, the cluster may also be one that was restored from an earlier backup of the same cluster. It then\n" +
+			"receives the writes and deletes since that backup, which overwrite its own changes to those keys. If some of the\n" +
+			"backups in between are missing, the cluster is made equal to the backup, and keys that only the cluster has are\n" +
+			"deleted.",
 		Example: "  holdfast backup restore /var/backups/holdfast\n" +
 			"  holdfast backup restore /var/backups/holdfast --at 2006-01-02T15:04:05Z     # the newest one at this time\n" +
 			"  zstd -dc all.backup.zst | holdfast backup restore -",
@@ -51,7 +52,7 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error { return s.restore(c.Context(), &o, args[0]) },
 	}
 	o.AddFlags(c, endpoints, connect.StallTimeout, connect.StallTimeoutHelp)
-	c.Flags().StringVar(&o.at, "at", "", "restore an earlier backup of the directory: its name, or a time")
+	c.Flags().StringVar(&o.at, "at", "", "restore an earlier backup from the directory, selected by name or time")
 	c.Flags().BoolVar(&o.update, "update", false, "update a cluster that was restored from an earlier backup")
 	c.Flags().StringVar(&o.fromCluster, "from-cluster", "", "if the directory has backups of several clusters: the ID or name of the one to restore")
 	c.Flags().BoolVar(&o.skipUsers, "skip-users", false, "do not restore users, grants and revocations")
@@ -132,7 +133,7 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 func (r *restoration) explainFailure(ctx context.Context, err error, place string) error {
 	what := fmt.Sprintf("the backup of %s of cluster %q", r.result.Time.Format(time.RFC3339), r.result.Cluster)
 	if _, damaged := errors.AsType[unusable](err); damaged {
-		next := "`holdfast check backup " + place + "` says what can be restored"
+		next := "`holdfast check backup " + place + "` shows what can be restored"
 		if ctx.Err() != nil {
 			err, next = errInterrupted, ""
 		}

@@ -104,7 +104,7 @@ func newSpool() (*spool, error) {
 }
 
 func spoolError(err error) error {
-	return fmt.Errorf("cannot keep a temporary copy, for which TMPDIR chooses the directory: %w", err)
+	return fmt.Errorf("cannot write a temporary copy (TMPDIR selects the directory): %w", err)
 }
 
 func (s *spool) Write(p []byte) (int, error) {

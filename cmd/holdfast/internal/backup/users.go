@@ -242,7 +242,7 @@ func (r *restoration) planUsers(ctx context.Context, changed func(role, name str
 	p, err := m.plan()
 	if err == nil && h.ClusterName != t.name && slices.ContainsFunc(h.Users.List().Users, func(u users.User) bool { return len(u.Tokens) > 0 }) {
 		p.warnings = append(p.warnings, fmt.Sprintf("the tokens in the backup name cluster %q, so the Go client and the command line "+
-			"do not send them to cluster %q: make new ones with `holdfast access token`", h.ClusterName, t.name))
+			"do not send them to cluster %q: create new ones with `holdfast access token`", h.ClusterName, t.name))
 	}
 	return p, err
 }

@@ -76,8 +76,8 @@ func TestMistakesMakeNothing(t *testing.T) {
 		`"1" is not of the form ID=HOST`:                 func(o *Options) { o.Nodes = []string{"1"} },
 		`"x=10.0.0.1" is not of the form ID=HOST`:        func(o *Options) { o.Nodes = []string{"x=10.0.0.1"} },
 		`"0" is not the id of a node`:                    func(o *Options) { o.Nodes = []string{"0=10.0.0.1"} },
-		`"a/../b" cannot be the name of a directory`:     func(o *Options) { o.Users = []string{"ok", "a/../b"} },
-		`"a\nb" cannot be the name of a directory`:       func(o *Options) { o.Operators = []string{"a\nb"} },
+		`"a/../b" cannot be used as a directory name`:    func(o *Options) { o.Users = []string{"ok", "a/../b"} },
+		`"a\nb" cannot be used as a directory name`:      func(o *Options) { o.Operators = []string{"a\nb"} },
 		`the name of the viewer is empty`:                func(o *Options) { o.Viewers = []string{""} },
 		`"` + strings.Repeat("x", 200) + `" is too long`: func(o *Options) { o.Users = []string{strings.Repeat("x", 200)} },
 	} {
@@ -96,7 +96,7 @@ func TestMistakesMakeNothing(t *testing.T) {
 	_, _, err = Create(o, time.Now())
 	require.ErrorContains(t, err, `belongs to cluster "mine", not to "yours"`)
 	_, _, err = Create(options(dir), time.Now())
-	require.ErrorContains(t, err, "nothing to make")
+	require.ErrorContains(t, err, "no certificates were requested")
 	require.NoError(t, os.Remove(filepath.Join(dir, "ca", secure.AuthorityKeyFile)))
 	_, _, err = Create(options(dir), time.Now())
 	require.ErrorContains(t, err, "cannot read the certificate authority")

@@ -44,7 +44,7 @@ type Made struct {
 func Command(streams *style.Streams, format *style.Format) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "certs",
-		Short: "Make and show certificates, for encryption and access rights",
+		Short: "Create and inspect certificates for encryption and authentication",
 		Args:  exit.Args(0, 0),
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -56,13 +56,14 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 	var o Options
 	c := &cobra.Command{
 		Use:   "create",
-		Short: "Make certificates for nodes, users, viewers and operators",
-		Long: "Make a certificate for each name, in a directory of its own for --tls-dir. The first call also makes the certificate\n" +
-			"authority (CA) of the cluster, and a certificate for an operator. Later calls add certificates, or renew them.\n\n" +
+		Short: "Create certificates for nodes, users, viewers and operators",
+		Long: "Create a certificate for each name, each in its own directory for --tls-dir. The first call also creates the\n" +
+			"cluster's certificate authority (CA) and a certificate for an operator. Later calls add or renew certificates.\n\n" +
 			"A renewal replaces tls.crt and tls.key, and keeps ca.crt. Nothing is written if that ca.crt would not accept the new\n" +
 			"certificate. To start replacing the CA, give a new --ca-dir and no names.\n\n" +
-			"Keep the directory of the authority (--ca-dir) on a safe machine: whoever has its key can do everything.\n\n" +
-			"Operators may do everything, users read and write keys (see `holdfast access`), viewers see the cluster but no keys.",
+			"Keep the CA directory (--ca-dir) on a safe machine: anyone with its key has full access to the cluster.\n\n" +
+			"Operators may do everything, users may read and write keys (see `holdfast access`), and viewers may see the state of\n" +
+			"the cluster but no keys.",
 		Example: "  holdfast certs create --cluster mine --nodes 1=10.0.0.1,2=10.0.0.2,3=10.0.0.3\n" +
 			"  holdfast certs create --nodes 4=10.0.0.4 --users app1,app2\n" +
 			"  holdfast certs create --renew",
@@ -87,7 +88,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.Cluster, "cluster", "", "cluster name (default: that of the authority, or holdfast)")
+	f.StringVar(&o.Cluster, "cluster", "", "cluster name (default: the CA's cluster, or holdfast)")
 	config.ListVar(f, &o.Nodes, "nodes", nil, "nodes with their host names or IP addresses (comma-separated ID=HOST)")
 	config.ListVar(f, &o.Users, "users", nil, "names that may read and write keys (comma-separated)")
 	config.ListVar(f, &o.Viewers, "viewers", nil, "names that may see the state of the cluster (comma-separated)")
@@ -103,7 +104,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 func (o *Options) advise(streams *style.Streams, made []Made, first bool) {
 	switch {
 	case len(made) == 0:
-		streams.Talk("Made a new CA in %s, and left the certificates in %s as they are. To switch to it, append its ca.crt to every other ca.crt, "+
+		streams.Talk("Created a new CA in %s, and left the certificates in %s as they are. To switch to it, append its ca.crt to every other ca.crt, "+
 			"and then run `holdfast certs create --ca-dir %[1]s --dir %[2]s --renew`.", o.AuthorityDir, o.Dir)
 	case first:
 		streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.AuthorityDir)
@@ -175,18 +176,18 @@ func (o *Options) authority(existing directories, now time.Time) (a issuer, err 
 		return a, err
 	case err != nil || keyErr != nil:
 		return a, exit.With(exit.Failure, fmt.Errorf("cannot read the certificate authority: %w", errors.Join(err, keyErr)),
-			"restore "+o.AuthorityDir+", or use another --ca-dir to make a new authority")
+			"restore "+o.AuthorityDir+", or use another --ca-dir to create a new CA")
 	}
 	if a.Authority, err = secure.OpenAuthority(certificate, key); err != nil {
 		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.AuthorityDir, err),
-			"restore it, or use another --ca-dir to make a new authority")
+			"restore it, or use another --ca-dir to create a new CA")
 	}
 	if a.cluster = cmp.Or(a.Cluster(), o.Cluster, existing.cluster()); o.Cluster != "" && o.Cluster != a.cluster {
-		return a, exit.Usagef("use another --ca-dir for another cluster", "the authority in %s belongs to cluster %q, not to %q", o.AuthorityDir, a.cluster, o.Cluster)
+		return a, exit.Usagef("use another --ca-dir for another cluster", "the CA in %s belongs to cluster %q, not to %q", o.AuthorityDir, a.cluster, o.Cluster)
 	}
 	if now.After(a.Expires()) {
 		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s expired on %s", o.AuthorityDir, a.Expires().UTC().Format(time.DateOnly)),
-			"make a new CA and new certificates with `holdfast certs create --ca-dir NEW --renew`")
+			"create a new CA and new certificates with `holdfast certs create --ca-dir NEW --renew`")
 	}
 	return a, nil
 }
@@ -225,7 +226,7 @@ func (o *Options) orders(ca issuer, existing directories, now time.Time) ([]orde
 		all = append(all, operator)
 	}
 	if len(all) == 0 {
-		return nil, exit.Usagef(nodesExample+", --users app1, or --renew", "there is nothing to make")
+		return nil, exit.Usagef(nodesExample+", --users app1, or --renew", "no certificates were requested")
 	}
 	return merge(all), nil
 }
@@ -257,7 +258,7 @@ func (o *Options) named(cluster string) (all []order, err error) {
 			return exit.Usagef(nodesExample, "%w", err)
 		}
 		if strings.ContainsAny(name, `/\`) || name == ".." || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' }) {
-			return exit.Usagef("use letters and digits", "the name %q cannot be the name of a directory", name)
+			return exit.Usagef("use letters and digits", "the name %q cannot be used as a directory name", name)
 		}
 		all = append(all, order{Identity: id, hosts: hosts, dir: filepath.Join(o.Dir, dir)})
 		return nil

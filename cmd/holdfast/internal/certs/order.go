@@ -70,7 +70,7 @@ func (x *order) mayReplace(old *directory, authorityDir string) error {
 	case err == nil || samePath(x.dir, authorityDir):
 		return fmt.Errorf("%s is the directory of a CA, and cannot also be the directory of %s", x.dir, x)
 	case old.chain == nil && len(old.key) > 0:
-		return fmt.Errorf("%s has a key, but no certificate that says whose key it is", x.dir)
+		return fmt.Errorf("%s has a key, but no certificate that identifies its owner", x.dir)
 	case old.chain != nil && old.identity.Cluster == "":
 		return fmt.Errorf("%s has a certificate that is not for Holdfast", x.dir)
 	case old.chain != nil && old.identity != x.Identity:

@@ -18,14 +18,14 @@ import (
 type Shown struct {
 	Cluster string `json:"cluster"`
 	For     string `json:"for"`
-	// ValidFrom and Expires bound the time in which the certificate and the CAs of its chain are all
-	// valid. ExpiresWith names the CA that expires before the certificate, if there is one.
+	// ValidFrom and Expires bound the time in which the certificate and the CAs of its chain are
+	// all valid. ExpiresWith names the CA that expires before the certificate, if there is one.
 	ValidFrom   time.Time `json:"valid_from"`
 	Expires     time.Time `json:"expires"`
 	ExpiresWith string    `json:"expires_with,omitempty"`
 	Expired     bool      `json:"expired"`
-	// CA is the trusted CA at the end of the chain, and TrustedCAs are all CAs in ca.crt. Each is the
-	// beginning of a SHA-256 fingerprint.
+	// CA is the trusted CA at the end of the chain, and TrustedCAs are all CAs in ca.crt. Each is
+	// the beginning of a SHA-256 fingerprint.
 	CA         string   `json:"ca"`
 	TrustedCAs []string `json:"trusted_cas"`
 }
@@ -69,7 +69,7 @@ func (s *Shown) line(now time.Time) string {
 func showCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	return &cobra.Command{
 		Use:     "show DIR...",
-		Short:   "Show whom certificates name and when they or their CAs expire",
+		Short:   "Show the subjects of certificates, and when they or their CAs expire",
 		Example: "  holdfast certs show certs/*",
 		Args:    exit.Args(1, 1000),
 		RunE: func(_ *cobra.Command, dirs []string) error {
@@ -77,7 +77,7 @@ func showCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 			for _, dir := range dirs {
 				credentials, err := secure.Load(dir, nil)
 				if err != nil {
-					return exit.With(exit.Failure, err, "`holdfast certs create` makes certificates")
+					return exit.With(exit.Failure, err, "`holdfast certs create` creates certificates")
 				}
 				s := describe(credentials, time.Now())
 				if all = append(all, s); *format != style.JSON {

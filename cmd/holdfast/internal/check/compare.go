@@ -40,7 +40,7 @@ func (s *survey) compare(groups []wal.GroupState, reports []machine.GroupReport)
 		r := &reports[i]
 		known := slices.ContainsFunc(groups, func(g wal.GroupState) bool { return g.Group == r.Group })
 		if !known && r.Index > 0 {
-			next := "the next start has no replica of it: " + byHand
+			next := "the next start has no replica of this group: " + byHand
 			if len(s.id.Founders) > 0 && s.rejoins == "" { // it creates the cluster again, and finds the state
 				next = setsAside
 			}

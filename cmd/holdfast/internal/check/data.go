@@ -20,16 +20,17 @@ func DataCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 		Use:   "data DIR",
 		Short: "Check the data directory of a stopped node for damage",
 		Long: "Check the data directory of a stopped node without changing it: every record of the log, every block of the storage\n" +
-			"engine, every record of the state machine, log and engine against each other, and the small files. For each damage\n" +
-			"the command reports its place and what the next start does about it. A torn write at the end of the log is not\n" +
-			"damage: the next start truncates it.\n\n" +
-			"Exit codes: 0 intact, 10 damaged, 11 no data or some of it unreadable, 1 directory in use or not that of a node.",
+			"engine, every record of the state machine, the consistency of the log with the engine, and the metadata files. The\n" +
+			"command reports the location of any damage, and what the next start will do about it. A torn write at the end of the\n" +
+			"log is not damage: the next start truncates it.\n\n" +
+			"Exit codes: 0 intact, 10 damaged, 11 no data or partly unreadable, 1 directory in use or not a node's data\n" +
+			"directory.",
 		Example: "  holdfast check data ./data/1\n" +
 			"  holdfast check data ./data/1 --dump | less     # every record of the log",
 		Args: exit.Args(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error { return runData(streams, *format, args[0], dump) },
 	}
-	c.Flags().BoolVar(&dump, "dump", false, "print every record of the log")
+	c.Flags().BoolVar(&dump, "dump", false, "print every record in the log")
 	return c
 }
 

@@ -247,13 +247,13 @@ func TestStateWithoutALogOfItsGroup(t *testing.T) {
 	require.Contains(t, out, "the log does not have it; "+setsAside)
 	require.NoError(t, datadir.WriteMark(osio.RealFS(), dir, datadir.Mark{Reason: "x"}))
 	_, out, _ = checkData(t, dir)
-	require.Contains(t, out, "the log does not have it; the next start has no replica of it: "+byHand)
+	require.Contains(t, out, "the log does not have it; the next start has no replica of this group: "+byHand)
 	d, err := datadir.Open(datadir.Options{FS: osio.RealFS(), Path: dir, Identity: datadir.Identity{Cluster: theCluster, ClusterName: "mine", Node: 1}})
 	require.NoError(t, err)
 	require.NoError(t, d.Close())
 	require.NoError(t, os.Remove(filepath.Join(dir, "REJOIN")))
 	_, out, _ = checkData(t, dir)
-	require.Contains(t, out, "the log does not have it; the next start has no replica of it: "+byHand)
+	require.Contains(t, out, "the log does not have it; the next start has no replica of this group: "+byHand)
 }
 
 // CHECK-4: each damage is found and reported with its place and what the next start does about it.

@@ -41,7 +41,7 @@ func openSurvey(files env.FS, dir string) (s *survey, unlock func(), err error) 
 
 const (
 	useDataDir  = "use a node's data directory (--data)"
-	useNodeUser = "run as the user of the node, or another one that can read its files"
+	useNodeUser = "run the command as the node's user, or as another user who can read its files"
 )
 
 // whose names the owner of the directory.

@@ -137,7 +137,7 @@ func explainCompression(err error) error {
 	var corrupt flate.CorruptInputError
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the compressed file is cut off: copy or download it again")
+		return errors.New("the compressed file is truncated: copy or download it again")
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.As(err, &corrupt):
 		return errors.New("the compressed file is damaged: copy or download it again")
 	}

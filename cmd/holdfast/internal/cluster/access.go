@@ -34,9 +34,9 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 	s := &commands{streams: streams, format: format}
 	c := &cobra.Command{
 		Use:   "access",
-		Short: "Give users rights to keys, tokens and passwords, and revoke them",
-		Long: "Show and change who may do what in a sharded cluster with certificates. The commands need the certificate of an\n" +
-			"operator. They end when all nodes that answer know the change, which also applies to open connections.",
+		Short: "Manage users: their permissions, tokens and passwords",
+		Long: "Show and change the users and permissions of a secure, sharded cluster. The commands require an operator's\n" +
+			"certificate. They return once every node that responds has the change, which also applies to open connections.",
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	for _, sub := range []*cobra.Command{s.accessList(), s.accessUser(), s.accessToken(), s.accessPassword(), s.accessRevoke()} {
@@ -45,7 +45,7 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 		}
 		config.Argument(sub.Flags(), config.Names(sub.Flags())...) // no setting may widen a grant
 		config.ListVar(sub.Flags(), &s.Endpoints, "endpoints", endpoints, connect.EndpointsHelp)
-		sub.Flags().StringVar(&s.TLSDir, connect.TLSFlag, "", "directory with tls.crt and tls.key of an operator, and ca.crt")
+		sub.Flags().StringVar(&s.TLSDir, connect.TLSFlag, "", "directory with an operator's tls.crt and tls.key, and ca.crt")
 		sub.Flags().DurationVar(&s.wait, "wait", time.Minute, "how long to wait for the cluster")
 		c.AddCommand(sub)
 	}
@@ -56,17 +56,17 @@ func (s *commands) accessUser() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_GRANT, Role: users.RoleUser}
 	c := &cobra.Command{
 		Use:   "user NAME...",
-		Short: "Let users read or write the keys with a prefix",
-		Long: "Set the rights of users to all keys that begin with a prefix, and create the users if they are new. Grants for other\n" +
-			"prefixes stay, and add up.\n\n" +
-			"Until the first grant in a cluster, each user with a certificate may use all keys. From then on every user needs a\n" +
-			"grant: name all users that are at work in the first command.",
+		Short: "Grant users permission to read or write the keys with a prefix",
+		Long: "Set the permissions of users for all keys that begin with a prefix, and create the users if they are new. Their\n" +
+			"grants for other prefixes are kept, and the permissions add up.\n\n" +
+			"Until the first grant in a cluster, every user with a certificate may use all keys. From then on every user needs a\n" +
+			"grant, so name all active users in the first command.",
 		Example: "  holdfast access user app1 --prefix orders/ --read --write\n  holdfast access user app2 app3 --all-keys --read",
 		Args:    exit.Args(1, users.MaxUsers),
 	}
 	prefixes := prefixFlags(c)
 	c.Flags().BoolVar(&req.Read, "read", false, "allow gets, scans and watches")
-	c.Flags().BoolVar(&req.Write, "write", false, "allow puts and deletions; with --read also conditions, counters and leases")
+	c.Flags().BoolVar(&req.Write, "write", false, "allow puts and deletes; with --read also conditions, counters and leases")
 	c.RunE = func(c *cobra.Command, names []string) (err error) {
 		if req.Prefixes, err = prefixes(); err != nil {
 			return err
@@ -74,13 +74,13 @@ func (s *commands) accessUser() *cobra.Command {
 		if len(req.Prefixes) == 0 || !req.Read && !req.Write {
 			return exit.Usagef("example: holdfast access user app1 --prefix orders/ --read --write", "a grant needs --prefix or --all-keys, and --read or --write")
 		}
-		before, err := s.askAccess(c.Context(), "give the rights", &kvpb.AccessRequest{})
+		before, err := s.askAccess(c.Context(), "grant the permissions", &kvpb.AccessRequest{})
 		if err != nil {
 			return err
 		}
 		req.Names = names
-		if err = s.changeAccess(c.Context(), "give the rights", req, nil, "Granted."); err == nil && !before.Restricted {
-			s.streams.Talk("This was the first grant: from now on users without one may do nothing.")
+		if err = s.changeAccess(c.Context(), "grant the permissions", req, nil, "Granted."); err == nil && !before.Restricted {
+			s.streams.Talk("This was the first grant: from now on, users without a grant have no access.")
 		}
 		return err
 	}
@@ -90,12 +90,12 @@ func (s *commands) accessUser() *cobra.Command {
 // prefixFlags adds the flags that name keys, and returns what reads them. An empty --prefix is
 // refused: it may be a variable that was not set.
 func prefixFlags(c *cobra.Command) func() ([][]byte, error) {
-	given := c.Flags().StringArray("prefix", nil, "the keys that begin with this text; may be repeated")
+	given := c.Flags().StringArray("prefix", nil, "key prefix; may be repeated")
 	all := c.Flags().Bool("all-keys", false, "all keys")
 	return func() (prefixes [][]byte, err error) {
 		for _, p := range *given {
 			if p == "" {
-				return nil, exit.Usagef("use --all-keys if that is meant", "--prefix is empty")
+				return nil, exit.Usagef("use --all-keys for all keys", "--prefix is empty")
 			}
 			prefixes = append(prefixes, []byte(p))
 		}
@@ -110,14 +110,15 @@ func (s *commands) accessToken() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_ADD_TOKEN}
 	c := &cobra.Command{
 		Use:   "token NAME",
-		Short: "Make a token, which takes the place of a certificate",
-		Long: "Make a token for --token-file, or for AUTH of Redis clients. It is shown once: the cluster keeps only a hash. The\n" +
-			"newest two tokens of a name are valid, so that one can be replaced while it is in use.",
+		Short: "Create a token to use instead of a certificate",
+		Long: "Create a token for --token-file, or for the AUTH command of Redis clients. The token is shown only once, because the\n" +
+			"cluster stores only its hash. The two newest tokens of a name are valid, so that a token can be rotated while it is\n" +
+			"in use.",
 		Example: "  holdfast access token app1 > app1.token\n  holdfast access token grafana --role viewer",
 		Args:    exit.Args(1, 1),
 	}
 	c.Flags().StringVar(&req.Role, "role", users.RoleUser, "user or viewer")
-	only := c.Flags().Bool("only", false, "end all earlier tokens at once")
+	only := c.Flags().Bool("only", false, "revoke all earlier tokens immediately")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if *only {
 			req.Action = kvpb.AccessAction_ACCESS_REPLACE_TOKENS
@@ -133,8 +134,8 @@ func (s *commands) accessPassword() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "password NAME",
 		Short: "Set the password with which Redis clients log in as a user",
-		Long: "Set the password of a user, for AUTH of Redis clients. Clients that send no name are the user `default`. Prefer\n" +
-			"tokens, which cannot be guessed.",
+		Long: "Set a user's password for the AUTH command of Redis clients. Clients that send no name log in as the user `default`.\n" +
+			"Prefer tokens, which cannot be guessed.",
 		Example: "  holdfast access password app1 --file password.txt",
 		Args:    exit.Args(1, 1),
 	}
@@ -144,7 +145,7 @@ func (s *commands) accessPassword() *cobra.Command {
 		req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_SET_PASSWORD, Role: users.RoleUser, Names: names}
 		switch {
 		case *remove == (*file != ""):
-			return exit.Usagef("example: holdfast access password app1 --file password.txt", "give either --file or --remove")
+			return exit.Usagef("example: holdfast access password app1 --file password.txt", "exactly one of --file and --remove is required")
 		case *remove:
 			return s.changeAccess(c.Context(), "remove the password", req, nil, "The password is removed.")
 		}
@@ -173,9 +174,9 @@ func readPassword(file string, in io.Reader) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(password) == 0 || len(password) > maxPassword || bytes.ContainsAny(password, "\r\n"):
-		return nil, fmt.Errorf("a password is one line of 1 to %d bytes", maxPassword)
+		return nil, fmt.Errorf("a password must be one line of 1 to %d bytes", maxPassword)
 	case isToken:
-		return nil, errors.New("this is a token, which Redis clients can send without a password being set")
+		return nil, errors.New("this is a token: Redis clients can send it directly, without setting it as a password")
 	}
 	return password, nil
 }
@@ -184,9 +185,10 @@ func (s *commands) accessRevoke() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_REVOKE}
 	c := &cobra.Command{
 		Use:   "revoke NAME...",
-		Short: "End all access of a name, or remove a grant",
-		Long: "End all access of a name: by certificate, token and password. A new grant lets a user in again, also with its old\n" +
-			"certificate; viewers and operators need a new name. With --prefix or --all-keys only that grant is removed.",
+		Short: "Revoke all access for a name, or remove one grant",
+		Long: "Revoke all access for a name, whether by certificate, token or password. A new grant restores a user's access, even\n" +
+			"with the old certificate; viewers and operators need a new name. With --prefix or --all-keys, only that grant is\n" +
+			"removed.",
 		Example: "  holdfast access revoke app1\n  holdfast access revoke app1 --prefix orders/\n  holdfast access revoke alice --role operator",
 		Args:    exit.Args(1, users.MaxUsers),
 	}
@@ -222,7 +224,7 @@ func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessReque
 		}
 		for _, p := range req.Prefixes {
 			if !slices.ContainsFunc(list.Users[i].Grants, func(g *kvpb.AccessGrant) bool { return bytes.Equal(g.Prefix, p) }) {
-				s.streams.Talk("warning: user %q has no grant for exactly %q, and keeps its others; see `holdfast access list`", name, p)
+				s.streams.Talk("warning: user %q has no grant for exactly %q, so its grants are unchanged; see `holdfast access list`", name, p)
 			}
 		}
 	}
@@ -231,7 +233,7 @@ func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessReque
 func (s *commands) askAccess(ctx context.Context, what string, req *kvpb.AccessRequest) (resp *kvpb.AccessResponse, err error) {
 	_, err = s.carryOut(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (a answer, err error) {
 		if resp, err = c.Access(ctx, req); connect.Unsupported(err) {
-			return answer{code: kvpb.Code_INVALID, message: "a node has a version without rights: upgrade all, and then run `holdfast cluster upgrade`"}, nil
+			return answer{code: kvpb.Code_INVALID, message: "a node runs a version that does not support permissions: upgrade all nodes, and then run `holdfast cluster upgrade`"}, nil
 		}
 		a = answerOf(resp, resp.GetCode() == kvpb.Code_OK)
 		a.next = "`holdfast access list` shows the users"
@@ -248,7 +250,7 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 	}
 	behind, _ := s.awaitTable(ctx, resp.TableVersion)
 	for _, address := range behind {
-		s.streams.Talk("warning: the node at %s has not confirmed the change: it judges by the old rights until it reaches the others", address)
+		s.streams.Talk("warning: the node at %s has not confirmed the change: it enforces the old permissions until it reaches the other nodes", address)
 	}
 	if object == nil {
 		object = map[string]any{}
@@ -289,8 +291,8 @@ func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []str
 func (s *commands) accessList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
-		Short:   "Show users and their rights",
-		Long:    "Show all names with rights or tokens, and revoked ones. Others that have a certificate are not known to the cluster.",
+		Short:   "List users and their permissions",
+		Long:    "List all names that have permissions or tokens, or that were revoked. The cluster does not know other certificate holders.",
 		Example: "  holdfast access list",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -329,7 +331,7 @@ func rightsText(u *kvpb.AccessUser) string {
 	case u.Revoked:
 		return "revoked"
 	case u.Role == users.RoleViewer:
-		return "see the cluster"
+		return "view the cluster"
 	}
 	var texts []string
 	for _, g := range u.Grants {

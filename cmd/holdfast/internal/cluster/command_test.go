@@ -87,7 +87,7 @@ func TestAddRefusesWhatDoesNotAnswerForItself(t *testing.T) {
 		text      string
 	}{
 		{"4=" + closedPort(t), nil, c.addresses(1), exit.NotApplied, "does not answer"},
-		{arg, status(&kvpb.NodeStatus{Node: 5, Cluster: 7, Store: 1}), c.addresses(1), exit.Denied, "cannot add node 4 at " + joining.address + ": node 5 answers at this address"},
+		{arg, status(&kvpb.NodeStatus{Node: 5, Cluster: 7, Store: 1}), c.addresses(1), exit.Denied, "cannot add node 4 at " + joining.address + ": node 5 responds at this address"},
 		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 8, ClusterName: "other", Store: 1}), c.addresses(1), exit.Denied, `it belongs to cluster "other", the nodes at --endpoints to cluster "mine"`},
 		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 7}), c.addresses(1), exit.Denied, "the number of its log"},
 		{arg, nil, []string{closedPort(t)}, exit.NotApplied, "none of the endpoints"},

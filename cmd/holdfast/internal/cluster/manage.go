@@ -21,7 +21,7 @@ func (s *commands) drain() *cobra.Command {
 		Use:   "drain NODE",
 		Short: "Move all replicas off a node",
 		Long: "Move all replicas off a node while the cluster keeps serving. The node stays in the cluster, but gets no new replicas\n" +
-			"until `undrain`. The command ends when the node holds no replicas.\n\n" +
+			"until `undrain`. The command returns when the node holds no replicas.\n\n" +
 			"A replica that no other node can take stays: with three nodes and three replicas the drain waits until another node\n" +
 			"joins. With --force the node drops such replicas, and partitions continue with fewer.",
 		Example: "  holdfast cluster drain 4\n  holdfast cluster drain 4 --no-wait && holdfast cluster rebalance --watch",

@@ -65,7 +65,7 @@ func (s *commands) change(ctx context.Context, what string, req *kvpb.ChangeMemb
 func (s *commands) identify(ctx context.Context, id uint64, address string) (uint64, error) {
 	is, err := nodestatus.QueryNode(ctx, address)
 	if err != nil {
-		return 0, exit.With(exit.NotApplied, fmt.Errorf("the new node does not answer at %s: %w", address, err),
+		return 0, exit.With(exit.NotApplied, fmt.Errorf("the new node does not respond at %s: %w", address, err),
 			"start it first, with `holdfast server --join`, and use the address that it listens on")
 	}
 	denied := func(next, format string, args ...any) (uint64, error) {
@@ -73,9 +73,9 @@ func (s *commands) identify(ctx context.Context, id uint64, address string) (uin
 	}
 	switch {
 	case is.Store == 0:
-		return denied("start the node with this version of holdfast, and wait until it serves", "it does not report the number of its log")
+		return denied("start the node with this version of holdfast, and wait until it serves", "it does not report the ID of its log")
 	case is.Node != id:
-		return denied("correct the ID or the address", "node %d answers at this address", is.Node)
+		return denied("correct the ID or the address", "node %d responds at this address", is.Node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
@@ -91,13 +91,13 @@ func (s *commands) identify(ctx context.Context, id uint64, address string) (uin
 		case member.Cluster != is.Cluster:
 			return denied("start the node with the --cluster of the others", "it belongs to cluster %q, the nodes at --endpoints to cluster %q", is.ClusterName, member.ClusterName)
 		case level < member.Level:
-			return denied("install a newer version of holdfast on the node", "it supports feature levels up to %d, and the cluster has level %d", level, member.Level)
+			return denied("install a newer version of holdfast on the node", "it supports feature levels up to %d, and the cluster is at level %d", level, member.Level)
 		case is.Sharded:
 			return denied("start the node with --partitions 0 and an empty data directory", "it was started for a sharded cluster, and cluster %s is unsharded", member.ClusterName)
 		}
 		return is.Store, nil
 	}
-	return 0, exit.With(exit.NotApplied, fmt.Errorf("none of the endpoints %s answers (nothing was changed)", strings.Join(s.Endpoints, ", ")), outcome.ReachableHint)
+	return 0, exit.With(exit.NotApplied, fmt.Errorf("none of the endpoints %s responds (nothing was changed)", strings.Join(s.Endpoints, ", ")), outcome.ReachableHint)
 }
 
 // What to do in a sharded cluster instead of changing members.

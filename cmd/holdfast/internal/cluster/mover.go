@@ -132,7 +132,7 @@ type look struct {
 // CLUS-5). An error of done ends it, unless it only is that no node answered.
 func (m *Mover) await(ctx context.Context, what string, done func(context.Context) (bool, look, error)) error {
 	stalled := newStall(m.StallTimeout)
-	last := "no node answered yet"
+	last := "no node has responded yet"
 	for {
 		over, seen, err := done(ctx)
 		switch {

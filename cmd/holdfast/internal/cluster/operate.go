@@ -115,7 +115,7 @@ func (o *operator) run(ctx context.Context, what string, ask call) (answer, erro
 		}
 		if o.progress != nil && !o.told && o.next > len(o.endpoints) {
 			o.told = true
-			o.progress(answer{message: fmt.Sprintf("waiting for the leader (last answer: %v)", o.last)})
+			o.progress(answer{message: fmt.Sprintf("waiting for the leader (last response: %v)", o.last)})
 		}
 		select {
 		case <-ctx.Done():
@@ -156,13 +156,13 @@ func (o *operator) learn(address string, a answer) (hint string) {
 // outOfTime is the error when ctx has ended (CLUS-2).
 func (o *operator) outOfTime(ctx context.Context, what string) error {
 	if o.last == nil {
-		o.last = errors.New("no node was asked")
+		o.last = errors.New("no node was contacted")
 	}
 	if !o.doubt {
-		return exit.With(exit.NotApplied, fmt.Errorf("cannot %s: %s before a node accepted the request (nothing was changed); last answer: %w", what, ended(ctx), o.last),
+		return exit.With(exit.NotApplied, fmt.Errorf("cannot %s: %s before a node accepted the request (nothing was changed); last response: %w", what, ended(ctx), o.last),
 			"`holdfast cluster status` shows the leader and any change in progress; set --endpoints to ask other nodes, or --wait to wait longer")
 	}
-	return exit.With(exit.Unknown, fmt.Errorf("%s before it was confirmed: %s; last answer: %w", ended(ctx), what, o.last), continues)
+	return exit.With(exit.Unknown, fmt.Errorf("%s before it was confirmed: %s; last response: %w", ended(ctx), what, o.last), continues)
 }
 
 // ended says why a command stops waiting.

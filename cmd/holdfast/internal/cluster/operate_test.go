@@ -98,13 +98,13 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 		"refused":       {closedPort(t), nil, exit.NotApplied, "connection refused"},
 		"never accepts": {deaf(t), nil, exit.NotApplied, "no response"},
 		"never answers": {c.nodes[2].address, nil, exit.Unknown, "no response"},
-		"under way":     {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "joint"}, exit.Unknown, "last answer: joint"},
+		"under way":     {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "joint"}, exit.Unknown, "last response: joint"},
 		"in doubt":      {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OUTCOME_UNKNOWN}, exit.Unknown, "OUTCOME_UNKNOWN"},
 		"from a later version": {
 			c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: 99}, exit.Unknown, "99",
 		},
 		"another change": {
-			c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OVERLOADED, Message: "another change"}, exit.NotApplied, "last answer: another change",
+			c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OVERLOADED, Message: "another change"}, exit.NotApplied, "last response: another change",
 		},
 		"no leader": {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_UNAVAILABLE}, exit.NotApplied, "UNAVAILABLE"},
 	} {

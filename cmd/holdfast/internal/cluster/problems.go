@@ -41,7 +41,7 @@ func (p *Placement) problems() []Problem {
 		out = append(out, Problem{Text: unfinishedRestore})
 	}
 	add(placement.PhaseUnavailable, "no leader for %s: restart the nodes that hold its replicas",
-		"`holdfast cluster partitions` shows these nodes; if most of them are lost for good, use `holdfast recover`")
+		"`holdfast cluster partitions` shows these nodes; if most of them are permanently lost, use `holdfast recover`")
 	for i := range p.Nodes {
 		if x := p.trouble(&p.Nodes[i]); x.Text != "" {
 			out = append(out, x)
@@ -54,7 +54,7 @@ func (p *Placement) problems() []Problem {
 	add(placement.PhaseUnderReplicated, "under-replicated: %s",
 		"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")
 	add(placement.PhaseCreating, "not created yet: %s", "start all nodes of the new cluster with `holdfast server`")
-	add(placement.PhaseUnknown, "state unknown, the leader does not answer: %s", "`holdfast status` shows each node: restart the one that does not answer")
+	add(placement.PhaseUnknown, "state unknown, the leader does not respond: %s", "`holdfast status` shows each node: restart the node that does not respond")
 	return out
 }
 
@@ -85,17 +85,17 @@ func (p *Placement) trouble(n *PlacedNode) Problem {
 	case n.Dead:
 		return Problem{
 			fmt.Sprintf("node %d is down (last heartbeat %s ago); its replicas are being rebuilt on other nodes, capacity permitting", n.Node, roughly(*n.SilentMS)),
-			fmt.Sprintf("%s; if it is lost for good, run `holdfast cluster remove %d --force`", restart, n.Node),
+			fmt.Sprintf("%s; if it is permanently lost, run `holdfast cluster remove %d --force`", restart, n.Node),
 		}
 	case n.silent():
 		return Problem{fmt.Sprintf("node %d is silent (last heartbeat %s ago)", n.Node, roughly(*n.SilentMS)), restart}
 	case n.Health == healthUnreachable:
 		return Problem{
 			fmt.Sprintf("node %d is unreachable: leaders do not hear from it; check its address (%s) and the network", n.Node, n.Address),
-			"if it does not run, " + restart,
+			"if it is not running, " + restart,
 		}
 	case n.Health == healthNoAnswer, n.Health == healthUnknown:
-		return Problem{fmt.Sprintf("node %d does not answer at %s", n.Node, n.Address), restart}
+		return Problem{fmt.Sprintf("node %d does not respond at %s", n.Node, n.Address), restart}
 	}
 	return Problem{}
 }

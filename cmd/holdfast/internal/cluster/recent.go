@@ -95,7 +95,7 @@ func slowDisks(nodes []NodeLoad) *Problem {
 	}
 	return &Problem{
 		Text: "slow disk: log commits take " + strings.Join(slow, ", ") + " (99th percentile of 5 minutes)",
-		Fix: "look for other programs that use the disk, and for its errors in the kernel's log; if it is just slow, use a faster one " +
+		Fix: "look for other programs that use the disk, and for its errors in the kernel's log; if it is merely slow, use a faster one " +
 			"or a longer `--election-timeout` on all nodes",
 	}
 }
@@ -117,7 +117,7 @@ func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) {
 	case err != nil:
 		l.Missing = "no answer: " + err.Error()
 	case r.Node != n.Node:
-		l.Missing = fmt.Sprintf("node %d answers at its address", r.Node)
+		l.Missing = fmt.Sprintf("node %d responds at its address", r.Node)
 	default:
 		l.fill(r, time.Now())
 	}

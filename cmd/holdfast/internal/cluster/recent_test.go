@@ -56,7 +56,7 @@ func TestRecentSaysWhatIsMissing(t *testing.T) {
 		missing = append(missing, n.Missing)
 	}
 	older := "its version does not report this: upgrade the node"
-	require.Equal(t, []string{older, "", older, "no answer: use the certificate of a viewer", "node 6 answers at its address", "dead"}, missing)
+	require.Equal(t, []string{older, "", older, "no answer: use the certificate of a viewer", "node 6 responds at its address", "dead"}, missing)
 	require.Len(t, r.Nodes[1].Points, 1)
 	require.Equal(t, "slow disk: log commits take 99 ms on node 2 (99th percentile of 5 minutes)", r.Slow.Text)
 	require.Nil(t, slowDisks(r.Nodes[:1]))

@@ -19,7 +19,7 @@ func (s *commands) nodes() *cobra.Command {
 		Short: "Show the nodes of a sharded cluster",
 		Long: "Show the nodes of a sharded cluster. TARGET counts the partitions that a node should hold, REPLICAS those that it\n" +
 			"holds, LEADERS those that it leads. A node is silent after 3 seconds without a heartbeat, and dead after --dead-after\n" +
-			"(a setting of the servers): then its replicas are rebuilt on other nodes.",
+			"(a server setting); its replicas are then rebuilt on other nodes.",
 		Example: "  holdfast cluster nodes\n  holdfast cluster nodes -o json",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -18,12 +18,12 @@ func (s *commands) upgrade() *cobra.Command {
 		Use:   "upgrade",
 		Short: "Enable the features of a new version after a rolling upgrade",
 		Long: "Raise the feature level of the cluster. After a rolling upgrade the cluster keeps its old level, so that nodes can\n" +
-			"still be downgraded. This command waits until every node supports the new level, and enables it. From then on older\n" +
+			"still be downgraded. This command waits until every node supports the new level, and enables it. From then on, older\n" +
 			"versions reject the nodes' data. It exits with 0 only when all partitions have the new level.",
 		Example: "  holdfast cluster upgrade",
 		Args:    exit.Args(0, 0),
 	}
-	c.Flags().Uint32Var(&level, "level", 0, "target feature level (default: that of the newest version in the cluster)")
+	c.Flags().Uint32Var(&level, "level", 0, "target feature level (default: the highest level that any node supports)")
 	config.Argument(c.Flags(), "level")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		reached := uint32(0)

@@ -26,9 +26,9 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "console",
 		Short: "Show a cluster in a browser, problems first",
-		Long: "Serve a page with the problems, nodes and partitions of a sharded cluster, what is moving, and charts of the last hour.\n" +
-			"It refreshes itself, changes nothing, and shows no keys or values. The page is only reachable from this machine, and\n" +
-			"runs until it is interrupted.",
+		Long: "Serve a page that shows the problems, nodes, partitions and replica moves of a sharded cluster, with charts of the\n" +
+			"last hour. The page refreshes itself, changes nothing, and shows no keys or values. It is reachable only from this\n" +
+			"machine. The command runs until it is interrupted.",
 		Example: "  holdfast console\n  holdfast console --endpoints 10.0.0.1:7001,10.0.0.2:7001 --listen 127.0.0.1:8080",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -44,7 +44,7 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 			return Serve(c.Context(), listener, o)
 		},
 	}
-	o.AddFlags(c, endpoints, 5*time.Second, "time for all questions to the nodes")
+	o.AddFlags(c, endpoints, 5*time.Second, "timeout of one refresh of the page")
 	c.Flags().StringVar(&listen, "listen", DefaultListen, "loopback address to listen on (port 0 = any free port)")
 	config.Argument(c.Flags(), "listen") // HOLDFAST_LISTEN is the address of a node
 	return c

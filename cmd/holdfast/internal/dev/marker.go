@@ -62,7 +62,7 @@ func openMarker(dir string, shape Shape) (marker, error) {
 		return marker{Nodes: shape.Nodes, Partitions: shape.Partitions}, nil
 	case m.Nodes != shape.Nodes:
 		return m, exit.Usagef(fmt.Sprintf("use --nodes %d, or another directory with --data, or --ephemeral", m.Nodes),
-			"%s holds a cluster that began with %d nodes, not %d", dir, m.Nodes, shape.Nodes)
+			"%s holds a cluster that was created with %d nodes, not %d", dir, m.Nodes, shape.Nodes)
 	case m.Partitions != shape.Partitions && !shape.AnyPartitions:
 		return m, exit.Usagef("omit --partitions, which cannot be changed; or use another directory with --data, or --ephemeral",
 			"%s holds a cluster with %s, not %s", dir, divided(m.Partitions), divided(shape.Partitions))

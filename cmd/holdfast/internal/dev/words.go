@@ -20,7 +20,7 @@ func (c *Cluster) commands() []shell.Command {
 		{Name: "NODES", Help: "show the nodes: state, leaders, sides of a network partition", Run: c.nodes},
 		{Name: "STOP", Usage: "N", Help: "shut node N down gracefully", Min: 1, Max: 1, Run: c.stop},
 		{Name: "KILL", Usage: "N | LEADER", Help: "kill a node abruptly (kill -9); LEADER picks the node that leads the most partitions", Min: 1, Max: 1, Run: c.kill},
-		{Name: "START", Usage: "N", Help: "start node N again with its data", Min: 1, Max: 1, Run: c.start},
+		{Name: "START", Usage: "N", Help: "restart node N with its data", Min: 1, Max: 1, Run: c.start},
 		{Name: "RESTART", Usage: "N", Help: "stop node N, if it is running, and start it again", Min: 1, Max: 1, Run: c.restart},
 		{
 			Name: "SPLIT", Aliases: []string{"ISOLATE", "PARTITION"}, Usage: "N ... [| N ...]", Min: 1, Max: -1, Run: c.split,

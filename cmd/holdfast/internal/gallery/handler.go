@@ -132,7 +132,7 @@ func (h *handler) files(w http.ResponseWriter, r *http.Request) {
 		k, found = look(h.root.FS(), name)
 	}
 	if !found {
-		fail(w, http.StatusNotFound, fmt.Sprintf("there is no run %q", name), "the list has all runs")
+		fail(w, http.StatusNotFound, fmt.Sprintf("there is no run %q", name), "the start page lists all runs")
 		return
 	}
 	entries, err := fs.ReadDir(h.root.FS(), place(name))
@@ -158,12 +158,12 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request) {
 	name, base := r.PathValue("name"), r.PathValue("file")
 	kind := types[path.Ext(base)]
 	if !safe(name) || !safe(base) || kind == "" {
-		fail(w, http.StatusNotFound, fmt.Sprintf("run %q has no file %q", name, base), "the list has all runs")
+		fail(w, http.StatusNotFound, fmt.Sprintf("run %q has no file %q", name, base), "the start page lists all runs")
 		return
 	}
 	f, err := h.root.Open(place(name) + "/" + base) // refuses links that lead out of the directory
 	if err != nil {
-		next := "the list has all runs"
+		next := "the start page lists all runs"
 		if base == run.ReportFile && errors.Is(err, fs.ErrNotExist) {
 			next = "an older build saved this run; `holdfast sim replay RUN --keep DIR` creates a report"
 			if k, ok := look(h.root.FS(), name); ok && k.Live {
@@ -176,7 +176,7 @@ func (h *handler) file(w http.ResponseWriter, r *http.Request) {
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
-		fail(w, http.StatusNotFound, fmt.Sprintf("%s of run %q is not a file", base, name), "the list has all runs")
+		fail(w, http.StatusNotFound, fmt.Sprintf("%s of run %q is not a file", base, name), "the start page lists all runs")
 		return
 	}
 	w.Header().Set("Content-Type", kind)
@@ -191,7 +191,7 @@ func fail(w http.ResponseWriter, code int, what, next string) {
 func show(w http.ResponseWriter, code int, name string, data any) {
 	var b bytes.Buffer
 	if err := pages.ExecuteTemplate(&b, name, data); err != nil {
-		http.Error(w, "cannot make the page: "+err.Error(), http.StatusInternalServerError)
+		http.Error(w, "cannot render the page: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")

@@ -13,12 +13,12 @@ import (
 
 // checkCertificate checks the node's certificate, or whether it needs one.
 func checkCertificate(_ context.Context, n *Node) []Finding {
-	const create = "`holdfast certs create` makes certificates for --tls-dir"
+	const create = "`holdfast certs create` creates certificates for --tls-dir"
 	if n.TLSDir == "" {
 		if n.Insecure || local(n.Listen["--listen"]) {
-			return []Finding{fine("none; everybody who reaches the node may do everything")}
+			return []Finding{fine("none; anyone who can reach the node has full access")}
 		}
-		return []Finding{problem(create+"; --insecure says that this is meant", "there is none: everybody who reaches the node may read, write and delete everything")}
+		return []Finding{problem(create+"; --insecure accepts this", "there is no certificate: anyone who can reach the node may read, write and delete everything")}
 	}
 	credentials, err := secure.Load(n.TLSDir, nil)
 	if err != nil {
@@ -29,13 +29,13 @@ func checkCertificate(_ context.Context, n *Node) []Finding {
 	info, err := os.Stat(filepath.Join(n.TLSDir, secure.KeyFile))
 	switch {
 	case is != want:
-		return []Finding{problem("use the directory of this node", "it is that of %s", is.Mismatch(want))}
+		return []Finding{problem("use the directory of this node", "it belongs to %s", is.Mismatch(want))}
 	case time.Now().Before(credentials.Validity().From):
 		return []Finding{problem("check the clock of this machine", "%v", credentials.Validity().Check(time.Now()))}
 	case left < nodestatus.RenewBefore && credentials.Validity().LimitedBy != nil:
-		return []Finding{problem("renew or replace the CA", "it ends on %s, when its CA expires", credentials.Expires().UTC().Format(time.DateOnly))}
+		return []Finding{problem("renew or replace the CA", "it expires on %s, when its CA expires", credentials.Expires().UTC().Format(time.DateOnly))}
 	case left < nodestatus.RenewBefore:
-		return []Finding{problem("renew it with `holdfast certs create`", "it ends on %s", credentials.Expires().UTC().Format(time.DateOnly))}
+		return []Finding{problem("renew it with `holdfast certs create`", "it expires on %s", credentials.Expires().UTC().Format(time.DateOnly))}
 	case err == nil && info.Mode().Perm()&0o007 != 0:
 		return []Finding{problem("chmod o-rwx "+filepath.Join(n.TLSDir, secure.KeyFile), "all users of this machine can read its key")}
 	}

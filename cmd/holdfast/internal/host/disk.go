@@ -115,7 +115,7 @@ func timeSyncs(files env.FS, dir string) (times []time.Duration, err error) {
 func judgeSyncs(times []time.Duration, election time.Duration) Finding {
 	sorted := slices.Sorted(slices.Values(times))
 	p50, p99 := sorted[len(sorted)/2], sorted[len(sorted)*99/100]
-	text := fmt.Sprintf("a durable write takes %s, the slowest of a hundred %s", style.Duration(p50), style.Duration(p99))
+	text := fmt.Sprintf("a durable write takes %s, and %s at the 99th percentile", style.Duration(p50), style.Duration(p99))
 	if p99 > election/4 {
 		return problem("use a faster disk; or raise --election-timeout to more than four times this, and --heartbeat to a quarter of that, on all nodes",
 			"%s: too slow for --election-timeout %v", text, election)

@@ -93,7 +93,7 @@ func Outcome(all []Finding) verdict.Outcome {
 func checkMemory(_ context.Context, n *Node) []Finding {
 	switch {
 	case n.Available == 0 || n.Memory == 0:
-		return []Finding{unknown("the memory that the node may use is not known")}
+		return []Finding{unknown("the available memory is unknown")}
 	case n.Memory > n.Available:
 		return []Finding{problem("lower --cache-size and --memory-limit, or give the machine or the container more memory",
 			"the node may use %s, but there are only %s", style.Size(n.Memory), style.Size(n.Available))}
@@ -107,7 +107,7 @@ const enoughFiles = 4096
 func checkFiles(_ context.Context, n *Node) []Finding {
 	switch {
 	case n.MaxFiles == 0:
-		return []Finding{unknown("the limit of open files is not known")}
+		return []Finding{unknown("the limit on open files is unknown")}
 	case n.MaxFiles < enoughFiles:
 		return []Finding{problem("raise the hard limit, with `ulimit -Hn 65536` or LimitNOFILE=65536 in a systemd unit",
 			"the node may open only %d files and connections; it should be %d or more", n.MaxFiles, enoughFiles)}

@@ -115,7 +115,7 @@ func TestOtherNodesAreLookedFor(t *testing.T) {
 		outcome verdict.Outcome
 	}{
 		"answers":                      {2, serve(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}), verdict.Pass},
-		"its machine answers":          {2, nobody, verdict.Pass},
+		"its machine responds":         {2, nobody, verdict.Pass},
 		"is node 3":                    {2, serve(t, &kvpb.NodeStatus{Node: 3, Cluster: 7}), verdict.Violated},
 		"has the id of this node":      {0, serve(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}), verdict.Violated},
 		`belongs to cluster "theirs"`:  {0, serve(t, &kvpb.NodeStatus{Node: 2, Cluster: 8, ClusterName: "theirs"}), verdict.Violated},
@@ -166,7 +166,7 @@ func TestCertificateOfTheNode(t *testing.T) {
 	}{
 		{Node{ID: 1, TLSDir: make("good", 0)}, verdict.Pass, "node 1, until "},
 		{Node{ID: 2, TLSDir: make("other", 0)}, verdict.Violated, "it is that of node 1"},
-		{Node{ID: 1, TLSDir: make("old", 5*365*24*time.Hour-24*time.Hour)}, verdict.Violated, "it ends on "},
+		{Node{ID: 1, TLSDir: make("old", 5*365*24*time.Hour-24*time.Hour)}, verdict.Violated, "it expires on "},
 		{Node{ID: 1, TLSDir: readable}, verdict.Violated, "can read its key"},
 		{Node{ID: 1, TLSDir: dir}, verdict.Violated, "has no file ca.crt"},
 		{Node{ID: 1, Listen: map[string]string{"--listen": "127.0.0.1:7001"}}, verdict.Pass, "none"},

@@ -70,7 +70,7 @@ func (n *Node) look(ctx context.Context, id env.NodeID, address string) Finding 
 	conn, err := (&net.Dialer{Timeout: dialTime}).DialContext(ctx, "tcp", address)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fine("%s is not running; its machine answers", name)
+		return fine("%s is not running; its machine responds", name)
 	case err != nil:
 		return problem("check the name and the address, that the machine is up, and that no firewall drops connections to the port", "%s cannot be reached: %v", name, err)
 	}
@@ -78,7 +78,7 @@ func (n *Node) look(ctx context.Context, id env.NodeID, address string) Finding 
 	s, err := nodestatus.QueryNode(ctx, address)
 	switch {
 	case err != nil:
-		return problem("check that this port is that of a node, and whether it needs certificates (--tls-dir)", "%s does not answer: %v", name, err)
+		return problem("check that a node listens on this port, and whether it needs certificates (--tls-dir)", "%s does not respond: %v", name, err)
 	case s.Cluster != n.Cluster:
 		return problem("correct --cluster or the address", "%s belongs to cluster %q, not to %q", name, s.ClusterName, n.ClusterName)
 	case s.Node == uint64(n.ID) && id != n.ID:

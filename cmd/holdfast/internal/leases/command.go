@@ -49,7 +49,7 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 	c := &cobra.Command{
 		Use:   "lease",
 		Short: "List and revoke leases",
-		Long: "List and revoke the leases that keep keys and locks alive. In a cluster with certificates the commands need the\n" +
+		Long: "List and revoke the leases that keep keys and locks alive. In a secure cluster the commands require the\n" +
 			"certificate of an operator.",
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -66,7 +66,7 @@ func Command(streams *style.Streams, format *style.Format, endpoints []string) *
 // each calls page with the selected leases of all partitions.
 func (s *commands) each(ctx context.Context, page func(c *cluster, partition uint64, leases []*kvpb.LeaseInfo) error) error {
 	if s.filter.ttlAbove < 0 {
-		return exit.Usagef("example: --ttl-above 24h", "--ttl-above is negative")
+		return exit.Usagef("example: --ttl-above 24h", "--ttl-above must not be negative")
 	}
 	return withCluster(ctx, &s.Options, func(c *cluster) error {
 		for _, partition := range c.partitions() {

@@ -46,10 +46,11 @@ func runCommand(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run",
 		Short: "Execute plans with real servers",
-		Long: "Start servers on this machine and execute a plan from a file, or plans generated from consecutive seeds: kill -9, SIGSTOP,\n" +
-			"stalled, broken and slow connections, nodes that join, leave and lose their disks. All traffic stays on loopback. Plans\n" +
-			"of `holdfast sim` work too, except for faults that need a simulated disk or clock; the output lists them. The same seed\n" +
-			"gives the same plan, but timing varies.",
+		Long: "Start servers on this machine and execute a plan from a file, or plans generated from consecutive seeds: kill -9,\n" +
+			"SIGSTOP, stalled, broken and slow connections, and nodes that join, leave and lose their disks. All traffic stays on\n" +
+			"loopback. The same seed gives the same plan, but timing varies.\n\n" +
+			"Plans of `holdfast sim` work too, but not everything in them can be executed with real servers, such as faults that\n" +
+			"need a simulated disk or clock. See docs/testing.md.",
 		Example: "  holdfast live run --seed 7\n  holdfast live run --for 10m --sharded\n  holdfast live run --plan runs/live-seed-7/plan.json",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -62,7 +63,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 	f := c.Flags()
 	f.StringVar(&o.plan, "plan", "", "execute this plan.json, of a live or simulated run")
 	f.Uint64Var(&o.seed, "seed", 1, "first seed")
-	f.DurationVar(&o.lasting, "for", 0, "start runs with consecutive seeds for this time (0 = one run)")
+	f.DurationVar(&o.lasting, "for", 0, "keep starting runs with consecutive seeds for this long (0 = one run)")
 	f.BoolVar(&o.sharded, "sharded", false, "use sharded clusters, whose nodes join, drain and leave")
 	f.StringVar(&o.dir, "dir", "runs", "directory for saved runs")
 	return c
@@ -72,7 +73,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 func (o *runOptions) run(ctx context.Context, streams *style.Streams) error {
 	binary, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("cannot find this program's file, to start it as a server: %w", err)
+		return fmt.Errorf("cannot find this program's executable, to start it as a server: %w", err)
 	}
 	o.binary = binary
 	begin := time.Now()

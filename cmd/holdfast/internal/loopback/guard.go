@@ -10,12 +10,12 @@ import (
 // OwnFiles are the sources of a page that loads nothing but files and data of its own server.
 const OwnFiles = "style-src 'self'; script-src 'self'; connect-src 'self'; frame-ancestors 'none'"
 
-// ErrForeign says what to do after a request was refused.
+// ErrForeign is the error for a request whose host is not a loopback address.
 var ErrForeign = errors.New("only this machine is allowed: use 127.0.0.1 or localhost")
 
-// Guard has requests without a loopback host refused. Pages may load nothing but data and what the
-// sources allow, in the words of a content security policy.
-func Guard(sources string, next http.Handler, refuse http.HandlerFunc) http.Handler {
+// Guard passes requests without a loopback host to reject. It also sets a Content-Security-Policy
+// that allows only data URLs for images, and the given source directives.
+func Guard(sources string, next http.Handler, reject http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
 		header.Set("X-Content-Type-Options", "nosniff")
@@ -23,7 +23,7 @@ func Guard(sources string, next http.Handler, refuse http.HandlerFunc) http.Hand
 		header.Set("Cache-Control", "no-cache")
 		header.Set("Content-Security-Policy", "default-src 'none'; "+sources+"; img-src data:; base-uri 'none'; form-action 'none'")
 		if !isLocal(r.Host) {
-			refuse(w, r)
+			reject(w, r)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -31,11 +31,11 @@ func Files(mux *http.ServeMux, from fs.FS, files map[string]File) {
 	}
 }
 
-// SendJSON answers with v.
+// SendJSON writes v as the response.
 func SendJSON(w http.ResponseWriter, code int, v any) {
 	b, err := json.Marshal(v)
 	if err != nil {
-		http.Error(w, "cannot encode the answer: "+err.Error(), http.StatusInternalServerError)
+		http.Error(w, "cannot encode the response: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

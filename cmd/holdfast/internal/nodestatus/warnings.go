@@ -40,11 +40,11 @@ func Warnings(reports []Report, now time.Time) []string {
 		}
 	}
 	if len(optional) > 0 {
-		out = append([]string{"also open to callers without TLS: node " + strings.Join(optional, ", ") +
+		out = append([]string{"also open to clients without TLS: node " + strings.Join(optional, ", ") +
 			"; when all nodes and clients use certificates, restart without --tls-optional"}, out...)
 	} else if len(exposed) > 0 {
 		out = append([]string{"OPEN TO EVERYBODY who reaches node " + strings.Join(exposed, ", ") +
-			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is meant"}, out...)
+			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is intended"}, out...)
 	}
 	return out
 }
@@ -59,7 +59,7 @@ func (e accessError) Error() string { return string(e) }
 func NoResponseError(reports []Report) error {
 	for _, r := range reports {
 		if why, denied := errors.AsType[accessError](r.Err); denied {
-			return exit.With(exit.Denied, fmt.Errorf("%s refuses this program: %w", r.Endpoint, why), "")
+			return exit.With(exit.Denied, fmt.Errorf("%s rejects this client: %w", r.Endpoint, why), "")
 		}
 	}
 	why := errors.New("no node answered")

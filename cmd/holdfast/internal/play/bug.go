@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/mutants"
 )
 
-// Bug is the bug that is switched on in the program.
+// Bug is the bug that is enabled in the program.
 type Bug struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
@@ -35,7 +35,7 @@ func find(id string) (*mutants.Mutant, error) {
 	for i := range all {
 		if m := &all[i]; strings.EqualFold(m.ID, id) {
 			if m.IsDirected() {
-				return nil, exit.Usagef("use another one, such as ELEC-01", "seeds take too long to find %s, its own test %s does", m.ID, m.Directed.Run)
+				return nil, exit.Usagef("use another one, such as ELEC-01", "a search takes too long to find %s; only its directed test %s finds it", m.ID, m.Directed.Run)
 			}
 			return m, nil
 		}

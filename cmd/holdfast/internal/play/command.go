@@ -14,7 +14,7 @@ import (
 
 type options struct {
 	listen, bug, root string
-	// planted is the bug that is switched on in this program. The program ends with its input then,
+	// planted is the bug that is enabled in this program. The program ends with its input then,
 	// which the program that built it holds open.
 	planted string
 }
@@ -27,11 +27,11 @@ func Command(streams *style.Streams) *cobra.Command {
 	var o options
 	c := &cobra.Command{
 		Use:   "play",
-		Short: "Watch and disturb a simulated cluster in a browser",
-		Long: "Serve a page with a simulated cluster of real nodes: watch elections and writes in slow motion, cut nodes off or kill them,\n" +
-			"and let the checker judge the result. The page is only reachable from this machine, and runs until it is interrupted.\n" +
-			"\n" +
-			"--bug switches on a known bug, which the page can then hunt. It requires the source tree and the Go toolchain.",
+		Short: "Watch a simulated cluster in a browser, and inject faults",
+		Long: "Serve a page with a simulated cluster that runs the real node code. Watch elections and writes in slow motion,\n" +
+			"isolate or kill nodes, and check the result. The page is reachable only from this machine. The command runs until it\n" +
+			"is interrupted.\n\n" +
+			"--bug enables a planted bug, which the page can then search for. It requires the source tree and the Go toolchain.",
 		Example: "  holdfast play\n  holdfast play --bug ELEC-01    # `holdfast sim mutants --list` lists the bugs",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -45,9 +45,9 @@ func Command(streams *style.Streams) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&o.listen, "listen", defaultListen, "loopback address to listen on (port 0 = any free port)")
-	c.Flags().StringVar(&o.bug, "bug", "", "insert this known bug")
+	c.Flags().StringVar(&o.bug, "bug", "", "enable this planted bug")
 	c.Flags().StringVar(&o.root, "root", ".", "source tree, for --bug")
-	c.Flags().StringVar(&o.planted, "planted", "", "the bug that is switched on in this program")
+	c.Flags().StringVar(&o.planted, "planted", "", "the bug that is enabled in this program")
 	if err := c.Flags().MarkHidden("planted"); err != nil {
 		panic(err)
 	}

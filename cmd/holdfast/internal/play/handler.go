@@ -50,7 +50,7 @@ func guard(next http.Handler) http.Handler {
 	own := func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Frame-Options", "DENY")
 		if origin := r.Header.Get("Origin"); origin != "" && origin != "http://"+r.Host {
-			fail(w, http.StatusForbidden, errors.New("requests of other pages are not allowed: open this address itself"))
+			fail(w, http.StatusForbidden, errors.New("cross-origin requests are not allowed: open this address directly"))
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -77,7 +77,7 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"/run", `{`, 400, "cannot be read"},
 		{"/run", `{"script":{"plan":"` + strings.Repeat("x", maxBody) + `"}}`, 413, "use a smaller plan"},
 		{"/hunt", `{"from":9007199254740993}`, 400, "is too large"},
-		{"/simplify", calmRun, 400, "breaks no promise"},
+		{"/simplify", calmRun, 400, "violates no guarantee"},
 		{"/nowhere", `{}`, 404, "open / in a browser"},
 	} {
 		code, answer := request(t, c.path, c.body, nil)
@@ -97,7 +97,7 @@ func TestPlanCanBeDownloaded(t *testing.T) {
 	require.Equal(t, plan.Kill, p.Faults[0].Kind)
 }
 
-// Goal: a hunt goes on where it ended. Method: the first seeds, which break no promise.
+// Goal: a search resumes where it stopped. Method: the first seeds, which violate no guarantee.
 func TestHuntGoesOn(t *testing.T) {
 	code, answer := request(t, "/hunt", `{"from":1}`, nil)
 	require.Equal(t, http.StatusOK, code, answer)

@@ -94,7 +94,7 @@ func simplify(_ context.Context, q *scripted) (any, error) {
 	}
 	r, err := shrink.Minimize(p, shrink.Options{Probe: shrink.Simulation(p), Runs: simplifyRuns, Time: simplifyFor, Workers: runtime.GOMAXPROCS(0)})
 	if errors.Is(err, shrink.ErrPasses) {
-		return nil, errors.New("this run breaks no promise, so there is nothing to simplify")
+		return nil, errors.New("this run violates no guarantee, so there is nothing to simplify")
 	} else if err != nil {
 		return nil, err
 	}

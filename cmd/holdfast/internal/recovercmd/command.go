@@ -22,11 +22,11 @@ import (
 func Command(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Make a new cluster of the nodes that are left after a majority was lost",
-		Long: "Make a new cluster of the nodes that are left, if so many nodes are lost for good that partitions have no majority.\n" +
-			"Acknowledged writes may be lost: first try to bring back one of the other nodes, or its disk.\n\n" +
-			"All nodes must be stopped. Inspect each one that is left, make a plan, and apply it to each of them. The old data\n" +
-			"directories stay as they are.",
+		Short: "Build a new cluster from the surviving nodes after a majority was lost",
+		Long: "Build a new cluster from the surviving nodes, when so many nodes are permanently lost that partitions have no\n" +
+			"majority. Acknowledged writes may be lost, so first try to bring back one of the other nodes, or its disk.\n\n" +
+			"All nodes must be stopped. Inspect each surviving node, make a plan, and apply the plan to each of them. The old\n" +
+			"data directories are not changed.",
 		Example: "  holdfast recover inspect /var/lib/holdfast > node1.json          # on each node that is left\n" +
 			"  holdfast recover plan --cluster mine-2 node1.json node4.json > plan.json\n" +
 			"  holdfast recover apply --plan plan.json --accept-data-loss /var/lib/holdfast /var/lib/holdfast-2\n\n" +
@@ -41,8 +41,8 @@ func Command(streams *style.Streams) *cobra.Command {
 func inspectCommand(streams *style.Streams) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect DIR",
-		Short: "Say what the data directory of a stopped node holds, as JSON",
-		Long:  "Check the data directory of a stopped node, and say what it holds, as JSON for `holdfast recover plan`. Nothing is changed.",
+		Short: "Describe the data directory of a stopped node, as JSON",
+		Long:  "Check the data directory of a stopped node, and describe its contents as JSON for `holdfast recover plan`. Nothing is changed.",
 		Args:  exit.Args(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			x, err := inspect(args[0])
@@ -62,8 +62,8 @@ type newName struct {
 }
 
 func (n *newName) define(c *cobra.Command) {
-	c.Flags().StringVar(&n.cluster, "cluster", "", "name of the new cluster, which it never had before")
-	c.Flags().BoolVar(&n.acceptEmpty, "accept-empty-partitions", false, "let partitions begin empty whose data is lost completely")
+	c.Flags().StringVar(&n.cluster, "cluster", "", "name of the new cluster, which must differ from all its earlier names")
+	c.Flags().BoolVar(&n.acceptEmpty, "accept-empty-partitions", false, "start partitions empty if all their replicas are lost")
 	config.Argument(c.Flags(), "cluster", "accept-empty-partitions")
 }
 
@@ -78,9 +78,9 @@ func planCommand(streams *style.Streams) *cobra.Command {
 	var name newName
 	c := &cobra.Command{
 		Use:   "plan --cluster NAME FILE...",
-		Short: "Choose what the new cluster continues with, and say what is lost",
-		Long: "Choose the replica with the newest log for each partition, from the inspections of all nodes that are left. The plan is\n" +
-			"written as JSON; what it costs is printed as text.",
+		Short: "Choose the replicas for the new cluster, and report what is lost",
+		Long: "Choose the replica with the newest log for each partition, from the inspections of all surviving nodes. The plan is\n" +
+			"written as JSON, and the data that it may lose is described as text.",
 		Args: exit.Args(1, -1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			nodes := make([]recovery.Inspection, len(args))
@@ -108,11 +108,11 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 	var accept bool
 	c := &cobra.Command{
 		Use:   "apply [--plan FILE | --cluster NAME] DIR NEWDIR",
-		Short: "Make a node's data directory for the new cluster",
-		Long: "Make the data directory NEWDIR for the new cluster from DIR, that of a stopped node, which stays as it is. Both share files\n" +
-			"if they are in the same file system. NEWDIR must be missing or empty, and outside of DIR.\n\n" +
-			"Without --plan this node must have data of all partitions, and the new cluster begins with it alone. Without\n" +
-			"--accept-data-loss the command only says what it would do.",
+		Short: "Create a node's data directory for the new cluster",
+		Long: "Create the data directory NEWDIR for the new cluster from DIR, the data directory of a stopped node, which is not\n" +
+			"changed. The two share files if they are on the same file system. NEWDIR must be missing or empty, and outside DIR.\n\n" +
+			"Without --plan, this node must have data for all partitions, and the new cluster starts with this node alone.\n" +
+			"Without --accept-data-loss, the command only prints what it would do.",
 		Args: exit.Args(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			old, made, err := directories(args[0], args[1])
@@ -141,7 +141,7 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&planFile, "plan", "", "file with the output of `holdfast recover plan`")
-	c.Flags().BoolVar(&accept, "accept-data-loss", false, "do it, though acknowledged writes may be lost")
+	c.Flags().BoolVar(&accept, "accept-data-loss", false, "apply the plan, even though acknowledged writes may be lost")
 	config.Argument(c.Flags(), "plan", "accept-data-loss")
 	name.define(c)
 	return c

@@ -15,7 +15,7 @@ import (
 // directories cleans and checks the arguments DIR and NEWDIR.
 func directories(dir, newDir string) (old, made string, err error) {
 	if dir == "" || newDir == "" {
-		return "", "", exit.Usagef("name the old and the new data directory", "the name of a directory is empty")
+		return "", "", exit.Usagef("specify the old and the new data directory", "a directory name is empty")
 	}
 	old, made = filepath.Clean(dir), filepath.Clean(newDir)
 	return old, made, checkSeparate(old, made)

@@ -37,7 +37,7 @@ func continuing(p *recovery.Plan) (ids []uint64) {
 func printCost(streams *style.Streams, p *recovery.Plan) {
 	streams.Talk("The new cluster %q continues with the data of %s of cluster %q.", p.Cluster, nodes(continuing(p)), p.From)
 	if len(p.Removed) > 0 {
-		streams.Talk("It gives up %s. Never start the old data of these nodes again.", nodes(p.Removed))
+		streams.Talk("It abandons %s. Never start these nodes with their old data again.", nodes(p.Removed))
 	}
 	var unsure []*recovery.Group
 	var complete, empty []uint64
@@ -55,7 +55,7 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 		streams.Talk("\nNothing is lost in %s: a majority of the replicas is left.", list("partition", "partitions", complete))
 	}
 	if len(empty) > 0 {
-		streams.Talk("\n%s: ALL DATA IS LOST in %s: no node has a copy. The new cluster begins without it.",
+		streams.Talk("\n%s: ALL DATA IS LOST in %s: no node has a copy. The new cluster starts without this data.",
 			streams.ErrPaint().Bad("warning"), list("partition", "partitions", empty))
 	}
 	if len(unsure) == 0 {

@@ -105,7 +105,7 @@ func (p *EventPrinter) showText(e *client.Event) error {
 		return p.showDelete(shown, string(e.Key))
 	case client.EventReset:
 		if shown.wasReset || !p.initialState {
-			p.streams.Talk("some changes are not known any more: the present keys of partition %d follow, and any others were deleted", e.Partition)
+			p.streams.Talk("some changes are not known any more: the current keys of partition %d follow, and all other keys were deleted", e.Partition)
 		}
 		shown.wasReset = true
 		for key := range shown.keys {

@@ -22,9 +22,10 @@ func CheckCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "host",
 		Short: "Check whether this machine can run a node, before its first start",
-		Long: "Check this machine with the settings of `holdfast server`: 200 durable writes to the data directory, free space and\n" +
-			"kind of the file system, memory, open files, the ports, the certificate, and the way to the other nodes. Nothing is changed.\n\n" +
-			"Exit codes: 0 fine, 10 problems, 11 something could not be found out.",
+		Long: "Check this machine against the settings of `holdfast server`: the latency of 200 durable writes to the data\n" +
+			"directory, free space, file system type, memory, the limit on open files, the ports, the certificate, and\n" +
+			"connectivity to the other nodes. Nothing is changed.\n\n" +
+			"Exit codes: 0 no problems, 10 problems, 11 something could not be determined.",
 		Example:     "  holdfast check host --config /etc/holdfast/holdfast.yaml",
 		Args:        exit.Args(0, 0),
 		Annotations: map[string]string{config.SettingsOf: "server"},

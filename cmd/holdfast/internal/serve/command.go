@@ -89,7 +89,7 @@ func Command(streams *style.Streams) *cobra.Command {
 		Long: "Run one node. Start the initial nodes of a cluster with the same --peers, --cluster and --partitions, each with its own\n" +
 			"--id and --data. Start additional nodes with --join: they join automatically, and partitions move to them (`holdfast\n" +
 			"cluster rebalance --watch`). After the first start, neither --peers nor --join is needed, but both can stay.\n\n" +
-			"With --advertise all nodes can have the same --peers: one that is not in it joins the cluster through those that are.\n\n" +
+			"With --advertise all nodes can have the same --peers: a node that is not listed joins through the listed nodes.\n\n" +
 			"--partitions and --replicas apply when the cluster is created, --zone and --weight when the node joins; `holdfast cluster\n" +
 			"zone` and `weight` change the latter. With --partitions 0 the cluster is unsharded: nodes started with --join must be\n" +
 			"added with `holdfast cluster add`.\n\n" +
@@ -121,7 +121,7 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	standard := node.DefaultConfig()
 	f.Uint64Var(&o.id, "id", 0, "node ID, from 1; never reuse the ID of another node of the cluster")
 	f.StringVar(&o.listen, "listen", "", "address to listen on (default: this node's address in --peers, or --advertise)")
-	f.StringVar(&o.advertise, "advertise", "", "address that other nodes and clients use, if not --listen; a node with it that is not in --peers joins through the nodes there")
+	f.StringVar(&o.advertise, "advertise", "", "address that other nodes and clients use, if it differs from --listen; if set, a node that is not in --peers joins through those peers")
 	config.ListVar(f, &o.peers, "peers", nil, "initial nodes of the cluster (comma-separated ID=HOST:PORT); later only used to find them")
 	config.ListVar(f, &o.join, "join", nil, "join a running cluster through these nodes (comma-separated HOST:PORT)")
 	f.BoolVar(&o.rejoin, "rejoin", false, "rejoin with an empty data directory after data loss; replicas are restored from the other nodes")
@@ -137,17 +137,17 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.DurationVar(&o.deadAfter, "dead-after", placement.DefaultDriverConfig().DeadAfter, DeadAfterHelp+"; same on all nodes")
 	f.BoolVar(&o.spread, "spread-leaders", false, "let all nodes lead partitions at all times, not only when one node is too busy to lead them alone; same on all nodes")
 	f.StringVar(&o.metrics, "metrics-addr", "", "HTTP address for /metrics, /livez, /readyz and /debug/pprof (empty = disabled)")
-	f.StringVar(&o.redis, RedisFlag, "", RedisHelp+"; on an address that other machines reach only with --tls-dir, or --insecure")
-	f.StringVar(&o.tlsDir, connect.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; turns on encryption, and callers need certificates, too")
-	f.BoolVar(&o.tlsOptional, OptionalFlag, false, "with --tls-dir: also accept callers and nodes without TLS, while the cluster changes over")
-	f.BoolVar(&o.insecure, "insecure", false, "without --tls-dir: accept everybody who reaches the node, and do not warn")
+	f.StringVar(&o.redis, RedisFlag, "", RedisHelp+"; an address that other machines can reach requires --tls-dir or --insecure")
+	f.StringVar(&o.tlsDir, connect.TLSFlag, "", "directory with this node's tls.crt and tls.key, and ca.crt; enables encryption, and requires clients to authenticate")
+	f.BoolVar(&o.tlsOptional, OptionalFlag, false, "with --tls-dir: also accept clients and nodes without TLS, while the cluster migrates to TLS")
+	f.BoolVar(&o.insecure, "insecure", false, "without --tls-dir: accept unauthenticated clients without a warning")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	f.IntVar(&o.gcPercent, "gc-percent", 100, "heap growth between garbage collections, in percent (GOGC takes precedence)")
 	f.StringVar(&o.memory, "memory-limit", autoSize, "heap size above which garbage is collected more often (auto = up to 2GiB, depending on the available memory; 0 = none; GOMEMLIMIT takes precedence)")
 	f.StringVar(&o.cache, "cache-size", autoSize, "memory for cached data, besides the write buffers (auto = an eighth of the available memory, 64MiB to 2GiB)")
 	f.StringVar(&o.compact, "compact-size", fmt.Sprintf("%dMiB", standard.CompactBytes>>20), "log size that triggers compaction")
-	f.BoolVar(&o.lease, "lease-reads", false, "serve reads from a leader lease, without asking the other nodes; reads may be stale if clocks drift more than --max-clock-drift; same on all nodes")
+	f.BoolVar(&o.lease, "lease-reads", false, "serve reads under the leader's read lease, without contacting the other nodes; reads may be stale if clocks drift more than --max-clock-drift; same on all nodes")
 	f.IntVar(&o.drift, "max-clock-drift", defaultDrift, "maximum error of any node's clock rate in ppm, for --lease-reads; same on all nodes")
 	f.DurationVar(&o.heartbeat, "heartbeat", standard.HeartbeatInterval, "interval of leader heartbeats")
 	f.DurationVar(&o.election, "election-timeout", standard.ElectionTimeout, "time without a leader after which a node starts an election")

@@ -46,7 +46,7 @@ func (o *options) mayBeEmpty(ctx context.Context, cfg *server.Config) (bool, err
 	reports, err := askMembers(ctx, others)
 	if err != nil {
 		return false, exit.With(exit.Failure, fmt.Errorf("the data directory %s of node %d is empty, and it may have been part of the cluster before: %w", o.data, o.id, err),
-			fmt.Sprintf("restart it when that node answers. Only if node %d never ran before, start it once with --new", o.id))
+			fmt.Sprintf("restart it when that node responds. Only if node %d never ran before, start it once with --new", o.id))
 	}
 	complete := complete(reports, cfg.Node)
 	for i := range reports {

@@ -87,7 +87,7 @@ func (o *options) askOnce(ctx context.Context, cfg *server.Config) (none bool, e
 		return false, nil
 	}
 	if len(told) == 0 {
-		return true, exit.With(exit.NotApplied, fmt.Errorf("node %d cannot join: no node answers at %s (%s)", o.id, o.through(), strings.Join(silent, "; ")),
+		return true, exit.With(exit.NotApplied, fmt.Errorf("node %d cannot join: no node responds at %s (%s)", o.id, o.through(), strings.Join(silent, "; ")),
 			"restart it when a node of the cluster is up at one of these addresses")
 	}
 	return o.checkCluster(told)
@@ -142,7 +142,7 @@ func (o *options) obstacle(t *nodeReport) (next, why string) {
 	case s.Cluster != server.ClusterID(o.cluster):
 		return "correct --cluster or " + o.through(), fmt.Sprintf("node %d belongs to cluster %q, this node to cluster %q", s.Node, s.ClusterName, o.cluster)
 	case s.Node == o.id:
-		return "use another --id", fmt.Sprintf("the node that answers at %s is node %d itself", o.through(), o.id)
+		return "use another --id", fmt.Sprintf("the node that responds at %s is node %d itself", o.through(), o.id)
 	case s.Sharded && o.partitions == 0:
 		return "start it without --partitions 0", fmt.Sprintf("cluster %q is sharded", o.cluster)
 	case !s.Sharded && o.partitions > 0:
@@ -151,7 +151,7 @@ func (o *options) obstacle(t *nodeReport) (next, why string) {
 		return removedNext, fmt.Sprintf("node %d reports that node %d was removed from the cluster", s.Node, o.id)
 	case is && !o.rejoin:
 		return "check --data and that the disk is mounted; if its data is lost, start it with --rejoin. A new node needs another --id",
-			fmt.Sprintf("its data directory %s is empty, but node %d reports that node %d already is a member", o.data, s.Node, o.id)
+			fmt.Sprintf("its data directory %s is empty, but node %d reports that node %d is already a member", o.data, s.Node, o.id)
 	case known && !is && o.rejoin:
 		next = "start it without --rejoin"
 		if !s.Sharded {

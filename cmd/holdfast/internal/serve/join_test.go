@@ -90,7 +90,7 @@ func TestJoiningIsRefusedWhereItCannotGoWell(t *testing.T) {
 		say, next string
 	}{
 		"another cluster":     {other, false, `belongs to cluster "theirs", this node to cluster "c"`, "--cluster"},
-		"a member already":    {working(7), false, "node 7 already is a member", "--rejoin"},
+		"a member already":    {working(7), false, "node 7 is already a member", "--rejoin"},
 		"itself":              {twin, false, "is node 7 itself", "--id"},
 		"no cluster yet":      {waiting, false, "none of the nodes at --join is a member", "--join"},
 		"rejoin, a stranger":  {working(), true, "node 7 is not a member", "holdfast cluster add"},

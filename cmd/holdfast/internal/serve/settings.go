@@ -35,7 +35,7 @@ func (o *options) checkNode(members map[env.NodeID]string) error {
 	case o.tlsOptional && o.tlsDir == "":
 		return exit.Usagef("set --tls-dir, or omit it", "--tls-optional needs --tls-dir")
 	case o.insecure && o.tlsDir != "":
-		return exit.Usagef("omit one of them; --tls-optional accepts both kinds of callers for a time", "--insecure contradicts --tls-dir")
+		return exit.Usagef("omit one of them; --tls-optional temporarily accepts clients with and without TLS", "--insecure contradicts --tls-dir")
 	case o.fresh != freshAuto && o.fresh != freshYes && o.fresh != freshNo:
 		return exit.Usagef("use --new=yes, --new=no or --new=auto", "invalid --new %q", o.fresh)
 	}
@@ -46,13 +46,13 @@ func (o *options) checkNode(members map[env.NodeID]string) error {
 func (o *options) checkRedis() error {
 	next := LoopbackOnly
 	if o.tlsDir == "" {
-		next += ", or --tls-dir, or --insecure if everybody who reaches the node may do that"
+		next += ", or --tls-dir, or --insecure to accept unauthenticated clients"
 	}
 	return CheckRedis(o.redis, o.tlsDir != "" && !o.tlsOptional, o.insecure, next)
 }
 
 // LoopbackOnly is what to do about an address for Redis clients that is too open.
-const LoopbackOnly = "use an address of this machine alone, e.g. --redis-listen 127.0.0.1:6379"
+const LoopbackOnly = "use a loopback address, e.g. --redis-listen 127.0.0.1:6379"
 
 // CheckRedis refuses an address for Redis clients that is invalid or too open. next says what to
 // do.

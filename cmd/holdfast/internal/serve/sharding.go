@@ -20,13 +20,13 @@ const DeadAfterHelp = "time without heartbeats after which a node is considered 
 
 // CheckPartitions refuses a number of partitions that a cluster cannot have; 0 is an unsharded one.
 func CheckPartitions(n int) error {
-	return exit.CheckRange("--partitions", n, 0, placement.MaxPartitions, "use some for each node that the cluster may grow to, e.g. --partitions 64; 0 is an unsharded cluster")
+	return exit.CheckRange("--partitions", n, 0, placement.MaxPartitions, "use several partitions for each node that the cluster may ever have, e.g. --partitions 64; 0 is an unsharded cluster")
 }
 
 // CheckDeadAfter refuses a --dead-after that is too short for a sharded cluster.
 func CheckDeadAfter(partitions int, d time.Duration) error {
 	if partitions > 0 && d < MinDeadAfter {
-		return exit.Usagef("use more time than a node needs to restart, e.g. --dead-after 5m", "--dead-after must be at least %v, got %v", MinDeadAfter, d)
+		return exit.Usagef("allow more time than a node needs to restart, e.g. --dead-after 5m", "--dead-after must be at least %v, got %v", MinDeadAfter, d)
 	}
 	return nil
 }

@@ -146,8 +146,8 @@ func TestJoiningAClusterWithPartitions(t *testing.T) {
 		change    func(*options)
 		say, next string
 	}{
-		"taken":             {with(&kvpb.PlacedNode{Node: 7, State: "draining"}), nil, "node 7 already is a member", "--rejoin"},
-		"taken, no table":   {mute, nil, "node 7 already is a member", "--rejoin"},
+		"taken":             {with(&kvpb.PlacedNode{Node: 7, State: "draining"}), nil, "node 7 is already a member", "--rejoin"},
+		"taken, no table":   {mute, nil, "node 7 is already a member", "--rejoin"},
 		"removed":           {with(&kvpb.PlacedNode{Node: 7, State: "removed"}), nil, "node 7 was removed", "--id"},
 		"removed, rejoins":  {with(&kvpb.PlacedNode{Node: 7, State: "removed"}), rejoin, "node 7 was removed", "--id"},
 		"rejoins, stranger": {with(), rejoin, "node 7 is not a member", "without --rejoin"},

@@ -84,7 +84,7 @@ func TestALaterNodeWaitsOnlyForItsCluster(t *testing.T) {
 	var talk bytes.Buffer
 	o := later(telling(t, working(7)))
 	err := run(t.Context(), streams(&talk), o)
-	require.ErrorContains(t, err, "node 7 already is a member")
+	require.ErrorContains(t, err, "node 7 is already a member")
 	require.Contains(t, exit.Text(err), "--rejoin")
 
 	o = later(freeAddresses(t, 1)[0])

@@ -209,7 +209,7 @@ func mergeCommand(streams *style.Streams) *cobra.Command {
 func programID() (string, error) {
 	path, err := os.Executable()
 	if err != nil {
-		return "", fmt.Errorf("cannot find this program's file: %w", err)
+		return "", fmt.Errorf("cannot find this program's executable: %w", err)
 	}
 	f, err := os.Open(path)
 	if err != nil {

@@ -26,11 +26,12 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 	var o mutantOptions
 	c := &cobra.Command{
 		Use:   "mutants [ID...]",
-		Short: "Check that the simulator finds known bugs",
-		Long: "Build the simulator with all known bugs, switch them on one at a time, and run seeds until an oracle detects them.\n" +
-			"Requires the source tree and the Go toolchain. It is a failure if a bug is not found, or found by an unexpected oracle.\n\n" +
-			"A bug that takes many seeds has a kept plan that exposes it. --replay runs that plan instead of searching, and\n" +
-			"--record replaces it. Together they replace only the plans that no longer work.\n\n" +
+		Short: "Check that the simulator finds planted bugs",
+		Long: "Build the simulator with all planted bugs, enable them one at a time, and run seeds until an oracle detects each.\n" +
+			"Some of the bugs were reported in other systems, and the rest are Holdfast's own. The command requires the source\n" +
+			"tree and the Go toolchain. It fails if a bug is not found, or is found by an unexpected oracle.\n\n" +
+			"A bug that takes many seeds to find has a saved plan that exposes it. --replay runs that plan instead of searching,\n" +
+			"and --record replaces it. Together they replace only the plans that no longer work.\n\n" +
 			"--specification runs the safety bugs of Raft and of transactions with the specification as the only oracle, and\n" +
 			"prints the rule that rejects each. Without the flag, only the rejections that the catalogue claims are checked.",
 		Example: "  holdfast sim mutants --replay\n  holdfast sim mutants COMM-01 --ranges 5\n  holdfast sim mutants --replay --record\n" +
@@ -55,8 +56,8 @@ func mutantsCommand(streams *style.Streams) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&o.Quick, "quick", false, "only bugs that are found quickly")
-	c.Flags().BoolVar(&o.Replay, "replay", false, "run the kept plan of a bug instead of searching, where there is one")
-	c.Flags().BoolVar(&o.Record, "record", false, "shrink the plans that the search finds, and keep them in the source tree")
+	c.Flags().BoolVar(&o.Replay, "replay", false, "run the saved plan of a bug instead of searching, where there is one")
+	c.Flags().BoolVar(&o.Record, "record", false, "shrink the plans that the search finds, and save them in the source tree")
 	c.Flags().BoolVar(&o.Specification, "specification", false, "count the safety bugs that the specification alone rejects")
 	c.Flags().BoolVar(&o.list, "list", false, "list the bugs")
 	c.Flags().IntVar(&o.Ranges, "ranges", 1, "number of independent seed ranges for each bug")
@@ -94,7 +95,7 @@ func printScore(streams *style.Streams, s *mutants.Score) {
 		streams.Talk("  fired: %s", strings.Join(fired, ", "))
 	}
 	if s.StalePlan {
-		streams.Talk("  no kept plan exposes it, so it was searched for: run `holdfast sim mutants --record %s`", s.Mutant.ID)
+		streams.Talk("  no saved plan exposes it, so it was searched for: run `holdfast sim mutants --record %s`", s.Mutant.ID)
 	}
 	printProblems(streams, s)
 }
@@ -164,7 +165,7 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 	}
 	if missed > 0 {
 		return exit.With(exit.Violation, fmt.Errorf("%d of %d bugs were not found by an expected oracle", missed, len(scores)),
-			"either the simulator no longer detects them, or they no longer are bugs")
+			"either the simulator no longer detects them, or they are no longer bugs")
 	}
 	if interrupted > 0 {
 		return fmt.Errorf("interrupted before %d of %d bugs had a result", interrupted, len(scores))

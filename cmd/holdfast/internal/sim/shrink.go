@@ -37,11 +37,11 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "shrink [RUN]",
 		Short: "Minimize a failing run and explain it",
-		Long: "Remove from the plan of a run directory (or a plan.json) what its violation does not need: faults, operations, clients,\n" +
-			"nodes, partitions, delays, time. The result is a directory with a plan that has the same violation, an explanation in\n" +
-			"text and as a diagram, and a Go test.\n\n" +
-			"With --mutant a program with that known bug runs seeds, and shrinks the run that fails, or RUN. This requires the source\n" +
-			"tree and the Go toolchain.",
+		Long: "Remove everything that the violation does not need from the plan of a run directory (or from a plan.json): faults,\n" +
+			"operations, clients, nodes, partitions, delays and time. The result is a directory with a plan that has the same\n" +
+			"violation, an explanation as text and as a diagram, and a Go test.\n\n" +
+			"With --mutant, a simulator with that planted bug runs seeds, and shrinks the first run that fails, or RUN. This\n" +
+			"requires the source tree and the Go toolchain.",
 		Example: "  holdfast sim shrink runs/seed-2\n  holdfast sim shrink --mutant COMM-01\n" +
 			"  holdfast sim shrink --all-mutants --out shrunk.md",
 		Args: exit.Args(0, 1),
@@ -59,8 +59,8 @@ func shrinkCommand(streams *style.Streams) *cobra.Command {
 	c.Flags().IntVar(&o.runs, "runs", 3000, "maximum number of plans to try; reproducible unless --time ends it")
 	c.Flags().DurationVar(&o.time, "time", time.Minute, "time limit")
 	c.Flags().StringVar(&o.dir, "dir", "", "directory for the result (default RUN/shrunk, with --mutant runs/shrunk/ID)")
-	config.ListVar(c.Flags(), &o.mutants, "mutant", nil, "insert these known bugs, one at a time")
-	c.Flags().BoolVar(&o.all, "all-mutants", false, "insert each known bug that seeds find")
+	config.ListVar(c.Flags(), &o.mutants, "mutant", nil, "insert these planted bugs, one at a time")
+	c.Flags().BoolVar(&o.all, "all-mutants", false, "insert each planted bug that a search can find")
 	c.Flags().Uint64Var(&o.seed, "seed", 1, "first seed, for --mutant")
 	c.Flags().StringVar(&o.root, "root", ".", "source tree, for --mutant")
 	c.Flags().StringVar(&o.out, "out", "", "file for a table of the results (Markdown), for --mutant")
@@ -101,7 +101,7 @@ func (o *shrinkOptions) shrinkRun(streams *style.Streams, path string, asJSON bo
 	})
 	if errors.Is(err, shrink.ErrPasses) {
 		return exit.With(exit.Failure, fmt.Errorf("cannot shrink %s: %w", path, err),
-			"if the run has a known bug, set --mutant; else find another seed with `holdfast sim run`")
+			"if the run has a planted bug, set --mutant; else find another seed with `holdfast sim run`")
 	} else if err != nil {
 		return fmt.Errorf("cannot shrink %s: %w", path, err)
 	}
@@ -149,7 +149,7 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 	streams.Data("  after   %s", r.After)
 	ended := ""
 	if r.Bound != "" {
-		ended = fmt.Sprintf(" (stopped by the bound on %s; it may shrink further)", r.Bound)
+		ended = fmt.Sprintf(" (stopped by the limit on %s; it may shrink further)", r.Bound)
 	}
 	streams.Talk("%d runs in %s%s", r.Runs, style.Duration(r.Took), ended)
 	streams.Talk("explanation: %s; Go test: %s", filepath.Join(dir, "story.txt"), filepath.Join(dir, shrink.TestFile))

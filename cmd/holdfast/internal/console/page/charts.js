@@ -46,7 +46,7 @@ function inWords(m, node) {
   const values = node.points.map((p) => p[m.key]).filter((v) => v !== null);
   if (m.key === 'errors') {
     const all = values.reduce((sum, v) => sum + v, 0);
-    return all ? `${numbers.format(all)} in all` : 'none';
+    return all ? `${numbers.format(all)} in total` : 'none';
   }
   if (!values.length) return 'nothing measured yet';
   const last = node.points.at(-1)[m.key];
@@ -93,7 +93,7 @@ function showRecent(r) {
   const ends = r.nodes.flatMap((n) => n.points.map((p) => p.at));
   const to = ends.length ? Math.max(...ends) : Date.now();
   const from = Math.max(to - hourMS, Math.min(to - shortestMS, ...ends));
-  fill('recent-time', ends.length ? `From ${clock(from)} to ${clock(to)}. Charts with the same title have the same scale.` : 'Nodes measure for 10 s before there is something to show.', (t) => [t]);
+  fill('recent-time', ends.length ? `From ${clock(from)} to ${clock(to)}. Charts with the same title have the same scale.` : 'The first measurements appear after 10 s.', (t) => [t]);
   fill('slow', r.slow ?? null, (slow) => (slow ? [problem(slow)] : []));
   for (const m of measures) {
     const top = Math.max(...r.nodes.flatMap((n) => n.points.map((p) => p[m.key] ?? 0)), Number.MIN_VALUE);
@@ -117,7 +117,7 @@ function prepare() {
     scroll.setAttribute('aria-labelledby', title.id);
     const summary = make('summary', '', `${m.title} as a table`);
     const section = make('section', '', title, ...(m.about ? [make('p', 'hint', m.about)] : []), charts,
-      make('details', '', summary, make('p', 'hint', `For each 5 minutes${m.unit && ', in milliseconds'}.`), scroll));
+      make('details', '', summary, make('p', 'hint', `In intervals of 5 minutes${m.unit && ', in milliseconds'}.`), scroll));
     section.setAttribute('aria-labelledby', title.id);
     return section;
   }));
@@ -127,7 +127,7 @@ async function refreshRecent() {
   if (!paused) {
     const { answer, why = '' } = await ask('/recent');
     if (answer) showRecent(answer);
-    fill('recent-lost', why && `There is no news of the last hour. ${why}`, withCode);
+    fill('recent-lost', why && `The measurements of the last hour are unavailable. ${why}`, withCode);
     $('recent-lost').hidden = !why;
   }
   setTimeout(refreshRecent, recentMS);

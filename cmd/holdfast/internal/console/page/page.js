@@ -1,7 +1,7 @@
 'use strict';
 
 const refreshMS = 1000;
-// An answer takes a moment, and longer if a node is silent.
+// The state counts as old after this time. A refresh takes longer if a node does not respond.
 const oldMS = 5000;
 
 const $ = (id) => document.getElementById(id);
@@ -39,7 +39,7 @@ function count(n, one, many) {
 
 function problem(p) {
   const item = make('li', '', ...withCode(p.text));
-  if (p.fix) item.append(make('p', '', 'To do: ', ...withCode(p.fix)));
+  if (p.fix) item.append(make('p', '', 'Next step: ', ...withCode(p.fix)));
   return item;
 }
 
@@ -98,7 +98,7 @@ function showState(s) {
   $('state').hidden = false;
 }
 
-// showLost says why there is no news, or nothing if there is.
+// showLost shows why the state could not be refreshed. An empty text hides the note.
 function showLost(why) {
   fill('lost', why, withCode);
   $('lost').hidden = !why;
@@ -106,7 +106,7 @@ function showLost(why) {
   if (!why) return;
   const title = answered ? 'Last known state' : 'Nothing is known yet';
   fill('problems-title', title, (t) => [t]);
-  document.title = 'No answer – Holdfast console';
+  document.title = 'No response – Holdfast console';
 }
 
 function showAge() {
@@ -123,9 +123,9 @@ async function ask(path) {
     const response = await fetch(path);
     const answer = await response.json();
     if (response.ok) return { answer };
-    return { why: `The console cannot show the cluster: ${answer.error}${answer.next ? `\nTo do: ${answer.next}` : ''}` };
+    return { why: `The console cannot show the cluster: ${answer.error}${answer.next ? `\nNext step: ${answer.next}` : ''}` };
   } catch {
-    return { why: 'The console does not answer. Start it again with `holdfast console`.' };
+    return { why: 'The console does not respond. Start it again with `holdfast console`.' };
   }
 }
 

@@ -61,7 +61,7 @@ async function renew(next, at, remember = true) {
 // tooLate says why nothing can be done at the current time, "" if it can.
 function tooLate() {
   const { healed, length, verdict } = rec.data;
-  if (verdict.violations && now >= length) return "The run ended when a promise was broken. Go back in time to act.";
+  if (verdict.violations && now >= length) return "The run ended when a guarantee was violated. Go back in time to act.";
   if (now > healed || now === healed && !scripts.open(script)) return `All faults ended at ${clock(healed)}. Go back before that to act.`;
   return "";
 }
@@ -90,7 +90,7 @@ function toggle(what, node) {
 function cutLeader() {
   const leader = rec?.leader(Number($("group").value), now);
   if (leader) return act({ do: "cut", node: leader.node });
-  complain(new Error("No node leads at the moment. Let some time pass."));
+  complain(new Error("There is currently no leader. Let some time pass."));
 }
 
 function request(what) {
@@ -182,8 +182,8 @@ function tick(at) {
 function calm(group) {
   const leader = rec.leader(group, now);
   if (rec.data.groups.length > 1) return "Each partition has its own leader and its own log. Idle partitions send no heartbeats.";
-  if (leader) return `Node ${leader.node} leads term ${leader.term}. Its heartbeats keep the others from asking for votes.`;
-  return "No node leads. Each waits for a leader, until its election timeout ends and it asks for votes.";
+  if (leader) return `Node ${leader.node} leads term ${leader.term}. Its heartbeats keep the other nodes from starting an election.`;
+  return "There is no leader. Each node waits until its election timeout expires, and then requests votes.";
 }
 
 function draw() {
@@ -214,7 +214,7 @@ function drawLists(past) {
     if (missing) $("onway").append(make("li", {}, `There were too many messages. Those after ${clock(rec.data.messages_end)} are not shown.`));
   }
   const requests = rec.data.requests.filter(q => q.at <= now).slice(-30).reverse();
-  const state = q => q.end < 0 || q.end > now ? ["waiting", "waits for the answer"] : [q.outcome, q.answer];
+  const state = q => q.end < 0 || q.end > now ? ["waiting", "waiting for the response"] : [q.outcome, q.answer];
   const answers = JSON.stringify(requests.map(q => [q.at, ...state(q)]));
   if ($("requests").drawn !== answers) {
     $("requests").drawn = answers;
@@ -282,17 +282,17 @@ async function judge() {
     complain(error);
     return;
   }
-  const v = rec.data.verdict, title = { pass: "Yes", violation: "No: a promise is broken", liveness: "No: it did not recover", unknown: "Not proven", vacuous: "Not proven" };
+  const v = rec.data.verdict, title = { pass: "Yes", violation: "No: a guarantee was violated", liveness: "No: it did not recover", unknown: "Not proven", vacuous: "Not proven" };
   const parts = [make("p", { class: "outcome " + v.outcome }, title[v.outcome] || v.outcome), make("p", {}, v.meaning)];
   if (v.reasons?.length) parts.push(make("ul", {}, ...v.reasons.map(r => make("li", {}, r))));
   for (const bad of v.violations || []) {
-    const show = make("button", { type: "button" }, "Show the moment");
+    const show = make("button", { type: "button" }, "Go to the violation");
     show.addEventListener("click", () => stop(bad.at));
-    parts.push(make("p", {}, make("b", {}, "Promise: "), bad.promise), make("p", {}, make("b", {}, "Seen: "), bad.message));
-    if (bad.others) parts.push(make("p", {}, "Against that:"), make("ul", {}, ...bad.others.map(o => make("li", {}, o))));
+    parts.push(make("p", {}, make("b", {}, "Guarantee: "), bad.promise), make("p", {}, make("b", {}, "Observed: "), bad.message));
+    if (bad.others) parts.push(make("p", {}, "Contradicted by:"), make("ul", {}, ...bad.others.map(o => make("li", {}, o))));
     parts.push(make("p", {}, show));
   }
-  if (scripts.open(script)) parts.push(make("p", { class: "hint" }, "To check, all faults ended here, and clients wrote and read every key once more. Act or play to go on as it was."));
+  if (scripts.open(script)) parts.push(make("p", { class: "hint" }, "For the check, all faults were ended here, and clients wrote and read every key once more. Act or play to resume the original run."));
   $("verdict").replaceChildren(...parts);
 }
 
@@ -430,7 +430,7 @@ async function search(bug) {
     if (!result.found) continue;
     hunting = false;
     $("search").textContent = "Try more seeds";
-    $("hunted").textContent = `Seed ${result.seed} breaks a promise.`;
+    $("hunted").textContent = `Seed ${result.seed} violates a guarantee.`;
     await renew({ cluster: bug.partitions ? "drawn-partitions" : "drawn", seed: result.seed, actions: [] }, 0);
     shown();
   }
@@ -455,11 +455,11 @@ async function start() {
     $("search").addEventListener("click", attempt(() => search(bug)));
     $("simplify").addEventListener("click", attempt(async () => {
       $("simplify").disabled = true;
-      $("hunted").textContent = "Removing what it does not need. This takes up to 20 s…";
+      $("hunted").textContent = "Removing everything that the violation does not need. This takes up to 20 s…";
       try {
         const simpler = await scripts.ask("/simplify", { script, length: Math.round(rec.data.length) });
         await renew({ cluster: "plan", seed: 0, actions: [], plan: simpler.plan }, 0);
-        $("hunted").textContent = "This is all it needs.";
+        $("hunted").textContent = "This is the simplest run that was found.";
         shown();
       } finally { $("simplify").disabled = false; }
     }));

@@ -71,7 +71,7 @@ export async function ask(path, body) {
   try {
     answer = await fetch(path, body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
   } catch {
-    throw new Error("The program does not answer. Start `holdfast play` again, and open its new address.");
+    throw new Error("The program does not respond. Start `holdfast play` again, and open its new address.");
   }
   const result = await answer.json();
   if (!answer.ok) throw new Error(result.error);

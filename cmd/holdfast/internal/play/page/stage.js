@@ -77,7 +77,7 @@ export class Recording {
 
 const troubles = {
   isolate: "cut off", split: "cut off", "one-way": "cut off one way", "slow-disk": "slow disk", "stall-disk": "disk stalls", "hang-disk": "disk hangs",
-  clog: "messages held back", drain: "drained", "slow-process": "slow", "slow-apply": "slow",
+  clog: "messages delayed", drain: "drained", "slow-process": "slow", "slow-apply": "slow",
 };
 
 // Stage draws nodes, clients and messages.
@@ -138,7 +138,7 @@ export class Stage {
       list.push({
         role: process !== "up" ? "off" : main ? main.role : leads.length ? "leader" : "follower", text,
         cut: mine.some(k => k === "isolate" || k === "split" || k === "one-way"),
-        trouble: broken.some(v => v.node === n) ? "breaks a promise" : [...new Set(mine.map(k => troubles[k]).filter(Boolean))].join(", "),
+        trouble: broken.some(v => v.node === n) ? "violates a guarantee" : [...new Set(mine.map(k => troubles[k]).filter(Boolean))].join(", "),
         chips: process === "up" ? held.filter(g => g.partition).map(g => [g.name.replace("partition ", ""), g.replica.role === "leader"]) : [],
       });
     }
