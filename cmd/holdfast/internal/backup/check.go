@@ -37,7 +37,7 @@ func CheckCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 // inspection is what a check found.
 type inspection struct {
 	dir *backup.Directory
-	// damage is why a file cannot be restored, by path.
+	// damage maps the path of each damaged file to the reason why it cannot be restored.
 	damage map[string]error
 	keys   uint64
 	bytes  int64
@@ -85,7 +85,7 @@ func (s *commands) inspect(ctx context.Context, place string) (*inspection, erro
 	return inspectFile(place)
 }
 
-// inspectStream checks the backup in a stream, but not the backups that it may continue.
+// inspectStream checks the backup in a stream, but not the backups that it may be based on.
 func (s *commands) inspectStream(ctx context.Context, place string) (*inspection, error) {
 	d := &backup.Directory{Path: displayName(place)}
 	f, err := s.scanStream(ctx, place, io.Discard)
@@ -99,7 +99,7 @@ func (s *commands) inspectStream(ctx context.Context, place string) (*inspection
 	return &inspection{dir: d, keys: f.Totals.Keys, bytes: f.Size, partial: !f.Header.Full()}, nil
 }
 
-// inspectFile checks one file, and those that an increment continues.
+// inspectFile checks one file and, if it is an incremental backup, the backups that it is based on.
 func inspectFile(path string) (*inspection, error) {
 	f, err := backup.Inspect(files, path)
 	if _, damaged := errors.AsType[*backup.DamageError](err); damaged {
@@ -179,7 +179,7 @@ func (x *inspection) summary() string {
 		countKeys(x.keys), style.Size(x.bytes))
 }
 
-// notes says what is not damage, but matters for a restore.
+// notes lists findings that are not damage, but that matter for a restore.
 func (x *inspection) notes(streams *style.Streams) {
 	if x.partial {
 		streams.Talk("this is an incremental backup: a restore also needs the backups before it, which were not checked")
@@ -196,7 +196,7 @@ func (x *inspection) notes(streams *style.Streams) {
 	}
 }
 
-// verdict says what is damaged, the oldest first, and what can still be restored.
+// verdict reports the damaged backups, oldest first, and what can still be restored.
 func (x *inspection) verdict() verdict.Verdict {
 	v := verdict.Verdict{Outcome: verdict.Pass}
 	v.Evidence.Add("backups", int64(len(x.dir.Files)))

@@ -139,7 +139,7 @@ func TestBackupsOfAClusterInUse(t *testing.T) {
 	for i := range 3 {
 		var state map[string]string
 		o := createOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
-		take := taker(cl, &o)
+		take := snapshotter(cl, &o)
 		w := &creation{say: b.s.streams.Talk, live: b.s.streams.Live(), take: func(ctx context.Context) (snapshot, *backup.Header, error) {
 			s, h, err := take(ctx)
 			require.NoError(t, err)
@@ -272,7 +272,7 @@ func TestRestoresContinue(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, written.Version, m.version+1<<40)
 	for _, full := range []bool{true, false} {
-		w := &creation{take: taker(cl, &createOptions{connection: o.connection}), say: b.s.streams.Talk, live: b.s.streams.Live()}
+		w := &creation{take: snapshotter(cl, &createOptions{connection: o.connection}), say: b.s.streams.Talk, live: b.s.streams.Live()}
 		next, err := b.s.createIn(t.Context(), w, &createOptions{}, b.dir)
 		require.NoError(t, err)
 		require.Equal(t, full, next.Full, "the restored cluster is another one")

@@ -27,7 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// commands are those of `holdfast backup`.
+// commands holds what the subcommands of `holdfast backup` share.
 type commands struct {
 	streams *style.Streams
 	format  *style.Format
@@ -106,7 +106,7 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 		return err
 	}
 	defer cl.Close()
-	w := &creation{take: taker(cl, o), say: s.streams.Talk, live: s.streams.Live(), pace: p}
+	w := &creation{take: snapshotter(cl, o), say: s.streams.Talk, live: s.streams.Live(), pace: p}
 	began := time.Now()
 	done, err := s.createIn(ctx, w, o, place)
 	if err != nil && ctx.Err() != nil {
@@ -123,7 +123,7 @@ func (s *commands) create(ctx context.Context, o *createOptions, place string) e
 	return s.report(&done, place)
 }
 
-// explain is the error for a person.
+// explain converts an error into a message for the user, with an exit code.
 func (o *connection) explain(err error, what string) error {
 	if errors.Is(err, client.ErrSnapshotGone) {
 		return exit.With(exit.NotApplied, fmt.Errorf("cannot %s: %w", what, err), "safe to retry; "+outcome.ReachableHint)
@@ -134,7 +134,7 @@ func (o *connection) explain(err error, what string) error {
 	return err
 }
 
-// clusterName is for people only, and may be empty.
+// clusterName returns the name of the cluster for display. It may be empty.
 func (o *connection) clusterName(ctx context.Context) (name string) {
 	if o.TLSDir != "" { // a user may not ask the nodes
 		if credentials, err := secure.LoadCaller(o.TLSDir, o.TokenFile); err == nil {
@@ -147,8 +147,8 @@ func (o *connection) clusterName(ctx context.Context) (name string) {
 	return name
 }
 
-// taker takes snapshots of a cluster.
-func taker(cl *client.Client, o *createOptions) func(context.Context) (snapshot, *backup.Header, error) {
+// snapshotter returns a function that takes cluster snapshots.
+func snapshotter(cl *client.Client, o *createOptions) func(context.Context) (snapshot, *backup.Header, error) {
 	return func(ctx context.Context) (snapshot, *backup.Header, error) {
 		name := o.clusterName(ctx)
 		taking, cancel := context.WithTimeout(ctx, o.Timeout)
@@ -175,7 +175,7 @@ func taker(cl *client.Client, o *createOptions) func(context.Context) (snapshot,
 	}
 }
 
-// written is a backup in the output.
+// written is the output of `backup create`.
 type written struct {
 	File    string    `json:"file,omitempty"`
 	ID      backup.ID `json:"id"`
@@ -217,7 +217,7 @@ func lacks(h *backup.Header) (missing []string) {
 	return missing
 }
 
-// createIn writes the backup to its place.
+// createIn writes the backup to its destination.
 func (s *commands) createIn(ctx context.Context, w *creation, o *createOptions, place string) (written, error) {
 	if isStream(place) {
 		return s.createInStream(ctx, w, place)
@@ -272,7 +272,8 @@ func (s *stream) Restart() error {
 	return errors.New("a backup to standard output or a pipe cannot be restarted: discard what was written")
 }
 
-// save writes a backup to a file beside its place, and then gives it the name that path returns.
+// save writes a backup to a temporary file next to its destination, and then renames it to the name
+// that path returns.
 func save(ctx context.Context, w *creation, beside string, path func(time.Time) (string, error)) (written, error) {
 	f, err := backup.Create(files, beside)
 	if err != nil {
@@ -329,7 +330,7 @@ func (s *commands) createInDirectory(ctx context.Context, w *creation, o *create
 	return done, nil
 }
 
-// report says what was written; standard output may be the backup itself.
+// report prints what was written. Standard output may be the backup itself.
 func (s *commands) report(w *written, place string) error {
 	for _, name := range w.Removed {
 		s.streams.Talk("deleted %s", name)

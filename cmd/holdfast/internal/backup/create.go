@@ -19,7 +19,7 @@ const maxTries = 5
 // output is where a backup is written; *backup.Pending is one.
 type output interface {
 	io.Writer
-	// Restart forgets what was written, if that is possible.
+	// Restart discards what was written, if that is possible.
 	Restart() error
 }
 
@@ -27,8 +27,8 @@ type output interface {
 type creation struct {
 	// take takes a snapshot of the cluster.
 	take func(context.Context) (snapshot, *backup.Header, error)
-	// dir is the directory that gets the backup, nil for a file or a stream. full makes the backup
-	// a full one even if it could continue an earlier one.
+	// dir is the directory that receives the backup, or nil for a file or a stream. full forces a
+	// full backup even if an incremental backup is possible.
 	dir  *backup.Directory
 	full bool
 	pace *pace
@@ -42,7 +42,7 @@ type result struct {
 	Totals backup.Totals
 }
 
-// write writes a backup of the current state. If nodes lose the snapshot, it begins again.
+// write writes a backup of the current state. It restarts if the nodes lose the cluster snapshot.
 func (c *creation) write(ctx context.Context, out output) (result, error) {
 	for try := 1; ; try++ {
 		r, err := c.try(ctx, out)
@@ -86,7 +86,7 @@ func (c *creation) continueSeries(ctx context.Context, s snapshot, h *backup.Hea
 	if chain != nil && !c.full {
 		next := *h
 		next.Parent = previous.Header.ID
-		r, err := c.increment(ctx, s, &next, chain, out)
+		r, err := c.writeIncremental(ctx, s, &next, chain, out)
 		unusable, is := errors.AsType[backup.ChainError](err)
 		if !is || ctx.Err() != nil {
 			return r, true, err
@@ -124,8 +124,8 @@ func (c *creation) scan(s snapshot, h, since *backup.Header) *scan {
 	}}
 }
 
-// increment writes what has changed since the last backup of a chain.
-func (c *creation) increment(ctx context.Context, s snapshot, h *backup.Header, chain []*backup.File, out io.Writer) (result, error) {
+// writeIncremental writes the changes since the last backup of a chain.
+func (c *creation) writeIncremental(ctx context.Context, s snapshot, h *backup.Header, chain []*backup.File, out io.Writer) (result, error) {
 	old, err := backup.Open(cancelableFS{files, ctx}, chain)
 	if err != nil {
 		return result{}, backup.ChainError{Cause: err}

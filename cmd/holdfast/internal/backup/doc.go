@@ -1,3 +1,3 @@
 // Package backup has the commands that back up a cluster, restore it and check backups. Their files
-// are those of kv/backup, whose contract has what these commands promise, too.
+// are written and read by kv/backup, whose invariants (BAK) also cover these commands.
 package backup

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
-// files has the backups.
+// files is the file system on which backups are stored.
 var files env.FS = privateFS{osio.RealFS()}
 
 // privateFS creates files that only their owner can read.
@@ -68,7 +68,7 @@ func (f cancelableFile) Read(p []byte) (int, error) {
 // lockName is the file in a directory that a running backup locks.
 const lockName = "LOCK"
 
-// lock keeps other backups out of a place.
+// lock keeps other backups from writing to the same destination.
 func lock(name, place string) (io.Closer, error) {
 	l, err := files.Lock(name)
 	if err != nil {
@@ -77,7 +77,7 @@ func lock(name, place string) (io.Closer, error) {
 	return l, nil
 }
 
-// replaceable refuses to replace anything but a backup (BAK-5).
+// replaceable returns an error if the path exists and is not a backup (BAK-5).
 func replaceable(path string) error {
 	info, err := os.Stat(path)
 	switch {

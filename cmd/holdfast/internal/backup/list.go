@@ -31,7 +31,7 @@ func (s *commands) listCommand() *cobra.Command {
 	}
 }
 
-// listed is a backup in the output of a list.
+// listed is a backup in the output of `backup list`.
 type listed struct {
 	written
 	// Error is why it cannot be restored.
@@ -100,7 +100,7 @@ func (w *written) kind() string {
 	return "incremental"
 }
 
-// lacking says what the backup does not record, "" if nothing is missing.
+// lacking describes what the backup does not record. It returns "" if nothing is missing.
 func (w *written) lacking() string {
 	if len(w.Lacks) == 0 {
 		return ""
@@ -123,7 +123,7 @@ func clusterLabel(h *backup.Header) string {
 	return fmt.Sprintf("cluster %q with ID %s", h.ClusterName, h.ClusterID())
 }
 
-// text sums a backup up.
+// text summarizes a backup.
 func (w *written) text() string {
 	at, size := w.Time.Format(time.RFC3339), style.Size(w.Bytes)
 	if w.Full {

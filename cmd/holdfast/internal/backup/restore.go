@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// restoreKeys and restoreBytes bound the keys that are sent at once, and sendAhead how many
-	// times.
+	// restoreKeys and restoreBytes bound one batch of keys, and sendAhead bounds the batches in
+	// flight.
 	restoreKeys, restoreBytes = 8192, 4 << 20
 	sendAhead                 = 3
 )
@@ -61,16 +61,17 @@ func (s *commands) restoreCommand(endpoints []string) *cobra.Command {
 	return c
 }
 
-// restored is a restore in the output.
+// restored is the output of `backup restore`.
 type restored struct {
 	ID      backup.ID `json:"id"`
 	Time    time.Time `json:"time"`
 	Cluster string    `json:"cluster_name,omitempty"`
 	Keys    int       `json:"keys"`
 	Bytes   int64     `json:"bytes"`
-	// Before: the cluster had this backup already.
+	// Before is set if the cluster already had this backup.
 	Before bool `json:"restored_before,omitempty"`
-	// Updated: it had an earlier one, and Keys counts those that have changed.
+	// Updated is set if the cluster had an earlier backup. Keys then counts only the keys that
+	// changed.
 	Updated bool `json:"updated,omitempty"`
 	// Users counts the names in the cluster's list, if that was restored.
 	Users    int      `json:"users,omitempty"`
@@ -163,7 +164,7 @@ func (r *restoration) target(ctx context.Context) (t *targetStatus, err error) {
 	return r.status, err
 }
 
-// unusable says that the backup cannot be restored. Nothing was written (BAK-4).
+// unusable returns the error for a backup that cannot be restored. Nothing was written (BAK-4).
 type unusable struct{ error }
 
 func (e unusable) Unwrap() error { return e.error }
@@ -186,7 +187,7 @@ func (r *restoration) write(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, client.ErrInvalid) {
-		return r.explainRefusal(ctx, err)
+		return r.explainRejection(ctx, err)
 	}
 	// The users are restored once the cluster has proved to be new, and before it has any key.
 	if err == nil {
@@ -201,8 +202,8 @@ func (r *restoration) write(ctx context.Context) error {
 	return err
 }
 
-// explainRefusal says what to do if the cluster rejects the restore because of an earlier one.
-func (r *restoration) explainRefusal(ctx context.Context, err error) error {
+// explainRejection adds advice if the cluster rejects the restore because of an earlier restore.
+func (r *restoration) explainRejection(ctx context.Context, err error) error {
 	t, _ := r.target(ctx)
 	switch {
 	case t == nil || t.origin == r.result.ID:
@@ -255,14 +256,14 @@ func (r *restoration) prepare(ctx context.Context, found contents, changed func(
 			return nil, err
 		}
 		if t.level < feature.LevelBounds {
-			return nil, refusal(fmt.Sprintf("the backup has %s with a TTL, which requires feature level %d, and the cluster has level %d",
+			return nil, rejection(fmt.Sprintf("the backup has %s with a TTL, which requires feature level %d, and the cluster has level %d",
 				expiring, feature.LevelBounds, max(t.level, feature.LevelFirst)), upgradeHint+"; --skip-ttls restores these keys as permanent ones")
 		}
 	}
 	return r.planUsers(ctx, changed)
 }
 
-// fill writes all keys, of which there are total.
+// fill writes all keys. total is their number, for the progress display.
 func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

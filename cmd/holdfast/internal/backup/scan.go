@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
-// snapshot is the state of a cluster at one moment; *client.Snapshot is one.
+// snapshot is a point-in-time view of a cluster. *client.Snapshot implements it.
 type snapshot interface {
 	Parts() []client.SnapshotPart
 	Page(context.Context, client.SnapshotPage) (pairs []client.Pair, more bool, err error)
@@ -30,8 +30,8 @@ type scan struct {
 	// ttls is set if all nodes report TTLs. Otherwise none are returned.
 	ttls bool
 	pace *pace
-	// read, if set, is called with the keys and bytes of each page, and that one more partition is
-	// complete.
+	// read, if set, is called with the numbers of keys and bytes in each page, and with whether the
+	// page completes a partition.
 	read func(keys, bytes, partitions int)
 }
 
@@ -40,7 +40,7 @@ type page struct {
 	err   error
 }
 
-// entries ends after an error.
+// entries returns all keys. It stops after an error.
 func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 	return func(yield func(backup.Entry, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -119,8 +119,8 @@ func (s *scan) partition(ctx context.Context, partition uint64, pages chan<- pag
 	}
 }
 
-// lost is the error of a page. A node that does not answer any more has lost its part of the
-// snapshot, and others can give another one.
+// lost classifies the error of reading a page. A node that no longer responds has lost its part of
+// the snapshot, but the other nodes can provide a new snapshot.
 func lost(ctx context.Context, err error) error {
 	if ctx.Err() != nil || errors.Is(err, client.ErrAccessDenied) || errors.Is(err, client.ErrSnapshotGone) {
 		return err
@@ -128,12 +128,12 @@ func lost(ctx context.Context, err error) error {
 	return fmt.Errorf("%w: %w", client.ErrSnapshotGone, err)
 }
 
-// restFactor times the duration of a page is how long a reader rests after it, without a limit. The
-// busier the nodes are, the longer that is. So all readers together have about one page in
-// progress.
+// Without a rate limit, a reader rests after each page for restFactor times as long as the page
+// took, which is longer when the nodes are busy. All readers together then have about one page in
+// flight.
 const restFactor = readAhead - 1
 
-// pace slows readers down; nil does not.
+// pace throttles readers. A nil pace does not throttle.
 type pace struct {
 	// rate is the limit in bytes per second; 0 rests by restFactor instead.
 	rate int64
@@ -142,7 +142,7 @@ type pace struct {
 	free time.Time
 }
 
-// spend waits after a page of n bytes, which took so long, until the next one may be read.
+// spend waits until the next page may be read, given the size and the duration of the last page.
 func (p *pace) spend(ctx context.Context, n int, took time.Duration) error {
 	if p == nil {
 		return nil

@@ -20,7 +20,8 @@ import (
 // source is the backup that a restore reads.
 type source struct {
 	fs env.FS
-	// dir has the backup and the others beside it. chain is the backup with those that it continues.
+	// dir is the directory of the backup. chain is the backup together with the backups that it is
+	// based on.
 	dir   *backup.Directory
 	chain []*backup.File
 }
@@ -80,7 +81,7 @@ type choice struct {
 	origin backup.ID
 }
 
-// open returns the backup at a place.
+// open returns the backup at a path.
 func (s *commands) open(ctx context.Context, place string, c choice) (*source, error) {
 	if info, err := os.Stat(place); err == nil && info.IsDir() && place != "-" {
 		return openDirectory(place, c)

@@ -21,8 +21,8 @@ var (
 	stdoutNames = []string{"-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"}
 )
 
-// isStream reports whether a place can be read or written only once, from start to end: a pipe, or
-// a file descriptor that the process inherited.
+// isStream reports whether a path can be read or written only once, from start to end: a pipe, or a
+// file descriptor that the process inherited.
 func isStream(place string) bool {
 	if dir := path.Dir(place); dir == "/dev/fd" || dir == "/proc/self/fd" || slices.Contains(stdinNames, place) || slices.Contains(stdoutNames, place) {
 		return true

@@ -89,16 +89,16 @@ func statusOf(reports []nodestatus.Report) (t *targetStatus, ready bool) {
 	return t, t != nil && (hasTable || !t.sharded && (t.level > feature.LevelFirst || t.supported <= feature.LevelFirst))
 }
 
-// refusal is an error about the target that repeating the command does not fix.
-func refusal(why, next string) error {
+// rejection returns an error about the target cluster that repeating the command will not fix.
+func rejection(why, next string) error {
 	return exit.With(exit.Denied, errors.New(why+" (nothing was written)"), next)
 }
 
-// unfinished is the error for a cluster whose restore has to be continued first.
+// unfinished returns the error for a cluster whose earlier restore must be resumed first.
 func (t *targetStatus) unfinished(d *backup.Directory) error {
 	next := "repeat that restore with the backup that has the id " + t.origin.String() + ", or restore into a new cluster"
 	if f := d.Find(t.origin); f != nil {
 		next = "continue it with `holdfast backup restore " + f.Path + "`"
 	}
-	return refusal("an earlier restore of the cluster has not finished", next)
+	return rejection("an earlier restore of the cluster has not finished", next)
 }

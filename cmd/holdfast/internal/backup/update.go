@@ -17,7 +17,8 @@ import (
 const (
 	// updateKeys bounds the keys that an update reads or writes at once.
 	updateKeys = 1000
-	// ttlTolerance is how far a TTL in the cluster may be off before an update writes the key again.
+	// ttlTolerance is how far a TTL in the cluster may be off before an update writes the key
+	// again.
 	ttlTolerance = 2 * time.Second
 )
 
@@ -86,14 +87,14 @@ func (r *restoration) origin(ctx context.Context) (backup.ID, error) {
 		}
 	}
 	if origin == 0 || !series.Produced(origin) {
-		return 0, refusal("the cluster was not restored from an earlier one of these backups", "restore into a new cluster")
+		return 0, rejection("the cluster was not restored from an earlier one of these backups", "restore into a new cluster")
 	}
 	at, _ := h.TimeOf(origin)
 	if f := r.from.dir.Find(origin); f != nil {
 		at = f.Header.Time
 	}
 	if at.After(h.Time) {
-		return 0, refusal("the cluster was restored from a later backup, of "+at.Format(time.RFC3339), "make a new backup, or restore into a new cluster")
+		return 0, rejection("the cluster was restored from a later backup, of "+at.Format(time.RFC3339), "make a new backup, or restore into a new cluster")
 	}
 	return origin, nil
 }
@@ -111,7 +112,7 @@ func probeOrigin(ctx context.Context, cl *client.Client, series backup.Series) (
 			break
 		}
 		if cursor = page.Next; cursor == nil {
-			return 0, refusal("the cluster has no keys", "restore without --update")
+			return 0, rejection("the cluster has no keys", "restore without --update")
 		}
 	}
 	for _, f := range slices.Backward(series) {
@@ -149,7 +150,7 @@ type updater struct {
 	backupTime time.Time
 	// ttls is set if TTLs are compared and written.
 	ttls bool
-	// compared counts the keys that were looked at, keys and bytes what was changed.
+	// compared counts the keys that were compared. keys and bytes count the changes.
 	compared, keys int
 	bytes          int64
 }
@@ -158,7 +159,8 @@ type updater struct {
 func (u *updater) applyHistory(ctx context.Context, from *source, history [][]*backup.File, origin *backup.Header) error {
 	err := u.apply(ctx, from.entries(ctx, true), func(e *backup.Entry) bool {
 		part := origin.Part(e.Partition)
-		// A lease is renewed without a new version, and an origin without TTLs made its keys permanent.
+		// A lease is renewed without a new version, and an origin without TTLs made its keys
+		// permanent.
 		return e.Deleted() || part == nil || e.Version > part.Newest || e.Leased || e.TTL != 0 && !origin.TTLs
 	})
 	for _, older := range history[:len(history)-1] {

@@ -25,7 +25,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// exportTimeout bounds the call to one node, so that a silent node does not hold up the others.
+// exportTimeout bounds the call to one node, so that an unresponsive node does not hold up the
+// others.
 const exportTimeout = 2 * time.Second
 
 // exportUsers returns the newest list of users that any of the nodes has. It returns nil if the
@@ -124,7 +125,7 @@ type userMerge struct {
 	// since the backup that the cluster was restored from.
 	changed func(role, name string) bool
 
-	// The names that the operator must hear about.
+	// The names that must be reported to the operator.
 	kept, removed, withoutPassword []string
 	sparedOperator                 bool
 }
@@ -173,7 +174,7 @@ func (m *userMerge) choose(current, saved *users.User) *users.User {
 func (m *userMerge) plan() (*userPlan, error) {
 	list, err := m.current.Merge(m.saved.List(), m.choose)
 	if err != nil {
-		return nil, refusal("the users of the backup cannot be added to those of the cluster: "+err.Error(), skipUsersHint)
+		return nil, rejection("the users of the backup cannot be added to those of the cluster: "+err.Error(), skipUsersHint)
 	}
 	p := &userPlan{list: list}
 	warn := func(format string, names []string) {
@@ -223,9 +224,9 @@ func (r *restoration) planUsers(ctx context.Context, changed func(role, name str
 		return &userPlan{warnings: []string{"the users, grants and revocations of the backup are not restored, because this cluster is insecure: " +
 			"whoever can reach it may read and write all keys"}}, nil
 	case !t.sharded:
-		return nil, refusal("the backup has users, which an unsharded cluster cannot enforce", "restore into a sharded cluster; "+skipUsersHint)
+		return nil, rejection("the backup has users, which an unsharded cluster cannot enforce", "restore into a sharded cluster; "+skipUsersHint)
 	case t.supported < feature.LevelBounds || t.level < feature.LevelExpiry:
-		return nil, refusal("the backup has users, and the cluster is too old to restore them", upgradeHint+"; "+skipUsersHint)
+		return nil, rejection("the backup has users, and the cluster is too old to restore them", upgradeHint+"; "+skipUsersHint)
 	}
 	current, err := r.exportUsers(ctx, t.addresses)
 	if err != nil {

@@ -6,7 +6,7 @@
 // scheduled time, so that a stall is charged to all operations that wait for it ("coordinated
 // omission"): it measures latency.
 //
-// Contract, by number:
+// Invariants:
 //
 //	BENCH-1  Latencies are of operations that were answered; all others are counted by their
 //	         outcome.

@@ -21,19 +21,19 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// Options say what to make.
+// Options select the certificates to create.
 type Options struct {
-	// Cluster is the name of the cluster; "" is that of an existing authority.
+	// Cluster is the name of the cluster. If it is empty, the name is taken from the existing CA.
 	Cluster string
 	// Nodes are ID=HOST pairs. The others are names.
 	Nodes, Users, Viewers, Operators []string
-	// Dir gets a directory for each certificate, AuthorityDir has the authority.
+	// Dir gets a directory for each certificate, and AuthorityDir holds the CA.
 	Dir, AuthorityDir string
 	// Renew also renews every certificate of the cluster in Dir.
 	Renew bool
 }
 
-// Made is a certificate that was made.
+// Made is a certificate that was created.
 type Made struct {
 	For       string    `json:"for"`
 	Directory string    `json:"directory"`
@@ -113,8 +113,8 @@ func (o *Options) advise(streams *style.Streams, made []Made, first bool) {
 	}
 }
 
-// Create makes certificates. first reports whether the CA is new. If that CA is meant to replace
-// the CA of the certificates in Dir, no certificate is made.
+// Create creates certificates. first reports whether the CA is new. If that CA is meant to replace
+// the CA of the certificates in Dir, no certificate is created.
 func Create(o Options, now time.Time) (made []Made, first bool, err error) {
 	existing, err := survey(o.Dir)
 	if err != nil {
@@ -165,7 +165,7 @@ type issuer struct {
 	cluster string
 }
 
-// authority opens the CA, or makes a CA that is not written yet.
+// authority opens the CA, or creates a CA that has not been written yet.
 func (o *Options) authority(existing directories, now time.Time) (a issuer, err error) {
 	certificate, err := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityFile))
 	key, keyErr := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityKeyFile))
@@ -198,7 +198,7 @@ const (
 	firstOperator = "operator"
 )
 
-// orders returns the certificates to make, one for each directory.
+// orders returns the certificates to create, one for each directory.
 func (o *Options) orders(ca issuer, existing directories, now time.Time) ([]order, error) {
 	all, err := o.named(ca.cluster)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// order is a certificate to make.
+// order is a certificate to create.
 type order struct {
 	secure.Identity
 	hosts []string

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// Shown is what `certs show` says of a directory.
+// Shown is the output of `certs show` for one directory.
 type Shown struct {
 	Cluster string `json:"cluster"`
 	For     string `json:"for"`

@@ -16,7 +16,7 @@ type file struct {
 	mode fs.FileMode
 }
 
-// createDir makes a directory with files, all at once. If the directory exists already, as a mount
+// createDir atomically creates a directory with files. If the directory already exists, as a mount
 // point may, the files are added one by one. It never replaces a file.
 func createDir(dir string, files ...file) error {
 	dir = filepath.Clean(dir)

@@ -4,7 +4,7 @@
 // `check history` has one flow (flow.go): read the file, choose a check, run it, print the verdict,
 // and draw. registers.go, transactions.go and objects.go adapt the three checkers to that flow.
 //
-// Contract, by number:
+// Invariants:
 //
 //	CHECK-1  Exit code 0 means that everything was checked and nothing was wrong: a search that hit
 //	         a bound, a history without acknowledged operations, and unreadable data end with 11.

@@ -1,7 +1,7 @@
 // Package cli is the command line: the commands, their flags and their help. The packages beside it
 // do the work.
 //
-// Contract, by number:
+// Invariants:
 //
 //	CLI-1  Mistakes on the command line or in the settings end with exit.Usage, before anything is
 //	       sent.

@@ -29,9 +29,9 @@ import (
 
 const maxPassword = 1024
 
-// AccessCommand is `access` with its subcommands. endpoints are the default ones.
+// AccessCommand returns `access` with its subcommands. endpoints is the default of --endpoints.
 func AccessCommand(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
-	s := &commands{streams: streams, format: format}
+	s := accessCommands{&commands{streams: streams, format: format}}
 	c := &cobra.Command{
 		Use:   "access",
 		Short: "Manage users: their permissions, tokens and passwords",
@@ -52,7 +52,7 @@ func AccessCommand(streams *style.Streams, format *style.Format, endpoints []str
 	return c
 }
 
-func (s *commands) accessUser() *cobra.Command {
+func (s accessCommands) accessUser() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_GRANT, Role: users.RoleUser}
 	c := &cobra.Command{
 		Use:   "user NAME...",
@@ -87,8 +87,8 @@ func (s *commands) accessUser() *cobra.Command {
 	return c
 }
 
-// prefixFlags adds the flags that name keys, and returns what reads them. An empty --prefix is
-// refused: it may be a variable that was not set.
+// prefixFlags adds the flags that select keys, and returns a function that reads them. An empty
+// --prefix is rejected, because it may come from an unset shell variable.
 func prefixFlags(c *cobra.Command) func() ([][]byte, error) {
 	given := c.Flags().StringArray("prefix", nil, "key prefix; may be repeated")
 	all := c.Flags().Bool("all-keys", false, "all keys")
@@ -106,7 +106,7 @@ func prefixFlags(c *cobra.Command) func() ([][]byte, error) {
 	}
 }
 
-func (s *commands) accessToken() *cobra.Command {
+func (s accessCommands) accessToken() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_ADD_TOKEN}
 	c := &cobra.Command{
 		Use:   "token NAME",
@@ -130,7 +130,7 @@ func (s *commands) accessToken() *cobra.Command {
 	return c
 }
 
-func (s *commands) accessPassword() *cobra.Command {
+func (s accessCommands) accessPassword() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "password NAME",
 		Short: "Set the password with which Redis clients log in as a user",
@@ -181,7 +181,7 @@ func readPassword(file string, in io.Reader) ([]byte, error) {
 	return password, nil
 }
 
-func (s *commands) accessRevoke() *cobra.Command {
+func (s accessCommands) accessRevoke() *cobra.Command {
 	req := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_REVOKE}
 	c := &cobra.Command{
 		Use:   "revoke NAME...",
@@ -211,8 +211,9 @@ func (s *commands) accessRevoke() *cobra.Command {
 	return c
 }
 
-// warnOfAbsent names what is to be revoked and is not there: a mistyped name must not look safe.
-func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessRequest) {
+// warnOfAbsent warns if the user or grant to revoke does not exist, so that a mistyped name does
+// not look like a successful revocation.
+func (s accessCommands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessRequest) {
 	if req.Role != users.RoleUser || !list.Restricted {
 		return // the cluster does not know who has a certificate
 	}
@@ -230,20 +231,20 @@ func (s *commands) warnOfAbsent(list *kvpb.AccessResponse, req *kvpb.AccessReque
 	}
 }
 
-func (s *commands) askAccess(ctx context.Context, what string, req *kvpb.AccessRequest) (resp *kvpb.AccessResponse, err error) {
-	_, err = s.carryOut(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (a answer, err error) {
+func (s accessCommands) askAccess(ctx context.Context, what string, req *kvpb.AccessRequest) (resp *kvpb.AccessResponse, err error) {
+	_, err = s.execute(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (a reply, err error) {
 		if resp, err = c.Access(ctx, req); connect.Unsupported(err) {
-			return answer{code: kvpb.Code_INVALID, message: "a node runs a version that does not support permissions: upgrade all nodes, and then run `holdfast cluster upgrade`"}, nil
+			return reply{code: kvpb.Code_INVALID, message: "a node runs a version that does not support permissions: upgrade all nodes, and then run `holdfast cluster upgrade`"}, nil
 		}
-		a = answerOf(resp, resp.GetCode() == kvpb.Code_OK)
+		a = replyOf(resp, resp.GetCode() == kvpb.Code_OK)
 		a.next = "`holdfast access list` shows the users"
 		return a, err
 	})
 	return resp, err
 }
 
-// changeAccess makes a change, waits until the nodes know it, and prints the answer.
-func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.AccessRequest, object map[string]any, text string) error {
+// changeAccess makes a change, waits until the nodes have it, and prints the result.
+func (s accessCommands) changeAccess(ctx context.Context, what string, req *kvpb.AccessRequest, object map[string]any, text string) error {
 	resp, err := s.askAccess(ctx, what, req)
 	if err != nil {
 		return err
@@ -259,10 +260,10 @@ func (s *commands) changeAccess(ctx context.Context, what string, req *kvpb.Acce
 	return s.print(object, "%s", text)
 }
 
-// awaitTable waits until all nodes that answer have a table, for --wait at most. It returns the
-// addresses of the members that may lack it. settled is false if one of those responds, or none
-// does.
-func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
+// awaitTable waits up to --wait until all responding nodes have a version of the table. It returns
+// the addresses of the members that may lack it. settled is false if one of those members responds,
+// or if no node does.
+func (s accessCommands) awaitTable(ctx context.Context, version uint64) (behind []string, settled bool) {
 	for until := time.Now().Add(s.wait); ; {
 		members, answered := map[uint64]string{}, map[uint64]uint64{}
 		for _, r := range nodestatus.QueryAll(ctx, s.Endpoints) {
@@ -284,11 +285,11 @@ func (s *commands) awaitTable(ctx context.Context, version uint64) (behind []str
 			slices.Sort(behind)
 			return behind, !waiting
 		}
-		time.Sleep(pauseTime)
+		time.Sleep(retryPause)
 	}
 }
 
-func (s *commands) accessList() *cobra.Command {
+func (s accessCommands) accessList() *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List users and their permissions",

@@ -22,14 +22,14 @@ func (m *Mover) Ask(ctx context.Context) (*Placement, error) {
 		}
 		m.driver = ""
 	}
-	answers := m.askAll(ctx, m.Endpoints)
-	if best := pick(answers); best != nil && !best.resp.Driver {
-		// The driver may be none of the endpoints.
-		answers = append(answers, m.askAll(ctx, hints(answers))...)
+	replies := m.askAll(ctx, m.Endpoints)
+	if best := pick(replies); best != nil && !best.resp.Driver {
+		// The driver may not be among the endpoints.
+		replies = append(replies, m.askAll(ctx, hints(replies))...)
 	}
-	best := pick(answers)
+	best := pick(replies)
 	if best == nil {
-		return nil, m.unanswered(ctx, answers)
+		return nil, m.unanswered(ctx, replies)
 	}
 	if best.resp.Driver {
 		m.driver = best.address
@@ -37,7 +37,7 @@ func (m *Mover) Ask(ctx context.Context) (*Placement, error) {
 	return m.learn(best.resp), nil
 }
 
-// placed is the answer of a node that was asked for the placement.
+// placed is one node's response to a request for the placement.
 type placed struct {
 	address string
 	resp    *kvpb.PlacementResponse
@@ -45,23 +45,24 @@ type placed struct {
 }
 
 func (m *Mover) askAll(ctx context.Context, addresses []string) []placed {
-	answers := make([]placed, len(addresses))
+	replies := make([]placed, len(addresses))
 	var asked sync.WaitGroup
 	for i, address := range addresses {
 		asked.Go(func() {
 			resp, err := nodestatus.QueryPlacement(ctx, address)
-			answers[i] = placed{address, resp, err}
+			replies[i] = placed{address, resp, err}
 		})
 	}
 	asked.Wait()
-	return answers
+	return replies
 }
 
-// pick returns the newest answer of a driver, else the newest of all; nil if there is none.
-func pick(answers []placed) *placed {
+// pick returns the newest response from a driver, or else the newest response from any node. It
+// returns nil if there is none.
+func pick(replies []placed) *placed {
 	var best *placed
-	for i := range answers {
-		a := &answers[i]
+	for i := range replies {
+		a := &replies[i]
 		switch {
 		case a.err != nil || a.resp.Code != kvpb.Code_OK:
 		case best == nil,
@@ -73,12 +74,12 @@ func pick(answers []placed) *placed {
 	return best
 }
 
-// hints are the addresses of the driver that the answers name and that were not asked yet.
-func hints(answers []placed) []string {
+// hints returns the driver addresses that the responses name and that have not been queried yet.
+func hints(replies []placed) []string {
 	var out []string
-	for _, a := range answers {
+	for _, a := range replies {
 		hint := a.resp.GetLeaderAddress()
-		asked := slices.ContainsFunc(answers, func(b placed) bool { return b.address == hint })
+		asked := slices.ContainsFunc(replies, func(b placed) bool { return b.address == hint })
 		if hint != "" && !asked && !slices.Contains(out, hint) {
 			out = append(out, hint)
 		}
@@ -86,7 +87,7 @@ func hints(answers []placed) []string {
 	return out
 }
 
-// learn remembers further nodes, for when the endpoints leave the cluster meanwhile.
+// learn remembers the addresses of further nodes, in case the endpoints leave the cluster.
 func (m *Mover) learn(r *kvpb.PlacementResponse) *Placement {
 	for _, n := range r.Nodes {
 		if n.Address != "" && !slices.Contains(m.Endpoints, n.Address) {
@@ -96,10 +97,10 @@ func (m *Mover) learn(r *kvpb.PlacementResponse) *Placement {
 	return placementOf(r)
 }
 
-// unanswered is the error if no node knows the placement.
-func (m *Mover) unanswered(ctx context.Context, answers []placed) error {
+// unanswered returns the error for when no node knows the placement.
+func (m *Mover) unanswered(ctx context.Context, replies []placed) error {
 	var why []string
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.err != nil {
 			why = append(why, fmt.Sprintf("%s: %v", a.address, a.err))
 			continue

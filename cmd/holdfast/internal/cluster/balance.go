@@ -13,16 +13,17 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
-// Balance is how evenly the partitions are spread over the nodes, in the form of the output.
+// Balance describes how evenly the partitions are spread over the nodes. It is the output of
+// `cluster balance`.
 type Balance struct {
 	Partitions uint32 `json:"partitions"`
 	Replicas   uint32 `json:"replicas"`
-	// Copies is the number of replicas in total: with few nodes less than partitions × replicas.
+	// Copies is the total number of replicas. With few nodes it is less than partitions × replicas.
 	Copies uint32  `json:"copies"`
 	Nodes  []Share `json:"nodes"`
 }
 
-// Share is what one node holds, and what would be fair. A partition is an equal part of the
+// Share compares what one node holds with its fair share. Each partition is an equal part of the
 // keyspace.
 type Share struct {
 	Node   uint64 `json:"node"`
@@ -34,14 +35,15 @@ type Share struct {
 	Wanted uint32  `json:"wanted"`
 	Held   *uint32 `json:"held,omitempty"`
 	Fair   float64 `json:"fair"`
-	// Leads counts the partitions that the node leads, FairLeads is its share of those by weight.
+	// Leads counts the partitions that the node leads, and FairLeads is its share of leaders by
+	// weight.
 	Leads     uint32  `json:"leads"`
 	FairLeads float64 `json:"fair_leads"`
 	// Keyspace is the fraction of the keyspace that it leads.
 	Keyspace float64 `json:"keyspace"`
 }
 
-func (s *commands) balance() *cobra.Command {
+func (s showCommands) balance() *cobra.Command {
 	return &cobra.Command{
 		Use:     "balance",
 		Aliases: []string{"ring"},
@@ -86,7 +88,8 @@ func (p *Placement) Balance() *Balance {
 	return r
 }
 
-// fair divides total by weight, with at most most for each; the others share what that cuts off.
+// fair divides total by weight, giving no node more than most. The excess is divided among the
+// other nodes.
 func fair(weights []float64, total, most float64) []float64 {
 	shares := make([]float64, len(weights))
 	full := make([]bool, len(weights))
@@ -148,7 +151,7 @@ func (r *Balance) print(w io.Writer) error {
 
 func percent(share float64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", 100*share), ".0") }
 
-// bar draws a number, and a mark at the fair share.
+// bar draws a number as a bar, with a mark at the fair share.
 func bar(n, fair, most float64) string {
 	if most == 0 {
 		return ""

@@ -15,9 +15,9 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
-// CheckCommand is `check cluster`. endpoints are the default ones.
+// CheckCommand returns `check cluster`. endpoints is the default of --endpoints.
 func CheckCommand(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
-	s := &commands{streams: streams, format: format}
+	s := showCommands{&commands{streams: streams, format: format}}
 	c := &cobra.Command{
 		Use:   "cluster",
 		Short: "Check a running cluster, in one line for cron and monitoring",
@@ -36,18 +36,18 @@ func CheckCommand(streams *style.Streams, format *style.Format, endpoints []stri
 	return c
 }
 
-// condition is how a cluster is, in the form of the output.
+// condition is the output of `check cluster`.
 type condition struct {
 	Outcome verdict.Outcome `json:"outcome"`
 	Cluster string          `json:"cluster,omitempty"`
-	// Problems are what to fix, the worst first.
+	// Problems lists what to fix, most severe first.
 	Problems []string `json:"problems"`
 	// summary describes a cluster without problems.
 	summary string
 }
 
-// check asks the nodes for their state, as `cluster status` does.
-func (s *commands) check(ctx context.Context) condition {
+// check queries the nodes for their state, as `cluster status` does.
+func (s showCommands) check(ctx context.Context) condition {
 	reports := nodestatus.QueryAll(ctx, s.Endpoints)
 	first := slices.IndexFunc(reports, func(r nodestatus.Report) bool { return r.Status != nil })
 	if first < 0 {
@@ -103,8 +103,8 @@ func (c *condition) unsharded(ctx context.Context, reports []nodestatus.Report) 
 	c.summary = style.Plural(len(m.Members), "member", "members")
 }
 
-// report prints the line and ends with its exit code.
-func (s *commands) report(c condition) error {
+// report prints the line, and returns an error with the matching exit code.
+func (s showCommands) report(c condition) error {
 	if *s.format == style.JSON {
 		if err := style.PrintJSON(s.streams.Out, c); err != nil {
 			return err

@@ -24,19 +24,31 @@ const (
 	groupMembers = "members"
 )
 
-// commands holds what the commands share.
+// commands holds the flags and the output that all commands of this package share.
 type commands struct {
 	connect.Options
 	streams *style.Streams
 	format  *style.Format
 	wait    time.Duration
-	// exitCode: exit with exit.Unhealthy if the cluster has problems.
+	// exitCode makes a command exit with exit.Unhealthy if the cluster has problems.
 	exitCode bool
-	// pause lies between two looks at something that is waited for; 0 is lookEvery.
+	// pause is the interval between polls while waiting. 0 means pollInterval.
 	pause time.Duration
 }
 
-// Command is `cluster` with its subcommands. endpoints are the default ones.
+// The groups of commands. Each group has its own helpers, and shares only commands with the others.
+type (
+	// showCommands read the state of a cluster.
+	showCommands struct{ *commands }
+	// nodeCommands change the nodes of a sharded cluster. remove and upgrade work in any cluster.
+	nodeCommands struct{ *commands }
+	// memberCommands change the members of an unsharded cluster.
+	memberCommands struct{ *commands }
+	// accessCommands manage users and their permissions.
+	accessCommands struct{ *commands }
+)
+
+// Command returns `cluster` with its subcommands. endpoints is the default of --endpoints.
 func Command(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
 	s := &commands{streams: streams, format: format}
 	return s.command(endpoints)
@@ -66,17 +78,18 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 			c.AddCommand(sub)
 		}
 	}
-	shows, rebalance := []*cobra.Command{s.status(), s.nodes(), s.partitions(), s.balance()}, s.rebalance()
+	show, node, member := showCommands{s}, nodeCommands{s}, memberCommands{s}
+	shows, rebalance := []*cobra.Command{show.status(), show.nodes(), show.partitions(), show.balance()}, show.rebalance()
 	for _, sub := range shows {
 		sub.Flags().BoolVar(&s.exitCode, "exit-code", false, "exit with 8 if `cluster status` reports problems")
 		config.Argument(sub.Flags(), "exit-code")
 	}
 	shows = append(shows, rebalance)
 	for _, sub := range shows {
-		sub.Flags().DurationVar(&s.Timeout, "timeout", 5*time.Second, "request timeout")
+		sub.Flags().DurationVar(&s.Timeout, "timeout", connect.RequestTimeout, connect.RequestTimeoutHelp)
 	}
-	moves, changes := []*cobra.Command{s.remove(), s.drain()}, []*cobra.Command{s.undrain(), s.weight(), s.zone(), s.upgrade()}
-	members := []*cobra.Command{s.add(), s.promote(), s.demote(), s.priority(), s.transfer()}
+	moves, changes := []*cobra.Command{node.remove(), node.drain()}, []*cobra.Command{node.undrain(), node.weight(), node.zone(), node.upgrade()}
+	members := []*cobra.Command{member.add(), member.promote(), member.demote(), member.priority(), member.transfer()}
 	for help, subs := range map[string][]*cobra.Command{
 		"with --watch: stop after this time without progress":               {rebalance},
 		"stop waiting after this time without progress; the move continues": moves,
@@ -92,7 +105,7 @@ func (s *commands) command(endpoints []string) *cobra.Command {
 	return c
 }
 
-// onNode completes a command whose first argument is a node, with more arguments after it.
+// onNode sets up a command whose arguments are a node id followed by `more` other arguments.
 func onNode(c *cobra.Command, more int, run func(ctx context.Context, node uint64, args []string) error) *cobra.Command {
 	c.Args = exit.Args(1+more, 1+more)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -113,18 +126,18 @@ func nodeID(text string) (uint64, error) {
 	return id, nil
 }
 
-// carryOut repeats a request until it is done, for --wait at most, and reports the progress.
-func (s *commands) carryOut(ctx context.Context, what string, ask call) (answer, error) {
+// execute retries a request until it is done or --wait has passed, and reports the progress.
+func (s *commands) execute(ctx context.Context, what string, ask call) (reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.wait)
 	defer cancel()
 	said := ""
 	o := newOperator(s.Endpoints)
-	o.progress = func(a answer) {
+	o.progress = func(a reply) {
 		text := a.message
 		if text == "" && a.code == kvpb.Code_OK {
 			text = "in progress"
 		}
-		// A redirection to the leader is no progress.
+		// A redirect to the leader does not count as progress.
 		if text != "" && text != said && a.code != kvpb.Code_NOT_LEADER {
 			s.streams.Talk("%s: %s", what, text)
 			said = text
@@ -133,7 +146,7 @@ func (s *commands) carryOut(ctx context.Context, what string, ask call) (answer,
 	return o.run(ctx, what, ask)
 }
 
-// print ends a command with its answer: an object in JSON, else a text.
+// print prints the result of a command: the object with -o json, and otherwise the text.
 func (s *commands) print(object any, format string, args ...any) error {
 	if *s.format == style.JSON {
 		return style.PrintJSON(s.streams.Out, object)
@@ -142,26 +155,26 @@ func (s *commands) print(object any, format string, args ...any) error {
 	return nil
 }
 
-// done is the answer of a change in JSON.
+// done is the JSON output of a change.
 type done struct {
 	Done bool `json:"done"`
 }
 
-// sharded tells whether the cluster is sharded, as the first node says that answers.
+// sharded reports whether the cluster is sharded, according to the first node that responds.
 func (s *commands) sharded(ctx context.Context, what string) (is bool, err error) {
 	patient := *s
-	patient.wait = max(s.wait, callTime)
-	_, err = patient.carryOut(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (answer, error) {
+	patient.wait = max(s.wait, callTimeout)
+	_, err = patient.execute(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
 		st, err := c.Status(ctx, &kvpb.StatusRequest{})
 		is = st.GetSharded()
-		return answer{done: err == nil}, err
+		return reply{done: err == nil}, err
 	})
 	return is, err
 }
 
 const forMembers = "`holdfast cluster status` shows its members; `add`, `remove`, `promote`, `demote`, `priority` and `transfer-leader` change them"
 
-// requireSharded refuses what is only for a sharded cluster (CLUS-7).
+// requireSharded returns an error unless the cluster is sharded (CLUS-7).
 func (s *commands) requireSharded(ctx context.Context, what string) error {
 	is, err := s.sharded(ctx, what)
 	if err != nil || is {
@@ -170,7 +183,8 @@ func (s *commands) requireSharded(ctx context.Context, what string) error {
 	return exit.With(exit.Denied, fmt.Errorf("cannot %s: this cluster is unsharded (nothing was changed)", what), forMembers)
 }
 
-// requireUnsharded refuses what is only for an unsharded cluster, with what to do instead (CLUS-7).
+// requireUnsharded returns an error that says what to do instead, unless the cluster is unsharded
+// (CLUS-7).
 func (s *commands) requireUnsharded(ctx context.Context, what, instead string) error {
 	is, err := s.sharded(ctx, what)
 	if err != nil || !is {

@@ -25,7 +25,7 @@ func TestCommandsRepeatUntilDone(t *testing.T) {
 		{"priority 1 0", `{"setPriority":{"node":"1"}}`, "Priority of node 1 set to 0.\n"},
 	} {
 		c := newFakeCluster(t, 2)
-		c.answer = func(n int) *kvpb.ChangeMembersResponse {
+		c.reply = func(n int) *kvpb.ChangeMembersResponse {
 			return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Done: n >= 3}
 		}
 		code, out, talk := c.run(patient(t), c.addresses(2), strings.Fields(x.line)...)
@@ -104,7 +104,7 @@ func TestAddRefusesWhatDoesNotAnswerForItself(t *testing.T) {
 // A request that breaks a rule ends at once with the rule and exit code 6.
 func TestInvalidRequestsAreDenied(t *testing.T) {
 	c := newFakeCluster(t, 1)
-	c.answer = func(int) *kvpb.ChangeMembersResponse {
+	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_INVALID, Message: "node 9 is no member"}
 	}
 	code, _, talk := c.run(patient(t), c.addresses(1), "remove", "9")
@@ -122,7 +122,7 @@ func TestInvalidRequestsAreDenied(t *testing.T) {
 // CLUS-2: after --wait or an interruption the exit code is 5, and the message says what to do.
 func TestTimeIsUp(t *testing.T) {
 	c := newFakeCluster(t, 1)
-	c.answer = func(int) *kvpb.ChangeMembersResponse {
+	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "waiting until node 4 has caught up"}
 	}
 	code, out, talk := c.run(patient(t), c.addresses(1), "promote", "4", "--wait", "300ms")
@@ -132,7 +132,7 @@ func TestTimeIsUp(t *testing.T) {
 	require.Contains(t, talk, "run the same command again")
 	require.Contains(t, talk, "`holdfast cluster status`")
 	ctx, cancel := context.WithCancel(patient(t))
-	c.answer = func(int) *kvpb.ChangeMembersResponse {
+	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		cancel()
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK}
 	}

@@ -39,10 +39,11 @@ type left struct {
 	node       uint64
 	partitions int
 	metadata   bool
-	// unknown counts the groups whose leader, and so whose replicas, are unknown.
+	// unknown counts the groups whose leader is unknown, and whose replicas are therefore unknown
+	// too.
 	unknown int
 	driven  bool
-	// stuck says why no more replicas can move, "" if they can.
+	// stuck explains why no more replicas can move. It is empty if they can.
 	stuck            string
 	silentMS, leftMS uint64
 	bytesDone, bytes uint64
@@ -76,7 +77,7 @@ func (p *Placement) leftOn(node uint64) *left {
 	return l
 }
 
-// tooFew says that without a node there is no place for some replicas.
+// tooFew explains that the other nodes are too few for all replicas.
 func (p *Placement) tooFew(without uint64) string {
 	others := p.usable()
 	if n := p.node(without); n != nil && n.usable() {
@@ -85,7 +86,7 @@ func (p *Placement) tooFew(without uint64) string {
 	return fmt.Sprintf("the replication factor is %d and only %s available", p.Replicas, style.Plural(others, "other node is", "other nodes are"))
 }
 
-// holds names what is left, "" if nothing is.
+// holds describes the remaining replicas. It returns "" if there are none.
 func (l *left) holds() string {
 	var holds []string
 	if l.partitions > 0 {
@@ -99,7 +100,7 @@ func (l *left) holds() string {
 
 func (l *left) nothing() bool { return l.partitions == 0 && !l.metadata && l.unknown == 0 }
 
-// String is the progress in a line.
+// String returns the progress as one line.
 func (l *left) String() string {
 	if !l.driven {
 		return fmt.Sprintf("node %d: progress unknown, the metadata leader is unreachable", l.node)

@@ -33,7 +33,7 @@ type fakeCluster struct {
 	asks    int
 	changes []*kvpb.ChangeMembersRequest
 	// answer is the leader's answer to the nth request, from 1; nil means done at once.
-	answer func(n int) *kvpb.ChangeMembersResponse
+	reply func(n int) *kvpb.ChangeMembersResponse
 	// transfer is the leader's reaction to a transfer; nil obeys.
 	transfer func(to uint64) *kvpb.TransferLeaderResponse
 	// shards are the partitions, nil in an unsharded cluster.
@@ -150,10 +150,10 @@ func (n *fakeNode) ChangeMembers(ctx context.Context, req *kvpb.ChangeMembersReq
 	}
 	n.c.asks++
 	n.c.changes = append(n.c.changes, req)
-	if n.c.answer == nil {
+	if n.c.reply == nil {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Done: true}, nil
 	}
-	return n.c.answer(n.c.asks), nil
+	return n.c.reply(n.c.asks), nil
 }
 
 func (n *fakeNode) TransferLeader(_ context.Context, req *kvpb.TransferLeaderRequest) (*kvpb.TransferLeaderResponse, error) {
@@ -194,7 +194,7 @@ func (c *fakeCluster) run(ctx context.Context, endpoints []string, args ...strin
 // quick is an operator with short pauses.
 func quick(endpoints ...string) *operator {
 	o := newOperator(endpoints)
-	o.callTime, o.pause = 200*time.Millisecond, time.Millisecond
+	o.callTimeout, o.pause = 200*time.Millisecond, time.Millisecond
 	return o
 }
 

@@ -21,7 +21,7 @@ type fakeShards struct {
 	// refuse says why a request is refused.
 	refuse func(*kvpb.ManageNodeRequest) string
 	// still: nothing advances.
-	still bool
+	inPlace bool
 	// unreachable are the nodes that leaders do not hear from. late is how many times a replica
 	// lacks an entry.
 	unreachable []uint64
@@ -197,7 +197,7 @@ func (n *fakeNode) Placement(context.Context, *kvpb.PlacementRequest) (*kvpb.Pla
 	node, address, elsewhere := n.where()
 	if resp.LeaderNode, resp.LeaderAddress = node, address; !elsewhere {
 		resp.Driver, resp.LeftMs = true, 12_000
-		if !s.still {
+		if !s.inPlace {
 			s.step()
 		}
 		if s.asked != nil {

@@ -13,23 +13,25 @@ import (
 // The health of a node, as others see it (PlacedNode.Health).
 const (
 	healthOK = "ok"
-	// healthDead and healthSilent: the driver does not hear from it.
+	// healthDead and healthSilent mean that the driver does not hear from the node.
 	healthDead   = "dead"
 	healthSilent = "silent"
-	// healthUnreachable: leaders do not hear from it.
+	// healthUnreachable means that leaders do not hear from the node.
 	healthUnreachable = "unreachable"
-	// healthNoAnswer: it does not answer this program. healthUnknown: nor does the driver.
+	// healthNoAnswer means that the node does not respond to this program, and healthUnknown that
+	// the driver does not respond either.
 	healthNoAnswer = "no answer"
 	healthUnknown  = "unknown"
 )
 
-// Look is Ask with the current status of the nodes: leaders notice problems before the driver does.
+// Look is like Ask, but adds the current status of the nodes, because leaders notice problems
+// before the driver does.
 func (m *Mover) Look(ctx context.Context) (*Placement, error) {
 	p, _, err := m.survey(ctx)
 	return p, err
 }
 
-// survey is Look, and also returns what the nodes say of themselves.
+// survey is like Look, but also returns the reports of the nodes.
 func (m *Mover) survey(ctx context.Context) (*Placement, []nodestatus.Report, error) {
 	var reports []nodestatus.Report
 	var asked sync.WaitGroup
@@ -43,8 +45,8 @@ func (m *Mover) survey(ctx context.Context) (*Placement, []nodestatus.Report, er
 	return p, p.compare(ctx, reports), nil
 }
 
-// compare asks the nodes that were not asked yet, and sets the health of all. It returns all
-// reports.
+// compare queries the nodes that have not been queried yet, and sets the health of all nodes. It
+// returns all reports.
 func (p *Placement) compare(ctx context.Context, reports []nodestatus.Report) []nodestatus.Report {
 	var more []string
 	for i := range p.Nodes {
@@ -59,13 +61,13 @@ func (p *Placement) compare(ctx context.Context, reports []nodestatus.Report) []
 	return reports
 }
 
-// assess sets the health of nodes and groups by what their leaders report.
+// assess sets the health of nodes and groups from the reports of the leaders.
 func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lagging) {
 	p.restoring = restoring(reports)
-	answers, unreachable := map[uint64]bool{}, map[uint64]bool{}
+	replies, unreachable := map[uint64]bool{}, map[uint64]bool{}
 	for _, r := range reports {
 		if r.Status != nil {
-			answers[r.Status.Node] = true
+			replies[r.Status.Node] = true
 		}
 	}
 	for i := range p.Groups {
@@ -105,7 +107,7 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 			n.Health = healthSilent
 		case unreachable[n.Node]:
 			n.Health = healthUnreachable
-		case answers[n.Node]:
+		case replies[n.Node]:
 			n.Health = healthOK
 		case p.known():
 			n.Health = healthNoAnswer
@@ -115,8 +117,8 @@ func (p *Placement) assess(reports []nodestatus.Report, lagging []nodestatus.Lag
 	}
 }
 
-// leaderless handles a group that none of the nodes that answer leads. If another node may lead it,
-// its phase is unknown.
+// leaderless handles a group that no responding node leads. If another node may lead it, its phase
+// is unknown.
 func (g *PlacedGroup) leaderless(reports []nodestatus.Report) {
 	if g.Phase == placement.PhaseCreating.String() {
 		return
@@ -135,7 +137,8 @@ func (g *PlacedGroup) leaderless(reports []nodestatus.Report) {
 	}
 }
 
-// MarshalJSON puts the health of a node into its state if it is up in the table but not well.
+// MarshalJSON reports the health of a node as its state if the node is up in the table but
+// unhealthy.
 func (n PlacedNode) MarshalJSON() ([]byte, error) {
 	type plain PlacedNode
 	if n.State == stateUp && n.Health != "" && n.Health != healthOK {
@@ -144,11 +147,11 @@ func (n PlacedNode) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plain(n))
 }
 
-// spare tells whether every group keeps a majority if any one node fails.
+// spare reports whether every group keeps a majority if any one node fails.
 func (p *Placement) spare() bool {
 	for i := range p.Groups {
 		g := &p.Groups[i]
-		if well := len(g.Holds) - len(g.Behind); g.Leader == 0 || well-1 <= len(g.Holds)/2 {
+		if healthy := len(g.Holds) - len(g.Behind); g.Leader == 0 || healthy-1 <= len(g.Holds)/2 {
 			return false
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-func (s *commands) drain() *cobra.Command {
+func (s nodeCommands) drain() *cobra.Command {
 	var noWait, force bool
 	c := &cobra.Command{
 		Use:   "drain NODE",
@@ -48,8 +48,8 @@ func (s *commands) drain() *cobra.Command {
 	})
 }
 
-// warn says before a forced drain that partitions will lose replicas.
-func (s *commands) warn(ctx context.Context, m *Mover, id uint64) {
+// warn warns before a forced drain if partitions will lose replicas.
+func (s nodeCommands) warn(ctx context.Context, m *Mover, id uint64) {
 	p, err := m.Ask(ctx)
 	if err != nil {
 		return // the command itself will say so
@@ -59,8 +59,8 @@ func (s *commands) warn(ctx context.Context, m *Mover, id uint64) {
 	}
 }
 
-// record changes a node, and is done when the cluster has recorded that.
-func (s *commands) record(ctx context.Context, what string, object any, req *kvpb.ManageNodeRequest, format string, args ...any) error {
+// record requests a change to a node, and returns when the cluster has recorded it.
+func (s nodeCommands) record(ctx context.Context, what string, object any, req *kvpb.ManageNodeRequest, format string, args ...any) error {
 	if err := s.requireSharded(ctx, what); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (s *commands) record(ctx context.Context, what string, object any, req *kvp
 	return s.print(object, format, args...)
 }
 
-func (s *commands) undrain() *cobra.Command {
+func (s nodeCommands) undrain() *cobra.Command {
 	return onNode(&cobra.Command{
 		Use:     "undrain NODE",
 		Short:   "Return a drained node to service",
@@ -83,7 +83,7 @@ func (s *commands) undrain() *cobra.Command {
 	})
 }
 
-func (s *commands) weight() *cobra.Command {
+func (s nodeCommands) weight() *cobra.Command {
 	return onNode(&cobra.Command{
 		Use:   "weight NODE N",
 		Short: fmt.Sprintf("Set the relative capacity of a node (1 to %d, default %d)", hashing.MaxWeight, hashing.DefaultWeight),
@@ -101,7 +101,7 @@ func (s *commands) weight() *cobra.Command {
 	})
 }
 
-func (s *commands) zone() *cobra.Command {
+func (s nodeCommands) zone() *cobra.Command {
 	return onNode(&cobra.Command{
 		Use:   "zone NODE ZONE",
 		Short: "Set a node's failure domain (rack, availability zone)",
@@ -121,7 +121,7 @@ func (s *commands) zone() *cobra.Command {
 	})
 }
 
-func (s *commands) remove() *cobra.Command {
+func (s nodeCommands) remove() *cobra.Command {
 	var force bool
 	c := &cobra.Command{
 		Use:   "remove NODE",
@@ -143,7 +143,7 @@ func (s *commands) remove() *cobra.Command {
 			m := s.mover()
 			err = m.Follow(s.streams, func() error { return m.Remove(ctx, id, force) })
 		} else if err == nil {
-			_, err = s.carryOut(ctx, what, changing(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: id}}}))
+			_, err = s.execute(ctx, what, changeCall(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: id}}}))
 		}
 		if err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-func (s *commands) add() *cobra.Command {
+func (s memberCommands) add() *cobra.Command {
 	var learner bool
 	var priority uint8
 	c := &cobra.Command{
@@ -53,16 +53,16 @@ func (s *commands) add() *cobra.Command {
 	return c
 }
 
-// change carries a change of members out and says so.
-func (s *commands) change(ctx context.Context, what string, req *kvpb.ChangeMembersRequest, format string, args ...any) error {
-	if _, err := s.carryOut(ctx, what, changing(req)); err != nil {
+// change executes a membership change, and prints the result.
+func (s memberCommands) change(ctx context.Context, what string, req *kvpb.ChangeMembersRequest, format string, args ...any) error {
+	if _, err := s.execute(ctx, what, changeCall(req)); err != nil {
 		return err
 	}
 	return s.print(done{true}, format, args...)
 }
 
-// identify asks the new node for its identity and returns the number of its log (CLUS-3).
-func (s *commands) identify(ctx context.Context, id uint64, address string) (uint64, error) {
+// identify asks the new node for its identity, and returns the id of its log (CLUS-3).
+func (s memberCommands) identify(ctx context.Context, id uint64, address string) (uint64, error) {
 	is, err := nodestatus.QueryNode(ctx, address)
 	if err != nil {
 		return 0, exit.With(exit.NotApplied, fmt.Errorf("the new node does not respond at %s: %w", address, err),
@@ -107,8 +107,8 @@ const (
 		"and `drain NODE` takes all replicas off it"
 )
 
-// member is a command that changes one member.
-func (s *commands) member(c *cobra.Command, what, now string, request func(id uint64) *kvpb.ChangeMembersRequest) *cobra.Command {
+// member sets up a command that changes one member.
+func (s memberCommands) member(c *cobra.Command, what, now string, request func(id uint64) *kvpb.ChangeMembersRequest) *cobra.Command {
 	return onNode(c, 0, func(ctx context.Context, id uint64, _ []string) error {
 		what := fmt.Sprintf("%s node %d", what, id)
 		if err := s.requireUnsharded(ctx, what, allVote); err != nil {
@@ -118,7 +118,7 @@ func (s *commands) member(c *cobra.Command, what, now string, request func(id ui
 	})
 }
 
-func (s *commands) promote() *cobra.Command {
+func (s memberCommands) promote() *cobra.Command {
 	return s.member(&cobra.Command{
 		Use: "promote NODE", Short: "Make a learner a voter, once it has caught up", Example: "  holdfast cluster promote 4",
 	}, "promote", "voter", func(id uint64) *kvpb.ChangeMembersRequest {
@@ -126,7 +126,7 @@ func (s *commands) promote() *cobra.Command {
 	})
 }
 
-func (s *commands) demote() *cobra.Command {
+func (s memberCommands) demote() *cobra.Command {
 	return s.member(&cobra.Command{
 		Use: "demote NODE", Short: "Make a voter a learner, which replicates the data without a vote", Example: "  holdfast cluster demote 4",
 	}, "demote", "learner", func(id uint64) *kvpb.ChangeMembersRequest {
@@ -134,7 +134,7 @@ func (s *commands) demote() *cobra.Command {
 	})
 }
 
-func (s *commands) priority() *cobra.Command {
+func (s memberCommands) priority() *cobra.Command {
 	return onNode(&cobra.Command{
 		Use:     "priority NODE N",
 		Short:   "Set the priority of a node as leader (0 to 255)",
@@ -154,7 +154,7 @@ func (s *commands) priority() *cobra.Command {
 	})
 }
 
-func (s *commands) transfer() *cobra.Command {
+func (s memberCommands) transfer() *cobra.Command {
 	return &cobra.Command{
 		Use:   "transfer-leader [NODE]",
 		Short: "Transfer leadership to a node, or to the best candidate",
@@ -183,7 +183,7 @@ func (s *commands) transfer() *cobra.Command {
 				}
 				term = before.Term
 			}
-			a, err := s.carryOut(c.Context(), what, handingOver(to, term))
+			a, err := s.execute(c.Context(), what, transferCall(to, term))
 			if err != nil {
 				return err
 			}

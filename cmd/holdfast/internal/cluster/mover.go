@@ -14,16 +14,16 @@ import (
 
 // Mover moves partitions and waits until they have moved, for the commands and for `holdfast dev`.
 type Mover struct {
-	// Endpoints are addresses of nodes; those of further nodes are added as they become known.
+	// Endpoints are node addresses. The addresses of further nodes are added as they become known.
 	Endpoints []string
 	// StallTimeout is how long to wait without progress.
 	StallTimeout time.Duration
 
-	// say, if set, gets the progress: what is news, and the whole text.
+	// say, if set, receives the progress: the part that counts as news, and the whole text.
 	say func(news, text string)
 	// driver is the address of the node that drives the placement, if known.
 	driver string
-	// pause lies between two looks.
+	// pause is the interval between polls.
 	pause time.Duration
 }
 
@@ -31,7 +31,7 @@ func (s *commands) mover() *Mover {
 	return &Mover{Endpoints: slices.Clone(s.Endpoints), StallTimeout: s.wait, pause: s.pause}
 }
 
-// Follow shows the progress of what do does.
+// Follow calls do, and shows its progress.
 func (m *Mover) Follow(streams *style.Streams, do func() error) error {
 	l := streams.Live()
 	defer l.End()
@@ -46,29 +46,29 @@ func (m *Mover) Say(news, text string) {
 	}
 }
 
-// lookEvery is how often the placement is looked at; the driver hears from the nodes about every
+// pollInterval is how often the placement is polled. The driver hears from the nodes about once a
 // second.
-const lookEvery = 500 * time.Millisecond
+const pollInterval = 500 * time.Millisecond
 
-// Manage changes a node, and returns when that is recorded.
+// Manage requests a change to a node, and returns when the cluster has recorded it.
 func (m *Mover) Manage(ctx context.Context, what string, req *kvpb.ManageNodeRequest) error {
 	_, err := m.manage(ctx, what, req)
 	return err
 }
 
-// manage also returns why the cluster refuses it, "" if it does not.
+// manage is like Manage, but also returns the reason if the cluster rejects the change.
 func (m *Mover) manage(ctx context.Context, what string, req *kvpb.ManageNodeRequest) (refusal string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, max(m.StallTimeout, callTime))
+	ctx, cancel := context.WithTimeout(ctx, max(m.StallTimeout, callTimeout))
 	defer cancel()
 	o := newOperator(m.Endpoints)
-	o.progress = func(a answer) {
+	o.progress = func(a reply) {
 		if a.message != "" && a.code != kvpb.Code_NOT_LEADER {
 			m.Say(a.message, what+": "+a.message)
 		}
 	}
-	a, err := o.run(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (answer, error) {
+	a, err := o.run(ctx, what, func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
 		resp, err := c.ManageNode(ctx, req)
-		return answerOf(resp, resp.GetCode() == kvpb.Code_OK), err // done when recorded
+		return replyOf(resp, resp.GetCode() == kvpb.Code_OK), err // done when recorded
 	})
 	if a.code == kvpb.Code_INVALID {
 		refusal = a.message
@@ -76,8 +76,8 @@ func (m *Mover) manage(ctx context.Context, what string, req *kvpb.ManageNodeReq
 	return refusal, err
 }
 
-// Drain moves all replicas off a node and waits until it holds none. With force the node drops
-// those that no other node can take.
+// Drain moves all replicas off a node, and waits until it holds none. With force, the node drops
+// the replicas that no other node can take.
 func (m *Mover) Drain(ctx context.Context, node uint64, force bool) error {
 	what := fmt.Sprintf("drain node %d", node)
 	drain := &kvpb.ManageNodeRequest{Node: node, Action: kvpb.NodeAction_DRAIN, Force: force}
@@ -87,8 +87,8 @@ func (m *Mover) Drain(ctx context.Context, node uint64, force bool) error {
 	return m.await(ctx, what, m.emptied(node))
 }
 
-// Remove removes a node permanently. It drains the node first, unless force says that the node is
-// dead. It is refused if the node has replicas that no other node can take.
+// Remove removes a node permanently. It drains the node first, unless force declares the node dead.
+// It fails if the node has replicas that no other node can take.
 func (m *Mover) Remove(ctx context.Context, node uint64, force bool) error {
 	what := fmt.Sprintf("remove node %d", node)
 	retire := &kvpb.ManageNodeRequest{Node: node, Action: kvpb.NodeAction_RETIRE, Force: force}
@@ -120,16 +120,16 @@ func (m *Mover) Remove(ctx context.Context, node uint64, force bool) error {
 	})
 }
 
-// look is the state of something that is waited for.
+// look is the result of one poll.
 type look struct {
-	// pace changes with progress.
+	// pace changes whenever there is progress.
 	pace string
-	// news and text are for people; see style.Live.
+	// news and text are for display; see style.Live.
 	news, text string
 }
 
-// await looks until done, until ctx ends, or until there is no progress for StallTimeout (CLUS-2,
-// CLUS-5). An error of done ends it, unless it only is that no node answered.
+// await polls until done reports true, ctx ends, or there has been no progress for StallTimeout
+// (CLUS-2, CLUS-5). An error from done ends the wait, unless it only means that no node responded.
 func (m *Mover) await(ctx context.Context, what string, done func(context.Context) (bool, look, error)) error {
 	stalled := newStall(m.StallTimeout)
 	last := "no node has responded yet"
@@ -160,7 +160,7 @@ func (m *Mover) await(ctx context.Context, what string, done func(context.Contex
 
 func (m *Mover) interval() time.Duration {
 	if m.pause == 0 {
-		return lookEvery
+		return pollInterval
 	}
 	return m.pause
 }

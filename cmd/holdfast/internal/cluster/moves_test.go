@@ -121,7 +121,7 @@ func TestRefusals(t *testing.T) {
 // that another operator cancelled ends with 1.
 func TestDrainThatDoesNotGetOn(t *testing.T) {
 	c := newFakeShards(t, 4)
-	c.shards.still = true
+	c.shards.inPlace = true
 	code, out, talk := c.run(patient(t), c.addresses(1), "drain", "4", "--wait", "50ms")
 	require.Equal(t, exit.Unknown, code)
 	require.Empty(t, out)
@@ -157,14 +157,14 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 		case 2:
 			c.leader = 2
 		case 4:
-			c.shards.still = true
+			c.shards.inPlace = true
 			for _, g := range c.shards.groups {
 				g.Wanted = []uint64{1, 2, 3}
 				g.Holds = []uint64{1, 2, 3}
 			}
 			c.shards.groups[1].Leader, c.shards.groups[1].Holds = 0, nil
 		case 6:
-			c.shards.still = false
+			c.shards.inPlace = false
 			c.shards.groups[1].Leader = 2
 		}
 	}
@@ -272,7 +272,7 @@ func TestWatchEndsWhenAllIsAtRest(t *testing.T) {
 		}
 	}
 	c := newFakeShards(t, 4)
-	c.shards.groups[0].Phase, c.shards.still = "waiting", true
+	c.shards.groups[0].Phase, c.shards.inPlace = "waiting", true
 	ctx, cancel := context.WithCancel(patient(t))
 	c.shards.asked = cancel
 	code, _, talk := c.run(ctx, c.addresses(1), "rebalance", "--watch")
@@ -283,7 +283,7 @@ func TestWatchEndsWhenAllIsAtRest(t *testing.T) {
 // once if nothing can move.
 func TestWatchThatSeesNothingMove(t *testing.T) {
 	c := newFakeShards(t, 4)
-	c.shards.still = true
+	c.shards.inPlace = true
 	c.shards.groups[0].Phase = "unavailable"
 	code, out, talk := c.run(patient(t), c.addresses(1), "rebalance", "--watch", "--wait", "50ms")
 	require.Equal(t, exit.Failure, code)
@@ -296,7 +296,7 @@ func TestWatchThatSeesNothingMove(t *testing.T) {
 	require.Contains(t, talk, noDriver)
 
 	c = newFakeShards(t, 2)
-	c.shards.still = true
+	c.shards.inPlace = true
 	for _, g := range c.shards.groups {
 		g.Phase = "under-replicated"
 	}
@@ -321,8 +321,8 @@ func TestADriverThatWasReplacedIsNotBelieved(t *testing.T) {
 	c := newFakeCluster(t, 1)
 	m := &Mover{Endpoints: c.addresses(1)}
 	emptied := m.emptied(4)
-	for i, answer := range script {
-		c.nodes[1].placement = answer
+	for i, reply := range script {
+		c.nodes[1].placement = reply
 		is, _, err := emptied(patient(t))
 		require.NoError(t, err)
 		require.Equal(t, i == len(script)-1, is, i)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-var removal = changing(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: 3}}})
+var removal = changeCall(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: 3}}})
 
 // patient is a context that ends only if the test hangs.
 func patient(t *testing.T) context.Context {
@@ -45,7 +45,7 @@ func TestHintsAreFollowed(t *testing.T) {
 	c.nodes[2].hint, c.nodes[3].hint = 3, 2
 	seen := 0
 	o := quick(c.nodes[2].address)
-	o.progress = func(a answer) {
+	o.progress = func(a reply) {
 		require.Equal(t, kvpb.Code_NOT_LEADER, a.code)
 		if seen++; seen == 5 {
 			c.mu.Lock()
@@ -57,10 +57,10 @@ func TestHintsAreFollowed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 2, c.counted())
 	o = quick(c.nodes[2].address)
-	hint := o.learn("a", answer{code: kvpb.Code_NOT_LEADER, leader: "b"})
+	hint := o.learn("a", reply{code: kvpb.Code_NOT_LEADER, leader: "b"})
 	require.Equal(t, "b", hint)
 	require.True(t, o.redirected, "at once")
-	hint = o.learn("b", answer{code: kvpb.Code_NOT_LEADER, leader: "a"})
+	hint = o.learn("b", reply{code: kvpb.Code_NOT_LEADER, leader: "a"})
 	require.Equal(t, "a", hint)
 	require.False(t, o.redirected, "after a pause")
 }
@@ -78,7 +78,7 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 			defer time.AfterFunc(patience/3, cancel).Stop()
 		}
 		o := quick(endpoint)
-		o.progress = func(answer) { // the end comes between two calls
+		o.progress = func(reply) { // the end comes between two calls
 			answered = true
 			if canceled {
 				cancel()
@@ -91,7 +91,7 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 	c.nodes[2].silent = true
 	for name, x := range map[string]struct {
 		endpoint string
-		answer   *kvpb.ChangeMembersResponse
+		reply    *kvpb.ChangeMembersResponse
 		code     int
 		text     string
 	}{
@@ -108,11 +108,11 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 		},
 		"no leader": {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_UNAVAILABLE}, exit.NotApplied, "UNAVAILABLE"},
 	} {
-		c.answer = func(int) *kvpb.ChangeMembersResponse { return x.answer }
+		c.reply = func(int) *kvpb.ChangeMembersResponse { return x.reply }
 		for _, canceled := range []bool{false, true} {
 			patience := 300 * time.Millisecond
 			err := ask(x.endpoint, canceled, patience)
-			for x.answer != nil && !answered { // the machine is busy
+			for x.reply != nil && !answered { // the machine is busy
 				patience *= 2
 				err = ask(x.endpoint, canceled, patience)
 			}
@@ -137,7 +137,7 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 // A doubt remains: an answer is lost, and then come refusals until the caller cancels.
 func TestDoubtStays(t *testing.T) {
 	c := newFakeCluster(t, 1)
-	c.answer = func(n int) *kvpb.ChangeMembersResponse {
+	c.reply = func(n int) *kvpb.ChangeMembersResponse {
 		if n == 1 {
 			return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OUTCOME_UNKNOWN}
 		}
@@ -146,7 +146,7 @@ func TestDoubtStays(t *testing.T) {
 	ctx, cancel := context.WithCancel(patient(t))
 	defer cancel()
 	o := quick(c.nodes[1].address)
-	o.progress = func(a answer) {
+	o.progress = func(a reply) {
 		if a.code == kvpb.Code_OVERLOADED {
 			cancel()
 		}
@@ -162,15 +162,15 @@ func TestOnlyANodeThatLeadsEndsATransfer(t *testing.T) {
 	c.nodes[3].status = func() *kvpb.NodeStatus {
 		return &kvpb.NodeStatus{Node: 3, Groups: []*kvpb.GroupStatus{{Role: "follower", Term: 2, LeaderNode: 2}}}
 	}
-	a, err := quick(c.nodes[3].address).run(patient(t), "x", handingOver(2, 0))
+	a, err := quick(c.nodes[3].address).run(patient(t), "x", transferCall(2, 0))
 	require.NoError(t, err)
 	require.Equal(t, 1, c.counted(), "the leader was asked")
 	require.Equal(t, uint64(2), a.leads)
-	a, err = quick(c.nodes[2].address).run(patient(t), "x", handingOver(2, 0))
+	a, err = quick(c.nodes[2].address).run(patient(t), "x", transferCall(2, 0))
 	require.NoError(t, err)
 	require.Equal(t, uint64(2), a.leads)
 	require.Equal(t, 1, c.counted(), "nothing was left to do")
-	a, err = quick(c.nodes[2].address).run(patient(t), "x", handingOver(0, c.term))
+	a, err = quick(c.nodes[2].address).run(patient(t), "x", transferCall(0, c.term))
 	require.NoError(t, err)
 	require.Equal(t, uint64(3), a.leads)
 	require.Equal(t, 2, c.counted())

@@ -8,12 +8,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-// Overview is the state of a sharded cluster in words, for a page. It has no keys or values.
+// Overview is the state of a sharded cluster as text for the console. It contains no keys or
+// values.
 type Overview struct {
 	Cluster string `json:"cluster"`
 	// Size counts nodes, partitions and replicas.
 	Size string `json:"size"`
-	// Health says what a cluster without problems can bear.
+	// Health describes the fault tolerance of a cluster without problems.
 	Health   string    `json:"health,omitempty"`
 	Problems []Problem `json:"problems"`
 	Warnings []string  `json:"warnings"`
@@ -38,7 +39,7 @@ const (
 	LevelOK      Level = "ok"
 )
 
-// NodeRow is a node. What is not known is "unknown".
+// NodeRow is a node in the console. Unavailable values are "unknown".
 type NodeRow struct {
 	Node    uint64 `json:"node"`
 	Address string `json:"address"`
@@ -71,7 +72,7 @@ type MoveRow struct {
 
 const unknown = "unknown"
 
-// Overview asks the nodes as `cluster status` does.
+// Overview queries the nodes as `cluster status` does.
 func (m *Mover) Overview(ctx context.Context) (*Overview, error) {
 	p, reports, err := m.survey(ctx)
 	if err != nil {

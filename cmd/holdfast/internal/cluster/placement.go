@@ -6,11 +6,12 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Placement is where the replicas of a cluster are and should be, in the form of the output.
+// Placement describes where the replicas of a cluster are and where they should be, as commands
+// print it.
 type Placement struct {
-	// Driver is the node that reported it, if it drives the placement as leader of the metadata
-	// group. Else it is 0, and what only the driver knows is missing: replicas, phases, bytes,
-	// heartbeats.
+	// Driver is the node that reported the placement, if that node is the placement driver (the
+	// leader of the metadata group). Otherwise it is 0, and the fields that only the driver knows
+	// are missing: replicas, phases, bytes and heartbeats.
 	Driver       uint64 `json:"driver"`
 	TableVersion uint64 `json:"table_version"`
 	Partitions   uint32 `json:"partitions"`
@@ -28,7 +29,8 @@ type Placement struct {
 type PlacedNode struct {
 	Node    uint64 `json:"node"`
 	Address string `json:"address,omitempty"`
-	// State is "up", "draining" or "removed". In JSON Health replaces "up" if the node is not well.
+	// State is "up", "draining" or "removed". In JSON, Health replaces "up" if the node is
+	// unhealthy.
 	State string `json:"state"`
 	// Health is "ok" or the node's problem; see assess.
 	Health string `json:"health,omitempty"`
@@ -38,13 +40,15 @@ type PlacedNode struct {
 	Wanted uint32  `json:"wanted"`
 	Held   *uint32 `json:"held,omitempty"`
 	Leads  uint32  `json:"leads"`
-	// Alive: it reported to the driver and is not dead. SilentMS is the time since its last
-	// heartbeat.
+	// Alive is set if the node has reported to the driver and is not dead. SilentMS is the time
+	// since its last heartbeat.
 	Alive *bool `json:"alive,omitempty"`
-	// Dead: it was silent for so long that its replicas are rebuilt on other nodes.
+	// Dead is set if the node has been silent for so long that its replicas are rebuilt on other
+	// nodes.
 	Dead     bool    `json:"dead,omitempty"`
 	SilentMS *uint64 `json:"silent_ms,omitempty"`
-	// Forced: it is drained by force, and drops replicas that no other node can take.
+	// Forced is set if the node is drained by force, and so drops replicas that no other node can
+	// take.
 	Forced bool `json:"forced,omitempty"`
 }
 
@@ -67,7 +71,7 @@ type PlacedGroup struct {
 	Copies uint32 `json:"copies_left,omitempty"`
 }
 
-// placementOf converts an answer to the form of the output.
+// placementOf converts a response for printing.
 func placementOf(r *kvpb.PlacementResponse) *Placement {
 	p := &Placement{
 		TableVersion: r.TableVersion, Partitions: r.Partitions, Replicas: r.Replicas, LeftMS: r.LeftMs,
@@ -98,10 +102,10 @@ const (
 	stateRemoved  = "removed"
 )
 
-// known tells whether the driver answered.
+// known reports whether the driver responded.
 func (p *Placement) known() bool { return p.Driver != 0 }
 
-// node is the record of a node, nil if there is none.
+// node returns the record of a node, or nil if there is none.
 func (p *Placement) node(id uint64) *PlacedNode {
 	if i := slices.IndexFunc(p.Nodes, func(n PlacedNode) bool { return n.Node == id }); i >= 0 {
 		return &p.Nodes[i]
@@ -109,7 +113,7 @@ func (p *Placement) node(id uint64) *PlacedNode {
 	return nil
 }
 
-// metadata is the metadata group, nil if it has no record.
+// metadata returns the metadata group, or nil if it has no record.
 func (p *Placement) metadata() *PlacedGroup {
 	if i := slices.IndexFunc(p.Groups, func(g PlacedGroup) bool { return g.Metadata }); i >= 0 {
 		return &p.Groups[i]
@@ -117,13 +121,12 @@ func (p *Placement) metadata() *PlacedGroup {
 	return nil
 }
 
-// quiet is the time in milliseconds after which a node counts as silent: it reports about once a
-// second.
-const quiet = 3000
+// silentAfterMS is the time after which a node counts as silent. Nodes report about once a second.
+const silentAfterMS = 3000
 
-func (n *PlacedNode) silent() bool { return n.SilentMS != nil && *n.SilentMS >= quiet }
+func (n *PlacedNode) silent() bool { return n.SilentMS != nil && *n.SilentMS >= silentAfterMS }
 
-// usable tells whether the node should hold its share.
+// usable reports whether the node should hold its share of the replicas.
 func (n *PlacedNode) usable() bool { return n.State == stateUp && !n.Dead }
 
 // usable counts the nodes that should hold their share.
@@ -136,8 +139,8 @@ func (p *Placement) usable() (n int) {
 	return n
 }
 
-// full tells whether the other nodes are too few to take the replicas of a node. Then it can only
-// be drained by force.
+// full reports whether the other nodes are too few to take the replicas of a node, which can then
+// only be drained by force.
 func (p *Placement) full(id uint64) bool {
 	n := p.node(id)
 	others := p.usable()
@@ -147,7 +150,7 @@ func (p *Placement) full(id uint64) bool {
 	return p.known() && n != nil && !n.Forced && others < int(p.Replicas)
 }
 
-// shown is the state of the node in a word or two.
+// shown returns the state of the node in a word or two.
 func (n *PlacedNode) shown() string {
 	word := ""
 	switch {

@@ -13,7 +13,8 @@ import (
 type Problem struct {
 	// Text is the line of `cluster status`.
 	Text string `json:"text"`
-	// Fix says what to do, with commands in backticks. It is empty if Text says it.
+	// Fix says what to do, with commands in backticks. It is empty if Text already includes the
+	// advice.
 	Fix string `json:"fix,omitempty"`
 }
 
@@ -26,7 +27,7 @@ func texts(problems []Problem) []string {
 	return out
 }
 
-// problems lists what an operator should fix, the worst first.
+// problems lists what an operator should fix, most severe first.
 func (p *Placement) problems() []Problem {
 	var out []Problem
 	add := func(phase placement.Phase, format, fix string) {
@@ -73,7 +74,7 @@ func restoring(reports []nodestatus.Report) bool {
 	return false
 }
 
-// trouble is the problem of a node. Its text is empty if there is none.
+// trouble returns the problem of a node. Its text is empty if the node has no problem.
 func (p *Placement) trouble(n *PlacedNode) Problem {
 	const restart = "restart it with `holdfast server`"
 	switch {
@@ -100,7 +101,7 @@ func (p *Placement) trouble(n *PlacedNode) Problem {
 	return Problem{}
 }
 
-// in names the groups of a phase, "" if there are none.
+// in names the groups that are in a phase. It returns "" if there are none.
 func (p *Placement) in(phase placement.Phase) string {
 	const most = 8
 	var ids, parts []string

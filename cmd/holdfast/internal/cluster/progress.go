@@ -11,9 +11,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-// Progress is how far the placement is from its target, in the form of the output.
+// Progress describes how far the placement is from its target. It is the output of `cluster
+// rebalance`.
 type Progress struct {
-	// AtRest: all partitions, and the metadata group, are on their target nodes.
+	// AtRest is set if all partitions, and the metadata group, are on their target nodes.
 	AtRest bool `json:"at_rest"`
 	// Phases counts the partitions of each phase.
 	Phases map[string]int `json:"phases"`
@@ -29,7 +30,7 @@ type Progress struct {
 
 var phaseOK = placement.PhaseOK.String()
 
-// phases are all of them, the worst first.
+// phases lists all phases, most severe first.
 var phases = []string{
 	placement.PhaseUnavailable.String(), placement.PhaseUnderReplicated.String(), placement.PhaseUnknown.String(),
 	placement.PhaseCreating.String(), placement.PhaseAdding.String(), placement.PhaseCatchingUp.String(),
@@ -39,7 +40,7 @@ var phases = []string{
 // Progress sums up the placement.
 func (p *Placement) Progress() Progress {
 	out := Progress{Phases: map[string]int{}, LeftMS: p.LeftMS}
-	created, still := 0, 0
+	created, inPlace := 0, 0
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		if g.Metadata {
@@ -48,8 +49,8 @@ func (p *Placement) Progress() Progress {
 			out.Phases[g.Phase]++
 			created++
 		}
-		if p.still(g) {
-			still++
+		if p.inPlace(g) {
+			inPlace++
 		}
 		out.Copies += int(g.Copies)
 		out.BytesDone += g.BytesDone
@@ -58,13 +59,13 @@ func (p *Placement) Progress() Progress {
 	if missing := int(p.Partitions) - created; missing > 0 {
 		out.Phases[placement.PhaseCreating.String()] += missing
 	}
-	out.AtRest = p.known() && still == int(p.Partitions)+1
+	out.AtRest = p.known() && inPlace == int(p.Partitions)+1
 	return out
 }
 
-// still tells whether a group is on its target nodes. A replica that is behind, or does not answer
-// for the moment, moves nothing.
-func (p *Placement) still(g *PlacedGroup) bool {
+// inPlace reports whether a group is on its target nodes. A replica that lags or is briefly
+// unresponsive does not cause a move.
+func (p *Placement) inPlace(g *PlacedGroup) bool {
 	if g.Phase != placement.PhaseUnderReplicated.String() || len(g.Behind) == 0 {
 		return g.Phase == phaseOK
 	}
@@ -74,7 +75,7 @@ func (p *Placement) still(g *PlacedGroup) bool {
 	})
 }
 
-// exhausted tells whether nothing more can move, since there are too few nodes for all replicas.
+// exhausted reports whether nothing more can move because there are too few nodes for all replicas.
 func (p *Placement) exhausted() bool {
 	if !p.known() || p.usable() >= int(p.Replicas) {
 		return false
@@ -103,7 +104,7 @@ func (g *Progress) counts() string {
 	return strings.Join(parts, ", ")
 }
 
-// String is the progress in a line.
+// String returns the progress as one line.
 func (g *Progress) String() string {
 	if g.Metadata == "" {
 		return "progress unknown"
@@ -118,7 +119,8 @@ func (g *Progress) String() string {
 	return text + g.rest()
 }
 
-// moving is what remains to be done, "none" if nothing moves, "" if there is nothing to say.
+// moving describes the remaining moves. It returns "none" if nothing moves, and "" if there is
+// nothing to report.
 func (g *Progress) moving() string {
 	if g.AtRest {
 		return "none"
@@ -126,7 +128,7 @@ func (g *Progress) moving() string {
 	return strings.TrimPrefix(g.rest(), "; ")
 }
 
-// rest is what remains to be done.
+// rest describes the remaining work.
 func (g *Progress) rest() string {
 	text := ""
 	if g.Copies > 0 {
@@ -152,12 +154,12 @@ func (p *Placement) PrintProgress(w io.Writer) error {
 	return err
 }
 
-// sizes is one size of another one.
+// sizes formats two sizes as "X of Y".
 func sizes(done, total uint64) string {
 	return fmt.Sprintf("%s of %s", style.Size(done), style.Size(total))
 }
 
-// roughly is a number of milliseconds, rounded for people.
+// roughly formats a number of milliseconds, rounded for display.
 func roughly(ms uint64) string {
 	d, unit := time.Duration(ms)*time.Millisecond, time.Second
 	switch {

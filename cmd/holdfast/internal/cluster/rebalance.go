@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
-func (s *commands) rebalance() *cobra.Command {
+func (s showCommands) rebalance() *cobra.Command {
 	var watch bool
 	c := &cobra.Command{
 		Use:   "rebalance",
@@ -35,12 +35,12 @@ func (s *commands) rebalance() *cobra.Command {
 	return c
 }
 
-// steadyLooks is the number of consecutive looks at a balanced cluster that end a watch: a node
-// that was just started or drained may show only in the second one.
-const steadyLooks = 2
+// steadyPolls is the number of consecutive polls of a balanced cluster that end a watch. A node
+// that was just started or drained may show up only in the second poll.
+const steadyPolls = 2
 
 // watch shows the progress until nothing moves.
-func (s *commands) watch(ctx context.Context) error {
+func (s showCommands) watch(ctx context.Context) error {
 	m := s.mover()
 	l := s.streams.OutLive(*s.format != style.Text)
 	defer l.End()
@@ -65,10 +65,10 @@ func (s *commands) watch(ctx context.Context) error {
 			} else {
 				rest = 0
 			}
-			if err := s.showProgress(l, &g); err != nil || rest == steadyLooks && g.AtRest {
+			if err := s.showProgress(l, &g); err != nil || rest == steadyPolls && g.AtRest {
 				return err
 			}
-			if rest == steadyLooks {
+			if rest == steadyPolls {
 				l.End()
 				return stuck("", problems)
 			}
@@ -90,7 +90,7 @@ func stuck(since string, problems []string) error {
 	return exit.With(exit.Failure, fmt.Errorf("rebalancing is stuck%s: %s", since, strings.Join(problems, "; ")), "`holdfast cluster status` shows the problems")
 }
 
-func (s *commands) showProgress(l *style.Live, g *Progress) error {
+func (s showCommands) showProgress(l *style.Live, g *Progress) error {
 	if *s.format != style.JSON {
 		l.Show(fmt.Sprint(g.Phases, g.Metadata, g.Copies), g.String())
 		return nil

@@ -22,7 +22,7 @@ const (
 	slowCommit = 50
 )
 
-// Recent is what the nodes measured in the last hour, for a page.
+// Recent holds the measurements of the last hour, for the console.
 type Recent struct {
 	Nodes []NodeLoad `json:"nodes"`
 	// Slow says which disks are slow, and what to do.
@@ -32,9 +32,9 @@ type Recent struct {
 // NodeLoad is what one node measured.
 type NodeLoad struct {
 	Node uint64 `json:"node"`
-	// Missing says why there is nothing else.
+	// Missing explains why the other fields are empty.
 	Missing string `json:"missing,omitempty"`
-	// Disk is the 99th percentile of log commits in the last minutes, in words.
+	// Disk is the 99th percentile of log commits in the last minutes, as text.
 	Disk      string `json:"disk"`
 	DiskLevel Level  `json:"disk_level"`
 	// Points are the samples, and Rows the same in steps of rowTime, oldest first.
@@ -42,23 +42,23 @@ type NodeLoad struct {
 	Rows   []Point `json:"rows"`
 }
 
-// Point is what a node measured in some time.
+// Point holds a node's measurements for one interval.
 type Point struct {
-	// At is the end of a sample, or the begin of a row, in milliseconds since 1970.
+	// At is the end of a sample, or the start of a row, in milliseconds since 1970.
 	At int64 `json:"at"`
-	// Requests are those answered per second.
+	// Requests is the number of completed requests per second.
 	Requests float64 `json:"requests"`
 	// Median and P99 are the latencies of reads and writes, and Commit is the 99th percentile of
 	// log commits, in milliseconds. They are nil if there were none.
 	Median *float64 `json:"median"`
 	P99    *float64 `json:"p99"`
 	Commit *float64 `json:"commit"`
-	// Errors are the answers with one of failures. Codes counts them by code.
+	// Errors counts the responses whose code is in failures, and Codes breaks them down by code.
 	Errors uint32 `json:"errors"`
 	Codes  string `json:"codes,omitempty"`
 }
 
-// failures are the codes that should be rare. The others belong to the normal work of clients.
+// failures are the response codes that should be rare. All other codes occur in normal operation.
 var failures = []kvpb.Code{kvpb.Code_OVERLOADED, kvpb.Code_UNAVAILABLE, kvpb.Code_OUTCOME_UNKNOWN}
 
 // Recent asks all nodes for what they measured in the last hour.
@@ -82,7 +82,7 @@ func (m *Mover) Recent(ctx context.Context) (*Recent, error) {
 	return out, nil
 }
 
-// slowDisks says which disks are slow, and what to do; nil if none is.
+// slowDisks returns the problem that names the slow disks, or nil if no disk is slow.
 func slowDisks(nodes []NodeLoad) *Problem {
 	var slow []string
 	for _, n := range nodes {
@@ -100,11 +100,11 @@ func slowDisks(nodes []NodeLoad) *Problem {
 	}
 }
 
-// slowly begins the words for a slow disk.
+// slowly is the start of the message for a slow disk.
 const slowly = "slow: "
 
-// ask fills in what a node answers. A node that is known to be silent is not asked, since that
-// takes time.
+// ask fills in the measurements of a node. A node that is known to be silent is skipped, because
+// the query would have to time out.
 func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) {
 	if n.Dead || n.silent() || n.Address == "" {
 		l.Missing = cmp.Or(n.shown(), unknown)

@@ -16,7 +16,7 @@ import (
 // RestoreUsers replaces the users of a cluster. It succeeds when every node that responds enforces
 // the new list, and returns the addresses of the nodes that do not respond.
 func RestoreUsers(ctx context.Context, streams *style.Streams, o connect.Options, list *users.List) (down []string, err error) {
-	s := &commands{Options: o, streams: streams, wait: o.Timeout}
+	s := accessCommands{&commands{Options: o, streams: streams, wait: o.Timeout}}
 	resp, err := s.askAccess(ctx, "restore the users", &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_RESTORE, List: users.Append(nil, list)})
 	if err != nil {
 		return nil, err

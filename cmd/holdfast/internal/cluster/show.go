@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
-func (s *commands) nodes() *cobra.Command {
+func (s showCommands) nodes() *cobra.Command {
 	return &cobra.Command{
 		Use:   "nodes",
 		Short: "Show the nodes of a sharded cluster",
@@ -28,7 +28,7 @@ func (s *commands) nodes() *cobra.Command {
 	}
 }
 
-func (s *commands) partitions() *cobra.Command {
+func (s showCommands) partitions() *cobra.Command {
 	var moving bool
 	c := &cobra.Command{
 		Use:   "partitions",
@@ -47,8 +47,8 @@ func (s *commands) partitions() *cobra.Command {
 	return c
 }
 
-// look asks for the placement and shows it.
-func (s *commands) look(ctx context.Context, object func(*Placement) any, print func(*Placement, io.Writer) error) error {
+// look queries the placement and prints it.
+func (s showCommands) look(ctx context.Context, object func(*Placement) any, print func(*Placement, io.Writer) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	p, err := s.mover().Look(ctx)
@@ -61,22 +61,22 @@ func (s *commands) look(ctx context.Context, object func(*Placement) any, print 
 	return s.show(object(p), func(w io.Writer) error { return print(p, w) }, len(p.problems()) == 0)
 }
 
-// show ends a command that shows something. With --exit-code its code tells whether the cluster is
-// well.
-func (s *commands) show(object any, print func(io.Writer) error, well bool) error {
+// show prints the output of a read-only command. With --exit-code it returns an error unless the
+// cluster is healthy.
+func (s showCommands) show(object any, print func(io.Writer) error, healthy bool) error {
 	var err error
 	if *s.format == style.JSON {
 		err = style.PrintJSON(s.streams.Out, object)
 	} else {
 		err = print(s.streams.Out)
 	}
-	if err == nil && s.exitCode && !well {
+	if err == nil && s.exitCode && !healthy {
 		return exit.Quietly(exit.Unhealthy)
 	}
 	return err
 }
 
-// noDriver says that what only the driver knows is missing.
+// noDriver warns that the information that only the driver has is missing.
 const noDriver = "the metadata leader is unreachable; showing another node's last known state (may be out of date)"
 
 // PrintNodes writes the nodes as a table.
@@ -110,7 +110,7 @@ func known(n *uint32) string {
 	return fmt.Sprint(*n)
 }
 
-// chosen are all groups, or those that differ from their target.
+// chosen returns all groups, or only the groups that differ from their target.
 func (p *Placement) chosen(moving bool) []PlacedGroup {
 	groups := []PlacedGroup{}
 	for i := range p.Groups {

@@ -205,12 +205,12 @@ func TestShowingAsksTheDriver(t *testing.T) {
 
 // The newest driver's answer is used, otherwise the newest one.
 func TestTheNewestDriverIsBelieved(t *testing.T) {
-	answer := func(name string, code kvpb.Code, driver bool, version uint64) placed {
+	reply := func(name string, code kvpb.Code, driver bool, version uint64) placed {
 		return placed{address: name, resp: &kvpb.PlacementResponse{Code: code, Driver: driver, TableVersion: version}}
 	}
 	all := []placed{
-		answer("newest driver", kvpb.Code_OK, true, 7), answer("old driver", kvpb.Code_OK, true, 6),
-		answer("newest table", kvpb.Code_OK, false, 9), answer("old table", kvpb.Code_OK, false, 1), answer("no table", kvpb.Code_UNAVAILABLE, false, 0),
+		reply("newest driver", kvpb.Code_OK, true, 7), reply("old driver", kvpb.Code_OK, true, 6),
+		reply("newest table", kvpb.Code_OK, false, 9), reply("old table", kvpb.Code_OK, false, 1), reply("no table", kvpb.Code_UNAVAILABLE, false, 0),
 		{address: "silent", err: fmt.Errorf("silent")},
 	}
 	for len(all) > 2 {

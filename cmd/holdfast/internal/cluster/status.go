@@ -19,32 +19,33 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Members are the members of an unsharded cluster, in the form of the output.
+// Members is the output of `cluster status` for an unsharded cluster.
 type Members struct {
 	Cluster string `json:"cluster"`
 	// Leader is the leading node, 0 if there is none.
 	Leader      uint64 `json:"leader"`
 	Term        uint64 `json:"term"`
 	ConfigIndex uint64 `json:"config_index"`
-	// Joint: the voters are being changed. Settled: the configuration is committed and not joint.
+	// Joint is set while the voters are being changed. Settled is set if the configuration is
+	// committed and not joint.
 	Joint   bool `json:"joint"`
 	Settled bool `json:"settled"`
-	// Problems are what to fix besides the state of members.
+	// Problems lists what to fix, apart from the states of the members.
 	Problems []string `json:"problems,omitempty"`
-	// Warnings are about who may call the nodes.
+	// Warnings lists security problems.
 	Warnings []string `json:"warnings,omitempty"`
 	// TransferringTo is the node that leadership is being transferred to.
 	TransferringTo uint64   `json:"transferring_to,omitempty"`
 	Members        []Member `json:"members"`
 }
 
-// Member is one node in the configuration of the leader, or one that answered and is not in it.
+// Member is a node in the leader's configuration, or a node that responded but is not in it.
 type Member struct {
 	Node       uint64 `json:"node"`
 	Address    string `json:"address"`
 	Role       string `json:"role"`
 	Generation uint32 `json:"generation"`
-	// Replica is the id of the node's replica, 0 if it is no member.
+	// Replica is the id of the node's replica, or 0 if the node is not a member.
 	Replica  uint64 `json:"replica"`
 	Priority uint32 `json:"priority,omitempty"`
 	// State is "leads", "up", "failed" (it stopped serving), "unreachable" (for the leader) or "no
@@ -57,7 +58,7 @@ type Member struct {
 	Note string `json:"note,omitempty"`
 }
 
-func (s *commands) status() *cobra.Command {
+func (s showCommands) status() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show cluster health, problems first",
@@ -78,17 +79,17 @@ func (s *commands) status() *cobra.Command {
 				return err
 			}
 			m.Warnings = nodestatus.Warnings(reports, time.Now())
-			return s.show(m, m.print, !s.exitCode || m.well() && len(nodestatus.FindLagging(ctx, reports)) == 0)
+			return s.show(m, m.print, !s.exitCode || m.healthy() && len(nodestatus.FindLagging(ctx, reports)) == 0)
 		},
 	}
 }
 
-// well tells whether all members are reachable and serve.
-func (m *Members) well() bool {
+// healthy reports whether all members are reachable and serving.
+func (m *Members) healthy() bool {
 	return len(m.Problems) == 0 && !slices.ContainsFunc(m.Members, func(x Member) bool { return x.State != stateLeads && x.State != stateUp })
 }
 
-// members is the membership as the leader of the highest term reports it.
+// members returns the membership as the leader with the highest term reports it.
 func members(reports []nodestatus.Report) (*Members, error) {
 	leader, alive := elect(reports)
 	switch {
@@ -112,7 +113,7 @@ func group(s *kvpb.NodeStatus) *kvpb.GroupStatus {
 	return s.Groups[0]
 }
 
-// elect returns the leader of the highest term, and all nodes that answered.
+// elect returns the leader with the highest term, and all nodes that responded.
 func elect(reports []nodestatus.Report) (leader *kvpb.NodeStatus, alive map[uint64]*kvpb.NodeStatus) {
 	alive = map[uint64]*kvpb.NodeStatus{}
 	for _, r := range reports {
@@ -181,13 +182,14 @@ func describe(leader *kvpb.NodeStatus, alive map[uint64]*kvpb.NodeStatus) *Membe
 	return out
 }
 
-// The states of a member: as it reports, or up if the leader heard from it recently.
+// The states of a member. A member that does not report its own state is up if the leader heard
+// from it recently.
 const (
 	stateLeads  = "leads"
 	stateUp     = "up"
 	stateFailed = "failed"
 	stateSilent = "no answer"
-	// stateUnreachable: it answers, and the leader does not hear from it.
+	// stateUnreachable means that the member responds, but the leader does not hear from it.
 	stateUnreachable = "unreachable"
 )
 
@@ -201,8 +203,8 @@ func stateOf(s *kvpb.NodeStatus) string {
 	return stateUp
 }
 
-// note is the progress or problem of a member. st is the status of its node, nil if that does not
-// answer.
+// note describes the progress or problem of a member. st is the status of its node, or nil if the
+// node does not respond.
 func note(g *kvpb.GroupStatus, m *kvpb.GroupMember, st *kvpb.NodeStatus) string {
 	if st.GetHealth() != kvpb.Health_SOUND {
 		return health(st)

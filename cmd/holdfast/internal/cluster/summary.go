@@ -15,22 +15,22 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// Summary is the state of a sharded cluster, in the form of the output.
+// Summary is the output of `cluster status` for a sharded cluster.
 type Summary struct {
 	Cluster string `json:"cluster"`
-	// Driver is the node that drives the placement, the leader of the metadata group; 0 if none
-	// answers.
+	// Driver is the placement driver, which is the leader of the metadata group. It is 0 if no
+	// driver responds.
 	Driver       uint64 `json:"driver"`
 	TableVersion uint64 `json:"table_version"`
 	Partitions   uint32 `json:"partitions"`
 	Replicas     uint32 `json:"replicas"`
-	// Problems are what to fix, the worst first.
+	// Problems lists what to fix, most severe first.
 	Problems []string `json:"problems"`
-	// found are the problems with what to do.
+	// found has the same problems together with their fixes.
 	found []Problem
-	// Warnings are about who may call the nodes. The cluster works.
+	// Warnings lists security problems, which do not keep the cluster from working.
 	Warnings []string `json:"warnings,omitempty"`
-	// Spare: any one node can stop without a partition becoming unavailable.
+	// Spare is set if any one node can stop without a partition becoming unavailable.
 	Spare    bool         `json:"spare"`
 	Progress Progress     `json:"progress"`
 	Metadata *PlacedGroup `json:"metadata,omitempty"`
@@ -65,7 +65,8 @@ func summarize(p *Placement, reports []nodestatus.Report) *Summary {
 	return out
 }
 
-// trouble is a problem that a node reports of itself. Its text is empty if there is none.
+// trouble returns the problem that a node reports about itself. Its text is empty if there is no
+// problem.
 func trouble(s *kvpb.NodeStatus) Problem {
 	switch {
 	case s.Failure != "":
@@ -83,7 +84,7 @@ func trouble(s *kvpb.NodeStatus) Problem {
 }
 
 // summary is `cluster status` of a sharded cluster.
-func (s *commands) summary(ctx context.Context, reports []nodestatus.Report) error {
+func (s showCommands) summary(ctx context.Context, reports []nodestatus.Report) error {
 	p, err := s.mover().Ask(ctx)
 	if err != nil {
 		return err
@@ -130,13 +131,14 @@ func (s *Summary) print(w io.Writer) error {
 	return err
 }
 
-// size counts what the cluster has.
+// size describes the numbers of nodes, partitions and replicas.
 func (s *Summary) size() string {
 	return fmt.Sprintf("%s, %s, %s each", style.Plural(s.inService(), "node", "nodes"),
 		style.Plural(int(s.Partitions), "partition", "partitions"), style.Plural(int(s.Replicas), "replica", "replicas"))
 }
 
-// health says what a cluster without problems can bear, "" if it has some.
+// health describes the fault tolerance of a cluster without problems. It returns "" if the cluster
+// has problems.
 func (s *Summary) health() string {
 	switch {
 	case s.Spare:

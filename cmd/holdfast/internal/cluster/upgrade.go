@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-func (s *commands) upgrade() *cobra.Command {
+func (s nodeCommands) upgrade() *cobra.Command {
 	var level uint32
 	c := &cobra.Command{
 		Use:   "upgrade",
@@ -27,10 +27,10 @@ func (s *commands) upgrade() *cobra.Command {
 	config.Argument(c.Flags(), "level")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		reached := uint32(0)
-		_, err := s.carryOut(c.Context(), "upgrade the cluster", func(ctx context.Context, c kvpb.ClusterClient) (answer, error) {
+		_, err := s.execute(c.Context(), "upgrade the cluster", func(ctx context.Context, c kvpb.ClusterClient) (reply, error) {
 			resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: level})
 			reached = resp.GetTarget()
-			a := answerOf(resp, resp.GetDone())
+			a := replyOf(resp, resp.GetDone())
 			if a.done && level == 0 {
 				a.message = aboveLevel(nodestatus.QueryAll(ctx, s.Endpoints), reached)
 				a.done = a.message == ""

@@ -23,7 +23,7 @@ func (p *stall) note(state string) {
 
 func (p *stall) over() bool { return time.Since(p.since) >= p.limit }
 
-// pace is the part of the placement that changes with progress.
+// pace returns the part of the placement that changes whenever there is progress.
 func (p *Placement) pace() string {
 	text := ""
 	for i := range p.Groups {

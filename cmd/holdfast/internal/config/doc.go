@@ -11,7 +11,7 @@
 //	  id: 1
 //	  peers: {1: 127.0.0.1:7001, 2: 127.0.0.1:7002, 3: 127.0.0.1:7003}
 //
-// Contract, by number:
+// Invariants:
 //
 //	CFG-1   Flag before environment before file before default, for each setting by itself.
 //	CFG-2   An unknown or duplicate name in the file is an error that names the line, and the

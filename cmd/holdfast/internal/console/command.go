@@ -19,7 +19,7 @@ import (
 // DefaultListen is the address of the page, unless it is in use.
 const DefaultListen = "127.0.0.1:7080"
 
-// Command is `console`. endpoints are the default ones.
+// Command returns `console`. endpoints is the default of --endpoints.
 func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 	var o connect.Options
 	var listen string
@@ -50,18 +50,19 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 	return c
 }
 
-// Serve serves the page until ctx ends, which has the certificate.
+// Serve serves the page until ctx ends. ctx carries the client certificate (connect.WithTLS).
 func Serve(ctx context.Context, listener net.Listener, o connect.Options) error {
 	a := newAsker(ctx, o)
 	return loopback.Serve(ctx, listener, Handler(a.state, a.recent))
 }
 
-// Ask returns what the page shows of the cluster. Its context ends with the reader.
+// Ask queries the cluster for a part of the page. Its context ends with the HTTP request.
 type Ask[A any] func(context.Context) (*A, error)
 
-// asker asks the endpoints, and the nodes that it learned of, in case the endpoints fail.
+// asker queries the endpoints, and also the nodes that it has learned of, in case the endpoints
+// fail.
 type asker struct {
-	// ctx has the certificate.
+	// ctx carries the client certificate.
 	ctx       context.Context
 	options   connect.Options
 	endpoints []string

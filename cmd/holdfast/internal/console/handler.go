@@ -14,7 +14,7 @@ import (
 //go:embed page
 var page embed.FS
 
-// files are those of the page, by their patterns.
+// files maps URL patterns to the files of the page.
 var files = map[string]loopback.File{
 	"GET /{$}":       {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
 	"GET /style.css": {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
@@ -27,8 +27,8 @@ func Handler(state Ask[cluster.Overview], recent Ask[cluster.Recent]) http.Handl
 	busy := make(chan struct{}, 1)
 	mux := http.NewServeMux()
 	loopback.Files(mux, page, files)
-	mux.Handle("GET /state", answer(busy, state))
-	mux.Handle("GET /recent", answer(busy, recent))
+	mux.Handle("GET /state", respond(busy, state))
+	mux.Handle("GET /recent", respond(busy, recent))
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotFound, fmt.Errorf("there is no page %s: open /", r.URL.Path))
 	})
@@ -37,9 +37,9 @@ func Handler(state Ask[cluster.Overview], recent Ask[cluster.Recent]) http.Handl
 	})
 }
 
-// answer sends what a question to the cluster returns. busy is full while one request asks
-// (CONSOLE-3).
-func answer[A any](busy chan struct{}, ask Ask[A]) http.Handler {
+// respond returns a handler that sends the result of a query. busy is full while a request is
+// querying the cluster (CONSOLE-3).
+func respond[A any](busy chan struct{}, ask Ask[A]) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case busy <- struct{}{}:
@@ -58,12 +58,12 @@ func answer[A any](busy chan struct{}, ask Ask[A]) http.Handler {
 
 // fail sends an error with its next step (CONSOLE-4).
 func fail(w http.ResponseWriter, code int, err error) {
-	answer := struct {
+	body := struct {
 		Error string `json:"error"`
 		Next  string `json:"next,omitempty"`
 	}{Error: err.Error()}
 	if e, ok := errors.AsType[*exit.Error](err); ok {
-		answer.Next = e.Next
+		body.Next = e.Next
 	}
-	loopback.SendJSON(w, code, answer)
+	loopback.SendJSON(w, code, body)
 }

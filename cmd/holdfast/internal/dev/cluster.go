@@ -65,7 +65,7 @@ type Cluster struct {
 	redis     string
 	log       *slog.Logger
 	servers   map[env.NodeID]*server.Server
-	// stopped says how each node ended that is not running.
+	// stopped records how each node that is not running was stopped.
 	stopped map[env.NodeID]string
 }
 
@@ -105,7 +105,7 @@ func (c *Cluster) addressOf(id env.NodeID) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port+int(id)-1))
 }
 
-// Sharded tells whether the cluster has partitions.
+// Sharded reports whether the cluster is sharded.
 func (c *Cluster) Sharded() bool { return c.mark.Partitions > 0 }
 
 // IDs are the nodes in order.
@@ -120,7 +120,7 @@ func (c *Cluster) Endpoints() []string {
 	return out
 }
 
-// StartNode starts a node that does not run.
+// StartNode starts a node that is not running.
 func (c *Cluster) StartNode(id env.NodeID) error {
 	tlsDir, err := c.certs.node(id)
 	if err != nil {
@@ -162,7 +162,7 @@ func (c *Cluster) StopNode(ctx context.Context, id env.NodeID) error {
 	return s.Stop(ctx)
 }
 
-// KillNode ends a node as a crash does (DEV-1).
+// KillNode stops a node as a crash would (DEV-1).
 func (c *Cluster) KillNode(id env.NodeID) {
 	s := c.servers[id]
 	delete(c.servers, id)
@@ -170,7 +170,7 @@ func (c *Cluster) KillNode(id env.NodeID) {
 	s.Kill()
 }
 
-// Status asks a node; nil if it does not run.
+// Status returns the status of a node, or nil if it is not running.
 func (c *Cluster) Status(ctx context.Context, id env.NodeID) (*kvpb.NodeStatus, error) {
 	s := c.servers[id]
 	if s == nil {

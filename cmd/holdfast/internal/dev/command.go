@@ -31,7 +31,7 @@ const firstLeader = 10 * time.Second
 
 type options struct {
 	nodes int
-	// partitions counts if partitionsGiven, or for a new directory.
+	// partitions applies if partitionsGiven is set, or if the directory is new.
 	partitions      int
 	partitionsGiven bool
 	port            int
@@ -104,8 +104,8 @@ func (o *options) check() error {
 }
 
 func run(ctx context.Context, streams *style.Streams, format style.Format, o options) (err error) {
-	// If the reader of the output ends, the shell ends and then the nodes; Go would end the program
-	// at once.
+	// If the output pipe is closed, the shell exits and then the nodes shut down. By default, Go
+	// would terminate the program immediately.
 	signal.Ignore(syscall.SIGPIPE)
 	if o.ephemeral {
 		if o.data, err = os.MkdirTemp("", "holdfast-dev-"); err != nil {
@@ -164,7 +164,7 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 	return session.Run(ctx)
 }
 
-// redisArguments lead redis-cli to an address.
+// redisArguments returns the arguments with which redis-cli connects to an address.
 func redisArguments(address string) string {
 	host, port, _ := net.SplitHostPort(address) // it was checked
 	return fmt.Sprintf("-h %s -p %s", host, port)

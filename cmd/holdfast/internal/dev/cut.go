@@ -10,13 +10,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
-// Cut simulates partitions of the network between nodes. Every connection between two nodes is
-// dialed by one of them, so it is enough to watch the dialers.
+// Cut simulates network partitions between nodes. Every connection between two nodes is dialed by
+// one of them, so it is enough to intercept the dialers.
 type Cut struct {
 	mu sync.Mutex
 	// ids are the nodes by address.
 	ids map[string]env.NodeID
-	// side is where each node is; nil without a partition.
+	// side maps each node to its side of the network partition. It is nil if there is no partition.
 	side  map[env.NodeID]int
 	conns map[*cutConn]struct{}
 }

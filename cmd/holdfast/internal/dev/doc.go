@@ -1,7 +1,8 @@
-// Package dev is the command dev: a cluster of separate nodes in one process, for development and
-// failure testing. The nodes are production nodes, except that a Cut can partition their network.
+// Package dev implements `holdfast dev`, a cluster of separate nodes in one process, for
+// development and failure testing. The nodes are production nodes, except that a Cut can partition
+// their network.
 //
-// Contract, by number:
+// Invariants:
 //
 //	DEV-1  KILL ends a node as a crash does: nothing is flushed or announced. STOP ends it
 //	       gracefully. START restarts it with its data.

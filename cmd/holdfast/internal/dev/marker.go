@@ -19,16 +19,17 @@ const (
 	maxMarkerBytes = 1 << 20
 )
 
-// marker says what a directory of a dev cluster holds.
+// marker records which nodes the directory of a dev cluster holds.
 type marker struct {
-	// Nodes is how many nodes it began with.
+	// Nodes is the initial number of nodes.
 	Nodes int `json:"nodes"`
-	// Formed: all of those have run, so none may start without data (DEV-3).
+	// Formed is set once all initial nodes have run. From then on, none of them may start without
+	// data (DEV-3).
 	Formed bool `json:"formed"`
 	// Partitions is the number of partitions, 0 in an unsharded cluster.
 	Partitions int `json:"partitions,omitempty"`
-	// Joined are the nodes that came later, Joining the one that may have no data yet, Removed
-	// those that were removed.
+	// Joined lists the nodes that joined later, and Removed the nodes that were removed. Joining is
+	// the node that may not have data yet.
 	Joined  []env.NodeID `json:"joined,omitempty"`
 	Joining env.NodeID   `json:"joining,omitempty"`
 	Removed []env.NodeID `json:"removed,omitempty"`
@@ -44,7 +45,8 @@ func (m *marker) inService() []env.NodeID {
 	return slices.DeleteFunc(ids, func(id env.NodeID) bool { return slices.Contains(m.Removed, id) })
 }
 
-// next is the id of the next node: a new one, or that of a node that has not joined yet.
+// next returns the id of the next node to join: a new id, or the id of a node whose join did not
+// finish.
 func (m *marker) next() env.NodeID {
 	if m.Joining != 0 {
 		return m.Joining
@@ -52,7 +54,7 @@ func (m *marker) next() env.NodeID {
 	return env.NodeID(m.Nodes + len(m.Joined) + 1)
 }
 
-// openMarker returns the marker of a directory, a new one if there is none.
+// openMarker returns the marker of a directory, or a new marker if it has none.
 func openMarker(dir string, shape Shape) (marker, error) {
 	m, err := readMarker(dir)
 	switch {

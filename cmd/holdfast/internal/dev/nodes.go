@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// nodeRow is a node in the answer to NODES.
+// nodeRow is a node in the output of NODES.
 type nodeRow struct {
 	Node    env.NodeID `json:"node"`
 	Address string     `json:"address"`

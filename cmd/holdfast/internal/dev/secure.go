@@ -13,8 +13,8 @@ import (
 // certificates are those of a cluster started with --secure.
 type certificates struct{ dir string }
 
-// certificatesIn returns the certificates below a data directory, and makes them if create is set;
-// nil if there are none.
+// certificatesIn returns the certificates in a data directory, or nil if there are none. If create
+// is set, it creates missing certificates.
 func certificatesIn(dir string, create bool) (*certificates, error) {
 	c := &certificates{dir: filepath.Join(dir, "certs")}
 	if _, err := os.Stat(c.operator()); err == nil {
@@ -41,7 +41,7 @@ func (c *certificates) operator() string {
 	return filepath.Join(c.dir, "operator")
 }
 
-// node returns the directory of a node's certificate, which is made if it is missing.
+// node returns the directory of a node's certificate, and creates the certificate if it is missing.
 func (c *certificates) node(id env.NodeID) (string, error) {
 	if c == nil {
 		return "", nil

@@ -12,17 +12,19 @@ import (
 	"github.com/holdfastdb/holdfast/kv/redis"
 )
 
-// defaultRedis is not the port of Redis, which programs on this machine may expect there.
+// defaultRedis differs from the standard Redis port, where other programs on this machine may
+// expect a real Redis.
 const defaultRedis = "127.0.0.1:7379"
 
-// Console is the page that shows a cluster, whose tests use this package.
+// Console is the web console. It is passed in because the tests of package console import this
+// package.
 type Console struct {
 	// Listen is its default address.
 	Listen string
 	Serve  func(context.Context, net.Listener, connect.Options) error
 }
 
-// services run beside the nodes, so that they go on when one is killed.
+// services run separately from the nodes, so that they keep running when a node is killed.
 type services struct {
 	// console and redis are their addresses, "" for none.
 	console, redis string
@@ -30,8 +32,8 @@ type services struct {
 	running        sync.WaitGroup
 }
 
-// start starts the console and the port for Redis clients. With certificates node 1 has that port,
-// since only nodes know the users. Call stop also after an error.
+// start starts the console and the Redis port. In a secure cluster node 1 serves that port, because
+// only nodes know the users. Call stop even after an error.
 func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx)) // they last as long as the nodes
 	if o.console != "" && c.Sharded() {

@@ -1,6 +1,6 @@
 // Package exit has the exit codes of the program and the errors that carry them.
 //
-// Contract, by number:
+// Invariants:
 //
 //	EXIT-1  Every error that a user sees says what was tried, why it failed and, if there is
 //	        something to do, what to do next.

@@ -18,7 +18,7 @@ import (
 // summaryFiles are what makes a directory a run: a simulated one or a live one.
 var summaryFiles = []string{"run.json", run.LiveFile}
 
-// kept is one run in the list.
+// kept is a saved run in the list.
 type kept struct {
 	Name    string
 	Seed    uint64
@@ -27,7 +27,8 @@ type kept struct {
 	Bytes   int64
 	Report  bool
 	Live    bool // real processes, not the simulation
-	// Events is the length of the run. Shrunk: it is the smallest with the violation of another run.
+	// Events is the length of the run. Shrunk is set if the run is the minimized version of another
+	// run.
 	Events uint64
 	Shrunk bool
 	// Broken says why the run cannot be read, "" if it can.
@@ -37,7 +38,7 @@ type kept struct {
 // shrunkMark ends the names of shrunk runs, which are in the directories of the original ones.
 const shrunkMark = "~shrunk"
 
-// place is the directory of a run.
+// place returns the directory of a run.
 func place(name string) string {
 	if original, ok := strings.CutSuffix(name, shrunkMark); ok {
 		return original + "/shrunk"
@@ -45,8 +46,8 @@ func place(name string) string {
 	return name
 }
 
-// list finds the runs in a directory: shrunk ones first, by their length, since they explain most;
-// then the others, newest first.
+// list finds the runs in a directory. Shrunk runs come first, ordered by length, because they are
+// the easiest to understand. The other runs follow, newest first.
 func list(root *os.Root) ([]kept, error) {
 	entries, err := fs.ReadDir(root.FS(), ".")
 	if err != nil {

@@ -42,7 +42,7 @@ func checkCertificate(_ context.Context, n *Node) []Finding {
 	return []Finding{fine("%s, until %s", is, credentials.Expires().UTC().Format(time.DateOnly))}
 }
 
-// local tells whether only this machine reaches an address.
+// local reports whether an address is reachable only from this machine.
 func local(address string) bool {
 	name, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(name)

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// syncs is how many writes are measured, each of syncBytes: a typical commit of the log.
+	// syncs is the number of writes that are measured. Each has syncBytes, like a typical log
+	// commit.
 	syncs, syncBytes = 200, 4096
 	// leastSpace is for the log and an almost empty engine.
 	leastSpace = 1 << 30
@@ -24,7 +25,8 @@ const (
 	probeFile = "check-host" + env.TempSuffix
 )
 
-// volume is the file system of a directory. kind is "" if nothing speaks against it.
+// volume is the file system of a directory. kind describes an unsuitable file system, and is empty
+// otherwise.
 type volume struct {
 	free uint64
 	kind string
@@ -46,11 +48,10 @@ func checkDisk(_ context.Context, n *Node) []Finding {
 	if err != nil {
 		return append(all, problem("let the user of the node write to the data directory, and check the disk", "cannot write to %s: %v", dir, err))
 	}
-	return append(all, judgeSyncs(times, n.ElectionTimeout))
+	return append(all, checkSyncs(times, n.ElectionTimeout))
 }
 
-// existing is the directory, or the nearest one above it that exists: the node will create the
-// rest.
+// existing returns the directory or, if that does not exist yet, its nearest existing ancestor.
 func existing(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	for err == nil {
@@ -80,8 +81,8 @@ func (v volume) findings(dir string) []Finding {
 	return all
 }
 
-// timeSyncs measures writes as the log does them: into a file that was filled before, each durable
-// before the next one.
+// timeSyncs measures writes like those of the log: they go into a preallocated file, and each is
+// durable before the next starts.
 func timeSyncs(files env.FS, dir string) (times []time.Duration, err error) {
 	name := files.PathJoin(dir, probeFile)
 	f, err := files.Create(name)
@@ -110,9 +111,9 @@ func timeSyncs(files env.FS, dir string) (times []time.Duration, err error) {
 	return times, nil
 }
 
-// judgeSyncs compares the 99th percentile with a quarter of the election timeout: a leader whose
-// disk is slower loses its leadership under load.
-func judgeSyncs(times []time.Duration, election time.Duration) Finding {
+// checkSyncs compares the 99th percentile with a quarter of the election timeout. A leader with a
+// slower disk loses its leadership under load.
+func checkSyncs(times []time.Duration, election time.Duration) Finding {
 	sorted := slices.Sorted(slices.Values(times))
 	p50, p99 := sorted[len(sorted)/2], sorted[len(sorted)*99/100]
 	text := fmt.Sprintf("a durable write takes %s, and %s at the 99th percentile", style.Duration(p50), style.Duration(p99))

@@ -10,24 +10,25 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Node is what a node will need.
+// Node describes what a node will need.
 type Node struct {
 	ID env.NodeID
-	// Cluster is the number of its cluster, ClusterName its name.
+	// Cluster is the id of the node's cluster, and ClusterName is its name.
 	Cluster     uint64
 	ClusterName string
 	// Dir is the data directory.
 	Dir string
 	// Listen are the addresses to listen on, by setting.
 	Listen map[string]string
-	// TLSDir has the node's certificate, "" if it has none. Insecure says that this is meant.
+	// TLSDir has the node's certificate, and is empty if there is none. Insecure is set if that is
+	// intended.
 	TLSDir   string
 	Insecure bool
 	// Others are the addresses of other nodes. The ids of Seeds are not known.
 	Others map[env.NodeID]string
 	Seeds  []string
-	// Memory is what the node will use, Available what the machine or the container has; 0 is not
-	// known.
+	// Memory is what the node will use, and Available is what the machine or the container has. 0
+	// means unknown.
 	Memory, Available int64
 	// MaxFiles is the limit of open files, 0 if it is not known.
 	MaxFiles int
@@ -79,7 +80,7 @@ func Check(ctx context.Context, n *Node) []Finding {
 	return all
 }
 
-// Outcome sums up the findings: a problem before what could not be found out.
+// Outcome combines the findings. A problem takes precedence over a check that was inconclusive.
 func Outcome(all []Finding) verdict.Outcome {
 	sum := verdict.Pass
 	for _, f := range all {
@@ -101,7 +102,7 @@ func checkMemory(_ context.Context, n *Node) []Finding {
 	return []Finding{fine("the node uses up to %s of %s", style.Size(n.Memory), style.Size(n.Available))}
 }
 
-// enoughFiles are the open files for the engine and some thousand clients.
+// enoughFiles is a limit on open files that suffices for the engine and a few thousand clients.
 const enoughFiles = 4096
 
 func checkFiles(_ context.Context, n *Node) []Finding {

@@ -47,9 +47,9 @@ func TestSlowDisksAreAProblem(t *testing.T) {
 		times[i] = time.Millisecond
 	}
 	times[7] = time.Minute
-	require.Equal(t, verdict.Pass, judgeSyncs(times, 200*time.Millisecond).Outcome)
+	require.Equal(t, verdict.Pass, checkSyncs(times, 200*time.Millisecond).Outcome)
 	times[8], times[9] = time.Minute, time.Minute
-	slow := judgeSyncs(times, 200*time.Millisecond)
+	slow := checkSyncs(times, 200*time.Millisecond)
 	require.Equal(t, verdict.Violated, slow.Outcome)
 	require.Contains(t, slow.Next, "--election-timeout")
 }

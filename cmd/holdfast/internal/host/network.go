@@ -33,7 +33,7 @@ func checkAddresses(ctx context.Context, n *Node) (all []Finding) {
 	return all
 }
 
-// usedPort tells whether the node itself uses its port.
+// usedPort reports on a port that is in use, which is fine if the node itself uses it.
 func (n *Node) usedPort(ctx context.Context, flag, address string) Finding {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("localhost", port)
@@ -44,7 +44,7 @@ func (n *Node) usedPort(ctx context.Context, flag, address string) Finding {
 	return problem("if the node is not running, stop the process that uses the port, or choose another one", "the port of %s %s is in use", flag, address)
 }
 
-// checkOthers looks for the other nodes, all at once.
+// checkOthers probes the other nodes concurrently.
 func checkOthers(ctx context.Context, n *Node) []Finding {
 	all := make([]Finding, len(n.Others)+len(n.Seeds))
 	var asked sync.WaitGroup
@@ -61,7 +61,7 @@ func checkOthers(ctx context.Context, n *Node) []Finding {
 // dialTime is how long another machine may take to accept or refuse a connection.
 const dialTime = 3 * time.Second
 
-// look looks for a node at an address; id is 0 if it is not known.
+// look probes the node at an address. id is 0 if the node's id is unknown.
 func (n *Node) look(ctx context.Context, id env.NodeID, address string) Finding {
 	name := "the node at " + address
 	if id != 0 {

@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unsafeVolumes are file systems that may lose what was synced, or hang with the network.
+// unsafeVolumes are file systems that may lose synced data, or hang when the network fails.
 var unsafeVolumes = map[uint32]string{
 	unix.NFS_SUPER_MAGIC:       "a network file system (NFS)",
 	unix.SMB_SUPER_MAGIC:       "a network file system (SMB)",

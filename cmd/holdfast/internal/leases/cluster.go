@@ -119,7 +119,7 @@ func (c *cluster) list(ctx context.Context, partition uint64, page func([]*kvpb.
 	}
 }
 
-// revoke ends leases in a partition.
+// revoke revokes leases in a partition.
 func (c *cluster) revoke(ctx context.Context, partition uint64, leases []*kvpb.LeaseInfo) error {
 	key := c.keyIn(partition)
 	for some := range slices.Chunk(leases, machine.DefaultLimits().MaxOps) {

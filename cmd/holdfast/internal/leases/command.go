@@ -43,7 +43,7 @@ func (f *filter) excludes(l *kvpb.LeaseInfo) bool {
 
 func milliseconds(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// Command is `lease` with its subcommands. endpoints are the default ones.
+// Command returns `lease` with its subcommands. endpoints is the default of --endpoints.
 func Command(streams *style.Streams, format *style.Format, endpoints []string) *cobra.Command {
 	s := &commands{streams: streams, format: format}
 	c := &cobra.Command{

@@ -1,7 +1,7 @@
 // Package live has the command `live`, which runs fault-injection tests with real server processes
 // on this machine.
 //
-// Contract:
+// Invariants:
 //
 //	LIVECMD-1  The exit code is the verdict's (checker/verdict): 0 pass, 10 violation, 11 unknown or
 //	           vacuous, 12 liveness; for several runs the worst. Vacuous runs count only if they are

@@ -1,6 +1,6 @@
 // Package loopback serves pages over HTTP to browsers on this machine.
 //
-// Contract:
+// Invariants:
 //
 //	LOOP-1  A guarded handler gets only requests with a loopback host, so that a foreign page whose
 //	        name resolves to this machine reads nothing.

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// OwnFiles are the sources of a page that loads nothing but files and data of its own server.
+// OwnFiles are the Content-Security-Policy directives for a page that loads only files and data
+// from its own server.
 const OwnFiles = "style-src 'self'; script-src 'self'; connect-src 'self'; frame-ancestors 'none'"
 
 // ErrForeign is the error for a request whose host is not a loopback address.

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server/httplimit"
 )
 
-// maxConns bounds the connections of a server. A further one replaces the quietest.
+// maxConns bounds the connections of a server. A further connection replaces the least active one.
 const maxConns = 256
 
-// Serve answers requests until ctx ends, and then completes open ones for up to 5 s. Errors: the
-// listener's; nil if ctx ended it.
+// Serve serves requests until ctx ends, and then gives open requests up to 5 s to complete. It
+// returns the listener's error, or nil if ctx ended.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	const stopTimeout = 5 * time.Second
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: stopTimeout, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
@@ -37,7 +37,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 	return <-stopped
 }
 
-// Listen opens a port. If it is in use and is the default one, any free port will do.
+// Listen opens a port. If it is the default port and is in use, Listen picks any free port instead.
 func Listen(address, standard string) (net.Listener, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil && address == standard {

@@ -9,7 +9,7 @@
 // CSV is read in three steps: record.go splits text into records, dialect.go and header.go infer
 // the separator and the header from the first records, and csv.go turns records into pairs.
 //
-// Contract, by number:
+// Invariants:
 //
 //	PAIRS-1  Input that can be read in two ways is an AmbiguityError, which names the option that
 //	         settles it.

@@ -18,15 +18,15 @@ import (
 type Bug struct {
 	ID    string `json:"id"`
 	Title string `json:"title"`
-	// Source is the system that had it.
+	// Source says where the bug was reported.
 	Source string `json:"source"`
-	// Partitions: it shows in clusters with partitions.
+	// Partitions is set if the bug needs a sharded cluster to show.
 	Partitions bool `json:"partitions"`
 }
 
 const listBugs = "`holdfast sim mutants --list` lists the bugs"
 
-// find returns a known bug that seeds find.
+// find returns a planted bug that a search over seeds can find.
 func find(id string) (*mutants.Mutant, error) {
 	all, err := mutants.All()
 	if err != nil {
@@ -43,7 +43,8 @@ func find(id string) (*mutants.Mutant, error) {
 	return nil, exit.Usagef(listBugs, "--bug: the bug %q is not known", id)
 }
 
-// plant builds this program with all bugs, and runs it with one of them until ctx ends.
+// plant builds this program with all planted bugs, and runs it with one of them enabled until ctx
+// ends.
 func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 	m, err := find(o.bug)
 	if err != nil {
@@ -70,7 +71,7 @@ func (o *options) plant(ctx context.Context, streams *style.Streams) error {
 	return o.run(ctx, streams, program, m)
 }
 
-// build builds this program with all bugs, of which m must be one.
+// build builds this program with all planted bugs, which must include m.
 func build(ctx context.Context, root string, m *mutants.Mutant, program string) error {
 	all, err := mutants.All()
 	if err != nil {
@@ -87,8 +88,8 @@ func build(ctx context.Context, root string, m *mutants.Mutant, program string) 
 	return b.Build(ctx, "./cmd/holdfast", program)
 }
 
-// run runs the program with the bug. It ends when its input does, so also if this program is
-// killed.
+// run runs the program with the bug. That program exits when its input is closed, which also
+// happens if this program is killed.
 func (o *options) run(ctx context.Context, streams *style.Streams, program string, m *mutants.Mutant) error {
 	cmd := exec.Command(program, "play", "--listen", o.listen, "--planted", m.ID)
 	cmd.Env, cmd.Stdout, cmd.Stderr = mutants.Environ(m), streams.Out, streams.Err

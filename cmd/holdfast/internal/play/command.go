@@ -14,12 +14,12 @@ import (
 
 type options struct {
 	listen, bug, root string
-	// planted is the bug that is enabled in this program. The program ends with its input then,
-	// which the program that built it holds open.
+	// planted is the bug that is enabled in this program. If it is set, the program exits when its
+	// input is closed, which the parent process keeps open.
 	planted string
 }
 
-// defaultListen is always the same, so that links work on other machines too.
+// defaultListen is a fixed address, so that shared links work on other machines too.
 const defaultListen = "127.0.0.1:7080"
 
 // Command is `play`.

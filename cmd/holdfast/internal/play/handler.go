@@ -16,7 +16,7 @@ import (
 //go:embed page
 var page embed.FS
 
-// files are those of the page, by their patterns.
+// files maps URL patterns to the files of the page.
 var files = map[string]loopback.File{
 	"GET /{$}":       {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
 	"GET /style.css": {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
@@ -34,10 +34,10 @@ func Handler(bug *Bug) http.Handler {
 	loopback.Files(mux, page, files)
 	mux.HandleFunc("GET /bug", func(w http.ResponseWriter, _ *http.Request) { loopback.SendJSON(w, http.StatusOK, bug) })
 	busy := make(chan struct{}, 1)
-	mux.Handle("POST /run", answer(busy, execute))
-	mux.Handle("POST /plan", answer(busy, makePlan))
-	mux.Handle("POST /hunt", answer(busy, search))
-	mux.Handle("POST /simplify", answer(busy, simplify))
+	mux.Handle("POST /run", respond(busy, execute))
+	mux.Handle("POST /plan", respond(busy, makePlan))
+	mux.Handle("POST /hunt", respond(busy, search))
+	mux.Handle("POST /simplify", respond(busy, simplify))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotFound, fmt.Errorf("there is no %s %s here: open / in a browser", r.Method, r.URL.Path))
 	})
@@ -60,11 +60,12 @@ func guard(next http.Handler) http.Handler {
 	})
 }
 
-// answer decodes a request, and answers it with what do returns. busy is full while one request is
-// worked on (PLAYCMD-3).
-func answer[Q any](busy chan struct{}, do func(context.Context, *Q) (any, error)) http.Handler {
+// respond decodes a request, and responds with the result of do. busy is full while a request is
+// being processed (PLAYCMD-3).
+func respond[Q any](busy chan struct{}, do func(context.Context, *Q) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		// Another page cannot send this type without asking first.
+		// A page from another origin cannot send this content type without a CORS preflight
+		// request.
 		if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" {
 			fail(w, http.StatusUnsupportedMediaType, errors.New("the request must have the content type application/json"))
 			return

@@ -21,7 +21,7 @@ import (
 )
 
 // request sends a request as the page does, after change has changed it.
-func request(t *testing.T, path, body string, change func(*http.Request)) (code int, answer string) {
+func request(t *testing.T, path, body string, change func(*http.Request)) (code int, response string) {
 	t.Helper()
 	r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(body))
 	r.Host = "127.0.0.1:80"
@@ -39,10 +39,10 @@ const calmRun = `{"script":{"cluster":"group","seed":1},"length":2000000}`
 
 // PLAYCMD-1: only the page itself, on this machine, is answered.
 func TestOnlyThePageIsAnswered(t *testing.T) {
-	code, answer := request(t, "/run", calmRun, nil)
-	require.Equal(t, http.StatusOK, code, answer)
+	code, response := request(t, "/run", calmRun, nil)
+	require.Equal(t, http.StatusOK, code, response)
 	var rec play.Recording
-	require.NoError(t, json.Unmarshal([]byte(answer), &rec))
+	require.NoError(t, json.Unmarshal([]byte(response), &rec))
 	require.Equal(t, 3, rec.Nodes)
 	for name, c := range map[string]struct {
 		code   int
@@ -57,8 +57,8 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 		"GET":                 {http.StatusNotFound, func(r *http.Request) { r.Method = http.MethodGet }},
 		"no browser (no 403)": {http.StatusOK, func(r *http.Request) { r.Header.Del("Origin") }},
 	} {
-		code, answer := request(t, "/run", calmRun, c.change)
-		require.Equal(t, c.code, code, "%s: %s", name, answer)
+		code, response := request(t, "/run", calmRun, c.change)
+		require.Equal(t, c.code, code, "%s: %s", name, response)
 	}
 }
 
@@ -80,18 +80,18 @@ func TestBadRequestsAreRefused(t *testing.T) {
 		{"/simplify", calmRun, 400, "violates no guarantee"},
 		{"/nowhere", `{}`, 404, "open / in a browser"},
 	} {
-		code, answer := request(t, c.path, c.body, nil)
-		require.Equal(t, c.code, code, answer)
-		require.Contains(t, answer, c.want)
+		code, response := request(t, c.path, c.body, nil)
+		require.Equal(t, c.code, code, response)
+		require.Contains(t, response, c.want)
 	}
 }
 
 // Goal: the downloaded plan is a file for `holdfast sim replay`. Method: decode it.
 func TestPlanCanBeDownloaded(t *testing.T) {
-	code, answer := request(t, "/plan", `{"script":{"cluster":"group","seed":1,"actions":[{"at":5,"do":"kill","node":2}]},"length":2000000}`, nil)
-	require.Equal(t, http.StatusOK, code, answer)
+	code, response := request(t, "/plan", `{"script":{"cluster":"group","seed":1,"actions":[{"at":5,"do":"kill","node":2}]},"length":2000000}`, nil)
+	require.Equal(t, http.StatusOK, code, response)
 	var file planned
-	require.NoError(t, json.Unmarshal([]byte(answer), &file))
+	require.NoError(t, json.Unmarshal([]byte(response), &file))
 	p, err := plan.Decode(strings.NewReader(file.Plan))
 	require.NoError(t, err)
 	require.Equal(t, plan.Kill, p.Faults[0].Kind)
@@ -99,10 +99,10 @@ func TestPlanCanBeDownloaded(t *testing.T) {
 
 // Goal: a search resumes where it stopped. Method: the first seeds, which violate no guarantee.
 func TestHuntGoesOn(t *testing.T) {
-	code, answer := request(t, "/hunt", `{"from":1}`, nil)
-	require.Equal(t, http.StatusOK, code, answer)
+	code, response := request(t, "/hunt", `{"from":1}`, nil)
+	require.Equal(t, http.StatusOK, code, response)
 	var h hunted
-	require.NoError(t, json.Unmarshal([]byte(answer), &h))
+	require.NoError(t, json.Unmarshal([]byte(response), &h))
 	require.False(t, h.Found)
 	require.Greater(t, h.Next, uint64(1))
 }

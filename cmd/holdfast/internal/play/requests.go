@@ -22,7 +22,8 @@ type scripted struct {
 }
 
 func (q *scripted) length() time.Duration {
-	// Beyond the limit it is too long, whatever the conversion to nanoseconds makes of it.
+	// Clamp the length, so that it stays too long and cannot overflow when it is converted to
+	// nanoseconds.
 	return time.Duration(min(q.Length, int64(play.MaxLength/time.Microsecond)+1)) * time.Microsecond
 }
 
@@ -48,7 +49,7 @@ func makePlan(_ context.Context, q *scripted) (any, error) {
 }
 
 const (
-	// huntSeeds and huntFor bound one request of a hunt. The page goes on with the next seed.
+	// huntSeeds and huntFor bound one search request. The page then resumes with the next seed.
 	huntSeeds = 100
 	huntFor   = time.Second
 	// simplifyRuns and simplifyFor bound the search for a simpler plan.
@@ -62,11 +63,12 @@ type hunting struct {
 	Partitions bool   `json:"partitions,omitempty"`
 }
 
-// hunted is the result of some seeds.
+// hunted is the result of searching a range of seeds.
 type hunted struct {
-	// Next is the seed to go on with.
+	// Next is the seed at which to resume.
 	Next uint64 `json:"next"`
-	// Found: the run of Seed broke a promise at At, in microseconds.
+	// Found is set if the run of Seed violated a guarantee. At is the time of the violation, in
+	// microseconds.
 	Found bool   `json:"found"`
 	Seed  uint64 `json:"seed,omitempty"`
 	At    int64  `json:"at,omitempty"`

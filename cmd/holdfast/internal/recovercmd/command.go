@@ -55,7 +55,7 @@ func inspectCommand(streams *style.Streams) *cobra.Command {
 	}
 }
 
-// newName are the flags of commands that make a plan.
+// newName holds the flags of the commands that make a plan.
 type newName struct {
 	cluster     string
 	acceptEmpty bool
@@ -132,11 +132,11 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 			if err != nil && !errors.Is(err, recovery.ErrDone) {
 				return explain(err)
 			}
-			closed, err := datadir.WasClosed(osio.ReadFS(), made)
+			secureCluster, err := datadir.WasClosed(osio.ReadFS(), made)
 			if err != nil {
 				return explain(err)
 			}
-			printStart(streams, p, old, made, closed)
+			printStart(streams, p, old, made, secureCluster)
 			return nil
 		},
 	}
@@ -147,7 +147,7 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 	return c
 }
 
-// planFor reads a plan, or makes that of a single node.
+// planFor reads a plan from a file, or makes the plan for a single node.
 func planFor(file string, name *newName, dir string) (*recovery.Plan, error) {
 	if file == "" {
 		x, err := inspect(dir)

@@ -33,7 +33,7 @@ func continuing(p *recovery.Plan) (ids []uint64) {
 	return ids
 }
 
-// printCost says which writes may be lost.
+// printCost prints which writes may be lost.
 func printCost(streams *style.Streams, p *recovery.Plan) {
 	streams.Talk("The new cluster %q continues with the data of %s of cluster %q.", p.Cluster, nodes(continuing(p)), p.From)
 	if len(p.Removed) > 0 {
@@ -64,7 +64,7 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 	streams.Talk("\n%s: WRITES MAY BE LOST: a majority of the replicas is gone. The newest copy is used. Writes after its last\n"+
 		"entry are gone, even if they were acknowledged. Writes shortly before it that failed, or whose outcome was unknown,\n"+
 		"may turn out to be applied.\n", streams.ErrPaint().Bad("warning"))
-	// An error of the error stream has nowhere to go.
+	// An error in writing to standard error cannot be reported.
 	_ = style.Table(streams.Err, "PARTITION\tCOPY OF\tLAST ENTRY\tLAST WRITE\tREPLICAS WERE ON", func(row func(...any)) {
 		for _, g := range unsure {
 			partition, written := fmt.Sprint(g.Group), ""
@@ -79,19 +79,19 @@ func printCost(streams *style.Streams, p *recovery.Plan) {
 	})
 }
 
-// printNext says what to do with a plan.
+// printNext prints how to apply a plan.
 func printNext(streams *style.Streams, p *recovery.Plan) {
 	streams.Talk("\nNothing was changed. To continue, run this on %s:\n"+
 		"  holdfast recover apply --plan FILE --accept-data-loss DIR NEWDIR", nodes(continuing(p)))
 }
 
-// printStart says how to start the new cluster. closed tells whether it needs certificates.
-func printStart(streams *style.Streams, p *recovery.Plan, old, made string, closed bool) {
+// printStart prints how to start the new cluster, including new certificates if it is secure.
+func printStart(streams *style.Streams, p *recovery.Plan, old, made string, secureCluster bool) {
 	streams.Talk("\n%s is ready. Start the node as before, but with --cluster %s --data %s.", made, p.Cluster, made)
 	if len(p.Nodes) > 1 {
 		streams.Talk("The new cluster needs all of its nodes: %s.", nodes(continuing(p)))
 	}
-	if closed {
+	if secureCluster {
 		streams.Talk("It needs certificates with its new name: `holdfast certs create --cluster %s --ca-dir DIR`.", p.Cluster)
 	}
 	if !p.Sharded {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
-// checkAdvertise refuses an address that other machines cannot use.
+// checkAdvertise rejects an address that other machines cannot use.
 func (o *options) checkAdvertise() error {
 	if o.advertise == "" {
 		return nil
@@ -31,21 +31,21 @@ func (o *options) checkAdvertise() error {
 	return nil
 }
 
-// unspecified tells whether an address is one to listen on only, such as 0.0.0.0:7001.
+// unspecified reports whether an address can only be listened on, such as 0.0.0.0:7001.
 func unspecified(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
 	return err == nil && ip != nil && ip.IsUnspecified()
 }
 
-// useAddresses adds this node's address to members, which --peers names, and returns where to
-// listen, "" for the same address. A node that --advertise describes and --peers does not joins
-// through the others.
+// useAddresses adds this node's address to the members from --peers, and returns the address to
+// listen on, or "" if that is the same address. A node that has --advertise and is not in --peers
+// joins through the other nodes.
 func (o *options) useAddresses(members map[env.NodeID]string) (listen string) {
 	self := env.NodeID(o.id)
 	named := members[self]
 	if o.advertise != "" && named == "" && len(members) > 0 && len(o.join) == 0 {
-		o.join, o.patient = slices.Sorted(maps.Values(members)), true
+		o.join, o.waitForPeers = slices.Sorted(maps.Values(members)), true
 	}
 	members[self] = cmp.Or(o.advertise, named, o.listen)
 	return cmp.Or(o.listen, named)
@@ -61,8 +61,9 @@ func (o *options) correctAddress(ctx context.Context, cfg *server.Config) {
 	cfg.Members[cfg.Node] = o.listen
 }
 
-// movedPort tells whether a node with data has another port than in --peers: --listen names it, and
-// nothing accepts connections at the old one, which might otherwise be a proxy.
+// movedPort reports whether an existing node has moved from its port in --peers: --listen names
+// another port, and nothing accepts connections at the old port, which could otherwise belong to a
+// proxy.
 func (o *options) movedPort(ctx context.Context, known string) bool {
 	host, port, err := net.SplitHostPort(known)
 	newHost, newPort, newErr := net.SplitHostPort(o.listen)

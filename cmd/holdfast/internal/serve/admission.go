@@ -9,16 +9,16 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// askSelf is how often a node is asked whether it has joined.
-const askSelf = time.Second
+// statusInterval is how often the node's own status is polled.
+const statusInterval = time.Second
 
-// statusOf is a node that is asked for its status.
+// statusOf is the part of a node that reports its status.
 type statusOf interface {
 	Status(context.Context) (*kvpb.NodeStatus, error)
 }
 
-// watchStatus follows a node until ctx ends. It logs whether a sharded cluster accepts it, and
-// tells the service manager what it does.
+// watchStatus polls a node until ctx ends. It logs whether a sharded cluster accepts the node, and
+// reports the node's state to the service manager.
 func watchStatus(ctx context.Context, s statusOf, m *manager, log *slog.Logger) {
 	var a admission
 	for {
@@ -26,25 +26,25 @@ func watchStatus(ctx context.Context, s statusOf, m *manager, log *slog.Logger) 
 			if st.Sharded {
 				a.note(st, log)
 			}
-			m.tell(doing(st))
+			m.notify(doing(st))
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(askSelf):
+		case <-time.After(statusInterval):
 		}
 	}
 }
 
-// admission is what has been logged.
+// admission tracks what has been logged about the node's admission to the cluster.
 type admission struct {
 	asked   int
 	in      bool
 	refused string
 }
 
-// patientFor is how often a node is asked before it logs that it is waiting.
-const patientFor = 5
+// quietPolls is the number of polls after which the node logs that it is still waiting.
+const quietPolls = 5
 
 func (a *admission) note(st *kvpb.NodeStatus, log *slog.Logger) {
 	a.asked++
@@ -59,7 +59,7 @@ func (a *admission) note(st *kvpb.NodeStatus, log *slog.Logger) {
 	case st.TableVersion > 0:
 		a.in = true
 		log.Info("joined the cluster; received partition table", "table", st.TableVersion)
-	case a.asked == patientFor:
+	case a.asked == quietPolls:
 		log.Warn("waiting for other nodes: a majority of the initial nodes, or one of --join, must be up")
 	}
 }

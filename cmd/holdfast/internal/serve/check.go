@@ -47,7 +47,7 @@ func (o *options) checkHost(ctx context.Context, streams *style.Streams, format 
 	return report(streams, format, host.Check(ctx, o.needs(&cfg)))
 }
 
-// needs is what the node needs of its machine.
+// needs returns what the node requires of its machine.
 func (o *options) needs(cfg *server.Config) *host.Node {
 	n := &host.Node{
 		ID: cfg.Node, Cluster: server.ClusterID(cfg.ClusterName), ClusterName: cfg.ClusterName, Dir: cfg.Dir,
@@ -64,7 +64,7 @@ func (o *options) needs(cfg *server.Config) *host.Node {
 		n.Listen["--"+RedisFlag] = cfg.RedisAddress
 	}
 	delete(n.Others, cfg.Node)
-	if o.patient {
+	if o.waitForPeers {
 		n.Seeds = nil // the same nodes
 	}
 	if m, err := o.divideMemory(availableMemory()); err == nil {
@@ -75,7 +75,7 @@ func (o *options) needs(cfg *server.Config) *host.Node {
 	return n
 }
 
-// report prints the findings about a machine and ends with their exit code.
+// report prints the findings about a machine, and returns an error with their exit code.
 func report(streams *style.Streams, format style.Format, all []host.Finding) error {
 	outcome := host.Outcome(all)
 	if format == style.JSON {

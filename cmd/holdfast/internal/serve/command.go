@@ -31,7 +31,7 @@ import (
 // maxStop bounds a graceful shutdown.
 const maxStop = 20 * time.Second
 
-// OptionalFlag is the setting that accepts callers without TLS.
+// OptionalFlag is the flag that accepts clients without TLS.
 const OptionalFlag = "tls-optional"
 
 // RedisFlag is the setting that serves Redis clients.
@@ -58,12 +58,13 @@ type options struct {
 	heartbeat time.Duration
 	election  time.Duration
 	join      []string
-	// patient: join are the nodes of --peers, and the node waits until one of them is a member.
-	patient bool
-	rejoin  bool
-	compact string
-	lease   bool
-	drift   int
+	// waitForPeers is set if join was taken from --peers. The node then waits until one of those
+	// nodes is a member.
+	waitForPeers bool
+	rejoin       bool
+	compact      string
+	lease        bool
+	drift        int
 
 	tlsDir      string
 	tlsOptional bool
@@ -76,7 +77,7 @@ type options struct {
 	weight     uint32
 	deadAfter  time.Duration
 	spread     bool
-	// settingsGiven: the operator set partitions or replicas.
+	// settingsGiven is set if the operator set --partitions or --replicas.
 	settingsGiven bool
 }
 
@@ -154,8 +155,8 @@ func (o *options) addTo(f *pflag.FlagSet) {
 }
 
 func run(ctx context.Context, streams *style.Streams, o options) error {
-	// A node outlives the reader of its log. Without this Go ends a program that writes to a closed
-	// pipe.
+	// A node must outlive the reader of its log. By default, Go terminates a program that writes to
+	// a closed pipe.
 	signal.Ignore(syscall.SIGPIPE)
 	cfg, err := o.serverConfig(streams)
 	if err != nil {
@@ -164,32 +165,32 @@ func run(ctx context.Context, streams *style.Streams, o options) error {
 	o.tuneMemory(streams)
 	m := newManager(streams)
 	if !hasData(o.data) {
-		m.tell("looking for the other nodes of the cluster")
+		m.notify("looking for the other nodes of the cluster")
 	}
 	if cfg.New, err = o.mayBeEmpty(ctx, &cfg); err != nil {
 		return err
 	}
 	if err := o.askCluster(ctx, &cfg); err != nil {
-		if ctx.Err() != nil && o.patient {
+		if ctx.Err() != nil && o.waitForPeers {
 			cfg.Logger.Info("shutting down")
 			return nil
 		}
 		return err
 	}
 	o.correctAddress(ctx, &cfg)
-	m.tell("opening the data")
+	m.notify("opening the data")
 	s, err := server.Start(cfg)
 	if err != nil {
 		return Explain(err, "")
 	}
-	m.tell("serving", daemon.SdNotifyReady)
+	m.notify("serving", daemon.SdNotifyReady)
 	err = o.watch(ctx, s, m, cfg.Logger)
-	m.tell("shutting down", daemon.SdNotifyStopping)
+	m.notify("shutting down", daemon.SdNotifyStopping)
 	return errors.Join(err, stop(s))
 }
 
-// watch returns when ctx ends, or with the reason when the node fails. Until then it says how the
-// node is doing.
+// watch reports the node's state until ctx ends or the node fails. It returns the cause of the
+// failure.
 func (o *options) watch(ctx context.Context, s *server.Server, m *manager, log *slog.Logger) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
@@ -213,8 +214,8 @@ func stop(s *server.Server) error {
 	return s.Stop(ctx)
 }
 
-// serverConfig turns the settings into the node's configuration. It refuses what is wrong without
-// asking the other nodes, before anything is written (SERVE-5).
+// serverConfig converts the settings into the node's configuration. It rejects every mistake that
+// can be found without contacting other nodes, before anything is written (SERVE-5).
 func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 	newLog := Logger
 	if streams.Journal {
@@ -252,11 +253,11 @@ func (o *options) serverConfig(streams *style.Streams) (server.Config, error) {
 const (
 	// minCompact is a log size below which compaction costs more than it saves.
 	minCompact = 64 << 10
-	// maxDrift and maxElection are what raft.Config allows.
+	// maxDrift and maxElection are the limits of raft.Config.
 	maxDrift    = 500_000
 	maxElection = 24 * time.Hour
-	// defaultDrift is twenty times what NTP corrects a clock by at most, and makes leases only 2 %
-	// shorter.
+	// defaultDrift is twenty times the largest correction that NTP makes to a clock's rate, and
+	// shortens read leases by only 2 %.
 	defaultDrift = 10_000
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/server"
 )
 
-// Explain adds to the error of a node's start what to do: portHint if the port is in use, --new or
+// Explain adds advice to a node's startup error: portHint if the port is in use, and --new or
 // --rejoin if data is missing.
 func Explain(err error, portHint string) error {
 	var listen *server.ListenError

@@ -19,8 +19,9 @@ const (
 	freshNo   = "no"
 )
 
-// mayBeEmpty tells whether the data directory may be empty (SERVE-2); if it is, it asks the other
-// members. A node that the cluster was created without joins it (cfg.Join).
+// mayBeEmpty reports whether the data directory is allowed to be empty (SERVE-2). If it is empty,
+// the other members are consulted. If the cluster was created without this node, the node joins it
+// (cfg.Join).
 func (o *options) mayBeEmpty(ctx context.Context, cfg *server.Config) (bool, error) {
 	switch o.fresh {
 	case freshYes:
@@ -65,33 +66,33 @@ func (o *options) mayBeEmpty(ctx context.Context, cfg *server.Config) (bool, err
 	return true, nil
 }
 
-// without tells whether a sharded cluster was created without a node.
+// without reports whether a sharded cluster was created without a node.
 func (t *nodeReport) without(id uint64) bool {
 	is, known := t.member(id)
 	g := t.metadata()
 	return t.status.Sharded && known && !is && (g == nil || memberOf(g, id) == nil)
 }
 
-// lostNext says what to do with a node whose data may be lost.
-const lostNext = "check --data and that the disk is mounted. If the data is lost, start the node with --rejoin, which restores its replicas from the " +
+// lostDataHint is the advice for a node whose data may be lost.
+const lostDataHint = "check --data and that the disk is mounted. If the data is lost, start the node with --rejoin, which restores its replicas from the " +
 	"other nodes. Only if it never ran before, start it once with --new"
 
-// evidenceIn is what a member knows that speaks against an empty directory, and what to do: the
-// node was part of the cluster, or is no member. It is empty if there is none. complete is as in
-// partOf.
+// evidenceIn returns a member's evidence against starting with an empty directory, and what to do:
+// either the node was part of the cluster, or it is not a member. The result is empty if there is
+// no such evidence. complete is as in partOf.
 func evidenceIn(t *nodeReport, self env.NodeID, complete bool) (evidence, next string) {
 	const part = "this node may have been part of it: "
 	groups := t.status.Groups
 	is, known := t.member(uint64(self))
 	switch {
 	case t.status.Sharded && t.removed(uint64(self)):
-		return fmt.Sprintf("node %d reports that this node was removed from it", t.status.Node), removedNext
+		return fmt.Sprintf("node %d reports that this node was removed from it", t.status.Node), removedHint
 	case t.status.Sharded && t.record(uint64(self)) != nil:
-		return part + fmt.Sprintf("node %d knows it with another data directory", t.status.Node), lostNext
+		return part + fmt.Sprintf("node %d knows it with another data directory", t.status.Node), lostDataHint
 	case t.status.Sharded:
-		// The metadata group may have founders that the table does not know yet. Any other node
-		// that it does not know is new: replicas of partitions are created only on nodes in the
-		// table.
+		// The metadata group may have initial members that the table does not list yet. Any other
+		// node that is not in the table is new, because replicas of partitions are created only on
+		// nodes in the table.
 		g := t.metadata()
 		if groups, known = nil, false; g != nil && memberOf(g, uint64(self)) != nil {
 			groups = []*kvpb.GroupStatus{g}
@@ -103,17 +104,17 @@ func evidenceIn(t *nodeReport, self env.NodeID, complete bool) (evidence, next s
 	}
 	for _, g := range groups {
 		if why := partOf(g, t.status.Node, self, complete && t.status.Sharded); why != "" {
-			return part + why, lostNext
+			return part + why, lostDataHint
 		}
 	}
 	return "", ""
 }
 
-// removedNext says what to do with a node that was removed.
-const removedNext = "IDs cannot be reused: start it with another --id, and --join"
+// removedHint is the advice for a node that was removed.
+const removedHint = "IDs cannot be reused: start it with another --id, and --join"
 
-// hasData tells whether a directory is not empty. One that cannot be read counts as data, so that
-// opening it reports the error.
+// hasData reports whether a directory has any entries. A directory that cannot be read counts as
+// having data, so that opening it reports the error.
 func hasData(dir string) bool {
 	names, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {

@@ -27,7 +27,7 @@ func (o *options) checkJoining(members map[env.NodeID]string) error {
 	}
 	if o.fresh == freshYes {
 		const next = "omit --new: it is for the initial nodes of a cluster"
-		if o.patient {
+		if o.waitForPeers {
 			return exit.Usagef(next, "--new cannot be used for node %d: it joins the cluster, since it is not in --peers", o.id)
 		}
 		return exit.Usagef(next, "--new cannot be combined with --join or --rejoin")
@@ -42,13 +42,13 @@ func (o *options) checkJoining(members map[env.NodeID]string) error {
 }
 
 const (
-	// askAgain is the pause between two questions to nodes that are not up yet, sayAgain that
-	// between log lines about it.
-	askAgain, sayAgain = time.Second, time.Minute
+	// retryPause is the pause between two queries to nodes that are not up yet, and logInterval is
+	// the pause between log lines about the wait.
+	retryPause, logInterval = time.Second, time.Minute
 )
 
-// askCluster asks the nodes at --join for the members, and refuses a node without data that cannot
-// join (SERVE-3). A patient one waits for the cluster.
+// askCluster asks the nodes at --join for the members, and returns an error if this node has no
+// data and cannot join (SERVE-3). With waitForPeers it waits for the cluster to form.
 func (o *options) askCluster(ctx context.Context, cfg *server.Config) error {
 	if len(o.join) == 0 {
 		return nil
@@ -56,22 +56,22 @@ func (o *options) askCluster(ctx context.Context, cfg *server.Config) error {
 	var said time.Time
 	for {
 		none, err := o.askOnce(ctx, cfg)
-		if err == nil || !none || !o.patient {
+		if err == nil || !none || !o.waitForPeers {
 			return err
 		}
-		if time.Since(said) >= sayAgain {
+		if time.Since(said) >= logInterval {
 			said = time.Now()
 			cfg.Logger.Warn("waiting for the nodes in --peers to form a cluster", "reason", err)
 		}
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(askAgain):
+		case <-time.After(retryPause):
 		}
 	}
 }
 
-// askOnce is askCluster without waiting. none says that the reason is that no member answered.
+// askOnce is askCluster without waiting. none is set if it failed because no member responded.
 func (o *options) askOnce(ctx context.Context, cfg *server.Config) (none bool, err error) {
 	var told []nodeReport
 	var silent []string
@@ -93,15 +93,15 @@ func (o *options) askOnce(ctx context.Context, cfg *server.Config) (none bool, e
 	return o.checkCluster(told)
 }
 
-// through names the setting with the nodes to join through.
+// through returns the name of the flag that lists the nodes to join through.
 func (o *options) through() string {
-	if o.patient {
+	if o.waitForPeers {
 		return "--peers"
 	}
 	return "--join"
 }
 
-// addressesIn are the addresses of the other nodes that a node knows, and its own.
+// addressesIn returns a node's own address and the addresses of the other nodes that it knows.
 func (o *options) addressesIn(s *kvpb.NodeStatus, asked string) map[env.NodeID]string {
 	found := map[env.NodeID]string{}
 	if s.Node != 0 {
@@ -116,8 +116,8 @@ func (o *options) addressesIn(s *kvpb.NodeStatus, asked string) map[env.NodeID]s
 	return found
 }
 
-// checkCluster refuses a node without data that cannot join the cluster that answered. none is as
-// in askOnce.
+// checkCluster returns an error if this node, which has no data, cannot join the cluster that
+// responded. none is as in askOnce.
 func (o *options) checkCluster(told []nodeReport) (none bool, err error) {
 	working := false
 	for i := range told {
@@ -134,7 +134,7 @@ func (o *options) checkCluster(told []nodeReport) (none bool, err error) {
 	return false, nil
 }
 
-// obstacle is why, as far as one node knows, this node cannot join, and what to do.
+// obstacle returns why this node cannot join, according to one other node, and what to do about it.
 func (o *options) obstacle(t *nodeReport) (next, why string) {
 	s := t.status
 	is, known := t.member(o.id)
@@ -148,7 +148,7 @@ func (o *options) obstacle(t *nodeReport) (next, why string) {
 	case !s.Sharded && o.partitions > 0:
 		return "start it with --partitions 0", fmt.Sprintf("cluster %q is unsharded", o.cluster)
 	case t.removed(o.id):
-		return removedNext, fmt.Sprintf("node %d reports that node %d was removed from the cluster", s.Node, o.id)
+		return removedHint, fmt.Sprintf("node %d reports that node %d was removed from the cluster", s.Node, o.id)
 	case is && !o.rejoin:
 		return "check --data and that the disk is mounted; if its data is lost, start it with --rejoin. A new node needs another --id",
 			fmt.Sprintf("its data directory %s is empty, but node %d reports that node %d is already a member", o.data, s.Node, o.id)

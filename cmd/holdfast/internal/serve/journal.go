@@ -19,7 +19,7 @@ func journalLog(w io.Writer, format, level string) (*slog.Logger, error) {
 	return slog.New(&journalHandler{Handler: log.Handler(), out: out}), nil
 }
 
-// journalHandler tells the writer below its handler the level of the next line.
+// journalHandler passes the level of the next line to the writer below the wrapped handler.
 type journalHandler struct {
 	slog.Handler
 	out *lineWriter

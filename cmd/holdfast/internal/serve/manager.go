@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// manager is systemd, if it started the program and waits to hear from it (Type=notify). What
-// cannot be sent is lost: the node does not depend on it.
+// manager notifies systemd, if systemd started the program with Type=notify. Notifications that
+// cannot be sent are dropped, because the node does not depend on them.
 type manager struct {
 	listens bool
 	status  string
@@ -23,8 +23,8 @@ func newManager(streams *style.Streams) *manager {
 	return &manager{listens: streams.Env("NOTIFY_SOCKET") != ""}
 }
 
-// tell sends fields of sd_notify(3), such as READY=1, and what the node does or waits for.
-func (m *manager) tell(status string, fields ...string) {
+// notify sends fields of sd_notify(3), such as READY=1, together with the node's state.
+func (m *manager) notify(status string, fields ...string) {
 	if !m.listens || status == m.status && len(fields) == 0 {
 		return
 	}
@@ -33,7 +33,7 @@ func (m *manager) tell(status string, fields ...string) {
 	_, _ = daemon.SdNotify(false, strings.Join(fields, "\n"))
 }
 
-// doing says in one line what a node that serves does or waits for.
+// doing describes in one line what a running node is doing or waiting for.
 func doing(s *kvpb.NodeStatus) string {
 	replicas, led, leaderless := 0, 0, 0
 	for _, g := range s.Groups {

@@ -27,7 +27,7 @@ const (
 type memory struct {
 	// cache is the memory of the engine for blocks of its files.
 	cache int64
-	// heap is the size from which on garbage is collected more often, 0 for none.
+	// heap is the heap size above which garbage is collected more often, or 0 for no limit.
 	heap int64
 }
 
@@ -68,7 +68,7 @@ func (o *options) divideMemory(available int64) (memory, error) {
 	return m, nil
 }
 
-// tuneMemory sets the garbage collector, unless Go's own variables do.
+// tuneMemory configures the garbage collector, unless GOGC or GOMEMLIMIT already does.
 func (o *options) tuneMemory(streams *style.Streams) {
 	if streams.Env("GOGC") == "" {
 		debug.SetGCPercent(o.gcPercent)

@@ -16,18 +16,19 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-// askTimeout is how long a reachable node may take to answer, askPause lies between two questions.
+// askTimeout is how long a reachable node may take to respond, and askPause is the pause between
+// two queries.
 var askTimeout, askPause = 10 * time.Second, 200 * time.Millisecond
 
 // nodeReport is the status of a node and, in a sharded cluster, its partition table.
 type nodeReport struct {
 	endpoint string
-	// status is nil if the node did not answer; then err says why.
+	// status is nil if the node did not respond, and err is then the reason.
 	status *kvpb.NodeStatus
 	err    error
-	// nodes are those of the table, including removed ones; nil if there is no table.
+	// nodes are the nodes in the table, including removed nodes. It is nil if there is no table.
 	nodes []*kvpb.PlacedNode
-	// incomplete is why a reachable node did not answer completely.
+	// incomplete is the reason why a reachable node did not respond completely.
 	incomplete error
 }
 
@@ -57,13 +58,13 @@ func askAll(ctx context.Context, addresses []string) []nodeReport {
 	return reports
 }
 
-// askMembers asks the other members, and gives reachable ones time to answer: a node that hangs may
-// know what the others do not (SERVE-2).
+// askMembers queries the other members, and waits for the reachable ones to respond, because a node
+// that hangs may know something that the others do not (SERVE-2).
 func askMembers(ctx context.Context, addresses []string) ([]nodeReport, error) {
 	for begin := time.Now(); ; {
 		reports := askAll(ctx, addresses)
 		for i := range reports {
-			if t := &reports[i]; t.err != nil && isThere(ctx, t.endpoint) {
+			if t := &reports[i]; t.err != nil && isServing(ctx, t.endpoint) {
 				t.incomplete = t.err
 			}
 		}
@@ -81,9 +82,10 @@ func askMembers(ctx context.Context, addresses []string) ([]nodeReport, error) {
 	}
 }
 
-// isThere tells whether a process serves an address: it accepts a connection and keeps it, or sends
-// something, as a gRPC server does. A proxy without a server closes it.
-func isThere(ctx context.Context, address string) bool {
+// isServing reports whether a process serves an address: it accepts a connection and either keeps
+// it open or sends something, as a gRPC server does. A proxy without a server behind it closes the
+// connection.
+func isServing(ctx context.Context, address string) bool {
 	dialer := net.Dialer{Timeout: time.Second}
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -97,7 +99,7 @@ func isThere(ctx context.Context, address string) bool {
 	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// record is a node in the table, nil if it is not there.
+// record returns a node's record in the table, or nil if it has none.
 func (t *nodeReport) record(id uint64) *kvpb.PlacedNode {
 	if i := slices.IndexFunc(t.nodes, func(n *kvpb.PlacedNode) bool { return n.Node == id }); i >= 0 {
 		return t.nodes[i]
@@ -105,14 +107,14 @@ func (t *nodeReport) record(id uint64) *kvpb.PlacedNode {
 	return nil
 }
 
-// removed tells whether the node was removed, according to the table.
+// removed reports whether the node was removed, according to the table.
 func (t *nodeReport) removed(id uint64) bool {
 	n := t.record(id)
 	return n != nil && n.State == placement.Removed.String()
 }
 
-// member tells whether a node is a member, as far as this one knows; known is false if this one is
-// not a member.
+// member reports whether a node is a member, as far as the reporting node knows. known is false if
+// the reporting node is not a member itself.
 func (t *nodeReport) member(id uint64) (is, known bool) {
 	switch {
 	case t.nodes != nil:
@@ -127,7 +129,7 @@ func (t *nodeReport) member(id uint64) (is, known bool) {
 	return is, known
 }
 
-// memberOf is a node in the configuration of a group, nil if it is not there.
+// memberOf returns a node's entry in the configuration of a group, or nil if it has none.
 func memberOf(g *kvpb.GroupStatus, id uint64) *kvpb.GroupMember {
 	if i := slices.IndexFunc(g.Configuration, func(m *kvpb.GroupMember) bool { return m.Node == id }); i >= 0 {
 		return g.Configuration[i]
@@ -135,13 +137,13 @@ func memberOf(g *kvpb.GroupStatus, id uint64) *kvpb.GroupMember {
 	return nil
 }
 
-// firstTerm is the term of the first leader of a cluster: the first entry, which all initial nodes
-// have, is of the term before.
+// firstTerm is the term of a cluster's first leader. The first log entry, which all initial members
+// have, belongs to the previous term.
 const firstTerm = 2
 
-// partOf is why a node with an empty directory may have been part of a group, "" if there is no
-// reason: it acknowledged entries, was added later, or may have been one of several leaders.
-// complete says that the other nodes have all that was committed.
+// partOf returns why a node with an empty directory may have been part of a group: it acknowledged
+// entries, was added later, or may have been one of several leaders. It returns "" if there is no
+// such reason. complete is set if the other nodes have all committed entries.
 func partOf(g *kvpb.GroupStatus, teller uint64, self env.NodeID, complete bool) string {
 	if m := memberOf(g, uint64(self)); m != nil && m.Generation > 0 {
 		return fmt.Sprintf("node %d reports that it was added in generation %d", teller, m.Generation)
@@ -167,10 +169,10 @@ func (t *nodeReport) metadata() *kvpb.GroupStatus {
 	return nil
 }
 
-// complete tells whether, according to the leader of the metadata group, all its voters but self
-// have all that was committed. Then it does not matter what self may have acknowledged and
-// forgotten. The term alone tells nothing: leaders of that group change often, to the node that the
-// table prefers.
+// complete reports whether, according to the leader of the metadata group, all its voters except
+// self have all committed entries. In that case it does not matter what self may have acknowledged
+// and forgotten. The term alone is no evidence, because leadership of that group often moves to the
+// node that the table prefers.
 func complete(reports []nodeReport, self env.NodeID) bool {
 	var leads *kvpb.GroupStatus
 	for i := range reports {

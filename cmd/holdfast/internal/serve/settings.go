@@ -51,11 +51,11 @@ func (o *options) checkRedis() error {
 	return CheckRedis(o.redis, o.tlsDir != "" && !o.tlsOptional, o.insecure, next)
 }
 
-// LoopbackOnly is what to do about an address for Redis clients that is too open.
+// LoopbackOnly is the advice for a Redis address that would be exposed without TLS.
 const LoopbackOnly = "use a loopback address, e.g. --redis-listen 127.0.0.1:6379"
 
-// CheckRedis refuses an address for Redis clients that is invalid or too open. next says what to
-// do.
+// CheckRedis rejects a Redis address that is invalid, or exposed without TLS. next is the advice in
+// the error.
 func CheckRedis(address string, closed, insecure bool, next string) error {
 	if err := checkListen("--"+RedisFlag, address); err != nil {
 		return err
@@ -66,7 +66,7 @@ func CheckRedis(address string, closed, insecure bool, next string) error {
 	return nil
 }
 
-// checkListen refuses an invalid address to listen on. The host may be missing.
+// checkListen rejects an invalid listen address. The host may be omitted.
 func checkListen(flag, address string) error {
 	if address == "" {
 		return nil
@@ -81,7 +81,7 @@ func checkListen(flag, address string) error {
 	return nil
 }
 
-// checkTiming checks the times and clock rates that nodes rely on.
+// checkTiming validates the timeouts and clock rates that nodes rely on.
 func (o *options) checkTiming() error {
 	standard := node.DefaultConfig()
 	heartbeat, election := cmp.Or(o.heartbeat, standard.HeartbeatInterval), cmp.Or(o.election, standard.ElectionTimeout)

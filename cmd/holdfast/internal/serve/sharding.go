@@ -18,12 +18,12 @@ const MinDeadAfter = 4 * time.Second
 // DeadAfterHelp describes --dead-after.
 const DeadAfterHelp = "time without heartbeats after which a node is considered dead and its replicas are rebuilt elsewhere"
 
-// CheckPartitions refuses a number of partitions that a cluster cannot have; 0 is an unsharded one.
+// CheckPartitions rejects an invalid number of partitions. 0 selects an unsharded cluster.
 func CheckPartitions(n int) error {
 	return exit.CheckRange("--partitions", n, 0, placement.MaxPartitions, "use several partitions for each node that the cluster may ever have, e.g. --partitions 64; 0 is an unsharded cluster")
 }
 
-// CheckDeadAfter refuses a --dead-after that is too short for a sharded cluster.
+// CheckDeadAfter rejects a --dead-after that is too short for a sharded cluster.
 func CheckDeadAfter(partitions int, d time.Duration) error {
 	if partitions > 0 && d < MinDeadAfter {
 		return exit.Usagef("allow more time than a node needs to restart, e.g. --dead-after 5m", "--dead-after must be at least %v, got %v", MinDeadAfter, d)

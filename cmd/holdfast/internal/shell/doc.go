@@ -7,7 +7,7 @@
 //	SCAN user            →  lines of key, tab, value
 //	BEGIN ... COMMIT     →  the commands in between, atomically
 //
-// Contract, by number:
+// Invariants:
 //
 //	SHELL-1  Results go to the output stream; the prompt, errors and timings to the error stream.
 //	         Without a terminal there is no prompt, and no timing unless requested, so that the same

@@ -1,6 +1,6 @@
 // Package sim has the commands of the deterministic simulator.
 //
-// Contract:
+// Invariants:
 //
 //	SIMCMD-1  The exit code is the verdict's: 0 pass, 10 violation, 11 unknown or vacuous, 12
 //	          liveness.

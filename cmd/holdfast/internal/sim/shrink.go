@@ -155,7 +155,7 @@ func printShrunk(streams *style.Streams, r *shrink.Report, dir string) {
 	streams.Talk("explanation: %s; Go test: %s", filepath.Join(dir, "story.txt"), filepath.Join(dir, shrink.TestFile))
 }
 
-// shrinkMutants finds and shrinks runs with known bugs.
+// shrinkMutants finds and shrinks runs with planted bugs.
 func (o *shrinkOptions) shrinkMutants(c *cobra.Command, streams *style.Streams, args []string) error {
 	m := mutants.ShrinkOptions{Root: o.root, Only: o.mutants, From: o.seed, Runs: o.runs, Time: o.time, Workers: o.workers, Dir: o.dir}
 	if len(args) > 0 {

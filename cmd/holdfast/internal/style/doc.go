@@ -1,7 +1,7 @@
 // Package style has the program's output: the streams, colours, tables, and how keys, values,
 // counts and durations are written for people and for programs.
 //
-// Contract, by number:
+// Invariants:
 //
 //	STYLE-1  Data goes to Streams.Out, everything else to Streams.Err.
 //	STYLE-2  Colours are used only on a terminal, and never when NO_COLOR is set

@@ -55,8 +55,8 @@ func (b Blob) MarshalJSON() ([]byte, error) {
 	}{b})
 }
 
-// UnmarshalJSON implements json.Unmarshaler. It refuses strings that stand for no text, as halves
-// of a surrogate pair do: Go would replace them.
+// UnmarshalJSON implements json.Unmarshaler. It rejects strings that are not valid Unicode, such as
+// unpaired surrogates, which Go would silently replace.
 func (b *Blob) UnmarshalJSON(data []byte) error {
 	if len(data) > 0 && data[0] == '{' {
 		var binary struct {
@@ -80,7 +80,7 @@ func (b *Blob) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Marshal is json.Marshal without the escapes for web pages.
+// Marshal is json.Marshal without HTML escaping.
 func Marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)

@@ -7,14 +7,14 @@ import (
 	"github.com/coreos/go-systemd/v22/journal"
 )
 
-// intoJournal tells whether the error stream of this process is systemd's journal.
+// intoJournal reports whether the standard error of this process is systemd's journal.
 func intoJournal() bool {
 	is, err := journal.StderrIsJournalStream()
 	return is && err == nil
 }
 
-// Priority is how a line for the journal begins, so that `journalctl -p warning` finds it
-// (sd-daemon(3)).
+// Priority returns the prefix of a line for the journal, so that `journalctl -p warning` finds the
+// line (sd-daemon(3)).
 func Priority(level slog.Level) string {
 	switch {
 	case level >= slog.LevelError:

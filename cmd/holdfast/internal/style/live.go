@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Live shows progress: on a terminal in one line that changes, else in a line when there is news.
+// Live shows progress. On a terminal it rewrites one line, and otherwise it prints a line whenever
+// there is news.
 type Live struct {
 	w        io.Writer
 	terminal bool

@@ -16,7 +16,7 @@ type Output struct {
 	err error
 }
 
-// Checked returns w as an Output; one that is given stays the same.
+// Checked wraps w in an Output, unless it already is one.
 func Checked(w io.Writer) *Output {
 	if o, is := w.(*Output); is {
 		return o
@@ -39,7 +39,7 @@ func (o *Output) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Err is why data was lost, nil if none was.
+// Err returns the first write error, or nil if no data was lost.
 func (o *Output) Err() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -56,5 +56,5 @@ func (o *Output) Close() error {
 	return o.err
 }
 
-// Gone tells whether the reader of a stream has ended, as `head` does.
+// Gone reports whether the reader of a stream has exited, as `head` does.
 func Gone(err error) bool { return errors.Is(err, syscall.EPIPE) }

@@ -15,12 +15,12 @@ type Streams struct {
 	// LookupEnv is os.LookupEnv; Environ is os.Environ.
 	LookupEnv func(string) (string, bool)
 	Environ   func() []string
-	// Interactive: In and Out are a terminal.
+	// Interactive is set if In and Out are a terminal.
 	Interactive bool
-	// OutTerminal and ErrTerminal: the stream is a terminal.
+	// OutTerminal and ErrTerminal are set if the stream is a terminal.
 	OutTerminal bool
 	ErrTerminal bool
-	// Journal: Err is systemd's journal.
+	// Journal is set if Err is systemd's journal.
 	Journal bool
 }
 
@@ -36,7 +36,7 @@ var System = sync.OnceValue(func() *Streams {
 	}
 })
 
-// isTerminal: a character device other than the null device.
+// isTerminal reports whether a file is a character device other than the null device.
 func isTerminal(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
@@ -60,7 +60,7 @@ func (s *Streams) Talk(format string, args ...any) {
 	fmt.Fprintf(s.Err, format+"\n", args...)
 }
 
-// Lost is why the output could not be written, nil if it was (STYLE-4).
+// Lost returns the error of writing the output, or nil if there was none (STYLE-4).
 func (s *Streams) Lost() error {
 	if o, is := s.Out.(*Output); is {
 		return o.Err()

@@ -13,8 +13,8 @@ func Bytes(b []byte) string { return show(string(b), "\n\t") }
 // Line shows a key or a value as a part of one line (STYLE-3).
 func Line(b []byte) string { return show(string(b), "") }
 
-// show quotes what the output would change. It also quotes what has the form of a quoted text, so
-// that a text in double quotes with a backslash between them always is a quoted one.
+// show quotes text that the output would otherwise alter. It also quotes text that looks quoted, so
+// that text in double quotes with a backslash between them is always a Go string literal.
 func show(text, allowed string) string {
 	breaks := func(r rune) bool { return breaks(r) && !strings.ContainsRune(allowed, r) }
 	quoted := len(text) > 2 && text[0] == '"' && text[len(text)-1] == '"' && strings.Contains(text, `\`)
@@ -24,13 +24,13 @@ func show(text, allowed string) string {
 	return text
 }
 
-// breaks tells whether a character ends a line or controls a terminal. unicode.IsPrint does not
-// tell: it is false for the joiners of Persian, Hindi and emoji, for all spaces but one, and for
-// letters that are newer than its tables.
+// breaks reports whether a character ends a line or controls a terminal. unicode.IsPrint is not
+// suitable: it is false for the joiners of Persian, Hindi and emoji, for all spaces but one, and
+// for letters that are newer than its tables.
 func breaks(r rune) bool { return unicode.IsControl(r) || r == '\u2028' || r == '\u2029' }
 
-// turns tells whether the text leaves a change of writing direction open, so that a terminal would
-// reverse the rest of the line.
+// turns reports whether the text leaves a change of writing direction open, so that a terminal
+// would reverse the rest of the line.
 func turns(text string) bool {
 	embedded, isolated := 0, 0
 	for _, r := range text {

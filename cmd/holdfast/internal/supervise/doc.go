@@ -18,9 +18,10 @@
 // without a terminal gets its own process group, and with a terminal a process that was orphaned
 // before the stop began is not found. Other systems have no supervisor: Run kills only the command.
 //
-// Contract, by number:
+// Invariants:
 //
-//	SUPER-1  The command's processes get SIGKILL before the deadline, whatever happens to the caller.
+//	SUPER-1  The command's processes get SIGKILL before the deadline, whatever happens to the
+//	         caller.
 //	SUPER-2  Run returns only after the command's processes have exited. There are two exceptions,
 //	         both for a command that exits without having been stopped or interrupted: status 0
 //	         leaves all its background processes running, and another status leaves the daemons,

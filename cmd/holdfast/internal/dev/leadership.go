@@ -20,7 +20,7 @@ func (c *Cluster) HandOver(ctx context.Context, from, to env.NodeID) (*kvpb.Tran
 	return kvpb.NewClusterClient(conn).TransferLeader(ctx, &kvpb.TransferLeaderRequest{ToNode: uint64(to)})
 }
 
-// AwaitLeader returns when all groups have leaders, or false when ctx ends before.
+// AwaitLeader waits until all groups have leaders. It returns false if ctx ends first.
 func (c *Cluster) AwaitLeader(ctx context.Context) bool {
 	ticker := time.NewTicker(10 * time.Millisecond)
 	defer ticker.Stop()
@@ -36,7 +36,7 @@ func (c *Cluster) AwaitLeader(ctx context.Context) bool {
 	}
 }
 
-// led tells whether each group has a leader that is running.
+// led reports whether each group has a leader that is running.
 func (c *Cluster) led(ctx context.Context) bool {
 	led := map[uint64]bool{}
 	for _, id := range c.IDs() {
@@ -54,8 +54,8 @@ func (c *Cluster) led(ctx context.Context) bool {
 	return len(led) >= c.mark.Partitions+1
 }
 
-// leader is the node that leads the most groups, 0 if none leads any. A group is led by the leader
-// of the highest term.
+// leader returns the node that leads the most groups, or 0 if no node leads any. For each group,
+// the leader with the highest term counts.
 func (c *Cluster) leader(ctx context.Context) env.NodeID {
 	type claim struct {
 		node env.NodeID

@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// joinTime bounds the wait for a node that joins, moveTime that for partitions that move, and
+	// joinTime bounds the wait for a node to join, moveTime the wait for partitions to move, and
 	// stillTime the time without progress.
 	joinTime  = 30 * time.Second
 	moveTime  = 5 * time.Minute
 	stillTime = 30 * time.Second
-	// mostNodes bounds the nodes of one process, with those that joined.
+	// mostNodes bounds the number of nodes in one process, including nodes that joined.
 	mostNodes = 16
 )
 
-// placing are the commands for leaders and, in a sharded cluster, for the placement.
+// placing returns the shell commands for leadership and, in a sharded cluster, for the placement.
 func (c *Cluster) placing() []shell.Command {
 	sharded := []shell.Command{
 		{Name: "JOIN", Help: "start another node; partitions move to it automatically", Least: joinTime, Run: c.join},

@@ -30,7 +30,7 @@ func (c *Cluster) commands() []shell.Command {
 	}, c.placing()...)
 }
 
-// node reads the number of a node that must be running or not.
+// node parses the id of a node, and checks that the node is running or stopped, as required.
 func (c *Cluster) node(ctx context.Context, word string, running bool) (env.NodeID, error) {
 	if running && strings.EqualFold(word, "leader") {
 		if id := c.leader(ctx); id != 0 {
