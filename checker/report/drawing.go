@@ -86,7 +86,8 @@ type transaction struct {
 	ops          []history.TxnOp
 	outcome      history.Outcome
 	call, back   int64
-	// keys are those of the reasons that concern it, and reason is why it comes before the next one.
+	// keys are those of the reasons that concern it, and reason is why it comes before the next
+	// one.
 	keys   []string
 	reason string
 }
@@ -231,7 +232,7 @@ func asTxn(op *history.Operation) []history.TxnOp {
 	return []history.TxnOp{write}
 }
 
-// lines tell what a transaction read and wrote of the keys that matter, or of all if there are
+// lines describe what a transaction read and wrote of the keys that matter, or of all if there are
 // none.
 func (x *transaction) lines() []string {
 	var lines []string
@@ -273,7 +274,7 @@ func (x *transaction) line(op *history.TxnOp) []string {
 	return []string{clip(text, maxColumns)}
 }
 
-// scanned tells what a scan found of the keys that matter.
+// scanned describes what a scan found of the keys that matter.
 func (x *transaction) scanned(op *history.TxnOp) []string {
 	if x.outcome != history.OK {
 		return []string{"scan " + short(op.Key)}

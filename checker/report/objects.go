@@ -41,7 +41,7 @@ type objectFinding struct {
 	InTimeline bool
 }
 
-// WriteObjects writes the report on a history of objects. Errors are those of the writer.
+// WriteObjects writes the report on a history of objects. It returns the writer's errors.
 func WriteObjects(w io.Writer, d *ObjectData) error {
 	p := newPage(d.Title, d.Summary, &d.Verdict, d.Facts, d.Replay)
 	p.Objects, p.Timeline, p.Property = true, len(d.Operations) > 0, guarantee(d.Model, d.Consistency)

@@ -145,7 +145,7 @@ type topicTable struct {
 	Counters []verdict.Counter
 }
 
-// Write writes the report. Errors are those of the writer.
+// Write writes the report. It returns the writer's errors.
 func Write(w io.Writer, d *Data) error {
 	payload, texts := build(d)
 	p := newPage(d.Title, d.Summary, &d.Verdict, d.Facts, d.Replay)

@@ -52,7 +52,7 @@ func flagsOf(c *cobra.Command) []string {
 	return out
 }
 
-// keeps tells whether a released command or flag still works. Its name may be an alias now.
+// keeps reports whether a released command or flag still works. Its name may be an alias now.
 func keeps(root *cobra.Command, line string) bool {
 	path, flagText, hasFlag := strings.Cut(line, "--")
 	words := strings.Fields(path)

@@ -223,7 +223,7 @@ func values(state map[string]string) map[string]string {
 }
 
 // Goal: BAK-4; an interrupted restore is continued by the same command, a finished one changes
-// nothing, and what cannot be restored is refused before anything is written.
+// nothing, and what cannot be restored is rejected before anything is written.
 func TestRestoresContinue(t *testing.T) {
 	t.Parallel()
 	b, m := newBench(t, t.TempDir()), newModel(1)
@@ -284,9 +284,9 @@ func TestRestoresContinue(t *testing.T) {
 	require.ErrorContains(t, err, "restore the backup of")
 }
 
-// A closed cluster is backed up with the certificate of a user, and restored with that of an
+// A secure cluster is backed up with a user's certificate, and restored with the certificate of an
 // operator.
-func TestBackupsOfAClosedCluster(t *testing.T) {
+func TestBackupsOfASecureCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	_, _, err := certs.Create(certs.Options{

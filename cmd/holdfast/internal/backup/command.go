@@ -187,7 +187,7 @@ type written struct {
 	Deleted uint64    `json:"deleted,omitempty"`
 	Bytes   uint64    `json:"bytes"`
 	Removed []string  `json:"removed,omitempty"`
-	// ClusterID tells clusters with the same name apart.
+	// ClusterID distinguishes clusters with the same name.
 	ClusterID backup.ID `json:"cluster_id,omitzero"`
 	// Lacks names what the backup does not record: "TTLs", "users" or "passwords".
 	Lacks []string `json:"lacks,omitempty"`

@@ -25,7 +25,7 @@ const (
 // update brings a cluster that was restored from an earlier backup up to date. It may be repeated.
 //
 // The cluster remembers only that first backup, its origin. While all backups since the origin
-// exist, they tell which keys have changed. Otherwise all keys of the cluster are compared.
+// exist, they show which keys have changed. Otherwise all keys of the cluster are compared.
 func (r *restoration) update(ctx context.Context) error {
 	h := r.from.header()
 	origin, err := r.origin(ctx)

@@ -24,14 +24,14 @@ type Report struct {
 	ValueSize int     `json:"value_bytes"`
 	Keys      int     `json:"keys"`
 	Seconds   float64 `json:"seconds"`
-	// OK counts the operations that were answered.
+	// OK counts the operations that succeeded.
 	OK         int64 `json:"ok"`
 	NotApplied int64 `json:"not_applied"`
 	Unknown    int64 `json:"outcome_unknown"`
 	Denied     int64 `json:"denied"`
 	// Missed were scheduled and never begun (BENCH-2).
 	Missed int64 `json:"missed"`
-	// NotFound and ConditionFailed are among the answered ones.
+	// NotFound and ConditionFailed count operations that are included in OK.
 	NotFound        int64     `json:"not_found"`
 	ConditionFailed int64     `json:"condition_failed"`
 	Throughput      float64   `json:"ok_per_second"`

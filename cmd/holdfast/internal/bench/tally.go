@@ -34,7 +34,7 @@ func newHistogram() *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, maxLatency.Microseconds(), digits)
 }
 
-// latency records the latency of an answered operation.
+// latency records the latency of a successful operation.
 func (t *tally) latency(client int, kind history.Kind, d time.Duration) {
 	s := &t.shards[client%shards]
 	s.mu.Lock()

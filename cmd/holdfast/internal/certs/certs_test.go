@@ -31,8 +31,8 @@ func files(t *testing.T, dir string) map[string]fs.FileMode {
 	return all
 }
 
-// CERTS-1, CERTS-2: the first call makes the authority, and later ones use it.
-func TestCertificatesOfAClusterHaveOneAuthority(t *testing.T) {
+// CERTS-1, CERTS-2: the first call creates the CA, and later calls use it.
+func TestCertificatesOfAClusterHaveOneCA(t *testing.T) {
 	dir := t.TempDir()
 	o := options(dir)
 	o.Cluster, o.Nodes = "mine", []string{"1=10.0.0.1", "2=db2.example:7001"}

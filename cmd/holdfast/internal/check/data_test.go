@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// CHECK-1: the directory of a real node passes after several runs, and is refused while the node
+// CHECK-1: the directory of a real node passes after several runs, and is rejected while the node
 // runs.
 func TestDataOfARealNodePasses(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func TestIntactDataPasses(t *testing.T) {
 }
 
 // An unclean end passes: entries that are not applied or flushed, and an interrupted write.
-func TestUncleanEndIsNoDamage(t *testing.T) {
+func TestUncleanShutdownIsNotDamage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	openNode(t, path, 1).write(10, true).close()
 	d := openNode(t, path, 1).write(5, true).write(3, false)
@@ -192,7 +192,7 @@ func onlyFirst(t *testing.T, dir string, data []byte) (path string) {
 
 // After a report that the log is gone, the next starts do what the report says. Two starts change
 // nothing, and a start with Rejoin repairs all.
-func TestGoneLogIsRefusedUntilRejoin(t *testing.T) {
+func TestMissingLogIsRejectedUntilRejoin(t *testing.T) {
 	gone := 0
 	for name, x := range damages {
 		if x.print != "log-intact/gone" {
@@ -232,8 +232,8 @@ func TestUnreadableLogHasNoFacts(t *testing.T) {
 	require.NotContains(t, out, "0 segments")
 }
 
-// The report about a state without a log matches the next start: only a founder of the cluster
-// accepts it.
+// The report about a state without a log matches the next start: only an initial member of the
+// cluster accepts it.
 func TestStateWithoutALogOfItsGroup(t *testing.T) {
 	build := func() string {
 		dir, empty := newNode(t), filepath.Join(t.TempDir(), "empty")
@@ -345,7 +345,7 @@ func TestDamagedRecordIsFound(t *testing.T) {
 }
 
 // A state of another replica of the node is no damage: the next start begins with an empty one.
-func TestStateOfAnotherReplicaIsToldApart(t *testing.T) {
+func TestStateOfAnotherReplicaIsRecognized(t *testing.T) {
 	dir := newNode(t)
 	d := openNode(t, dir, 1)
 	b := d.engine.NewBatch()
@@ -377,7 +377,7 @@ func TestDataThatWasSetAsideIsNamed(t *testing.T) {
 
 // CHECK-2: something other than a node's data directory is an error. CHECK-1: a directory without
 // data, or with files of a newer version, is inconclusive.
-func TestWhatIsNoDataDirectory(t *testing.T) {
+func TestOtherDirectoriesAreRejected(t *testing.T) {
 	foreign := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(foreign, "thesis.tex"), nil, 0o600))
 	for _, dir := range []string{foreign, filepath.Join(foreign, "thesis.tex"), filepath.Join(foreign, "none")} {

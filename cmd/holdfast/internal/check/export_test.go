@@ -14,7 +14,7 @@ import (
 )
 
 // An exported history gets the same verdict when it is imported.
-func TestExportedHistoryIsJudgedAlike(t *testing.T) {
+func TestExportedHistoryGetsTheSameVerdict(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "h.edn")
 	edn := `{:type :invoke, :process 0, :f :write, :value ["x" "1"]} {:type :ok, :process 0, :f :write, :value ["x" "1"]}

@@ -39,11 +39,11 @@ type result struct {
 	explain func(i int) string
 	// listViolations is set if the messages of the violations have details that explain omits.
 	listViolations bool
-	// satisfies is the strongest level that the history satisfies despite its violations, and summary
-	// says so in a sentence. Both may be empty.
+	// satisfies is the strongest level that the history satisfies despite its violations, and
+	// summary says so in a sentence. Both may be empty.
 	satisfies consistency.Level
 	summary   string
-	// observed is set if an answer in the history says something about the stored data.
+	// observed is set if a response in the history says something about the stored data.
 	observed bool
 	// stopped has the reasons why searches ended early.
 	stopped []error

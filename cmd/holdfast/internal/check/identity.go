@@ -66,7 +66,7 @@ func (s *survey) checkIdentity() {
 	}
 }
 
-// checkMark reads the mark that the node must rejoin, and tells whether the data is about to be
+// checkMark reads the mark that the node must rejoin, and reports whether the data is about to be
 // moved away.
 func (s *survey) checkMark() (moving bool) {
 	path := s.fs.PathJoin(s.dir, datadir.MarkFile)

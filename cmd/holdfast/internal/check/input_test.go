@@ -46,7 +46,7 @@ func inUTF16(text string) string {
 
 // The content of a file decides how it is read. A lost write is encoded in each form, on standard
 // input and in files with any name.
-func TestFormIsToldByContent(t *testing.T) {
+func TestFormatIsDetectedByContent(t *testing.T) {
 	for _, text := range []string{lostInEDN, lostInJSON, lostInText} {
 		for _, data := range []string{text, "\ufeff" + text, inUTF16(text), zipped(text), zipped("\ufeff" + text), "\n" + text + "\n\n"} {
 			code, out, talk := checkHistory(t, data)
@@ -64,8 +64,8 @@ func TestFormIsToldByContent(t *testing.T) {
 	require.Equal(t, exit.Violation, code)
 }
 
-// CHECK-2: what is not a history is refused with advice: files found beside histories, and damaged
-// ones.
+// CHECK-2: a file that is not a history is rejected with advice: files found beside histories, and
+// damaged ones.
 func TestOtherFilesAreNamed(t *testing.T) {
 	for data, want := range map[string]string{
 		"":                                   "the input is empty",
@@ -102,7 +102,7 @@ func TestNilReadsMeanWhatTheFlagSays(t *testing.T) {
 }
 
 // Jepsen's histories pass if they have a linear order, and the reason says if that shows little.
-func TestJepsenHistoryWithoutAnswersPasses(t *testing.T) {
+func TestJepsenHistoryWithoutResponsesPasses(t *testing.T) {
 	code, out, _ := checkHistory(t, `{:process 0, :type :invoke, :f :write, :value 1}`)
 	require.Equal(t, exit.OK, code)
 	require.Contains(t, out, "shows nothing")
@@ -110,7 +110,7 @@ func TestJepsenHistoryWithoutAnswersPasses(t *testing.T) {
 
 // Goal: JSON is Jepsen's or Holdfast's by its fields, whatever their order. Method: first objects
 // of both formats, also with nested objects and with a value that is longer than the head.
-func TestJSONIsToldApartByItsFields(t *testing.T) {
+func TestJSONFormatIsDetectedByItsFields(t *testing.T) {
 	for text, want := range map[string]bool{
 		`{"value":{"from":1,"to":2},"f":"transfer","type":"invoke","process":0}`: true,
 		`{"type":"ok","value":[["r",1,null]]}`:                                   true,

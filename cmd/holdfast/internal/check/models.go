@@ -18,7 +18,7 @@ type model struct {
 	name string
 	// object is the model of checker/objects, or "" for registers and transactions.
 	object objects.Model
-	// eventual is set for workloads whose systems promise only eventual consistency.
+	// eventual is set for workloads whose systems guarantee only eventual consistency.
 	eventual bool
 	// transactional is set for workloads whose histories have transactions.
 	transactional bool

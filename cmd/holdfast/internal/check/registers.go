@@ -66,7 +66,7 @@ func historySize(entries string, keys, acknowledged, failed, unknown int) string
 		style.Count(int64(acknowledged)), style.Count(int64(failed)), style.Count(int64(unknown)))
 }
 
-// hasRead reports whether an answer in the history depends on the stored data. Besides reads, this
+// hasRead reports whether a response in the history depends on the stored data. Besides reads, this
 // is true of conditional writes, and of deletions that say whether they found the key.
 func hasRead(h *history.History) bool {
 	reads := func(kind history.Kind, foundUnknown bool) bool {

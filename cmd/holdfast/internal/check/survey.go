@@ -71,7 +71,7 @@ func (s *survey) gone(oracle, what string) {
 	}
 }
 
-// checkLog reads the log. read tells whether all of it could be.
+// checkLog reads the log. read reports whether all of it could be.
 func (s *survey) checkLog() (found *wal.Recovery, read bool) {
 	found, err := wal.Verify(s.fs, s.walDir())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -119,7 +119,7 @@ func (s *survey) checkLog() (found *wal.Recovery, read bool) {
 }
 
 // checkEngine reads the files of the engine and, if these are intact, the records of each group.
-// read tells whether all of it was readable.
+// read reports whether all of it was readable.
 func (s *survey) checkEngine() (reports []machine.GroupReport, read bool) {
 	err := storage.VerifyPebble(s.engineDir(), s.fs)
 	if errors.Is(err, fs.ErrNotExist) && !errors.Is(err, env.ErrCorrupt) {

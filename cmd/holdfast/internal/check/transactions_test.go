@@ -20,7 +20,7 @@ const skewed = `{"format":"holdfast-history","version":2}
 
 // CHECK-1, CHECK-2: histories with transactions have the same exit codes, in both formats, and a
 // violation names the transactions and the reasons.
-func TestTransactionsAreJudged(t *testing.T) {
+func TestTransactionsAreChecked(t *testing.T) {
 	code, out, _ := checkHistory(t, skewed)
 	require.Equal(t, exit.Violation, code)
 	require.Equal(t, `violation: 2 transactions on 2 keys: 2 ok, 0 failed, 0 indeterminate

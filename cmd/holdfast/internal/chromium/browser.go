@@ -23,7 +23,7 @@ type Browser struct {
 	id      int
 }
 
-// reply is an answer, or an event, of the protocol.
+// reply is a response or an event of the protocol.
 type reply struct {
 	ID     int             `json:"id"`
 	Result json.RawMessage `json:"result"`
@@ -115,7 +115,7 @@ func (b *Browser) Eval(expression string) any {
 	return r.Result.Value
 }
 
-// Text is that of an element.
+// Text returns the text of an element.
 func (b *Browser) Text(id string) string {
 	b.t.Helper()
 	return b.Eval("document.getElementById('" + id + "').textContent").(string)

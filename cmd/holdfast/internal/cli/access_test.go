@@ -73,7 +73,7 @@ func TestDevServesRedisClientsAndTheConsole(t *testing.T) {
 }
 
 // The commands of docs/security.md, on a real cluster.
-func TestOperatorsGiveAndRevokeRights(t *testing.T) {
+func TestOperatorsGrantAndRevokePermissions(t *testing.T) {
 	dir, endpoint, _ := startDev(t, "--secure")
 	env := map[string]string{
 		"HOLDFAST_ENDPOINTS": endpoint, "HOLDFAST_TLS_DIR": filepath.Join(dir, "certs", "operator"), "HOLDFAST_TIMEOUT": "5m", "HOLDFAST_WAIT": "5m",

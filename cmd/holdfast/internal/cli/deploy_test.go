@@ -16,8 +16,8 @@ import (
 const tlsMark = "# tls: "
 
 // The manifests in deploy/ use existing commands with valid settings. `config show` gets the
-// arguments and variables of each container, as in Kubernetes: for a founder of the cluster and for
-// a later node, with and without encryption.
+// arguments and variables of each container, as in Kubernetes: for an initial member of the cluster
+// and for a later node, with and without encryption.
 func TestManifestsHaveValidSettings(t *testing.T) {
 	files, err := filepath.Glob("../../../../deploy/*.yaml")
 	require.NoError(t, err)

@@ -108,7 +108,7 @@ func (x *terminal) awaitCommand() {
 }
 
 // SHELL-4: Ctrl-C ends the running command, but neither that nor Ctrl-C at the prompt ends the
-// shell; SIGTERM does. The node accepts connections and never answers.
+// shell; SIGTERM does. The node accepts connections and never responds.
 func TestCtrlCEndsTheCommandAndNotTheShell(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -26,20 +26,20 @@ func checked(ctx context.Context, format style.Format, endpoints ...string) (cod
 // problems, or cannot be asked.
 func TestCheckOfAClusterIsOneLine(t *testing.T) {
 	c := newFakeShards(t, 3)
-	code, out := checked(patient(t), style.Text, c.addresses(2)...)
+	code, out := checked(testContext(t), style.Text, c.addresses(2)...)
 	require.Zero(t, code, out)
 	require.Equal(t, "OK: cluster mine: 3 up, 4 partitions\n", out)
 	c.shards.unreachable = []uint64{2}
-	code, out = checked(patient(t), style.Text, c.addresses(1)...)
+	code, out = checked(testContext(t), style.Text, c.addresses(1)...)
 	require.Equal(t, exit.Violation, code)
 	require.Regexp(t, `^PROBLEM: cluster mine: node 2 is unreachable.*; under-replicated: .*\n$`, out)
-	code, out = checked(patient(t), style.JSON, c.addresses(1)...)
+	code, out = checked(testContext(t), style.JSON, c.addresses(1)...)
 	require.Equal(t, exit.Violation, code)
 	var is condition
 	require.NoError(t, json.Unmarshal([]byte(out), &is))
 	require.Len(t, is.Problems, 2)
 
-	code, out = checked(patient(t), style.Text, closedPort(t))
+	code, out = checked(testContext(t), style.Text, closedPort(t))
 	require.Equal(t, exit.Undecided, code)
 	require.Regexp(t, `^UNKNOWN: no answer from 127.0.0.1:\d+: .*refused\n$`, out)
 }
@@ -55,15 +55,15 @@ func TestCheckOfAnUnshardedCluster(t *testing.T) {
 			Peers:         []*kvpb.PeerProgress{{Node: 2, Replica: 2, Match: 5, SinceHeardMs: silent}},
 		}}}
 	}
-	code, out := checked(patient(t), style.Text, c.addresses(1, 2)...)
+	code, out := checked(testContext(t), style.Text, c.addresses(1, 2)...)
 	require.Zero(t, code, out)
 	require.Equal(t, "OK: cluster mine: 2 members\n", out)
 	silent = 9000
-	code, out = checked(patient(t), style.Text, c.addresses(1, 2)...)
+	code, out = checked(testContext(t), style.Text, c.addresses(1, 2)...)
 	require.Equal(t, exit.Violation, code)
 	require.Equal(t, "PROBLEM: cluster mine: node 2: unreachable\n", out)
 	role = "follower"
-	code, out = checked(patient(t), style.Text, c.addresses(1)...)
+	code, out = checked(testContext(t), style.Text, c.addresses(1)...)
 	require.Equal(t, exit.Violation, code)
 	require.Equal(t, "PROBLEM: cluster mine: the cluster has no leader\n", out)
 }

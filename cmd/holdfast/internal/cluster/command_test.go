@@ -28,7 +28,7 @@ func TestCommandsRepeatUntilDone(t *testing.T) {
 		c.reply = func(n int) *kvpb.ChangeMembersResponse {
 			return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Done: n >= 3}
 		}
-		code, out, talk := c.run(patient(t), c.addresses(2), strings.Fields(x.line)...)
+		code, out, talk := c.run(testContext(t), c.addresses(2), strings.Fields(x.line)...)
 		require.Zero(t, code, talk)
 		require.Equal(t, x.done, out)
 		require.Contains(t, talk, ": in progress\n")
@@ -38,7 +38,7 @@ func TestCommandsRepeatUntilDone(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, x.request, string(got))
 
-		code, out, talk = c.run(patient(t), c.addresses(1), append([]string{"json"}, strings.Fields(x.line)...)...)
+		code, out, talk = c.run(testContext(t), c.addresses(1), append([]string{"json"}, strings.Fields(x.line)...)...)
 		require.Zero(t, code, talk)
 		require.JSONEq(t, `{"done":true}`, out)
 		require.Empty(t, talk)
@@ -53,7 +53,7 @@ func TestAddTakesTheStoreFromTheNode(t *testing.T) {
 	for _, flags := range [][]string{{"--priority", "9"}, {"--learner"}} {
 		c.changes, c.asks = nil, 0
 		arg := "4=" + joining.address
-		code, out, talk := c.run(patient(t), c.addresses(1, 2, 3), append([]string{"add", arg}, flags...)...)
+		code, out, talk := c.run(testContext(t), c.addresses(1, 2, 3), append([]string{"add", arg}, flags...)...)
 		require.Zero(t, code, talk)
 		add := c.changes[0].GetAdd()
 		require.Equal(t, uint64(4), add.Node)
@@ -66,15 +66,15 @@ func TestAddTakesTheStoreFromTheNode(t *testing.T) {
 			require.Equal(t, uint32(9), add.Priority)
 			require.Equal(t, "Node 4 is now a voter.\n", out)
 		}
-		code, _, talk = c.run(patient(t), c.addresses(1), append([]string{"add", arg}, flags...)...)
+		code, _, talk = c.run(testContext(t), c.addresses(1), append([]string{"add", arg}, flags...)...)
 		require.Zero(t, code, talk)
 		require.Equal(t, 2, c.counted())
 	}
 }
 
-// CLUS-3: a node that does not answer, has another id or cluster, or has no log is not added, and
+// CLUS-3: a node that does not respond, has another id or cluster, or has no log is not added, and
 // the cluster gets no request.
-func TestAddRefusesWhatDoesNotAnswerForItself(t *testing.T) {
+func TestAddRejectsANodeThatDoesNotIdentifyItself(t *testing.T) {
 	c := newFakeCluster(t, 1)
 	joining := c.start(4)
 	status := func(s *kvpb.NodeStatus) func() *kvpb.NodeStatus { return func() *kvpb.NodeStatus { return s } }
@@ -93,7 +93,7 @@ func TestAddRefusesWhatDoesNotAnswerForItself(t *testing.T) {
 		{arg, nil, []string{closedPort(t)}, exit.NotApplied, "none of the endpoints"},
 	} {
 		joining.status = x.status
-		code, out, talk := c.run(patient(t), x.endpoints, "add", x.arg)
+		code, out, talk := c.run(testContext(t), x.endpoints, "add", x.arg)
 		require.Equal(t, x.code, code, talk)
 		require.Contains(t, talk, x.text)
 		require.Empty(t, out)
@@ -107,14 +107,14 @@ func TestInvalidRequestsAreDenied(t *testing.T) {
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_INVALID, Message: "node 9 is no member"}
 	}
-	code, _, talk := c.run(patient(t), c.addresses(1), "remove", "9")
+	code, _, talk := c.run(testContext(t), c.addresses(1), "remove", "9")
 	require.Equal(t, exit.Denied, code)
 	require.Contains(t, talk, "cannot remove node 9: node 9 is no member (nothing was changed)\nnext: `holdfast cluster status`")
 	require.Equal(t, 1, c.counted())
 	c.transfer = func(uint64) *kvpb.TransferLeaderResponse {
 		return &kvpb.TransferLeaderResponse{Code: kvpb.Code_INVALID, Message: "node 9 is no voter"}
 	}
-	code, _, talk = c.run(patient(t), c.addresses(1), "transfer-leader", "9")
+	code, _, talk = c.run(testContext(t), c.addresses(1), "transfer-leader", "9")
 	require.Equal(t, exit.Denied, code)
 	require.Contains(t, talk, "cannot transfer leadership: node 9 is no voter")
 }
@@ -125,13 +125,13 @@ func TestTimeIsUp(t *testing.T) {
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "waiting until node 4 has caught up"}
 	}
-	code, out, talk := c.run(patient(t), c.addresses(1), "promote", "4", "--wait", "300ms")
+	code, out, talk := c.run(testContext(t), c.addresses(1), "promote", "4", "--wait", "300ms")
 	require.Equal(t, exit.Unknown, code)
 	require.Empty(t, out)
 	require.Contains(t, talk, "promote node 4: waiting until node 4 has caught up\n")
 	require.Contains(t, talk, "run the same command again")
 	require.Contains(t, talk, "`holdfast cluster status`")
-	ctx, cancel := context.WithCancel(patient(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	c.reply = func(int) *kvpb.ChangeMembersResponse {
 		cancel()
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK}
@@ -146,15 +146,15 @@ func TestTimeIsUp(t *testing.T) {
 func TestTransferLeader(t *testing.T) {
 	t.Parallel()
 	c := newFakeCluster(t, 3)
-	code, out, talk := c.run(patient(t), c.addresses(2), "transfer-leader", "2")
+	code, out, talk := c.run(testContext(t), c.addresses(2), "transfer-leader", "2")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 2 is now the leader.\n", out)
 	require.Equal(t, 1, c.counted())
-	code, out, talk = c.run(patient(t), c.addresses(2), "json", "transfer-leader", "2")
+	code, out, talk = c.run(testContext(t), c.addresses(2), "json", "transfer-leader", "2")
 	require.Zero(t, code, talk)
 	require.JSONEq(t, `{"leader":2}`, out)
 	require.Equal(t, 1, c.counted(), "it leads already")
-	code, out, talk = c.run(patient(t), c.addresses(1, 2, 3), "transfer-leader")
+	code, out, talk = c.run(testContext(t), c.addresses(1, 2, 3), "transfer-leader")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 3 is now the leader.\n", out)
 
@@ -162,12 +162,12 @@ func TestTransferLeader(t *testing.T) {
 		c.transfer = nil
 		return &kvpb.TransferLeaderResponse{Code: kvpb.Code_UNAVAILABLE, Message: fmt.Sprintf("node %d did not take over", to)}
 	}
-	code, out, talk = c.run(patient(t), c.addresses(3), "transfer-leader", "1")
+	code, out, talk = c.run(testContext(t), c.addresses(3), "transfer-leader", "1")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 1 is now the leader.\n", out)
 
 	c.leader = 0
-	code, _, talk = c.run(patient(t), c.addresses(1, 2, 3), "transfer-leader")
+	code, _, talk = c.run(testContext(t), c.addresses(1, 2, 3), "transfer-leader")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "the cluster has no leader")
 }
@@ -192,7 +192,7 @@ func TestMistakesAreUsageErrors(t *testing.T) {
 		"transfer-leader none":                  "invalid node ID",
 		"transfer-leader 1 --endpoints nowhere": `--endpoints: "nowhere"`,
 	} {
-		code, _, talk := c.run(patient(t), c.addresses(1), strings.Fields(line)...)
+		code, _, talk := c.run(testContext(t), c.addresses(1), strings.Fields(line)...)
 		require.Equal(t, exit.Usage, code, "%s: %s", line, talk)
 		require.Contains(t, talk, text, line)
 	}

@@ -32,7 +32,7 @@ type fakeCluster struct {
 	// asks counts the requests to the leader. changes are the requested changes, in order.
 	asks    int
 	changes []*kvpb.ChangeMembersRequest
-	// answer is the leader's answer to the nth request, from 1; nil means done at once.
+	// reply is the leader's response to the nth request, from 1; nil means done at once.
 	reply func(n int) *kvpb.ChangeMembersResponse
 	// transfer is the leader's reaction to a transfer; nil obeys.
 	transfer func(to uint64) *kvpb.TransferLeaderResponse
@@ -47,11 +47,11 @@ type fakeNode struct {
 	id      uint64
 	address string
 	status  func() *kvpb.NodeStatus
-	// placement replaces the usual answer.
+	// placement replaces the usual response.
 	placement *kvpb.PlacementResponse
 	// hint is the leader that it names instead of the real one.
 	hint uint64
-	// silent: it never answers requests for changes.
+	// silent is set if it never responds to requests for changes.
 	silent bool
 }
 

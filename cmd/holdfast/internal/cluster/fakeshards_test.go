@@ -18,7 +18,7 @@ type fakeShards struct {
 	groups   []*kvpb.PlacedGroup
 	// managed are the recorded requests, in order.
 	managed []*kvpb.ManageNodeRequest
-	// refuse says why a request is refused.
+	// refuse says why a request is rejected.
 	refuse func(*kvpb.ManageNodeRequest) string
 	// still: nothing advances.
 	inPlace bool
@@ -62,7 +62,7 @@ func (s *fakeShards) node(id uint64) *kvpb.PlacedNode {
 	return nil
 }
 
-// holds tells whether a group is, or should be, on a node.
+// holds reports whether a group is, or should be, on a node.
 func (s *fakeShards) holds(id uint64) bool {
 	return slices.ContainsFunc(s.groups, func(g *kvpb.PlacedGroup) bool { return slices.Contains(g.Wanted, id) || slices.Contains(g.Holds, id) })
 }
@@ -92,7 +92,7 @@ func (s *fakeShards) step() {
 	}
 }
 
-// room tells whether another node can take a group.
+// room reports whether another node can take a group.
 func (s *fakeShards) room(g *kvpb.PlacedGroup) bool {
 	return slices.ContainsFunc(s.nodes, func(n *kvpb.PlacedNode) bool { return n.State == "up" && !slices.Contains(g.Wanted, n.Node) })
 }

@@ -26,25 +26,25 @@ func managed(c *fakeCluster) (actions []kvpb.NodeAction) {
 // one step per look.
 func TestDrainAndRemoveWaitUntilTheNodeIsEmpty(t *testing.T) {
 	c := newFakeShards(t, 4)
-	code, out, talk := c.run(patient(t), c.addresses(3), "drain", "4")
+	code, out, talk := c.run(testContext(t), c.addresses(3), "drain", "4")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 4 is drained: it no longer holds any replicas.\n", out)
 	require.Contains(t, talk, "node 4: 3 partitions left; 1.0 MiB of 4.0 MiB transferred; about 12s left\n")
 	require.Contains(t, talk, "node 4: 1 partition left")
 	require.False(t, c.shards.holds(4))
-	code, out, talk = c.run(patient(t), c.addresses(3), "json", "drain", "4")
+	code, out, talk = c.run(testContext(t), c.addresses(3), "json", "drain", "4")
 	require.Zero(t, code, talk)
 	require.JSONEq(t, `{"done":true}`, out)
 	require.Empty(t, talk)
 
 	c = newFakeShards(t, 5)
-	code, out, talk = c.run(patient(t), c.addresses(2), "remove", "1")
+	code, out, talk = c.run(testContext(t), c.addresses(2), "remove", "1")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 1 is removed.\n", out)
 	require.Contains(t, talk, "node 1: 2 partitions and the metadata group left")
 	require.Equal(t, []kvpb.NodeAction{kvpb.NodeAction_DRAIN, kvpb.NodeAction_RETIRE}, managed(c))
 	for _, line := range []string{"remove 1", "remove 1 --force"} {
-		code, out, talk = c.run(patient(t), c.addresses(2), strings.Fields(line)...)
+		code, out, talk = c.run(testContext(t), c.addresses(2), strings.Fields(line)...)
 		require.Zero(t, code, talk)
 		require.Equal(t, "Node 1 is removed.\n", out)
 		require.Empty(t, talk)
@@ -65,23 +65,23 @@ func TestRecordedChanges(t *testing.T) {
 		{"zone 2 rack-100%d", "Zone of node 2 set to rack-100%d.\n", &kvpb.ManageNodeRequest{Node: 2, Action: kvpb.NodeAction_SET_ZONE, Zone: "rack-100%d"}},
 	} {
 		for range 2 {
-			code, out, talk := c.run(patient(t), c.addresses(2, 3), strings.Fields(x.line)...)
+			code, out, talk := c.run(testContext(t), c.addresses(2, 3), strings.Fields(x.line)...)
 			require.Zero(t, code, talk)
 			require.Equal(t, x.out, out)
 			got := c.shards.managed[len(c.shards.managed)-1]
 			require.Equal(t, x.want.String(), got.String())
 		}
 	}
-	_, out, _ := c.run(patient(t), c.addresses(1), "zone", "2", "")
+	_, out, _ := c.run(testContext(t), c.addresses(1), "zone", "2", "")
 	require.Equal(t, "Zone of node 2 cleared.\n", out)
-	_, out, _ = c.run(patient(t), c.addresses(1), "json", "weight", "2", "1")
+	_, out, _ = c.run(testContext(t), c.addresses(1), "json", "weight", "2", "1")
 	require.JSONEq(t, `{"done":true}`, out)
-	_, out, _ = c.run(patient(t), c.addresses(1), "json", "drain", "2", "--no-wait")
+	_, out, _ = c.run(testContext(t), c.addresses(1), "json", "drain", "2", "--no-wait")
 	require.JSONEq(t, `{"done":false}`, out)
 }
 
-// Refusals of the cluster end with 6 and the reason. A removal continues if waiting helps.
-func TestRefusals(t *testing.T) {
+// Rejections by the cluster exit with 6 and the reason. A removal continues if waiting helps.
+func TestRejections(t *testing.T) {
 	c := newFakeShards(t, 4)
 	for line, text := range map[string]string{
 		"drain 9":          "cannot drain node 9: there is no node of that id (nothing was changed)",
@@ -91,7 +91,7 @@ func TestRefusals(t *testing.T) {
 		"remove 9":         "cannot remove node 9: there is no node",
 		"remove 3 --force": "cannot remove node 3: the node is not known to be dead",
 	} {
-		code, out, talk := c.run(patient(t), c.addresses(1), strings.Fields(line)...)
+		code, out, talk := c.run(testContext(t), c.addresses(1), strings.Fields(line)...)
 		require.Equal(t, exit.Denied, code, line)
 		require.Contains(t, talk, text)
 		require.Contains(t, talk, "\nnext: `holdfast cluster status`")
@@ -107,11 +107,11 @@ func TestRefusals(t *testing.T) {
 		}
 		return ""
 	}
-	code, _, talk := c.run(patient(t), c.addresses(1), "remove", "4")
+	code, _, talk := c.run(testContext(t), c.addresses(1), "remove", "4")
 	require.Zero(t, code, talk)
 	require.Equal(t, 1, strings.Count(talk, "node 4 is empty, but cannot be removed yet: node 4 still holds partition 2"), talk)
 	c.shards.node(3).Alive = false
-	code, out, talk := c.run(patient(t), c.addresses(1), "remove", "3", "--force")
+	code, out, talk := c.run(testContext(t), c.addresses(1), "remove", "3", "--force")
 	require.Zero(t, code, talk)
 	require.Equal(t, "Node 3 is removed.\n", out)
 	require.NotContains(t, managed(c)[2:], kvpb.NodeAction_DRAIN)
@@ -122,11 +122,11 @@ func TestRefusals(t *testing.T) {
 func TestDrainThatDoesNotGetOn(t *testing.T) {
 	c := newFakeShards(t, 4)
 	c.shards.inPlace = true
-	code, out, talk := c.run(patient(t), c.addresses(1), "drain", "4", "--wait", "50ms")
+	code, out, talk := c.run(testContext(t), c.addresses(1), "drain", "4", "--wait", "50ms")
 	require.Equal(t, exit.Unknown, code)
 	require.Empty(t, out)
 	require.Contains(t, talk, "cannot drain node 4 at the moment: no progress for 50ms; node 4: 3 partitions left; about 12s left\nnext: the change continues in the background")
-	ctx, cancel := context.WithCancel(patient(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	looks := 0
 	c.shards.asked = func() {
 		if looks++; looks == 3 {
@@ -142,7 +142,7 @@ func TestDrainThatDoesNotGetOn(t *testing.T) {
 			c.shards.node(4).State = "up"
 		}
 	}
-	code, _, talk = c.run(patient(t), c.addresses(1), "drain", "4")
+	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "4")
 	require.Equal(t, exit.Failure, code)
 	require.Contains(t, talk, "node 4 is no longer being drained: it was returned to service")
 }
@@ -168,42 +168,42 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 			c.shards.groups[1].Leader = 2
 		}
 	}
-	code, _, talk := c.run(patient(t), c.addresses(3), "drain", "4")
+	code, _, talk := c.run(testContext(t), c.addresses(3), "drain", "4")
 	require.Zero(t, code, talk)
 	require.Contains(t, talk, "nothing left; about 12s left; 1 group without a leader")
 	require.GreaterOrEqual(t, looks, 6)
 	require.False(t, c.shards.holds(4))
 }
 
-// With as many nodes as replicas a drain waits and says why, and a removal is refused. With force
+// With as many nodes as replicas a drain waits and says why, and a removal is rejected. With force
 // both continue. With one more node nothing of this is said.
 func TestNodesKeepWhatHasNoOtherPlace(t *testing.T) {
 	c := newFakeShards(t, 3)
-	code, out, talk := c.run(patient(t), c.addresses(1), "remove", "3")
+	code, out, talk := c.run(testContext(t), c.addresses(1), "remove", "3")
 	require.Equal(t, exit.Denied, code)
 	require.Empty(t, out)
 	require.Contains(t, talk, "cannot remove node 3: it holds 4 partitions and the metadata group, and the replication factor is 3 and only 2 other nodes are available "+
 		"(nothing was changed)\nnext: add a node first")
 	require.Empty(t, managed(c))
-	code, _, talk = c.run(patient(t), c.addresses(1), "drain", "3", "--wait", "50ms")
+	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--wait", "50ms")
 	require.Equal(t, exit.Unknown, code)
 	require.Contains(t, talk, "node 3: 4 partitions and the metadata group left; waiting for another node: the replication factor is 3 and only 2 other nodes are available")
 	require.NotContains(t, talk, "warning")
-	code, _, talk = c.run(patient(t), c.addresses(1), "drain", "3", "--force")
+	code, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--force")
 	require.Zero(t, code, talk)
 	require.Contains(t, talk, "warning: the replication factor is 3 and only 2 other nodes are available: partitions will have fewer replicas until another node joins\n")
 	require.False(t, c.shards.holds(3))
-	code, _, talk = c.run(patient(t), c.addresses(1), "remove", "3")
+	code, _, talk = c.run(testContext(t), c.addresses(1), "remove", "3")
 	require.Zero(t, code, talk)
 
 	c = newFakeShards(t, 4)
-	_, _, talk = c.run(patient(t), c.addresses(1), "drain", "3", "--force")
+	_, _, talk = c.run(testContext(t), c.addresses(1), "drain", "3", "--force")
 	require.NotContains(t, talk, "warning")
 	require.NotContains(t, talk, "waiting for another node")
 }
 
-// CLUS-7: commands for one kind of cluster are refused in the other with what to do instead, before
-// anything changes.
+// CLUS-7: commands for one kind of cluster are rejected in the other with what to do instead,
+// before anything changes.
 func TestCommandsOfTheOtherKindOfCluster(t *testing.T) {
 	c := newFakeShards(t, 3)
 	joining := c.start(4)
@@ -212,7 +212,7 @@ func TestCommandsOfTheOtherKindOfCluster(t *testing.T) {
 		"promote 2":                "`holdfast cluster drain NODE`", "demote 2": "`holdfast cluster drain NODE`",
 		"priority 2 5": "leaders follow the placement", "transfer-leader": "leaders follow the placement", "transfer-leader 2": "leaders follow the placement",
 	} {
-		code, out, talk := c.run(patient(t), c.addresses(1, 2), strings.Fields(line)...)
+		code, out, talk := c.run(testContext(t), c.addresses(1, 2), strings.Fields(line)...)
 		require.Equal(t, exit.Denied, code, talk)
 		require.Contains(t, talk, "sharded")
 		require.Contains(t, talk, next, line)
@@ -221,13 +221,13 @@ func TestCommandsOfTheOtherKindOfCluster(t *testing.T) {
 	require.Zero(t, c.counted())
 	one := newFakeCluster(t, 1)
 	for _, line := range []string{"drain 1", "undrain 1", "weight 1 5", "zone 1 a"} {
-		code, _, talk := one.run(patient(t), one.addresses(1), strings.Fields(line)...)
+		code, _, talk := one.run(testContext(t), one.addresses(1), strings.Fields(line)...)
 		require.Equal(t, exit.Denied, code, talk)
 		require.Contains(t, talk, "this cluster is unsharded (nothing was changed)\nnext: `holdfast cluster status`")
 	}
 	sharded := one.start(4)
 	sharded.status = func() *kvpb.NodeStatus { return &kvpb.NodeStatus{Node: 4, Cluster: 7, Store: 1, Sharded: true} }
-	code, _, talk := one.run(patient(t), one.addresses(1), "add", "4="+sharded.address)
+	code, _, talk := one.run(testContext(t), one.addresses(1), "add", "4="+sharded.address)
 	require.Equal(t, exit.Denied, code)
 	require.Contains(t, talk, "--partitions 0")
 	require.Zero(t, one.counted())
@@ -242,7 +242,7 @@ func TestMistakesOfShardedCommandsAreUsageErrors(t *testing.T) {
 		"zone 1 " + strings.Repeat("x", 65): "got 65", "nodes --timeout 0s": "must be positive", "ring --endpoints nowhere": `--endpoints: "nowhere"`,
 		"rebalance --watch --wait 0s": "must be positive", "partitions 3": "no arguments",
 	} {
-		code, _, talk := c.run(patient(t), c.addresses(1), strings.Fields(line)...)
+		code, _, talk := c.run(testContext(t), c.addresses(1), strings.Fields(line)...)
 		require.Equal(t, exit.Usage, code, "%s: %s", line, talk)
 		require.Contains(t, talk, text, line)
 	}
@@ -255,7 +255,7 @@ func TestWatchEndsWhenAllIsAtRest(t *testing.T) {
 	for _, form := range [][]string{{}, {"json"}} {
 		c := newFakeShards(t, 4)
 		c.shards.node(4).State = "draining"
-		code, out, talk := c.run(patient(t), c.addresses(2), append(form, "rebalance", "--watch")...)
+		code, out, talk := c.run(testContext(t), c.addresses(2), append(form, "rebalance", "--watch")...)
 		require.Zero(t, code, talk)
 		require.Empty(t, talk)
 		lines := strings.Split(strings.TrimSpace(out), "\n")
@@ -273,7 +273,7 @@ func TestWatchEndsWhenAllIsAtRest(t *testing.T) {
 	}
 	c := newFakeShards(t, 4)
 	c.shards.groups[0].Phase, c.shards.inPlace = "waiting", true
-	ctx, cancel := context.WithCancel(patient(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	c.shards.asked = cancel
 	code, _, talk := c.run(ctx, c.addresses(1), "rebalance", "--watch")
 	require.Zero(t, code, talk)
@@ -285,12 +285,12 @@ func TestWatchThatSeesNothingMove(t *testing.T) {
 	c := newFakeShards(t, 4)
 	c.shards.inPlace = true
 	c.shards.groups[0].Phase = "unavailable"
-	code, out, talk := c.run(patient(t), c.addresses(1), "rebalance", "--watch", "--wait", "50ms")
+	code, out, talk := c.run(testContext(t), c.addresses(1), "rebalance", "--watch", "--wait", "50ms")
 	require.Equal(t, exit.Failure, code)
 	require.Equal(t, 1, strings.Count(out, "\n"), "said once: %s", out)
 	require.Contains(t, talk, "rebalancing is stuck (no progress for 50ms): no leader for partition 1: restart the nodes that hold its replicas\nnext: ")
 	c.leader = 0
-	code, out, talk = c.run(patient(t), c.addresses(1), "rebalance", "--watch", "--wait", "50ms")
+	code, out, talk = c.run(testContext(t), c.addresses(1), "rebalance", "--watch", "--wait", "50ms")
 	require.Equal(t, exit.Failure, code)
 	require.Contains(t, out, noDriver)
 	require.Contains(t, talk, noDriver)
@@ -300,7 +300,7 @@ func TestWatchThatSeesNothingMove(t *testing.T) {
 	for _, g := range c.shards.groups {
 		g.Phase = "under-replicated"
 	}
-	code, _, talk = c.run(patient(t), c.addresses(1), "rebalance", "--watch", "--wait", "24h") // it ends at once, not after --wait
+	code, _, talk = c.run(testContext(t), c.addresses(1), "rebalance", "--watch", "--wait", "24h") // it ends at once, not after --wait
 	require.Equal(t, exit.Failure, code)
 	require.Contains(t, talk, "rebalancing is stuck: replication factor is 3 but only 2 nodes are available: add a node")
 }
@@ -323,11 +323,11 @@ func TestADriverThatWasReplacedIsNotBelieved(t *testing.T) {
 	emptied := m.emptied(4)
 	for i, reply := range script {
 		c.nodes[1].placement = reply
-		is, _, err := emptied(patient(t))
+		is, _, err := emptied(testContext(t))
 		require.NoError(t, err)
 		require.Equal(t, i == len(script)-1, is, i)
 	}
 	c.nodes[1].placement = script[1]
-	_, _, err := emptied(patient(t))
+	_, _, err := emptied(testContext(t))
 	require.ErrorContains(t, err, "returned to service")
 }

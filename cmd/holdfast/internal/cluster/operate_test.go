@@ -13,14 +13,14 @@ import (
 
 var removal = changeCall(&kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: 3}}})
 
-// patient is a context that ends only if the test hangs.
-func patient(t *testing.T) context.Context {
+// testContext is a context that ends only if the test hangs.
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// Silent and refusing endpoints do not keep a request from the leader.
+// Silent and unreachable endpoints do not keep a request from the leader.
 func TestSilentEndpointsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	c := newFakeCluster(t, 2)
@@ -28,7 +28,7 @@ func TestSilentEndpointsDoNotBlock(t *testing.T) {
 	for name, address := range map[string]string{
 		"never answers": c.nodes[2].address, "never accepts": deaf(t), "refuses": closedPort(t),
 	} {
-		a, err := quick(address, c.nodes[1].address).run(patient(t), "x", removal)
+		a, err := quick(address, c.nodes[1].address).run(testContext(t), "x", removal)
 		require.NoError(t, err, name)
 		require.True(t, a.done, name)
 	}
@@ -38,7 +38,7 @@ func TestSilentEndpointsDoNotBlock(t *testing.T) {
 // not cause a storm of requests.
 func TestHintsAreFollowed(t *testing.T) {
 	c := newFakeCluster(t, 3)
-	_, err := quick(c.nodes[2].address).run(patient(t), "x", removal)
+	_, err := quick(c.nodes[2].address).run(testContext(t), "x", removal)
 	require.NoError(t, err)
 	require.Equal(t, 1, c.counted())
 
@@ -53,7 +53,7 @@ func TestHintsAreFollowed(t *testing.T) {
 			c.mu.Unlock()
 		}
 	}
-	_, err = o.run(patient(t), "x", removal)
+	_, err = o.run(testContext(t), "x", removal)
 	require.NoError(t, err)
 	require.Equal(t, 2, c.counted())
 	o = quick(c.nodes[2].address)
@@ -67,7 +67,7 @@ func TestHintsAreFollowed(t *testing.T) {
 
 // CLUS-2: a request that fails says whether it may have had an effect: not if no node accepted it,
 // otherwise it is unknown.
-func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
+func TestFailureReportsWhatIsKnown(t *testing.T) {
 	c := newFakeCluster(t, 2)
 	answered := false
 	ask := func(endpoint string, canceled bool, patience time.Duration) error {
@@ -134,7 +134,8 @@ func TestEndWithoutSuccessTellsWhatIsKnown(t *testing.T) {
 	}
 }
 
-// A doubt remains: an answer is lost, and then come refusals until the caller cancels.
+// The outcome stays unknown: a response is lost, and then requests are rejected until the caller
+// cancels.
 func TestDoubtStays(t *testing.T) {
 	c := newFakeCluster(t, 1)
 	c.reply = func(n int) *kvpb.ChangeMembersResponse {
@@ -143,7 +144,7 @@ func TestDoubtStays(t *testing.T) {
 		}
 		return &kvpb.ChangeMembersResponse{Code: kvpb.Code_OVERLOADED, Message: "another change is under way"}
 	}
-	ctx, cancel := context.WithCancel(patient(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	defer cancel()
 	o := quick(c.nodes[1].address)
 	o.progress = func(a reply) {
@@ -162,15 +163,15 @@ func TestOnlyANodeThatLeadsEndsATransfer(t *testing.T) {
 	c.nodes[3].status = func() *kvpb.NodeStatus {
 		return &kvpb.NodeStatus{Node: 3, Groups: []*kvpb.GroupStatus{{Role: "follower", Term: 2, LeaderNode: 2}}}
 	}
-	a, err := quick(c.nodes[3].address).run(patient(t), "x", transferCall(2, 0))
+	a, err := quick(c.nodes[3].address).run(testContext(t), "x", transferCall(2, 0))
 	require.NoError(t, err)
 	require.Equal(t, 1, c.counted(), "the leader was asked")
 	require.Equal(t, uint64(2), a.leads)
-	a, err = quick(c.nodes[2].address).run(patient(t), "x", transferCall(2, 0))
+	a, err = quick(c.nodes[2].address).run(testContext(t), "x", transferCall(2, 0))
 	require.NoError(t, err)
 	require.Equal(t, uint64(2), a.leads)
 	require.Equal(t, 1, c.counted(), "nothing was left to do")
-	a, err = quick(c.nodes[2].address).run(patient(t), "x", transferCall(0, c.term))
+	a, err = quick(c.nodes[2].address).run(testContext(t), "x", transferCall(0, c.term))
 	require.NoError(t, err)
 	require.Equal(t, uint64(3), a.leads)
 	require.Equal(t, 2, c.counted())

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// measuring is a node with samples, or one that refuses to tell.
+// measuring is a node with samples, or a node that rejects the request.
 type measuring struct {
 	kvpb.UnimplementedClusterServer
 	recent *kvpb.RecentResponse
@@ -27,7 +27,7 @@ func (m *measuring) Recent(context.Context, *kvpb.RecentRequest) (*kvpb.RecentRe
 }
 
 // CLUS-9: each node without measurements says why, and the others have theirs. Method: a slow node,
-// an older one that is open and one that is closed, one without the rights, one at a wrong address,
+// an older insecure and an older secure one, one that denies permission, one at a wrong address,
 // and a dead one.
 func TestRecentSaysWhatIsMissing(t *testing.T) {
 	c := newFakeShards(t, 7)

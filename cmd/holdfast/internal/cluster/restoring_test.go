@@ -32,10 +32,10 @@ func TestAnUnfinishedRestoreOfAnUnshardedClusterIsAProblem(t *testing.T) {
 			Group: 1, Role: "leader", Term: 3, LeaderNode: 1, Restoring: true, Configuration: []*kvpb.GroupMember{{Node: 1, Replica: 1}},
 		}}}
 	}
-	code, out := checked(patient(t), style.Text, c.addresses(1)...)
+	code, out := checked(testContext(t), style.Text, c.addresses(1)...)
 	require.Equal(t, exit.Violation, code)
 	require.Contains(t, out, unfinishedRestore)
-	code, out, _ = c.run(patient(t), c.addresses(1), "status", "--exit-code")
+	code, out, _ = c.run(testContext(t), c.addresses(1), "status", "--exit-code")
 	require.Equal(t, exit.Unhealthy, code)
 	require.Contains(t, out, unfinishedRestore)
 }

@@ -69,7 +69,7 @@ func TestTablesOfNodesAndPartitions(t *testing.T) {
 		shown(t, func(w *strings.Builder) error { return p.PrintProgress(w) }))
 }
 
-// CLUS-6: what only the driver knows is omitted if another node answers.
+// CLUS-6: what only the driver knows is omitted if another node responds.
 func TestWithoutTheDriverWhatItKnowsIsMissing(t *testing.T) {
 	r := sample()
 	r.Driver, r.LeftMs = false, 0
@@ -169,41 +169,41 @@ func TestSizesAndTimesAreForPeople(t *testing.T) {
 	}
 }
 
-// The commands that show something follow the hint to the driver, take the newest of two answers,
-// and warn if no driver answers. They end with 4 if nobody answers, and with 6 in an unsharded
+// The commands that show something follow the hint to the driver, take the newest of two responses,
+// and warn if no driver responds. They exit with 4 if no node responds, and with 6 in an unsharded
 // cluster.
 func TestShowingAsksTheDriver(t *testing.T) {
 	c := newFakeShards(t, 4)
 	for _, command := range []string{"nodes", "partitions", "balance", "ring", "rebalance"} {
 		for _, endpoints := range [][]string{c.addresses(1), c.addresses(3), append([]string{closedPort(t)}, c.addresses(2, 3)...)} {
-			code, out, talk := c.run(patient(t), endpoints, command)
+			code, out, talk := c.run(testContext(t), endpoints, command)
 			require.Zero(t, code, talk)
 			require.Empty(t, talk)
 			require.NotContains(t, out, "?")
 			require.NotContains(t, out, "unknown")
-			code, out, _ = c.run(patient(t), endpoints, "json", command)
+			code, out, _ = c.run(testContext(t), endpoints, "json", command)
 			require.Zero(t, code)
 			require.True(t, json.Valid([]byte(out)), out)
 		}
 	}
 	c.leader = 0
-	code, out, talk := c.run(patient(t), c.addresses(3), "nodes")
+	code, out, talk := c.run(testContext(t), c.addresses(3), "nodes")
 	require.Zero(t, code)
 	require.Equal(t, "warning: "+noDriver+"\n", talk)
 	require.Contains(t, out, "?")
-	code, _, talk = c.run(patient(t), []string{closedPort(t)}, "balance")
+	code, _, talk = c.run(testContext(t), []string{closedPort(t)}, "balance")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "no node reports the placement: 127.0.0.1:")
 	require.Contains(t, talk, "connection refused\nnext: ")
 	one := newFakeCluster(t, 1)
 	for _, command := range []string{"nodes", "partitions", "ring", "rebalance", "rebalance --watch"} {
-		code, _, talk = one.run(patient(t), one.addresses(1), strings.Fields(command)...)
+		code, _, talk = one.run(testContext(t), one.addresses(1), strings.Fields(command)...)
 		require.Equal(t, exit.Denied, code)
 		require.Contains(t, talk, "cluster mine is unsharded\nnext: `holdfast cluster status`")
 	}
 }
 
-// The newest driver's answer is used, otherwise the newest one.
+// The newest driver's response is used, otherwise the newest one.
 func TestTheNewestDriverIsBelieved(t *testing.T) {
 	reply := func(name string, code kvpb.Code, driver bool, version uint64) placed {
 		return placed{address: name, resp: &kvpb.PlacementResponse{Code: code, Driver: driver, TableVersion: version}}

@@ -71,10 +71,10 @@ func TestSummaryHasTheProblemsFirst(t *testing.T) {
 // still shows what is known.
 func TestStatusOfAClusterWithPartitions(t *testing.T) {
 	c := newFakeShards(t, 3)
-	code, out, talk := c.run(patient(t), c.addresses(2), "status")
+	code, out, talk := c.run(testContext(t), c.addresses(2), "status")
 	require.Zero(t, code, talk)
 	require.Equal(t, "cluster mine: 3 nodes, 4 partitions, 3 replicas each\nhealth      ok: any one node can fail\nnodes       3 up\npartitions  4 ok\nmoving      none\nmetadata    nodes 2 3 1, leader 1: ok (table version 5)\n", out)
-	_, out, _ = c.run(patient(t), c.addresses(2), "json", "status")
+	_, out, _ = c.run(testContext(t), c.addresses(2), "json", "status")
 	var sum Summary
 	require.NoError(t, json.Unmarshal([]byte(out), &sum))
 	require.True(t, sum.Progress.AtRest)
@@ -82,39 +82,39 @@ func TestStatusOfAClusterWithPartitions(t *testing.T) {
 	require.Equal(t, uint64(1), sum.Driver)
 	require.Len(t, sum.Nodes, 3)
 	c.leader = 0
-	code, out, talk = c.run(patient(t), c.addresses(2), "status")
+	code, out, talk = c.run(testContext(t), c.addresses(2), "status")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "the metadata group has no leader\nnext: ")
 	require.Contains(t, out, "problem     "+noDriver+"\nnodes       3 up\nmetadata    nodes 2 3 1")
 }
 
-// The leaders decide whether a node is reachable. If they do not hear from a node that answers, it
+// The leaders decide whether a node is reachable. If they do not hear from a node that responds, it
 // is not up, its replicas are not ok, and --exit-code reports that. Entries that replicas get
-// within moments are no problem. Without a driver, nodes that do not answer are unknown.
+// within moments are not a problem. Without a driver, nodes that do not respond are unknown.
 func TestHealthIsWhatLeadersHearBack(t *testing.T) {
 	c := newFakeShards(t, 3)
 	c.shards.late = 3
 	for _, command := range []string{"status", "nodes", "partitions"} {
-		code, out, talk := c.run(patient(t), c.addresses(2), command, "--exit-code")
+		code, out, talk := c.run(testContext(t), c.addresses(2), command, "--exit-code")
 		require.Zero(t, code, out+talk)
 	}
 	c.shards.unreachable = []uint64{2}
 	for _, command := range []string{"status", "nodes", "partitions"} {
-		code, _, talk := c.run(patient(t), c.addresses(2), command)
+		code, _, talk := c.run(testContext(t), c.addresses(2), command)
 		require.Zero(t, code, talk)
-		code, _, _ = c.run(patient(t), c.addresses(2), command, "--exit-code")
+		code, _, _ = c.run(testContext(t), c.addresses(2), command, "--exit-code")
 		require.Equal(t, exit.Unhealthy, code)
 	}
-	_, out, _ := c.run(patient(t), c.addresses(2), "status")
+	_, out, _ := c.run(testContext(t), c.addresses(2), "status")
 	require.Contains(t, out, "problem     node 2 is unreachable: leaders do not hear from it; check its address ("+c.nodes[2].address+") and the network\n")
 	require.Contains(t, out, "problem     under-replicated: the metadata group and partitions 1, 3, 4\n")
 	require.Contains(t, out, "nodes       2 up, 1 unreachable\npartitions  1 ok, 3 under-replicated\nmoving      none\n")
 	require.NotContains(t, out, "health")
-	_, out, _ = c.run(patient(t), c.addresses(2), "json", "nodes")
+	_, out, _ = c.run(testContext(t), c.addresses(2), "json", "nodes")
 	require.Equal(t, 1, strings.Count(out, `"state": "unreachable"`), out)
 	c.leader = 0
 	c.nodes[3].status = func() *kvpb.NodeStatus { return nil }
-	_, out, _ = c.run(patient(t), c.addresses(1), "json", "status")
+	_, out, _ = c.run(testContext(t), c.addresses(1), "json", "status")
 	require.Equal(t, 1, strings.Count(out, `"state": "up"`), out)
 	require.Equal(t, 1, strings.Count(out, `"state": "unknown"`), out)
 }

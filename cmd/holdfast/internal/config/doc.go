@@ -1,5 +1,5 @@
 // Package config sets each flag of a command from the command line, the environment, the
-// configuration file or its default, and tells the origin.
+// configuration file or its default, and reports the origin.
 //
 // A setting is a flag. Its variable is HOLDFAST_ and the flag's name in capitals with underscores:
 // --metrics-addr is HOLDFAST_METRICS_ADDR. In the YAML file it has the flag's name, either at the

@@ -124,7 +124,7 @@ func suspect(data []byte) string {
 	return ""
 }
 
-// isNull tells whether a node has no value.
+// isNull reports whether a node has no value.
 func isNull(n *yaml.Node) bool { return n == nil || n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
 // once rejects a mapping that has a name twice, which the package does only when it fills Go

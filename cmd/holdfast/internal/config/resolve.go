@@ -58,7 +58,7 @@ func Argument(flags *pflag.FlagSet, names ...string) {
 	}
 }
 
-// IsSetting tells whether a flag may be set by environment and file.
+// IsSetting reports whether a flag may be set by environment and file.
 func IsSetting(f *pflag.Flag) bool {
 	_, local := f.Annotations[argument]
 	return !local && !f.Hidden && f.Name != "help" && f.Name != FileFlag

@@ -122,8 +122,8 @@ func TestProblemsAreNamed(t *testing.T) {
 	require.Contains(t, w.Body.String(), `"next":"`)
 }
 
-// CONSOLE-1: foreign hosts and other methods are refused.
-func TestOnlyReadersOnThisMachineAreAnswered(t *testing.T) {
+// CONSOLE-1: foreign hosts and other methods are rejected.
+func TestOnlyReadersOnThisMachineAreServed(t *testing.T) {
 	h := Handler(func(context.Context) (*cluster.Overview, error) { return &cluster.Overview{}, nil }, func(context.Context) (*cluster.Recent, error) { return &cluster.Recent{}, nil })
 	for _, path := range []string{"/", "/state", "/recent"} {
 		require.Equal(t, http.StatusOK, get(h, path, nil).Code)
@@ -164,7 +164,7 @@ func TestNamesStayText(t *testing.T) {
 	require.Len(t, files, len(all))
 }
 
-// CONSOLE-3: a second reader waits for the first one, whose question ends when it leaves.
+// CONSOLE-3: a second reader waits for the first one, whose query ends when it leaves.
 func TestOneRequestAtATimeAsksTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asking := 0
@@ -194,7 +194,7 @@ func TestOneRequestAtATimeAsksTheCluster(t *testing.T) {
 }
 
 // Goal: mistakes on the command line are explained. Method: some.
-func TestCommandRefusesMistakes(t *testing.T) {
+func TestCommandRejectsMistakes(t *testing.T) {
 	for line, want := range map[string]string{
 		"--listen 0.0.0.0:80": "--listen must be a loopback address",
 		"--endpoints nowhere": "is not of the form HOST:PORT",

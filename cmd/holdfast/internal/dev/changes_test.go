@@ -140,8 +140,8 @@ func TestWordsOfTheOtherKindOfCluster(t *testing.T) {
 	require.Contains(t, out, "TRANSFER [N]")
 }
 
-// DEV-3, DEV-4: a directory without a number of partitions is unsharded, another number is refused,
-// and a node that joined does not return without its data.
+// DEV-3, DEV-4: a directory without a number of partitions is unsharded, another number is
+// rejected, and a node that joined does not return without its data.
 func TestADirectoryKeepsItsPartitionsAndNodes(t *testing.T) {
 	dir := t.TempDir()
 	log := slog.New(slog.DiscardHandler)

@@ -59,7 +59,7 @@ func freePorts(t *testing.T, n int) int {
 	return 0
 }
 
-// dialogue is a running `dev`, whose shell answers each command with a line of JSON.
+// dialogue is a running `dev`, whose shell responds to each command with a line of JSON.
 type dialogue struct {
 	t     *testing.T
 	in    *io.PipeWriter
@@ -81,7 +81,7 @@ func converse(t *testing.T, o options) *dialogue {
 	return d
 }
 
-// ask sends a command and reads its answer into v.
+// ask sends a command and reads its result into v.
 func (d *dialogue) ask(v any, command string, args ...any) {
 	d.t.Helper()
 	_, err := fmt.Fprintf(d.in, command+"\n", args...)
@@ -210,7 +210,7 @@ func TestPartitionDeposesTheLeaderAndHealingReunites(t *testing.T) {
 }
 
 // TRANSFER moves the leadership to the given node, or to another one, at the cost of one term. A
-// stopped node is refused.
+// stopped node is rejected.
 func TestTransferMovesTheLeadership(t *testing.T) {
 	t.Parallel()
 	d := converse(t, testOptions(t))
@@ -247,9 +247,9 @@ func TestMistakesAboutNodesAreExplained(t *testing.T) {
 	require.Contains(t, out.String(), "Network restored\n")
 }
 
-// A used port and a directory of a cluster of another size are refused with the remedy, and nothing
-// is left behind.
-func TestStartIsRefusedWithTheWayOut(t *testing.T) {
+// A used port and a directory of a cluster of another size are rejected with the remedy, and
+// nothing is left behind.
+func TestRejectedStartSaysWhatToDo(t *testing.T) {
 	t.Parallel()
 	o := testOptions(t)
 	log := slog.New(slog.DiscardHandler)

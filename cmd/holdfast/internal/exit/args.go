@@ -36,7 +36,7 @@ func CheckCount(command string, least, most, got int) error {
 	return fmt.Errorf("%s requires %s, got %d", command, want, got)
 }
 
-// CheckRange refuses a setting outside of a range.
+// CheckRange rejects a setting that is out of range.
 func CheckRange[N int | uint32 | uint64](flag string, n, least, most N, next string) error {
 	if n >= least && n <= most {
 		return nil

@@ -174,7 +174,7 @@ func TestNothingOutsideIsRead(t *testing.T) {
 }
 
 // GALLERY-2: only loopback names are accepted in the Host header.
-func TestOnlyThisMachineIsAnswered(t *testing.T) {
+func TestOnlyThisMachineIsServed(t *testing.T) {
 	root, err := os.OpenRoot(t.TempDir())
 	require.NoError(t, err)
 	defer root.Close()

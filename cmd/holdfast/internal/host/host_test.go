@@ -40,7 +40,7 @@ func TestMeasuringTheDiskLeavesNothing(t *testing.T) {
 	require.Len(t, all, 1)
 }
 
-// The disk is judged by the slowest writes: rare ones do not count.
+// The disk check uses the 99th percentile, so rare slow writes do not count.
 func TestSlowDisksAreAProblem(t *testing.T) {
 	times := make([]time.Duration, syncs)
 	for i := range times {

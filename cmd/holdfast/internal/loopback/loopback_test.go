@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 )
 
-// LOOP-1: other hosts are refused, and other addresses to listen on.
-func TestOnlyThisMachineIsAnswered(t *testing.T) {
+// LOOP-1: requests for other hosts are rejected, and so are other listen addresses.
+func TestOnlyThisMachineIsServed(t *testing.T) {
 	answer := func(code int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }
 	}

@@ -21,8 +21,8 @@ type Pair struct {
 	Line int
 	// Version is the key's version in Holdfast or its revision in etcd, or 0 if the file has none.
 	Version uint64
-	// TTL is the time that the key had left. It is 0 if the key does not expire, and also if the key
-	// has a lease whose TTL is not in the file.
+	// TTL is the time that the key had left. It is 0 if the key does not expire, and also if the
+	// key has a lease whose TTL is not in the file.
 	TTL time.Duration
 	// Lease is the system in which the key was attached to a lease, if any.
 	Lease Lease
@@ -53,8 +53,8 @@ type Options struct {
 	Header Choice
 	// TrimSpaces says whether spaces around fields, outside of quotes, are removed.
 	TrimSpaces Choice
-	// KeyColumn and ValueColumn select two columns by name, or by number from 1. If they are set, the
-	// other columns are ignored.
+	// KeyColumn and ValueColumn select two columns by name, or by number from 1. If they are set,
+	// the other columns are ignored.
 	KeyColumn, ValueColumn string
 	// SkipLines is the number of lines to ignore at the start of the file.
 	SkipLines int
@@ -124,15 +124,15 @@ func (l *Layout) note(format string, args ...any) {
 type AmbiguityError struct {
 	Line    int
 	Problem string
-	// Fix names the options that settle the question.
+	// Fix names the options that resolve the ambiguity.
 	Fix string
 }
 
 func (e *AmbiguityError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Problem) }
 
 const (
-	// maxPair bounds the bytes that one pair may take in a file. It leaves room for the largest value
-	// with each byte escaped.
+	// maxPair bounds the bytes that one pair may take in a file. It leaves room for the largest
+	// value with each byte escaped.
 	maxPair = 16 << 20
 	// sampleBytes is how much text is inspected to infer the format. It holds at least one row with
 	// the largest key and value.

@@ -37,8 +37,8 @@ func request(t *testing.T, path, body string, change func(*http.Request)) (code 
 
 const calmRun = `{"script":{"cluster":"group","seed":1},"length":2000000}`
 
-// PLAYCMD-1: only the page itself, on this machine, is answered.
-func TestOnlyThePageIsAnswered(t *testing.T) {
+// PLAYCMD-1: only the page itself, on this machine, is served.
+func TestOnlyThePageIsServed(t *testing.T) {
 	code, response := request(t, "/run", calmRun, nil)
 	require.Equal(t, http.StatusOK, code, response)
 	var rec play.Recording
@@ -62,8 +62,8 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 	}
 }
 
-// PLAYCMD-3 and PLAYCMD-4: what is too large or wrong is refused with a sentence.
-func TestBadRequestsAreRefused(t *testing.T) {
+// PLAYCMD-3 and PLAYCMD-4: what is too large or wrong is rejected with an explanation.
+func TestBadRequestsAreRejected(t *testing.T) {
 	for _, c := range []struct {
 		path, body string
 		code       int
@@ -98,7 +98,7 @@ func TestPlanCanBeDownloaded(t *testing.T) {
 }
 
 // Goal: a search resumes where it stopped. Method: the first seeds, which violate no guarantee.
-func TestHuntGoesOn(t *testing.T) {
+func TestHuntResumes(t *testing.T) {
 	code, response := request(t, "/hunt", `{"from":1}`, nil)
 	require.Equal(t, http.StatusOK, code, response)
 	var h hunted
@@ -129,7 +129,7 @@ func TestPageLoadsNothingFromElsewhere(t *testing.T) {
 }
 
 // Goal: mistakes on the command line are explained. Method: some.
-func TestCommandRefusesMistakes(t *testing.T) {
+func TestCommandRejectsMistakes(t *testing.T) {
 	for line, want := range map[string]string{
 		"--listen 0.0.0.0:80":       "--listen must be a loopback address",
 		"--bug NOPE-1":              "is not known",

@@ -91,7 +91,7 @@ func (c *testNodes) start(cluster string, id env.NodeID, change func(*server.Con
 	c.running[id] = s
 }
 
-// found starts the founders for the first time.
+// found starts the initial members for the first time.
 func (c *testNodes) found(cluster string) {
 	for id := range env.NodeID(c.founders) {
 		c.start(cluster, id+1, func(cfg *server.Config) { cfg.New = true })

@@ -182,7 +182,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	requireReadable(t, c.client(2), keys, none)
 }
 
-// Goal: what cannot be recovered from is refused with a reason and a next step, and changes
+// Goal: what cannot be recovered from is rejected with a reason and a next step, and changes
 // nothing.
 func TestBadInput(t *testing.T) {
 	t.Parallel()

@@ -75,10 +75,10 @@ func joining(t *testing.T, at ...string) options {
 	return o
 }
 
-// SERVE-3: a node joins only a cluster with its name that answers and does not have it as a member,
-// and --rejoin requires that it is a member. All others are refused with the remedy, and nothing is
-// created.
-func TestJoiningIsRefusedWhereItCannotGoWell(t *testing.T) {
+// SERVE-3: a node joins only a cluster with its name that responds and does not have it as a
+// member, and --rejoin requires that it is a member. All others are rejected with the remedy, and
+// nothing is created.
+func TestJoiningIsRejectedIfItCannotSucceed(t *testing.T) {
 	other := working()
 	other.Cluster, other.ClusterName = server.ClusterID("theirs"), "theirs"
 	waiting := &kvpb.NodeStatus{Node: 5, Cluster: server.ClusterID("c"), ClusterName: "c"}

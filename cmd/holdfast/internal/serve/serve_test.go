@@ -40,8 +40,8 @@ func TestPeersAreRead(t *testing.T) {
 	}
 }
 
-// SERVE-2: a member's answer rules out an empty directory exactly if this node may have taken part,
-// or is not one of the first members.
+// SERVE-2: a member's response rules out an empty directory exactly if this node may have taken
+// part, or is not one of the first members.
 func TestEvidenceThatANodeIsNotNew(t *testing.T) {
 	status := func(term, commit, match uint64, members ...*kvpb.GroupMember) *kvpb.NodeStatus {
 		return &kvpb.NodeStatus{Node: 1, Groups: []*kvpb.GroupStatus{{
@@ -73,8 +73,8 @@ type mute struct {
 	kvpb.UnimplementedClusterServer
 }
 
-// SERVE-2: only an unreachable node counts as silent. A reachable one that does not answer prevents
-// a node with an empty directory from starting as a new one.
+// SERVE-2: only an unreachable node counts as silent. A reachable node that does not respond
+// prevents a node with an empty directory from starting as a new one.
 func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 	patience := askTimeout
 	askTimeout = 0

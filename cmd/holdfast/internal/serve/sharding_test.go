@@ -54,9 +54,9 @@ func TestSettingsOfPartitionsAreChecked(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// founder is the status of a founder of the metadata group in a term, which knows that the others
-// have these entries.
-func founder(role string, term uint64, match map[uint64]uint64, nodes ...*kvpb.PlacedNode) nodeReport {
+// initialMember is the status of an initial member of the metadata group in a term, which knows
+// that the others have these entries.
+func initialMember(role string, term uint64, match map[uint64]uint64, nodes ...*kvpb.PlacedNode) nodeReport {
 	g := &kvpb.GroupStatus{Group: placement.MetaGroup, Role: role, Term: term, Commit: 9, Voters: []uint64{1, 2, 3}}
 	for _, id := range g.Voters {
 		g.Configuration = append(g.Configuration, &kvpb.GroupMember{Node: id})
@@ -72,9 +72,9 @@ func founder(role string, term uint64, match map[uint64]uint64, nodes ...*kvpb.P
 	return nodeReport{status: s, nodes: nodes}
 }
 
-// SERVE-2, sharded: a late founder is new, even if leaders have changed. A node is not new if the
-// table knows it, if it was removed, or if it may have acknowledged what others lack. A node that
-// the cluster was founded without joins.
+// SERVE-2, sharded: an initial member that starts late is new, even if leaders have changed. A node
+// is not new if the table knows it, if it was removed, or if it may have acknowledged what others
+// lack. A node that the cluster was founded without joins.
 func TestEvidenceThatANodeIsNotNewInAClusterWithPartitions(t *testing.T) {
 	one, two := &kvpb.PlacedNode{Node: 1, State: "up"}, &kvpb.PlacedNode{Node: 2, State: "up"}
 	all := map[uint64]uint64{2: 9}
@@ -83,18 +83,18 @@ func TestEvidenceThatANodeIsNotNewInAClusterWithPartitions(t *testing.T) {
 		self      uint64
 		say, next string
 	}{
-		"late, no table yet":           {[]nodeReport{founder("follower", 3, nil), founder("leader", 3, all)}, 3, "", ""},
-		"late":                         {[]nodeReport{founder("follower", 3, nil, one, two), founder("leader", 3, all, one, two)}, 3, "", ""},
-		"first leader":                 {[]nodeReport{founder("leader", 2, nil, one, two)}, 3, "", ""},
-		"another one lacks an entry":   {[]nodeReport{founder("leader", 3, map[uint64]uint64{2: 8}, one, two)}, 3, "in term 3 with 9 entries", "--rejoin"},
-		"no leader":                    {[]nodeReport{founder("follower", 3, nil, one, two)}, 3, "in term 3 with 9 entries", "--rejoin"},
-		"an old leader":                {[]nodeReport{founder("leader", 3, all, one, two), founder("leader", 4, nil, one, two)}, 3, "in term", "--rejoin"},
-		"it has acknowledged entries":  {[]nodeReport{founder("leader", 2, map[uint64]uint64{2: 9, 3: 4}, one, two)}, 3, "acknowledge entries up to 4", "--rejoin"},
-		"the table knows it":           {[]nodeReport{founder("leader", 2, all, one, two, &kvpb.PlacedNode{Node: 3, State: "up"})}, 3, "knows it with another data directory", "--rejoin"},
-		"the table knows it, drained":  {[]nodeReport{founder("leader", 2, all, one, two, &kvpb.PlacedNode{Node: 3, State: "draining"})}, 3, "knows it with another data directory", "--rejoin"},
-		"it was removed":               {[]nodeReport{founder("leader", 2, all, one, &kvpb.PlacedNode{Node: 3, State: "removed"})}, 3, "was removed from it", "--id"},
-		"founded without it":           {[]nodeReport{founder("leader", 2, all, one, two)}, 4, "", ""},
-		"no founder, other is waiting": {[]nodeReport{{status: &kvpb.NodeStatus{Node: 2, Sharded: true}}}, 4, "", ""},
+		"late, no table yet":                 {[]nodeReport{initialMember("follower", 3, nil), initialMember("leader", 3, all)}, 3, "", ""},
+		"late":                               {[]nodeReport{initialMember("follower", 3, nil, one, two), initialMember("leader", 3, all, one, two)}, 3, "", ""},
+		"first leader":                       {[]nodeReport{initialMember("leader", 2, nil, one, two)}, 3, "", ""},
+		"another one lacks an entry":         {[]nodeReport{initialMember("leader", 3, map[uint64]uint64{2: 8}, one, two)}, 3, "in term 3 with 9 entries", "--rejoin"},
+		"no leader":                          {[]nodeReport{initialMember("follower", 3, nil, one, two)}, 3, "in term 3 with 9 entries", "--rejoin"},
+		"an old leader":                      {[]nodeReport{initialMember("leader", 3, all, one, two), initialMember("leader", 4, nil, one, two)}, 3, "in term", "--rejoin"},
+		"it has acknowledged entries":        {[]nodeReport{initialMember("leader", 2, map[uint64]uint64{2: 9, 3: 4}, one, two)}, 3, "acknowledge entries up to 4", "--rejoin"},
+		"the table knows it":                 {[]nodeReport{initialMember("leader", 2, all, one, two, &kvpb.PlacedNode{Node: 3, State: "up"})}, 3, "knows it with another data directory", "--rejoin"},
+		"the table knows it, drained":        {[]nodeReport{initialMember("leader", 2, all, one, two, &kvpb.PlacedNode{Node: 3, State: "draining"})}, 3, "knows it with another data directory", "--rejoin"},
+		"it was removed":                     {[]nodeReport{initialMember("leader", 2, all, one, &kvpb.PlacedNode{Node: 3, State: "removed"})}, 3, "was removed from it", "--id"},
+		"founded without it":                 {[]nodeReport{initialMember("leader", 2, all, one, two)}, 4, "", ""},
+		"no initialMember, other is waiting": {[]nodeReport{{status: &kvpb.NodeStatus{Node: 2, Sharded: true}}}, 4, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			evidence, next := "", ""

@@ -35,9 +35,10 @@ func freeAddresses(t *testing.T, n int) (addresses []string) {
 	return addresses
 }
 
-// SERVE-3: one template serves founders and later nodes. Four nodes get the same --peers with three
-// of them. The fourth starts first, waits for the others, and joins with its advertised address.
-func TestOneTemplateServesFoundersAndLaterNodes(t *testing.T) {
+// SERVE-3: one template serves initial members and later nodes. Four nodes get the same --peers
+// with three of them. The fourth starts first, waits for the others, and joins with its advertised
+// address.
+func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
 	addresses := freeAddresses(t, 4)
 	var peers []string
 	for i, address := range addresses[:3] {
@@ -73,8 +74,8 @@ func TestOneTemplateServesFoundersAndLaterNodes(t *testing.T) {
 	require.NotContains(t, s.Groups[0].Voters, uint64(4), "it founded nothing")
 }
 
-// A later node waits only for its cluster: what no waiting can change is refused at once, and
-// SIGTERM ends the wait.
+// A later node waits only for its cluster: a mistake that waiting cannot fix is rejected
+// immediately, and SIGTERM ends the wait.
 func TestALaterNodeWaitsOnlyForItsCluster(t *testing.T) {
 	later := func(peer string) options {
 		o := oneNode(t)

@@ -44,7 +44,7 @@ func TestReplayUnderSeveralSeeds(t *testing.T) {
 }
 
 // SIMCMD-1: each outcome of a run has its exit code. The plans pass, have a fault that comes too
-// late, do nothing, violate a rule, and wait for a lost answer.
+// late, do nothing, violate a rule, and wait for a lost response.
 func TestReplayEndsWithTheCodeOfTheVerdict(t *testing.T) {
 	late := calm()
 	late.Faults = []plan.Fault{{At: late.HealAt, For: time.Second, Kind: plan.Kill, Targets: []int{1}}}
@@ -98,7 +98,7 @@ func TestHuntEndsWithTheCodeOfItsWorstRun(t *testing.T) {
 }
 
 // Wrong command lines end with 64, and unreadable files with 1. Neither looks like a verdict.
-func TestWrongUseIsNoVerdict(t *testing.T) {
+func TestUsageErrorIsNotAVerdict(t *testing.T) {
 	for _, args := range [][]string{
 		{"run", "--seeds", "0"},
 		{"run", "--workers", "0"},

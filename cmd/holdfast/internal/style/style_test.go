@@ -111,7 +111,7 @@ func TestColoursFollowTerminalAndNoColor(t *testing.T) {
 	require.Equal(t, "x", s.OutPaint().Bad("x"))
 }
 
-// An unknown output format is refused.
+// An unknown output format is rejected.
 func TestFormatTakesOnlyItsNames(t *testing.T) {
 	var f style.Format
 	for _, name := range []string{"text", "json", "raw"} {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// identity names a process. The start time tells it from a later process with the same ID.
+// identity names a process. The start time distinguishes it from a later process with the same ID.
 type identity struct {
 	pid     int
 	started int64

@@ -20,8 +20,8 @@ type order struct {
 	// Keyboard is a signal that the command has received from its terminal.
 	Keyboard syscall.Signal `json:",omitempty"`
 	Lost     bool           `json:",omitempty"`
-	// Flushed answers the report that the command has exited. It says that all signals that the
-	// caller received until then have been passed on.
+	// Flushed acknowledges the report that the command has exited. It says that all signals that
+	// the caller received until then have been passed on.
 	Flushed bool `json:",omitempty"`
 }
 

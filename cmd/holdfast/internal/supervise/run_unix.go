@@ -40,7 +40,7 @@ func helperCommand(name string, args ...string) *exec.Cmd {
 
 // report is a message from the supervisor to the caller.
 type report struct {
-	// Exited says that the command itself has ended. The caller answers with order.Flushed.
+	// Exited says that the command itself has ended. The caller responds with order.Flushed.
 	Exited bool
 	// Result is in the last report.
 	Result *Result

@@ -71,8 +71,8 @@ func (w *witness) close() {
 	}
 }
 
-// witnessMain is the witness's main function. It reads signal numbers, and answers each with 1 or
-// 0.
+// witnessMain is the witness's main function. It reads signal numbers, and responds to each with 1
+// or 0.
 func witnessMain() int {
 	signals := make(chan os.Signal, 16)
 	signal.Notify(signals, StopSignals()...)

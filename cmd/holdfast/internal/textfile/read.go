@@ -8,7 +8,7 @@ import (
 	"io"
 )
 
-// Unpack returns the content of a file that may be compressed. size is that of the buffer.
+// Unpack returns the content of a file that may be compressed. size is the buffer size.
 func Unpack(in io.Reader, size int) (*bufio.Reader, error) {
 	b := bufio.NewReaderSize(in, size)
 	if magic, _ := b.Peek(2); !bytes.Equal(magic, []byte{0x1f, 0x8b}) {
