@@ -34,7 +34,7 @@ func TestReportRefersToPositions(t *testing.T) {
 	h := lost("k", "v")
 	h.Positions = []history.Position{{Line: 12}, {Line: 14}, {Line: 16}}
 	page := write(t, dataOf(h))
-	for _, want := range []string{"the answer to operation on line 16 of client 2", "<td>on line 16</td>", "<td>on line 12</td>"} {
+	for _, want := range []string{"the response to operation on line 16 of client 2", "<td>on line 16</td>", "<td>on line 12</td>"} {
 		require.True(t, strings.Contains(page, want), want)
 	}
 	require.Equal(t, []any{"on line 12", "on line 14", "on line 16"}, payload(t, page)["ops"].(map[string]any)["ref"])

@@ -307,7 +307,7 @@ func TestChecksNameTheDamage(t *testing.T) {
 	code, out = check(b.dir)
 	require.Equal(t, exit.Violation, code)
 	require.Contains(t, out, fmt.Sprintf("a record with a wrong checksum at byte %d", at-7))
-	require.Contains(t, out, "it continues "+filepath.Base(files[1].File)+", which is damaged")
+	require.Contains(t, out, "it is based on "+filepath.Base(files[1].File)+", which is damaged")
 	require.Contains(t, out, "can be restored: "+filepath.Base(files[0].File))
 	code, _ = check(files[0].File)
 	require.Equal(t, exit.OK, code)

@@ -86,10 +86,10 @@ func TestAddRejectsANodeThatDoesNotIdentifyItself(t *testing.T) {
 		code      int
 		text      string
 	}{
-		{"4=" + closedPort(t), nil, c.addresses(1), exit.NotApplied, "does not answer"},
+		{"4=" + closedPort(t), nil, c.addresses(1), exit.NotApplied, "does not respond"},
 		{arg, status(&kvpb.NodeStatus{Node: 5, Cluster: 7, Store: 1}), c.addresses(1), exit.Denied, "cannot add node 4 at " + joining.address + ": node 5 responds at this address"},
 		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 8, ClusterName: "other", Store: 1}), c.addresses(1), exit.Denied, `it belongs to cluster "other", the nodes at --endpoints to cluster "mine"`},
-		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 7}), c.addresses(1), exit.Denied, "the number of its log"},
+		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 7}), c.addresses(1), exit.Denied, "the ID of its log"},
 		{arg, nil, []string{closedPort(t)}, exit.NotApplied, "none of the endpoints"},
 	} {
 		joining.status = x.status

@@ -95,7 +95,7 @@ func TestSlowDiskStandsOut(t *testing.T) {
 	b.Await(chromium.Contains("commit-charts", "'Node 1slow disk'"))
 	require.Contains(t, b.Text("slow"), "slow disk: log commits take 199 ms on node 1")
 	require.Contains(t, b.Text("nodes"), "slow: 199 ms")
-	require.Contains(t, b.Text("errors-charts"), "Node 13 in all")
+	require.Contains(t, b.Text("errors-charts"), "Node 13 in total")
 	require.Contains(t, b.Text("commit-charts"), "Node 2dead")
 
 	b.Eval("document.querySelector('#commit-table').closest('details').querySelector('summary').focus()")

@@ -88,7 +88,7 @@ func TestRunsAreListedNewestFirst(t *testing.T) {
 	code, page := get("/")
 	require.Equal(t, http.StatusOK, code)
 	require.Contains(t, page, "cannot be read: run.json is not the summary of a run")
-	require.NotContains(t, page, "other")
+	require.NotContains(t, body(page), "other")
 	require.NotContains(t, page, "<i>")
 	at := []int{strings.Index(page, "/run/br%3ci%3eken/"), strings.Index(page, "/run/seed-2/"), strings.Index(page, "/run/seed-3/"), strings.Index(page, "/run/seed-1/")}
 	require.IsIncreasing(t, at)
@@ -169,7 +169,7 @@ func TestNothingOutsideIsRead(t *testing.T) {
 	for _, path := range []string{"/", "/run/seed-1/"} {
 		_, page := get(path)
 		require.NotContains(t, page, secret)
-		require.NotContains(t, page, "hidden")
+		require.NotContains(t, body(page), "hidden")
 	}
 }
 
@@ -188,3 +188,6 @@ func TestOnlyThisMachineIsServed(t *testing.T) {
 		require.Equal(t, code, w.Code, host)
 	}
 }
+
+// body returns a page without its head, whose stylesheet contains common words.
+func body(page string) string { return page[strings.Index(page, "<body>"):] }

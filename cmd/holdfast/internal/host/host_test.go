@@ -165,7 +165,7 @@ func TestCertificateOfTheNode(t *testing.T) {
 		text string
 	}{
 		{Node{ID: 1, TLSDir: make("good", 0)}, verdict.Pass, "node 1, until "},
-		{Node{ID: 2, TLSDir: make("other", 0)}, verdict.Violated, "it is that of node 1"},
+		{Node{ID: 2, TLSDir: make("other", 0)}, verdict.Violated, "it belongs to node 1"},
 		{Node{ID: 1, TLSDir: make("old", 5*365*24*time.Hour-24*time.Hour)}, verdict.Violated, "it expires on "},
 		{Node{ID: 1, TLSDir: readable}, verdict.Violated, "can read its key"},
 		{Node{ID: 1, TLSDir: dir}, verdict.Violated, "has no file ca.crt"},

@@ -71,7 +71,7 @@ func TestFiveNodesLoseThree(t *testing.T) {
 	}
 	out, talk := succeed(t, append([]string{"plan", "--cluster", "new", "--accept-empty-partitions"}, files...)...)
 	require.Contains(t, talk, `The new cluster "new" continues with the data of nodes 1 and 2 of cluster "old".`)
-	require.Contains(t, talk, "It gives up nodes 3, 4 and 5.")
+	require.Contains(t, talk, "It abandons nodes 3, 4 and 5.")
 	var p recovery.Plan
 	require.NoError(t, json.Unmarshal([]byte(out), &p))
 	plan := save(t, dir, "plan", out)
@@ -159,7 +159,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	c.awaitReplicas(3, keys)
 	c.end()
 	_, talk := succeed(t, "apply", "--cluster", "new", "--accept-data-loss", c.data("old", 1), c.data("new", 1))
-	require.Contains(t, talk, "It gives up nodes 2 and 3.")
+	require.Contains(t, talk, "It abandons nodes 2 and 3.")
 	require.Contains(t, talk, "all data   node 1")
 	require.Contains(t, talk, "add them with `holdfast cluster add`")
 

@@ -108,7 +108,7 @@ func TestJoiningIsRejectedIfItCannotSucceed(t *testing.T) {
 	}
 	o := joining(t, "127.0.0.1:1")
 	err := run(t.Context(), streams(&bytes.Buffer{}), o)
-	require.ErrorContains(t, err, "no node answers at --join (127.0.0.1:1: ")
+	require.ErrorContains(t, err, "no node responds at --join (127.0.0.1:1: ")
 	require.Equal(t, exit.NotApplied, exit.Code(err))
 }
 

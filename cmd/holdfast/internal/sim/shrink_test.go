@@ -41,7 +41,7 @@ func TestShrinkKeepsWhatReplays(t *testing.T) {
 	require.Equal(t, exit.OK, code, talk)
 	require.Contains(t, out, "leadership/")
 	require.Contains(t, talk, "60 runs")
-	require.Contains(t, talk, "bound on runs")
+	require.Contains(t, talk, "limit on runs")
 	kept := filepath.Join(filepath.Dir(file), "shrunk")
 	code, _, talk = sim("replay", kept)
 	require.Equal(t, exit.Violation, code, talk)
