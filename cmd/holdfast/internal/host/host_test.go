@@ -170,7 +170,7 @@ func TestCertificateOfTheNode(t *testing.T) {
 		{Node{ID: 1, TLSDir: readable}, verdict.Violated, "can read its key"},
 		{Node{ID: 1, TLSDir: dir}, verdict.Violated, "has no file ca.crt"},
 		{Node{ID: 1, Listen: map[string]string{"--listen": "127.0.0.1:7001"}}, verdict.Pass, "none"},
-		{Node{ID: 1, Listen: map[string]string{"--listen": ":7001"}}, verdict.Violated, "there is none"},
+		{Node{ID: 1, Listen: map[string]string{"--listen": ":7001"}}, verdict.Violated, "there is no certificate"},
 		{Node{ID: 1, Listen: map[string]string{"--listen": ":7001"}, Insecure: true}, verdict.Pass, "none"},
 	} {
 		c.node.ClusterName = "mine"
