@@ -21,7 +21,7 @@ import (
 )
 
 // implementation are the packages that take the steps.
-var implementation = []string{"../raft", "../kv/node", "../kv/replica", "../kv/txn", "../kv/machine"}
+var implementation = []string{"../raft", "../kv/node", "../kv/node/front", "../kv/replica", "../kv/txn", "../kv/machine"}
 
 func specifications() []*lang.Spec { return []*lang.Spec{spec.Raft(), spec.Commit()} }
 
