@@ -1,5 +1,5 @@
 id: MEMB-02
-title: several changes of the members may be uncommitted at a time
+title: several membership changes may be uncommitted at a time
 origin: external
 source: RedisLabs/raft da936a9 (removals were exempt)
 quick: true

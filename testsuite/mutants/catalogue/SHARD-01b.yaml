@@ -13,15 +13,15 @@ edits:
     old: 'err = checkKeys(&t.Cluster, partition, q.req.Ops)'
     new: ''
   - package: kv/client/core
-    func: Core.groupOf
-    old: 'return c.partition(now, r.partitionOf(key))'
+    func: router.groupOf
+    old: 'return r.partition(now, r.routes.partitionOf(key))'
     new: |
-      few := r.table
+      few := r.routes.table
       few.partitions = 0
-      for i := range r.places {
-      	if len(r.places[i].replicas) > 0 {
+      for i := range r.routes.places {
+      	if len(r.routes.places[i].replicas) > 0 {
       		few.partitions++
       	}
       }
       few.partitions = max(few.partitions, 1)
-      return c.partition(now, few.partitionOf(key))
+      return r.partition(now, few.partitionOf(key))
