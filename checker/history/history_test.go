@@ -123,7 +123,7 @@ func TestBadFilesAreExplained(t *testing.T) {
 	}
 }
 
-// Goal: an operation that makes no sense is refused (HIS-2). Method: one line for each rule.
+// Goal: an invalid operation is rejected (HIS-2). Method: one line for each rule.
 func TestBadOperationsAreExplained(t *testing.T) {
 	for fields, reason := range map[string]string{
 		`"kind":"scan","key":"k","outcome":"ok","return":2`:                                                                 `kind "scan" is not one of get, put`,
@@ -182,7 +182,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// Goal: the recorder refuses misuse loudly (HIS-4). Method: each misuse panics.
+// Goal: the recorder rejects misuse loudly (HIS-4). Method: each misuse panics.
 func TestRecorderRefusesMisuse(t *testing.T) {
 	r := history.NewRecorder()
 	require.Panics(t, func() { r.Invoke(1, history.Input{Kind: history.Put}, 0) })

@@ -69,7 +69,8 @@ func newLine(op *Operation) (*line, error) {
 	return l, nil
 }
 
-// split writes bytes as text if it can. A field that the operation does not have is left out.
+// split encodes bytes as text if they are valid UTF-8, and otherwise as binary. It returns neither
+// for a field that is not present.
 func split(s string, present bool) (text *string, binary []byte) {
 	switch {
 	case !present:
@@ -123,8 +124,8 @@ func (l *line) operation() (Operation, error) {
 	return op, op.validate()
 }
 
-// joinInto fills in the byte fields and demands those that the operation must have, so that a
-// missing one is not read as empty.
+// joinInto fills in the byte fields. It requires the fields that the operation must have, so that
+// a missing field is not read as empty.
 func (l *line) joinInto(op *Operation) error {
 	observed := op.Outcome == OK && op.Result.Found &&
 		(op.Kind == Get || op.Kind.Conditional() && !op.Result.Swapped)
@@ -155,7 +156,7 @@ func (l *line) joinInto(op *Operation) error {
 	return nil
 }
 
-// parseKind reads the name of a kind that may be here.
+// parseKind parses the name of a kind, which must be one that may accepts.
 func parseKind(name string, may func(Kind) bool) (Kind, error) {
 	var known []string
 	for k := Get; k <= Scan; k++ {

@@ -14,7 +14,7 @@ type OpID int64
 // Kind is the kind of an operation.
 type Kind uint8
 
-// The kinds of operations. A conditional write is one of the last three.
+// The kinds of operations. CASVersion, CASValue and PutIfAbsent are the conditional writes.
 const (
 	// Get reads the key.
 	Get Kind = iota + 1
@@ -48,7 +48,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
-// single reports whether an operation by itself can be of this kind.
+// single reports whether this kind can occur outside a transaction.
 func (k Kind) single() bool { return k >= Get && k <= PutIfAbsent }
 
 // transactional reports whether an operation of a transaction can be of this kind.

@@ -24,9 +24,9 @@ type Reader struct {
 	header       Header
 	number       int // of the current line, from 1
 	version      int
-	read         int64 // operations
+	read         int64 // number of operations read
 	transactions bounded.List[Transaction]
-	passed       int64 // transactions
+	passed       int64 // number of transactions read
 	ended        bool
 	ids          *idChecker // nil unless the whole history is kept
 	err          error
@@ -42,7 +42,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The format comes first, so that a file of a later version gives the right error.
+	// Check the format and version first, so that a file of a later version gives the right error.
 	var l headerLine
 	wellTyped := json.Unmarshal(data, &l) == nil
 	if wellTyped || l.Format != Format && json.Valid(data) {

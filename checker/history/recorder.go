@@ -18,7 +18,7 @@ type Recorder struct {
 	counts       [Unknown + 1]int
 }
 
-// entry says where an operation or a transaction is.
+// entry is the index of an operation or a transaction in its slice.
 type entry struct {
 	position      int
 	transactional bool
@@ -114,7 +114,7 @@ func (r *Recorder) CompleteTxn(id OpID, outcome Outcome, ops []TxnOp, message st
 	r.count(id, outcome)
 }
 
-// open returns the position of what is about to be completed.
+// open returns the index of the operation or transaction that is about to be completed.
 func (r *Recorder) open(id OpID, transactional bool) int {
 	if id < 1 || int(id) > len(r.entries) || r.entries[id-1].transactional != transactional {
 		what := map[bool]string{true: "transaction", false: "operation"}[transactional]

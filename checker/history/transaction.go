@@ -85,7 +85,7 @@ func (t *Transaction) validate() error {
 	for i := range t.Ops {
 		op := &t.Ops[i]
 		err := op.validate()
-		if err == nil && t.Outcome != OK && op.answered() {
+		if err == nil && t.Outcome != OK && op.hasResult() {
 			err = fmt.Errorf("the outcome is %s, so there must be no result", t.Outcome)
 		}
 		if err != nil {
@@ -95,8 +95,8 @@ func (t *Transaction) validate() error {
 	return nil
 }
 
-// answered reports whether the operation has a result.
-func (op *TxnOp) answered() bool {
+// hasResult reports whether the operation has a result.
+func (op *TxnOp) hasResult() bool {
 	return op.Found || op.FoundUnknown || op.Version != 0 || len(op.Pairs) > 0
 }
 

@@ -92,8 +92,7 @@ func written(t *testing.T, r *history.Recorder) string {
 	return b.String()
 }
 
-// Goal: HIS-6, a transaction that makes no sense is refused with the reason. Method: one line for
-// each rule.
+// Goal: HIS-6, an invalid transaction is rejected with the reason. Method: one line for each rule.
 func TestBadTransactionsAreExplained(t *testing.T) {
 	head := strings.Replace(header, "1", "2", 1)
 	for rest, reason := range map[string]string{

@@ -17,7 +17,7 @@ type txnOpLine struct {
 	Pairs        []pairLine `json:"pairs,omitempty"`
 }
 
-// pairLine is a key with what it has. Bytes are written as in line.
+// pairLine is a key with its value or list. Bytes are encoded as in line.
 type pairLine struct {
 	Key      *string  `json:"key,omitempty"`
 	KeyB64   []byte   `json:"key_b64,omitempty"`
@@ -28,7 +28,7 @@ type pairLine struct {
 	Version  uint64   `json:"version,omitempty"`
 }
 
-// newPairLine is the line of a key; valued if it has a value or a list.
+// newPairLine encodes a pair. valued says whether it has a value or a list.
 func newPairLine(p *Pair, valued bool) pairLine {
 	l := pairLine{Version: p.Version}
 	l.Key, l.KeyB64 = split(p.Key, true)
@@ -53,7 +53,7 @@ func (l *pairLine) pair() (p Pair, valued bool, err error) {
 	if p.Value, valued, err = join("value", l.Value, l.ValueB64); err != nil {
 		return p, false, err
 	}
-	listed := len(l.List) + len(l.ListB64) // both only by mistake
+	listed := len(l.List) + len(l.ListB64) // having both is an error, reported below
 	for _, s := range l.ListB64 {
 		p.List = append(p.List, string(s))
 	}

@@ -86,7 +86,7 @@ func (op *Operation) validateResult() error {
 	return nil
 }
 
-// event is the place of a call or a return.
+// event is the event number of a call or a return.
 type event struct {
 	at int64
 	op OpID
@@ -138,7 +138,7 @@ func checkDistinct(ids []OpID) error {
 	return nil
 }
 
-// validateOnce checks that nothing is used twice.
+// validateOnce checks that no id or event number is used twice.
 func validateOnce(ids []OpID, events []event) error {
 	if err := checkDistinct(ids); err != nil {
 		return fmt.Errorf("history: %w", err)

@@ -56,7 +56,7 @@ type Configurations struct {
 type configurations struct {
 	// history is ascending in index.
 	history []configuration
-	// ever are the ids of all members so far, and the logs that they were added for.
+	// ever maps the id of every past or present member to the log that it was added for.
 	ever map[uint64]uint64
 }
 
@@ -120,7 +120,7 @@ func compare(a, b uint64) int {
 	return 0
 }
 
-// step returns what is wrong with the change from one committed configuration to the next.
+// step returns a violation if the change from one committed configuration to the next is illegal.
 func (g *configurations) step(r Replica, index uint64, from, to Membership) *verdict.Violation {
 	bad := func(aspect, why string) *verdict.Violation {
 		return verdict.Violationf(OracleConfiguration, aspect, "group %d, configuration at index %d: %s: from %v to %v",

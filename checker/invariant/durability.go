@@ -12,8 +12,8 @@ type Config struct {
 	Voters, Outgoing []uint64
 }
 
-// quorum reports whether the nodes for which has is true are a quorum. It asks no more of them than
-// it must, beginning with the one that first selects.
+// quorum reports whether the nodes for which has is true form a quorum. It calls has for as few
+// nodes as possible, starting at position first (modulo the number of voters).
 func (c Config) quorum(first uint64, has func(node uint64) bool) bool {
 	return majority(c.Voters, first, has) && (len(c.Outgoing) == 0 || majority(c.Outgoing, first, has))
 }
@@ -31,7 +31,7 @@ func majority(nodes []uint64, first uint64, has func(node uint64) bool) bool {
 	return false
 }
 
-// describe lists the nodes for which has is true.
+// describe formats for how many of the voters has is true.
 func (c Config) describe(has func(node uint64) bool) string {
 	text := describe(c.Voters, has)
 	if len(c.Outgoing) > 0 {

@@ -26,13 +26,13 @@ type Entry struct {
 	Hash uint64
 }
 
-// Holding is what a log has at an index.
+// Holding is the state of a log at an index.
 type Holding uint8
 
 const (
-	// Absent: nothing.
+	// Absent: the log has no entry there.
 	Absent Holding = iota
-	// Present: an entry, whose term is known.
+	// Present: the log has an entry, whose term is known.
 	Present
 	// Compacted: a snapshot or the applied state covers the index; its term is unknown.
 	Compacted
@@ -48,7 +48,7 @@ type series[T any] struct {
 	known []bool
 }
 
-// at returns the value of an index, which it creates if needed; nil if the index is forgotten.
+// at returns the item at an index, creating it if needed, or nil if the index was forgotten.
 func (s *series[T]) at(index uint64) (item *T, known bool) {
 	if index < s.base {
 		return nil, false

@@ -44,7 +44,7 @@ func (o *Recovery) PromiseTerm(r Replica, term, vote uint64) *verdict.Violation 
 	p := o.of(r)
 	switch {
 	case term < p.term:
-		return nil // an old message on its way out
+		return nil // an old message that was still queued
 	case term > p.term:
 		p.term, p.vote = term, vote
 	case p.vote == 0:
@@ -80,8 +80,8 @@ func (o *Recovery) ObserveTruncate(r Replica, leaderTerm, from, prevTerm uint64)
 			"node %d of group %d dropped entries from %d on in term %d, but had acknowledged up to %d in term %d",
 			r.Node, r.Group, from, leaderTerm, p.index, p.leaderTerm).On(r.Group, r.Node)
 	}
-	// What stays has passed this leader's consistency check, so it counts as acknowledged to this
-	// leader; acknowledgements to earlier leaders that leave late count no more.
+	// The remaining entries have passed this leader's consistency check, so they count as
+	// acknowledged to this leader. Delayed acknowledgements to earlier leaders no longer count.
 	p.leaderTerm, p.index, p.entryTerm = leaderTerm, from-1, prevTerm
 	return nil
 }

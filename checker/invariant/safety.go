@@ -82,11 +82,11 @@ func (o *LeaderAppendOnly) ObserveTruncate(r Replica, from uint64) *verdict.Viol
 // and the term of the entry before it; the rest follows by induction (§5.3).
 type LogMatching struct {
 	groups map[uint64]*series[origin]
-	// more has entries of other terms at an index, which is rare.
+	// more holds further entries at an index that have other terms, which is rare.
 	more map[groupEntry]origin
 }
 
-// origin is the first append of an entry that was seen.
+// origin is the first observed append of an entry.
 type origin struct {
 	term, prevTerm, hash, node uint64
 }

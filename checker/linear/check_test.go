@@ -103,7 +103,7 @@ func TestStaleReadIsAViolation(t *testing.T) {
 func TestWriteThatTakesEffectTwiceIsAViolation(t *testing.T) {
 	violates(t, "no-order-for-get", 7, put(1, 2, "a", 1), put(3, 4, "b", 2), get(5, 6, "b", 2), get(7, 8, "a", 3))
 	violates(t, "no-order-for-get", 8, put(1, 0, "a", 0), get(2, 3, "a", 1), put(4, 5, "b", 2), get(6, 7, "b", 2), get(8, 9, "a", 3))
-	// The same for a write that an erasure had undone.
+	// The same for a write that a delete had undone.
 	violates(t, "no-order-for-get", 5, put(1, 2, "a", 1), erase(3, 4, true, 2), get(5, 6, "a", 3))
 	// And for one that is seen again by its version only.
 	violates(t, "no-order-for-get", 4, put(1, 0, "a", 0), get(2, 3, "a", 1), get(4, 5, "a", 2))
@@ -149,8 +149,9 @@ func TestUnknownChainWithRepeatedValuesIsKept(t *testing.T) {
 	violates(t, "no-order-for-get", 4, put(1, 0, "w", 0), from(2, "x", "y"), from(3, "q", "y"), get(4, 5, "y", 2))
 }
 
-// Goal: LIN-1, a chain of unknown writes ends by the answer that shows it, not earlier. Method:
-// three of them, and a read that was called one event before that answer and comes before them all.
+// Goal: LIN-1, a chain of unknown writes need only end before the response that shows it. Method:
+// three such writes, and a read that was called one event before that response and precedes them
+// all.
 func TestUnknownChainMayTakeEffectAtTheLastMoment(t *testing.T) {
 	from := func(call, ret int64, expect, value string) history.Operation {
 		o := op(history.CASValue, call, ret, value, history.Result{Swapped: true})
@@ -179,8 +180,8 @@ func TestVersionsStrictlyIncrease(t *testing.T) {
 	legal(t, put(1, 2, "a", 0), get(3, 4, "a", 6), put(5, 6, "b", 7))
 }
 
-// Goal: HIS-3, a refused compare-and-set must show the actual state. Method: right, wrong and
-// contradictory answers.
+// Goal: HIS-3, a compare-and-set that did not swap must show the actual state. Method: correct,
+// wrong and contradictory responses.
 func TestRefusedCompareAndSetShowsTheActualState(t *testing.T) {
 	legal(t, put(1, 2, "a", 3), refused(3, 4, 7, "a", 3))
 	legal(t, refused(1, 2, 7, "", 0))
@@ -302,8 +303,9 @@ func TestEmptyHistoryIsVacuous(t *testing.T) {
 	require.Empty(t, paths)
 }
 
-// Goal: what only a search rejects is told with a few operations too. Method: bury an erasure that
-// found what another one had erased among many operations, one after the other, that are in order.
+// Goal: a violation that only a search finds is also explained with a few operations. Method:
+// among many valid sequential operations, bury a delete that found a key which had already been
+// deleted.
 func TestContradictionIsSmall(t *testing.T) {
 	h := &history.History{}
 	add := func(o history.Operation) { h.Operations = append(h.Operations, o) }

@@ -29,7 +29,7 @@ func newChecking(ctx context.Context, o Options) *checking {
 // stopped reports whether a search has noticed the end of the context or the timeout.
 func (c *checking) stopped() bool { return c.limits.Err() != nil }
 
-// undecided says why the searches over a key's operations ended without an answer.
+// undecided explains why the searches over a key's operations ended without a result.
 func (c *checking) undecided(key string, operations int) Undecided {
 	err := c.limits.Err()
 	if err != nil && !errors.Is(err, budget.ErrTimeout) {

@@ -8,41 +8,44 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// classes are the steps of a problem, with what the lazy search must know of them at once.
+// classes holds the steps of a problem, with the facts that the lazy search precomputes about
+// them.
 type classes struct {
 	steps []step
-	// returns and calls are the definite steps in the order of these.
+	// returns and calls list the definite steps, sorted by return and by call.
 	returns, calls []int32
-	// class numbers the definite steps by what they do. closed is the class of a write that is
-	// called after all that see its value, deadline the first return of these and itself.
+	// class numbers the definite steps by their effect. closed is the class that a write has once
+	// all readers of its value have been called, and deadline is the earliest return among the
+	// write and those readers.
 	class, closed []int32
 	deadline      []int64
-	// free are the steps that need not take effect, by what they do; erasers and spares too. Each
-	// list is in the order of calls.
-	free            [][]int32
-	erasers, spares []int32
-	values          []sightings // by id
-	// blank is the id of all values that nothing sees.
+	// free holds the steps that need not take effect, grouped by effect. deleters and spares hold
+	// the steps with those roles. Each list is in call order.
+	free             [][]int32
+	deleters, spares []int32
+	values           []sightings // by id
+	// blank is the id shared by all values that no step sees.
 	blank int32
-	// replaced has the compare-and-sets that replaced a version.
+	// replaced maps a version to the compare-and-set that replaced it.
 	replaced map[uint64]int32
 	// versioned: some step reports or expects a version.
 	versioned bool
 }
 
-// sightings are the steps that see or replace a value.
+// sightings summarizes the steps that write, see or replace a value.
 type sightings struct {
-	// writers counts those that write it, writer is the last of them.
+	// writers counts the steps that write the value, and writer is the last of them.
 	writers, writer int32
-	// last is the last call of those that see it, first their first return.
+	// last is the latest call of a step that sees the value, and first is the earliest return.
 	last, first int64
 	version     uint64
-	// expected: a compare-and-set may replace it. heir is the one that did, if it has one writer.
+	// expected is set if a compare-and-set may replace the value. If the value has a single
+	// writer, heir is the compare-and-set that did replace it.
 	expected bool
 	heir     int32
 }
 
-// effect is all that register.apply looks at, so steps of equal effects do the same.
+// effect holds every field that register.apply reads, so steps with equal effects are equivalent.
 type effect struct {
 	kind                         history.Kind
 	role                         role
@@ -100,8 +103,8 @@ func (z *classes) sight() {
 	}
 }
 
-// inherit finds what replaced which value or version, and the versions of writes that other
-// operations report. Values that nothing sees become one.
+// inherit finds the compare-and-set that replaced each value or version, and gives writes the
+// versions that their readers report. It merges all values that no step sees into blank.
 func (z *classes) inherit() {
 	for i := range z.steps {
 		s := &z.steps[i]
@@ -125,10 +128,10 @@ func (z *classes) inherit() {
 	}
 }
 
-// number sorts the steps into classes. A write of a value that only it writes, and that only reads
-// see, does the same as one that nothing sees, once these are called: they take effect right after
-// it, and leave a value that nothing to come can see. Together they must come before the first of
-// them returns.
+// number sorts the steps into classes. Consider a write of a unique value that only reads see.
+// Once all these reads have been called, the write is equivalent to a write that is never seen:
+// the reads take effect directly after it, and no later step can see the value. The write and its
+// reads must all take effect before the first of them returns.
 func (z *classes) number() {
 	z.class, z.closed, z.deadline = make([]int32, len(z.steps)), make([]int32, len(z.steps)), make([]int64, len(z.steps))
 	numbers := make(map[effect]int32)
@@ -144,8 +147,8 @@ func (z *classes) number() {
 	for i := range z.steps {
 		s, at := &z.steps[i], int32(i)
 		switch s.role {
-		case eraser:
-			z.erasers = append(z.erasers, at)
+		case deleter:
+			z.deleters = append(z.deleters, at)
 		case spare:
 			z.spares = append(z.spares, at)
 		case free:
@@ -169,23 +172,23 @@ func (z *classes) number() {
 	}
 }
 
-// instant is the time before a return.
+// instant is the point in time just before a return.
 type instant struct {
-	// limit is the return, due the step.
+	// limit is the time of the return, and due is the step that returns.
 	limit int64
 	due   int32
-	// reads and changes are the definite steps under way.
+	// reads and changes are the pending definite steps.
 	reads   []int32
 	changes []change // by class and deadline
-	// changing are the slots of the changes. reading are those of the reads, but for reads of
-	// values that only one step writes: these are done if that is.
+	// changing holds the slots of the changes. reading holds the slots of the reads, except for
+	// reads of values with a single writer, which are done whenever that writer is.
 	reading, changing wideSlots
 	reached           map[bucket][]configuration
 }
 
 type change struct{ step, class int32 }
 
-// instant gives the time before a return, nil if there are too many steps under way.
+// instant returns the instant before a return, or nil if too many steps are pending.
 func (z *lazy) instant(at int32) *instant {
 	for int(at) >= len(z.instants) {
 		now := instant{due: z.returns[len(z.instants)]}

@@ -2,7 +2,7 @@ package linear
 
 import "math/bits"
 
-// wideSlots is a set of steps under way. Each has a slot of its own from its call to its return.
+// wideSlots is a set of pending steps. Each step has its own slot from its call to its return.
 type wideSlots [8]uint64
 
 func allSlots() (w wideSlots) {
@@ -16,7 +16,7 @@ func (w *wideSlots) has(i int32) bool { return w[i>>6]>>(i&63)&1 == 1 }
 func (w *wideSlots) add(i int32)      { w[i>>6] |= 1 << (i & 63) }
 func (w *wideSlots) remove(i int32)   { w[i>>6] &^= 1 << (i & 63) }
 
-// first is the lowest member, or none.
+// first returns the lowest member, or none.
 func (w *wideSlots) first() int32 {
 	for i, word := range w {
 		if word != 0 {
@@ -26,23 +26,24 @@ func (w *wideSlots) first() int32 {
 	return none
 }
 
-// configuration is a point of the lazy search.
+// configuration is a state of the lazy search.
 type configuration struct {
 	register
 	// at is the next return, an index of classes.returns.
 	at int32
-	// unused: the value comes from a write of unknown outcome, and nothing has needed it yet.
+	// unused is set if the value comes from a write of unknown outcome that no step has needed
+	// yet.
 	unused bool
-	// done are the definite steps under way that took effect.
+	// done holds the pending definite steps that have taken effect.
 	done wideSlots
 	// used counts the free steps that took effect, by kind.
 	used []uint32
 }
 
-// configurationSize is roughly the memory of one in bytes.
+// configurationSize is the approximate size of a configuration in bytes.
 const configurationSize = 192
 
-// bucket is what configurations have in common if one may dominate the other.
+// bucket holds the fields that two configurations must share for one to dominate the other.
 type bucket struct {
 	value, shown int32
 	// changes is a hash of how many steps of each class are done.
@@ -51,9 +52,10 @@ type bucket struct {
 	unused  bool
 }
 
-// add notes a configuration at its instant, unless one that was there dominates it. That one was
-// followed, or is on the way to this one. Then too nothing is lost: if an order leads on from here,
-// one that is not longer leads on from there, so the shortest one does not come through here.
+// add records a configuration at its instant, and returns false instead if a recorded
+// configuration dominates it. The dominating configuration has either been explored, or is an
+// ancestor of c. Even in the second case no order is lost: if an order continues from c, one that
+// is no longer continues from the ancestor, so the shortest order does not pass through c.
 func (z *lazy) add(c *configuration) bool {
 	now := &z.instants[c.at]
 	b := bucket{value: c.value, shown: c.shown, owes: c.owes, unused: c.unused}
@@ -83,19 +85,20 @@ func (z *lazy) add(c *configuration) bool {
 	return true
 }
 
-// dominates reports whether all that can follow b can follow a, too, both in one bucket and at one
-// instant. Take an order that leads on from b. It leads on from a if
+// dominates reports whether every order that continues from b has a counterpart that continues
+// from a. Both must be in the same bucket and at the same instant. An order that continues from b
+// is turned into one that continues from a as follows:
 //
-//   - the reads in it that a has done are left out, as they change nothing; a needs no other read;
-//   - each definite change is replaced by one of its class that a has still to do, the n-th to
-//     return by the n-th. It may return no earlier than the one that it replaces, and was called
-//     already, so it can stand there;
-//   - each step of unknown outcome is replaced by the next one of its kind. It was called no later,
-//     as a has used no more of them;
-//   - the version is one that a may have: a knows less of it, or the same.
+//   - Reads that a has already done are left out, as they change nothing. a needs no other read.
+//   - Each definite change is replaced by a change of the same class that a has not done yet, the
+//     n-th to return by the n-th. The replacement must return no earlier than the change that it
+//     replaces, and has already been called, so it can take that position.
+//   - Each step of unknown outcome is replaced by the next one of its kind. That step was called no
+//     later, since a has used no more of them than b.
+//   - Every version that is possible in b must be possible in a.
 func (z *lazy) dominates(a, b *configuration, now *instant) bool {
 	z.budget--
-	if a.erased > b.erased || a.spared > b.spared || a.floor > b.floor || a.exact && (!b.exact || a.floor != b.floor) {
+	if a.deleted > b.deleted || a.spared > b.spared || a.floor > b.floor || a.exact && (!b.exact || a.floor != b.floor) {
 		return false
 	}
 	same := true

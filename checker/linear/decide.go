@@ -9,13 +9,13 @@ import (
 	"github.com/holdfastdb/holdfast/checker/zone"
 )
 
-// zoneMemory is roughly the memory of checker/zone in bytes per operation.
+// zoneMemory is the approximate memory use of checker/zone in bytes per operation.
 const zoneMemory = 512
 
-// decide decides a key's history up to an event: by its zones, else, where values repeat, by the
-// states that the register can be in, else by a search. If last is not nil, the history stops being
-// linearizable with its return (LIN-5).
-func (c *checking) decide(ops []*history.Operation, horizon int64) (result answer, last *history.Operation) {
+// decide decides a key's history up to the horizon. It tries the zones, then the sweep if values
+// repeat, and finally a search. If last is not nil, the history stops being linearizable when last
+// returns (LIN-5).
+func (c *checking) decide(ops []*history.Operation, horizon int64) (result decision, last *history.Operation) {
 	if j := c.byZones(ops, horizon, zone.Decide); j.Answer != zone.Undecided {
 		if j.Answer == zone.Accept {
 			return legal, nil
@@ -45,8 +45,9 @@ func valuesRepeat(ops []*history.Operation) bool {
 	return repeat
 }
 
-// bySearch searches for an order of the steps: with porcupine only if too many of them overlap.
-func (c *checking) bySearch(ops []*history.Operation, horizon int64) answer {
+// bySearch searches for an order of the steps. It uses porcupine only if too many steps overlap
+// for the lazy search.
+func (c *checking) bySearch(ops []*history.Operation, horizon int64) decision {
 	p := prepare(ops, horizon, c.limits)
 	if p == nil {
 		return undecided
@@ -59,8 +60,8 @@ func (c *checking) bySearch(ops []*history.Operation, horizon int64) answer {
 	return c.search(p)
 }
 
-// byZones asks checker/zone, within the bounds of the search: zone.Decide, or zone.Check for a
-// small set.
+// byZones runs checker/zone if the history fits within the bounds of the search. ask is
+// zone.Decide, or zone.Check if the caller needs a small set of contradicting operations.
 func (c *checking) byZones(ops []*history.Operation, horizon int64, ask func([]*history.Operation, int64, *budget.Budget) zone.Result) zone.Result {
 	n := int64(len(ops))
 	if c.PorcupineOnly || n > c.MaxSteps || n > c.MaxMemory/zoneMemory {
@@ -69,8 +70,8 @@ func (c *checking) byZones(ops []*history.Operation, horizon int64, ask func([]*
 	return ask(ops, horizon, c.limits)
 }
 
-// contradiction explains why the operations up to one have no linear order. It returns the few
-// operations that suffice, in the order of their calls, or none if a few do not suffice.
+// contradiction explains why the operations up to last have no linear order. It also returns a few
+// operations that have no order by themselves, in call order, or nil if it finds no such subset.
 func (c *checking) contradiction(h *history.History, ops []*history.Operation, last *history.Operation) (why string, few []*history.Operation) {
 	j := c.byZones(ops, last.Return, zone.Check)
 	if j.Answer != zone.Reject || c.stopped() {
@@ -84,7 +85,8 @@ func (c *checking) contradiction(h *history.History, ops []*history.Operation, l
 	few = append([]*history.Operation{last}, few...)
 	why = ": " + j.Reason + among(h, few)
 	few = withWrites(ops, few)
-	// The few may be legal by themselves, since the others also show what did not happen.
+	// The subset may be linearizable by itself, since the other operations also show what did not
+	// happen.
 	if c.bySearch(few, last.Return) == illegal {
 		return why, few
 	}

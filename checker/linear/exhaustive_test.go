@@ -34,14 +34,14 @@ func exhaustive(ops []history.Operation) bool {
 }
 
 func exhaust(ops []history.Operation, done uint, w world, top uint64) bool {
-	end, answered := history.Never, false
+	end, responded := history.Never, false
 	for i, op := range ops {
 		if done>>i&1 == 0 {
 			end = min(end, op.Return)
-			answered = answered || op.Outcome == history.OK
+			responded = responded || op.Outcome == history.OK
 		}
 	}
-	if !answered {
+	if !responded {
 		return true
 	}
 	for i, op := range ops {
@@ -57,7 +57,7 @@ func exhaust(ops []history.Operation, done uint, w world, top uint64) bool {
 	return false
 }
 
-// outcomes lists the worlds after an operation that agree with its answer.
+// outcomes lists the worlds after an operation that agree with its response.
 func outcomes(op history.Operation, w world, top uint64) []world {
 	open, r := op.Outcome == history.Unknown, op.Result
 	shown := r.Found == w.exists && (!r.Found || r.Value == w.value && (r.Version == 0 || r.Version == w.version))
@@ -103,7 +103,7 @@ func keepIf(ok bool, w world) []world {
 	return nil
 }
 
-// scramble changes a few answers at random, keeping each operation well formed.
+// scramble changes a few responses at random, keeping each operation well formed.
 func scramble(rng *rand.Rand, h *history.History) {
 	for range 2 + rng.IntN(6) {
 		op := &h.Operations[rng.IntN(len(h.Operations))]

@@ -117,12 +117,12 @@ func related(op *history.Operation, ops []*history.Operation) []*history.Operati
 	return list
 }
 
-// checkOrigins finds values that cannot have been there. The search would find these too, but
-// explain them worse.
+// checkOrigins finds reads of values that no write can explain. The search would find them too,
+// but would give a less helpful explanation.
 func checkOrigins(h *history.History, key string, ops []*history.Operation) (Finding, bool) {
 	type origin struct {
 		live  bool  // some writer did not fail
-		first int64 // the earliest call of those
+		first int64 // the earliest call of such a writer
 	}
 	origins := make(map[string]origin)
 	for _, op := range ops {
@@ -156,14 +156,14 @@ func checkOrigins(h *history.History, key string, ops []*history.Operation) (Fin
 	return Finding{}, false
 }
 
-// refused: a conditional write whose condition failed.
+// refused reports whether op is a conditional write whose condition failed.
 func refused(op *history.Operation) bool {
 	return op.Outcome == history.OK && op.Kind.Conditional() && !op.Result.Swapped
 }
 
-// shortest finds the shortest prefix of a key's history that is not linearizable, by bisection over
-// the returns, and gives the operation that ends it. If the check is stopped first, it returns the
-// end of the shortest such prefix that it knows, and false.
+// shortest finds the shortest prefix of a key's history that is not linearizable, by bisection
+// over the returns, and returns the operation that ends it. If the check is stopped first, it
+// returns the end of the shortest such prefix that it knows, and false.
 func (c *checking) shortest(ops []*history.Operation) (last *history.Operation, finished bool) {
 	var ends []*history.Operation
 	for _, op := range ops {

@@ -9,65 +9,64 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// Where many outcomes on one key are unknown and many operations overlap, neither the zones nor
-// porcupine may come to an end. The lazy search tries the same steps as porcupine, but goes through
-// the returns in their order, and lets a step take effect only on the way to the one that returns
-// (just-in-time linearization, see sweep.go). Every linear order can be cut into such ways: the
-// part up to the step that returns first, then up to the one that returns next, and so on. So
-// nothing is lost, and all that matters of the past is which of the steps under way are done, and
-// the state of the register.
+// lazy is the state of the lazy search. If many outcomes on one key are unknown and many
+// operations overlap, neither the zones nor porcupine may finish. The lazy search tries the same
+// steps as porcupine, but processes the returns in order, and lets a step take effect only on the
+// way to the step that returns next (just-in-time linearization, see sweep.go). Every linear order
+// can be split into such segments: up to the step that returns first, then up to the step that
+// returns next, and so on. So no order is lost, and the past matters only through the state of the
+// register and the set of pending steps that have taken effect.
 //
-// What follows keeps the search small. Each rule says why it loses no order. "Now" is before the
-// next return; a step can take effect now if it was called before that.
+// The following rules keep the search small, and each explains why it loses no order. "Now" is the
+// instant before the next return. A step can take effect now if it was called before that return.
 //
-//   - Reads first. A read that agrees with the register takes effect now: in an order in which it
-//     comes later it can be moved to here, as it changes nothing (settle).
-//   - Dead ends. If only one step writes a value, all that see it come between this step and the
-//     next change. So there is no next change before all of them are called, and if a
+//   - Reads first. A read that agrees with the register takes effect now. It changes nothing, so an
+//     order in which it comes later remains valid if the read is moved here (settle).
+//   - Dead ends. If a value has a single writer, all its readers come between that writer and the
+//     next change. So no change can follow until all the readers have been called, and if a
 //     compare-and-set replaced the value, it is the next change (settle, heir).
-//   - Equal steps. Of definite steps that do the same the one that returns first comes first: in an
-//     order in which it comes later the two can be exchanged, as both are called and the other may
-//     wait longer. Of those of unknown outcome, which may wait forever, the one that was called
-//     first comes first (classes.go, expand).
-//   - Useless writes. A write of unknown outcome takes effect only right before a step that sees it
-//     or needs it. If the next change is none, the order without this write is one too: that change
-//     gives the same state, and the versions have only more room (try).
-//   - Dominance. Of two configurations of which one can do whatever the other can, only the first
-//     is followed (configuration.go).
+//   - Equivalent steps. Among equivalent definite steps, the one that returns first goes first. If
+//     it comes later in an order, the two steps can be swapped, since both have been called and the
+//     other can wait longer. Among equivalent steps of unknown outcome, which can wait forever, the
+//     one that was called first goes first (classes.go, expand).
+//   - Useless writes. A write of unknown outcome takes effect only directly before a step that sees
+//     or needs it. If the next change does neither, the order remains valid without the write: that
+//     change produces the same state, and the versions are only less constrained (try).
+//   - Dominance. If one configuration can do everything that another can, only the first is
+//     explored (configuration.go).
 //
 // A compare-and-set of unknown outcome whose condition does not hold has no effect, so it is not
 // tried there, but remains for later.
 //
-// If the responses report their places in the log, these are tried first. Nothing is concluded from
-// them.
+// If the responses report log positions, that order is tried first. The positions are only hints.
 type lazy struct {
 	classes
 	instants []instant
-	// called is how many of the calls are in the instants.
+	// called is the number of calls that the instants cover so far.
 	called int
 	vacant wideSlots
 	slot   []int32 // by step
-	// steps and memory are what is left of the bounds.
+	// budget and memory are the steps and bytes that the search may still use.
 	budget, memory int64
-	// endless: there are enough of each step that need not take effect. That allows too much, so it
-	// can only refute.
+	// endless assumes an unlimited supply of each step that need not take effect. That allows too
+	// many orders, so such a search can only refute.
 	endless bool
 }
 
-// lazily decides the problem. It gives up when a bound is hit, or, with full, if too many steps are
-// under way at once.
-func (c *checking) lazily(p *problem) (result answer, full bool) {
+// lazily decides the problem with the lazy search. It gives up when it hits a bound, or when too
+// many steps are pending at once, in which case full is true.
+func (c *checking) lazily(p *problem) (result decision, full bool) {
 	o := c.Options
 	all := p.classify()
 	for _, way := range []struct {
 		budget  int64
 		endless bool
 	}{
-		{budget: min(o.MaxSteps, 1<<18)},    // finds an order, mostly, if there is one
-		{budget: o.MaxSteps, endless: true}, // refutes, mostly, if there is none
+		{budget: min(o.MaxSteps, 1<<18)},    // usually finds an order if there is one
+		{budget: o.MaxSteps, endless: true}, // usually refutes if there is none
 		{budget: o.MaxSteps},
 	} {
-		if way.endless && len(all.free)+len(all.erasers)+len(all.spares) == 0 {
+		if way.endless && len(all.free)+len(all.deleters)+len(all.spares) == 0 {
 			continue
 		}
 		z := &lazy{classes: all, vacant: allSlots(), budget: way.budget, memory: o.MaxMemory, endless: way.endless}
@@ -88,7 +87,7 @@ func (c *checking) lazily(p *problem) (result answer, full bool) {
 	return undecided, false
 }
 
-func (z *lazy) run(limits *budget.Budget) (result answer, full bool) {
+func (z *lazy) run(limits *budget.Budget) (result decision, full bool) {
 	stack := []configuration{{register: register{remaining: plenty}}}
 	for charged := z.budget; len(stack) > 0; {
 		c := stack[len(stack)-1]
@@ -111,12 +110,12 @@ func (z *lazy) run(limits *budget.Budget) (result answer, full bool) {
 	return illegal, false
 }
 
-// plenty keeps the register from ending the search by itself.
+// plenty is a value for register.remaining that never counts down to 0.
 const plenty = math.MaxInt32
 
-// settle lets all reads take effect that agree with the register, and continues to the next return
-// of a step that is not done. It is not alive at a dead end, and not ok if too many steps are under
-// way.
+// settle applies all reads that agree with the register, and advances to the next return of a step
+// that has not taken effect. alive is false at a dead end, and ok is false if too many steps are
+// pending.
 func (z *lazy) settle(c *configuration) (alive, ok bool) {
 	for again := true; again; {
 		if int(c.at) == len(z.returns) {
@@ -137,8 +136,8 @@ func (z *lazy) settle(c *configuration) (alive, ok bool) {
 				continue
 			}
 			z.budget--
-			// A read that reports the version of a value that others write too may mean another
-			// one.
+			// If several steps write the value, a read that reports a version may have seen
+			// another of these writes.
 			after, agrees := c.apply(&z.steps[i])
 			if agrees && (after.exact == c.exact || z.values[c.value].writers == 1) {
 				after.remaining = plenty
@@ -150,8 +149,8 @@ func (z *lazy) settle(c *configuration) (alive, ok bool) {
 	return z.outlook(c), true
 }
 
-// outlook reports whether the value can still have been replaced, once all that agrees is done. A
-// value that nothing to come can see is as good as any other.
+// outlook reports whether the current value may be replaced, now that all matching reads have
+// taken effect. If no later step can see the value, outlook replaces it with blank.
 func (z *lazy) outlook(c *configuration) bool {
 	if c.value == 0 || c.value == z.blank {
 		return true
@@ -162,7 +161,7 @@ func (z *lazy) outlook(c *configuration) bool {
 	}
 	for _, i := range now.reads {
 		if z.steps[i].seen == c.value && !c.done.has(z.slot[i]) {
-			return v.writers > 1 // else it reports another version
+			return v.writers > 1 // with a single writer, the read reports a wrong version
 		}
 	}
 	if !v.expected && v.last < now.limit {
@@ -171,7 +170,7 @@ func (z *lazy) outlook(c *configuration) bool {
 	return true
 }
 
-// expand puts what can come next on the stack; what is to be tried first comes last.
+// expand pushes the successors of c onto the stack, with the most promising on top.
 func (z *lazy) expand(stack []configuration, c *configuration) []configuration {
 	now := &z.instants[c.at]
 	if heir := z.heir(c); heir != none {
@@ -183,7 +182,7 @@ func (z *lazy) expand(stack []configuration, c *configuration) []configuration {
 	for _, unplaced := range []struct {
 		list []int32
 		used int32
-	}{{z.spares, c.spared}, {z.erasers, c.erased}} {
+	}{{z.spares, c.spared}, {z.deleters, c.deleted}} {
 		if next := unplaced.used; int(next) < len(unplaced.list) && z.steps[unplaced.list[next]].call < now.limit {
 			stack = z.try(stack, c, unplaced.list[next])
 		}
@@ -227,8 +226,8 @@ func (z *lazy) heir(c *configuration) int32 {
 	return z.values[c.value].heir
 }
 
-// candidates are the definite changes that may come next, the first one of each class; the most
-// promising last.
+// candidates returns the definite changes that may come next, only the first of each class. The
+// most promising change is last.
 func (z *lazy) candidates(c *configuration, now *instant) []int32 {
 	var list []int32
 	class := none
@@ -241,7 +240,7 @@ func (z *lazy) candidates(c *configuration, now *instant) []int32 {
 			list = append(list, change.step)
 		}
 	}
-	promise := func(i int32) uint64 {
+	priority := func(i int32) uint64 {
 		s := &z.steps[i]
 		switch {
 		case s.version != 0:
@@ -254,7 +253,7 @@ func (z *lazy) candidates(c *configuration, now *instant) []int32 {
 		return math.MaxUint64
 	}
 	slices.SortFunc(list, func(a, b int32) int {
-		return cmp.Or(cmp.Compare(promise(b), promise(a)), cmp.Compare(z.steps[b].ret, z.steps[a].ret), cmp.Compare(b, a))
+		return cmp.Or(cmp.Compare(priority(b), priority(a)), cmp.Compare(z.steps[b].ret, z.steps[a].ret), cmp.Compare(b, a))
 	})
 	return list
 }
@@ -271,10 +270,10 @@ func (z *lazy) try(stack []configuration, c *configuration, i int32) []configura
 	next.register, next.unused = after, s.role == free
 	next.remaining = plenty
 	if !z.versioned {
-		next.floor = 0 // no answer can disagree
+		next.floor = 0 // no response can disagree
 	}
 	if z.endless {
-		next.erased, next.spared = 0, 0
+		next.deleted, next.spared = 0, 0
 	}
 	if s.role == definite {
 		next.done.add(z.slot[i])
@@ -282,7 +281,8 @@ func (z *lazy) try(stack []configuration, c *configuration, i int32) []configura
 	return append(stack, next)
 }
 
-// needsValue reports whether a step that can take effect might not have without the last write.
+// needsValue reports whether the step, which can take effect, may depend on the last write to do
+// so.
 func (s *step) needsValue() bool {
 	switch s.op.Kind {
 	case history.Put, history.PutIfAbsent:

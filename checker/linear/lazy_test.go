@@ -22,8 +22,8 @@ type guess struct {
 	value         string
 	exists, exact bool
 	floor         uint64
-	// answers is how many operations with an answer are to come.
-	answers int
+	// responses is the number of operations with a response that are still to come.
+	responses int
 }
 
 // is reports whether the version can be this one, and what is then known.
@@ -35,15 +35,15 @@ func (g guess) is(version uint64) (guess, bool) {
 	return g, true
 }
 
-// after is the state that an operation leads to, if its answer agrees. One of unknown outcome that
-// took no effect comes after all answers.
+// after returns the state that an operation leads to, if its response agrees. An operation of
+// unknown outcome that took no effect comes after all responses.
 func (g guess) after(op *history.Operation) (guess, bool) {
-	if g.answers == 0 {
+	if g.responses == 0 {
 		return g, true
 	}
 	open, r := op.Outcome == history.Unknown, op.Result
 	if !open {
-		g.answers--
+		g.responses--
 	}
 	before, holds := g, true
 	switch op.Kind {
@@ -69,7 +69,7 @@ func (g guess) after(op *history.Operation) (guess, bool) {
 	if !holds {
 		return g, open
 	}
-	next := guess{value: op.Value, exists: op.Kind != history.Erase, floor: before.floor + 1, answers: g.answers}
+	next := guess{value: op.Value, exists: op.Kind != history.Erase, floor: before.floor + 1, responses: g.responses}
 	if open || r.Version == 0 {
 		return next, true
 	}
@@ -86,22 +86,21 @@ func (g guess) shows(r *history.Result) (guess, bool) {
 	return g.is(r.Version)
 }
 
-// plain asks porcupine alone: nothing is inferred, and nothing is left out but reads without an
-// answer.
+// plain asks porcupine alone: nothing is inferred, and only reads without a response are left out.
 func plain(ops []history.Operation) bool {
 	var list []porcupine.Operation
-	answers := 0
+	responses := 0
 	for i := range ops {
 		op := &ops[i]
 		if op.Outcome == history.OK {
-			answers++
+			responses++
 		}
 		if op.Outcome != history.Failed && (op.Outcome != history.Unknown || op.Kind != history.Get) {
 			list = append(list, porcupine.Operation{ClientId: i, Input: op, Call: op.Call, Return: op.Return})
 		}
 	}
 	return porcupine.CheckOperations(porcupine.Model{
-		Init: func() any { return guess{answers: answers} },
+		Init: func() any { return guess{responses: responses} },
 		Step: func(state, input, _ any) (bool, any) {
 			after, ok := state.(guess).after(input.(*history.Operation))
 			return ok, after
@@ -109,9 +108,9 @@ func plain(ops []history.Operation) bool {
 	}, list)
 }
 
-// Goal: the reductions of the lazy search lose no order and invent none. Method: histories of up to
-// 11 operations, many of unknown outcome, with unique and with repeated values, most of them with
-// changed answers, against porcupine without any reduction.
+// Goal: the reductions of the lazy search lose no order and invent none. Method: compare with
+// porcupine, without any reduction, on histories of up to 11 operations. Many outcomes are
+// unknown, values are unique or repeated, and most histories have changed responses.
 func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
 	var legal, illegal, unknown, operations int
 	for seed := range uint64(10_000) {
@@ -149,7 +148,7 @@ func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
 }
 
 // Goal: the same for long histories. Method: hundreds of operations, valid and with changed
-// answers, against checker/zone, which shares no code with the search.
+// responses, against checker/zone, which shares no code with the search.
 func TestLazySearchAgreesWithZones(t *testing.T) {
 	var legal, illegal int
 	for seed := range uint64(600) {
@@ -179,9 +178,9 @@ func TestLazySearchAgreesWithZones(t *testing.T) {
 }
 
 // Goal: the history of a simulated run that neither the zones nor porcupine decide is decided in a
-// few steps, and so is one like it that is wrong. Method: it is linearizable as it is, without the
-// places in the log, and if the key is then found absent after a write as often as there are
-// erasures of unknown outcome; once more, and the last of these reads is the finding.
+// few steps, and so is a wrong variant of it. Method: the history is linearizable as it is,
+// without its log positions, and if the key is then found absent after a write once for each
+// delete of unknown outcome. With one such read more, the last of these reads is the finding.
 func TestRecordedHistoryIsDecided(t *testing.T) {
 	quick := linear.Options{MaxSteps: 200_000}
 	accepted := func(h *history.History) {
@@ -194,24 +193,24 @@ func TestRecordedHistoryIsDecided(t *testing.T) {
 	}
 	h := recorded(t)
 	accepted(h)
-	erasures := 0
+	deletions := 0
 	for i := range h.Operations {
 		op := &h.Operations[i]
 		op.Result.Partition, op.Result.Index = 0, 0
 		if op.Kind == history.Erase && op.Outcome == history.Unknown {
-			erasures++
+			deletions++
 		}
 	}
 	accepted(h)
 	last := history.OpID(1000)
-	for range erasures + 1 {
+	for range deletions + 1 {
 		at := next(h)
 		write, read := put(at, at+1, fmt.Sprint("end", at), uint64(1000+at)), absent(at+2, at+3)
 		write.Key, read.Key = "k1", "k1"
 		write.ID, read.ID = last+1, last+2
 		last += 2
 		h.Operations = append(h.Operations, write, read)
-		if last < 1000+2*history.OpID(erasures+1) {
+		if last < 1000+2*history.OpID(deletions+1) {
 			accepted(h)
 		}
 	}
@@ -225,7 +224,7 @@ func TestRecordedHistoryIsDecided(t *testing.T) {
 }
 
 // Goal: with 10 to 40 percent of unknown outcomes a key is decided in few steps. Method: 400
-// operations of up to 100 clients, all versions told, valid and with changed answers.
+// operations of up to 100 clients, with all versions reported, valid and with changed responses.
 func TestManyUnknownOutcomesTakeFewSteps(t *testing.T) {
 	rejected := 0
 	for seed := range uint64(60) {

@@ -51,7 +51,7 @@ func (f *Finding) draw(ctx context.Context, path string) error {
 	return porcupine.VisualizePath(model, info, path)
 }
 
-// fileName makes a short name of a key that every file system takes.
+// fileName turns a key into a short name that is valid on every file system.
 func fileName(key string) string {
 	const most = 40
 	safe := func(c rune) rune {

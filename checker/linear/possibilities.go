@@ -2,12 +2,12 @@ package linear
 
 import "math/bits"
 
-// move is the effect of an operation, without versions: need is the value before, set the one
-// after.
+// move is the effect of an operation, ignoring versions: need is the value that it requires, and
+// set is the value that it leaves.
 type move struct{ need, set int32 }
 
 const (
-	anything   int32 = -1 // as need: whatever is there
+	anything   int32 = -1 // as need: any value, or absence
 	something  int32 = -2 // as need: any value, but not absence
 	impossible int32 = -3 // as need
 	unchanged  int32 = -1 // as set
@@ -23,7 +23,7 @@ func (m move) from(state int32) (after int32, ok bool) {
 	return m.set, true
 }
 
-// slots is a set of operations under way.
+// slots is a set of pending operations.
 type slots [2]uint64
 
 const maxSlots = 128
@@ -34,7 +34,7 @@ func (s slots) without(i int) slots { s[i>>6] &^= 1 << (i & 63); return s }
 func (s slots) union(t slots) slots { return slots{s[0] | t[0], s[1] | t[1]} }
 func (s slots) minus(t slots) slots { return slots{s[0] &^ t[0], s[1] &^ t[1]} }
 
-// first is the lowest member, or maxSlots.
+// first returns the lowest member, or maxSlots.
 func (s slots) first() int {
 	if s[0] != 0 {
 		return bits.TrailingZeros64(s[0])
@@ -45,18 +45,19 @@ func (s slots) first() int {
 // point is a possible state of the register and of the pending operations.
 type point struct {
 	state int32
-	// done took effect; optional may have, or may still.
+	// The operations in done have taken effect. Those in optional may have taken effect unseen, or
+	// may still do so.
 	done, optional slots
 }
 
-// possibility is a point with the operations of unknown outcome that were used on the way, counted
-// by what they do.
+// possibility is a point, together with the number of operations of unknown outcome, by kind of
+// move, that were used to reach it.
 type possibility struct {
 	point
 	used []uint32
 }
 
-// possibilities is a set of them, in the order in which they were found (LIN-4).
+// possibilities is a set of possibilities, in the order in which they were found (LIN-4).
 type possibilities struct {
 	list []possibility
 	at   map[point][]int32
@@ -101,7 +102,7 @@ func (p *possibilities) add(x possibility) bool {
 	return true
 }
 
-// covers: used needs no operation more than other.
+// covers reports whether used needs no more operations of any kind than other does.
 func covers(used, other []uint32) bool {
 	for i, n := range used {
 		if n > 0 && (i >= len(other) || n > other[i]) {

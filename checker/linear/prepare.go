@@ -34,25 +34,25 @@ type problem struct {
 	definite int32
 }
 
-// sighting is what the answers show of a value.
+// sighting is what the responses reveal about a value.
 type sighting struct {
 	writers int
-	// seen: an answer shows that the value was there, first returning at ret.
+	// seen is set if a response shows the value. ret is the earliest return of such a response.
 	seen bool
 	ret  int64
-	// version is the version in an answer, 0 if there is none.
+	// version is the version that a response reports for the value, or 0.
 	version uint64
-	// wanted: a compare-and-set expected it that may have taken effect visibly, though this is not
-	// certain.
+	// wanted is set if the value is expected by a compare-and-set that may have taken effect and
+	// been seen.
 	wanted bool
 }
 
 // visible reports whether a write of the value may have been seen.
 func (a *sighting) visible() bool { return a != nil && (a.seen || a.wanted) }
 
-// prepare builds the problem for the operations of one key, in the order of calls, up to an event:
-// later calls are left out, later returns are taken as unknown outcomes. A prefix of a linearizable
-// history is linearizable. It returns nil if the limits are exhausted.
+// prepare builds the problem for the operations of one key, which are in call order, up to the
+// horizon: later calls are left out, and later returns are treated as unknown outcomes. A prefix
+// of a linearizable history is linearizable. prepare returns nil if the limits are exhausted.
 func prepare(ops []*history.Operation, horizon int64, limits *budget.Budget) *problem {
 	if !limits.Spend(int64(len(ops))) {
 		return nil
@@ -74,15 +74,15 @@ func prepare(ops []*history.Operation, horizon int64, limits *budget.Budget) *pr
 			last = max(last, s.ret)
 		}
 	}
-	var erasers, spares int32
+	var deleters, spares int32
 	for _, s := range all {
 		if s.role == free {
 			s.ret = last + 1
 			switch {
 			case s.op.Kind == history.Erase:
-				s.role, s.ordinal, erasers = eraser, erasers, erasers+1
+				s.role, s.ordinal, deleters = deleter, deleters, deleters+1
 			case sightings[s.value].visible() || depends.blind > s.call:
-			case depends.erasure > s.call && (s.op.Kind == history.Put || s.op.Kind == history.PutIfAbsent):
+			case depends.deletion > s.call && (s.op.Kind == history.Put || s.op.Kind == history.PutIfAbsent):
 				s.role, s.ordinal, spares = spare, spares, spares+1
 			default:
 				continue // nothing can depend on it
@@ -99,22 +99,22 @@ func prepare(ops []*history.Operation, horizon int64, limits *budget.Budget) *pr
 
 // rank counts for each definite step how many others report lower versions.
 func (p *problem) rank() {
-	var told []uint64
+	var reported []uint64
 	for i := range p.steps {
 		if s := &p.steps[i]; s.role == definite && s.version != 0 {
-			told = append(told, s.version)
+			reported = append(reported, s.version)
 		}
 	}
-	slices.Sort(told)
+	slices.Sort(reported)
 	for i := range p.steps {
-		below, _ := slices.BinarySearch(told, p.steps[i].version)
+		below, _ := slices.BinarySearch(reported, p.steps[i].version)
 		p.steps[i].below = int32(below)
 	}
 }
 
-// infer makes the open writes definite whose unique value was seen: they took effect before the
-// first answer that shows it. What such a compare-and-set expected was seen too, so this continues
-// until nothing is new.
+// infer makes an open write definite if its unique value was seen: it took effect before the first
+// response that shows the value. If the write is a compare-and-set, its expected value counts as
+// seen too, so infer repeats until nothing changes.
 func infer(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
 	for again := true; again && limits.Spend(int64(len(all))); {
 		again = false
@@ -124,8 +124,9 @@ func infer(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
 			if s.role != free || about == nil || !about.seen || about.writers != 1 {
 				continue
 			}
-			// Between the return and the event before it; if that return is itself inferred, at the
-			// same place: a chain of them must not reach that event.
+			// Place the inferred return between the response's return and the preceding event. If
+			// that return is itself inferred, use the same position, so that a chain of inferences
+			// never reaches the preceding event.
 			ret := (about.ret - 1) | 1
 			if ret <= s.call {
 				continue
@@ -139,8 +140,8 @@ func infer(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
 	}
 }
 
-// want marks what the open compare-and-sets that may have shown depended on. Such are left only
-// where values are not unique.
+// want marks the values expected by open compare-and-sets whose effect may have been seen. Such
+// compare-and-sets remain open only if values are not unique.
 func want(all []step, sightings map[int32]*sighting, limits *budget.Budget) {
 	for again := true; again && limits.Spend(int64(len(all))); {
 		again = false
@@ -182,7 +183,7 @@ func (p *problem) admit(ops []*history.Operation, horizon int64) []step {
 	return all
 }
 
-// sight collects what the answers show of each value.
+// sight collects what the responses reveal about each value.
 func sight(all []step) map[int32]*sighting {
 	sightings := make(map[int32]*sighting)
 	about := func(id int32) *sighting {
@@ -221,9 +222,10 @@ func (a *sighting) note(ret int64, version uint64) {
 // dependents knows the last returns of operations that may have depended on a write without showing
 // its value.
 type dependents struct {
-	// erasure is the last return of a delete that found something.
-	erasure int64
-	// blind is the last return of a compare-and-set by a version that no answer explains.
+	// deletion is the last return of a delete that found the key.
+	deletion int64
+	// blind is the last return of a compare-and-set that expects a version which no response
+	// explains.
 	blind int64
 }
 
@@ -242,7 +244,7 @@ func newDependents(all []step, sightings map[int32]*sighting) dependents {
 		}
 		switch {
 		case s.op.Kind == history.Erase && s.op.Result.Found:
-			d.erasure = max(d.erasure, s.ret)
+			d.deletion = max(d.deletion, s.ret)
 		case s.op.Kind == history.CASVersion && (s.open || s.op.Result.Swapped) && !known[s.op.ExpectVersion]:
 			d.blind = max(d.blind, s.ret)
 		}

@@ -55,9 +55,9 @@ func TestOverwrittenValueReadLaterIsRejected(t *testing.T) {
 	})
 }
 
-// Goal: every answer of a sequential history matters. Method: one client, nothing lost; change one
-// answer or drop one write whose value was read: always illegal.
-func TestChangedAnswersOfASequentialHistoryAreRejected(t *testing.T) {
+// Goal: every response of a sequential history matters. Method: with one client and nothing lost,
+// changing one response or dropping one write whose value was read must always be illegal.
+func TestChangedResponsesOfASequentialHistoryAreRejected(t *testing.T) {
 	var changed int
 	rapid.Check(t, func(t *rapid.T) {
 		h := simulate(rapid.Uint64().Draw(t, "seed"), 40, 1, 0, 0)
@@ -81,7 +81,7 @@ func TestChangedAnswersOfASequentialHistoryAreRejected(t *testing.T) {
 		case 2:
 			op.Result.Found, op.Result.Value, op.Result.Version = false, "", 0
 			if op.Kind == history.PutIfAbsent {
-				op.Result.Swapped = true // a lie: it was refused
+				op.Result.Swapped = true // a lie: its condition failed
 			}
 		case 3:
 			for i := range h.Operations {

@@ -8,13 +8,13 @@ type register struct {
 	floor uint64
 	// value is the id of the value, 0 if the key is absent.
 	value int32
-	// remaining is the number of definite steps to come. After the last one nothing more can be
-	// seen, so the others never took effect.
+	// remaining is the number of definite steps still to come. Nothing can be observed after the
+	// last one, so any steps left then count as never having taken effect.
 	remaining int32
-	// shown is the number of definite steps so far whose answer has a version.
+	// shown is the number of definite steps so far whose response reports a version.
 	shown int32
-	// erased and spared are the numbers of used erasers and spares.
-	erased, spared int32
+	// deleted and spared count the deleters and spares that have been used.
+	deleted, spared int32
 	// owes is the condition for the next step.
 	owes debt
 	// exact says that floor is the version of the value; otherwise that version is not known yet
@@ -22,32 +22,32 @@ type register struct {
 	exact bool
 }
 
-// debt is the reason for an open step; the next step must be that reason.
+// debt is the condition that the next step must meet to justify the open step before it.
 type debt uint8
 
 const (
 	owesNothing debt = iota
-	// owesAbsence: a step that needs the key to be absent.
+	// owesAbsence: the next step must need the key to be absent.
 	owesAbsence
-	// owesErasure: a delete that found something.
-	owesErasure
+	// owesDeletion: the next step must be a delete that found the key.
+	owesDeletion
 )
 
 // role is how the search may use a step.
 type role uint8
 
 const (
-	// definite: took effect, between call and return.
+	// definite: the step took effect between its call and its return.
 	definite role = iota
-	// free: open, and may take effect at any time after its call.
+	// free: the step is open, and may take effect at any time after its call.
 	free
-	// eraser: an open delete. It makes a difference only to the first step after it that needs
-	// absence, so it is taken right before that or not at all. As all erasers are alike, they are
-	// used in the order of their calls.
-	eraser
-	// spare: an open write whose value nobody saw. It makes a difference only as what a delete
-	// found on a key that was absent otherwise, so it is taken right before that or not at all; in
-	// the order of calls too.
+	// deleter: an open delete. It matters only to the next step that needs the key to be absent,
+	// so it is applied directly before such a step or not at all. All deleters are equivalent, so
+	// they are used in call order.
+	deleter
+	// spare: an open write whose value was never seen. It matters only if a delete found a key
+	// that would otherwise be absent, so it is applied directly before such a delete or not at
+	// all. Spares are also used in call order.
 	spare
 )
 
@@ -55,12 +55,12 @@ const (
 type step struct {
 	op   *history.Operation
 	role role
-	// ordinal counts the erasers, and the spares, from 0.
+	// ordinal numbers the deleters, and separately the spares, from 0.
 	ordinal int32
 	// open: the outcome is unknown. An open step is definite if its value was seen.
 	open bool
-	// value is the id of what is written, expect of what CASValue expects, seen of what was read; 0
-	// if there is none.
+	// value, expect and seen are the ids of the value that the step writes, that a CASValue
+	// expects, and that the step read. Each is 0 if there is no such value.
 	value, expect, seen int32
 	// version is the version in the response, or 0 if it is not known.
 	version uint64
@@ -80,7 +80,7 @@ func (d debt) pays(s *step) bool {
 			return s.role == definite || s.role == free
 		}
 		return s.role == definite && !s.open && !s.op.Wrote() && !s.op.Result.Found && !s.op.Result.FoundUnknown
-	case owesErasure:
+	case owesDeletion:
 		return s.role == definite && s.op.Kind == history.Erase && s.op.Result.Found
 	}
 	return true
@@ -97,17 +97,17 @@ func (r register) apply(s *step) (register, bool) {
 	}
 	r.owes = owesNothing
 	switch s.role {
-	case eraser:
-		if r.value == 0 || r.erased != s.ordinal {
+	case deleter:
+		if r.value == 0 || r.deleted != s.ordinal {
 			return r, false
 		}
-		r.erased, r.owes = r.erased+1, owesAbsence
+		r.deleted, r.owes = r.deleted+1, owesAbsence
 		return r.write(0, 0)
 	case spare:
 		if r.value != 0 || r.spared != s.ordinal {
 			return r, false
 		}
-		r.spared, r.owes = r.spared+1, owesErasure
+		r.spared, r.owes = r.spared+1, owesDeletion
 		return r.write(s.value, 0)
 	case definite:
 		r.remaining--
@@ -153,7 +153,7 @@ func (r register) conditional(s *step) (register, bool) {
 	return after, ok && after.refuses(s)
 }
 
-// match reports whether the condition can hold, and returns what is then known.
+// match reports whether the condition can hold, and returns the state refined by that assumption.
 func (r register) match(s *step) (register, bool) {
 	switch s.op.Kind {
 	case history.PutIfAbsent:
@@ -172,11 +172,11 @@ func (r register) refuses(s *step) bool {
 	case history.CASValue:
 		return r.value != s.expect
 	}
-	// The answer has the actual version, so it is exact.
+	// The response reports the actual version, so floor is exact.
 	return r.value == 0 || r.floor != s.op.ExpectVersion
 }
 
-// observe is a read: the answer must match this state.
+// observe applies a read, whose response must match this state.
 func (r register) observe(s *step) (register, bool) {
 	if !s.op.Result.Found {
 		return r, r.value == 0

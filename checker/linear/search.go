@@ -12,11 +12,11 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// answer is how a search ended.
-type answer int
+// decision is the outcome of a search.
+type decision int
 
 const (
-	legal answer = iota
+	legal decision = iota
 	illegal
 	undecided
 )
@@ -89,7 +89,7 @@ func await[T any](ctx context.Context, call func() T) (result T, ok bool) {
 }
 
 // search decides the problem with porcupine.
-func (c *checking) search(p *problem) answer {
+func (c *checking) search(p *problem) decision {
 	if len(p.steps) == 0 {
 		return legal
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // simulation is a correct register used by clients at random: every operation takes effect at a
-// random moment between call and return. Its histories are linearizable by construction.
+// random point between its call and its return. Its histories are linearizable by construction.
 type simulation struct {
 	rng     *rand.Rand
 	rec     *history.Recorder
@@ -17,7 +17,7 @@ type simulation struct {
 	version uint64
 	written []string
 	pending []*pendingOp
-	// hide is the chance that an answer leaves out its version.
+	// hide is the probability that a response omits its version.
 	hide float64
 	// lossy is the chance that an operation's outcome becomes unknown or failed.
 	lossy float64
@@ -90,7 +90,7 @@ func (s *simulation) takeEffect(p *pendingOp) {
 	switch p.in.Kind {
 	case history.Get:
 		p.res.Found, p.res.Value = s.exists, s.value
-		s.answerVersion(p, s.exists)
+		s.reportVersion(p, s.exists)
 		return
 	case history.Erase:
 		p.res.Found, holds = s.exists, s.exists
@@ -105,17 +105,17 @@ func (s *simulation) takeEffect(p *pendingOp) {
 		p.res.Found = s.exists
 		if p.in.Kind.Conditional() {
 			p.res.Value = s.value
-			s.answerVersion(p, s.exists)
+			s.reportVersion(p, s.exists)
 		}
 		return
 	}
 	s.version += 1 + uint64(s.rng.IntN(3))
 	s.value, s.exists = p.in.Value, p.in.Kind != history.Erase
 	p.res.Swapped = p.in.Kind.Conditional()
-	s.answerVersion(p, true)
+	s.reportVersion(p, true)
 }
 
-func (s *simulation) answerVersion(p *pendingOp, has bool) {
+func (s *simulation) reportVersion(p *pendingOp, has bool) {
 	if has && (s.rng.Float64() >= s.hide || p.in.Kind == history.CASVersion) {
 		p.res.Version = s.version
 	}

@@ -9,70 +9,74 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// Where values repeat, as in Jepsen's histories of five values, the zones do not decide, and
-// porcupine remembers all operations of each state that it has reached: n²/8 bytes. But a state
-// needs only those that are under way, and where few values are possible, few states are. So the
-// sweep goes through the calls and returns in their order with the set of states that the register
-// can be in (just-in-time linearization, Lowe 2017, "Testing for linearizability"). An operation
-// takes effect when a return demands it, as late as can be.
+// sweep is the state of the check for histories whose values repeat, such as Jepsen's histories of
+// five values. The zones do not decide these, and porcupine stores a bit for every operation in
+// each state that it reaches, n²/8 bytes in all. But a state only needs to record the pending
+// operations, and with few values there are few states. So the sweep processes the calls and
+// returns in order, and maintains the set of states that the register can be in (just-in-time
+// linearization, Lowe 2017, "Testing for linearizability"). An operation takes effect as late as
+// possible, when a return requires it.
 //
-// Three things keep the set small. A read takes effect as soon as the state allows it. A write that
-// needs no condition may have taken effect unseen right before another such write, so it is then
-// optional: it can still take effect, but need not. And operations of unknown outcome that do the
-// same are counted, not distinguished; of two states that differ only in these, the one that used
-// fewer is enough.
-
+// Three rules keep the set small. A read takes effect as soon as the state allows it. An
+// unconditional write may have taken effect unseen directly before another such write, so it then
+// becomes optional: it can still take effect, but need not. And equivalent operations of unknown
+// outcome are counted rather than distinguished; if two states differ only in these counts, the
+// state that used fewer suffices.
 type sweep struct {
 	names values
-	// moves has the operations under way, busy marks the occupied slots, and blind those of them
-	// that write unconditionally.
+	// moves holds the pending operations by slot. busy marks the occupied slots, and blind marks
+	// the slots of unconditional writes.
 	moves       [maxSlots]move
 	busy, blind slots
-	// readers are those under way that only see a value, by value.
+	// readers are the pending operations that only read, by the value that they saw.
 	readers map[int32]slots
-	// open is what operations of unknown outcome do, called how many of each there are so far.
+	// open lists the distinct moves of the operations of unknown outcome, and called counts how
+	// many operations with each move have been called so far.
 	open   []move
 	called []uint32
 	kinds  map[move]int
-	// endless: there are enough of each. That allows too much, so it can only refute.
+	// endless assumes an unlimited supply of each open move. That allows too many orders, so such
+	// a sweep can only refute.
 	endless bool
-	// versioned: responses report versions, which are ignored here. That too can only refute.
+	// versioned is set if responses report versions. The sweep ignores versions, so it can then
+	// only refute.
 	versioned bool
 
-	// slack is how many more operations of unknown outcome a possibility may use than the one that
-	// needs fewest, width how many possibilities are kept. What is left out counts as dropped.
+	// slack is how many more operations of unknown outcome a possibility may use than the most
+	// frugal possibility, and width is the number of possibilities to keep. Anything beyond these
+	// limits counts as dropped.
 	slack, width int
 
 	now, next possibilities
-	// seen are the possibilities on the way, by how many operations of unknown outcome they use
-	// more than others.
+	// seen holds the intermediate possibilities of the current return, indexed by how many more
+	// operations of unknown outcome they use than fewest.
 	seen    []possibilities
 	dropped bool
-	// fewest is how many operations of unknown outcome the possibilities used at least before this
-	// return, and enough how many more may be used for it.
+	// fewest is the smallest number of operations of unknown outcome that any possibility had used
+	// before this return, and enough is how many more may be used for this return.
 	fewest, enough int
 	steps, memory  int64
 	limits         *budget.Budget
 }
 
-// moment is a call or a return.
-type moment struct {
+// event is a call or a return.
+type event struct {
 	at   int64
 	op   *history.Operation
 	ends bool
 }
 
-// byStates decides a key's history up to an event. An illegal one is so with the return of the last
-// operation, and not before, unless last is nil.
-func (c *checking) byStates(ops []*history.Operation, horizon int64) (result answer, last *history.Operation) {
+// byStates decides a key's history up to the horizon with the sweep. If last is not nil, the
+// history becomes illegal exactly when last returns.
+func (c *checking) byStates(ops []*history.Operation, horizon int64) (result decision, last *history.Operation) {
 	o := c.Options
 	if int64(len(ops)) > o.MaxMemory/zoneMemory {
 		return undecided, nil
 	}
 	for _, way := range []sweep{
-		{width: 256}, // finds an order, mostly, if there is one
-		{width: math.MaxInt, slack: math.MaxInt, endless: true}, // refutes, mostly, if there is none
-		{width: math.MaxInt, slack: math.MaxInt},                // decides, if it has the time
+		{width: 256}, // usually finds an order if there is one
+		{width: math.MaxInt, slack: math.MaxInt, endless: true}, // usually refutes if there is none
+		{width: math.MaxInt, slack: math.MaxInt},                // decides, given enough steps
 	} {
 		s := way.begin(o, c.limits)
 		result, last = s.run(ops, horizon)
@@ -100,9 +104,9 @@ func (s sweep) begin(o Options, limits *budget.Budget) *sweep {
 	return &s
 }
 
-func (s *sweep) run(ops []*history.Operation, horizon int64) (answer, *history.Operation) {
+func (s *sweep) run(ops []*history.Operation, horizon int64) (decision, *history.Operation) {
 	running := make(map[*history.Operation]int)
-	for _, m := range s.moments(ops, horizon) {
+	for _, m := range s.events(ops, horizon) {
 		switch {
 		case !m.ends:
 			slot, ok := s.call(m.op, horizon)
@@ -132,22 +136,22 @@ func (s *sweep) run(ops []*history.Operation, horizon int64) (answer, *history.O
 	return legal, nil
 }
 
-// moments are the calls and returns that matter, in their order.
-func (s *sweep) moments(ops []*history.Operation, horizon int64) []moment {
-	list := make([]moment, 0, 2*len(ops))
+// events returns the relevant calls and returns in order.
+func (s *sweep) events(ops []*history.Operation, horizon int64) []event {
+	list := make([]event, 0, 2*len(ops))
 	for _, op := range ops {
 		open := isOpen(op, horizon)
 		if op.Call > horizon || op.Outcome == history.Failed || op.Stale || open && (op.Kind == history.Get || refused(op)) {
 			continue
 		}
-		list = append(list, moment{at: op.Call, op: op})
+		list = append(list, event{at: op.Call, op: op})
 		if !open {
-			list = append(list, moment{at: op.Return, op: op, ends: true})
+			list = append(list, event{at: op.Return, op: op, ends: true})
 			s.versioned = s.versioned || op.Result.Version != 0
 		}
 		s.versioned = s.versioned || op.Kind == history.CASVersion
 	}
-	slices.SortFunc(list, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
+	slices.SortFunc(list, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 	return list
 }
 
@@ -155,7 +159,7 @@ func isOpen(op *history.Operation, horizon int64) bool {
 	return op.Outcome == history.Unknown || op.Return > horizon
 }
 
-// call notes an operation that is under way from now on. It is false if there are too many.
+// call records that an operation is now pending. ok is false if too many operations are pending.
 func (s *sweep) call(op *history.Operation, horizon int64) (slot int, ok bool) {
 	open := isOpen(op, horizon)
 	m := s.move(op, open)
@@ -183,7 +187,7 @@ func (s *sweep) call(op *history.Operation, horizon int64) (slot int, ok bool) {
 	return slot, true
 }
 
-// move says what an operation does, given its answer if it has one.
+// move returns the effect of an operation, given its response if it has one.
 func (s *sweep) move(op *history.Operation, open bool) move {
 	r := &op.Result
 	switch op.Kind {
@@ -210,15 +214,15 @@ func (s *sweep) move(op *history.Operation, open bool) move {
 	}
 	switch {
 	case !r.Found && op.Kind == history.PutIfAbsent, r.Found && op.Kind == history.CASValue && r.Value == op.ExpectValue:
-		return move{impossible, unchanged} // refused although the condition held
+		return move{impossible, unchanged} // did not swap although the condition held
 	case !r.Found:
 		return move{0, unchanged}
 	}
 	return move{s.names.id(r.Value), unchanged}
 }
 
-// settle lets the operation in a slot return: only points remain at which it took effect. It is
-// false if a bound was hit.
+// settle processes the return of the operation in a slot, and keeps only the points at which that
+// operation has taken effect. It returns false if a bound was hit.
 func (s *sweep) settle(slot int) bool {
 	s.next.clear()
 	for i := range s.seen {
@@ -258,7 +262,7 @@ func (s *sweep) settle(slot int) bool {
 	return true
 }
 
-// expand tries what may take effect next.
+// expand tries each operation that may take effect next.
 func (s *sweep) expand(p possibility, slot, level int) {
 	for left := s.busy.minus(p.done); left != (slots{}); {
 		other := left.first()
@@ -285,7 +289,8 @@ func (s *sweep) expand(p possibility, slot, level int) {
 	}
 }
 
-// use counts one more operation of unknown outcome, nil if there is none left.
+// use returns a copy of used with one more operation of the given kind, or nil if all called
+// operations of that kind have been used.
 func use(used []uint32, kind int, called uint32) []uint32 {
 	if kind < len(used) && used[kind] == called {
 		return nil
@@ -296,7 +301,7 @@ func use(used []uint32, kind int, called uint32) []uint32 {
 	return more
 }
 
-// take lets an operation take effect, which is in a slot unless its outcome is unknown.
+// take applies an operation. at is its slot, or maxSlots if its outcome is unknown.
 func (s *sweep) take(p possibility, m move, at, returning int) {
 	s.steps--
 	after, ok := m.from(p.state)

@@ -71,7 +71,7 @@ func register(rng *rand.Rand, n, clients, values int, lossy float64) *history.Hi
 			}
 			rec.Complete(c.id, history.Unknown, history.Result{}, "", 0)
 		} else if effect(c); rng.IntN(2) == 0 {
-			continue // it took effect, and answers later
+			continue // it took effect, and responds later
 		} else {
 			rec.Complete(c.id, history.OK, c.res, "", 0)
 		}
@@ -81,7 +81,7 @@ func register(rng *rand.Rand, n, clients, values int, lossy float64) *history.Hi
 }
 
 // Goal: LIN-1 and LIN-2 for the sweep alone. Method: small histories of two or three values, most
-// of them with a changed answer, against trying all orders.
+// of them with a changed response, against trying all orders.
 func TestSweepAgreesWithTryingAllOrders(t *testing.T) {
 	var legal, illegal int
 	for seed := range uint64(20_000) {
@@ -109,9 +109,9 @@ func TestSweepAgreesWithTryingAllOrders(t *testing.T) {
 	require.Greater(t, illegal, 1000)
 }
 
-// Goal: where answers tell versions, which the sweep ignores, it refutes only what is wrong without
-// them too, and accepts nothing. Method: small histories with versions, most of them changed,
-// against trying all orders.
+// Goal: if responses report versions, which the sweep ignores, it accepts nothing and refutes only
+// histories that are also wrong without versions. Method: small histories with versions, most of
+// them changed, against trying all orders.
 func TestSweepWithVersionsOnlyRefutes(t *testing.T) {
 	var refuted int
 	for seed := range uint64(10_000) {

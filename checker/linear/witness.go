@@ -7,20 +7,20 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// A store that reports for each response the place in its log at which it was decided
-// (Result.Partition and Index) thereby proposes a linear order. To verify an order is easy where to
-// find one is not: if the proposed order agrees with real time and with every answer, the key is
-// linearizable, whoever proposed it. If not, nothing is concluded and the search decides.
+// A store whose responses report the log position at which they were decided (Result.Partition and
+// Index) thereby proposes a linear order. Verifying an order is much easier than finding one: if
+// the proposed order agrees with real time and with every response, the key is linearizable, no
+// matter where the order came from. Otherwise nothing is concluded, and the search decides.
 
 // placed is an operation at its place in the proposed order.
 type placed struct {
 	op *history.Operation
-	// index is its place, counted like versions.
+	// index is the operation's position, on the same scale as versions.
 	index uint64
 	ret   int64
 }
 
-// witnessed reports whether the order that the answers propose is a linear order of one key's
+// witnessed reports whether the order that the responses propose is a linear order of one key's
 // operations.
 func witnessed(ops []*history.Operation) bool {
 	order, open, ok := propose(ops)
@@ -36,7 +36,7 @@ func witnessed(ops []*history.Operation) bool {
 		p := &order[i]
 		state.prepare(p.op)
 		if p.ret < state.called {
-			return false // it had returned before one placed earlier was called
+			return false // it returned before an operation earlier in the order was called
 		}
 		state.called = max(state.called, p.op.Call)
 		if !state.apply(p) {
@@ -53,15 +53,15 @@ func isRead(op *history.Operation) int {
 	return 0
 }
 
-// unplaced are the open operations of which no answer says where they took effect, in the order of
-// their calls. They are used where an answer makes no sense without one, else taken as not having
-// taken effect.
+// unplaced holds the open operations whose position no response reveals, in call order. One is
+// used wherever a response cannot be explained without it. The rest count as never having taken
+// effect.
 type unplaced struct {
-	erasures, writes []*history.Operation
+	deletions, writes []*history.Operation
 }
 
-// propose places every operation that was answered, and every open write whose value some answer
-// shows, at the version under which it was seen.
+// propose places every operation that got a response. It also places every open write whose value
+// appears in a response, at the version under which it was seen.
 func propose(ops []*history.Operation) (order []placed, open unplaced, ok bool) {
 	seenAt := make(map[string]uint64)
 	partition, offset := uint64(0), history.Offset(ops)
@@ -86,7 +86,7 @@ func propose(ops []*history.Operation) (order []placed, open unplaced, ok bool) 
 		at := seenAt[op.Value]
 		switch {
 		case op.Kind == history.Erase:
-			open.erasures = append(open.erasures, op)
+			open.deletions = append(open.deletions, op)
 		case op.Kind.CarriesValue() && at != 0:
 			order = append(order, placed{op: op, index: at, ret: history.Never})
 		case op.Kind == history.Put, op.Kind == history.PutIfAbsent:
@@ -96,33 +96,33 @@ func propose(ops []*history.Operation) (order []placed, open unplaced, ok bool) 
 	return order, open, true
 }
 
-// witnessState is a key's state on the way through a proposed order.
+// witnessState is a key's state during the replay of a proposed order.
 type witnessState struct {
 	found   bool
 	value   string
 	version uint64
-	// last is the index of the last write, also of one that was deleted since.
+	// last is the index of the last write, even if the key has been deleted since.
 	last uint64
 	// called is the latest call so far: whatever comes next must return after it.
 	called int64
 	open   unplaced
 }
 
-// prepare lets an open operation take effect where the next answer needs one: a delete before an
-// response that shows a missing key, a write before a delete that found something. The earliest
-// call constrains the rest least.
+// prepare applies an open operation if the next response needs one: a delete before a response
+// that shows the key absent, or a write before a delete that found the key. It picks the operation
+// that was called first, which constrains the remaining order least.
 func (s *witnessState) prepare(op *history.Operation) {
 	r := &op.Result
-	answered := op.Outcome == history.OK
-	absent := answered && op.Kind != history.Put && !r.Found && !(r.Swapped && op.Kind != history.PutIfAbsent) ||
-		!answered && op.Kind == history.PutIfAbsent
+	responded := op.Outcome == history.OK
+	absent := responded && op.Kind != history.Put && !r.Found && !(r.Swapped && op.Kind != history.PutIfAbsent) ||
+		!responded && op.Kind == history.PutIfAbsent
 	switch {
-	case s.found && absent && len(s.open.erasures) > 0:
-		s.called = max(s.called, s.open.erasures[0].Call)
-		s.open.erasures = s.open.erasures[1:]
+	case s.found && absent && len(s.open.deletions) > 0:
+		s.called = max(s.called, s.open.deletions[0].Call)
+		s.open.deletions = s.open.deletions[1:]
 		s.found = false
-		s.last++ // it has a version of its own, wherever it is
-	case !s.found && answered && op.Kind == history.Erase && r.Found && len(s.open.writes) > 0:
+		s.last++ // the delete uses up a version, wherever it took effect
+	case !s.found && responded && op.Kind == history.Erase && r.Found && len(s.open.writes) > 0:
 		s.called = max(s.called, s.open.writes[0].Call)
 		s.open.writes = s.open.writes[1:]
 		s.found = true

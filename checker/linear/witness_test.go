@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// logStore is a correct store that decides every operation at an index of its log and tells it: the
-// version of a write is its index, a read tells how far the log was. Requests that get lost may be
-// decided much later, or never.
+// logStore is a correct store that decides every operation at an index of its log and reports that
+// index: a write's version is its index, and a read reports the end of the log. Requests that get
+// lost may be decided much later, or never.
 type logStore struct {
 	rng     *rand.Rand
 	rec     *history.Recorder
@@ -68,8 +68,7 @@ func (s *logStore) send() {
 	s.sent = append(s.sent, &sentOp{id: s.rec.Invoke(1, in, 0), in: in})
 }
 
-// decide lets an operation take effect at the next index, some way behind the last: other keys are
-// written too.
+// decide lets an operation take effect at a later index, with a gap for the writes of other keys.
 func (s *logStore) decide(p *sentOp) {
 	if p.decided {
 		return
@@ -103,7 +102,7 @@ func (s *logStore) decide(p *sentOp) {
 	s.now = history.Result{Found: true, Value: p.in.Value, Version: s.index}
 }
 
-// end answers an operation, or gives it up; it reports whether the client continues.
+// end responds to an operation, or gives up on it. It reports whether the client continues.
 func (s *logStore) end(i int) bool {
 	p := s.sent[i]
 	switch {
@@ -121,33 +120,33 @@ func (s *logStore) end(i int) bool {
 	return true
 }
 
-// corrupt changes a few answers, indexes and places in time at random.
+// corrupt changes a few responses, indexes and event times at random.
 func corrupt(rng *rand.Rand, h *history.History) {
 	for range 1 + rng.IntN(5) {
 		op := &h.Operations[rng.IntN(len(h.Operations))]
 		other := &h.Operations[rng.IntN(len(h.Operations))]
 		_, observed := op.Observed()
-		answered := op.Outcome == history.OK
+		responded := op.Outcome == history.OK
 		switch choice := rng.IntN(8); {
-		case choice == 0 && answered:
+		case choice == 0 && responded:
 			op.Result.Index = uint64(1 + rng.IntN(10))
-		case choice == 1 && answered && other.Outcome == history.OK:
+		case choice == 1 && responded && other.Outcome == history.OK:
 			op.Result.Index, other.Result.Index = other.Result.Index, op.Result.Index
-		case choice == 2 && answered && (observed || op.Wrote()):
+		case choice == 2 && responded && (observed || op.Wrote()):
 			op.Result.Version = uint64(1 + rng.IntN(10))
 			if rng.IntN(2) == 0 && op.Wrote() {
-				op.Result.Index = op.Result.Version // a wrong place, but told consistently
+				op.Result.Index = op.Result.Version // a wrong position, but reported consistently
 			}
 		case choice == 3 && observed && other.Value != "":
 			op.Result.Value = other.Value
 		case choice == 4 && observed:
 			op.Result.Found, op.Result.Value, op.Result.Version = false, "", 0
-		case choice == 5 && op.Kind == history.Erase && answered:
+		case choice == 5 && op.Kind == history.Erase && responded:
 			op.Result.Found = !op.Result.Found
 		case choice == 6 && op.Kind.CarriesValue() && other.Kind.CarriesValue():
 			op.Value = other.Value
-		case choice == 7 && answered && other.Outcome == history.OK:
-			// The same answers, at each other's time.
+		case choice == 7 && responded && other.Outcome == history.OK:
+			// The same responses, with their times swapped.
 			op.Input, other.Input = other.Input, op.Input
 			op.Result, other.Result = other.Result, op.Result
 		}
@@ -211,10 +210,10 @@ func restore(h *history.History, base uint64) {
 	}
 }
 
-// Goal: the witness path is what decides histories in which everything was answered, whatever their
+// Goal: the witness decides every history in which all operations got a response, whatever its
 // size. Method: 300 histories of up to 400 concurrent operations, also of a restored store; every
 // one must be accepted without the search.
-func TestWitnessAcceptsEveryAnsweredHistory(t *testing.T) {
+func TestWitnessAcceptsEveryHistoryWithAllResponses(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := runLogStore(rng, 1+rng.IntN(400), 1+rng.IntN(8), 0)
@@ -241,7 +240,7 @@ func ifAbsent(call, ret int64, value string, version uint64) history.Operation {
 func TestWitnessRulesReject(t *testing.T) {
 	lostErase := op(history.Erase, 3, 0, "", history.Result{})
 	for name, c := range map[string]struct{ good, bad []history.Operation }{
-		"an answer from before the call": {
+		"a response from before the call": {
 			[]history.Operation{at(1, put(1, 2, "a", 1)), at(2, put(3, 5, "b", 2)), at(1, get(4, 6, "a", 1))},
 			[]history.Operation{at(1, put(1, 2, "a", 1)), at(2, put(3, 4, "b", 2)), at(1, get(5, 6, "a", 1))},
 		},
@@ -261,7 +260,7 @@ func TestWitnessRulesReject(t *testing.T) {
 			[]history.Operation{at(2, put(1, 2, "a", 2)), at(3, put(3, 4, "b", 3))},
 			[]history.Operation{at(2, put(1, 2, "a", 5)), at(3, put(3, 4, "b", 3))},
 		},
-		"an erasure whose version is not its index": {
+		"a delete whose version is not its index": {
 			[]history.Operation{at(2, put(1, 2, "a", 2)), at(3, erase(3, 4, true, 3))},
 			[]history.Operation{at(2, put(1, 2, "a", 2)), at(3, erase(3, 4, true, 1))},
 		},
@@ -273,19 +272,19 @@ func TestWitnessRulesReject(t *testing.T) {
 			[]history.Operation{at(1, put(1, 2, "a", 1)), at(2, refused(3, 4, 7, "a", 1))},
 			[]history.Operation{at(1, put(1, 2, "a", 1)), at(2, refused(3, 4, 1, "a", 1))},
 		},
-		"an unknown erasure that had no place": {
+		"an unknown delete that had no place": {
 			[]history.Operation{at(1, put(1, 2, "a", 1)), lostErase, at(3, ifAbsent(4, 5, "b", 3))},
 			[]history.Operation{at(1, put(1, 2, "a", 1)), lostErase, at(2, ifAbsent(4, 5, "b", 2))},
 		},
-		"an unknown erasure used twice": {
+		"an unknown delete used twice": {
 			[]history.Operation{at(1, put(1, 2, "a", 1)), lostErase, at(3, absent(4, 5)), at(4, put(6, 7, "b", 4)), at(4, get(8, 9, "b", 4))},
 			[]history.Operation{at(1, put(1, 2, "a", 1)), lostErase, at(3, absent(4, 5)), at(4, put(6, 7, "b", 4)), at(4, absent(8, 9))},
 		},
-		"an unknown erasure that was called too late": {
+		"an unknown delete that was called too late": {
 			[]history.Operation{at(1, put(1, 2, "a", 1)), lostErase, at(1, absent(4, 5))},
 			[]history.Operation{at(1, put(1, 2, "a", 1)), at(1, absent(4, 5)), op(history.Erase, 6, 0, "", history.Result{})},
 		},
-		"an unknown write that an erasure needed and that had no place": {
+		"an unknown write that a delete needed and that had no place": {
 			[]history.Operation{put(1, 0, "a", 0), at(2, erase(2, 3, true, 2))},
 			[]history.Operation{put(1, 0, "a", 0), at(1, erase(2, 3, true, 1))},
 		},

@@ -77,7 +77,7 @@ func sceneOp(t *testing.T, text string) history.TxnOp {
 }
 
 // Goal: the anomalies of the literature are found, by their names (SER-6). Method: the smallest
-// history of each, and next to some of them one that differs in one answer and is in order.
+// history of each and, for some, a valid history that differs in one response.
 func TestKnownAnomaliesHaveTheirNames(t *testing.T) {
 	for text, want := range map[string]string{
 		"w x 1@1, w y 1@2 \n w x 2@2, w y 2@1":           "G0",
@@ -146,10 +146,10 @@ func TestUnwrittenElementsAreNoDuplicates(t *testing.T) {
 	require.Equal(t, "never-written", res.Findings[0].Name())
 }
 
-// Goal: SER-1, at snapshot isolation an erasure of a missing key conflicts with nothing, even if
-// the history does not say that the key was missing. Method: a transaction with an unknown outcome
-// erases a key that another one inserts after its snapshot, and the key survives.
-func TestErasureOfAMissingKeyIsNotAWrite(t *testing.T) {
+// Goal: SER-1, at snapshot isolation a delete of a missing key conflicts with nothing, even if the
+// history does not say that the key was missing. Method: a transaction with an unknown outcome
+// deletes a key that another one inserts after its snapshot, and the key survives.
+func TestDeleteOfAMissingKeyIsNotAWrite(t *testing.T) {
 	const text = "w x 1, w y 1 \n unknown: e x, w z 1 \n r y 1, r z - \n r z 1, r x 1"
 	options := txn.Options{Consistency: consistency.SnapshotIsolation}
 	res := txn.Check(scene(t, text), options)

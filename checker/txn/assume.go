@@ -24,7 +24,7 @@ const (
 type assumptions struct {
 	*graph
 	witness *search
-	// because has the assumption behind each added fact.
+	// because maps each added fact to the assumption that it rests on.
 	because map[assumedFact]assumption
 }
 

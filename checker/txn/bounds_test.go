@@ -91,7 +91,7 @@ func TestOldUnknownWritesAreConsidered(t *testing.T) {
 // for stores with deletions, few distinct values, no versions and many unknown outcomes.
 func TestAmbiguousHistoriesTakeFewSteps(t *testing.T) {
 	for _, store := range stores[2:] {
-		s := shape{isolation: store.isolation, clients: 6, txns: 3000, keys: 6, ops: 3, erases: true, repeated: true, untold: true, unknown: 0.2}
+		s := shape{isolation: store.isolation, clients: 6, txns: 3000, keys: 6, ops: 3, deletes: true, repeated: true, unversioned: true, unknown: 0.2}
 		res := txn.Check(simulate(rand.New(rand.NewPCG(1, 7)), s), txn.Options{Consistency: store.provides, MaxSteps: 1000 * int64(s.txns)})
 		require.Empty(t, res.Findings, store.provides)
 		require.Empty(t, res.Undecided, store.provides)

@@ -45,14 +45,14 @@ const (
 // Result is the result of a check. The history satisfies the requested level if the result has
 // neither Findings nor Undecided.
 type Result struct {
-	// Transactions counts them, single operations among them, and Keys the keys.
+	// Transactions counts the transactions, including single operations, and Keys counts the keys.
 	Transactions, Keys int
 	// Acknowledged, Failed and Unknown count the transactions by outcome.
 	Acknowledged, Failed, Unknown int
 	// Findings are the anomalies that the level forbids. The first one shows that Violates does not
 	// hold.
 	Findings []Finding
-	// Undecided has the reasons why there is no answer, one sentence each.
+	// Undecided lists the reasons why the history could not be decided, one sentence each.
 	Undecided []string
 	// Stopped is the reason why the search ended early, if it did: an error of the package budget,
 	// or the cause of the context.
@@ -148,14 +148,14 @@ func Classify(ctx context.Context, h *history.History, initial *string) *Result 
 	p := newProblem(h, Options{MaxFindings: 1, MaxReads: DefaultMaxReads, Initial: initial}, readCommitted)
 	p.options.MaxSteps = classifySteps + 20*int64(len(p.txns))
 	d := &decider{ctx: ctx, h: h, options: p.options, committed: analyze(ctx, p)}
-	d.decisions[strictSerializable].answer = violated
+	d.decisions[strictSerializable].status = violated
 	if weakest, strongest := d.descend(strictSerializable); strongest+1 == weakest {
 		res.Satisfies, res.Violates = strongest.name(), weakest.name()
 	}
 	return res
 }
 
-// Case is the result as input of verdict.Judge; the caller may add to it.
+// Case returns the result as the input of verdict.Judge; the caller may add to it.
 func (r *Result) Case() verdict.Case {
 	var c verdict.Case
 	for i := range r.Findings {

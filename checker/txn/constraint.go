@@ -59,8 +59,9 @@ func (s *search) comeFirst(r *read) constraint {
 	return s.either([]order.Literal{s.writeBetween(r.from, -1, s.snapshot(r.txn))}, r.txn)
 }
 
-// notBetween requires that the write that replaced what a read saw comes before that or after the
-// read. It prefers what real time allows, and then the shorter move.
+// notBetween requires that the write which replaced the value that a read saw comes either before
+// the write of that value or after the read. It prefers the alternative that real time allows, and
+// then the shorter move.
 func (s *search) notBetween(r *read) constraint {
 	reader := s.snapshot(r.txn)
 	if r.from == initially {
@@ -91,8 +92,8 @@ func (s *search) sameVersion(r *read) constraint {
 
 // obstacle is a write, or a read of another version, that an ambiguous read cannot directly follow.
 type obstacle struct {
-	// node is where it takes effect, and after is the node that the source of a later read must
-	// follow. Both are -1 for the initial state.
+	// node is where the obstacle takes effect, and after is the node that the source of a later
+	// read must follow. Both are -1 for the initial state.
 	node, after int32
 	// version is the version of the write, or 0.
 	version uint64
@@ -194,8 +195,8 @@ func (s *search) otherAppends(key, t, node int32, helps func(w int32, before boo
 // candidates are the final writes of one key that may have committed, in the order of their calls.
 type candidates struct {
 	*problem
-	answered, unknown []int32
-	// lastReturn has the last return among the answered writes up to each of them.
+	acknowledged, unknown []int32
+	// lastReturn[i] is the latest return in acknowledged[:i+1].
 	lastReturn []int64
 }
 
@@ -209,7 +210,7 @@ func (s *search) candidatesOf(key int32) *candidates {
 		case s.writes[w].next >= 0:
 		case t.outcome == history.OK:
 			last = max(last, t.ret)
-			c.answered, c.lastReturn = append(c.answered, w), append(c.lastReturn, last)
+			c.acknowledged, c.lastReturn = append(c.acknowledged, w), append(c.lastReturn, last)
 		case t.outcome == history.Unknown:
 			c.unknown = append(c.unknown, w)
 		}
@@ -223,11 +224,11 @@ func (c *candidates) calledBefore(writes []int32, event int64) int {
 	return sort.Search(len(writes), func(i int) bool { return c.txnOf(writes[i]).call >= event })
 }
 
-// overlapping returns the answered writes that overlap an interval, the latest first.
+// overlapping returns the acknowledged writes that overlap an interval, the latest first.
 func (c *candidates) overlapping(since, until int64) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
-		for i := c.calledBefore(c.answered, until) - 1; i >= 0 && c.lastReturn[i] > since; i-- {
-			if w := c.answered[i]; c.txnOf(w).ret > since && !yield(w) {
+		for i := c.calledBefore(c.acknowledged, until) - 1; i >= 0 && c.lastReturn[i] > since; i-- {
+			if w := c.acknowledged[i]; c.txnOf(w).ret > since && !yield(w) {
 				return
 			}
 		}
@@ -250,13 +251,13 @@ func (c *candidates) pending(until int64) iter.Seq[int32] {
 // them.
 func (c *candidates) others(since, until int64) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
-		n := c.calledBefore(c.answered, until)
-		for _, w := range slices.Backward(c.answered[:n]) {
+		n := c.calledBefore(c.acknowledged, until)
+		for _, w := range slices.Backward(c.acknowledged[:n]) {
 			if c.txnOf(w).ret <= since && !yield(w) {
 				return
 			}
 		}
-		for _, later := range [][]int32{c.answered[n:], c.unknown[c.calledBefore(c.unknown, until):]} {
+		for _, later := range [][]int32{c.acknowledged[n:], c.unknown[c.calledBefore(c.unknown, until):]} {
 			for _, w := range later {
 				if !yield(w) {
 					return

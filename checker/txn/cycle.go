@@ -26,12 +26,13 @@ func (s state) blocked() bool { return s%2 == 1 }
 type finder struct {
 	*graph
 	ctx context.Context
-	// component is the number of each state's component, and last the highest one so far.
+	// component holds the number of each state's component, and last is the highest number so far.
 	component []int32
 	last      int32
 	// index and low are Tarjan's numbers, 0 for states that were not reached.
 	index, low []int32
-	// visited has the number of the walk that saw a state, and came the way there.
+	// visited holds the number of the last walk that reached each state, and came holds the edge
+	// by which it arrived.
 	visited []int32
 	came    []arrival
 	walks   int32
@@ -58,7 +59,7 @@ type cycle struct {
 	// level is the weakest level that forbids the cycle.
 	level level
 	hops  []hop
-	// whole is the length without real time, if hops have real time only to be shorter.
+	// whole is the length of the original cycle, if hops uses real time only to be shorter.
 	whole int
 }
 
@@ -79,9 +80,9 @@ func (f *finder) all() []int32 {
 	return all
 }
 
-// cycles returns at most so many cycles of the classes that the levels from weakest to strongest
-// forbid, those of weaker classes first. Each strongly connected component contributes one cycle at
-// most.
+// cycles returns cycles of the classes that the levels from weakest to strongest forbid, weaker
+// classes first. It returns no more than most cycles, and no more than one for each strongly
+// connected component.
 func (f *finder) cycles(weakest, strongest level, most int) (found []cycle) {
 	var unnamed [][]int32
 	for _, states := range f.components(f.all(), class{strongest.widest().facts, unlimited}) {
@@ -132,7 +133,7 @@ func nameOf(hops []hop) Anomaly {
 	return G0
 }
 
-// maxHops is the length of a cycle above which one with real time is easier to understand.
+// maxHops is the length above which a cycle is easier to understand if real time shortens it.
 const maxHops = 4
 
 // shorten replaces a long cycle by one that real time makes shorter, if there is one among its
@@ -141,7 +142,7 @@ func (f *finder) shorten(c *cycle) {
 	if c.level == strictSerializable || len(c.hops) <= maxHops {
 		return
 	}
-	// The nodes of time and the junctions are needed to connect the transactions.
+	// The time nodes and the junctions are needed to connect the transactions.
 	nodes := f.all()[f.transactions:]
 	facts := rt
 	for _, h := range c.hops {
@@ -154,8 +155,9 @@ func (f *finder) shorten(c *cycle) {
 	}
 }
 
-// components finds the strongly connected components of more than one state (Tarjan 1972) among
-// some nodes, by the paths of a class. Each gets a number of its own.
+// components finds the strongly connected components with more than one state (Tarjan 1972) among
+// the given nodes, following only the paths that the class allows. Each component gets its own
+// number.
 func (f *finder) components(nodes []int32, c class) (found [][]state) {
 	type frame struct {
 		state
@@ -246,8 +248,9 @@ func (f *finder) search(nodes []int32, c class) (best []hop) {
 	return best
 }
 
-// starts are the transactions from which a search is worthwhile. A cycle leads back to an earlier
-// call somewhere, and most likely where that is farthest away.
+// starts returns the transactions from which to search for a cycle. Every cycle has an edge that
+// leads back to a transaction with an earlier call, so only transactions with such an edge
+// qualify. Those whose edge leads back farthest are the most likely, and come first.
 func (f *finder) starts(part []state, c class) []state {
 	var starts []state
 	back := make(map[state]int32)
@@ -274,9 +277,9 @@ func (f *finder) starts(part []state, c class) []state {
 	return starts
 }
 
-// loop walks from a transaction in all directions until it is back there, layer by layer, and
-// returns the way. It gives up if the way is not shorter than the limit, unless that is 0. Only
-// transactions count as steps.
+// loop runs a breadth-first search from a transaction until it returns there, and returns that
+// path. Unless limit is 0, it gives up if the path is not shorter than limit. Only transactions
+// count towards the length.
 func (f *finder) loop(s state, c class, limit int) []hop {
 	f.walks++
 	layer, later := []state{s}, []state(nil)
@@ -296,7 +299,7 @@ func (f *finder) loop(s state, c class, limit int) []hop {
 				case !ok || f.component[member] != f.component[s] || f.visited[to] == f.walks:
 					continue
 				case member == s:
-					return f.way(s, arrival{from, e.key, e.fact})
+					return f.path(s, arrival{from, e.key, e.fact})
 				case e.to < f.transactions:
 					later = append(later, to)
 				default:
@@ -310,8 +313,8 @@ func (f *finder) loop(s state, c class, limit int) []hop {
 	return nil
 }
 
-// way follows a walk back to its beginning, and leaves out all nodes but transactions.
-func (f *finder) way(s state, last arrival) []hop {
+// path traces a walk back to its start, and returns only the transactions on it.
+func (f *finder) path(s state, last arrival) []hop {
 	var hops []hop
 	for a := last; ; a = f.came[a.from] {
 		if a.from.node() < f.transactions {

@@ -10,28 +10,29 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// analysis is a history with what its reads saw, and the facts that follow from that.
+// analysis is a history with its reads resolved, and the facts that follow from them.
 type analysis struct {
 	*resolver
 	facts *graph
 }
 
-// answer says whether a history satisfies a level.
-type answer uint8
+// status says whether a history satisfies a level.
+type status uint8
 
 const (
-	untried answer = iota
+	untried status = iota
 	satisfied
 	violated
 	undecided
 )
 
-// decision is the answer for one level.
+// decision is the result for one level.
 type decision struct {
-	answer answer
-	// witness has the order that satisfies the level.
+	status status
+	// witness is the search that found an order which satisfies the level.
 	witness *search
-	// core has the transactions that contradict each other, if only the search has shown that.
+	// core lists the transactions that contradict each other, if it took the search to show the
+	// violation.
 	core []int32
 	// reasons say why the level is undecided, and stopped why the search ended early.
 	reasons []string
@@ -43,7 +44,8 @@ type decider struct {
 	ctx     context.Context
 	h       *history.History
 	options Options
-	// committed serves all levels from read committed on. uncommitted is built when it is needed.
+	// committed is the analysis for read committed and all stronger levels. uncommitted is built
+	// on demand.
 	committed, uncommitted *analysis
 	decisions              [levels]decision
 	// reached is the number of transactions that were reported as progress.
@@ -74,17 +76,17 @@ func (d *decider) analysisFor(l level) *analysis {
 	return d.uncommitted
 }
 
-func (d *decider) decide(l level) answer {
-	if d.decisions[l].answer == untried {
+func (d *decider) decide(l level) status {
+	if d.decisions[l].status == untried {
 		d.decisions[l] = d.search(l)
 	}
-	return d.decisions[l].answer
+	return d.decisions[l].status
 }
 
 func (d *decider) search(l level) decision {
 	a := d.analysisFor(l)
 	if a != nil && len(slices.Concat(a.findings[:l+1]...)) > 0 {
-		return decision{answer: violated}
+		return decision{status: violated}
 	}
 	if err := context.Cause(d.ctx); err != nil {
 		return stopped(err)
@@ -102,9 +104,9 @@ func (d *decider) search(l level) decision {
 	}
 	switch {
 	case s == nil:
-		return decision{answer: violated}
+		return decision{status: violated}
 	case s.Refuted():
-		return decision{answer: violated, core: s.core()}
+		return decision{status: violated, core: s.core()}
 	}
 	return stopped(b.Err())
 }
@@ -119,13 +121,13 @@ func (a *analysis) pass(s *search) decision {
 		reasons = append(reasons, fmt.Sprintf("committed and uncommitted transactions appended the same element to key %s", quote(a.keys[key])))
 	}
 	if len(reasons) > 0 {
-		return decision{answer: undecided, reasons: reasons}
+		return decision{status: undecided, reasons: reasons}
 	}
-	return decision{answer: satisfied, witness: s}
+	return decision{status: satisfied, witness: s}
 }
 
 func stopped(err error) decision {
-	return decision{answer: undecided, stopped: err, reasons: []string{"no order of the transactions was found or ruled out: " + err.Error()}}
+	return decision{status: undecided, stopped: err, reasons: []string{"no order of the transactions was found or ruled out: " + err.Error()}}
 }
 
 // reach reports the progress of the search that has come farthest.
@@ -138,7 +140,7 @@ func (d *decider) reach(txns int) {
 
 // settle decides the requested level. If its search is inconclusive, a stronger level that holds
 // settles it too, and often narrows the search down enough.
-func (d *decider) settle(requested level) answer {
+func (d *decider) settle(requested level) status {
 	for l := requested; l < levels; l++ {
 		if a := d.decide(l); a == satisfied || a == violated && l == requested {
 			return a
@@ -224,5 +226,5 @@ func (d *decider) refutation(a *analysis, l level, core []int32) Finding {
 			return f
 		}
 	}
-	return a.noOrder(core, l == strictSerializable && d.decisions[serializable].answer == satisfied)
+	return a.noOrder(core, l == strictSerializable && d.decisions[serializable].status == satisfied)
 }

@@ -38,16 +38,16 @@ type claim struct {
 	number  uint64
 }
 
-// observation is what one operation saw of one key. An erasure sees only whether the key exists.
+// observation is what one operation saw of one key. A delete sees only whether the key exists.
 type observation struct {
 	history.TxnOp
 	op int
 }
 
-// skipped marks a Get that stands for an erasure that wrote nothing.
+// skipped marks a Get that stands for a delete that wrote nothing.
 const skipped = "skipped"
 
-// satisfies decides a level. At snapshot isolation, an erasure that does not say whether it found
+// satisfies decides a level. At snapshot isolation, a delete that does not say whether it found
 // its key may also have been a read that found nothing.
 func satisfies(h *history.History, level consistency.Level, initial *string) bool {
 	for i := 0; i < len(h.Transactions) && level == consistency.SnapshotIsolation; i++ {

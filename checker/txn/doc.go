@@ -23,12 +23,13 @@
 //
 // Contract, by number:
 //
-//	SER-1  A violation is reported only if no order satisfies the level. Knowing less never makes a
-//	       violation of a pass.
-//	SER-2  A pass has been replayed: there is an order that gives every answer.
-//	SER-3  What reaches a bound or is cancelled is undecided, and never passes.
-//	SER-4  A transaction with an unknown outcome takes part, with all that it wrote, once something
-//	       of it was seen; otherwise it may have taken effect at any time after its call, or never.
+//	SER-1  A violation is reported only if no order satisfies the level. Knowing less never turns a
+//	       pass into a violation.
+//	SER-2  A pass has been replayed: there is an order that produces every response.
+//	SER-3  A check that reaches a bound or is cancelled is undecided, and never passes.
+//	SER-4  A transaction with an unknown outcome counts as committed, with all its writes, once any
+//	       of them was seen; otherwise it may have taken effect at any time after its call, or
+//	       never.
 //	SER-5  A failed transaction took no effect; from read committed on, a read that saw it is a
 //	       violation.
 //	SER-6  A cycle has the name of the weakest guarantee that it breaks, and is a shortest one of
@@ -38,5 +39,5 @@
 //	SER-7  Unless the check is cancelled, the result is a function of history and options.
 //	SER-8  Result.Satisfies holds and Result.Violates does not. The first finding shows the latter.
 //
-// Stale reads take no part. A key that is used both as a list and as a single value is not decided.
+// Stale reads are ignored. A key that is used both as a list and as a single value is not decided.
 package txn

@@ -16,7 +16,7 @@ import (
 
 var histories = flag.Uint64("histories", 3000, "number of random histories that are compared with the definition of each level")
 
-// scramble changes a few answers.
+// scramble changes a few responses.
 func scramble(rng *rand.Rand, h *history.History, s shape) {
 	for range 1 + rng.IntN(3) {
 		t, other := &h.Transactions[rng.IntN(len(h.Transactions))], &h.Transactions[rng.IntN(len(h.Transactions))]
@@ -46,7 +46,7 @@ func scramble(rng *rand.Rand, h *history.History, s shape) {
 // guessedHistory returns transactions that read a few keys and then blindly write a few. Each read
 // returns the value of a random earlier transaction, so the facts say little and the search
 // decides.
-func guessedHistory(rng *rand.Rand, erases bool) *history.History {
+func guessedHistory(rng *rand.Rand, deletes bool) *history.History {
 	r, written := history.NewRecorder(), map[string][]string{}
 	var pending []func()
 	for i := range 4 + rng.IntN(2) {
@@ -60,7 +60,7 @@ func guessedHistory(rng *rand.Rand, erases bool) *history.History {
 				}
 				ops = append(ops, op)
 			case 2, 3:
-				if erases && rng.IntN(2) == 0 {
+				if deletes && rng.IntN(2) == 0 {
 					ops = append(ops, history.TxnOp{Kind: history.Erase, Key: key, FoundUnknown: true})
 					continue
 				}
@@ -91,11 +91,11 @@ func smallHistory(seed uint64) (*history.History, shape) {
 	coin := func() bool { return rng.IntN(2) == 0 }
 	s := shape{
 		isolation: isolation(rng.IntN(int(none) + 1)), clients: 1 + rng.IntN(4), txns: 2 + rng.IntN(4), keys: 1 + rng.IntN(3), ops: 3,
-		lists: rng.IntN(3) == 0, scans: coin(), untold: coin(), mixed: coin(), repeated: rng.IntN(4) == 0,
+		lists: rng.IntN(3) == 0, scans: coin(), unversioned: coin(), mixed: coin(), repeated: rng.IntN(4) == 0,
 		unknown: float64(rng.IntN(3)) / 5, failed: float64(rng.IntN(2)) / 5,
 	}
 	if !s.lists {
-		s.erases, s.blind = coin(), coin()
+		s.deletes, s.blind = coin(), coin()
 		if rng.IntN(4) == 0 {
 			s.initial, s.scans = new("0"), false
 		} else {
@@ -121,8 +121,8 @@ func TestCheckAgreesWithTheDefinitionOfEachLevel(t *testing.T) {
 		for _, level := range consistency.Isolation() {
 			want := satisfies(h, level, s.initial)
 			res := txn.Check(h, txn.Options{Consistency: level, Initial: s.initial})
-			if s.repeated && !s.untold && level == consistency.ReadCommitted || s.repeated && s.lists && level == consistency.ReadUncommitted {
-				// At these levels the checker does not use everything that such histories tell.
+			if s.repeated && !s.unversioned && level == consistency.ReadCommitted || s.repeated && s.lists && level == consistency.ReadUncommitted {
+				// At these levels the checker does not use all the information in such histories.
 				require.True(t, !want || len(res.Findings) == 0, "seed %d, %s: %+v\n%s", seed, level, res.Findings, listing{h})
 				want = len(res.Findings) == 0
 			} else {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 )
 
-// meanings are the anomalies in plain words.
+// meanings describes each anomaly in plain words.
 var meanings = map[Anomaly]string{
 	G0:                "transactions overwrote each other in different orders",
 	G1a:               "a read saw a failed transaction",
@@ -27,8 +27,8 @@ var meanings = map[Anomaly]string{
 	NoOrder:           "no order of the transactions explains their reads",
 }
 
-// Explain describes a finding in a few lines: what is wrong, the transactions, and why each of a
-// cycle comes before the next one.
+// Explain describes a finding in a few lines: the anomaly, the transactions, and why each
+// transaction of a cycle precedes the next.
 func Explain(h *history.History, f *Finding) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s", f.Name(), f.Meaning())

@@ -7,16 +7,17 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// facts adds what the responses show about the order of transactions to a graph.
+// facts builds the graph of what the responses reveal about the order of transactions.
 type facts struct {
 	*resolver
 	*graph
-	// chain are the writes of the current key whose order is known, and rest those that took part
-	// without a known place.
+	// chain holds the writes of the current key whose order is known. rest holds its other
+	// committed writes.
 	chain, rest []int32
-	// place is the position of a write in the chain, by write; only for writes there.
+	// place maps each write in the chain to its position there.
 	place []int32
-	// wrote is the last write of the current key by each transaction, valid if it is of this key.
+	// wrote maps a transaction to its last write of the current key. An entry may be left over
+	// from another key, see wroteKey.
 	wrote []int32
 	// successor has, for each version of the current key, the first transaction that read it and
 	// then wrote the key.
@@ -33,8 +34,8 @@ func gather(r *resolver) *graph {
 	return f.graph
 }
 
-// add notes a fact, unless it is the last one that was noted of its transaction: versions and lists
-// often yield the same fact.
+// add adds a fact, unless it repeats the last fact added for the same transaction: versions and
+// lists often yield the same fact.
 func (f *facts) add(from, to int32, kind fact, key int32) {
 	if at := f.first[from]; at < 0 || f.edges[at].to != to || f.edges[at].fact != kind || f.edges[at].key != key {
 		f.graph.add(from, to, kind, key)
@@ -43,13 +44,13 @@ func (f *facts) add(from, to int32, kind fact, key int32) {
 
 func (f *facts) key(key int32) {
 	f.chain, f.rest = f.chain[:0], f.rest[:0]
-	erased := false
+	deleted := false
 	for _, w := range f.writesOf.of(key) {
 		x := &f.writes[w]
 		if !f.live(w) {
 			continue
 		}
-		erased = erased || x.kind == history.Erase
+		deleted = deleted || x.kind == history.Erase
 		if x.next >= 0 || !f.txns[x.txn].part {
 			continue
 		}
@@ -62,7 +63,7 @@ func (f *facts) key(key int32) {
 	}
 	slices.SortStableFunc(f.chain, func(a, b int32) int { return cmp.Compare(f.writes[a].version, f.writes[b].version) })
 	f.order(key)
-	if f.options.Initial == nil && !erased {
+	if f.options.Initial == nil && !deleted {
 		for _, i := range f.readsOf.of(key) {
 			if r := &f.reads[i]; r.item == absent {
 				r.from = initially
@@ -111,7 +112,7 @@ func (f *facts) order(key int32) {
 	}
 }
 
-// wroteKey is what a transaction that takes part wrote to a key last, or -1.
+// wroteKey returns a committed transaction's last write of a key, or -1.
 func (f *facts) wroteKey(t, key int32) int32 {
 	if w := f.wrote[t]; int(w) < len(f.writes) && f.writes[w].txn == t && f.writes[w].key == key && f.writes[w].next < 0 {
 		return w
@@ -119,8 +120,8 @@ func (f *facts) wroteKey(t, key int32) int32 {
 	return -1
 }
 
-// listFacts adds the order of the elements of a list. What was appended but is not in the longest
-// list came later than all that saw it.
+// listFacts adds the order of the elements of a list. An append that is missing from the longest
+// list comes after every transaction that read that list.
 func (f *facts) listFacts(key int32, l *list) {
 	before := open
 	for _, w := range l.writes {
@@ -191,8 +192,9 @@ func (f *facts) findSuccessors(key int32) {
 	}
 }
 
-// follow adds that some writes came after a state of a key, and so after all that read it. If the
-// state has a successor, the successor's write was the first of them.
+// follow adds that the writes in later come after a state of a key, and therefore after all
+// readers of that state. If the state has a successor, the successor's write is the first of these
+// writes.
 func (f *facts) follow(key, state int32, later []int32) {
 	first, found := f.successor[state]
 	j := f.junction()

@@ -42,8 +42,8 @@ const (
 	NeverWritten Anomaly = "never-written"
 	// WrongVersion: versions contradict the values.
 	WrongVersion Anomaly = "wrong-version"
-	// IncompatibleLists: two lists of one key were read, of which neither is the beginning of the
-	// other, or a list has the elements of one transaction out of order.
+	// IncompatibleLists: two lists of one key were read, and neither is a prefix of the other, or
+	// a list has the elements of one transaction out of order.
 	IncompatibleLists Anomaly = "incompatible-lists"
 	// Duplicate: a list has an element more often than it was appended.
 	Duplicate Anomaly = "duplicate"
@@ -59,19 +59,18 @@ type Finding struct {
 	RealTime bool
 	// Key is the key concerned; "" for a cycle.
 	Key string
-	// Transactions are those concerned; in a cycle each comes before the next one, and the last one
-	// before the first.
+	// Transactions are the transactions involved. In a cycle, each precedes the next, and the last
+	// precedes the first.
 	Transactions []history.OpID
-	// Because has the reason for each transaction of a cycle why it comes before the next one.
+	// Because explains, for each transaction of a cycle, why it precedes the next.
 	Because []string
-	// Reasons are the same for programs.
+	// Reasons is the machine-readable form of Because.
 	Reasons []Reason
 	// Related are other transactions that the explanation depends on.
 	Related []history.OpID
 	// Note, if not empty, is a sentence that completes the explanation of a cycle.
 	Note string
-	// Whole is the length of the cycle without real time, if Because has real time only to be
-	// shorter.
+	// Whole is the length of the original cycle, if Because uses real time only to be shorter.
 	Whole int
 	// Message is the finding in one line.
 	Message string
@@ -91,17 +90,17 @@ type ReasonKind uint8
 
 // The kinds of reasons.
 const (
-	// Ended: it had ended when the next one began.
+	// Ended: the transaction had ended when the next one began.
 	Ended ReasonKind = iota
-	// Overwritten: it wrote a key before the next one wrote it.
+	// Overwritten: the transaction wrote a key before the next one wrote it.
 	Overwritten
-	// Seen: the next one read what it wrote.
+	// Seen: the next transaction read what this one wrote.
 	Seen
-	// Missed: it read a key before the next one wrote it.
+	// Missed: the transaction read a key before the next one wrote it.
 	Missed
 )
 
-// Name is the anomaly, "with real time" if it needs that.
+// Name returns the name of the anomaly, followed by "with real time" if RealTime is set.
 func (f *Finding) Name() string {
 	if f.RealTime {
 		return string(f.Anomaly) + " with real time"
@@ -127,13 +126,13 @@ func (f *Finding) Violation() verdict.Violation {
 	return *v
 }
 
-// report adds a finding that all levels of the problem forbid.
+// report adds a finding that the problem's weakest level, and so every stronger level, forbids.
 func (p *problem) report(f Finding, format string, args ...any) {
 	p.reportFrom(p.weakest, f, format, args...)
 }
 
-// reportFrom adds a finding that a level and the stronger levels forbid, unless there are enough
-// or it repeats another one.
+// reportFrom adds a finding that l and all stronger levels forbid, unless it is a duplicate or
+// there are already MaxFindings.
 func (p *problem) reportFrom(l level, f Finding, format string, args ...any) {
 	if p.full(l) || slices.ContainsFunc(p.findings[l], f.same) {
 		return
@@ -155,9 +154,10 @@ func (f *Finding) same(other Finding) bool {
 	return f.Name() == other.Name() && f.Key == other.Key && slices.Equal(f.Transactions, other.Transactions)
 }
 
-// complain reports what is wrong with a read; the message begins with its transaction. other is a
-// write that is concerned, or open. Only what was answered counts.
-func (p *problem) complain(i int32, a Anomaly, other int32, format string, args ...any) {
+// reportRead reports an anomaly of read i, with a message that begins with the reading
+// transaction. other is a write that is involved, or open. Reads of transactions that were not
+// acknowledged are ignored.
+func (p *problem) reportRead(i int32, a Anomaly, other int32, format string, args ...any) {
 	r := &p.reads[i]
 	if p.txns[r.txn].outcome != history.OK {
 		return
@@ -169,7 +169,7 @@ func (p *problem) complain(i int32, a Anomaly, other int32, format string, args 
 	p.report(f, "%s read %s, "+format, append([]any{p.name(r.txn), p.keyAs(r.key, r.item)}, args...)...)
 }
 
-// cyclic makes a finding of a cycle.
+// cyclic returns the finding for a cycle.
 func (p *problem) cyclic(c cycle) Finding {
 	f := Finding{Anomaly: c.anomaly, RealTime: c.level == strictSerializable, Whole: c.whole}
 	var b strings.Builder
@@ -192,7 +192,7 @@ func (p *problem) cyclic(c cycle) Finding {
 	return f
 }
 
-// noOrder makes a finding of transactions that the search has found to contradict each other.
+// noOrder returns the finding for transactions that the search has shown to contradict each other.
 func (p *problem) noOrder(core []int32, realTime bool) Finding {
 	shown := core[:min(len(core), 2*maxShown)]
 	f := Finding{Anomaly: NoOrder, RealTime: realTime, Transactions: p.names(shown...)}
@@ -241,7 +241,7 @@ func (p *problem) reason(h hop) Reason {
 	return Reason{Kind: Ended}
 }
 
-// name is a transaction or an operation for people.
+// name formats a transaction or a single operation for messages.
 func (p *problem) name(t int32) string {
 	if p.txns[t].source < 0 {
 		return "operation " + p.h.Ref(p.names(t)[0])
@@ -249,7 +249,7 @@ func (p *problem) name(t int32) string {
 	return "transaction " + p.h.Ref(p.names(t)[0])
 }
 
-// names are the ids of transactions.
+// names returns the ids that the transactions have in the history.
 func (p *problem) names(txns ...int32) []history.OpID {
 	ids := make([]history.OpID, len(txns))
 	for i, t := range txns {
@@ -270,7 +270,7 @@ func (p *problem) returned(t int32) int64 {
 	}
 }
 
-// keyAs is a key with what was seen of it.
+// keyAs formats a key together with the state that a read saw.
 func (p *problem) keyAs(key, what int32) string {
 	switch what {
 	case absent:
@@ -321,7 +321,7 @@ func describeList(list []string) string {
 	return "[" + strings.Join(parts, " ") + "]"
 }
 
-// quote shows the beginning of a key or value.
+// quote quotes a key or value, and truncates it if it is long.
 func quote(s string) string {
 	const most = 64
 	if len(s) > most {

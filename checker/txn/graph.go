@@ -13,7 +13,8 @@ const (
 	ww fact = 1 << iota
 	wr
 	rw
-	// rt is real time. With another kind it means that this fact follows only if real time counts.
+	// rt is real time. Combined with another kind, it marks a fact that holds only if the level
+	// respects real time.
 	rt
 	// implied marks a ww that holds unless the history has a G-single cycle, so that it is a fact
 	// only from snapshot isolation on.
@@ -24,22 +25,23 @@ const (
 	through fact = 0
 )
 
-// graph has an edge for each fact. Its nodes are the transactions, then the nodes of time, then
-// junctions, which stand for many edges between the same two groups of transactions.
+// graph has an edge for each fact. Its nodes are the transactions, then the time nodes, then the
+// junctions. A junction stands for all the edges between two groups of transactions.
 //
-// Real time is a chain: a time node stands before each call that follows a return. A transaction
-// leads to the first time node after its return, each time node to the next one, and to the
-// transactions that began between them.
+// Real time is a chain of time nodes, one before each call that follows a return. A transaction
+// has an edge to the first time node after its return. Each time node has edges to the next time
+// node, and to the transactions that began between the two.
 type graph struct {
 	transactions int32
 	times        int32
 	// first is the first edge of each node, or -1.
 	first []int32
 	edges []edge
-	// after is the time node before each transaction's call, or -1; leads is the one after its
-	// return, or -1.
+	// after is the time node before each transaction's call, and leads is the time node after its
+	// return. Each is -1 if there is no such node.
 	after, leads []int32
-	// begins is the first transaction after each time node, and the number of transactions.
+	// begins holds the first transaction after each time node, followed by the number of
+	// transactions.
 	begins []int32
 }
 
@@ -86,7 +88,7 @@ func newGraph(txns []txn) *graph {
 	return g
 }
 
-// add notes a fact. One about a transaction and itself says nothing.
+// add adds a fact, unless it relates a transaction to itself.
 func (g *graph) add(from, to int32, f fact, key int32) {
 	if from != to {
 		g.edges = append(g.edges, edge{to: to, next: g.first[from], key: key, fact: f})
@@ -128,7 +130,7 @@ func (g *graph) successor(node, cursor int32) (e edge, next int32, ok bool) {
 			return edge{to: g.transactions + g.leads[node], fact: rt}, cursor, true
 		}
 	}
-	// Later cursors are edges, counted from 1; 0 is before the first one.
+	// A later cursor is the index of the previous edge plus 1, or 0 before the first edge.
 	at := g.first[node]
 	if cursor > 0 {
 		at = g.edges[cursor-1].next

@@ -57,10 +57,10 @@ const (
 // dependencies are all facts that hold regardless of real time.
 const dependencies = ww | wr | rw | implied
 
-// forbidden has the cycles that each level forbids in addition to those of the weaker levels. The
-// last class of a level includes all others that the level forbids. That snapshot isolation forbids
-// exactly the cycles without adjacent anti-dependencies is due to Cerone and Gotsman, "Analysing
-// Snapshot Isolation".
+// forbidden lists the cycles that each level forbids in addition to those of the weaker levels.
+// The last class of a level includes all other classes that the level forbids. Cerone and Gotsman
+// ("Analysing Snapshot Isolation") showed that snapshot isolation forbids exactly the cycles
+// without adjacent anti-dependencies.
 var forbidden = [levels][]class{
 	readUncommitted:   {{ww, unlimited}},
 	readCommitted:     {{ww | wr, unlimited}},

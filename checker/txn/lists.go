@@ -2,8 +2,8 @@ package txn
 
 import "slices"
 
-// resolveList finds out about a key that is a list. The longest list that was read has the order of
-// its elements; the others must be the beginning of it.
+// resolveList resolves the reads of a key that is a list. The longest list that was read gives the
+// order of the elements, and every other list must be a prefix of it.
 func (r *resolver) resolveList(key int32) {
 	l := &list{read: -1}
 	for _, i := range r.readsOf.of(key) {
@@ -28,7 +28,7 @@ func (r *resolver) resolveList(key int32) {
 		}
 		n := len(it.list)
 		if !slices.Equal(it.list, l.elements[:n]) {
-			r.complain(i, IncompatibleLists, open, "but %s read it as %s: neither list is the beginning of the other",
+			r.reportRead(i, IncompatibleLists, open, "but %s read it as %s: neither list is the beginning of the other",
 				r.name(r.reads[l.read].txn), describeItem(r.itemOf(l.read)))
 			continue
 		}
@@ -42,8 +42,8 @@ func (r *resolver) resolveList(key int32) {
 	}
 }
 
-// appended finds the writes that appended the elements of a list. The write is open for an element
-// that is wrong, and for one that was appended several times.
+// appended finds the write that appended each element of a list. The write stays open for an
+// element that no write explains, or that was appended several times.
 func (r *resolver) appended(l *list, key int32) {
 	l.writes = slices.Repeat([]int32{open}, len(l.elements))
 	var repeated map[string]int32
@@ -56,10 +56,10 @@ func (r *resolver) appended(l *list, key int32) {
 				repeated = map[string]int32{}
 			}
 			if repeated[e]++; repeated[e] == o.n+1 {
-				r.complain(l.read, Duplicate, o.first, "but %s was appended only %d times", quote(e), o.n)
+				r.reportRead(l.read, Duplicate, o.first, "but %s was appended only %d times", quote(e), o.n)
 			}
 		case r.writes[o.first].listed:
-			r.complain(l.read, Duplicate, o.first, "but %s appended %s once", r.name(r.writes[o.first].txn), quote(e))
+			r.reportRead(l.read, Duplicate, o.first, "but %s appended %s once", r.name(r.writes[o.first].txn), quote(e))
 		default:
 			l.writes[i], r.writes[o.first].listed = o.first, true
 		}
@@ -87,28 +87,28 @@ func (r *resolver) checkAppendOrder(l *list, key int32) {
 			continue
 		}
 		if second, ok := index[x.next]; ok && (!x.listed || index[w] > second) {
-			r.complain(l.read, IncompatibleLists, w, "but %s appended %s before %s", r.name(x.txn), quote(x.value), quote(r.writes[x.next].value))
+			r.reportRead(l.read, IncompatibleLists, w, "but %s appended %s before %s", r.name(x.txn), quote(x.value), quote(r.writes[x.next].value))
 		}
 	}
 }
 
-// listEnd returns the write that a read of a list saw last, which must be the last one of its
-// transaction.
+// listEnd returns the last append that a read of a list saw, which must be its transaction's last
+// append to that key.
 func (r *resolver) listEnd(i, w int32, version uint64) int32 {
 	if r.writes[w].txn == r.reads[i].txn {
-		r.complain(i, Internal, w, "but appended %s only later", quote(r.writes[w].value))
+		r.reportRead(i, Internal, w, "but appended %s only later", quote(r.writes[w].value))
 		return open
 	}
 	if last := r.final(w); last != w {
-		r.complain(i, G1b, w, "but %s went on to append %s", r.name(r.writes[w].txn), quote(r.writes[last].value))
+		r.reportRead(i, G1b, w, "but %s went on to append %s", r.name(r.writes[w].txn), quote(r.writes[last].value))
 		return open
 	}
-	switch told := r.writes[w].version; {
-	case version == 0, version == told:
-	case told == 0:
+	switch reported := r.writes[w].version; {
+	case version == 0, version == reported:
+	case reported == 0:
 		r.writes[w].version = version
 	default:
-		r.complain(i, WrongVersion, w, "but %s had appended %s", r.name(r.writes[w].txn), describeWrite(&r.writes[w]))
+		r.reportRead(i, WrongVersion, w, "but %s had appended %s", r.name(r.writes[w].txn), describeWrite(&r.writes[w]))
 	}
 	return w
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// problem is a history in arrays. Transactions are in the order of their calls, reads and writes in
-// the order of their transactions. Positions in these arrays are their names.
+// problem is a history stored in flat arrays. Transactions are in call order, and reads and writes
+// are in the order of their transactions. Each is identified by its index in its array.
 type problem struct {
 	h      *history.History
 	txns   []txn
@@ -16,25 +16,26 @@ type problem struct {
 	writes []write
 	items  []item
 	keys   []string
-	ids    map[string]int32 // of keys
-	// own is the last write of each key so far, which shows what the current transaction wrote, and
-	// highest the highest version that it reported for these writes.
+	ids    map[string]int32 // maps a key to its index in keys
+	// own holds the latest write of each key so far, which shows whether the current transaction
+	// wrote the key. highest is the highest version that the same transaction reported for its
+	// writes of the key.
 	own     []int32
 	highest []uint64
 	// lastRead is the last read of each key so far, or -1.
 	lastRead []int32
-	// sorted are the keys by name, for scans; nil if there are none.
+	// sorted holds the key ids in key order, for scans. It is nil if the history has no scans.
 	sorted []int32
-	// places is by how much versions are above places in the log.
-	places  uint64
+	// offset is the difference between versions and log positions (see history.Offset).
+	offset  uint64
 	options Options
 	// findings are the anomalies that need no cycle, by the weakest level that forbids them.
 	findings [levels][]Finding
 	// weakest is the weakest level for which the problem was built: readUncommitted, or else
 	// readCommitted.
 	weakest level
-	// ambiguous are keys of which reads had to be ignored at read uncommitted, because both
-	// committed and uncommitted transactions appended one of their elements.
+	// ambiguous lists the keys whose reads had to be ignored at read uncommitted, because both
+	// committed and uncommitted transactions appended the same element.
 	ambiguous []int32
 }
 
@@ -43,28 +44,28 @@ type txn struct {
 	call, ret int64
 	// source is the position in History.Transactions, or ^position in History.Operations.
 	source  int32
-	reads   int32 // the first one; the next transaction's is the end
+	reads   int32 // index of the first read; the reads end at the next transaction's first read
 	writes  int32
 	outcome history.Outcome
-	// part: it took effect, as far as is known.
+	// part is set if the transaction is known to have committed.
 	part bool
 }
 
 // read is what a transaction saw of a key, before it wrote the key itself.
 type read struct {
 	txn, key int32
-	// item is what was found, or absent or something.
+	// item is the index of the item that was found, or absent or something.
 	item int32
-	// from is the write that made it so, initially, or open.
+	// from is the index of the write that the read saw, or initially or open.
 	from int32
 }
 
 const (
 	absent    int32 = -1 // as an item: the key was missing
-	something int32 = -2 // as an item: the key was there
+	something int32 = -2 // as an item: the key existed, with an unknown value
 
 	initially int32 = -1 // as a write: the key was never written
-	open      int32 = -2 // as a write: it is not known which
+	open      int32 = -2 // as a write: it is not known which write was seen
 )
 
 // item is a value that was found, or only a version.
@@ -78,7 +79,7 @@ type item struct {
 type write struct {
 	txn, key int32
 	kind     history.Kind // Put, Erase or Append
-	// listed is set if the longest list that was read has the element.
+	// listed is set if the appended element is in the longest list that was read.
 	listed bool
 	// blind is set for a delete that may have found nothing to remove, if the transaction has
 	// done nothing else to the key.
@@ -96,7 +97,7 @@ func newProblem(h *history.History, o Options, weakest level) *problem {
 	for i := range ops {
 		ops[i] = &h.Operations[i]
 	}
-	p.places = history.Offset(ops)
+	p.offset = history.Offset(ops)
 	if scans {
 		p.sortKeys()
 	}
@@ -117,8 +118,8 @@ func newProblem(h *history.History, o Options, weakest level) *problem {
 	return p
 }
 
-// reserve makes room for all that the history has, but for what scans read, and reports whether
-// there are scans.
+// reserve preallocates the arrays for the whole history, except for the reads of scans, and
+// reports whether there are scans.
 func (p *problem) reserve() (scans bool) {
 	reads, writes := len(p.h.Operations), len(p.h.Operations)
 	for i := range p.h.Transactions {
@@ -177,7 +178,7 @@ func (p *problem) begin(call, ret int64, outcome history.Outcome, source int32) 
 	})
 }
 
-// ownWrite is what the current transaction wrote to the key last, or -1.
+// ownWrite returns the current transaction's last write of the key, or -1.
 func (p *problem) ownWrite(key int32) int32 {
 	if w := p.own[key]; w >= p.txns[len(p.txns)-1].writes {
 		return w
@@ -189,10 +190,10 @@ func (p *problem) write(kind history.Kind, key int32, value string, version uint
 	w := int32(len(p.writes))
 	if before := p.ownWrite(key); before >= 0 {
 		p.writes[before].next = w
-		if told := p.highest[key]; version != 0 && version < told {
+		if reported := p.highest[key]; version != 0 && version < reported {
 			t := int32(len(p.txns) - 1)
 			p.report(Finding{Anomaly: WrongVersion, Key: p.keys[key], Transactions: p.names(t)},
-				"%s wrote %s with version %d, and then with version %d", p.name(t), quote(p.keys[key]), told, version)
+				"%s wrote %s with version %d, and then with version %d", p.name(t), quote(p.keys[key]), reported, version)
 		}
 	}
 	if p.own[key] < p.txns[len(p.txns)-1].writes {
@@ -202,7 +203,8 @@ func (p *problem) write(kind history.Kind, key int32, value string, version uint
 	p.writes = append(p.writes, write{txn: int32(len(p.txns) - 1), key: key, kind: kind, next: -1, value: value, version: version})
 }
 
-// see adds what the current transaction saw of a key. If it wrote the key before, that must agree.
+// see records that the current transaction read a key. If the transaction wrote the key earlier,
+// the read must agree with that write.
 func (p *problem) see(key, what int32) {
 	if w := p.ownWrite(key); w >= 0 {
 		if what = p.beforeOwn(w, what); what == open {
@@ -242,8 +244,9 @@ func (p *problem) found(it item) int32 {
 	return int32(len(p.items) - 1)
 }
 
-// beforeOwn compares a read with the write of the same transaction before it. If the key is a list,
-// the rest of it is what others wrote, and is returned. Otherwise nothing is left to explain: open.
+// beforeOwn compares a read with the preceding write of the same transaction. If the key is a
+// list, it returns the part of the list that other transactions wrote. Otherwise nothing is left
+// to explain, and it returns open.
 func (p *problem) beforeOwn(w, what int32) int32 {
 	own, rest := &p.writes[w], open
 	good := what == something
@@ -296,11 +299,11 @@ func (p *problem) operation(op *history.TxnOp, outcome history.Outcome) {
 		return
 	}
 	key := p.id(op.Key)
-	answered := outcome == history.OK
+	acknowledged := outcome == history.OK
 	switch {
-	case op.Kind == history.Get && answered && op.Found:
+	case op.Kind == history.Get && acknowledged && op.Found:
 		p.see(key, p.found(item{value: op.Value, list: op.List, version: op.Version}))
-	case op.Kind == history.Get && answered, op.Kind == history.Erase && !op.Writes(outcome):
+	case op.Kind == history.Get && acknowledged, op.Kind == history.Erase && !op.Writes(outcome):
 		p.see(key, absent)
 	case op.Kind == history.Erase && op.Found:
 		p.see(key, something)
@@ -334,20 +337,20 @@ func (p *problem) scan(op *history.TxnOp) {
 
 // single adds a single operation. The condition of a conditional write is a read.
 func (p *problem) single(op *history.Operation) {
-	r, answered := &op.Result, op.Outcome == history.OK
-	if op.Kind == history.Get && (op.Stale || !answered) {
+	r, acknowledged := &op.Result, op.Outcome == history.OK
+	if op.Kind == history.Get && (op.Stale || !acknowledged) {
 		return
 	}
 	version := r.Version
-	if version == 0 && r.Index > 0 && answered {
-		version = r.Index + p.places // deletes report only their place in the log
+	if version == 0 && r.Index > 0 && acknowledged {
+		version = r.Index + p.offset // deletes report only their place in the log
 	}
 	key := p.id(op.Key)
-	refused := answered && op.Kind.Conditional() && !r.Swapped
+	refused := acknowledged && op.Kind.Conditional() && !r.Swapped
 	switch {
 	case (op.Kind == history.Get || refused) && r.Found:
 		p.see(key, p.found(item{value: r.Value, version: r.Version}))
-	case op.Kind == history.Get, refused, op.Kind == history.PutIfAbsent, op.Kind == history.Erase && answered && !r.Found && !r.FoundUnknown:
+	case op.Kind == history.Get, refused, op.Kind == history.PutIfAbsent, op.Kind == history.Erase && acknowledged && !r.Found && !r.FoundUnknown:
 		p.see(key, absent)
 	case op.Kind == history.CASValue:
 		p.see(key, p.found(item{value: op.ExpectValue}))
@@ -357,14 +360,14 @@ func (p *problem) single(op *history.Operation) {
 		p.see(key, something)
 	}
 	switch {
-	case op.Kind == history.Erase && (!answered || r.Found || r.FoundUnknown):
+	case op.Kind == history.Erase && (!acknowledged || r.Found || r.FoundUnknown):
 		p.write(history.Erase, key, "", version)
 	case op.Kind.CarriesValue() && !refused:
 		p.write(history.Put, key, op.Value, version)
 	}
 }
 
-// readsEnd and writesEnd are the ends of the reads and writes of a transaction.
+// readsEnd and writesEnd return the index after a transaction's last read and last write.
 func (p *problem) readsEnd(t int32) int32 {
 	if int(t)+1 < len(p.txns) {
 		return p.txns[t+1].reads
@@ -381,7 +384,8 @@ func (p *problem) writesEnd(t int32) int32 {
 
 func (p *problem) txnOf(w int32) *txn { return &p.txns[p.writes[w].txn] }
 
-// final is the last write of the same transaction to the same key, which is what others may see.
+// final returns the last write of the same key by the same transaction, which is the only one that
+// other transactions may see.
 func (p *problem) final(w int32) int32 {
 	for p.writes[w].next >= 0 {
 		w = p.writes[w].next

@@ -7,7 +7,8 @@ import (
 
 // keyState is the state of a key during a replay.
 type keyState struct {
-	// write is the write that the key has, and previous the one before; either may be initially.
+	// write is the key's current write, and previous is the write before it. Either may be
+	// initially.
 	write, previous int32
 	// length is the number of elements that were appended.
 	length int32
@@ -176,8 +177,8 @@ func (p *problem) lengthOf(r *read) int32 {
 	return int32(len(p.items[r.item].list))
 }
 
-// agrees reports whether an ambiguous read may have seen a write, which may be initially. Of a list
-// it compares the last element.
+// agrees reports whether an ambiguous read may have seen a write, which may be initially. For a
+// list it compares only the last element.
 func (p *problem) agrees(r *read, w int32) bool {
 	if w == initially {
 		return p.lengthOf(r) == 0 && p.fitsInitial(r.item)

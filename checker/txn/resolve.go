@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// groups are positions by key: those of key k are items[starts[k]:starts[k+1]].
+// groups holds indexes grouped by key: those of key k are items[starts[k]:starts[k+1]].
 type groups struct {
 	starts, items []int32
 }
@@ -35,29 +35,30 @@ func (g *groups) of(key int32) []int32 { return g.items[g.starts[key]:g.starts[k
 type resolver struct {
 	*problem
 	readsOf, writesOf groups
-	// lists has the longest list that was read of each key, or nil if no element was read.
+	// lists holds the longest list that was read from each key, or nil if no element was read.
 	lists []*list
 	// mixed are keys that have both lists and other values.
 	mixed map[int32]bool
-	// byVersion are the writes of the current key that report versions, in their order.
+	// byVersion holds the writes of the current key that report versions, in version order.
 	byVersion []int32
 	// byValue is filled when it is first needed for the current key.
 	byValue map[string]origin
 	filled  bool
 }
 
-// origin are the writes of one value to one key that may have taken effect.
+// origin summarizes the writes of one value to one key that may have taken effect: the first of
+// them, and their number.
 type origin struct {
 	first, n int32
-	// unversioned are the writes that report no version.
+	// The same for only those writes that report no version.
 	firstUnversioned, unversioned int32
 }
 
-// list is the longest list that was read of a key.
+// list is the longest list that was read from a key.
 type list struct {
 	read     int32
 	elements []string
-	// writes are those that appended the elements, or open where that is not known.
+	// writes holds the write that appended each element, or open if it is not known.
 	writes []int32
 	// ends reports for each length whether a read returned a list of that length.
 	ends []bool
@@ -167,7 +168,7 @@ func (r *resolver) fill(key int32) {
 	}
 }
 
-// origin finds the write that a read saw, or open.
+// origin returns the write that a read saw, initially, or open if that cannot be determined.
 func (r *resolver) origin(i int32, it *item) int32 {
 	key := r.reads[i].key
 	if it.version != 0 {
@@ -181,7 +182,7 @@ func (r *resolver) origin(i int32, it *item) int32 {
 			if r.fits(w, it) {
 				return r.seen(i, w)
 			}
-			r.complain(i, WrongVersion, w, "but %s had written %s", r.name(r.writes[w].txn), describeWrite(&r.writes[w]))
+			r.reportRead(i, WrongVersion, w, "but %s had written %s", r.name(r.writes[w].txn), describeWrite(&r.writes[w]))
 			return open
 		}
 	}
@@ -204,15 +205,15 @@ func (r *resolver) origin(i int32, it *item) int32 {
 	case it.version == 0 && o.n > 1, o.unversioned > 1:
 		return open
 	case o.n > 0:
-		r.complain(i, WrongVersion, o.first, "but %s had written %s", r.name(r.writes[o.first].txn), describeWrite(&r.writes[o.first]))
+		r.reportRead(i, WrongVersion, o.first, "but %s had written %s", r.name(r.writes[o.first].txn), describeWrite(&r.writes[o.first]))
 		return open
 	}
 	r.neverWritten(i, it.value)
 	return open
 }
 
-// writeOf returns the last write of a transaction that fits an item. All that it wrote may have the
-// same version. If none fits it returns w.
+// writeOf returns the last write in w's transaction that matches an item, since all writes of a
+// transaction may share a version. If none matches, it returns w.
 func (r *resolver) writeOf(w int32, it *item) int32 {
 	for x := r.final(w); x >= r.txns[r.writes[w].txn].writes; x-- {
 		if r.writes[x].key == r.writes[w].key && r.fits(x, it) {
@@ -222,7 +223,7 @@ func (r *resolver) writeOf(w int32, it *item) int32 {
 	return w
 }
 
-// fits reports whether an item is what a write of its version wrote.
+// fits reports whether a write has an item's version and value.
 func (r *resolver) fits(w int32, it *item) bool {
 	x := &r.writes[w]
 	return x.kind == history.Put && x.version == it.version && (it.anything || x.value == it.value)
@@ -240,22 +241,22 @@ func (r *resolver) learn(w int32, version uint64) {
 	}
 }
 
-// seen returns the write that a read saw, which must be the last one of its transaction.
+// seen returns the write that a read saw, which must be its transaction's last write of the key.
 func (r *resolver) seen(i, w int32) int32 {
 	if r.writes[w].txn == r.reads[i].txn {
-		r.complain(i, Internal, w, "which it wrote only later")
+		r.reportRead(i, Internal, w, "which it wrote only later")
 		return open
 	}
 	if r.writes[w].next < 0 {
 		return w
 	}
 	if last := r.final(w); r.writes[last].kind != history.Put || r.writes[last].value != r.writes[w].value {
-		r.complain(i, G1b, w, "which %s overwrote before it ended", r.name(r.writes[w].txn))
+		r.reportRead(i, G1b, w, "which %s overwrote before it ended", r.name(r.writes[w].txn))
 	}
 	return open
 }
 
-// neverWritten explains a value that no live write has written.
+// neverWritten reports a read of a value that no live write has written.
 func (r *resolver) neverWritten(i int32, value string) {
 	key := r.reads[i].key
 	if r.full(r.weakest) {
@@ -263,14 +264,15 @@ func (r *resolver) neverWritten(i int32, value string) {
 	}
 	for _, w := range r.writesOf.of(key) {
 		if r.writes[w].kind != history.Erase && r.writes[w].value == value {
-			r.complain(i, G1a, w, "which only %s wrote, and that failed", r.name(r.writes[w].txn))
+			r.reportRead(i, G1a, w, "which only %s wrote, and that failed", r.name(r.writes[w].txn))
 			return
 		}
 	}
-	r.complain(i, NeverWritten, open, "which was never written")
+	r.reportRead(i, NeverWritten, open, "which was never written")
 }
 
-// spread marks the unknown transactions of which something was seen (SER-4).
+// spread marks a transaction of unknown outcome as committed if any of its writes was seen
+// (SER-4).
 func (r *resolver) spread() {
 	var work []int32
 	see := func(t int32) {

@@ -39,11 +39,11 @@ type shape struct {
 	// someLists: the keys with odd numbers are lists.
 	someLists bool
 	scans     bool
-	erases    bool
-	// blind: erasures do not tell whether they found their key.
+	deletes   bool
+	// blind: deletes do not report whether they found their key.
 	blind bool
-	// untold: answers tell no versions; mixed: half of them do.
-	untold, mixed bool
+	// unversioned: no response reports a version; mixed: half of them do.
+	unversioned, mixed bool
 	// repeated: values are not unique.
 	repeated bool
 	// unknown and failed are shares of the outcomes.
@@ -63,7 +63,7 @@ type cell struct {
 // client has a transaction under way.
 type client struct {
 	id    history.OpID
-	ops   []history.TxnOp // asked for; then with answers
+	ops   []history.TxnOp // as requested, and later with results
 	next  int
 	begin int // the number of commits when it began
 	wrote map[string]cell
@@ -119,7 +119,7 @@ func (s *simulation) begin(c *client) {
 			op.Kind = history.Append
 		case n < 3:
 			op.Kind = history.Put
-		case n < 4 && s.erases:
+		case n < 4 && s.deletes:
 			op.Kind = history.Erase
 		case n < 5 && s.scans:
 			op.Kind, op.Key = history.Scan, "k"
@@ -242,14 +242,15 @@ func (s *simulation) end(c *client) {
 	} else if c.fails {
 		outcome = history.Failed
 	}
-	s.tell(c.ops)
+	s.reportVersions(c.ops)
 	s.r.CompleteTxn(c.id, outcome, c.ops, "", 0)
 	c.ops, c.wrote = nil, nil
 }
 
-// tell puts the versions of writes into answers, and takes out those that are not told.
-func (s *simulation) tell(ops []history.TxnOp) {
-	untold := s.untold || s.mixed && s.rng.IntN(2) == 0 // of what it wrote
+// reportVersions puts the versions of writes into the results, and removes those that are not
+// reported.
+func (s *simulation) reportVersions(ops []history.TxnOp) {
+	unversioned := s.unversioned || s.mixed && s.rng.IntN(2) == 0 // of what it wrote
 	for i := range ops {
 		op := &ops[i]
 		if s.isolation != none && (op.Kind.CarriesValue() || op.Kind == history.Erase && op.Found) {
@@ -259,7 +260,7 @@ func (s *simulation) tell(ops []history.TxnOp) {
 			op.Found, op.FoundUnknown, op.Version = false, true, 0
 		}
 		read := op.Kind == history.Get || op.Kind == history.Scan
-		if untold || read && s.mixed && s.rng.IntN(2) == 0 {
+		if unversioned || read && s.mixed && s.rng.IntN(2) == 0 {
 			op.Version = 0
 			for j := range op.Pairs {
 				op.Pairs[j].Version = 0
@@ -268,7 +269,7 @@ func (s *simulation) tell(ops []history.TxnOp) {
 	}
 }
 
-// execute answers an operation from a state, and from what its transaction wrote before.
+// execute computes an operation's result from a state and from its transaction's earlier writes.
 func (s *simulation) execute(op *history.TxnOp, state view, wrote map[string]cell) {
 	if op.Kind == history.Scan {
 		for i := range s.keys {

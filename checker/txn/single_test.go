@@ -23,7 +23,7 @@ func (r *register) apply(in history.Input) history.Result {
 	switch {
 	case in.Kind == history.Erase:
 		r.cell = cell{}
-		r.newest += 10 // room for writes that tell no version
+		r.newest += 10 // room for writes that report no version
 		return history.Result{Found: seen.Found}
 	case in.Kind == history.Put, in.Kind == history.PutIfAbsent && !r.found,
 		in.Kind == history.CASValue && r.found && r.value == in.ExpectValue,
@@ -76,8 +76,8 @@ func singles(rng *rand.Rand, n int) *history.History {
 }
 
 // Goal: a single operation is a transaction of one. Method: random histories of one key, half of
-// them with other answers, must have the verdict of the checker for linearizability.
-func TestSingleOperationsAreJudgedAsByLinear(t *testing.T) {
+// them with changed responses, must get the same verdict as from the linearizability checker.
+func TestSingleOperationsGetTheSameVerdictAsFromLinear(t *testing.T) {
 	refused := 0
 	for seed := range uint64(4_000) {
 		rng := rand.New(rand.NewPCG(seed, 5))

@@ -17,9 +17,9 @@ func anyShape(rng *rand.Rand, txns int) shape {
 		scans: rng.IntN(2) == 0, unknown: float64(rng.IntN(4)) / 10, failed: 0.1,
 	}
 	s.lists = rng.IntN(4) == 0
-	s.erases = !s.lists && rng.IntN(2) == 0
+	s.deletes = !s.lists && rng.IntN(2) == 0
 	s.repeated = !s.lists && rng.IntN(3) == 0
-	s.untold = rng.IntN(3) == 0
+	s.unversioned = rng.IntN(3) == 0
 	s.mixed = rng.IntN(2) == 0
 	s.someLists = !s.repeated && rng.IntN(2) == 0
 	return s
@@ -78,7 +78,7 @@ func TestStoresFailAboveTheirLevel(t *testing.T) {
 		for seed := range uint64(12) {
 			s := shape{
 				isolation: store.isolation, clients: 5, txns: 400, keys: 6, ops: 4, failed: 0.05,
-				lists: seed%3 == 0, scans: seed%2 == 0, untold: seed%3 == 1 && store.isolation != none,
+				lists: seed%3 == 0, scans: seed%2 == 0, unversioned: seed%3 == 1 && store.isolation != none,
 			}
 			h := simulate(rand.New(rand.NewPCG(seed, 3)), s)
 			for _, level := range consistency.Isolation()[i:] {
@@ -97,9 +97,9 @@ func TestStoresFailAboveTheirLevel(t *testing.T) {
 	}
 }
 
-// Goal: SER-1, knowing less never makes a violation of a pass. Method: take answers and outcomes
-// out of the histories of a correct store.
-func TestRemovingAnswersNeverMakesAViolation(t *testing.T) {
+// Goal: SER-1, knowing less never turns a pass into a violation. Method: remove responses and
+// outcomes from the histories of a correct store.
+func TestRemovingResponsesNeverMakesAViolation(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := simulate(rng, anyShape(rng, 30))

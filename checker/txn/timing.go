@@ -9,17 +9,18 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// byTime adds facts about writes without versions that follow if real time counts. A reader comes
-// before all writes that began after what it read was complete, and what was complete before the
-// reader began comes before what it read. Only the nearest writes need an edge: real time orders
-// the others, so there are no more than transactions that overlap.
+// byTime adds facts about writes without versions that hold if the level respects real time. A
+// reader precedes all writes that began after the write that it read had completed. A write that
+// had completed before the reader began precedes the write that it read. Only the nearest writes
+// need an edge, since real time orders the others, so the number of edges is bounded by the number
+// of overlapping transactions.
 func (f *facts) byTime(key int32) {
 	calls := slices.Concat(f.chain, f.rest)
-	slices.Sort(calls) // as their transactions are in the order of calls
+	slices.Sort(calls) // write indexes are in call order
 	returns := slices.DeleteFunc(slices.Clone(calls), func(w int32) bool { return f.txnOf(w).ret == history.Never })
 	slices.SortFunc(returns, func(a, b int32) int { return cmp.Compare(f.txnOf(a).ret, f.txnOf(b).ret) })
 
-	last := make(map[int32]int32) // the reader of each write that began last
+	last := make(map[int32]int32) // for each write, the reader that began last
 	var order []int32
 	for _, i := range f.readsOf.of(key) {
 		r := &f.reads[i]
@@ -29,7 +30,7 @@ func (f *facts) byTime(key int32) {
 		if _, ok := last[r.from]; !ok {
 			order = append(order, r.from)
 		}
-		last[r.from] = r.txn // in the order of calls
+		last[r.from] = r.txn // reads are in call order
 		f.beforeLater(key, r, calls)
 	}
 	for _, w := range order {
@@ -44,8 +45,8 @@ func (f *facts) byTime(key int32) {
 	}
 }
 
-// beforeLater adds that a reader comes before the writes that began after what it read was
-// complete.
+// beforeLater adds that a reader precedes the writes that began after the write that it read had
+// completed.
 func (f *facts) beforeLater(key int32, r *read, calls []int32) {
 	complete, earliest := f.txnOf(r.from).ret, history.Never
 	if complete == history.Never {
@@ -60,9 +61,9 @@ func (f *facts) beforeLater(key int32, r *read, calls []int32) {
 	}
 }
 
-// unresolved adds what is known about reads that saw only that a key was missing, or that it was
-// there, although several writes may have made it so: the first and the last of these that are
-// possible limit the place of the reader among the writes.
+// unresolved adds facts about reads that saw only whether a key existed, which several writes
+// could explain. The first and the last of these writes bound the reader's position among the
+// writes.
 func (f *facts) unresolved(key int32) {
 	var reads []int32
 	for _, i := range f.readsOf.of(key) {
@@ -73,17 +74,17 @@ func (f *facts) unresolved(key int32) {
 	if len(reads) == 0 {
 		return
 	}
-	erases, puts := f.hidden(key)
+	deletes, puts := f.hidden(key)
 	for _, what := range []int32{absent, something} {
-		if what == absent && erases || what == something && puts {
-			continue // any of these may have made it so, at a time that is not known
+		if what == absent && deletes || what == something && puts {
+			continue // a write of unknown position could explain the read
 		}
 		s := f.newSpans(what)
 		for _, i := range reads {
 			switch {
 			case f.reads[i].item != what:
 			case len(s.fits) == 0:
-				f.complain(i, NeverWritten, open, "which was never written")
+				f.reportRead(i, NeverWritten, open, "which was never written")
 			default:
 				f.limit(key, f.reads[i].txn, s)
 			}
@@ -91,25 +92,25 @@ func (f *facts) unresolved(key int32) {
 	}
 }
 
-// hidden reports whether there are deletes and other writes of a key whose place is not known.
-func (f *facts) hidden(key int32) (erases, puts bool) {
+// hidden reports whether a key has deletes, and whether it has other writes, whose position in the
+// chain is not known.
+func (f *facts) hidden(key int32) (deletes, puts bool) {
 	for _, w := range f.writesOf.of(key) {
 		if f.live(w) && (!f.txnOf(w).part || f.writes[w].version == 0) {
-			erases = erases || f.writes[w].kind == history.Erase
+			deletes = deletes || f.writes[w].kind == history.Erase
 			puts = puts || f.writes[w].kind != history.Erase
 		}
 	}
-	return erases, puts
+	return deletes, puts
 }
 
-// spans has the places in the chain of the current key that fit a read. Place -1 is the initial
-// state.
+// spans holds the positions in the current key's chain that could explain a read. Position -1 is
+// the initial state.
 type spans struct {
-	// fits are the places that fit, ascending.
+	// fits are those positions, in ascending order.
 	fits []int
-	// returned and called are the writes of the chain in the order of returns and calls. highest is
-	// the highest place among those that returned up to there, lowest the lowest one among those
-	// called from there on.
+	// returned and called are the writes of the chain, sorted by return and by call. highest[i] is
+	// the highest position in returned[:i+1], and lowest[i] is the lowest position in called[i:].
 	returned, called []int32
 	highest, lowest  []int32
 }
@@ -151,26 +152,28 @@ func (f *facts) limit(key, t int32, s *spans) {
 	if at := sort.Search(len(s.called), func(i int) bool { return f.txnOf(s.called[i]).call > f.txns[t].ret }); at < len(s.called) {
 		high = min(high, int(s.lowest[at]))
 	}
-	// The first fitting place, and the first one from low on.
+	// The reader follows the first fitting position and, by real time, the first one at or after
+	// low.
 	f.from(key, t, s.fits, -1, wr)
 	if low >= 0 {
 		f.from(key, t, s.fits, low, wr|rt)
 	}
-	// What follows the last fitting place, and the last one before high.
+	// It precedes the write after the last fitting position and, by real time, the write after the
+	// last one below high.
 	f.upTo(key, t, s.fits, own, rw)
 	if high < own {
 		f.upTo(key, t, s.fits, high, rw|rt)
 	}
 }
 
-// from adds that a reader came after the first fitting place that is not below low.
+// from adds that a reader follows the first fitting position at or after low.
 func (f *facts) from(key, t int32, fits []int, low int, kind fact) {
 	if at, _ := slices.BinarySearch(fits, low); at < len(fits) && fits[at] >= 0 {
 		f.add(f.writes[f.chain[fits[at]]].txn, t, kind, key)
 	}
 }
 
-// upTo adds that a reader came before what follows the last fitting place below high.
+// upTo adds that a reader precedes the write after the last fitting position below high.
 func (f *facts) upTo(key, t int32, fits []int, high int, kind fact) {
 	if at, _ := slices.BinarySearch(fits, high); at > 0 && fits[at-1]+1 < len(f.chain) {
 		f.add(t, f.writes[f.chain[fits[at-1]+1]].txn, kind, key)

@@ -19,14 +19,14 @@ type writers struct {
 type dirtyReads struct {
 	*resolver
 	byValue map[string]writers
-	// erases and puts are the writers of any delete and of any value.
-	erases, puts writers
+	// deletes are the writers of any delete, and puts are the writers of any value.
+	deletes, puts writers
 }
 
 // dropUncommitted reduces a problem to what read uncommitted constrains, which is the order of the
-// committed writes. A read may return what any other transaction wrote, so once that is checked,
-// only the committed elements of lists remain of the reads. A transaction with an unknown outcome
-// is taken as failed, since that constrains the order least.
+// committed writes. A read may return any value that another transaction wrote. Once that is
+// checked, the reads are dropped, except for the committed elements of lists. A transaction with
+// an unknown outcome is treated as failed, since that constrains the order least.
 func dropUncommitted(p *problem) {
 	d := dirtyReads{resolver: newResolver(p)}
 	keep := make([]bool, len(p.reads))
@@ -61,10 +61,10 @@ func dropUncommitted(p *problem) {
 }
 
 func (d *dirtyReads) collect(key int32) {
-	d.byValue, d.erases, d.puts = map[string]writers{}, writers{}, writers{}
+	d.byValue, d.deletes, d.puts = map[string]writers{}, writers{}, writers{}
 	for _, w := range d.writesOf.of(key) {
 		if x := &d.writes[w]; x.kind == history.Erase {
-			d.erases = d.with(d.erases, w)
+			d.deletes = d.with(d.deletes, w)
 		} else {
 			d.puts, d.byValue[x.value] = d.with(d.puts, w), d.with(d.byValue[x.value], w)
 		}
@@ -92,7 +92,7 @@ func (d *dirtyReads) checkValue(i int32) {
 	switch it := d.itemOf(i); {
 	case d.fitsInitial(d.reads[i].item):
 	case d.reads[i].item == absent:
-		d.checkWritten(i, d.erases)
+		d.checkWritten(i, d.deletes)
 	case it == nil || it.anything:
 		d.checkWritten(i, d.puts)
 	default:
@@ -104,9 +104,9 @@ func (d *dirtyReads) checkValue(i int32) {
 func (d *dirtyReads) checkWritten(i int32, ws writers) bool {
 	switch {
 	case ws.none():
-		d.complain(i, NeverWritten, open, "which was never written")
+		d.reportRead(i, NeverWritten, open, "which was never written")
 	case !ws.several && d.writes[ws.first].txn == d.reads[i].txn:
-		d.complain(i, Internal, open, "which it wrote only later")
+		d.reportRead(i, Internal, open, "which it wrote only later")
 	default:
 		return true
 	}
@@ -134,7 +134,7 @@ func (d *dirtyReads) filterList(i int32) bool {
 				dropped = map[string]int{}
 			}
 			if dropped[e]++; dropped[e] > ws.uncommitted {
-				d.complain(i, Duplicate, ws.first, "which has %s more often than it was appended", quote(e))
+				d.reportRead(i, Duplicate, ws.first, "which has %s more often than it was appended", quote(e))
 				return false
 			}
 		}

@@ -5,67 +5,68 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// role is what an operation does to the register, given its answer.
+// role is what an operation does to the register, given its response.
 type role uint8
 
 const (
-	// writes: gave the key a value, or may have.
+	// writes: the operation gave the key a value, or may have.
 	writes role = iota
-	// erases: made the key absent, or may have.
-	erases
-	// sees: saw a value.
+	// deletes: the operation made the key absent, or may have.
+	deletes
+	// sees: the operation saw a value.
 	sees
-	// misses: saw that the key was absent.
+	// misses: the operation saw that the key was absent.
 	misses
 )
 
-// none is the index of no item and no cluster.
+// none stands for a missing index, for example of an item or a cluster.
 const none int32 = -1
 
-// item is an operation that may have taken part.
+// item is an operation that may appear in the linear order.
 type item struct {
 	op *history.Operation
 	at int32 // its index in the history
 	// cluster is a write's own cluster, or the cluster of the write that a read has seen.
 	cluster int32
-	// value is the id of what was written or seen, expect of what CASValue expects.
+	// value is the id of the value that was written or seen, and expect is the id of the value
+	// that a CASValue expects.
 	value, expect int32
 	role          role
 	// open: the outcome is not known.
 	open bool
-	// effective: took effect for certain.
+	// effective: the operation certainly took effect.
 	effective bool
 	// version is the version that the response reported or that was inferred, or 0 if it is not
 	// known.
 	version uint64
-	// ret is history.Never for open ones.
+	// ret is the event number of the return, or history.Never if the item is open.
 	ret int64
 }
 
-// conditional: a conditional write that wrote, or may have.
+// conditional reports whether the item is a conditional write that wrote, or may have.
 func (it *item) conditional() bool { return it.role == writes && it.op.Kind.Conditional() }
 
-// origin is what is known of the writes of a value.
+// origin records which items write a value.
 type origin struct {
-	// first is the first item that writes it, others how many more do.
+	// first is the first item that writes the value, and others counts the further ones.
 	first, others int32
 }
 
-// register is the problem of one key.
+// register holds the history of one key and everything that was inferred from it.
 type register struct {
 	// limits are the caller's limits. The search has a step budget of its own, too.
-	limits   *budget.Budget
-	ops      []*history.Operation
-	items    []item
-	ids      map[string]int32
-	origins  []origin // by value id
-	clusters []cluster
-	told     map[uint64]int32 // version to the write or delete that has it
-	blocks   []block
-	versions []int32 // items of known version that changed the key, sorted by it
+	limits    *budget.Budget
+	ops       []*history.Operation
+	items     []item
+	ids       map[string]int32
+	origins   []origin // by value id
+	clusters  []cluster
+	byVersion map[uint64]int32 // maps a version to the write or delete that has it
+	blocks    []block
+	versions  []int32 // the items of known version that changed the key, sorted by version
 	// repeated are values that compare-and-sets expect and several operations write.
 	repeated []int32
-	// optional: unknown writes that nobody saw may have been what a compare-and-set replaced.
+	// optional is set if a compare-and-set may have replaced an unknown write that was never seen.
 	optional bool
 }
 
@@ -79,8 +80,8 @@ func (r *register) id(value string) int32 {
 	return id
 }
 
-// admit takes the operations that can matter, and refuses what the rest of the package does not
-// expect.
+// admit turns the relevant operations into items. It returns an undecided result for input that
+// the rest of the package does not expect.
 func (r *register) admit(horizon int64) *Result {
 	r.items = make([]item, 0, len(r.ops))
 	r.ids = make(map[string]int32, len(r.ops)/2)
@@ -112,12 +113,13 @@ func (r *register) admit(horizon int64) *Result {
 	return nil
 }
 
-// refused: a conditional write that learned, perhaps after the horizon, that it did not write.
+// refused reports whether op is a conditional write whose response, which may have arrived after
+// the horizon, says that it did not write.
 func refused(op *history.Operation) bool {
 	return op.Outcome == history.OK && op.Kind.Conditional() && !op.Result.Swapped
 }
 
-// classify fills in what the answer says.
+// classify derives the item's role, value and version from its response.
 func (r *register) classify(it *item) *Result {
 	op, result := it.op, &it.op.Result
 	if op.Kind == history.CASValue {
@@ -131,7 +133,7 @@ func (r *register) classify(it *item) *Result {
 		}
 		it.role = writes
 		if op.Kind == history.Erase {
-			it.role = erases
+			it.role = deletes
 			return nil
 		}
 		it.value = r.id(op.Value)

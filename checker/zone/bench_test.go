@@ -12,8 +12,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/zone"
 )
 
-// large are the histories of some keys of a correct store: clients work without pause, all kinds of
-// operations alike. Writes and reads have versions, erasures only their index in the log.
+// large are the histories of some keys of a correct store, whose clients issue all kinds of
+// operations equally often and without pause. Writes and reads report versions, and deletes only
+// their log index.
 func large(keys, perKey, clients int, lossy float64) []*history.History {
 	rng := rand.New(rand.NewPCG(uint64(keys), uint64(perKey)))
 	list := make([]*history.History, keys)
@@ -40,8 +41,8 @@ func benchmark(b *testing.B, keys ...*history.History) {
 	b.ReportMetric((cpuTime(b)-begin).Seconds()/float64(b.N), "cpu-s/op")
 }
 
-// cpuTime is what the process has used of all processors, which tells more than the time that
-// passes on a machine that others use too.
+// cpuTime returns the CPU time that the process has used, which is more meaningful than elapsed
+// time on a shared machine.
 func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -54,22 +55,22 @@ func BenchmarkZoneMillionOperationsThousandKeys(b *testing.B) {
 	benchmark(b, large(1000, 1000, 8, 0.01)...)
 }
 
-// BenchmarkZoneOneKey64Clients is one key with all clients on it, by the share of outcomes that are
-// not known and by what answers tell of versions.
+// BenchmarkZoneOneKey64Clients checks one key that all clients use, varying the share of unknown
+// outcomes and which responses report versions.
 func BenchmarkZoneOneKey64Clients(b *testing.B) {
 	for _, lossy := range []float64{0, 0.01, 0.05} {
-		for _, told := range []struct {
+		for _, reporting := range []struct {
 			name string
 			shape
 		}{
 			{"places", shape{places: true}},
-			{"versions", shape{eraseVersions: true}},
+			{"versions", shape{deleteVersions: true}},
 			{"no-versions-of-erasures", shape{}},
 			{"no-versions", shape{hide: 1, unversioned: true}},
 		} {
-			of := told.shape
+			of := reporting.shape
 			of.operations, of.clients, of.lossy = 100_000, 64, lossy
-			b.Run(fmt.Sprintf("unknown=%v/%s", lossy, told.name), func(b *testing.B) {
+			b.Run(fmt.Sprintf("unknown=%v/%s", lossy, reporting.name), func(b *testing.B) {
 				benchmark(b, simulate(rand.New(rand.NewPCG(1, 100_000)), of))
 			})
 		}

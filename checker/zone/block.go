@@ -8,24 +8,26 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// block is a run of clusters that nothing can come between: a write, what compare-and-sets made of
-// it, and the answers that show these. A delete of known version is a block too.
+// block is a sequence of clusters that no other change can come between: a write, the chain of
+// compare-and-sets that replaced it, and the responses that show their values. A delete of known
+// version is a block too.
 type block struct {
-	// first is the item that begins it.
+	// first is the block's first item.
 	first int32
-	// late is the item that was called last, early the one that returned first. The block lies
-	// before another one if its early item returned before the other's late item was called. With
-	// versions, late and early are also those of blocks whose versions are lower, and higher.
+	// late is the item that was called last, and early is the item that returned first. A block
+	// precedes another block if its early item returned before the other's late item was called.
+	// After sortVersions, late may belong to a block with a lower version, and early to a block
+	// with a higher version.
 	late, early int32
-	call, ret   int64 // of these
-	// own are call and ret before versions were looked at.
+	call, ret   int64 // the call of late and the return of early
+	// The own fields hold call, ret, late and early as they were before sortVersions.
 	ownCall, ownRet   int64
 	ownLate, ownEarly int32
-	// version is the lowest one known of it, 0 if there is none.
+	// version is the block's lowest known version, or 0 if none is known.
 	version uint64
 	// base and top are the versions of its first and last cluster, 0 if not known.
 	base, top uint64
-	// moment is where it goes if nothing else is against it; after breaks ties.
+	// moment is the block's preferred position in time; after breaks ties.
 	moment int64
 	after  bool
 }
@@ -49,7 +51,8 @@ func (b *block) close() {
 	b.ownCall, b.ownRet, b.ownLate, b.ownEarly = b.call, b.ret, b.late, b.early
 }
 
-// measure forms the blocks, and checks each by itself: within a block the order is known.
+// measure forms the blocks and checks each one separately, since the order within a block is
+// known.
 func (r *register) measure() *Result {
 	members := 0
 	for i := range r.clusters {
@@ -76,7 +79,7 @@ func (r *register) measure() *Result {
 		return r.rejectCycle()
 	}
 	for i := range r.items {
-		if it := &r.items[i]; it.role == erases && it.version != 0 {
+		if it := &r.items[i]; it.role == deletes && it.version != 0 {
 			b := newBlock(int32(i))
 			b.add(int32(i), it)
 			b.version, b.base, b.top = it.version, it.version, it.version
@@ -117,7 +120,7 @@ func (r *register) join(b *block, at int32) *Result {
 		return nil
 	}
 	if before := &r.clusters[c.follows]; before.version >= c.version {
-		return r.reject(RuleVersionGap, "a compare-and-set has no higher version than what it replaced", before.teller, c.teller)
+		return r.reject(RuleVersionGap, "a compare-and-set has no higher version than what it replaced", before.reporter, c.reporter)
 	}
 	return nil
 }
@@ -128,13 +131,14 @@ func (r *register) rejectCycle() *Result {
 		if !r.items[c.writer].effective || c.block != none {
 			continue
 		}
-		// Each write replaces one and is replaced by one, so this is on the circle.
-		return r.reject(RuleCycle, "compare-and-sets replaced each other's values in a cycle", r.circle(int32(i))...)
+		// Each write replaces at most one write and is replaced by at most one, so a cluster that
+		// is in no block lies on a cycle.
+		return r.reject(RuleCycle, "compare-and-sets replaced each other's values in a cycle", r.cycle(int32(i))...)
 	}
 	return nil
 }
 
-func (r *register) circle(at int32) []int32 {
+func (r *register) cycle(at int32) []int32 {
 	var items []int32
 	for start := at; ; {
 		items = append(items, r.clusters[at].writer)
@@ -144,16 +148,16 @@ func (r *register) circle(at int32) []int32 {
 	}
 }
 
-// sortVersions lines up what has a known version, and carries over from block to block what follows
-// from it: a block is called no earlier than those of lower versions, and returns no later than
-// those of higher versions.
+// sortVersions sorts the changes of known version, and narrows the blocks' zones accordingly: a
+// block counts as called no earlier than the blocks with lower versions, and as returning no later
+// than the blocks with higher versions.
 func (r *register) sortVersions() *Result {
 	for i := range r.items {
 		it := &r.items[i]
 		if it.role == writes && it.effective {
 			it.version = r.clusters[it.cluster].version
 		}
-		if it.role <= erases && it.version != 0 && it.effective {
+		if it.role <= deletes && it.version != 0 && it.effective {
 			r.versions = append(r.versions, int32(i))
 		}
 	}
@@ -169,20 +173,21 @@ func (r *register) sortVersions() *Result {
 		}
 	}
 	for i := len(line) - 2; i >= 0; i-- {
-		b, behind := &r.blocks[line[i]], &r.blocks[line[i+1]]
-		if behind.ret < b.ret {
-			b.ret, b.early = behind.ret, behind.early
+		b, next := &r.blocks[line[i]], &r.blocks[line[i+1]]
+		if next.ret < b.ret {
+			b.ret, b.early = next.ret, next.early
 		}
 	}
 	return nil
 }
 
-// lineUp gives the blocks in the order of their versions.
+// lineUp returns the blocks of known version in version order.
 func (r *register) lineUp() (line []int32, j *Result) {
-	// A compare-and-set of which only the expected version is known stands right after that one.
+	// If only the expected version of a compare-and-set is known, it is placed directly after that
+	// version.
 	type place struct {
 		version uint64
-		behind  bool
+		after   bool
 		item    int32
 	}
 	places := make([]place, 0, len(r.versions))
@@ -191,16 +196,16 @@ func (r *register) lineUp() (line []int32, j *Result) {
 	}
 	for i := range r.clusters {
 		if c := &r.clusters[i]; c.blind && c.block != none {
-			places = append(places, place{version: r.items[c.writer].op.ExpectVersion, behind: true, item: c.writer})
+			places = append(places, place{version: r.items[c.writer].op.ExpectVersion, after: true, item: c.writer})
 		}
 	}
 	slices.SortStableFunc(places, func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.version, b.version), compareBool(a.behind, b.behind), cmp.Compare(a.item, b.item))
+		return cmp.Or(cmp.Compare(a.version, b.version), compareBool(a.after, b.after), cmp.Compare(a.item, b.item))
 	})
 	owner := r.owners()
 	open := make([]bool, len(r.blocks))
 	for i, p := range places {
-		if i > 0 && p.behind && places[i-1].behind && p.version == places[i-1].version {
+		if i > 0 && p.after && places[i-1].after && p.version == places[i-1].version {
 			return nil, r.reject(RuleSuccessors, "two compare-and-sets replaced the same version", places[i-1].item, p.item)
 		}
 		b := owner(p.item)
@@ -216,25 +221,25 @@ func (r *register) lineUp() (line []int32, j *Result) {
 	return line, nil
 }
 
-// owners finds the block of an item that has a version.
+// owners returns a function that maps an item of known version to its block.
 func (r *register) owners() func(int32) int32 {
-	erasure := make(map[int32]int32)
+	deletion := make(map[int32]int32)
 	for i := range r.blocks {
-		if first := r.blocks[i].first; r.items[first].role == erases {
-			erasure[first] = int32(i)
+		if first := r.blocks[i].first; r.items[first].role == deletes {
+			deletion[first] = int32(i)
 		}
 	}
 	return func(it int32) int32 {
 		if c := r.items[it].cluster; c != none {
 			return r.clusters[c].block
 		}
-		return erasure[it]
+		return deletion[it]
 	}
 }
 
-// compareZones looks for two blocks that each must come before the other, and gives each block its
-// moment. Forward zones exclude each other; a backward zone fits anywhere in itself outside of them
-// (Gibbons and Korach 1997, §4.1).
+// compareZones looks for two blocks that must each precede the other, and sets each block's
+// moment. Forward zones must not overlap. A block with a backward zone can be placed at any point
+// of its zone that lies outside all forward zones (Gibbons and Korach 1997, §4.1).
 func (r *register) compareZones() *Result {
 	var zones []int32
 	for i := range r.blocks {
@@ -272,19 +277,19 @@ func (r *register) rejectPair(a, b *block) *Result {
 	return r.reject(RuleZones, "two writes, each with the reads that saw it, must each come before the other one", a.late, a.early, b.late, b.early)
 }
 
-// compareAbsence checks the answers that show the key absent, and the deletes of unknown version,
-// one by one: not within the zone of a block, not before the first write, and absence not without
-// any delete.
+// compareAbsence checks each delete and each response that shows the key absent. Neither can lie
+// within the forward zone of a block, a delete cannot find the key before the first write, and
+// after a write the key cannot be absent unless a delete has been called.
 func (r *register) compareAbsence() *Result {
 	var zones []int32
 	firstWrite := none
-	firstErasure := history.Never
+	firstDeletion := history.Never
 	lost := none // the write that returned first
 	for i := range r.items {
 		it := &r.items[i]
 		switch {
-		case it.role == erases:
-			firstErasure = min(firstErasure, it.op.Call)
+		case it.role == deletes:
+			firstDeletion = min(firstDeletion, it.op.Call)
 		case it.role == writes && firstWrite == none:
 			firstWrite = int32(i) // items are in the order of calls
 		}
@@ -300,13 +305,13 @@ func (r *register) compareAbsence() *Result {
 	slices.SortFunc(zones, func(a, b int32) int { return cmp.Compare(r.blocks[a].ownRet, r.blocks[b].ownRet) })
 	for i := range r.items {
 		it := &r.items[i]
-		if it.open || it.role != misses && it.role != erases {
+		if it.open || it.role != misses && it.role != deletes {
 			continue
 		}
-		if it.role == erases && (firstWrite == none || it.ret < r.items[firstWrite].op.Call) {
+		if it.role == deletes && (firstWrite == none || it.ret < r.items[firstWrite].op.Call) {
 			return r.reject(RuleEmpty, "it deleted the key before anything was written", int32(i))
 		}
-		if it.role == misses && lost != none && r.items[lost].ret < it.op.Call && it.ret < firstErasure {
+		if it.role == misses && lost != none && r.items[lost].ret < it.op.Call && it.ret < firstDeletion {
 			return r.reject(RuleNoErasure, "the key was absent after a write, and no delete had been called", lost, int32(i))
 		}
 		at, _ := slices.BinarySearchFunc(zones, it.op.Call, func(z int32, call int64) int { return cmp.Compare(r.blocks[z].ownRet, call) })

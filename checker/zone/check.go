@@ -43,7 +43,7 @@ const (
 	RuleBlock       = "block"        // real time against a chain of compare-and-sets
 	RuleVersionGap  = "version-gap"  // versions against a chain of compare-and-sets
 	RuleZones       = "zones"        // two zones that each must come first
-	RuleAbsence     = "absence"      // absence inside of a zone
+	RuleAbsence     = "absence"      // the key was absent inside a zone
 	RuleEmpty       = "empty"        // something was deleted before anything was written
 	RuleNoErasure   = "no-erasure"   // absence after a write, without any delete
 	RuleSearch      = "search"       // all orders that matter were tried
@@ -94,7 +94,8 @@ func Decide(ops []*history.Operation, horizon int64, limits *budget.Budget) Resu
 	return j
 }
 
-// attempt is Decide; after RuleSearch it also gives what to reduce.
+// attempt implements Decide. After RuleSearch it also returns the reduction that can minimize the
+// set.
 func attempt(ops []*history.Operation, horizon int64, limits *budget.Budget) (Result, *reduction) {
 	j, s := decide(ops, horizon, false, limits)
 	switch {
@@ -110,8 +111,8 @@ func attempt(ops []*history.Operation, horizon int64, limits *budget.Budget) (Re
 	return j, nil
 }
 
-// decide checks by the rules, then by a search; one that is only to refute tries all orders at
-// once. It gives the search if there was one.
+// decide applies the rules and then searches for an order. If refute is set, it skips the
+// heuristics and starts with the exhaustive search. It also returns the search, if one was run.
 func decide(ops []*history.Operation, horizon int64, refute bool, limits *budget.Budget) (Result, *search) {
 	r := &register{ops: ops, limits: limits}
 	for _, pass := range []func() *Result{
@@ -137,8 +138,8 @@ func decide(ops []*history.Operation, horizon int64, refute bool, limits *budget
 	return r.conclude(s, horizon), s
 }
 
-// conclude turns the end of the search into a result. An order is verified by code that knows
-// nothing of how it was found (ZONE-1).
+// conclude turns the outcome of the search into a result. An order is verified by code that is
+// independent of the search (ZONE-1).
 func (r *register) conclude(s *search, horizon int64) Result {
 	switch {
 	case s.answer == Accept:
@@ -162,8 +163,8 @@ func (r *register) conclude(s *search, horizon int64) Result {
 	return Result{Answer: Reject, Rule: RuleSearch, Set: all, Reason: "no order of the writes and deletes agrees with all responses"}
 }
 
-// reject makes a result of items that contradict each other. What they saw is only a contradiction
-// together with the writes of it, so these are added.
+// reject returns a rejection that names the contradicting items. It adds the writes whose values
+// they saw, since these are part of the contradiction.
 func (r *register) reject(rule, reason string, items ...int32) *Result {
 	j := &Result{Answer: Reject, Rule: rule, Reason: reason}
 	for _, it := range items {

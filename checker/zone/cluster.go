@@ -2,35 +2,35 @@ package zone
 
 import "github.com/holdfastdb/holdfast/checker/history"
 
-// cluster is a write with the answers that show it.
+// cluster is a write together with the responses that show its value.
 type cluster struct {
 	writer int32
-	// readers are the items that saw it, in the order of their calls: a part of one array of all
-	// clusters.
+	// readers are the items that saw the write, in call order. All clusters share one backing
+	// array.
 	readers []int32
-	// version of the write, and the item that reported it.
-	version uint64
-	teller  int32
-	// follows is the cluster that this one's compare-and-set replaced, next the one that replaced
-	// this.
+	// version is the write's version, and reporter is the item that reported it.
+	version  uint64
+	reporter int32
+	// follows is the cluster that this cluster's compare-and-set replaced, and next is the cluster
+	// that replaced this one.
 	follows, next int32
-	// block is the chain of compare-and-sets that it is in.
+	// block is the chain of compare-and-sets that contains the cluster.
 	block int32
-	// blind: the compare-and-set expects a version that no answer explains.
+	// blind is set for a compare-and-set that expects a version which no response explains.
 	blind bool
 }
 
-// resolve forms the clusters: which write did each answer show?
+// resolve forms the clusters by attributing each response to the write whose value it shows.
 func (r *register) resolve() *Result {
 	for i := range r.items {
 		if it := &r.items[i]; it.role == writes {
 			it.cluster = int32(len(r.clusters))
 			r.clusters = append(r.clusters, cluster{
-				writer: int32(i), version: it.version, teller: int32(i), follows: none, next: none, block: none,
+				writer: int32(i), version: it.version, reporter: int32(i), follows: none, next: none, block: none,
 			})
 		}
 	}
-	if j := r.tell(); j != nil {
+	if j := r.indexVersions(); j != nil {
 		return j
 	}
 	for i := range r.items {
@@ -46,23 +46,23 @@ func (r *register) resolve() *Result {
 	return nil
 }
 
-// tell notes which versions the responses to writes and deletes report.
-func (r *register) tell() *Result {
-	r.told = make(map[uint64]int32, len(r.clusters))
+// indexVersions records the versions that the responses to writes and deletes report.
+func (r *register) indexVersions() *Result {
+	r.byVersion = make(map[uint64]int32, len(r.clusters))
 	for i := range r.items {
 		it := &r.items[i]
-		if it.role > erases || it.version == 0 {
+		if it.role > deletes || it.version == 0 {
 			continue
 		}
-		if other, twice := r.told[it.version]; twice {
+		if other, twice := r.byVersion[it.version]; twice {
 			return r.reject(RuleSameVersion, "two changes of the key have one version", other, int32(i))
 		}
-		r.told[it.version] = int32(i)
+		r.byVersion[it.version] = int32(i)
 	}
 	return nil
 }
 
-// attribute finds the write that an answer shows.
+// attribute finds the write whose value a response shows.
 func (r *register) attribute(reader int32) *Result {
 	it := &r.items[reader]
 	o := &r.origins[it.value]
@@ -86,23 +86,23 @@ func (r *register) attribute(reader int32) *Result {
 	case it.version == 0 || it.version == c.version:
 		return nil
 	case c.version != 0:
-		return r.reject(RuleVersions, "two responses report different versions of one write", reader, c.teller)
+		return r.reject(RuleVersions, "two responses report different versions of one write", reader, c.reporter)
 	}
-	c.version, c.teller = it.version, reader
-	if other, twice := r.told[it.version]; twice {
+	c.version, c.reporter = it.version, reader
+	if other, twice := r.byVersion[it.version]; twice {
 		return r.reject(RuleSameVersion, "two changes of the key have one version", other, reader)
 	}
-	r.told[it.version] = writer
+	r.byVersion[it.version] = writer
 	return nil
 }
 
-// distinguish separates the writes of one value by the version that was seen.
+// distinguish uses the version that a reader saw to choose among several writes of the same value.
 func (r *register) distinguish(reader int32) (writer int32, j *Result) {
 	it := &r.items[reader]
 	if it.version == 0 {
 		return none, undecided("a value was written more than once, and a response shows it without a version")
 	}
-	if other, ok := r.told[it.version]; ok {
+	if other, ok := r.byVersion[it.version]; ok {
 		if o := &r.items[other]; o.role != writes || o.value != it.value {
 			return none, r.reject(RuleSameVersion, "it saw a value under the version of another change", reader, other)
 		}
@@ -151,7 +151,7 @@ func (r *register) gather() {
 }
 
 // chain links each compare-and-set that took effect to the write that it replaced. If that write's
-// outcome is unknown, it took effect too, so this continues with it.
+// outcome is unknown, it must have taken effect too, and is linked in turn.
 func (r *register) chain() *Result {
 	var todo []int32
 	for i := range r.clusters {
@@ -197,14 +197,14 @@ func (r *register) replaced(w int32) (before int32, j *Result) {
 		if o.others == 0 {
 			return o.first, nil
 		}
-		// Which of them it was shows in the search.
+		// The search determines which of these writes was replaced.
 		r.repeated = append(r.repeated, it.expect)
 	case history.CASVersion:
-		before, ok := r.told[it.op.ExpectVersion]
+		before, ok := r.byVersion[it.op.ExpectVersion]
 		switch {
 		case !ok:
 			r.clusters[it.cluster].blind = true
-		case r.items[before].role == erases:
+		case r.items[before].role == deletes:
 			return none, r.reject(RuleOrigin, "it replaced the version of a delete", w, before)
 		case before == w:
 			return none, r.reject(RuleOrigin, "it replaced its own version", w)
@@ -215,9 +215,9 @@ func (r *register) replaced(w int32) (before int32, j *Result) {
 	return none, nil
 }
 
-// suspect finds out whether unknown writes that nobody saw must be tried by themselves: a
-// compare-and-set may have replaced one if the version or the value that it expects leaves open
-// which write it replaced.
+// suspect determines whether the search must try unknown writes that were never seen as choices of
+// their own. A compare-and-set may have replaced such a write if its expected version or value
+// does not identify the write that it replaced.
 func (r *register) suspect() {
 	unseen := make(map[int32]bool)
 	for i := range r.clusters {

@@ -33,7 +33,7 @@ func drawShape(rng *rand.Rand) shape {
 	return shape{
 		operations: 2 + rng.IntN(14), clients: 1 + rng.IntN(5),
 		hide: pick(0, 0, 0.3, 1), lossy: pick(0, 0.1, 0.5), repeat: pick(0, 0, 0, 0.3),
-		plain: rng.IntN(6) == 0, eraseVersions: rng.IntN(2) == 0,
+		plain: rng.IntN(6) == 0, deleteVersions: rng.IntN(2) == 0,
 	}
 }
 
@@ -52,7 +52,7 @@ func unique(h *history.History) bool {
 	return true
 }
 
-// versioned reports whether every answer that can tell a version does; an erasure need not.
+// versioned reports whether every response that can report a version does so. A delete need not.
 func versioned(h *history.History) bool {
 	for i := range h.Operations {
 		op := &h.Operations[i]
@@ -101,8 +101,8 @@ func (c *tally) compare(t *testing.T, seed uint64, h *history.History, valid boo
 	}
 }
 
-// Goal: ZONE-1, ZONE-2, no wrong answer. Method: random small histories, one in four of a correct
-// register and the rest corrupted, against porcupine.
+// Goal: ZONE-1, ZONE-2, no result is wrong. Method: compare with porcupine on small random
+// histories, one in four from a correct register and the rest corrupted.
 func TestZonesAgreeWithPorcupine(t *testing.T) {
 	c := tally{rules: make(map[string]int), reasons: make(map[string]int)}
 	for seed := range histories(t) {

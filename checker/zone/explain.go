@@ -7,9 +7,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// needed are the values that matter: those that an answer that is kept shows or expects, and those
-// that compare-and-sets expect which wrote one of these. The set is incomplete if the limits
-// are exhausted.
+// needed returns the relevant values: those that a kept response shows or expects and,
+// transitively, those expected by a compare-and-set that wrote a relevant value. The set is
+// incomplete if the limits are exhausted.
 func (d *reduction) needed() map[string]bool {
 	values := make(map[string]bool)
 	for again := true; again && d.limits.Spend(int64(len(d.ops))); {
@@ -30,15 +30,16 @@ func (d *reduction) needed() map[string]bool {
 	return values
 }
 
-// matters says which forgotten or unknown operations can explain an answer that is kept; it is
-// asked in the order of calls, for indexes of such operations. One that was called after the last
-// answer cannot. A write whose value is needed may. Another write can only be what a delete
-// found, or what a compare-and-set by version replaced, each right before it, so not if a change
-// that is kept must come between; an order that has it elsewhere is one without it too. As any
-// write serves for that that needs no condition and was called earlier, the first puts suffice, as
-// many as there are such answers. In the same way a delete only matters right before something
-// that needs absence, and the first ones suffice; a put-if-absent that may be such a write needs it
-// too.
+// matters returns a predicate that reports whether an operation with a forgotten or unknown
+// outcome can explain a kept response. The predicate takes the indexes of such operations, and
+// must be called in call order. An operation that was called after the last kept response explains
+// nothing. A write whose value is needed may. Any other write can only be the one that a delete
+// found or that a compare-and-set by version replaced. It must then come directly before that
+// operation, which is impossible if a kept change has to come between them. An order that has the
+// write elsewhere remains valid without it. Any unconditional write that was called earlier serves
+// equally well, so only the first puts matter, as many as there are such responses. Likewise, a
+// delete matters only directly before an operation that needs the key to be absent, and the first
+// deletes suffice. A put-if-absent that may serve as such a write also needs the key to be absent.
 func (d *reduction) matters() func(int) bool {
 	e := explained{reduction: d, values: d.needed()}
 	for i, op := range d.ops {
@@ -64,11 +65,12 @@ func (d *reduction) matters() func(int) bool {
 		e.puts = len(e.found.list)
 	}
 	e.absent.sort(period.end, period.begin)
-	e.erasures = len(e.absent.list)
+	e.deletions = len(e.absent.list)
 	return e.by
 }
 
-// until is when an operation returned, history.Never if that is not known.
+// until returns the event at which an operation returned, or history.Never if its outcome is
+// unknown at the horizon.
 func (d *reduction) until(op *history.Operation) int64 {
 	if op.Outcome == history.OK && op.Return <= d.horizon {
 		return op.Return
@@ -76,17 +78,18 @@ func (d *reduction) until(op *history.Operation) int64 {
 	return history.Never
 }
 
-// explained is what needs an explanation.
+// explained collects the kept responses that need an explanation.
 type explained struct {
 	*reduction
-	values map[string]bool // that are needed
-	last   int64           // return of the answers that are kept
-	// found are the changes that found something that may be of any value, versioned: some by its
-	// version; absent what needs absence; changes those that are kept.
+	values map[string]bool // the needed values
+	last   int64           // the latest return of a kept response
+	// found are the changes that found the key with an arbitrary value, and versioned is set if
+	// any of them expects a version. absent are the operations that need the key to be absent, and
+	// changes are the kept changes.
 	found, absent, changes between
 	versioned              bool
-	// puts and erasures are how many may still matter.
-	puts, erasures int
+	// puts and deletions count how many more puts and deletes may matter.
+	puts, deletions int
 }
 
 func (e *explained) need(i int) {
@@ -100,7 +103,7 @@ func (e *explained) need(i int) {
 	}
 }
 
-// by says whether an operation without an answer matters.
+// by reports whether an operation without a response can explain a kept response.
 func (e *explained) by(i int) bool {
 	op := e.ops[i]
 	switch {
@@ -110,13 +113,13 @@ func (e *explained) by(i int) bool {
 		if e.absent.least(op.Call) > e.cut(op) {
 			return false
 		}
-		e.erasures--
-		return e.erasures >= 0
+		e.deletions--
+		return e.deletions >= 0
 	}
 	return e.values[op.Value] || e.writes(i)
 }
 
-// writes says whether a write whose value is not needed matters.
+// writes reports whether a write matters although its value is not needed.
 func (e *explained) writes(i int) bool {
 	op := e.ops[i]
 	if op.Call > e.last || e.found.least(op.Call) > e.cut(op) {
@@ -129,8 +132,8 @@ func (e *explained) writes(i int) bool {
 	return e.puts > 0
 }
 
-// cut is when the change returns that is kept and comes first of those that must come after an
-// operation.
+// cut returns the earliest return among the kept changes that must come after op, or history.Never
+// if there is no such change.
 func (e *explained) cut(op *history.Operation) int64 {
 	if ret := e.until(op); ret != history.Never {
 		return e.changes.least(ret)
@@ -138,17 +141,18 @@ func (e *explained) cut(op *history.Operation) int64 {
 	return history.Never
 }
 
-// period is when an operation was under way.
+// period is the interval during which an operation was pending.
 type period struct{ call, ret int64 }
 
 func (p period) begin() int64 { return p.call }
 func (p period) end() int64   { return p.ret }
 
-// between finds the least of one end of periods among those whose other end is later than an event.
+// between is an index of periods, sorted by one endpoint (the key). It finds the minimum of the
+// other endpoint among the periods whose key is later than a given event.
 type between struct {
 	list []period
 	keys []int64
-	// low is the least other end from each place on.
+	// low[i] is the minimum of the other endpoint in list[i:].
 	low []int64
 }
 
@@ -163,7 +167,7 @@ func (b *between) sort(key, other func(period) int64) {
 	}
 }
 
-// least is history.Never if there is none.
+// least returns that minimum for the keys later than after, or history.Never if there are none.
 func (b *between) least(after int64) int64 {
 	at, _ := slices.BinarySearch(b.keys, after+1)
 	return b.low[at]

@@ -11,7 +11,7 @@ import (
 // Unlimited returns limits that are never exhausted.
 func Unlimited() *budget.Budget { return budget.New(context.Background(), math.MaxInt64, 0, nil) }
 
-// CheckWithout checks a history of which only some answers are kept.
+// CheckWithout checks a history in which only some responses are kept.
 func CheckWithout(ops []*history.Operation, keep func(int) bool) Result {
 	d := newReduction(ops, history.Never, Unlimited())
 	for i := range ops {
@@ -20,12 +20,12 @@ func CheckWithout(ops []*history.Operation, keep func(int) bool) Result {
 	return d.check()
 }
 
-// Kept are the operations of the set of a history that only the search rejects whose answers
-// matter, none if a rule rejects it.
+// Kept returns the operations whose responses remain after reducing a history that only the search
+// rejects. It returns none if a rule rejects the history.
 func Kept(ops []*history.Operation) []int {
 	j, d := attempt(ops, history.Never, Unlimited())
 	if d == nil || j.Answer != Reject || d.minimal(j).Rule != RuleSearch {
 		return nil
 	}
-	return d.answers
+	return d.responses
 }

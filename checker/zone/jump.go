@@ -6,25 +6,26 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// jumper is the state of a search that jumps. Where it gets stuck there is an item whose time runs
-// out. The choice that was wrong may be hundreds of choices back, and to step back through all that
-// came after it takes forever. So the search goes straight back to the last point at which that
-// item could have come, and lets it come there (the item is pulled). If there is none, it steps
-// back from the first point at which the item had been called. What it leaves out this way was not
-// tried, so it proves nothing if it finds no order.
+// jumper is the state of a backjumping search. When the search gets stuck, some item must return
+// but cannot be placed. The wrong choice may lie hundreds of choices back, and backtracking
+// through all later choices would take too long. So the search jumps straight back to the last
+// point at which the item could have been placed, and places it there (the item is pulled). If
+// there is no such point, it backtracks from the first point at which the item had been called.
+// Jumps skip untried orders, so failing to find an order proves nothing.
 type jumper struct {
-	// on: the search jumps.
+	// on is set while the search uses jumps.
 	on bool
-	// pulled is the length of the order before which each item was put when it was last pulled:
-	// next time it must go further back. pulls are those that still hold, by that length.
+	// pulled holds, for each item, the position in the order to which it was last pulled. The next
+	// pull must go further back. pulls lists the items whose pulls are still in effect, sorted by
+	// that position.
 	pulled []int32
 	pulls  []int32
-	// blocker is the item that kept the last block from coming, none if that is not known.
+	// blocker is the item that prevented the last block from being placed, or none if unknown.
 	blocker int32
 }
 
-// jumping searches with jumps until there is an order or the budget is spent, and reports whether
-// there is one.
+// jumping searches with jumps until it finds an order or exhausts the budget, and reports whether
+// it found one.
 func (s *search) jumping() bool {
 	s.jumper = jumper{on: true, pulled: make([]int32, len(s.items))}
 	defer func() { s.jumper = jumper{} }()
@@ -51,8 +52,8 @@ func (s *search) jumping() bool {
 	return false
 }
 
-// culprit is the item to pull at a dead end: the one that must return first, or if that waits for a
-// version, the one that has it.
+// culprit returns the item to pull at a dead end: the item that must return first or, if that item
+// is waiting for an earlier version, the change that has this version.
 func (s *search) culprit() int32 {
 	s.limit()
 	s.farthest = max(s.farthest, s.earliest)
@@ -68,23 +69,23 @@ func (s *search) culprit() int32 {
 	return urgent
 }
 
-// headOf is the first item of an item's block, none if it is in none.
+// headOf returns the first item of an item's block, or none if the item is not in a block.
 func (s *search) headOf(i int32) int32 {
 	it := &s.items[i]
 	switch {
 	case it.cluster != none && s.clusters[it.cluster].block != none:
 		return s.blocks[s.clusters[it.cluster].block].first
-	case it.role == erases && it.version != 0:
+	case it.role == deletes && it.version != 0:
 		return i
 	}
 	return none
 }
 
-// jump leaves a dead end, and reports false if there is no way on.
+// jump leaves a dead end. It returns false if no choice is left.
 func (s *search) jump() bool {
 	u := s.culprit()
 	crowd := s.crowd(u)
-	const most = 4 // changes of the item at a frame
+	const most = 4 // how often the item to pull may be replaced at one frame
 	changes := 0
 	for len(s.frames) > 0 {
 		f := &s.frames[len(s.frames)-1]
@@ -104,7 +105,7 @@ func (s *search) jump() bool {
 				s.pulls = append(s.pulls, u)
 				return true
 			}
-			// It could come if another one came before it.
+			// The item could be placed if its blocker came first, so pull the blocker instead.
 			if b := s.blocker; changes < most && b != none && b != u && !s.done[b] && s.items[b].op.Call < limit && f.ordered < s.pulled[b] {
 				u = b
 				changes++
@@ -117,7 +118,7 @@ func (s *search) jump() bool {
 	return s.stepBack()
 }
 
-// stepBack makes the next choice at the last frame that has one.
+// stepBack backtracks to the last frame that has an untried choice, and makes that choice.
 func (s *search) stepBack() bool {
 	for len(s.frames) > 0 {
 		f := &s.frames[len(s.frames)-1]
@@ -131,7 +132,7 @@ func (s *search) stepBack() bool {
 	return false
 }
 
-// forget drops the pulls that were undone by going back to a length of the order.
+// forget drops the pulls that were undone by truncating the order to the given length.
 func (s *search) forget(length int32) {
 	for len(s.pulls) > 0 {
 		last := s.pulls[len(s.pulls)-1]
@@ -143,30 +144,30 @@ func (s *search) forget(length int32) {
 	}
 }
 
-// crowd is the delete to pull if an item has a version for which too many changes came before it:
-// the last one since the last change of known version.
+// crowd returns the delete to pull if more changes precede an item than its version allows: the
+// last delete since the last change of known version. It returns none if there is no such delete.
 func (s *search) crowd(u int32) int32 {
-	if it := &s.items[u]; it.role > erases || it.version == 0 {
+	if it := &s.items[u]; it.role > deletes || it.version == 0 {
 		return none
 	}
 	for i := len(s.order) - 1; i >= 0; i-- {
 		s.budget--
 		switch it := &s.items[s.order[i]]; {
-		case it.role > erases:
+		case it.role > deletes:
 		case it.version != 0:
 			return none
-		case it.role == erases:
+		case it.role == deletes:
 			return s.order[i]
 		}
 	}
 	return none
 }
 
-// serve lets an item come, or what must come before it.
+// serve places item u, or an item that must precede it, and reports whether it succeeded.
 func (s *search) serve(u int32, limit int64) bool {
 	it := &s.items[u]
-	if it.role == misses || it.role == erases && it.version == 0 {
-		return s.erase(limit)
+	if it.role == misses || it.role == deletes && it.version == 0 {
+		return s.placeDelete(limit)
 	}
 	h := s.headOf(u)
 	if h == none || s.done[h] {
@@ -174,22 +175,22 @@ func (s *search) serve(u int32, limit int64) bool {
 	}
 	switch head := &s.items[h]; {
 	case needsAbsence(head) && s.cluster != none:
-		if !s.erase(limit) {
+		if !s.placeDelete(limit) {
 			return false
 		}
 		s.settle()
 		return s.mayBegin(h, s.limit()) || s.undo()
-	case head.role == erases && s.cluster == none:
-		return s.eraseUnseen(limit)
+	case head.role == deletes && s.cluster == none:
+		return s.deleteUnseen(limit)
 	}
 	return s.mayBegin(h, limit) || s.beginBlind(h, limit)
 }
 
-// beginBlind lets a compare-and-set begin that expects a version which no answer explains, right
-// after a write that nobody saw and that gave the key this version. Which such write does not
-// matter.
+// beginBlind begins a block whose compare-and-set expects a version that no response explains. It
+// first places a write that was never seen, and assumes that this write gave the key that version.
+// Any such write will do.
 func (s *search) beginBlind(h int32, limit int64) bool {
-	const most = 64 // of the writes that are looked at
+	const most = 64 // the maximum number of writes to consider
 	it := &s.items[h]
 	if it.cluster == none || !s.clusters[it.cluster].blind || s.bound() || s.owes || it.op.Call >= limit || it.op.ExpectVersion <= s.floor {
 		return false
@@ -207,7 +208,7 @@ func (s *search) beginBlind(h int32, limit int64) bool {
 	return false
 }
 
-// blocked notes what keeps a block from coming.
+// blocked records which item prevents a block from being placed.
 func (s *search) blocked() {
 	if s.limit() != history.Never {
 		s.blocker = s.byReturn[s.earliest]

@@ -16,9 +16,9 @@ import (
 func TestLongHistoriesAreDecided(t *testing.T) {
 	for name, of := range map[string]shape{
 		"puts and gets, no versions": {operations: 3000, clients: 64, hide: 1, plain: true},
-		"versions":                   {operations: 1000, clients: 8, lossy: 0.01, eraseVersions: true},
-		"no versions of erasures":    {operations: 1000, clients: 4},
-		"places of erasures":         {operations: 3000, clients: 64, places: true},
+		"versions":                   {operations: 1000, clients: 8, lossy: 0.01, deleteVersions: true},
+		"no versions of deletes":     {operations: 1000, clients: 4},
+		"places of deletes":          {operations: 3000, clients: 64, places: true},
 	} {
 		for seed := range uint64(10) {
 			rng := rand.New(rand.NewPCG(seed, 7))
@@ -56,17 +56,17 @@ func stale(rng *rand.Rand, h *history.History) bool {
 	return false
 }
 
-// Goal: unknown outcomes do not keep a long history of many clients from being decided, whatever
-// the answers tell of versions. Method: one key of 64 clients that work without pause, some of
-// whose writes, compare-and-sets and erasures are lost; valid, and with one answer turned into a
-// wrong one of a kind that only a search can find, which must be decided with a small set.
+// Goal: unknown outcomes do not keep a long history of many clients from being decided, whichever
+// responses report versions. Method: 64 clients use one key without pause, and some of their
+// writes, compare-and-sets and deletes are lost. The history is checked as it is, and with a wrong
+// response that only a search can find, which must be decided with a small set.
 func TestUnknownOutcomesOfManyClientsAreDecided(t *testing.T) {
 	rejected := 0
 	for name, of := range map[string]shape{
-		"all versions":            {eraseVersions: true},
-		"no versions of erasures": {},
-		"places of erasures":      {places: true},
-		"no versions":             {hide: 1, unversioned: true},
+		"all versions":           {deleteVersions: true},
+		"no versions of deletes": {},
+		"places of deletes":      {places: true},
+		"no versions":            {hide: 1, unversioned: true},
 	} {
 		for clients, lossy := range map[int]float64{4: 0.01, 16: 0.01, 64: 0.05} {
 			of.operations, of.clients, of.lossy = 3000, clients, lossy

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Goal: ZONE-5. Method: check corrupted histories under growing step limits, which end the check in
-// every phase. Each answer must be the full answer or undecided, and porcupine must reject the set
-// of a search whose reduction was cut short.
-func TestExhaustedLimitsChangeNoAnswer(t *testing.T) {
+// Goal: ZONE-5. Method: check corrupted histories under growing step limits, which end the check
+// in every phase. Each result must be undecided or equal the unlimited result, and porcupine must
+// reject the set of a search whose reduction was cut short.
+func TestExhaustedLimitsChangeNoResult(t *testing.T) {
 	undecided, unreduced := 0, 0
 	for seed := range uint64(1500) {
 		h := corruptedHistory(rand.New(rand.NewPCG(seed, 11)))

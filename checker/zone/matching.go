@@ -7,16 +7,16 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// matching gives the deletes of a plan their slots.
+// matching assigns the deletes of a plan to slots.
 type matching struct {
 	*search
 	plan *plan
-	// free are the slots at which a delete may take effect, forced those of them at which one
-	// must, absent those at which the key is absent without one.
+	// free are the slots in which a delete may take effect, forced are the free slots in which one
+	// must, and absent are the slots in which the key is absent without a further delete.
 	free, forced, absent marks
 	windows              []window
-	erasures, misses     []*window // by from, and by to
-	// at is the delete in a slot, kept the slots that something needs.
+	deletions, misses    []*window // sorted by from and by to, respectively
+	// at holds the delete in each slot. kept are the slots whose delete is needed there.
 	at   []*window
 	kept marks
 }
@@ -30,8 +30,8 @@ func (m *matching) run() {
 		w := &m.windows[i]
 		switch {
 		case w.from > w.to:
-		case w.erases:
-			m.erasures = append(m.erasures, w)
+		case w.deletes:
+			m.deletions = append(m.deletions, w)
 		default:
 			m.misses = append(m.misses, w)
 		}
@@ -48,7 +48,7 @@ func (m *matching) run() {
 			m.move(slot, slot, history.Never)
 		}
 		m.kept.set(slot)
-		m.plan.erase.set(slot)
+		m.plan.deletes.set(slot)
 	}
 	slices.SortFunc(m.misses, func(a, b *window) int { return cmp.Or(cmp.Compare(a.to, b.to), cmp.Compare(a.item, b.item)) })
 	for _, w := range m.misses {
@@ -59,15 +59,15 @@ func (m *matching) run() {
 	}
 }
 
-// late matches the deletes, each as late as can be.
+// late assigns each delete to the latest possible slot.
 func (m *matching) late() {
-	slices.SortFunc(m.erasures, func(a, b *window) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.item, b.item)) })
+	slices.SortFunc(m.deletions, func(a, b *window) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.item, b.item)) })
 	left := slices.Clone(m.free)
 	for i := range left {
 		left[i] |= m.forced[i]
 	}
-	for i := len(m.erasures) - 1; i >= 0; i-- {
-		w := m.erasures[i]
+	for i := len(m.deletions) - 1; i >= 0; i-- {
+		w := m.deletions[i]
 		slot := left.last(w.from, w.to)
 		if slot == none {
 			if w.from == w.to {
@@ -83,22 +83,23 @@ func (m *matching) late() {
 func (m *matching) put(w *window, slot int32) {
 	if w.slot != none {
 		m.at[w.slot] = nil
-		m.plan.erase.clear(w.slot)
+		m.plan.deletes.clear(w.slot)
 	}
 	w.slot = slot
 	m.at[slot] = w
-	m.plan.erase.set(slot)
+	m.plan.deletes.set(slot)
 }
 
-// move brings a delete that nothing else needs, and that was called before an event, into a range
-// of slots; of those that it finds, the one that must come first.
+// move moves a delete into a range of slots, and reports whether it found one. The delete must not
+// be needed elsewhere, and must have been called before the given event. Among the candidates,
+// move picks the one whose window ends first.
 func (m *matching) move(from, to int32, before int64) bool {
-	const most = 256 // of the deletes that are looked at
-	high, _ := slices.BinarySearchFunc(m.erasures, to+1, func(w *window, slot int32) int { return cmp.Compare(w.from, slot) })
+	const most = 256 // the maximum number of deletes to consider
+	high, _ := slices.BinarySearchFunc(m.deletions, to+1, func(w *window, slot int32) int { return cmp.Compare(w.from, slot) })
 	var best *window
 	var where int32
 	for i := high - 1; i >= max(0, high-most); i-- {
-		w := m.erasures[i]
+		w := m.deletions[i]
 		if w.to < from || best != nil && w.to >= best.to || w.slot != none && m.kept.has(w.slot) || m.items[w.item].op.Call >= before {
 			continue
 		}
@@ -116,24 +117,24 @@ func (m *matching) move(from, to int32, before int64) bool {
 	return true
 }
 
-// stab sees to it that the key is absent somewhere in a window.
+// stab tries to make the key absent somewhere in a window.
 func (m *matching) stab(w *window) {
 	if m.absent.first(w.from, w.to) != none {
 		return
 	}
 	ret := m.items[w.item].ret
 	for slot := w.to; slot >= w.from; slot-- {
-		if e := m.at[slot]; m.plan.erase.has(slot) && (e == nil || m.items[e.item].op.Call < ret) {
+		if e := m.at[slot]; m.plan.deletes.has(slot) && (e == nil || m.items[e.item].op.Call < ret) {
 			m.kept.set(slot)
 			return
 		}
 	}
 	if m.move(w.from, w.to, ret) {
-		m.kept.set(m.plan.erase.last(w.from, w.to))
+		m.kept.set(m.plan.deletes.last(w.from, w.to))
 		return
 	}
 	if slot := m.free.last(w.from, w.to); slot != none {
-		m.plan.erase.set(slot)
+		m.plan.deletes.set(slot)
 		m.kept.set(slot)
 	}
 }

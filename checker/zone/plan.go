@@ -10,24 +10,24 @@ import (
 // plan guesses after which blocks there is a delete of unknown version or outcome, given the
 // order of the blocks. It is only a guess: the search tries the other way too.
 //
-// The slots are the places between blocks, 0 is before the first. Each delete, and each answer
-// that shows the key absent, has a window of slots that real time leaves it. A window of a delete
-// needs a slot of its own, one of an answer any slot with a delete, and a put-if-absent the slot
-// right before it. Which delete goes where is found by a matching.
+// Slots are the gaps between blocks, and slot 0 precedes the first block. Real time restricts each
+// delete, and each response that shows the key absent, to a window of slots. A delete needs a slot
+// of its own, such a response needs any slot with a delete, and a put-if-absent needs a delete in
+// the slot directly before it. A matching decides which delete goes where.
 type plan struct {
-	position []int32 // of blocks: the slot after each
-	erase    marks   // slots at which a delete is to take effect
-	// twice: a second one follows there, of a write that nobody saw.
+	position []int32 // by block: the slot that follows it
+	deletes  marks   // slots at which a delete is to take effect
+	// twice marks the slots with a second delete, which deletes a write that was never seen.
 	twice marks
 	// witnessed: the responses to deletes report where they took effect.
 	witnessed bool
 }
 
-// window is what real time leaves a floating item.
+// window is the range of slots that real time allows for an item that belongs to no block.
 type window struct {
 	from, to int32
-	erases   bool
-	// item is what it is of, slot where a delete was put, none if nowhere.
+	deletes  bool
+	// item is the window's item. slot is the slot assigned to a delete, or none.
 	item, slot int32
 }
 
@@ -39,7 +39,7 @@ func (m marks) has(i int32) bool { return m[i>>6]>>(i&63)&1 == 1 }
 func (m marks) set(i int32)      { m[i>>6] |= 1 << (i & 63) }
 func (m marks) clear(i int32)    { m[i>>6] &^= 1 << (i & 63) }
 
-// first is the lowest member in a range, none if there is none.
+// first returns the lowest member in an inclusive range, or none.
 func (m marks) first(from, to int32) int32 {
 	for w := from >> 6; w <= to>>6; w++ {
 		word := m[w]
@@ -56,7 +56,7 @@ func (m marks) first(from, to int32) int32 {
 	return none
 }
 
-// last is the highest member in a range, none if there is none.
+// last returns the highest member in an inclusive range, or none.
 func (m marks) last(from, to int32) int32 {
 	for w := to >> 6; w >= from>>6; w-- {
 		word := m[w]
@@ -76,14 +76,14 @@ func (m marks) last(from, to int32) int32 {
 // newPlan makes a plan for blocks in the order in which the search prefers them.
 func (s *search) newPlan(order []int32) plan {
 	n := len(order)
-	p := plan{position: make([]int32, n), erase: newMarks(n), twice: newMarks(n)}
+	p := plan{position: make([]int32, n), deletes: newMarks(n), twice: newMarks(n)}
 	free, absent, unclaimed := newMarks(n), newMarks(n), newMarks(n)
 	absent.set(0)
 	for i, b := range order {
 		slot := int32(i + 1)
 		p.position[b] = slot
 		first := &s.items[s.blocks[b].first]
-		if first.role == erases {
+		if first.role == deletes {
 			absent.set(slot)
 			continue
 		}
@@ -102,11 +102,12 @@ func (s *search) newPlan(order []int32) plan {
 	return p
 }
 
-// windows are the windows of the floating items, sorted by their ends.
+// windows returns the windows of the deletes of unknown version and of the responses that show the
+// key absent.
 func (s *search) windows(order []int32, p *plan) []window {
 	n := len(order)
-	// called is the last call of the blocks up to one, returned the first return of those from one
-	// on; both rise.
+	// called[i] is the latest call in the blocks up to i, and returned[i] is the earliest return
+	// in the blocks from i on. Both are non-decreasing.
 	called, returned := make([]int64, n), make([]int64, n)
 	for i, b := range order {
 		called[i], returned[i] = s.blocks[b].ownCall, s.blocks[b].ownRet
@@ -124,8 +125,8 @@ func (s *search) windows(order []int32, p *plan) []window {
 			it := &s.items[i]
 			from, _ := slices.BinarySearch(returned, it.op.Call)
 			to, _ := slices.BinarySearch(called, it.ret)
-			w := window{from: int32(from), to: int32(to), erases: it.role == erases, item: i, slot: none}
-			if slot := place(it); w.erases && slot != none {
+			w := window{from: int32(from), to: int32(to), deletes: it.role == deletes, item: i, slot: none}
+			if slot := place(it); w.deletes && slot != none {
 				w.from, w.to, p.witnessed = slot, slot, true
 			}
 			list = append(list, w)
@@ -134,10 +135,10 @@ func (s *search) windows(order []int32, p *plan) []window {
 	return list
 }
 
-// witness says in which slot a delete was according to the place in the log that its response
-// reports, or none if it reports no place. Nothing is concluded from that, so it need not be true.
+// witness returns a function that maps a delete to a slot, using the log position in its response,
+// or to none if the response has no position. The slot is only a hint, so it need not be correct.
 func (s *search) witness(order []int32) func(*item) int32 {
-	// From the lowest version known of each block; one that has none counts as the one before.
+	// Use each block's lowest known version. A block without one inherits its predecessor's.
 	versions := make([]uint64, len(order))
 	for i, b := range order {
 		versions[i] = s.blocks[b].version

@@ -7,27 +7,25 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// reduction makes a history that has no linear order smaller. What it leaves out of a history must
-// not be what ruled the orders out, so it only forgets answers:
+// reduction shrinks a history that has no linear order. Removing an operation must not be what
+// makes the history non-linearizable, so a reduction only forgets responses. An operation that
+// changed nothing is left out: any order of the whole history yields an order of the rest, so if
+// the rest has no order, neither has the whole. A write or a delete stays, but its outcome becomes
+// unknown: any order of the whole history remains valid, since an unknown outcome allows any
+// result. Leaving such an operation out would be wrong, because it may explain another response.
 //
-//   - An answer that changed nothing is left out. An order of the whole history is one of the rest
-//     without it, so if the rest has none, the whole has none.
-//   - The answer of a write or a delete is forgotten: its outcome becomes unknown. An order of
-//     the whole is an order of this too, as an unknown outcome may be any. To leave the operation
-//     out would not do: it may be what another answer is explained by.
-//
-// Of the operations without an answer, those that cannot explain anything then are left out (see
-// matters); when they really returned counts for that.
+// Operations without a response are then left out if they cannot explain any remaining response
+// (see matters). That test uses their actual return times.
 type reduction struct {
 	ops     []*history.Operation
 	horizon int64
-	// answers are the operations that were answered up to the horizon, by their returns; kept those
-	// whose answers are not forgotten.
-	answers []int
-	kept    []bool
-	// blank are the operations without their answers.
+	// responses are the operations that got a response by the horizon, sorted by return. kept
+	// marks the operations whose responses have not been forgotten.
+	responses []int
+	kept      []bool
+	// blank holds a copy without the response of each operation that may have changed the key.
 	blank []*history.Operation
-	// work is how many operations may still be looked at.
+	// work is the number of operations that the reduction may still examine.
 	work   int64
 	limits *budget.Budget
 }
@@ -47,38 +45,39 @@ func newReduction(ops []*history.Operation, horizon int64, limits *budget.Budget
 		if op.Outcome == history.Failed || op.Stale || op.Call > horizon {
 			continue
 		}
-		answered := op.Outcome == history.OK && op.Return <= horizon
-		if answered {
-			d.answers = append(d.answers, i)
+		responded := op.Outcome == history.OK && op.Return <= horizon
+		if responded {
+			d.responses = append(d.responses, i)
 			d.kept[i] = true
 		}
-		if op.Wrote() || !answered && op.Kind != history.Get && !refused(op) {
+		if op.Wrote() || !responded && op.Kind != history.Get && !refused(op) {
 			b := *op
 			b.Outcome, b.Return, b.Result = history.Unknown, history.Never, history.Result{}
 			d.blank[i] = &b
 		}
 	}
-	slices.SortFunc(d.answers, func(a, b int) int { return int(ops[a].Return - ops[b].Return) })
+	slices.SortFunc(d.responses, func(a, b int) int { return int(ops[a].Return - ops[b].Return) })
 	return d
 }
 
-// minimal forgets answers as long as the rest has no order, in ever smaller runs, and gives the
-// result of what is left; its set are the answers left, and what may explain them. If the limits
-// are exhausted first, it returns j unchanged.
+// minimal forgets ever smaller runs of responses for as long as the remaining history has no
+// order, and returns the result for that history. Its set consists of the remaining responses and
+// the operations that may explain them. If the limits are exhausted first, minimal returns j
+// unchanged.
 func (d *reduction) minimal(j Result) Result {
-	for size := (len(d.answers) + 1) / 2; size > 0; size /= 2 {
-		before := len(d.answers)
-		for from := len(d.answers) - size; from > -size && d.work > 0 && d.limits.Err() == nil; from -= size {
-			run := slices.Clone(d.answers[max(from, 0) : from+size])
+	for size := (len(d.responses) + 1) / 2; size > 0; size /= 2 {
+		before := len(d.responses)
+		for from := len(d.responses) - size; from > -size && d.work > 0 && d.limits.Err() == nil; from -= size {
+			run := slices.Clone(d.responses[max(from, 0) : from+size])
 			if smaller := d.without(run); smaller.Answer == Reject {
-				d.answers = slices.Delete(d.answers, max(from, 0), from+size)
+				d.responses = slices.Delete(d.responses, max(from, 0), from+size)
 				if smaller.Rule != RuleSearch {
 					return smaller
 				}
 			}
 		}
-		if size == 1 && len(d.answers) < before {
-			size = 2 // once more: what could not be decided before may be easy now
+		if size == 1 && len(d.responses) < before {
+			size = 2 // another pass: a check that was undecided before may be easy now
 		}
 	}
 	if _, set := d.rest(); d.limits.Err() == nil {
@@ -87,8 +86,8 @@ func (d *reduction) minimal(j Result) Result {
 	return j
 }
 
-// without checks the history without some of the answers that are left, and keeps them if it is not
-// rejected.
+// without forgets a run of responses and checks the remaining history. It restores the responses
+// unless that history is rejected.
 func (d *reduction) without(run []int) Result {
 	for _, at := range run {
 		d.kept[at] = false
@@ -102,15 +101,15 @@ func (d *reduction) without(run []int) Result {
 	return j
 }
 
-// around looks for a contradiction near the operation at which the search for an order got stuck:
-// it keeps only the answers next to it, by their returns.
+// around looks for a contradiction near the operation at which the search got stuck. It keeps only
+// the responses that returned shortly before or after that operation.
 func (d *reduction) around(stuck int) Result {
-	all := d.answers
+	all := d.responses
 	at := max(0, slices.Index(all, stuck))
 	for _, width := range []int{16, 64, 256} {
 		clear(d.kept)
-		d.answers = slices.Clone(all[max(0, at-width):min(len(all), at+width/2)])
-		for _, i := range d.answers {
+		d.responses = slices.Clone(all[max(0, at-width):min(len(all), at+width/2)])
+		for _, i := range d.responses {
 			d.kept[i] = true
 		}
 		if j := d.check(); j.Answer == Reject {
@@ -120,7 +119,7 @@ func (d *reduction) around(stuck int) Result {
 	return Result{}
 }
 
-// check decides what is left.
+// check decides the remaining history.
 func (d *reduction) check() Result {
 	list, from := d.rest()
 	d.work -= int64(len(list)) + 1
@@ -132,8 +131,8 @@ func (d *reduction) check() Result {
 	return j
 }
 
-// rest is the history without what was forgotten, and where each operation of it stands in the
-// whole.
+// rest returns the remaining history, and the index of each of its operations in the whole
+// history.
 func (d *reduction) rest() (list []*history.Operation, from []int) {
 	matters := d.matters()
 	for i, op := range d.ops {

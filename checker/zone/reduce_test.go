@@ -11,10 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Goal: ZONE-2 for what a reduction leaves of a history: forgetting answers never makes a
-// contradiction. Method: valid histories with many unknown outcomes, and a random part of their
-// answers.
-func TestForgettingAnswersContradictsNothing(t *testing.T) {
+// Goal: ZONE-2 for a reduced history: forgetting responses never creates a contradiction. Method:
+// keep a random subset of the responses of valid histories with many unknown outcomes.
+func TestForgettingResponsesContradictsNothing(t *testing.T) {
 	accepted := 0
 	for seed := range histories(t) / 4 {
 		rng := rand.New(rand.NewPCG(seed, 9))
@@ -31,9 +30,9 @@ func TestForgettingAnswersContradictsNothing(t *testing.T) {
 	require.Positive(t, accepted)
 }
 
-// Goal: the set of a rejected history contradicts itself, and no answer of it can be forgotten.
-// Method: histories that only the search rejects; porcupine must reject the set alone, and the
-// zones not the history with one answer less.
+// Goal: the set of a rejected history contradicts itself, and none of its responses can be
+// forgotten. Method: take histories that only the search rejects. Porcupine must reject the set
+// alone, and the zones must not reject the history with one response fewer.
 func TestSetOfASearchIsMinimal(t *testing.T) {
 	searched := 0
 	for seed := range histories(t) / 2 {
@@ -62,8 +61,8 @@ func TestSetOfASearchIsMinimal(t *testing.T) {
 	require.Positive(t, searched)
 }
 
-// corruptedHistory returns a small history with unique values in which some answers were changed.
-// The result may be invalid.
+// corruptedHistory returns a small history with unique values in which some responses were
+// changed. The result may be invalid.
 func corruptedHistory(rng *rand.Rand) *history.History {
 	of := drawShape(rng)
 	of.operations, of.repeat = 4+rng.IntN(16), 0

@@ -136,8 +136,8 @@ func TestEachRuleRejectsWhatItIsFor(t *testing.T) {
 	}
 }
 
-// Goal: ZONE-1, the verifier confirms an order only if it is one. Method: orders of one history,
-// each wrong in one point; and answers that the register would not have given.
+// Goal: ZONE-1, the verifier confirms only valid orders. Method: orders of one history that each
+// have one mistake, and responses that the register would not have given.
 func TestVerifyRefusesWrongOrders(t *testing.T) {
 	h := ops{put(1, 2, "a", 1), put(3, 7, "b", 2), get(4, 5, "a", 1), get(6, 8, "b", 2), put(9, 0, "c", 0)}
 	verify := func(h ops, order ...int) error {
@@ -169,7 +169,8 @@ func TestVerifyRefusesWrongOrders(t *testing.T) {
 	}
 }
 
-// Goal: a horizon cuts off the future. Method: a history that is rejected by its last answer.
+// Goal: a horizon cuts off the future. Method: a history that is rejected because of its last
+// response.
 func TestHorizonHidesWhatComesLater(t *testing.T) {
 	h := pointers(&history.History{Operations: ops{put(1, 2, "a", 1), put(3, 4, "b", 2), get(5, 6, "a", 1)}})
 	require.Equal(t, zone.Accept, zone.Check(h, 5, zone.Unlimited()).Answer)

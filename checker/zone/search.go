@@ -7,17 +7,16 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// search looks for a linear order, step by step. What it does without a choice:
+// search builds a linear order step by step. Three kinds of step involve no choice. First, a
+// response that matches the current state is placed as soon as real time allows. Second, a block
+// that has begun continues to its end. Third, among the deletes of unknown version that can be
+// placed, the search takes the one that returned first, and takes a delete of unknown outcome only
+// if there is no other. No order is lost, because swapping two such deletes in a valid order
+// yields a valid order.
 //
-//   - An answer that shows the state as it is, of an operation that may come now, comes now.
-//   - A block continues to its end once it has begun.
-//   - Of the deletes of unknown version that may come now, the one that returned first is taken,
-//     one of unknown outcome only if there is no other: exchanging two of them in an order gives an
-//     order.
-//
-// The choices left are which block comes next, and whether a delete comes before it. They are
-// tried in the order of the blocks' moments, so that the first attempt is right if the zones alone
-// decide.
+// The remaining choices are which block comes next, and whether a delete precedes it. Blocks are
+// tried in the order of their moments, so the first attempt succeeds if the zones alone determine
+// the order.
 type search struct {
 	*register
 	lists
@@ -26,46 +25,47 @@ type search struct {
 	plan   plan
 	done   []bool
 	order  []int32
-	read   []int32 // by cluster: readers done
+	read   []int32 // by cluster: the number of readers already placed
 	frames []frame
 	failed map[string]struct{}
-	// answered counts the items in order that were answered.
-	answered int
-	budget   int64
+	// responded counts the items in order that got a response.
+	responded int
+	budget    int64
 	// charged is the value of budget when the caller's limits were last charged.
 	charged int64
-	// eager is the first of two ways to guess when deletes come.
+	// eager selects one of two heuristics for placing deletes (see prefersDeletion).
 	eager  bool
 	answer Answer
-	// farthest is the latest that earliest has been at a dead end.
+	// farthest is the highest value that earliest has had at a dead end.
 	farthest int32
 }
 
-// lists are sorted once.
+// lists holds lists of items that are sorted once, before the search.
 type lists struct {
-	byReturn []int32 // answered items, by return
-	misses   []int32 // by call, as all that follow
-	floating []int32 // erasures of unknown version
+	byReturn []int32 // items with a response, by return
+	misses   []int32 // items that saw the key absent, by call like the next three lists
+	floating []int32 // deletes of unknown version
 	lost     []int32 // deletes of unknown outcome
-	spares   []int32 // unknown writes that nobody saw, where only a delete can have found one
+	spares   []int32 // unknown writes that were never seen, but that a delete may have found
 	heads    []int32 // the first items of the blocks, by moment
 	byCall   []int32 // positions in heads, by call
-	extras   []int32 // the same, where a compare-and-set may have replaced one
-	silent   []int32 // all unknown writes that are not spares
+	extras   []int32 // unknown writes that were never seen, but may have been replaced
+	silent   []int32 // unknown writes that took effect or are extras
 }
 
-// point is where the search is, apart from what is done.
+// point is the state of the search, apart from the set of items already placed.
 type point struct {
 	// cluster is the cluster of the current value, or none if the key is absent.
 	cluster int32
-	// floor is a lower bound of the version of the last change, exact: it is that.
+	// floor is a lower bound on the version of the last change. If exact is set, it is that
+	// version.
 	floor uint64
 	exact bool
-	// owes: a delete of unknown outcome was used, so absence must be needed now.
+	// owes is set after a delete of unknown outcome: the next item must need the key to be absent.
 	owes bool
-	// The first positions in the lists that are not done.
+	// The position in each list of the first item that has not been placed.
 	earliest, miss, float, lose, spare, head, called, version, quiet int32
-	// slot is the last one that was reached in the plan.
+	// slot is the last slot of the plan that the search has reached.
 	slot int32
 }
 
@@ -75,16 +75,16 @@ type frame struct {
 	ordered int32 // len(order)
 	// next is the next choice.
 	next int32
-	// erased: a delete was tried first.
-	erased bool
+	// deleted is set if a delete was tried first.
+	deleted bool
 }
 
 // The choices at a frame, in the order in which they are tried.
 const (
-	firstErasure int32 = iota
+	firstDeletion int32 = iota
 	firstHead
-	lastErasure
-	knownErasure
+	lastDeletion
+	knownDeletion
 	blindHead
 	otherHeads // and up
 )
@@ -109,9 +109,9 @@ func newSearch(r *register) *search {
 		switch {
 		case it.role == misses:
 			s.misses = append(s.misses, at)
-		case it.role == erases && it.open:
+		case it.role == deletes && it.open:
 			s.lost = append(s.lost, at)
-		case it.role == erases && it.version == 0:
+		case it.role == deletes && it.version == 0:
 			s.floating = append(s.floating, at)
 		case it.role == writes && it.open:
 			s.addOpen(at, it)
@@ -165,12 +165,13 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-// few is the number of items up to which all orders that matter are tried first: that is quick, and
-// what has no order is known at once.
+// few is the number of items up to which the exhaustive search runs first. On so small a history
+// it is quick, and immediately rejects a history that has no order.
 const few = 128
 
-// run searches in two ways, each with two ways to guess when deletes come: which one is better
-// depends on how many clients there are. Each of the four has a budget of its own.
+// run tries the backjumping and the exhaustive search, each with both heuristics for placing
+// deletes, since the better heuristic depends on the number of clients. Each of the four attempts
+// has its own budget.
 func (s *search) run() *search {
 	thorough := func() bool { return s.attempt().answer != Undecided }
 	ways := []func() bool{s.jumping, thorough}
@@ -187,7 +188,7 @@ func (s *search) run() *search {
 			s.order, s.frames = s.order[:0], s.frames[:0]
 			clear(s.done)
 			clear(s.read)
-			s.answered = 0
+			s.responded = 0
 			s.budget = stepsPerItem*int64(len(s.items)) + spareSteps
 			s.charged = s.budget
 		}
@@ -251,14 +252,15 @@ func (s *search) attempt() *search {
 	}
 }
 
-// skipDone continues to the first head that is not done.
+// skipDone advances to the first head that has not been placed.
 func (s *search) skipDone() {
 	for int(s.head) < len(s.heads) && s.done[s.heads[s.head]] {
 		s.head++
 	}
 }
 
-// limit is the return before which everything that comes now must have been called.
+// limit returns the earliest return among the unplaced items. Only an item that was called before
+// it can be placed next.
 func (s *search) limit() int64 {
 	for int(s.earliest) < len(s.byReturn) && s.done[s.byReturn[s.earliest]] {
 		s.earliest++
@@ -272,14 +274,13 @@ func (s *search) limit() int64 {
 func (s *search) take(i int32) {
 	s.done[i] = true
 	if !s.items[i].open {
-		s.answered++
+		s.responded++
 	}
 	s.order = append(s.order, i)
 	s.budget--
 }
 
-// settle takes all answers that show the state as it is. It reports false if the state is a dead
-// end.
+// settle places all responses that match the current state. It returns false at a dead end.
 func (s *search) settle() bool {
 	for again := true; again; {
 		again = false
@@ -305,8 +306,8 @@ func (s *search) settle() bool {
 	if int(s.version) < len(s.versions) && s.items[s.versions[s.version]].version <= s.floor {
 		return false
 	}
-	// Nothing that saw a value can come after the next change, and what is left of it was called
-	// too late to come now.
+	// A reader of the current value cannot follow the next change, and any remaining readers were
+	// called too late to be placed now.
 	return s.cluster == none || int(s.read[s.cluster]) == len(s.clusters[s.cluster].readers)
 }
 
@@ -327,14 +328,14 @@ func (s *search) restore(f *frame) {
 			s.read[it.cluster]--
 		}
 		if !it.open {
-			s.answered--
+			s.responded--
 		}
 		s.budget--
 	}
 	s.point = f.point
 }
 
-// abandon drops the last frame: nothing leads on from there.
+// abandon drops the last frame, whose choices have all failed, and remembers its state.
 func (s *search) abandon() {
 	last := len(s.frames) - 1
 	s.restore(&s.frames[last])
@@ -353,9 +354,9 @@ func (s *search) advance(f *frame) bool {
 		choice := f.next
 		f.next++
 		switch {
-		case choice == firstErasure:
-			f.erased = s.prefersErasure(limit)
-			if f.erased && s.erase(limit) {
+		case choice == firstDeletion:
+			f.deleted = s.prefersDeletion(limit)
+			if f.deleted && s.placeDelete(limit) {
 				return true
 			}
 		case choice == firstHead:
@@ -363,12 +364,12 @@ func (s *search) advance(f *frame) bool {
 			if int(s.head) < len(s.heads) && s.mayBegin(s.heads[s.head], limit) {
 				return true
 			}
-		case choice == lastErasure:
-			if !f.erased && s.erase(limit) {
+		case choice == lastDeletion:
+			if !f.deleted && s.placeDelete(limit) {
 				return true
 			}
-		case choice == knownErasure:
-			if s.eraseUnseen(limit) {
+		case choice == knownDeletion:
+			if s.deleteUnseen(limit) {
 				return true
 			}
 		case choice == blindHead:
@@ -393,8 +394,8 @@ func (s *search) mayBegin(h int32, limit int64) bool {
 	return s.items[h].op.Call < limit && s.begin(h)
 }
 
-// others are the blocks that may come now by their calls, but for the first one by moment, in the
-// order of their moments; then the extras.
+// others returns the heads of the blocks that real time allows next, in the order of their moments
+// and without the very first. The extras follow.
 func (s *search) others(limit int64) []int32 {
 	var list []int32
 	for int(s.called) < len(s.byCall) && s.done[s.heads[s.byCall[s.called]]] {
@@ -416,7 +417,7 @@ func (s *search) others(limit int64) []int32 {
 		list[i] = s.heads[rank]
 	}
 	if s.on {
-		return list // they come right before what needs them, see beginBlind
+		return list // extras are placed directly before the item that needs them, see beginBlind
 	}
 	for _, w := range s.extras {
 		s.budget--

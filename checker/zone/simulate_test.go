@@ -10,18 +10,19 @@ import (
 // shape is what a simulated history is like.
 type shape struct {
 	operations, clients int
-	// hide is the chance that an answer leaves out its version, lossy that an outcome becomes
-	// unknown or failed, repeat that a value is written again.
+	// hide is the probability that a response omits its version, lossy that an outcome becomes
+	// unknown or failed, and repeat that a value is written again.
 	hide, lossy, repeat float64
-	// plain leaves out conditional writes and erasures.
+	// plain leaves out conditional writes and deletes.
 	plain bool
 	// unversioned leaves out compare-and-sets by version.
 	unversioned bool
-	// eraseVersions: erasures tell their versions (hide apart). places: they tell their places.
-	eraseVersions, places bool
+	// deleteVersions makes deletes report their versions (subject to hide), and places makes them
+	// report their log positions.
+	deleteVersions, places bool
 }
 
-// simulation is a correct register used at random: every operation takes effect at a random moment
+// simulation is a correct register used at random: every operation takes effect at a random point
 // between its call and its return.
 type simulation struct {
 	shape
@@ -98,7 +99,7 @@ func (s *simulation) takeEffect(p *request) {
 	switch p.in.Kind {
 	case history.Get:
 		p.result.Found, p.result.Value = s.present, s.value
-		s.tell(p, s.present)
+		s.reportVersion(p, s.present)
 		return
 	case history.Erase:
 		p.result.Found, holds = s.present, s.present
@@ -113,20 +114,20 @@ func (s *simulation) takeEffect(p *request) {
 		p.result.Found = s.present
 		if p.in.Kind.Conditional() {
 			p.result.Value = s.value
-			s.tell(p, s.present)
+			s.reportVersion(p, s.present)
 		}
 		return
 	}
 	s.version += 1 + uint64(s.rng.IntN(3)/2)
 	s.value, s.present = p.in.Value, p.in.Kind != history.Erase
 	p.result.Swapped = p.in.Kind.Conditional()
-	s.tell(p, s.present || s.eraseVersions)
+	s.reportVersion(p, s.present || s.deleteVersions)
 	if s.places {
 		p.result.Index = s.version
 	}
 }
 
-func (s *simulation) tell(p *request, has bool) {
+func (s *simulation) reportVersion(p *request, has bool) {
 	refused := p.in.Kind == history.CASVersion && !p.result.Swapped
 	if has && (refused || s.rng.Float64() >= s.hide) {
 		p.result.Version = s.version
@@ -157,25 +158,25 @@ func (s *simulation) finish(i int) {
 	s.pending = append(s.pending[:i], s.pending[i+1:]...)
 }
 
-// corrupt changes a few answers and places in time.
+// corrupt changes a few responses and event times.
 func corrupt(rng *rand.Rand, h *history.History) {
 	for range 1 + rng.IntN(8) {
 		op := &h.Operations[rng.IntN(len(h.Operations))]
 		other := &h.Operations[rng.IntN(len(h.Operations))]
 		_, observed := op.Observed()
 		_, also := other.Observed()
-		answered := op.Outcome == history.OK
+		responded := op.Outcome == history.OK
 		switch choice := rng.IntN(9); {
-		case choice == 0 && answered && (observed || op.Wrote()):
+		case choice == 0 && responded && (observed || op.Wrote()):
 			op.Result.Version = uint64(1 + rng.IntN(2*len(h.Operations)))
 		case choice == 1 && observed && other.Value != "":
 			op.Result.Value = other.Value
 		case choice == 2 && observed && also:
-			// A stale answer, or one from the future.
+			// A stale response, or one from the future.
 			op.Result.Value, op.Result.Version = other.Result.Value, other.Result.Version
 		case choice == 3 && observed && op.Kind != history.PutIfAbsent:
 			op.Result.Found, op.Result.Value, op.Result.Version = false, "", 0
-		case choice == 4 && answered && op.Kind == history.Erase:
+		case choice == 4 && responded && op.Kind == history.Erase:
 			op.Result.Found = !op.Result.Found
 			if !op.Result.Found {
 				op.Result.Version = 0
@@ -184,8 +185,8 @@ func corrupt(rng *rand.Rand, h *history.History) {
 			op.Result.Version = 0
 		case choice == 6:
 			shorten(h, op)
-		case choice == 7 && answered && other.Outcome == history.OK:
-			// The same answers, at each other's time.
+		case choice == 7 && responded && other.Outcome == history.OK:
+			// The same responses, with their times swapped.
 			op.Input, other.Input = other.Input, op.Input
 			op.Result, other.Result = other.Result, op.Result
 		case choice == 8 && op.Wrote() && other.Wrote():

@@ -9,9 +9,10 @@ import (
 // bound reports whether a compare-and-set must come next.
 func (s *search) bound() bool { return s.cluster != none && s.clusters[s.cluster].next != none }
 
-// prefersErasure guesses whether a delete should come before the next block: by the plan, if the
-// next block cannot come, and, for an eager search, if what must come next of all waits for one.
-func (s *search) prefersErasure(limit int64) bool {
+// prefersDeletion guesses whether a delete should precede the next block. It should if the plan
+// says so, if the next block cannot be placed, or, in an eager search, if the item that must
+// return first is waiting for a delete.
+func (s *search) prefersDeletion(limit int64) bool {
 	if s.bound() {
 		return false
 	}
@@ -21,18 +22,17 @@ func (s *search) prefersErasure(limit int64) bool {
 	if int(s.head) == len(s.heads) {
 		return true
 	}
-	if b := s.clusters[s.cluster].block; b != none && s.plan.erase.has(s.plan.position[b]) {
+	if b := s.clusters[s.cluster].block; b != none && s.plan.deletes.has(s.plan.position[b]) {
 		return true
 	}
 	next, urgent := &s.items[s.heads[s.head]], &s.items[s.byReturn[s.earliest]]
 	return needsAbsence(next) || next.op.Call > limit ||
-		s.eager && (urgent.role == misses || urgent.role == erases && urgent.version == 0)
+		s.eager && (urgent.role == misses || urgent.role == deletes && urgent.version == 0)
 }
 
 func needsAbsence(it *item) bool { return it.op.Kind == history.PutIfAbsent }
 
-// begin lets the first item of a block take effect, if it can; inside of a block the items that
-// follow come by themselves.
+// begin places the first item of a block, if possible, followed by the rest of the block.
 func (s *search) begin(h int32) bool {
 	it := &s.items[h]
 	if s.bound() || s.owes && it.op.Kind != history.PutIfAbsent {
@@ -85,8 +85,8 @@ func (s *search) change(i int32, floor uint64) bool {
 	return true
 }
 
-// follow continues within a block: answers and the next compare-and-set by turns. What does not fit
-// shows at the next settling.
+// follow continues a block, alternating between the readers of a value and the next
+// compare-and-set. The next call of settle detects any remaining mismatch.
 func (s *search) follow() bool {
 	for s.bound() {
 		if !s.settle() {
@@ -110,20 +110,20 @@ func (s *search) follow() bool {
 	return true
 }
 
-// undo goes back to the last frame, and reports that nothing was done.
+// undo returns to the last frame. Its result is always false, for callers that report failure.
 func (s *search) undo() bool {
 	s.retreat()
 	return false
 }
 
-// erase lets a delete of unknown version or outcome take effect.
-func (s *search) erase(limit int64) bool {
+// placeDelete places a delete of unknown version or outcome.
+func (s *search) placeDelete(limit int64) bool {
 	if s.bound() || s.owes {
 		return false
 	}
 	chosen := s.nextFloating(limit)
 	if s.cluster == none {
-		// Only a write that nobody saw can have been what it found.
+		// The key is absent, so the delete can only have found a write that was never seen.
 		if chosen == none || !s.useSpare(limit) {
 			return false
 		}
@@ -147,7 +147,7 @@ func (s *search) within(list []int32, at int32, limit int64) bool {
 	return int(at) < len(list) && s.items[list[at]].op.Call < limit
 }
 
-// useSpare lets a write that nobody saw take effect, if there is one that may come now.
+// useSpare places a write that was never seen, if real time allows one.
 func (s *search) useSpare(limit int64) bool {
 	for int(s.spare) < len(s.spares) && s.done[s.spares[s.spare]] {
 		s.spare++
@@ -161,21 +161,21 @@ func (s *search) useSpare(limit int64) bool {
 	return true
 }
 
-// eraseUnseen lets a write that nobody saw take effect, and the delete that is the next change of
-// known version.
-func (s *search) eraseUnseen(limit int64) bool {
+// deleteUnseen places a write that was never seen, followed by the next change of known version,
+// which must be a delete.
+func (s *search) deleteUnseen(limit int64) bool {
 	if s.cluster != none || s.owes || int(s.version) == len(s.versions) {
 		return false
 	}
 	next := s.versions[s.version]
-	if it := &s.items[next]; it.role != erases || it.op.Call > limit {
+	if it := &s.items[next]; it.role != deletes || it.op.Call > limit {
 		return false
 	}
 	return s.useSpare(limit) && s.change(next, s.floor) || s.undo()
 }
 
-// nextFloating finds, of the deletes of unknown version that may come now, the one that returned
-// first.
+// nextFloating returns the delete that returned first among the deletes of unknown version that
+// can be placed now, or none.
 func (s *search) nextFloating(limit int64) int32 {
 	for int(s.float) < len(s.floating) && s.done[s.floating[s.float]] {
 		s.float++
@@ -190,7 +190,7 @@ func (s *search) nextFloating(limit int64) int32 {
 	return chosen
 }
 
-// known reports whether this state was left without success before.
+// known reports whether the search has already failed from this state.
 func (s *search) known() bool {
 	if len(s.failed) == 0 {
 		return false
@@ -199,8 +199,8 @@ func (s *search) known() bool {
 	return known
 }
 
-// state describes exactly what decides whether the rest can be ordered: what is done, and the
-// register.
+// state encodes exactly what determines whether the remaining items can be ordered: the set of
+// placed items and the state of the register.
 func (s *search) state() string {
 	var b []byte
 	b = binary.AppendVarint(b, int64(s.cluster))
@@ -217,8 +217,8 @@ func (s *search) state() string {
 	b = binary.AppendVarint(b, int64(s.earliest))
 	b = binary.AppendVarint(b, int64(s.lose))
 	b = binary.AppendVarint(b, int64(s.spare))
-	// All before the earliest are done, and few after it.
-	for i, left := int(s.earliest), s.answered-int(s.earliest); left > 0; i++ {
+	// All items before earliest are placed, and only a few after it.
+	for i, left := int(s.earliest), s.responded-int(s.earliest); left > 0; i++ {
 		s.budget--
 		if s.done[s.byReturn[i]] {
 			left--

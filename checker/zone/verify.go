@@ -6,11 +6,11 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 )
 
-// replay is a register that is driven along an order.
+// replay is a register on which an order is replayed.
 type replay struct {
 	present bool
 	value   string
-	// At least this version; exactly this one if pinned.
+	// version is a lower bound on the key's version, and is exact if pinned is set.
 	version uint64
 	pinned  bool
 }
@@ -33,14 +33,14 @@ func Verify(ops []*history.Operation, order []int, horizon int64) error {
 		if op.Outcome == history.Failed || op.Stale || op.Call > horizon {
 			return fmt.Errorf("zone: operation %d cannot be in an order", op.ID)
 		}
-		answered := op.Outcome == history.OK && op.Return <= horizon
-		if answered && op.Return < lastCall {
+		responded := op.Outcome == history.OK && op.Return <= horizon
+		if responded && op.Return < lastCall {
 			return fmt.Errorf("zone: operation %d returned before one was called that comes before it", op.ID)
 		}
 		lastCall = max(lastCall, op.Call)
 		var err error
-		if answered {
-			err = state.answer(op)
+		if responded {
+			err = state.respond(op)
 		} else {
 			err = state.effect(op, 0)
 		}
@@ -56,8 +56,8 @@ func Verify(ops []*history.Operation, order []int, horizon int64) error {
 	return nil
 }
 
-// answer replays an operation that was answered.
-func (s *replay) answer(op *history.Operation) error {
+// respond replays an operation that got a response.
+func (s *replay) respond(op *history.Operation) error {
 	switch {
 	case op.Kind == history.Put || op.Result.Swapped, op.Kind == history.Erase && op.Result.Found:
 		return s.effect(op, op.Result.Version)
@@ -88,7 +88,7 @@ func (s *replay) answer(op *history.Operation) error {
 	return nil
 }
 
-// effect replays a change of the key, under a version if that is known.
+// effect replays a change of the key. version is 0 if it is not known.
 func (s *replay) effect(op *history.Operation, version uint64) error {
 	switch op.Kind {
 	case history.Put:
@@ -125,7 +125,7 @@ func (s *replay) effect(op *history.Operation, version uint64) error {
 	return nil
 }
 
-// pin learns the version of the value.
+// pin fixes the version of the current value.
 func (s *replay) pin(version uint64) error {
 	if version < s.version || s.pinned && version != s.version {
 		return fmt.Errorf("the version cannot be %d, %d is known", version, s.version)

@@ -13,7 +13,7 @@ func (s *search) mayBeSkipped(w int32) bool {
 	return s.level == snapshotIsolation && s.writes[s.final(w)].blind
 }
 
-// noteSnapshot remembers what the blind deletes of a transaction find.
+// noteSnapshot records which writes the blind deletes of a transaction find in its snapshot.
 func (s *search) noteSnapshot(t int32) {
 	for w := s.txns[t].writes; w < s.writesEnd(t); w++ {
 		if s.mayBeSkipped(w) {
@@ -32,8 +32,8 @@ func (s *search) skipped(w int32) bool {
 	return s.mayBeSkipped(w) && s.agrees(s.missing(w), s.foundBy[w])
 }
 
-// earliest returns the node from which on the key of a committed write no longer has an older
-// value. After the snapshot of a blind delete, the key is either missing already or locked.
+// earliest returns the first node at which the key of a committed write can no longer have an
+// older value. After the snapshot of a blind delete, the key is either already missing or locked.
 func (s *search) earliest(w int32) int32 {
 	if s.mayBeSkipped(w) {
 		return s.snapshot(s.writes[w].txn)
