@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// assign chooses the nodes of each partition by a min-cost flow of replicas, and counts the copies.
+// assign chooses the nodes of each partition by a min-cost flow of replicas, and counts the
+// replicas that must be copied.
 //
 //	source -> node -> (zone of partition) -> partition -> sink
 //
@@ -17,7 +18,8 @@ import (
 // Such a flow exists: giving each partition the fraction share/Partitions of every node is within
 // the bounds, and where a fractional flow exists, an integral one does.
 //
-// The result lists present nodes first, in their order, then new ones in the order of the walk.
+// For each partition, the result lists the nodes that already have it, in their current order, and
+// then the new nodes in the order of the walk.
 func (t *task) assign() (members [][]int, moves int) {
 	const source, sink, extra, node = 0, 1, 2, 3
 	parts, n := t.cfg.Partitions, len(t.nodes)
@@ -122,9 +124,9 @@ func (t *task) list(chosen []bool) (members [][]int, moves int) {
 }
 
 // lead chooses the leader of each partition among its nodes, by a flow as in assign, in which a
-// change of the leader costs 1. A node's share is proportional to its weight. Where the nodes do
-// not permit it, rounded down or up, some have one more or one less, which costs more than all
-// changes together. More than one is never needed (see RING-6).
+// change of leader costs 1. A node's share of leaders is proportional to its weight, rounded down
+// or up. If the placement does not permit that, some nodes lead one partition more or fewer, which
+// costs more than all leader changes together. A larger deviation is never needed (see RING-6).
 func (t *task) lead(members [][]int) []int {
 	const source, sink, extra, node = 0, 1, 2, 3
 	parts, n := t.cfg.Partitions, len(t.nodes)

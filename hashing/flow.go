@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// arc leads to a vertex. The reverse of the arc with index e is e^1; its capacity is the flow
-// through e, its cost is negated. The capacity is the residual one.
+// arc is an edge of the flow network, with its residual capacity. The reverse of the arc with
+// index e is e^1. Its capacity is the flow through e, and its cost is the negated cost of e.
 type arc struct {
 	to, capacity, cost int32
 }
@@ -116,8 +116,8 @@ func (n *network) findLevels(s, t int32) bool {
 	return n.level[t] >= 0
 }
 
-// raisePotentials raises the potentials of unreachable vertices by the least amount that makes one
-// reachable; false if there is none.
+// raisePotentials raises the potentials of the unreachable vertices by the least amount that makes
+// one of them reachable. It returns false if no amount does.
 func (n *network) raisePotentials() bool {
 	least := math.MaxInt
 	for _, v := range n.queue {
@@ -138,8 +138,8 @@ func (n *network) raisePotentials() bool {
 	return true
 }
 
-// push sends up to most units from v to t, over arcs to the next level without reduced cost, and
-// returns how many.
+// push sends up to most units from v to t, over arcs of zero reduced cost that lead to the next
+// level, and returns the number of units sent.
 func (n *network) push(v, t, most int32) int32 {
 	if v == t {
 		return most

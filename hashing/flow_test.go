@@ -110,7 +110,7 @@ func TestFlowPrefersArcsAddedFirst(t *testing.T) {
 	}
 }
 
-// Goal: arcs with a negative capacity or cost are refused.
+// Goal: arcs with a negative capacity or cost are rejected.
 func TestFlowRefusesNegativeArcs(t *testing.T) {
 	require.Panics(t, func() { newNetwork(2, 1).add(0, 1, 1, -1) })
 	require.Panics(t, func() { newNetwork(2, 1).add(0, 1, -1, 0) })

@@ -60,8 +60,8 @@ func Tag(key []byte) ([]byte, bool) {
 	return tag, opened && closed && len(tag) > 0
 }
 
-// TaggedPartition is Partition for a cluster with key tags: of a key with a tag, only the tag
-// counts.
+// TaggedPartition is Partition for a cluster with key tags: if a key has a tag, only the tag is
+// hashed.
 func TaggedPartition(seed uint64, partitions int, key []byte) int {
 	if tag, ok := Tag(key); ok {
 		key = tag

@@ -144,7 +144,7 @@ func TestSeedsMakeDifferentMappings(t *testing.T) {
 	require.InDelta(t, 100, same, 50)
 }
 
-// Goal: a number of partitions below 1 is refused.
+// Goal: a number of partitions below 1 is rejected.
 func TestPartitionRefusesNoPartitions(t *testing.T) {
 	require.PanicsWithValue(t, "hashing: 0 partitions cannot hold a key", func() { Partition(1, 0, nil) })
 	require.Panics(t, func() { Partition(1, -3, []byte("a")) })

@@ -100,7 +100,7 @@ type task struct {
 	zoneOf   []int
 	shares   []bounds
 	walks    []int32 // see walks
-	held     [][]int // by partition: the given nodes that have it, each once
+	held     [][]int // by partition: the distinct given nodes that currently have a replica
 	leading  []int   // by partition: its leader, -1 if none
 }
 

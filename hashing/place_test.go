@@ -252,7 +252,7 @@ func TestMovesCountsCopies(t *testing.T) {
 	require.Equal(t, 0, Moves(a, nil))
 }
 
-// Goal: invalid arguments are refused with a reason; MinimalMoves panics.
+// Goal: invalid arguments are rejected with a reason; MinimalMoves panics.
 func TestPlaceRefuses(t *testing.T) {
 	good := Config{Partitions: 4, Replicas: 3}
 	with := func(change func(*Config)) Config {

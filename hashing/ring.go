@@ -34,8 +34,8 @@ func ring(cfg Config, nodes []Node) []point {
 // start of its range first meets them: those of partition i are at [i*len(nodes),
 // (i+1)*len(nodes)).
 //
-// It goes down the ring instead, and orders the nodes by how recently it met each, so that all
-// walks take two passes.
+// Instead of walking up from each partition, it goes down the ring and keeps the nodes in
+// move-to-front order, so that two passes yield all walks.
 func walks(cfg Config, nodes []Node) []int32 {
 	points := ring(cfg, nodes)
 	met := make([]int32, 0, len(nodes))

@@ -11,7 +11,7 @@ type bounds struct{ low, high int }
 // level is the number of replicas per unit of weight, as an exact fraction.
 type level struct{ num, den int }
 
-// share returns a node's share at this level, rounded down and up, and at most most.
+// share returns a node's share at this level, rounded down and up, and capped at most.
 func (l level) share(weight, most int) bounds {
 	whole, rest := weight*l.num/l.den, weight*l.num%l.den
 	if whole >= most {
@@ -23,8 +23,8 @@ func (l level) share(weight, most int) bounds {
 	return bounds{whole, whole + 1}
 }
 
-// fill returns the level at which nodes of these weights, heaviest first, get total replicas
-// together, each at most most. total must not exceed what they can get.
+// fill returns the level at which nodes with these weights, sorted heaviest first, get total
+// replicas together, with each node capped at most. total must not exceed the sum of these caps.
 func fill(weights []int, total, most int) level {
 	rest := 0
 	for _, w := range weights {
@@ -74,9 +74,10 @@ func zonesOf(nodes []Node, replicas int) (zones []zone, of []int) {
 
 // sharesOf returns the fair share of each node, rounded down and up (see the package comment).
 //
-// The level is found like the sizes of CSS flexible boxes: if the zones at their bounds take more
-// in sum than they leave, the level must fall, so those below their lower bound stay there, and
-// vice versa.
+// The level is found in the way that CSS resolves the sizes of flexible boxes. If clamping the
+// zones to their bounds adds more replicas than it removes, the level must fall, so the zones
+// below their lower bound are fixed at that bound. In the opposite case, the zones above their
+// upper bound are fixed.
 func sharesOf(nodes []Node, zones []zone, of []int, partitions, replicas int) []bounds {
 	heavy := make([]int, len(nodes))
 	for i := range heavy {
@@ -129,7 +130,8 @@ func sharesOf(nodes []Node, zones []zone, of []int, partitions, replicas int) []
 	return shares
 }
 
-// pull is by how much the bounds change what the zone gets at a level, in replicas times l.den.
+// pull returns the amount by which clamping to the zone's bounds changes its share at a level, in
+// replicas times l.den.
 func (z zone) pull(nodes []Node, l level, partitions int) int {
 	sum := 0
 	for _, i := range z.nodes {

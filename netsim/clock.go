@@ -17,7 +17,7 @@ type Clock struct {
 	w   *World
 	p   *Process
 	ppm int64
-	// The rate holds from the anchor on.
+	// The current rate applies from the anchor on, which is given in virtual and in local time.
 	anchorWorld, anchorLocal int64
 	offset                   int64 // of the wall clock
 	strobe                   int64 // displacement of the wall clock in every second period
@@ -25,7 +25,7 @@ type Clock struct {
 	strobeStart              int64
 }
 
-// local is the time of the machine at a virtual time not before the anchor.
+// local returns the machine's time at a virtual time, which must not precede the anchor.
 func (c *Clock) local(world int64) int64 {
 	e := world - c.anchorWorld
 	if c.ppm == 0 {
@@ -34,8 +34,8 @@ func (c *Clock) local(world int64) int64 {
 	return c.anchorLocal + e + e/1_000_000*c.ppm + e%1_000_000*c.ppm/1_000_000
 }
 
-// world is the first virtual time, from now on, at which the machine's time is
-// at least local.
+// world returns the first virtual time, not before now, at which the machine's time is at least
+// local.
 func (c *Clock) world(local int64) int64 {
 	now := int64(c.w.now)
 	e := local - c.anchorLocal
@@ -100,10 +100,10 @@ func (c *Clock) Strobe(amplitude, period time.Duration) {
 
 // timer is the one timer of a process.
 type timer struct {
-	want   env.Instant // local time asked for, Never for none
-	due    env.Instant // virtual time of want, slack included
-	queued env.Instant // virtual time of the queued event that counts, Never for none
-	gen    uint64      // of that event
+	want   env.Instant // requested local time, or Never
+	due    env.Instant // virtual time of want, including slack
+	queued env.Instant // virtual time of the current queued event, or Never
+	gen    uint64      // generation of that event; events of other generations are stale
 }
 
 // arm asks for a Tick at a local time. An event that is queued for an earlier time stays queued and
@@ -135,8 +135,8 @@ func (p *Process) queueTimer() {
 	p.w.push(t.due, &record{kind: KindTimer, p: p, inc: t.gen})
 }
 
-// timerDue reports whether the timer event of that generation is to be a Tick
-// now, and disarms the timer if so.
+// timerDue reports whether the timer event of the given generation should cause a Tick now, and
+// disarms the timer if so.
 func (p *Process) timerDue(gen uint64) bool {
 	t := &p.timer
 	if gen != t.gen || !p.alive {

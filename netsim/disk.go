@@ -35,21 +35,21 @@ type Disk struct {
 	lastInode uint64
 	dirLog    []dirOp // unsynced directory changes, in order
 	locks     map[string]bool
-	epoch     uint64 // crashes and wipes so far; handles of other epochs are dead
+	epoch     uint64 // crashes and wipes so far; handles from earlier epochs are invalid
 	losses    uint64 // power losses so far
 	ops       uint64 // mutating operations so far
 	used      int64
-	view      bool // of another disk: DurableView
+	view      bool // the disk is a DurableView of another disk
 
 	armed bool // the fuse is armed
-	fuse  Fuse // with the operations that it still lets pass
+	fuse  Fuse // Pass counts down the operations that may still succeed
 	blown bool
 
 	faults     []*Fault
 	misdirects []*Misdirection
-	lastSync   uint64 // syncs of files so far that wrote something
+	lastSync   uint64 // number of file syncs so far that wrote data
 
-	spare [][]byte // empty buffers of synced files, for the unsynced bytes of the next ones
+	spare [][]byte // buffers released by synced files, reused for later unsynced writes
 }
 
 var _ env.FS = (*Disk)(nil)
@@ -60,21 +60,22 @@ type inode struct {
 	dir   bool
 	links int
 	mod   env.Instant
-	mark  uint64 // last power loss that has dealt with it
+	mark  uint64 // number of the last power loss that visited the inode
 
-	// Of a file.
-	data    []byte // what reads see
-	durable []byte // what certainly survives
+	// The fields of a file.
+	data    []byte // the content that reads see
+	durable []byte // the content that is certain to survive a power loss
 	pending []pendingWrite
 	buf     []byte // the bytes of pending
 	alloc   int64  // reserved space, at least len(data)
 	// borrowed is set if data belongs to another disk.
 	borrowed bool
-	// newest is the lowest offset that the last sync wrote, syncedAt its number.
+	// newest is the lowest offset that the file's last sync wrote, and syncedAt is that sync's
+	// number.
 	newest   int
 	syncedAt uint64
 
-	// Of a directory.
+	// The fields of a directory.
 	children map[string]*inode
 	synced   map[string]*inode
 }
@@ -85,7 +86,7 @@ type pendingWrite struct{ off, start, n int }
 // dirOp is one directory change; its assignments are kept or lost together.
 type dirOp struct{ set []assignment }
 
-// assignment gives a name in a directory to a node, or to nothing.
+// assignment binds a name in a directory to an inode, or removes the name if node is nil.
 type assignment struct {
 	dir  *inode
 	name string
@@ -135,13 +136,13 @@ func (d *Disk) Ops() uint64 { return d.ops }
 // Own returns the counters of this disk alone.
 func (d *Disk) Own() DiskStats { return d.own }
 
-// fused counts a crash by CrashAfterOps.
+// fused counts a crash caused by the fuse.
 func (d *Disk) fused() {
 	d.stats.FuseCrashes++
 	d.own.FuseCrashes++
 }
 
-// noSpace counts an operation that found no room.
+// noSpace counts an operation that failed for lack of space.
 func (d *Disk) noSpace() {
 	d.stats.NoSpace++
 	d.own.NoSpace++
@@ -160,7 +161,7 @@ type Fuse struct {
 	Ops   Op     // the operations that count; 0 means all mutating ones
 	Match string // part of the path of their file; empty matches all
 	Pass  int    // let that many pass first
-	After bool   // let the next one pass, too, and strike at whatever follows it
+	After bool   // let one more matching operation pass, and fail at the next mutating one
 }
 
 // CrashAt is CrashAfterOps for a chosen kind of mutating operation.
@@ -185,7 +186,7 @@ func (d *Disk) strikes(op Op, name string) bool {
 // FuseArmed reports whether CrashAfterOps is armed and has not triggered yet.
 func (d *Disk) FuseArmed() bool { return d.armed }
 
-// blow is the fuse's strike.
+// blow triggers the fuse, which cuts the power.
 func (d *Disk) blow() {
 	d.armed, d.blown = false, true
 	if d.w == nil {
@@ -231,8 +232,8 @@ func (d *Disk) SetCapacity(bytes int64) {
 // Used is the space taken, in bytes.
 func (d *Disk) Used() int64 { return d.used }
 
-// reserve grows what the file takes to size bytes and reports how many of them
-// there is room for.
+// reserve grows the space allocated to a file to size bytes, and returns the size that fits on the
+// disk.
 func (d *Disk) reserve(n *inode, size int64) int64 {
 	if size <= n.alloc || n.links == 0 {
 		return size
@@ -253,7 +254,7 @@ func (d *Disk) release(n *inode) {
 	}
 }
 
-// note traces something that happened to the disk.
+// note records a disk event in the trace.
 func (d *Disk) note(kind Kind, what string, size int, detail uint64) {
 	w := d.w
 	if w == nil {
@@ -265,7 +266,8 @@ func (d *Disk) note(kind Kind, what string, size int, detail uint64) {
 	}
 }
 
-// op admits one operation on a path, or fails it.
+// op applies the fuse and the injected faults to an operation on a path. It returns nil if the
+// operation may proceed.
 func (d *Disk) op(op Op, name string) error { return d.opAt(op, name, span{}) }
 
 // opAt is op for an operation that concerns a part of a file.
@@ -317,7 +319,7 @@ func (d *Disk) lookup(name string, durable bool) *inode {
 	return n
 }
 
-// parent returns the directory a path is in, and the name there.
+// parent returns the directory that contains a path, and the last element of the path.
 func (d *Disk) parent(op, name string) (*inode, string, error) {
 	dir, base := path.Split(clean(name))
 	if base == "" {
@@ -333,7 +335,7 @@ func (d *Disk) parent(op, name string) (*inode, string, error) {
 	return n, base, nil
 }
 
-// assign carries out a directory change and remembers that it is not synced.
+// assign applies a directory change and records it as unsynced.
 func (d *Disk) assign(set ...assignment) {
 	for _, a := range set {
 		if old := a.dir.children[a.name]; old != nil {
@@ -361,8 +363,8 @@ func grow(b []byte, size int) []byte {
 	return b
 }
 
-// writeView makes bytes visible in a view. No power loss can hit it, so there is nothing to
-// remember.
+// writeView writes to a file of a DurableView. A view never loses power, so it does not track
+// unsynced writes.
 func (n *inode) writeView(p []byte, off int) {
 	if n.borrowed {
 		data := make([]byte, max(len(n.data), off+len(p)))
@@ -384,8 +386,8 @@ func (n *inode) write(d *Disk, p []byte, off int) {
 	n.buf = append(n.buf, p...)
 }
 
-// sync makes the visible content of all written sectors durable. Sectors go to
-// disk whole, as the cache has them.
+// sync makes the visible content of all written sectors durable. Each sector is written whole,
+// with its content in the page cache.
 func (n *inode) sync(d *Disk) {
 	if len(n.pending) == 0 {
 		return
@@ -409,8 +411,8 @@ func (n *inode) settled() {
 	n.pending, n.buf = n.pending[:0], n.buf[:0]
 }
 
-// dropDirty is what a failed sync does: the writes count as clean, later syncs do
-// not write them again, yet reads still see them. It returns their bytes.
+// dropDirty is the effect of a failed sync: the writes count as clean and later syncs do not retry
+// them, yet reads still see them. It returns the number of bytes dropped.
 func (n *inode) dropDirty() int {
 	size := len(n.buf)
 	n.settled()
@@ -442,7 +444,7 @@ func (d *Disk) syncDir(dir *inode) {
 	d.dirLog = kept
 }
 
-// durably carries the assignment out in the durable tree.
+// durably applies the assignment to the durable tree.
 func (a assignment) durably() {
 	if a.node != nil {
 		a.dir.synced[a.name] = a.node

@@ -13,7 +13,7 @@ type FileState struct {
 	Path         string
 	Size         int64 // the size that reads see
 	DurableSize  int64 // the size that survives a power loss, if the name does
-	DurableName  bool  // the name certainly survives and means this file
+	DurableName  bool  // the name certainly survives and refers to this file
 	UnsyncedSize int64 // bytes written and not synced
 }
 

@@ -15,7 +15,7 @@ func (d *Disk) PowerLoss() {
 	d.crash(PowerLoss)
 }
 
-// crash is what a crash of the machine does to the disk.
+// crash applies a crash of the machine to the disk.
 func (d *Disk) crash(mode CrashMode) {
 	d.epoch++
 	clear(d.locks)
@@ -36,8 +36,8 @@ type loss struct {
 
 var defaultKeep = []float64{0, 0.1, 0.5, 0.9, 1}
 
-// lose decides what a power loss leaves: first of the names, then of the contents
-// of the files that are still there.
+// lose decides what survives a power loss: first the directory entries, then the contents of the
+// remaining files.
 func (d *Disk) lose() {
 	d.losses++
 	l := &loss{d: d, rnd: mix(d.seed, d.losses)}
@@ -56,7 +56,7 @@ func (d *Disk) lose() {
 // names decides for each directory change whether it is kept.
 func (l *loss) names() {
 	d := l.d
-	first := len(d.dirLog) // of the lost ones in prefix order
+	first := len(d.dirLog) // in prefix mode, the index of the first lost change
 	if l.prefix && first > 0 {
 		first = below(&l.rnd, first+1)
 	}
@@ -78,7 +78,7 @@ func (l *loss) names() {
 	d.dirLog = d.dirLog[:0]
 }
 
-// tree makes what is durable visible, in everything that can be reached.
+// tree resets the visible state of n, and of everything reachable from it, to the durable state.
 func (l *loss) tree(n *inode) {
 	if n.mark == l.d.losses {
 		n.links++
@@ -99,7 +99,7 @@ func (l *loss) tree(n *inode) {
 	}
 }
 
-// file decides what is left of a file. The draws are keyed by the file, so they
+// file decides which of a file's unsynced writes survive. The draws are keyed by the file, so they
 // do not depend on the other files.
 func (l *loss) file(n *inode) {
 	if len(n.pending) > 0 {
@@ -119,15 +119,15 @@ func (l *loss) file(n *inode) {
 	}
 }
 
-// contents is the loss of one file's unsynced writes. It builds what is left in
-// n.durable.
+// contents is the state of a power loss for one file's unsynced writes. It builds the surviving
+// content in n.durable.
 type contents struct {
 	l      *loss
 	n      *inode
 	rnd    uint64
 	before int   // durable size before the loss
-	end    int   // greatest end of what was kept
-	pieces []int // kept sectors by write
+	end    int   // highest end offset of the data that was kept
+	pieces []int // number of kept sectors, by write
 }
 
 // apply puts the part of write i that is in [lo, hi) on disk.
@@ -142,8 +142,8 @@ func (c *contents) apply(i, lo, hi int) {
 	c.end = max(c.end, hi)
 }
 
-// keepSectors decides for each sector which of its versions the disk has: the
-// durable one, or that after any of the writes that touched it.
+// keepSectors decides which version of each sector survives: the durable version, or the version
+// after any of the writes that touched the sector.
 func (c *contents) keepSectors() {
 	writers := make(map[int][]int)
 	for i, w := range c.n.pending {

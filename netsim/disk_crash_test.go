@@ -157,8 +157,8 @@ func tornFrom(list [][]byte, i int, have []byte) bool {
 	return head+tail >= SectorSize
 }
 
-// Goal: in prefix mode what is left is what was there at some moment (SIM-9). Method:
-// rapid against the list of all moments.
+// Goal: in prefix mode, the surviving content is an earlier state of the file (SIM-9). Method:
+// rapid against the list of all earlier states.
 func TestPrefixModeLeavesAMoment(t *testing.T) {
 	s := crashed(t, DiskConfig{Prefix: 1}, func(rt *rapid.T, v *versions, got []byte) {
 		require.True(rt, slices.ContainsFunc(v.list, func(c []byte) bool {
@@ -169,9 +169,9 @@ func TestPrefixModeLeavesAMoment(t *testing.T) {
 	require.NotZero(t, s.KeptSectors)
 }
 
-// Goal: a tear in prefix mode leaves a prefix of the sector being written (SIM-9).
-// Method: rapid; the bytes up to some point are those of one moment, and from there
-// on those of the moment before.
+// Goal: a tear in prefix mode leaves a prefix of the sector being written (SIM-9). Method: rapid;
+// the bytes up to some offset come from one state of the file, and the rest from the preceding
+// state.
 func TestPrefixModeTearsTheLastSector(t *testing.T) {
 	s := crashed(t, DiskConfig{Prefix: 1, Torn: 1, Keep: []float64{0.5}}, func(rt *rapid.T, v *versions, got []byte) {
 		ok := slices.ContainsFunc(v.list, func(c []byte) bool { return padded(c, got, len(v.last())) })

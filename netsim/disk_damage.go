@@ -100,7 +100,7 @@ func (d *Disk) Rot(dir string, draw uint64, old bool) (name string, off int64, b
 	panic("netsim: a draw below the sum of all sizes is in none of them")
 }
 
-// liveFile is a file that is there now and is there after a power loss too.
+// liveFile is a file that exists now, and whose name would survive a power loss.
 type liveFile struct {
 	path string
 	*inode
@@ -126,8 +126,8 @@ func newestSync(files []liveFile) uint64 {
 	return newest
 }
 
-// inUse is how many bytes of the file may be damaged: to the last that is not zero, or to
-// what the last sync wrote.
+// inUse returns the length of the prefix of the file that may be damaged. It excludes trailing
+// zeros and, with spareNewest, everything from the lowest offset that the last sync wrote.
 func (n *inode) inUse(spareNewest bool) int {
 	size := len(n.durable)
 	if spareNewest {

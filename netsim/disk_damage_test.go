@@ -104,9 +104,9 @@ func TestMisdirectedWritesLandInOtherFiles(t *testing.T) {
 	require.Panics(t, func() { d.Misdirect(Misdirection{}) })
 }
 
-// Goal: a late misdirected write is seen in its place until a later write is durable, and then
-// its place is as it was and the later write whole. Method: land before, behind and on the
-// later write.
+// Goal: a late misdirected write is visible at its intended place until a later write is durable.
+// Then that place has its old content again, and the later write is intact. Method: land before,
+// after and on the later write.
 func TestLateMisdirectedWrites(t *testing.T) {
 	for delta, want := range map[int64]string{-4: "abcd....ef", 1: ".....abcef", 8: "......" + "..ef" + "\x00\x00abcd"} {
 		d, f := synced(t, "......")

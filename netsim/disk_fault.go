@@ -36,7 +36,7 @@ type Fault struct {
 	// From and To limit reads and writes to those that touch bytes From to To-1 of the
 	// file; a To of 0 means its end.
 	From, To int64
-	Err      error // what they fail with; nil means EIO
+	Err      error // the error to return; nil means EIO
 	// Partial makes a failing write write half of its bytes first.
 	Partial bool
 	// KeepDirty keeps the unsynced bytes of a file whose sync fails. By default
@@ -58,7 +58,7 @@ type faultError struct {
 func (e *faultError) Error() string { return e.err.Error() }
 func (e *faultError) Unwrap() error { return e.err }
 
-// faultIn returns the injected fault behind an error, or nil.
+// faultIn returns the injected fault that caused an error, or nil.
 func faultIn(err error) *Fault {
 	var e *faultError
 	if errors.As(err, &e) {
@@ -109,11 +109,11 @@ func (d *Disk) FailReads(match string) *Fault {
 	return d.Inject(Fault{Ops: OpRead, Match: match})
 }
 
-// span is the bytes from to to-1 of a file.
+// span is the byte range [from, to) of a file.
 type span struct{ from, to int64 }
 
-// covers reports whether the fault is one for these bytes. An operation without bytes
-// is not limited.
+// covers reports whether the fault applies to a byte range. It applies to every operation whose
+// range is empty.
 func (f *Fault) covers(at span) bool {
 	return at.from == at.to || at.to > f.From && (f.To == 0 || at.from < f.To)
 }

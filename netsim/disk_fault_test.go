@@ -159,7 +159,7 @@ func TestDamageAtRest(t *testing.T) {
 	require.EqualValues(t, 1, s.Truncations)
 }
 
-// Goal: audits tell visible from durable, per file. Method: synced, unsynced, renamed.
+// Goal: audits distinguish visible from durable data, per file. Method: synced, unsynced, renamed.
 func TestAudits(t *testing.T) {
 	d, f := synced(t, "old")
 	_, err := f.Write([]byte("newer"))

@@ -29,7 +29,7 @@ func (d *Disk) handle(name string, n *inode, write bool) *file {
 	return &file{d: d, n: n, name: name, epoch: d.epoch, write: write}
 }
 
-// op admits one operation on the open file, or fails it.
+// op checks an operation on the open file, like Disk.op, and returns nil if it may proceed.
 func (f *file) op(op Op, verb string) error { return f.opAt(op, verb, span{}) }
 
 func (f *file) opAt(op Op, verb string, at span) error {
@@ -136,7 +136,7 @@ func (f *file) writeAt(p []byte, off int64) (int, error) {
 	return done, nil
 }
 
-// fit writes as many of the bytes as there is room for, and returns their number.
+// fit writes as many bytes as the disk has space for, and returns their number.
 func (f *file) fit(p []byte, off int64) int {
 	if len(p) == 0 {
 		return 0
@@ -148,7 +148,7 @@ func (f *file) fit(p []byte, off int64) int {
 	return len(p)
 }
 
-// put writes bytes there is room for.
+// put writes bytes for which space has been reserved.
 func (f *file) put(p []byte, off int64) {
 	if len(p) == 0 {
 		return
@@ -168,8 +168,8 @@ func (f *file) put(p []byte, off int64) {
 	f.n.write(d, p, int(off))
 }
 
-// SyncData implements env.File. The size is synced too, for without it the data
-// could not be read.
+// SyncData implements env.File. It syncs the size too, since the data could not be read without
+// it.
 func (f *file) SyncData() error { return f.Sync() }
 
 // Sync implements env.File.

@@ -26,12 +26,12 @@ type Misdirection struct {
 	seen *misplaced
 }
 
-// misplaced is a late misdirected write that is still seen in its place.
+// misplaced is a late misdirected write that reads still see at its intended place.
 type misplaced struct {
 	file          *file
 	off           int64
 	before, bytes []byte
-	// next is where the later write went.
+	// next, nextOff and nextLen locate the later write.
 	next    *inode
 	nextOff int
 	nextLen int
@@ -78,7 +78,7 @@ func (f *file) redirect(p []byte, off int64) (*file, int64) {
 	return f, off
 }
 
-// lands is the offset at which a write to an offset lands.
+// lands returns the offset at which a write intended for off lands.
 func (m *Misdirection) lands(off int64) int64 { return max(off+m.Delta, 0) }
 
 // target is the file in which a write to f lands.
@@ -88,12 +88,12 @@ func (m *Misdirection) target(f *file) *file {
 	}
 	n := f.d.lookup(m.To, false)
 	if n == nil || n.dir {
-		n = &inode{} // the bytes are nowhere
+		n = &inode{} // the write is lost
 	}
 	return f.d.handle(m.To, n, true)
 }
 
-// struck counts a misdirected write, which happens once.
+// struck counts a misdirected write and removes its Misdirection, which triggers only once.
 func (d *Disk) struck(m *Misdirection, f *file, off int64) {
 	m.Hits++
 	d.misdirects = slices.DeleteFunc(d.misdirects, func(o *Misdirection) bool { return o == m })
@@ -101,7 +101,8 @@ func (d *Disk) struck(m *Misdirection, f *file, off int64) {
 	d.note(KindDiskFault, "misdirect "+f.name, 0, uint64(off))
 }
 
-// landMisdirected changes the disk for the late misdirected writes whose successor is durable.
+// landMisdirected moves each late misdirected write to its wrong place, once the later write is
+// durable.
 func (d *Disk) landMisdirected() {
 	for _, m := range slices.Clone(d.misdirects) {
 		s := m.seen
@@ -109,10 +110,10 @@ func (d *Disk) landMisdirected() {
 			continue
 		}
 		if d.lookup(s.file.name, false) != s.file.n {
-			m.seen = nil // removed meanwhile
+			m.seen = nil // the file has been removed in the meantime
 			continue
 		}
-		// What came after it overwrote it.
+		// The later write stays intact, even where it overlaps the misdirected write.
 		later := s.next.content(s.nextOff, s.nextLen)
 		target := m.target(s.file)
 		s.file.n.overwrite(int(s.off), s.before)
@@ -125,15 +126,15 @@ func (d *Disk) landMisdirected() {
 	}
 }
 
-// forgetMisdirected lets the late misdirected writes whose successor is not durable have
-// gone to their place. They are still to strike.
+// forgetMisdirected leaves the late misdirected writes whose successor is not durable at their
+// intended place. Their Misdirections stay armed for another write.
 func (d *Disk) forgetMisdirected() {
 	for _, m := range d.misdirects {
 		m.seen = nil
 	}
 }
 
-// content returns n visible bytes from an offset, zeros where the file has none.
+// content returns size visible bytes from an offset, padded with zeros beyond the end of the file.
 func (n *inode) content(off, size int) []byte {
 	b := make([]byte, size)
 	if off < len(n.data) {

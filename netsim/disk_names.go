@@ -131,7 +131,7 @@ func (d *Disk) Rename(oldname, newname string) error {
 	case target != nil && len(target.children) > 0:
 		return linkError("rename", oldname, newname, syscall.ENOTEMPTY)
 	}
-	// The new name first, so that the node never counts as gone.
+	// Assign the new name first, so that the inode's link count never drops to 0.
 	d.assign(assignment{to, newbase, n}, assignment{from, oldbase, nil})
 	d.note(KindDisk, "rename "+oldname+" "+newname, 0, n.id)
 	return nil

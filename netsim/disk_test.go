@@ -402,7 +402,7 @@ func TestCapacity(t *testing.T) {
 	require.Empty(t, names)
 }
 
-// Goal: reads and writes through wrong handles are refused. Method: each.
+// Goal: reads and writes through wrong handles are rejected. Method: try each kind of handle.
 func TestWrongHandles(t *testing.T) {
 	d := NewDisk(1, DiskConfig{})
 	put(t, d, "f", "x", true)

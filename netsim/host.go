@@ -15,8 +15,8 @@ type host struct {
 
 var _ env.Host = (*host)(nil)
 
-// over reports whether the incarnation is over, or about to be: a machine that
-// crashed in the middle of a callback does nothing more.
+// over reports whether the incarnation has ended or is about to: a machine that crashed in the
+// middle of a callback has no further effects.
 func (h *host) over() bool {
 	p := h.p
 	if p.alive && p.incarnation == h.incarnation && p.pending == noCrash {

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// inbox holds the inputs that came while the process could not take them.
+// inbox holds the inputs that arrived while the process was paused or busy.
 type inbox struct {
 	paused    bool
 	slow      time.Duration // time the loop is busy with each input
@@ -42,7 +42,8 @@ func (p *Process) SlowLoop(d time.Duration) {
 	p.w.happen(KindFault, p, "slow loop", uint64(d))
 }
 
-// take handles an input now, or keeps it until the process can.
+// take handles an input now, or queues it if the process is paused or busy. It reports whether the
+// input was handled.
 func (p *Process) take(r *record) bool {
 	b := &p.inbox
 	busy := b.busyUntil > p.w.now
@@ -64,7 +65,7 @@ func (p *Process) held() {
 	p.stats.HeldInputs++
 }
 
-// occupy keeps a slow loop busy with the input it takes now.
+// occupy marks a slow event loop as busy with the current input.
 func (p *Process) occupy() {
 	if p.inbox.slow > 0 {
 		p.w.stats.SlowedInputs++
@@ -82,7 +83,7 @@ func (p *Process) scheduleDrain() {
 	p.w.push(b.busyUntil, &record{kind: kindDrain, p: p, inc: p.incarnation})
 }
 
-// drain hands in inputs that waited, up to Config.InputsPerTurn for one Turn.
+// drain delivers queued inputs, up to Config.InputsPerTurn before one Turn.
 func (p *Process) drain() bool {
 	b := &p.inbox
 	b.draining = false

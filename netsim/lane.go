@@ -6,8 +6,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// lane runs the jobs of one queue, in order and one at a time (ENV-3). What its jobs take, faults
-// and stats are shared with the first lane of its kind.
+// lane runs the jobs of one queue, in order and one at a time (ENV-3). All lanes of a kind share
+// their latency configuration, and use the faults and statistics of the first lane of that kind.
 type lane struct {
 	ident        identity
 	jobs         fifo[env.Job]
@@ -60,7 +60,7 @@ func (p *Process) startJob(id env.Lane) {
 	w.push(w.now.Add(d), &record{kind: KindJobRun, p: p, inc: p.incarnation, lane: id})
 }
 
-// runJob runs the first job of a lane unless the lane or the process is held up.
+// runJob runs the first job of a lane, unless the lane is stalled or the process is paused.
 func (p *Process) runJob(r *record) bool {
 	w, l := p.w, &p.lanes[r.lane.Kind()]
 	if l.stalledUntil > w.now {
@@ -79,8 +79,8 @@ func (p *Process) runJob(r *record) bool {
 	return true
 }
 
-// runNow is the job's Run itself. When the job crashes its machine, the Done that
-// is queued here is stale.
+// runNow calls the job's Run. If the job crashes its machine, the Done that is queued here is
+// stale.
 func (p *Process) runNow(r *record) {
 	w, l := p.w, &p.lanes[r.lane]
 	w.happen(KindJobRun, p, "", uint64(r.lane))
@@ -98,8 +98,8 @@ func (p *Process) runNow(r *record) {
 	}
 }
 
-// dropLanes forgets the jobs of an incarnation that is over. Slowness and stalls
-// are the machine's, and stay.
+// dropLanes drops the jobs of an incarnation that has ended. Slowdowns and stalls belong to the
+// machine, so they remain.
 func (p *Process) dropLanes() {
 	for i := range p.lanes {
 		l := &p.lanes[i]

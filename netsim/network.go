@@ -14,7 +14,7 @@ type linkKey struct{ from, to env.NodeID }
 // link is one direction between two processes.
 type link struct {
 	from, to env.NodeID
-	target   *Process // nil until there is one
+	target   *Process // nil until the receiving process is added
 	cfg      *LinkConfig
 	override bool
 	cut      bool
@@ -26,12 +26,13 @@ type link struct {
 	stats    LinkStats
 }
 
-// channel is one stream of messages on a link. None waits for another.
+// channel is one stream of messages on a link. Channels never block each other.
 type channel struct {
 	ident    identity
 	inFlight int
 	lastAt   env.Instant // latest arrival so far, for FIFO
-	freeAt   env.Instant // when the channel has sent what it took, for bandwidth
+	// when the channel finishes sending its queued messages, for the bandwidth limit
+	freeAt env.Instant
 }
 
 // Message is what World.OnSend sees and may change.
@@ -45,7 +46,7 @@ type Message struct {
 	Delay    time.Duration // further delay, not below 0
 }
 
-// link returns the link, which comes to be on first use.
+// link returns the link between two processes, and creates it on first use.
 func (w *World) link(from, to env.NodeID) *link {
 	key := linkKey{from, to}
 	if l := w.links[key]; l != nil {
@@ -60,7 +61,8 @@ func (w *World) link(from, to env.NodeID) *link {
 	return l
 }
 
-// link returns the link to another process: one of few, so that a search is faster than a map.
+// link returns the link to another process. A process has few links, so a linear search is faster
+// than a map.
 func (p *Process) link(to env.NodeID) *link {
 	for _, l := range p.links {
 		if l.to == to {
@@ -82,8 +84,8 @@ func (w *World) linkDefault(from, to env.NodeID) *LinkConfig {
 	return &w.cfg.Link
 }
 
-// send decides the fate of a message. The identity of link and channel and nothing
-// else feeds it, so that it does not depend on other links and channels.
+// send decides the fate of a message. Its random draws are keyed only by the link and the channel,
+// so they do not depend on other links and channels.
 func (w *World) send(from *Process, to env.NodeID, id env.Channel, payload []byte) {
 	l := from.link(to)
 	w.stats.Sent++
@@ -135,7 +137,7 @@ func (w *World) send(from *Process, to env.NodeID, id env.Channel, payload []byt
 	}
 }
 
-// offered counts a message that the link's configuration decides about.
+// offered counts a message whose fate the link's configuration decides.
 func (w *World) offered(l *link) {
 	w.stats.Offered++
 	if l.from < FirstClient && l.to < FirstClient {
@@ -143,7 +145,7 @@ func (w *World) offered(l *link) {
 	}
 }
 
-// launch puts a message on its way.
+// launch schedules the arrival of a message.
 func (w *World) launch(l *link, r *record, rnd *uint64, extra time.Duration) {
 	at, c := w.now, &l.channels[r.channel]
 	if bps := l.cfg.BytesPerSecond; bps > 0 {
@@ -168,7 +170,7 @@ func (w *World) launch(l *link, r *record, rnd *uint64, extra time.Duration) {
 	w.push(at, r)
 }
 
-// arrive is what happens when a message reaches the receiver's end.
+// arrive handles a message that reaches the receiving end of its link.
 func (w *World) arrive(r *record) bool {
 	l := r.l
 	if l.clogged && !l.cut {
@@ -195,9 +197,9 @@ func (w *World) arrive(r *record) bool {
 	return p.take(r)
 }
 
-// delivered counts a message that is handed over, and checks that nobody changed
-// it on the way: a sender that keeps writing to a buffer it gave away shares
-// memory with the receiver.
+// delivered counts a message that is handed to its receiver, and checks that it has not changed
+// since it was sent. A sender that keeps writing to a buffer after Send shares memory with the
+// receiver.
 func (w *World) delivered(r *record) {
 	w.stats.Delivered++
 	if r.dup {

@@ -97,9 +97,9 @@ func TestDelaysReorderUnlessFIFO(t *testing.T) {
 	}
 }
 
-// Goal: channels of a FIFO link keep their own order and overtake each other; neither
-// a slow nor a full one holds up another. Method: tell the order of numbered messages by
-// channel; fill one channel, send on another.
+// Goal: channels of a FIFO link keep their own order and overtake each other; neither a slow nor a
+// full one holds up another. Method: record the order of numbered messages by channel; fill one
+// channel, and send on another.
 func TestChannelsDoNotWaitForEachOther(t *testing.T) {
 	w, a, b := pair(t, Config{Link: LinkConfig{Delay: Dist{Jitter: 10 * time.Millisecond}, FIFO: true}})
 	for i := range 200 {
@@ -163,7 +163,8 @@ func TestBandwidthSpreadsMessages(t *testing.T) {
 	require.EqualValues(t, 2, w.Stats().Throttled)
 }
 
-// Goal: a full link refuses messages. Method: three on a link for two, then one more.
+// Goal: a full link rejects messages. Method: send three messages on a link for two, then one
+// more.
 func TestFullLinkDrops(t *testing.T) {
 	w, a, b := pair(t, Config{Link: LinkConfig{MaxInFlight: 2, Delay: Dist{Base: 5}}})
 	for range 3 {
@@ -176,8 +177,8 @@ func TestFullLinkDrops(t *testing.T) {
 	require.EqualValues(t, 1, w.Stats().DroppedFull)
 }
 
-// Goal: a link's own configuration replaces the default, in one direction, and can be
-// taken back; clients have a default of their own. Method: tell them by delay.
+// Goal: a link's own configuration replaces the default, in one direction, and can be reset;
+// clients have their own default. Method: distinguish the configurations by their delays.
 func TestLinksHaveTheirOwnConfiguration(t *testing.T) {
 	delay := func(d time.Duration) LinkConfig { return LinkConfig{Delay: Dist{Base: d}} }
 	client := delay(7)
@@ -243,8 +244,8 @@ func TestMessagesToOneselfAlwaysArrive(t *testing.T) {
 	require.Zero(t, w.Now())
 }
 
-// Goal: messages to nobody are counted as such, and a process added later can
-// be reached over links that were there before. Method: send before and after.
+// Goal: messages to an unknown process are counted as such, and a process added later can be
+// reached over links that already existed. Method: send before and after adding it.
 func TestUnknownReceivers(t *testing.T) {
 	w := New(1, Config{})
 	_, a := start(t, w, 1)

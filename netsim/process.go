@@ -29,8 +29,8 @@ func (m CrashMode) String() string {
 // read the disk, and a fuse may crash it. disk holds what the earlier incarnations left.
 type Boot func(h env.Host, disk *Disk) (env.Program, error)
 
-// Process is a place where programs run, one after the other: a machine with a
-// clock and a disk. It exists whether or not a program runs.
+// Process is a machine with a clock and a disk, on which programs run one after another. It exists
+// whether or not a program is running.
 type Process struct {
 	w     *World
 	id    env.NodeID
@@ -46,7 +46,7 @@ type Process struct {
 	panicked    any
 	running     bool
 	pending     CrashMode // crash to carry out when the current callback returns
-	links       []*link   // that it has sent on
+	links       []*link   // the links that the process has sent on
 
 	timer timer
 	lanes [env.NumLanes]lane
@@ -146,7 +146,7 @@ func (p *Process) Start() error {
 	return p.bootErr
 }
 
-// booted settles what became of a start.
+// booted records the outcome of a start.
 func (p *Process) booted() {
 	w := p.w
 	switch {
@@ -166,8 +166,8 @@ func (p *Process) booted() {
 	}
 }
 
-// origin is where the monotonic clock of this incarnation starts; it means
-// nothing to any other incarnation or process.
+// origin returns the time at which this incarnation's monotonic clock starts. It is unrelated to
+// the clock of any other incarnation or process.
 func (p *Process) origin() env.Instant {
 	s := Derive(p.w.seed, "origin", uint64(p.id), p.incarnation)
 	return env.Instant(time.Second) + env.Instant(uniform(&s, time.Hour))
@@ -249,7 +249,7 @@ func (p *Process) handle(r *record) {
 	}
 }
 
-// input is handle and Turn in one guarded callback.
+// input calls handle and then Turn, in one guarded callback.
 func (p *Process) input(r *record) {
 	p.running = true
 	defer p.settle()
@@ -266,8 +266,8 @@ func (p *Process) guard(fn func()) {
 	fn()
 }
 
-// settle ends a callback: it deals with panics and with crashes that fell due. A
-// panic of a program whose machine has crashed in the same callback is nobody's.
+// settle ends a callback, and handles a panic or a pending crash. A panic is ignored if the
+// program's machine crashed during the same callback.
 func (p *Process) settle() {
 	p.running = false
 	v := recover()

@@ -2,7 +2,7 @@ package netsim
 
 import "github.com/holdfastdb/holdfast/kv/env"
 
-// entry is what the queue orders.
+// entry is an element of the event queue.
 type entry struct {
 	at     env.Instant
 	seq    uint64
@@ -13,7 +13,7 @@ func (e *entry) before(o *entry) bool {
 	return e.at < o.at || (e.at == o.at && e.seq < o.seq)
 }
 
-// record is an event that waits. Which fields count depends on the kind.
+// record is a queued event. Its kind determines which fields are used.
 type record struct {
 	kind    Kind
 	lane    env.Lane
@@ -22,7 +22,7 @@ type record struct {
 	from    env.NodeID
 	p       *Process // the process concerned
 	l       *link    // the link of a message
-	inc     uint64   // the incarnation, timer generation or wake-up it is for
+	inc     uint64   // the incarnation or timer generation that the event is for
 	ordinal uint64   // of a message on its link
 	hash    uint64   // of the payload when it was sent
 	payload []byte
@@ -31,11 +31,12 @@ type record struct {
 	job     env.Job
 }
 
-// queue orders events by (virtual time, sequence). It uses records again, so that it does not
-// allocate once it has reached its working size.
+// queue orders events by (virtual time, sequence). It reuses records, so that it does not allocate
+// once it has reached its working size.
 type queue struct {
-	// planned are the functions of World.At and the timers: often thousands that wait for long,
-	// which the many short-lived events would otherwise sink past.
+	// planned holds the World.At functions and the timers, and events holds everything else.
+	// Thousands of planned events often wait for a long time, and in a single heap they would slow
+	// down the many short-lived events.
 	planned, events heap
 	free            []*record
 	count           uint64
@@ -43,7 +44,7 @@ type queue struct {
 
 func (q *queue) len() int { return len(q.planned) + len(q.events) }
 
-// first is the heap with the first event.
+// first returns the heap that holds the earliest event.
 func (q *queue) first() *heap {
 	if len(q.events) == 0 || len(q.planned) > 0 && q.planned[0].before(&q.events[0]) {
 		return &q.planned
@@ -85,7 +86,7 @@ func (q *queue) pop(limit env.Instant) (env.Instant, *record) {
 	return top.at, top.record
 }
 
-// release takes a record back that is no longer used.
+// release returns an unused record to the free list.
 func (q *queue) release(r *record) {
 	*r = record{}
 	q.free = append(q.free, r)
@@ -107,7 +108,7 @@ func (h heap) up(i int) {
 	h[i] = e
 }
 
-// down puts e in at the root and lets it sink.
+// down replaces the root with e and sifts it down.
 func (h heap) down(e entry) {
 	i, n := 0, len(h)
 	for {
@@ -148,7 +149,7 @@ func (f *fifo[T]) put(v T) {
 	f.items = append(f.items, v)
 }
 
-// take removes the oldest item, which must be there.
+// take removes the oldest item. The queue must not be empty.
 func (f *fifo[T]) take() T {
 	var zero T
 	v := f.items[f.head]
@@ -160,7 +161,7 @@ func (f *fifo[T]) take() T {
 	return v
 }
 
-// all are the items from the oldest on.
+// all returns the items, oldest first.
 func (f *fifo[T]) all() []T { return f.items[f.head:] }
 
 func (f *fifo[T]) reset() {

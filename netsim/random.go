@@ -90,12 +90,12 @@ func (d *Dist) sample(s *uint64) (v time.Duration, tail bool) {
 	return v, false
 }
 
-// uniform draws a duration of [0, limit].
+// uniform draws a duration in [0, limit].
 func uniform(s *uint64, limit time.Duration) time.Duration {
 	return time.Duration(splitmix(s) % (uint64(limit) + 1))
 }
 
-// below draws a number of [0, n).
+// below draws a number in [0, n).
 func below(s *uint64, n int) int { return int(splitmix(s) % uint64(n)) }
 
 // chance draws true with probability p.

@@ -9,8 +9,10 @@ type Stats struct {
 	Events uint64 // executed events
 
 	// The network.
-	Sent         uint64 // calls of Send by live processes
-	Offered      uint64 // messages to others that no cut and no OnSend stopped: LinkConfig decides about them
+	Sent uint64 // calls of Send by live processes
+	// messages to other processes that neither a cut nor OnSend dropped, so that LinkConfig
+	// decides their fate
+	Offered      uint64
 	OfferedNodes uint64 // of these, between nodes
 	Delivered    uint64 // messages handed to a program, duplicates included
 	DroppedLoss  uint64 // lost by chance
@@ -25,10 +27,10 @@ type Stats struct {
 	Throttled    uint64 // messages that waited for bandwidth
 
 	// Processes.
-	Boots         uint64 // starts that came up
-	Restarts      uint64 // starts after the first, up or not
-	BootErrors    uint64 // starts that did not come up, other than by a crash
-	Kills         uint64 // crashes that left the page cache
+	Boots         uint64 // successful starts
+	Restarts      uint64 // starts after the first, successful or not
+	BootErrors    uint64 // starts that failed, other than by a crash
+	Kills         uint64 // crashes that preserved the page cache
 	PowerLosses   uint64 // crashes that lost it, including those caused by a fuse
 	FuseCrashes   uint64 // crashes by Disk.CrashAfterOps
 	Panics        uint64 // panics of programs

@@ -110,13 +110,13 @@ func (w *World) record(kind Kind, from, to env.NodeID, detail uint64) {
 	w.hash = mix(h, mix(uint64(from)<<32^uint64(to), detail))
 }
 
-// emit hands an event to the sink, which must be there.
+// emit passes an event to the sink, which must not be nil.
 func (w *World) emit(e Event) {
 	e.N, e.At = w.events, w.now
 	w.Sink(e)
 }
 
-// message records what becomes of a message.
+// message records the fate of a message in the trace.
 func (w *World) message(kind Kind, r *record) {
 	to := r.l.to
 	w.record(kind, r.from, to, mix(r.hash, r.ordinal))
@@ -132,7 +132,7 @@ func (w *World) message(kind Kind, r *record) {
 	}
 }
 
-// happen records something that concerns a process, or the world when p is nil.
+// happen records an event of a process in the trace, or an event of the world if p is nil.
 func (w *World) happen(kind Kind, p *Process, note string, detail uint64) {
 	var id env.NodeID
 	if p != nil {

@@ -158,7 +158,7 @@ func (w *World) advance(at env.Instant) {
 	}
 }
 
-// stale reports whether nobody waits for the event any more.
+// stale reports whether the event has become obsolete.
 func (w *World) stale(r *record) bool {
 	switch r.kind {
 	case KindTimer:
@@ -169,7 +169,8 @@ func (w *World) stale(r *record) bool {
 	return false
 }
 
-// execute carries out one event; false means that it only moved on.
+// execute carries out one event. It returns false if the event was only postponed or dropped, and
+// so does not count as a step.
 func (w *World) execute(r *record) bool {
 	switch r.kind {
 	case KindAt:

@@ -41,9 +41,9 @@ type Change struct {
 	Epoch  uint64
 }
 
-// Apply returns the configuration after these changes, which are made in order and name each member
-// at most once: a joint configuration if the voters change, otherwise a simple one (CONF-5). The
-// error has the change that is not possible and why. c is not modified.
+// Apply returns the configuration after these changes: a joint configuration if the voters change,
+// and otherwise a simple one (CONF-5). The changes are made in order, and may name each member at
+// most once. An error names the impossible change and the reason. c is not modified.
 func (c Config) Apply(changes []Change) (Config, error) {
 	if c.Joint() {
 		return Config{}, errors.New("confchange: the configuration is joint: leave it first")
@@ -145,7 +145,7 @@ func (c *Config) addLearner(m Member) error {
 	return nil
 }
 
-// enterJoint adds the previous voters as outgoing ones if they differ.
+// enterJoint marks the previous voters as outgoing if the set of voters has changed.
 func (c *Config) enterJoint(before Config) {
 	same := true
 	for _, m := range c.Members {

@@ -53,7 +53,8 @@ func TestConfigurationsOfALife(t *testing.T) {
 	require.Panics(t, func() { c.Leave() })
 }
 
-// Claim: what cannot be is refused, with a reason, and changes nothing. Method: each mistake.
+// Claim: an impossible change is rejected with a reason, and changes nothing. Method: each
+// mistake.
 func TestApplyRefuses(t *testing.T) {
 	c := mustApply(t, Initial([]uint64{1, 2}), learner(3, 1))
 	joint := mustApply(t, c, of(Promote, id(3, 1)))

@@ -47,7 +47,7 @@ func TestTheEpochOnlyGrows(t *testing.T) {
 	require.Zero(t, c.Epoch)
 }
 
-// Claim: Decode refuses anything but one valid configuration. Method: cut everywhere, and damage.
+// Claim: Decode rejects anything but one valid configuration. Method: cut everywhere, and damage.
 func TestDecodeRefusesMalformedInput(t *testing.T) {
 	whole := sample().Append(nil)
 	for n := range whole {

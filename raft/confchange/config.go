@@ -23,9 +23,9 @@ type Member struct {
 	// ID is the replica's id: the low 32 bits are the node, the high 32 bits the generation
 	// (raft.ReplicaID).
 	ID uint64
-	// Voter is a voter of the (incoming) configuration, Outgoing one of the configuration that a
-	// joint one replaces. A member that is neither is a learner; Learner is also set on an outgoing
-	// voter that becomes a learner (demotion).
+	// Voter is set for a voter of the (incoming) configuration, and Outgoing for a voter of the
+	// configuration that a joint configuration replaces. A member that is neither is a learner.
+	// Learner is also set on an outgoing voter that is being demoted to a learner.
 	Voter, Outgoing, Learner bool
 	// Promote, on a learner, has the leader make it a voter as soon as it has caught up.
 	Promote bool
@@ -33,7 +33,7 @@ type Member struct {
 	// starts with. A replica is only created in that store, so that a node that lost its disk
 	// cannot act as its old replica (mutant MEMB-11).
 	Store uint64
-	// Priority: as leader, voters with a higher one are preferred.
+	// Priority ranks the voters for leadership: a voter with a higher priority is preferred.
 	Priority uint8
 	// Info is the node's address. Raft does not use it.
 	Info string
@@ -113,7 +113,8 @@ func (c Config) Member(id uint64) (Member, bool) {
 	return Member{}, false
 }
 
-// OnNode returns the member on the node. One that leaves only counts if there is no other.
+// OnNode returns the member on the node. A member that is leaving is returned only if the node has
+// no other.
 func (c Config) OnNode(n uint64) (Member, bool) {
 	if m, ok := c.find(func(m Member) bool { return m.Node() == n && !m.leaves() }); ok {
 		return m, true
@@ -160,8 +161,9 @@ func (c Config) Equal(other Config) bool {
 	return c.Generation == other.Generation && c.Epoch == other.Epoch && slices.Equal(c.Members, other.Members)
 }
 
-// String formats the configuration: the voters, as node or node.generation; of a joint one the
-// incoming and the outgoing ones; then the learners, with * for those to be promoted.
+// String formats the configuration. It lists the voters, as node or node.generation, then the
+// outgoing voters of a joint configuration, and then the learners, with * for those to be
+// promoted.
 func (c Config) String() string {
 	text := list("voters", c.ids(func(m Member) bool { return m.Voter }), "")
 	if c.Joint() {
@@ -188,7 +190,8 @@ func list(title string, ids []uint64, mark string) string {
 	return title + "(" + strings.Join(words, " ") + ")"
 }
 
-// errNoVoters: only a replica that has not received a configuration yet has none.
+// errNoVoters rejects a configuration without voters, which only a replica that has not received a
+// configuration yet may have.
 var errNoVoters = errors.New("confchange: a configuration needs at least one voter")
 
 // Validate returns the first violation of CONF-1 to CONF-4. The zero Config is invalid too.

@@ -1,5 +1,5 @@
-// Package confchange has the membership of a Raft group and its changes by joint consensus (§6,
-// dissertation §4.3). It is pure; raft appends the resulting configurations to the log.
+// Package confchange represents the membership of a Raft group, and changes it by joint consensus
+// (§6, dissertation §4.3). It is pure; raft appends the resulting configurations to the log.
 //
 // A Config is always stored and sent whole, never as a difference: the one in effect comes from the
 // newest configuration entry in the log and nothing else.
@@ -10,8 +10,8 @@
 //
 // Invariants:
 //
-//	CONF-1  Members are ascending by id, each at most once, and at most one for each node; in a
-//	        joint configuration also one that leaves, which the other replaces.
+//	CONF-1  Members are ascending by id, each at most once, and at most one for each node. In a
+//	        joint configuration a node may also have a leaving member, which the other replaces.
 //	CONF-2  Each member is an incoming voter, an outgoing voter, or a learner; never incoming voter
 //	        and learner. Only a joint configuration has outgoing voters.
 //	CONF-3  There are 1 to MaxVoters incoming voters, and as many outgoing ones if joint. (Config{}

@@ -18,7 +18,8 @@ const (
 // String names the state.
 func (s State) String() string { return [...]string{"probe", "replicate", "snapshot"}[s] }
 
-// legal[from][to] are the allowed transitions. Replicate to Replicate would lose what is in flight.
+// legal[from][to] reports whether a transition is allowed. Replicate to Replicate would forget the
+// appends in flight.
 var legal = [numStates][numStates]bool{
 	Probe:     {Replicate: true, Snapshot: true},
 	Replicate: {Probe: true, Snapshot: true},
@@ -109,8 +110,8 @@ func (p *Progress) Sent(last uint64, bytes int) {
 	p.next = last + 1
 }
 
-// Ack records that the follower durably has everything up to index, and reports whether that is
-// news. It does not end the state Snapshot: CaughtUp does.
+// Ack records that the follower has durably stored all entries up to index, and reports whether
+// that is new information. It does not end the Snapshot state: CaughtUp does.
 func (p *Progress) Ack(index uint64) bool {
 	if index < p.match || (index == p.match && p.state != Probe) {
 		return false
@@ -124,9 +125,9 @@ func (p *Progress) Ack(index uint64) bool {
 	return true
 }
 
-// Refuse records that the follower rejected an append after index prev, and that the next one to
-// try is hint. It reports whether that is news: rejections of superseded appends, or of what was
-// acknowledged since, are ignored.
+// Refuse records that the follower rejected an append after index prev, and suggested hint as the
+// next prev to try. It reports whether that is new information: rejections of superseded appends,
+// or of entries that have been acknowledged since, are ignored.
 func (p *Progress) Refuse(prev, hint uint64) bool {
 	if prev <= p.match || prev >= p.next || p.state == Snapshot {
 		return false
@@ -153,8 +154,9 @@ func (p *Progress) CaughtUp() {
 	p.transition(Replicate)
 }
 
-// SnapshotEnded ends the state Snapshot with the transfer. Only the follower knows whether that
-// helped: it is probed with the first entry of the log, after a failure not before Resume.
+// SnapshotEnded leaves the Snapshot state when the transfer ends. Only the follower knows whether
+// the snapshot helped, so it is probed with the first entry of the log. After a failed transfer,
+// the probe waits for Resume.
 func (p *Progress) SnapshotEnded(first uint64, ok bool) {
 	if p.state != Snapshot {
 		return
@@ -175,8 +177,8 @@ func (p *Progress) FetchStarted() {
 	p.fetchLo = p.next
 }
 
-// FetchEnded records the answer to the fetch from lo on and reports whether it is still needed. A
-// failed fetch pauses until Resume.
+// FetchEnded records the result of the fetch that starts at lo, and reports whether its entries
+// are still needed. A failed fetch pauses sending until Resume.
 func (p *Progress) FetchEnded(lo uint64, failed bool) bool {
 	if lo == 0 || lo != p.fetchLo {
 		return false
@@ -201,7 +203,7 @@ func (p *Progress) transition(to State) {
 	}
 }
 
-// Check returns the first violated invariant, at a constant cost.
+// Check returns the first violated invariant, in constant time.
 func (p *Progress) Check() error {
 	if p.match >= p.next {
 		return fmt.Errorf("PROG-1: match is not below next: %v", p)

@@ -82,7 +82,7 @@ func TestNoTwoDisjointQuorums(t *testing.T) {
 	})
 }
 
-// Claim QUORUM-4: nobody decides nothing. Method: the empty configuration.
+// Claim QUORUM-4: without voters nothing is decided. Method: the empty configuration.
 func TestEmptyConfigDecidesNothing(t *testing.T) {
 	c := Majority()
 	require.Zero(t, c.CommittedIndex(func(uint64) uint64 { return math.MaxUint64 }))
