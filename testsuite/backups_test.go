@@ -14,10 +14,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 )
 
-// Goal: without faults each backup is made, all but some are increments, and the restored cluster
-// goes on from its state (BAK-1, BAK-3, CORE-21). Method: one every second, and a cluster
+// Goal: without faults each backup is made, most are incremental, and the restored cluster
+// continues from its state (BAK-1, BAK-3, CORE-21). Method: one every second, and a cluster
 // that reads keys which only the backup has.
-func TestCalmClustersAreBackedUpAndRestored(t *testing.T) {
+func TestFaultFreeClustersAreBackedUpAndRestored(t *testing.T) {
 	p := basePlan()
 	p.Operations, p.HealAt = nil, 10*time.Second
 	for i := range 1000 {

@@ -33,7 +33,7 @@ func runLocks(t *testing.T, p *plan.Plan) *verdict.Verdict {
 
 // Goal: without faults clients take turns, and nobody loses a lock (CORE-23, CORE-24). Method: four
 // clients that write under the lock, in each kind of cluster.
-func TestCalmClientsTakeTurnsWithALock(t *testing.T) {
+func TestFaultFreeClientsTakeTurnsWithALock(t *testing.T) {
 	for name, sharding := range map[string]*plan.Sharding{"unsharded": nil, "partitions": {}, "key tags": {KeyTags: true}} {
 		t.Run(name, func(t *testing.T) {
 			p := withLocks(4, locks.Client{Name: "a", TTL: time.Second, Hold: 500 * time.Millisecond, WriteEvery: 20 * time.Millisecond})

@@ -16,7 +16,7 @@ import (
 
 // Goal: without faults most attempts to take a snapshot succeed while clients write, and all can be
 // read (REP-18, NODE-20, CORE-20). Method: one every 300 ms.
-func TestCalmSnapshotsSucceed(t *testing.T) {
+func TestFaultFreeSnapshotsSucceed(t *testing.T) {
 	for _, partitions := range []int{0, 8} {
 		p := basePlan()
 		if partitions > 0 {

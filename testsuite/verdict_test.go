@@ -29,8 +29,8 @@ func outcome(t *testing.T, p *plan.Plan) verdict.Outcome {
 	return run.Execute(p, run.Options{}).Verdict.Outcome
 }
 
-// Goal: a calm run passes, so that the tests below fail for their own reasons.
-func TestCalmRunPasses(t *testing.T) {
+// Goal: a fault-free run passes, so that the tests below fail for their own reasons.
+func TestFaultFreeRunPasses(t *testing.T) {
 	require.Equal(t, verdict.Pass, outcome(t, basePlan()))
 }
 

@@ -14,7 +14,7 @@ import (
 type Result struct {
 	// SteadyRatio is simulated seconds per CPU second of the steady plan.
 	SteadyRatio float64 `json:"steady_simulated_seconds_per_cpu_second"`
-	// ShardedRatio is that of the steady plan with eight partitions.
+	// ShardedRatio is the same ratio for the steady plan with eight partitions.
 	ShardedRatio float64 `json:"sharded_simulated_seconds_per_cpu_second"`
 	// SwarmRatio and SeedsPerSecond are of plans drawn from seeds.
 	SwarmRatio     float64 `json:"swarm_simulated_seconds_per_cpu_second"`

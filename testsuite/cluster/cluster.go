@@ -28,13 +28,13 @@ type Watcher interface {
 	Recovered(m *Member)
 	// AfterTurn is called after each turn of a node.
 	AfterTurn(m *Member)
-	// Answering is called before a node tells a client that the write in the group's entry at index
-	// is applied.
+	// Answering is called before a node reports to a client that the write in the group's entry at
+	// index is applied.
 	Answering(m *Member, group raft.GroupID, index uint64)
 	// Sending is called before a node's message leaves it.
 	Sending(m *Member, to env.NodeID, channel env.Channel, payload []byte)
-	// Reading is called when a linearizable read or scan of a group reaches a node; answered is called
-	// with the node's response.
+	// Reading is called when a linearizable read or scan of a group reaches a node; answered is
+	// called with the node's response.
 	Reading(m *Member, group raft.GroupID) (answered func(*kvpb.Response))
 	// Observer returns the observer for a node that starts, or nil.
 	Observer() node.Observer
@@ -88,7 +88,7 @@ func New(w *netsim.World, p *plan.Plan, watcher Watcher) *Cluster {
 	return c
 }
 
-// Start starts all nodes; in a sharded cluster only the founders.
+// Start starts all nodes, or only the initial members of a sharded cluster.
 func (c *Cluster) Start() error {
 	for i, p := range c.procs {
 		if c.plan.Sharded() && i >= c.plan.Nodes {

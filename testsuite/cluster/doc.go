@@ -1,6 +1,6 @@
 // Package cluster runs production nodes (kv/node) in a simulated world (netsim): it boots them from
 // their simulated disks, watches what they send, and shows their state to oracles. The nodes cannot
-// tell that they are simulated.
+// detect that they are simulated.
 //
 // Contract:
 //

@@ -85,9 +85,9 @@ func (c *Cluster) ManageNode(number int, req *kvpb.ManageNodeRequest, reply func
 	c.inject(number, func(m *Member) { m.Node.ManageNode(req, reply) })
 }
 
-// OrderDestruction tells a node that runs, as one of its inputs, to destroy all its replicas. The
-// order comes from a node that does not have the metadata group, according to the table of the
-// receiver: another one of the cluster, or a stranger. choice chooses among them. done is called
+// OrderDestruction orders a running node, as one of its inputs, to destroy all its replicas. The
+// order comes from a node that does not have the metadata group according to the receiver's table:
+// either another node of the cluster, or an unknown node. choice selects among them. done is called
 // when the node has received an order that names replicas.
 func (c *Cluster) OrderDestruction(number, choice int, done func()) {
 	c.inject(number, func(m *Member) {

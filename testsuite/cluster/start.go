@@ -84,7 +84,7 @@ func (c *Cluster) openDir(number int, disk *netsim.Disk) (*datadir.Dir, error) {
 	return dir, err
 }
 
-// config is that of a node.
+// config returns the configuration of a node.
 func (c *Cluster) config(number int, start node.Start) node.Config {
 	s := &c.plan.Settings
 	cfg := node.DefaultConfig()
@@ -118,8 +118,8 @@ func (c *Cluster) config(number int, start node.Start) node.Config {
 	return cfg
 }
 
-// shard configures a node of a sharded cluster. The founders know each other, the spare nodes know
-// the founders.
+// shard configures a node of a sharded cluster. The initial members know each other, and the
+// spare nodes know the initial members.
 func (c *Cluster) shard(cfg *node.Config, number int) {
 	h := c.plan.Sharding
 	cfg.Members = slices.DeleteFunc(cfg.Members, func(m node.Member) bool { return m.ID > env.NodeID(c.plan.Nodes) })
@@ -151,13 +151,13 @@ func (c *Cluster) load(number int) func() int {
 		return nil
 	}
 	return func() int {
-		const calm, busy = 5, 100
+		const idle, busy = 5, 100
 		now := time.Duration(c.World.Now())
 		s := netsim.NewStream(c.plan.Seed, "load", uint64(number), uint64(now/(busyFor*h.ReportEvery)))
 		if now < c.plan.HealAt && s.Float64() < h.Busy {
 			return busy
 		}
-		return calm
+		return idle
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package coverage tells how much of what a cluster can go through a run has been through, so that
-// a search can prefer what it has not seen.
+// Package coverage measures which states of a cluster a run has reached, so that a search can
+// prefer plans that reach new ones.
 //
 // What counts is the abstract state of a group: of each replica its role, how far its term and its
 // log are behind the furthest, what of it is not durable, committed or applied yet, its part in the

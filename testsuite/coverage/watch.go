@@ -42,7 +42,7 @@ func Watch(first cluster.Watcher, seen Seen) *Watcher {
 	return &Watcher{Watcher: first, seen: seen, groups: make(map[raft.GroupID][]replicaState)}
 }
 
-// Of tells the watcher, if there is one, which cluster it watches.
+// Of sets the cluster to watch. The watcher may be nil.
 func (w *Watcher) Of(c *cluster.Cluster) {
 	if w != nil {
 		w.cluster = c

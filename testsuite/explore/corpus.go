@@ -32,8 +32,8 @@ type Entry struct {
 	plan *plan.Plan
 }
 
-// promise grows with what an entry found, and falls with how often it was tried.
-func (e *Entry) promise() int { return 1000 * e.Fresh / (1 + e.Tried) }
+// score grows with the new states that an entry found, and falls with how often it was tried.
+func (e *Entry) score() int { return 1000 * e.Fresh / (1 + e.Tried) }
 
 // add adds an entry; the least promising makes room.
 func (c *Corpus) add(e Entry) {
@@ -43,11 +43,11 @@ func (c *Corpus) add(e Entry) {
 	}
 	least := 0
 	for i := range *c {
-		if (*c)[i].promise() < (*c)[least].promise() {
+		if (*c)[i].score() < (*c)[least].score() {
 			least = i
 		}
 	}
-	if e.promise() > (*c)[least].promise() {
+	if e.score() > (*c)[least].score() {
 		*c = append(slices.Delete(*c, least, least+1), e)
 	}
 }
@@ -60,7 +60,7 @@ func (c Corpus) pick(s *rand.Rand) *plan.Plan {
 	const few = 3
 	best := s.IntN(len(c))
 	for range few - 1 {
-		if i := s.IntN(len(c)); c[i].promise() > c[best].promise() {
+		if i := s.IntN(len(c)); c[i].score() > c[best].score() {
 			best = i
 		}
 	}

@@ -169,10 +169,10 @@ func (e *Explorer) Merge(o *Explorer) {
 }
 
 // Strategies lists those that make plans, with what they brought.
-func (e *Explorer) Strategies(tell func(Strategy, Yield)) {
+func (e *Explorer) Strategies(visit func(Strategy, Yield)) {
 	for _, s := range single {
 		if y := e.Yields[s]; y.Runs > 0 {
-			tell(s, *y)
+			visit(s, *y)
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-// campaignVersion is that of the file format.
+// campaignVersion is the version of the file format.
 const campaignVersion = 2
 
 // maxFindings bounds the different findings that a campaign remembers; all runs are counted.
@@ -173,14 +173,14 @@ func (c *Campaign) Resume(path string) (*Campaign, error) {
 		return nil, err
 	}
 	if err := c.sameAs(old); err != nil {
-		return nil, fmt.Errorf("hunt: cannot go on with %s: %w", path, err)
+		return nil, fmt.Errorf("hunt: cannot resume %s: %w", path, err)
 	}
 	if c.Shard != old.Shard {
-		return nil, fmt.Errorf("hunt: cannot go on with %s: %w: shard %d, not %d", path, ErrOther, old.Shard, c.Shard)
+		return nil, fmt.Errorf("hunt: cannot resume %s: %w: shard %d, not %d", path, ErrOther, old.Shard, c.Shard)
 	}
 	c.Explorer.Adopt(old.Explorer)
 	if err := c.Explorer.Corpus.Load(corpusDir(path)); err != nil {
-		return nil, fmt.Errorf("hunt: cannot go on with %s: %w", path, err)
+		return nil, fmt.Errorf("hunt: cannot resume %s: %w", path, err)
 	}
 	old.Explorer = c.Explorer
 	return old, nil

@@ -64,7 +64,7 @@ type Report struct {
 
 // Found describes a failed run.
 type Found struct {
-	// Seed is that of the run. Only a plan that was drawn from it alone (Strategy swarm, or none)
+	// Seed is the run's seed. Only a plan that was drawn from it alone (Strategy swarm, or none)
 	// can be drawn again; others are in Plan.
 	Seed        uint64           `json:"seed"`
 	Strategy    explore.Strategy `json:"strategy,omitempty"`
@@ -103,7 +103,7 @@ func Run(o Options) *Report {
 				if unknown && !o.KeepGoing {
 					stop.Store(true)
 				}
-				o.tell(res, unknown)
+				o.notify(res, unknown)
 				if o.Covered != nil {
 					o.Covered(seed, seen, res, unknown)
 				}
@@ -118,8 +118,8 @@ func Run(o Options) *Report {
 	return report
 }
 
-// tell calls Failed or Sound.
-func (o *Options) tell(res *run.Result, unknown bool) {
+// notify calls Failed or Sound.
+func (o *Options) notify(res *run.Result, unknown bool) {
 	switch {
 	case unknown && o.Failed != nil:
 		o.Failed(res)

@@ -55,7 +55,7 @@ func files(t *testing.T, dir string) map[string]string {
 // Method: a node of a running cluster is killed, and started wrongly.
 func TestNodesRefuseStartsThatWouldDoHarm(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c, l := loaded(ctx, t)
 	leader, _, err := c.Leader(ctx, 0)
 	require.NoError(t, err)
@@ -88,7 +88,7 @@ func TestNodesRefuseStartsThatWouldDoHarm(t *testing.T) {
 // Method: remove each and put it back.
 func TestNodesRefuseToForget(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c, l := loaded(ctx, t)
 	const victim = 1
 	require.NoError(t, c.Stop(ctx, victim))
@@ -145,7 +145,7 @@ func change(t *testing.T, path string, edit func([]byte) []byte) (undo func()) {
 // of one node after the other, while the cluster runs.
 func TestDamageInTheMiddleOfTheLogHealsAndLosesNothing(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c, l := loaded(ctx, t)
 	for victim, place := range map[uint64]func(list []frame) (frame, int64){
 		1: func(list []frame) (frame, int64) { f := list[len(list)/2]; return f, 32 + f.size/2 },
@@ -183,11 +183,11 @@ func (c *Cluster) mustReplace(id uint64) {
 	c.node(id).wiped, c.node(id).replica = true, id
 }
 
-// Goal: WAL-3 on a real disk: a torn write is cut off, and the node starts with all its promises.
-// Method: append garbage, and the beginning of a frame, to the log of a killed node.
+// Goal: WAL-3 on a real disk: a torn write is cut off, and the node starts with everything that it
+// acknowledged. Method: append garbage, and the beginning of a frame, to the log of a killed node.
 func TestTornTailOfTheLogIsCutOff(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c, l := loaded(ctx, t)
 	const victim = 3
 	for name, tear := range map[string]func(log []byte, end int64, last frame) []byte{
@@ -232,7 +232,7 @@ func (c *Cluster) whole(t *testing.T, id uint64) string {
 // continue. Method: the third member is started with another name; it must learn nothing.
 func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c := newCluster(t)
 	c.free(c.node(3)) // a port where somebody listens and does not answer keeps new nodes from starting
 	require.NoError(t, c.StartAll(ctx, 1, 2))

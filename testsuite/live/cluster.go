@@ -226,8 +226,9 @@ func (c *Cluster) StartAll(ctx context.Context, ids ...uint64) error {
 	return nil
 }
 
-// first returns what a node needs for its first start. Without partitions a founder that starts
-// much later than the others, as on a busy machine, could not be told from one that lost its data.
+// first returns what a node needs for its first start. Without partitions, an initial member that
+// starts much later than the others, as on a busy machine, could not be told from one that lost its
+// data.
 func (c *Cluster) first(id uint64) []string {
 	if _, err := os.Stat(c.Data(id)); c.cfg.Partitions == 0 && errors.Is(err, os.ErrNotExist) {
 		return []string{"--new"}

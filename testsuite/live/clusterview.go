@@ -142,7 +142,7 @@ func (c *Cluster) Tails() string {
 	return b.String()
 }
 
-// resident is the resident memory of a running node in bytes, 0 where the system does not tell.
+// resident is the resident memory of a running node in bytes, 0 if the system does not report it.
 func (c *Cluster) resident(id uint64) (int64, error) {
 	p := c.process(id)
 	if p == nil {

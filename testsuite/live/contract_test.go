@@ -17,7 +17,7 @@ import (
 // without the cluster's knowledge.
 func TestNodeThatEndedByItselfCannotBeKilled(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c := startCluster(t)
 	p := c.process(2)
 	require.NoError(t, p.signal(os.Kill))
@@ -54,7 +54,7 @@ func TestNodesDoNotOutliveTheProcessThatStartedThem(t *testing.T) {
 	addresses := strings.Fields(string(out))
 	require.Len(t, addresses, 2, "%s", out)
 	for _, address := range addresses {
-		require.NoError(t, await(patience(t), "nobody to listen on "+address, func() (bool, error) {
+		require.NoError(t, await(testContext(t), "nobody to listen on "+address, func() (bool, error) {
 			conn, err := net.Dial("tcp", address)
 			if err != nil {
 				return true, nil

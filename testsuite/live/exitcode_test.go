@@ -57,7 +57,7 @@ func (k command) requireExit(t *testing.T, exit Exit) {
 // Method: tables of commands, run against a cluster that loses its nodes.
 func TestExitCodesTellHowACommandEnded(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c := startCluster(t)
 	binary := c.cfg.Binary
 	_, _, err := c.Leader(ctx, 0)
@@ -110,7 +110,7 @@ func TestExitCodesTellHowACommandEnded(t *testing.T) {
 // histories.
 func TestExitCodesOfMistakesAndVerdicts(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	binary, dir := program(t), t.TempDir()
 	write := func(name string, fill func(*history.Recorder)) string {
 		r := history.NewRecorder()
@@ -186,9 +186,10 @@ func (n *silentNode) Stream(stream grpc.BidiStreamingServer[kvpb.RequestBatch, k
 // that never answers requests.
 func TestExitCodeOfAnUnansweredWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	binary := program(t)
-	// try reports whether the request was sent before the timeout, which a busy machine can prevent.
+	// try reports whether the request was sent before the timeout, which a busy machine can
+	// prevent.
 	try := func(k command, timeout time.Duration) (exit Exit, sent bool) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)

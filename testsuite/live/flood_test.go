@@ -22,7 +22,7 @@ func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("it knows the memory of processes on Linux only")
 	}
-	ctx, dir, binary := patience(t), t.TempDir(), program(t)
+	ctx, dir, binary := testContext(t), t.TempDir(), program(t)
 	create := exec.CommandContext(ctx, binary, "certs", "create", "--cluster", "live", "--nodes", "1=127.0.0.1")
 	create.Dir = dir
 	out, err := create.CombinedOutput()

@@ -18,7 +18,7 @@ import (
 // Cluster.
 type Holdfast struct {
 	*Fleet
-	founders []uint64
+	initialMembers []uint64
 
 	mu    sync.Mutex
 	watch *Watch
@@ -58,7 +58,7 @@ func NewHoldfast(binary, dir string, p *plan.Plan, scale float64) (*Holdfast, er
 	if err != nil {
 		return nil, err
 	}
-	return &Holdfast{Fleet: fleet, founders: fleet.Ids()}, nil
+	return &Holdfast{Fleet: fleet, initialMembers: fleet.Ids()}, nil
 }
 
 // Name implements target.Store.
@@ -66,7 +66,7 @@ func (h *Holdfast) Name() string { return "holdfast" }
 
 // Begin implements target.Store.
 func (h *Holdfast) Begin(ctx context.Context) error {
-	if err := h.StartAll(ctx, h.founders...); err != nil {
+	if err := h.StartAll(ctx, h.initialMembers...); err != nil {
 		return err
 	}
 	if h.cfg.Partitions > 0 {
@@ -87,7 +87,7 @@ func (h *Holdfast) Begin(ctx context.Context) error {
 // Start implements target.Store. A node that joined later may have been killed before it had data,
 // and needs --join again.
 func (h *Holdfast) Start(_ context.Context, id uint64) error {
-	if id > uint64(len(h.founders)) {
+	if id > uint64(len(h.initialMembers)) {
 		return h.Launch(id, "--join", strings.Join(h.Endpoints(), ","))
 	}
 	return h.Launch(id)
@@ -146,11 +146,11 @@ func (h *Holdfast) Close() error {
 }
 
 // Client implements target.Store.
-func (h *Holdfast) Client(ctx context.Context, number int, patience target.Patience) (target.Client, error) {
-	c, err := connect(ctx, h.Addresses()[:len(h.founders)], number, client.Config{
-		Seed: uint64(number) + 1, RequestTimeout: patience.Operation, AttemptTimeout: patience.Attempt,
+func (h *Holdfast) Client(ctx context.Context, number int, timeouts target.Patience) (target.Client, error) {
+	c, err := connect(ctx, h.Addresses()[:len(h.initialMembers)], number, client.Config{
+		Seed: uint64(number) + 1, RequestTimeout: timeouts.Operation, AttemptTimeout: timeouts.Attempt,
 	})
-	return holdfastClient{c, patience}, err
+	return holdfastClient{c, timeouts}, err
 }
 
 // Changes implements target.Changer.

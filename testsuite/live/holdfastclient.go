@@ -14,7 +14,7 @@ import (
 // holdfastClient is the client library as a target.Client.
 type holdfastClient struct {
 	*client.Client
-	patience target.Patience
+	timeouts target.Patience
 }
 
 var (
@@ -80,7 +80,7 @@ func (c holdfastClient) DoSeveral(ctx context.Context, ins []history.Input, how 
 
 // Scan implements target.Several, page by page.
 func (c holdfastClient) Scan(ctx context.Context, page int, how target.How) (map[string]history.Result, history.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience.Operation)
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts.Operation)
 	defer cancel()
 	found := map[string]history.Result{}
 	op := client.Op{Kind: client.KindScan, Limit: page, Follower: how.Follower}

@@ -20,7 +20,7 @@ import (
 // leader under load, then all nodes.
 func TestStoppedNodesLoseNothing(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c, l := loaded(ctx, t)
 	leader, term, err := c.Leader(ctx, 0)
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestStoppedNodesLoseNothing(t *testing.T) {
 // restarted with empty disks, as new nodes; the history must have no order.
 func TestLossOfAllDisksIsFound(t *testing.T) {
 	t.Parallel()
-	ctx := patience(t)
+	ctx := testContext(t)
 	c := startCluster(t)
 	l := newLoad(t, c, LoadConfig{Seed: 2})
 	l.Start()
@@ -67,7 +67,7 @@ func TestLossOfAllDisksIsFound(t *testing.T) {
 func TestBenchRecordsALinearizableHistoryThroughAFailOver(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
-	ctx := patience(t)
+	ctx := testContext(t)
 	leader, term, err := c.Leader(ctx, 0)
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "h.jsonl")

@@ -27,7 +27,7 @@ type LoadConfig struct {
 	Keys int
 	// OpTimeout bounds one operation (10 s).
 	OpTimeout time.Duration
-	// TLSDir is that of the clients.
+	// TLSDir is the directory with the clients' certificates.
 	TLSDir string
 	// Sessions makes every write use a session, so that it is retried after doubt.
 	Sessions bool
@@ -235,7 +235,7 @@ const (
 	shareVersion  = 8
 	shareValue    = 8
 	shareIfAbsent = 8
-	// shareNoSession is that of puts without a session, which are not sent again after doubt.
+	// shareNoSession is the share of puts without a session, which are not sent again after doubt.
 	shareNoSession = 40
 )
 

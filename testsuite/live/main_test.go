@@ -45,9 +45,9 @@ func program(t *testing.T) string {
 	return binary
 }
 
-// patience bounds a test that waits for something, by the time that `go test` has; running into it
-// says nothing about the cluster but that it hangs.
-func patience(t *testing.T) context.Context {
+// testContext bounds a test that waits for something, by the time that `go test` has; running into
+// it says nothing about the cluster but that it hangs.
+func testContext(t *testing.T) context.Context {
 	t.Helper()
 	end, bounded := t.Deadline()
 	if !bounded {
@@ -91,7 +91,7 @@ func closeAtEnd(t *testing.T, c *Cluster) {
 func startCluster(t *testing.T) *Cluster {
 	t.Helper()
 	c := newCluster(t)
-	require.NoError(t, c.StartAll(patience(t), c.Ids()...))
+	require.NoError(t, c.StartAll(testContext(t), c.Ids()...))
 	return c
 }
 

@@ -209,7 +209,7 @@ func (r *resting) members(g *kvpb.PlacedGroup, wrong func(aspect, format string,
 			return wrong("not-as-planned", "node %d is not a voter: those are %v", id, voters)
 		}
 	}
-	// A founder that never reported may stay in the metadata group.
+	// An initial member that never reported may stay in the metadata group.
 	if !g.Metadata && len(members) != len(g.Wanted) {
 		return wrong("not-as-planned", "its members are on nodes %v", members)
 	}

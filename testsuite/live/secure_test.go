@@ -16,7 +16,7 @@ import (
 // certificate.
 func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
 	t.Parallel()
-	ctx, dir, binary := patience(t), t.TempDir(), program(t)
+	ctx, dir, binary := testContext(t), t.TempDir(), program(t)
 	certs := func(name string) string { return filepath.Join(dir, "certs", name) }
 	make := exec.CommandContext(ctx, binary, "certs", "create", "--cluster", "live", "--nodes", "1=127.0.0.1,2=127.0.0.1,3=127.0.0.1", "--users", "app1")
 	make.Dir = dir

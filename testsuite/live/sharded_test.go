@@ -24,7 +24,7 @@ func TestPartitionsFollowTheNodesUnderLoad(t *testing.T) {
 	})
 	require.NoError(t, err)
 	closeAtEnd(t, c)
-	ctx := patience(t)
+	ctx := testContext(t)
 	require.NoError(t, c.StartAll(ctx, 1, 2, 3))
 	require.NoError(t, c.AtRest(ctx, 1, 2, 3))
 

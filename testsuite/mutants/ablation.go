@@ -28,11 +28,10 @@ type Ablation struct {
 // outside are the oracles that do not look into nodes.
 var outside = []string{linear.Oracle, txn.Oracle, verdict.OracleLiveness, run.OracleRouting, backups.Oracle, run.OracleCrash}
 
-// patience times the seeds that a mutant took first are tried for each question, and at least
-// enough.
+// Each experiment tries seedFactor times the seeds that the mutant first needed, plus enough.
 const (
-	patience = 4
-	enough   = 50
+	seedFactor = 4
+	enough     = 50
 )
 
 // AblationTime is the time limit for each question on a scoreboard.
@@ -44,7 +43,7 @@ func Ablate(found *hunt.Report, t *Task) *Ablation {
 	if first == nil {
 		first = plan.Swarm(found.Found.Seed, t.Sharded)
 	}
-	a := &ablator{task: t, first: first, seeds: patience*found.Runs + enough}
+	a := &ablator{task: t, first: first, seeds: seedFactor*found.Runs + enough}
 	out := &Ablation{Seeds: a.seeds}
 	for _, class := range append(plan.Classes(), plan.ClassQuirk) {
 		if a.find(func(p *plan.Plan) *plan.Plan { return p.Without(class) }, nil) == "" {

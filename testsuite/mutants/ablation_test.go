@@ -20,7 +20,7 @@ func TestAblationOfNothingFindsNothing(t *testing.T) {
 		require.Equal(t, append(plan.Classes(), plan.ClassQuirk), a.Needs)
 		require.Empty(t, a.Others)
 		require.Empty(t, a.Outside)
-		require.EqualValues(t, patience+enough, a.Seeds)
+		require.EqualValues(t, seedFactor+enough, a.Seeds)
 	}
 }
 

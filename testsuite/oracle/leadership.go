@@ -22,8 +22,8 @@ type leases struct {
 	// term is the newest with a leader that began rounds, rounds when each began.
 	term   uint64
 	rounds []round
-	// echoes are the voters' newest echoes of a round, backings their promises: a voter supports no
-	// other candidate until some time, even if it restarts.
+	// echoes are the voters' newest echoes of a round, and backings their guarantees: a voter
+	// supports no other candidate until some time, even if it restarts.
 	echoes, backings map[raft.ReplicaID]backing
 	// invited are the candidacies that a leader asked for. All are kept, because the vote request
 	// of an earlier one may still be on its way.
@@ -81,7 +81,7 @@ func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
 		return
 	}
 	s, l, now := &o.cluster.Plan().Settings, &o.lease, o.cluster.World.Now()
-	// A promise lasts an election timeout by the voter's clock, which may be too fast.
+	// The guarantee lasts an election timeout by the voter's clock, which may be too fast.
 	least := s.ElectionTimeout * 1_000_000 / time.Duration(1_000_000+s.MaxClockDrift)
 	switch {
 	case msg.Type == raft.MsgVote && msg.Transfer:
@@ -99,7 +99,7 @@ func (o *groupWatch) backs(r invariant.Replica, msg *raft.Message) {
 		b := l.backings[msg.From]
 		if msg.Term > b.term && now < b.until && !l.invited[candidacy{msg.To, msg.Term}] {
 			o.Check(verdict.Violationf(Leadership, "vote-within-lease",
-				"replica %d supports replica %d in term %d, %v before the end of its promise to the leader of term %d",
+				"replica %d supports replica %d in term %d, %v before the end of its support for the lease of the leader of term %d",
 				msg.From, msg.To, msg.Term, time.Duration(b.until-now), b.term).On(o.id, r.Node))
 		}
 	}

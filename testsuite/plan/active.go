@@ -28,7 +28,7 @@ type Nemesis interface {
 	// changes of nodes, one after the other, until each is recorded. Each success is an effect.
 	Join(a *ActiveFault)
 	Manage(a *ActiveFault, requests ...*kvpb.ManageNodeRequest)
-	// OrderDestruction tells the target repeatedly to destroy its replicas, in the name of a node
+	// OrderDestruction orders the target repeatedly to destroy its replicas, in the name of a node
 	// that must not. Each order that it receives is an effect.
 	OrderDestruction(a *ActiveFault)
 }

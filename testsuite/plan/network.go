@@ -209,8 +209,8 @@ var RankLinks = FaultKind{&kind{
 	},
 }}
 
-// ForgedOrder tells the target to destroy all its replicas. The order comes from a node without the
-// metadata group, which Param chooses. A node must obey only those that have it.
+// ForgedOrder orders the target to destroy all its replicas. The order comes from a node without
+// the metadata group, which Param chooses. A node must obey only those that have it.
 var ForgedOrder = FaultKind{&kind{
 	Name: "forged-order", Class: ClassNetwork,
 	story: "{node} is told to destroy its replicas, by a node that may not order that, for {for}.",

@@ -152,7 +152,7 @@ type Operation struct {
 	Stale     bool `json:"stale,omitempty"`
 	// Follower makes a read a linearizable follower read, at any node.
 	Follower bool `json:"follower,omitempty"`
-	// Also are the other keys of a multi-key Get, Put or Erase.
+	// Also are the other keys of a multi-key get, put or delete.
 	Also []Item `json:"also,omitempty"`
 	// Scan turns a Get into a scan of all keys, with this page size. Key is then only one of the
 	// plan's keys.

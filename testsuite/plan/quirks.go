@@ -23,7 +23,8 @@ type Quirks struct {
 	// like a transport with a full queue.
 	FullQueue float64 `json:"full_queue,omitempty"`
 	// Refusal is the chance that another node learns of the end of a node's process (ENV-6), within
-	// an election timeout. FalseRefusal is that of a false report with each message between nodes.
+	// an election timeout. FalseRefusal is the chance of a false report with each message between
+	// nodes.
 	Refusal      float64 `json:"refusal,omitempty"`
 	FalseRefusal float64 `json:"false_refusal,omitempty"`
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // Goal: a check that reaches its bound makes a passing run unknown, and hides no failure (WORK-2).
-// Method: too low bounds of steps and of memory for the history of a calm run, and of one that
-// stalls.
+// Method: too low bounds of steps and of memory for the history of a fault-free run, and of one
+// that stalls.
 func TestCheckThatReachesItsBoundIsUnknown(t *testing.T) {
 	p := quiet(plan.Fault{})
 	require.Equal(t, verdict.Pass, Execute(p, Options{}).Verdict.Outcome)

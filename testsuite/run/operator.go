@@ -23,18 +23,18 @@ type operated interface {
 // operator carries out the plan's changes of members, like a person with `holdfast cluster`: it
 // asks the leader until the change is done. Several changes may run concurrently.
 type operator struct {
-	world    *netsim.World
-	plan     *plan.Plan
-	cluster  operated
-	atlas    *atlas
-	patience time.Duration // with one request
-	members  plan.Members
+	world   *netsim.World
+	plan    *plan.Plan
+	cluster operated
+	atlas   *atlas
+	timeout time.Duration // for one request
+	members plan.Members
 }
 
 func newOperator(w *netsim.World, p *plan.Plan, c operated, a *atlas) *operator {
 	o := &operator{
 		world: w, plan: p, cluster: c, atlas: a, members: plan.Members{Machines: p.Machines(), Voter: make(map[int]bool)},
-		patience: 200*time.Millisecond + 2*p.Settings.ElectionTimeout,
+		timeout: 200*time.Millisecond + 2*p.Settings.ElectionTimeout,
 	}
 	for n := 1; n <= p.Nodes; n++ {
 		o.members.Voter[n] = true
@@ -82,11 +82,11 @@ func (t *task) ask() {
 	if leader := t.cluster.Leader(); leader != 0 && t.permitted() {
 		t.send(leader, attempt)
 	}
-	t.world.After(t.patience, func() { t.again(attempt, 0) })
+	t.world.After(t.timeout, func() { t.retry(attempt, 0) })
 }
 
-// again repeats the request after a while, unless that has happened.
-func (t *task) again(attempt uint64, pause time.Duration) {
+// retry repeats the request after a while, unless that has happened.
+func (t *task) retry(attempt uint64, pause time.Duration) {
 	if attempt == t.attempt && !t.stopped {
 		t.attempt++
 		t.world.After(pause, t.ask)
@@ -136,7 +136,7 @@ func (t *task) send(leader int, attempt uint64) {
 			t.finish(s)
 			return
 		}
-		t.again(attempt, 20*time.Millisecond)
+		t.retry(attempt, 20*time.Millisecond)
 	})
 }
 
@@ -151,7 +151,7 @@ func (t *task) transfer(leader int, attempt uint64) {
 			t.finish(s)
 			return
 		}
-		t.again(attempt, 20*time.Millisecond)
+		t.retry(attempt, 20*time.Millisecond)
 	})
 }
 

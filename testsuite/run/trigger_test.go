@@ -9,9 +9,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Goal: a fault waits for its moment, and hits the node that the moment is about; one whose moment
-// does not come begins later. Method: kills for each moment, in a cluster that gets a new member.
-func TestFaultsWaitForTheirMoment(t *testing.T) {
+// Goal: a fault waits for its trigger and hits the node that the trigger is about. If the trigger
+// does not occur, the fault begins later. Method: kills for each trigger, in a cluster that gets a
+// new member.
+func TestFaultsWaitForTheirTrigger(t *testing.T) {
 	kill := func(at time.Duration, m plan.Trigger) plan.Fault {
 		return plan.Fault{At: at, For: 50 * time.Millisecond, Kind: plan.Kill, Targets: []int{1}, During: m, Concerned: true}
 	}

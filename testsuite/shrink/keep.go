@@ -17,7 +17,7 @@ const TestFile = "shrunk_test.go"
 // Write saves the result in a directory as run.Result.Write does, with story.txt, shrink.json (the
 // search) and a Go test. Mutant is the program's planted bug, "" if there is none.
 func (r *Report) Write(dir, mutant string) error {
-	s := tell(r.Plan)
+	s := narrate(r.Plan)
 	if v := s.result.Verdict.Violations; len(v) == 0 || v[0].Fingerprint != r.Fingerprint {
 		return fmt.Errorf("with all checks the shrunk plan does not end in %s, but: %q", r.Fingerprint, s.result.Verdict.Reasons)
 	}

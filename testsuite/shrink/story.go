@@ -54,8 +54,8 @@ type leadership struct {
 	group raft.GroupID
 }
 
-// tell executes a plan once more and collects the events.
-func tell(p *plan.Plan) *story {
+// narrate executes a plan once more and collects the events.
+func narrate(p *plan.Plan) *story {
 	s := &story{plan: p, said: make(map[string]bool), leading: make(map[leadership]uint64)}
 	s.result = run.Execute(p, run.Options{Sink: s.see, FaultBegan: s.began, Restores: func() {
 		// The violation is in the restored cluster, and the story only about that.

@@ -81,7 +81,7 @@ func TestARealRunIsShrunkAndTold(t *testing.T) {
 // Goal: the story is sorted by time, and ends with the violation (ORA-2, RUN-2). Method: the times
 // of its steps.
 func TestTheStoryEndsWithTheViolation(t *testing.T) {
-	s := tell(stale(t))
+	s := narrate(stale(t))
 	last := time.Duration(0)
 	for _, st := range s.steps {
 		require.GreaterOrEqual(t, st.at, last)
@@ -94,7 +94,7 @@ func TestTheStoryEndsWithTheViolation(t *testing.T) {
 // Goal: in a sharded cluster each group has its name. Method: the story of a drawn run, and the
 // names.
 func TestGroupsHaveNames(t *testing.T) {
-	s := tell(plan.DrawSharded(3))
+	s := narrate(plan.DrawSharded(3))
 	of, where, short := s.groupNames(2)
 	require.Equal(t, []string{" of group 2", " in group 2", "g2 "}, []string{of, where, short})
 	require.True(t, slices.ContainsFunc(s.steps, func(st step) bool { return strings.Contains(st.text, "becomes leader of the metadata group in term") }))

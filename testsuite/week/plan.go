@@ -37,7 +37,7 @@ func Plan(seed uint64, length time.Duration) *plan.Plan {
 	for at, i := time.Minute, 0; at < length-20*time.Minute; at, i = at+15*time.Minute, i+1 {
 		f := plan.Fault{At: at, For: 10 * time.Second, Kind: kinds[i%len(kinds)], Leader: i%2 == 0, Targets: []int{1 + s.IntN(p.Nodes)}}
 		if f.Kind == plan.Split || f.Kind == plan.Isolate {
-			f.For, f.Leader = 12*time.Minute, false // beyond what the log keeps, and the sessions' patience
+			f.For, f.Leader = 12*time.Minute, false // beyond what the log keeps, and the session TTL
 		}
 		if f.Kind == plan.Wipe {
 			f.Targets, f.Leader = []int{3}, false // always the same one: a majority must keep its data

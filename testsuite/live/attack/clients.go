@@ -40,11 +40,11 @@ type actor struct {
 
 func (r *Run) connect(ctx context.Context) (*clients, error) {
 	c := &clients{run: r, recorder: history.NewSyncRecorder(), keys: r.Plan.Keys()}
-	patience := target.Patience{
+	timeouts := target.Patience{
 		Operation: max(r.scaled(r.Plan.Settings.OperationTimeout), leastOperation), Attempt: max(r.scaled(r.Plan.Settings.AttemptTimeout), leastAttempt),
 	}
 	for number := range r.Plan.Clients {
-		client, err := r.Store.Client(ctx, number, patience)
+		client, err := r.Store.Client(ctx, number, timeouts)
 		if err != nil {
 			return nil, errors.Join(err, c.close())
 		}

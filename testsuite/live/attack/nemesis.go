@@ -286,7 +286,8 @@ func (n *nemesis) heal(ctx context.Context) {
 	changing, wiped := n.changing, len(n.wiped)
 	n.mu.Unlock()
 	for _, id := range n.run.Plan.StayDead {
-		// They are a minority of the founders, which means nothing if the members have changed.
+		// They are a minority of the initial members, which means nothing if the members have
+		// changed.
 		dead[uint64(id)] = !changing && wiped == 0
 	}
 	for _, id := range n.run.Store.Members() {

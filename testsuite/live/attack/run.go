@@ -41,16 +41,16 @@ type Result struct {
 	Course *events.Log
 }
 
-// calm is an election timeout that a busy machine does not exceed by itself, maxScale the maximum
-// of Scale.
+// safeElectionTimeout is an election timeout that a busy machine does not exceed by itself.
+// maxScale is the maximum of Scale.
 const (
-	calm     = 400 * time.Millisecond
-	maxScale = 4
+	safeElectionTimeout = 400 * time.Millisecond
+	maxScale            = 4
 )
 
 // Scale makes the plan's election timeout suit real processes.
 func Scale(p *plan.Plan) float64 {
-	return min(max(1, float64(calm)/float64(p.Settings.ElectionTimeout)), maxScale)
+	return min(max(1, float64(safeElectionTimeout)/float64(p.Settings.ElectionTimeout)), maxScale)
 }
 
 func (r *Run) scaled(d time.Duration) time.Duration { return time.Duration(float64(d) * r.Scale) }
@@ -110,12 +110,12 @@ func (r *Run) rest(ctx context.Context, n *nemesis) verdict.Case {
 	if !ok {
 		return verdict.Case{}
 	}
-	patience := r.Patience
+	timeout := r.Patience
 	if h := r.Plan.Sharding; h != nil {
 		// Replicas that a removed node reported count until it is considered dead.
-		patience += 2 * r.scaled(h.DeadAfter)
+		timeout += 2 * r.scaled(h.DeadAfter)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	found, err := store.Rest(ctx)
 	n.try("coming to rest", r.withLast(err))

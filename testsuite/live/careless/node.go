@@ -23,7 +23,7 @@ const (
 	queued = 1024
 )
 
-// entry is what a node has under a key. Erased ones are kept, so that an old write does not bring
+// entry is what a node has under a key. Deleted keys are kept, so that an old write does not bring
 // them back.
 type entry struct {
 	Key, Value string
@@ -50,8 +50,8 @@ type node struct {
 	id    uint64
 	peers map[uint64]string
 	http  http.Client
-	// patience is how long another node may be silent before it is ignored.
-	patience time.Duration
+	// peerTimeout is how long another node may be silent before it is ignored.
+	peerTimeout time.Duration
 
 	mu      sync.Mutex
 	data    map[string]entry
@@ -60,22 +60,22 @@ type node struct {
 	queues  map[uint64]chan entry
 }
 
-// Serve is a node, until its process ends. The arguments are Word, its id, its patience with the
+// Serve is a node, until its process ends. The arguments are Word, its id, its timeout for the
 // others, where it listens, and the addresses of the nodes from 1 on.
 func Serve(args []string) error {
 	var id uint64
 	if len(args) < 5 || args[0] != Word {
-		return fmt.Errorf("careless: want %s ID PATIENCE LISTEN ADDRESS..., have %q", Word, args)
+		return fmt.Errorf("careless: want %s ID TIMEOUT LISTEN ADDRESS..., have %q", Word, args)
 	}
 	if _, err := fmt.Sscan(args[1], &id); err != nil {
 		return fmt.Errorf("careless: the id %q: %w", args[1], err)
 	}
-	patience, err := time.ParseDuration(args[2])
+	peerTimeout, err := time.ParseDuration(args[2])
 	if err != nil {
-		return fmt.Errorf("careless: the patience: %w", err)
+		return fmt.Errorf("careless: the timeout: %w", err)
 	}
 	n := &node{
-		id: id, http: newHTTPClient(), patience: patience,
+		id: id, http: newHTTPClient(), peerTimeout: peerTimeout,
 		peers: map[uint64]string{}, data: map[string]entry{}, alive: map[uint64]bool{}, queues: map[uint64]chan entry{},
 	}
 	for i, address := range args[4:] {
@@ -99,7 +99,7 @@ func Serve(args []string) error {
 // watch pings a node.
 func (n *node) watch(peer uint64) {
 	for {
-		ctx, cancel := context.WithTimeout(context.Background(), n.patience)
+		ctx, cancel := context.WithTimeout(context.Background(), n.peerTimeout)
 		err := post(ctx, &n.http, n.peers[peer], "/ping", nil, nil)
 		cancel()
 		n.mu.Lock()

@@ -94,15 +94,15 @@ func (s *Store) Close() error {
 }
 
 // Client implements target.Store.
-func (s *Store) Client(_ context.Context, number int, patience target.Patience) (target.Client, error) {
-	c := &client{addresses: s.Addresses(), patience: patience, primaryOnly: s.PrimaryOnly, http: newHTTPClient()}
+func (s *Store) Client(_ context.Context, number int, timeouts target.Patience) (target.Client, error) {
+	c := &client{addresses: s.Addresses(), timeouts: timeouts, primaryOnly: s.PrimaryOnly, http: newHTTPClient()}
 	c.turn.Store(uint64(number))
 	return c, nil
 }
 
 type client struct {
 	addresses   []string
-	patience    target.Patience
+	timeouts    target.Patience
 	primaryOnly bool
 	http        http.Client
 	turn        atomic.Uint64
@@ -116,7 +116,7 @@ func (c *client) Close() error {
 // Do implements target.Client. It asks one node after the other; a node that is not the primary
 // names it.
 func (c *client) Do(ctx context.Context, in history.Input, _ target.How) (history.Result, history.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience.Operation)
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts.Operation)
 	defer cancel()
 	req := request{Primary: c.primaryOnly, Kind: in.Kind, Key: in.Key, Value: in.Value, ExpectValue: in.ExpectValue, ExpectVersion: in.ExpectVersion}
 	at := c.turn.Add(1) % uint64(len(c.addresses))
@@ -139,7 +139,7 @@ func (c *client) Do(ctx context.Context, in history.Input, _ target.How) (histor
 }
 
 func (c *client) attempt(ctx context.Context, address string, req *request) (a answer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience.Attempt)
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts.Attempt)
 	defer cancel()
 	err = post(ctx, &c.http, address, "/do", req, &a)
 	return a, err

@@ -106,19 +106,19 @@ func (s *Store) Leader(ctx context.Context) (leader uint64) {
 func (s *Store) Close() error { return errors.Join(s.asker.Close(), s.Fleet.Close()) }
 
 // Client implements target.Store. Each client prefers another node.
-func (s *Store) Client(_ context.Context, number int, patience target.Patience) (target.Client, error) {
-	c, err := dial([]string{s.public[number%len(s.public)], s.public[(number+1)%len(s.public)]}, patience.Attempt)
-	return &client{c, patience.Operation}, err
+func (s *Store) Client(_ context.Context, number int, timeouts target.Patience) (target.Client, error) {
+	c, err := dial([]string{s.public[number%len(s.public)], s.public[(number+1)%len(s.public)]}, timeouts.Attempt)
+	return &client{c, timeouts.Operation}, err
 }
 
 type client struct {
 	*clientv3.Client
-	patience time.Duration
+	timeouts time.Duration
 }
 
 // Do implements target.Client.
 func (c *client) Do(ctx context.Context, in history.Input, _ target.How) (history.Result, history.Outcome, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience)
+	ctx, cancel := context.WithTimeout(ctx, c.timeouts)
 	defer cancel()
 	put, get := clientv3.OpPut(in.Key, in.Value), clientv3.OpGet(in.Key)
 	txn := c.Txn(ctx)
@@ -146,7 +146,7 @@ func (c *client) Do(ctx context.Context, in history.Input, _ target.How) (histor
 	return history.Result{}, history.Unknown, err // ETCD-1
 }
 
-// result is what a transaction of one operation tells.
+// result converts the response to a transaction with one operation.
 func result(in *history.Input, r *clientv3.TxnResponse) history.Result {
 	one := r.Responses[0]
 	switch {

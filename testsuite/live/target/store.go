@@ -16,7 +16,7 @@ import (
 type Store interface {
 	// Name is for people.
 	Name() string
-	// Begin starts the founders, and returns when the cluster can be used.
+	// Begin starts the initial members, and returns when the cluster can be used.
 	Begin(ctx context.Context) error
 	// Start restarts a node that is down. It returns when the process runs, whether it answers or
 	// not.
@@ -47,7 +47,7 @@ type Store interface {
 	Close() error
 }
 
-// Patience has the timeouts of clients.
+// Patience holds the timeouts of clients.
 type Patience struct{ Operation, Attempt time.Duration }
 
 // Client performs operations; several at a time.
@@ -59,7 +59,7 @@ type Client interface {
 
 // Several is a Client with requests for many keys.
 type Several interface {
-	// DoSeveral performs gets, or puts and erases, of different keys; each is an operation of its
+	// DoSeveral performs gets, or puts and deletes, of different keys; each is an operation of its
 	// own. Answers are in the order of the inputs.
 	DoSeveral(ctx context.Context, ins []history.Input, how How) []Answer
 	// Scan reads all keys, in pages of this size. Each key is read at some time between the call
@@ -67,7 +67,7 @@ type Several interface {
 	Scan(ctx context.Context, page int, how How) (found map[string]history.Result, outcome history.Outcome, why error)
 }
 
-// Answer is how an operation ended, as Client.Do tells it.
+// Answer is how an operation ended, as Client.Do reports it.
 type Answer struct {
 	Result  history.Result
 	Outcome history.Outcome
