@@ -26,7 +26,8 @@ type Classification struct {
 type Class string
 
 const (
-	// Covered is a safety bug of Raft or of transactions in behavior that the specification describes.
+	// Covered is a safety bug of Raft or of transactions in behavior that the specification
+	// describes.
 	Covered Class = "covered"
 	// Outside is a safety bug of Raft or of transactions in behavior that the specification leaves
 	// out, such as read leases.
@@ -56,9 +57,9 @@ func (c *Classification) validate() error {
 	return nil
 }
 
-// classifiedPackages have Raft, the code that carries its durability and reads, and the coordinator
-// of transactions.
-var classifiedPackages = []string{"raft", "kv/node", "kv/replica", "kv/wal", "kv/txn"}
+// classifiedPackages contain Raft, the code for its durability, reads and watches, and the
+// coordinator of transactions.
+var classifiedPackages = []string{"raft", "kv/node", "kv/replica", "kv/watch", "kv/wal", "kv/txn"}
 
 // needsClassification reports whether the mutant may be a safety bug of Raft or of transactions.
 func (m *Mutant) needsClassification() bool {
