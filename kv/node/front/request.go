@@ -60,7 +60,9 @@ func (q *request) reject(code kvpb.Code, message string) {
 	q.respond(&kvpb.Response{Code: code, Message: message})
 }
 
-func (q *request) rejectInvalid(err error) { q.reject(kvpb.Code_INVALID, err.Error()) }
+func (q *request) rejectInvalid(err error) {
+	q.respond(&kvpb.Response{Code: kvpb.Code_INVALID, Message: err.Error(), Reason: reasonOf(err)})
+}
 
 func (q *request) rejectStopped() { q.reject(kvpb.Code_UNAVAILABLE, q.Run.StopMessage()) }
 

@@ -44,7 +44,8 @@ func checkRestorePut(req *kvpb.Request, limits *machine.Limits) error {
 	for _, op := range req.Ops {
 		isPut := op.Kind == kvpb.OpKind_PUT || op.Kind == kvpb.OpKind_LEASED_PUT && op.Lease == 0
 		if !isPut || op.Cond != kvpb.Condition_NONE || op.Version == 0 {
-			return errors.New("a restore only accepts PUT and LEASED_PUT operations with a version, and without a condition or a lease")
+			return reasonf(kvpb.Reason_UNSUPPORTED_RESTORE_OP,
+				"a restore only accepts PUT and LEASED_PUT operations with a version, and without a condition or a lease")
 		}
 	}
 	return nil
@@ -107,7 +108,7 @@ func setRestoreOutcome(resp *kvpb.Response, status machine.Status, partition raf
 	case machine.StatusNotEmpty:
 		resp.Code, resp.Message = kvpb.Code_INVALID, fmt.Sprintf("partition %d has keys: restore into a new cluster", partition)
 	case machine.StatusOtherRestore:
-		resp.Code = kvpb.Code_INVALID
+		resp.Code, resp.Reason = kvpb.Code_INVALID, kvpb.Reason_OTHER_RESTORE
 		// Released clients match "restored from another backup".
 		resp.Message = fmt.Sprintf("partition %d was or is restored from another backup, or this restore has not begun: "+
 			"repeat the restore that was interrupted, or use a new cluster", partition)

@@ -80,7 +80,7 @@ func partitionOf(c *placement.Cluster, req *kvpb.Request) (uint64, error) {
 	switch {
 	case req.Partition > uint64(c.Partitions):
 		// Released clients match the text before the number.
-		return 0, fmt.Errorf("there is no partition %d: the cluster has %d", req.Partition, c.Partitions)
+		return 0, reasonf(kvpb.Reason_NO_SUCH_PARTITION, "there is no partition %d: the cluster has %d", req.Partition, c.Partitions)
 	case req.Partition != 0:
 		return req.Partition, nil
 	case len(req.Ops) == 0 || req.Ops[0] == nil || req.Session != 0:
@@ -114,7 +114,8 @@ func checkKey(c *placement.Cluster, partition uint64, key []byte) error {
 			key, actual, partition)
 	}
 	// Released clients match the text from the colon on.
-	return fmt.Errorf("key %q is in partition %d, not in partition %d: the keys of a request must be of one partition", key, actual, partition)
+	return reasonf(kvpb.Reason_KEY_IN_OTHER_PARTITION,
+		"key %q is in partition %d, not in partition %d: the keys of a request must be of one partition", key, actual, partition)
 }
 
 // checkTagSupport returns an error if the page of a scan has a tagged key that the client would

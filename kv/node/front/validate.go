@@ -12,7 +12,7 @@ import (
 // rejectKind validates a request of an unknown kind.
 func rejectKind(req *kvpb.Request, _ *machine.Limits) error {
 	// Released clients match this text.
-	return fmt.Errorf("request kind %d is not known", req.Kind)
+	return reasonf(kvpb.Reason_UNSUPPORTED_REQUEST, "request kind %d is not known", req.Kind)
 }
 
 func checkSession(req *kvpb.Request, _ *machine.Limits) error {
@@ -64,7 +64,7 @@ func checkOps(req *kvpb.Request, limits *machine.Limits) error {
 	}
 	for _, op := range req.Ops {
 		if err := kvop.CheckWire(op, limits.OpLimits()); err != nil {
-			return err
+			return opError(op, err)
 		}
 	}
 	return nil
