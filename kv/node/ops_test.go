@@ -58,7 +58,7 @@ func TestKeysExpireWithTheirLease(t *testing.T) {
 	}
 	put, begin, keep, end := kvpb.OpKind_LEASED_PUT, kvpb.OpKind_LEASE, kvpb.OpKind_KEEP_LEASE, kvpb.OpKind_END_LEASE
 	rejected := newRig(t, 1).lead().call(leased(put, 0, 1000))
-	require.Contains(t, rejected.responses[0].Message, "a key that expires needs feature level 4")
+	require.Contains(t, rejected.responses[0].Message, "a TTL or lease needs feature level 4")
 
 	r := leveled(t)
 	respond := func(code kvpb.Code, req *kvpb.Request) string {
@@ -72,10 +72,10 @@ func TestKeysExpireWithTheirLease(t *testing.T) {
 	require.Contains(t, respond(kvpb.Code_INVALID, leased(begin, id, 1<<62)), "the TTL must be between 1 and")
 	require.Contains(t, respond(kvpb.Code_INVALID, leased(put, id, 5)), "uses an existing lease")
 	require.Contains(t, respond(kvpb.Code_INVALID, leased(keep, 7, 0)), "highest bit")
-	require.Equal(t, "the lease has ended", respond(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
+	require.Equal(t, "the lease has expired or was revoked", respond(kvpb.Code_CONDITION_FAILED, leased(put, id, 0)))
 	conditional := leased(put, id, 0)
 	conditional.Ops[0].Cond = kvpb.Condition_ABSENT
-	require.Equal(t, "the lease has ended", respond(kvpb.Code_CONDITION_FAILED, conditional))
+	require.Equal(t, "the lease has expired or was revoked", respond(kvpb.Code_CONDITION_FAILED, conditional))
 	respond(kvpb.Code_OK, leased(begin, id, 2000))
 	respond(kvpb.Code_OK, leased(put, id, 0))
 	require.Empty(t, respond(kvpb.Code_CONDITION_FAILED, conditional), "the condition is the reason")

@@ -104,8 +104,8 @@ func TestBadTransactionsAreRejected(t *testing.T) {
 	leased := op(kvpb.OpKind_LEASED_PUT, k[1], "v")
 	leased.Lease = 1<<63 | 1
 	for reason, req := range map[string]*kvpb.Request{
-		"a session there": txnOf(2, 0, 1, op(kvpb.OpKind_PUT, k[1], "v")),
-		"no key":          txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[1], "v")),
+		"a session in that partition": txnOf(2, 0, 1, op(kvpb.OpKind_PUT, k[1], "v")),
+		"no key":                      txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[1], "v")),
 		"must be in the transaction's coordinator partition": txnOf(2, s[2], 1, op(kvpb.OpKind_PUT, k[2], "v"), leased),
 		"there is no partition":                              txnOf(4, s[2], 1, op(kvpb.OpKind_PUT, k[2], "v")),
 	} {

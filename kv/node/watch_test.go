@@ -40,9 +40,9 @@ func TestWatchGetsAllChangesOrIsRejected(t *testing.T) {
 	require.Len(t, all.responses[0].Changes, 2)
 
 	for message, req := range map[string]*kvpb.Request{
-		"got 0":             watching(start, ""),
-		"split it":          watching(start, strings.Split(strings.Repeat("k ", front.MaxWatchKeys), " ")...),
-		"the limit of keys": {Kind: kvpb.RequestKind_WATCH, ScanPrefix: make([]byte, r.cfg.Limits.MaxKey+1)},
+		"got 0":              watching(start, ""),
+		"split it":           watching(start, strings.Split(strings.Repeat("k ", front.MaxWatchKeys), " ")...),
+		"the limit for keys": {Kind: kvpb.RequestKind_WATCH, ScanPrefix: make([]byte, r.cfg.Limits.MaxKey+1)},
 	} {
 		got := r.call(req)
 		require.Equal(t, kvpb.Code_INVALID, got.code(), message)

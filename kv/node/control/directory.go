@@ -162,7 +162,7 @@ func (d *Directory) LeaderOf(g raft.GroupID) env.NodeID {
 func (d *Directory) LeaderHint(r *replica.Replica) (node uint64, address, message string) {
 	leader := r.Raft().Leader()
 	if leader == 0 || leader == r.ID() {
-		return 0, "", fmt.Sprintf("partition %d has no leader that node %d knows: try again", r.Group(), d.cfg.ID)
+		return 0, "", fmt.Sprintf("node %d does not know the leader of partition %d: try again", d.cfg.ID, r.Group())
 	}
 	node, address = leader.Node(), d.AddressOf(env.NodeID(leader.Node()))
 	return node, address, fmt.Sprintf("the leader of partition %d is node %d at %s, not node %d", r.Group(), node, address, d.cfg.ID)

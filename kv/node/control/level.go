@@ -200,7 +200,7 @@ func (l *Levels) checkNewNode(id env.NodeID, store, level uint64) string {
 		return ""
 	}
 	l.ask([]placement.Replica{{Node: uint64(id)}}, level)
-	return fmt.Sprintf("the cluster has feature level %d, and node %d has not confirmed that it supports it: if this lasts, "+
+	return fmt.Sprintf("the cluster has feature level %d, and node %d has not confirmed that it supports it: if this persists, "+
 		"install a newer version of holdfast on that node", level, id)
 }
 

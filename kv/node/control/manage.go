@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-var errUnknownAction = errors.Join(placement.ErrRefused, errors.New("unknown action: it needs a newer version of this node"))
+var errUnknownAction = errors.Join(placement.ErrRefused, errors.New("unknown action: this node must be upgraded to support it"))
 
 // ManageNode changes the state, weight or zone of a node, and responds once the change is recorded.
 // It is idempotent.

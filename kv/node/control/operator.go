@@ -46,7 +46,7 @@ func (o *Operator) ChangeMembers(req *kvpb.ChangeMembersRequest, reply func(*kvp
 	}
 	change, invalid := memberChange(req)
 	if o.cfg.sharded() {
-		invalid = "the members of a partition follow from the nodes of the cluster: nodes are added when they join, and removed with " +
+		invalid = "the members of a partition are chosen automatically: nodes are added when they join, and removed with " +
 			"`holdfast cluster drain` and `remove`"
 	}
 	if invalid != "" {
@@ -93,7 +93,7 @@ func memberChange(req *kvpb.ChangeMembersRequest) (ch replica.Change, invalid st
 	case *kvpb.ChangeMembersRequest_SetPriority:
 		node, ch.Kind, ch.Priority = c.SetPriority.Node, replica.SetPriority, uint8(min(c.SetPriority.Priority, 255))
 	default:
-		return ch, "the request has no change"
+		return ch, "the request does not specify a change"
 	}
 	ch.Node = env.NodeID(node)
 	if node == 0 || node > MaxNodeID {

@@ -51,7 +51,7 @@ func (s *Startup) WaitsFor() string {
 	case s.ready:
 		return ""
 	case s.run.Stopped():
-		return "the node no longer serves"
+		return "the node has stopped serving"
 	}
 	if why := s.awaitedAssignment(); why != "" {
 		return why

@@ -138,7 +138,7 @@ func (u *Upgrader) Upgrade(req *kvpb.UpgradeRequest, reply func(*kvpb.UpgradeRes
 		resp.Message = waitingFor(missing, target)
 	case target > supported || target < level:
 		resp.Code = kvpb.Code_INVALID
-		resp.Message = fmt.Sprintf("feature level %d is not possible: the cluster has level %d, and node %d supports levels up to %d",
+		resp.Message = fmt.Sprintf("cannot upgrade to feature level %d: the cluster has level %d, and node %d supports levels up to %d",
 			target, level, u.cfg.ID, supported)
 		reply(resp)
 		return
@@ -175,7 +175,7 @@ func waitingFor(nodes []placement.Replica, level uint64) string {
 	for _, x := range nodes {
 		ids = append(ids, fmt.Sprintf("node %d", x.Node))
 	}
-	return fmt.Sprintf("waiting for %s to confirm feature level %d; a node that does not is down, or runs an older version",
+	return fmt.Sprintf("waiting for %s to confirm feature level %d; a node that does not confirm it is down or runs an older version",
 		strings.Join(ids, ", "), level)
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // noLeaseMessage explains why an operation could not create or renew a lease.
-const noLeaseMessage = "the lease has ended, or the partition or this user has too many leases: " +
+const noLeaseMessage = "the lease has expired or was revoked, or the partition or this user has too many leases: " +
 	"an operator can see them with `holdfast lease list`"
 
 // dropUserBelowQuotas removes the user from a request if its partition does not support lease

@@ -16,7 +16,7 @@ type requirement struct {
 	feature string
 }
 
-var ttlRequirement = requirement{feature.LevelExpiry, "reading, keeping or changing the TTL of a key"}
+var ttlRequirement = requirement{feature.LevelExpiry, "reading, preserving or changing the TTL of a key"}
 
 // opsRequire returns the highest requirement among the operations of a request. It ignores the
 // user of a new lease, which is dropped where it is not supported (dropUserBelowQuotas).
@@ -31,7 +31,7 @@ func opsRequire(req *kvpb.Request) (need requirement) {
 		case op.Kind == kvop.Increment:
 			need = requirement{level, "an increment"}
 		case op.Kind.UsesLease():
-			need = requirement{level, "a key that expires"}
+			need = requirement{level, "a TTL or lease"}
 		default:
 			need = requirement{level, "the operation " + op.Kind.String()}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // restoringMessage is the response to all other requests while a restore is in progress.
-const restoringMessage = "the cluster is being restored from a backup: try again when that has ended"
+const restoringMessage = "the cluster is being restored from a backup: try again when the restore has finished"
 
 func checkVersionLimits(req *kvpb.Request, _ *machine.Limits) error {
 	switch {
@@ -27,7 +27,7 @@ func checkVersionLimits(req *kvpb.Request, _ *machine.Limits) error {
 
 func checkRestore(req *kvpb.Request, limits *machine.Limits) error {
 	if req.Restore == 0 {
-		return errors.New("the restore has no id: choose one, and use it in all its requests")
+		return errors.New("the restore requires an ID: choose one, and use it in all its requests")
 	}
 	return checkVersionLimits(req, limits)
 }
@@ -110,7 +110,7 @@ func setRestoreOutcome(resp *kvpb.Response, status machine.Status, partition raf
 	case machine.StatusOtherRestore:
 		resp.Code, resp.Reason = kvpb.Code_INVALID, kvpb.Reason_OTHER_RESTORE
 		// Released clients match "restored from another backup".
-		resp.Message = fmt.Sprintf("partition %d was or is restored from another backup, or this restore has not begun: "+
+		resp.Message = fmt.Sprintf("partition %d has been or is being restored from another backup, or this restore has not begun: "+
 			"repeat the restore that was interrupted, or use a new cluster", partition)
 	default:
 		resp.Code, resp.Restored = kvpb.Code_OK, true

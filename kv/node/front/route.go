@@ -27,7 +27,7 @@ func (q *request) checkCluster() bool {
 	if q.req.ClusterId == 0 || id == 0 || q.req.ClusterId == id {
 		return true
 	}
-	q.reject(kvpb.Code_WRONG_CLUSTER, fmt.Sprintf("node %d belongs to another cluster (id %016x) than the request (%016x): use a new client",
+	q.reject(kvpb.Code_WRONG_CLUSTER, fmt.Sprintf("node %d belongs to cluster %016x, but the request is for another cluster (%016x): use a new client",
 		q.cfg.ID, id, q.req.ClusterId))
 	return false
 }
@@ -84,7 +84,7 @@ func partitionOf(c *placement.Cluster, req *kvpb.Request) (uint64, error) {
 	case req.Partition != 0:
 		return req.Partition, nil
 	case len(req.Ops) == 0 || req.Ops[0] == nil || req.Session != 0:
-		return 0, fmt.Errorf("the request has no partition: the cluster has %d", c.Partitions)
+		return 0, fmt.Errorf("the request must name a partition: the cluster has %d partitions", c.Partitions)
 	}
 	return uint64(c.Partition(req.Ops[0].Key)), nil
 }
@@ -110,7 +110,7 @@ func checkKey(c *placement.Cluster, partition uint64, key []byte) error {
 		return nil
 	case uint64(hashing.Partition(c.Seed, c.Partitions, key)) == partition:
 		// A client without support for key tags hashes the whole key.
-		return fmt.Errorf("this cluster uses key tags: key %q is in the partition of its {tag}, %d, not in %d: use a client that knows key tags",
+		return fmt.Errorf("this cluster uses key tags: key %q is in the partition of its {tag}, %d, not in %d: use a client that supports key tags",
 			key, actual, partition)
 	}
 	// Released clients match the text from the colon on.
@@ -131,7 +131,7 @@ func (q *request) checkTagSupport() error {
 	}
 	for i := range q.pairs {
 		if key := q.pairs[i].Key; hashing.Partition(c.Seed, c.Partitions, key) != int(q.replica.Group()) {
-			return fmt.Errorf("this cluster uses key tags, as key %q does: use a client that knows key tags", key)
+			return fmt.Errorf("this cluster uses key tags, and the scan found the tagged key %q: use a client that supports key tags", key)
 		}
 	}
 	return nil

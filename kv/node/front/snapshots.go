@@ -49,7 +49,7 @@ type snapshotView struct {
 
 func checkSnapshotID(req *kvpb.Request, _ *machine.Limits) error {
 	if req.Snapshot == 0 {
-		return errors.New("the snapshot has no id")
+		return errors.New("the snapshot requires an ID")
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func checkSnapshotID(req *kvpb.Request, _ *machine.Limits) error {
 func (f *Front) takeSnapshot(q *request) {
 	s := &f.snapshots
 	if v := s.find(q.req.Snapshot, q.replica.Group()); v != nil && v.confirmed {
-		q.reject(kvpb.Code_INVALID, "this snapshot was taken before: draw another id for a new one")
+		q.reject(kvpb.Code_INVALID, "a snapshot with this ID has already been taken: use a new ID")
 		return
 	}
 	if !s.makeRoom(q.req.Snapshot) {
@@ -129,7 +129,7 @@ func (f *Front) scanSnapshot(q *request) {
 	}
 	switch v, err := s.find(q.req.Snapshot, partition), checkScan(q.req, &f.cfg.Limits); {
 	case v == nil:
-		q.reject(kvpb.Code_SNAPSHOT_GONE, fmt.Sprintf("node %d does not have this snapshot any more: take another one", f.cfg.ID))
+		q.reject(kvpb.Code_SNAPSHOT_GONE, fmt.Sprintf("node %d no longer has this snapshot: take a new one", f.cfg.ID))
 	case err != nil:
 		q.rejectInvalid(err)
 	case q.req.SnapshotEnd:

@@ -20,7 +20,7 @@ const maxTxnBytes = raft.MaxEntryBytes / 4
 
 func checkTxn(req *kvpb.Request, limits *machine.Limits) error {
 	if req.Session == 0 || req.Seq == 0 || req.Partition == 0 {
-		return errors.New("a transaction needs a partition, a session there, and a sequence number, from 1 on")
+		return errors.New("a transaction needs a partition, a session in that partition, and a sequence number of at least 1")
 	}
 	return checkOps(req, limits)
 }
@@ -36,7 +36,7 @@ func (f *Front) transact(q *request) {
 	case len(parts) == 1: // Within one partition, a transaction is an ordinary write.
 		f.write(q)
 		return
-	case !q.checkLevel(requirement{feature.LevelTxn, "a transaction over several partitions"}):
+	case !q.checkLevel(requirement{feature.LevelTxn, "a transaction that spans partitions"}):
 		return
 	}
 	for i, p := range parts {
@@ -44,7 +44,7 @@ func (f *Front) transact(q *request) {
 		if i == 0 {
 			c.Kind = machine.CmdCommit
 		}
-		need := requirement{c.Level(), "a transaction with the times of keys in several partitions"}
+		need := requirement{c.Level(), "a transaction that uses TTLs across partitions"}
 		if need.level > feature.LevelTxn && !q.checkLevel(need) {
 			return
 		}
@@ -78,7 +78,7 @@ func (q *request) split() (parts []txn.Part, order []int, err error) {
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(rank(a), rank(b)) })
 	if groups[order[0]] != coordinator {
-		return nil, nil, fmt.Errorf("no key of the transaction is in its home, partition %d", coordinator)
+		return nil, nil, fmt.Errorf("no key of the transaction is in its coordinator partition (%d)", coordinator)
 	}
 	if size := writeBytes(q.req); size > maxTxnBytes {
 		return nil, nil, fmt.Errorf("the transaction has %d bytes, the limit is %d", size, maxTxnBytes)

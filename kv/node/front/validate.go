@@ -17,14 +17,14 @@ func rejectKind(req *kvpb.Request, _ *machine.Limits) error {
 
 func checkSession(req *kvpb.Request, _ *machine.Limits) error {
 	if req.Session == 0 {
-		return errors.New("the request has no session")
+		return errors.New("the request requires a session")
 	}
 	return nil
 }
 
 func checkScan(req *kvpb.Request, limits *machine.Limits) error {
 	if len(req.ScanPrefix) > limits.MaxKey || len(req.ScanAfter) > limits.MaxKey {
-		return fmt.Errorf("the prefix and the start of a scan have at most %d bytes, like keys", limits.MaxKey)
+		return fmt.Errorf("the prefix and the start key of a scan must be at most %d bytes long", limits.MaxKey)
 	}
 	return nil
 }
@@ -36,9 +36,9 @@ func checkRead(req *kvpb.Request, limits *machine.Limits) error {
 	for _, op := range req.Ops {
 		switch kind, _ := kvop.KindOf(op.Kind); {
 		case !kind.ReadOnly():
-			return errors.New("a read request only has GET operations")
+			return errors.New("a read request can only contain GET and GET_TTL operations")
 		case op.Cond != kvpb.Condition_NONE:
-			return errors.New("a read request has no conditions: send the GET in a write request")
+			return errors.New("a read request cannot have conditions: send the GET in a write request")
 		}
 	}
 	return nil
@@ -47,7 +47,7 @@ func checkRead(req *kvpb.Request, limits *machine.Limits) error {
 func checkWrite(req *kvpb.Request, limits *machine.Limits) error {
 	switch {
 	case req.Session != 0 && req.Seq == 0:
-		return errors.New("a write in a session needs a sequence number, from 1 on")
+		return errors.New("a write in a session needs a sequence number of at least 1")
 	case req.Session == 0 && req.Seq != 0:
 		return errors.New("a sequence number needs a session: open one, or omit the number")
 	}
@@ -57,7 +57,7 @@ func checkWrite(req *kvpb.Request, limits *machine.Limits) error {
 // checkOps applies the rules that all requests with operations share.
 func checkOps(req *kvpb.Request, limits *machine.Limits) error {
 	if len(req.Ops) == 0 || len(req.Ops) > limits.MaxOps {
-		return fmt.Errorf("a request has 1 to %d operations, this one has %d", limits.MaxOps, len(req.Ops))
+		return fmt.Errorf("a request must have 1 to %d operations, got %d", limits.MaxOps, len(req.Ops))
 	}
 	if len(req.User) > kvop.MaxLeaseUser {
 		return fmt.Errorf("the name of the user has %d bytes, the limit is %d", len(req.User), kvop.MaxLeaseUser)

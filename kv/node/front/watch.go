@@ -27,7 +27,7 @@ const (
 
 func checkWatch(req *kvpb.Request, limits *machine.Limits) error {
 	if len(req.ScanPrefix) > limits.MaxKey {
-		return fmt.Errorf("the prefix has %d bytes, the limit of keys is %d", len(req.ScanPrefix), limits.MaxKey)
+		return fmt.Errorf("the prefix has %d bytes, the limit for keys is %d", len(req.ScanPrefix), limits.MaxKey)
 	}
 	if len(req.WatchKeys) > MaxWatchKeys {
 		return fmt.Errorf("the request watches %d keys, the limit is %d: split it", len(req.WatchKeys), MaxWatchKeys)
@@ -131,7 +131,7 @@ func (w *watcher) Changed(index uint64, changes []machine.Change, more bool) {
 // HistoryGone implements replica.Watcher.
 func (w *watcher) HistoryGone() {
 	w.watches.count--
-	w.reject(kvpb.Code_HISTORY_GONE, fmt.Sprintf("node %d does not know all changes since log index %d: read the present state", w.cfg.ID, w.after))
+	w.reject(kvpb.Code_HISTORY_GONE, fmt.Sprintf("node %d does not have all changes after log index %d: read the current state", w.cfg.ID, w.after))
 }
 
 // WatchDropped implements replica.Watcher.

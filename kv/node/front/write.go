@@ -87,7 +87,7 @@ func (q *request) Written(res *machine.Result) {
 		resp.Message = fmt.Sprintf("session %d has expired or does not exist: open a new one", q.req.Session)
 	case machine.StatusSeqTooOld:
 		resp.Code = kvpb.Code_SEQUENCE_TOO_OLD
-		resp.Message = fmt.Sprintf("request %d of session %d was acknowledged before", q.req.Seq, q.req.Session)
+		resp.Message = fmt.Sprintf("request %d of session %d has already been acknowledged", q.req.Seq, q.req.Session)
 	case machine.StatusWindowFull:
 		resp.Code = kvpb.Code_WINDOW_FULL
 		resp.Message = fmt.Sprintf("session %d has too many unacknowledged requests or results: wait for responses, and acknowledge them", q.req.Session)
@@ -122,7 +122,7 @@ func failureReason(req *kvpb.Request, res *machine.Result) string {
 		case op.Kind == kvop.GrantLease:
 			return noLeaseMessage
 		case op.Kind.UsesLease():
-			return "the lease has ended"
+			return "the lease has expired or was revoked"
 		}
 	}
 	return ""
