@@ -39,7 +39,7 @@ func newSharedFlush(cfg *Config, deps *Deps, groups *groups) sharedFlush {
 // note counts the bytes that a group has applied since its last turn.
 func (f *sharedFlush) note(g *group) {
 	if g.replica != nil {
-		applied := g.replica.AppliedBytes()
+		applied := g.replica.Compactor().AppliedBytes()
 		f.unflushed += max(applied-g.countedBytes, 0)
 		g.countedBytes = applied
 	}
@@ -52,7 +52,7 @@ func (f *sharedFlush) start() {
 	}
 	f.running, f.unflushed = true, 0
 	for r := range f.groups.All() {
-		if p, needed := r.BeginFlush(); needed {
+		if p, needed := r.Compactor().BeginFlush(); needed {
 			f.points = append(f.points, flushPoint{r, p})
 		}
 	}
@@ -66,7 +66,7 @@ func (f *sharedFlush) Run() { f.err = f.engine.Flush() }
 func (f *sharedFlush) Done() {
 	f.running = false
 	for _, p := range f.points {
-		f.groups.Use(p.replica).EndFlush(p.point, f.err)
+		f.groups.Use(p.replica).Compactor().EndFlush(p.point, f.err)
 	}
 	clear(f.points)
 	f.points = f.points[:0]

@@ -121,7 +121,8 @@ func TestReplicaGivesWayToItsSuccessor(t *testing.T) {
 	require.Equal(t, raft.MakeReplicaID(1, 1), r.n.Replica(0).ID())
 }
 
-// Goal: NODE-6, a crash during a replacement does not damage the data. Method: crash after each job.
+// Goal: NODE-6, a crash during a replacement does not damage the data. Method: crash after each
+// job.
 func TestCrashDuringReplacementCausesNoDamage(t *testing.T) {
 	for jobs := range 4 {
 		r := newRig(t, 1).lead()

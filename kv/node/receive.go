@@ -37,7 +37,7 @@ func (n *Node) receiveHash(_ env.Instant, from env.NodeID, payload []byte) bool 
 	if r == nil || h.Group == 0 || env.NodeID(h.From.Node()) != from {
 		return false
 	}
-	n.groups.Use(r).PeerHash(h.From, h.Index, h.Hash)
+	n.groups.Use(r).Hashes().Receive(h.From, h.Index, h.Hash)
 	return true
 }
 
@@ -52,7 +52,7 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 		if r == nil || m.Ack.Group == 0 || r.ID() != m.Ack.To || env.NodeID(m.Ack.From.Node()) != from {
 			return false
 		}
-		n.groups.Use(r).TransferAck(now, &m.Ack)
+		n.groups.Use(r).SnapshotSender().Ack(now, &m.Ack)
 		return true
 	}
 	if env.NodeID(m.Chunk.From.Node()) != from {
@@ -62,6 +62,6 @@ func (n *Node) receiveTransfer(now env.Instant, from env.NodeID, payload []byte)
 	if r == nil {
 		return false
 	}
-	n.groups.Use(r).TransferChunk(now, &m.Chunk)
+	n.groups.Use(r).SnapshotReceiver().Chunk(now, &m.Chunk)
 	return true
 }

@@ -41,7 +41,7 @@ func groupStatus(r *replica.Replica) *kvpb.GroupStatus {
 		Commit: st.Commit, Applied: applied, Durable: st.Durable, Last: st.LastIndex,
 		Hash: hash, Sessions: uint64(r.Sessions()), ConfigIndex: core.ConfigIndex(), Joint: config.Joint(),
 		TransferringTo: core.Transferring().Node(), SnapIndex: core.FirstIndex() - 1, First: core.FirstIndex(),
-		LogBytes: uint64(r.LogBytes()), Lease: st.Lease, Removed: st.Removed, Replica: uint64(r.ID()), Generation: config.Generation,
+		LogBytes: uint64(r.Compactor().LogBytes()), Lease: st.Lease, Removed: st.Removed, Replica: uint64(r.ID()), Generation: config.Generation,
 	}
 	g.RestoreId, g.Restoring = r.Restore()
 	for i := range config.Members {

@@ -128,5 +128,5 @@ func (d *Directory) RecordAddresses(now env.Instant, r *replica.Replica) {
 		return
 	}
 	d.nextAddressCheck = now.Add(addressCheckEvery)
-	r.SetAddresses(now, d.configuredAddress)
+	r.Membership().SetAddresses(now, d.configuredAddress)
 }

@@ -124,5 +124,5 @@ func (d *Driver) bootstrap(now env.Instant, x *placement.Node) {
 func (d *Driver) transferToInitialMember(now env.Instant, to env.NodeID) {
 	// The transfer fails if the node is not a voter or another transfer is in progress. The node's
 	// next report triggers a retry.
-	_ = d.replicas.Use(d.replicas.Replica(placement.MetaGroup)).Transfer(now, to)
+	_ = d.replicas.Use(d.replicas.Replica(placement.MetaGroup)).Membership().TransferLeadership(now, to)
 }

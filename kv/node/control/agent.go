@@ -169,7 +169,7 @@ func (a *Agent) advance(now env.Instant) env.Instant {
 		if r.Raft().Role() != raft.Leader || p == nil || p.Group == placement.MetaGroup && a.awaitsInitialMembers(now, r, p) {
 			continue
 		}
-		if !r.Reach(now, targetOf(t, p)) {
+		if !r.Membership().Converge(now, targetOf(t, p)) {
 			// A quiescent leader does not track the progress of its followers, so it must be awake.
 			a.replicas.Use(r).Wake(now, now)
 			pause = min(pause, a.cfg.ElectionTimeout/2)

@@ -209,7 +209,7 @@ func (l *Levels) checkNewMember(r *replica.Replica, id env.NodeID, store uint64)
 	if !l.enabled() {
 		return ""
 	}
-	level, known := r.LevelOfMembers()
+	level, known := r.Levels().Required()
 	if !known {
 		return "the leader has just been elected: try again"
 	}
@@ -248,7 +248,7 @@ func (l *Levels) RaiseGroup(r *replica.Replica) {
 		return
 	}
 	if level, _ := r.Level(); level < t.Cluster.Level && (r.Group() != placement.MetaGroup || l.metaMembersReady(r, t.Cluster.Level)) {
-		l.replicas.Use(r).RaiseLevel(t.Cluster.Level, t.Cluster.ID())
+		l.replicas.Use(r).Levels().Raise(t.Cluster.Level, t.Cluster.ID())
 	}
 }
 

@@ -59,7 +59,7 @@ func (o *Operator) ChangeMembers(req *kvpb.ChangeMembersRequest, reply func(*kvp
 			return
 		}
 	}
-	done, err := o.replicas.Use(r).Change(o.host.Now(), change)
+	done, err := o.replicas.Use(r).Membership().Change(o.host.Now(), change)
 	resp.Done, resp.ConfigIndex = done, r.Raft().ConfigIndex()
 	switch {
 	case err == nil:
@@ -67,7 +67,7 @@ func (o *Operator) ChangeMembers(req *kvpb.ChangeMembersRequest, reply func(*kvp
 	case errors.Is(err, raft.ErrNotLeader):
 		resp.Code = kvpb.Code_NOT_LEADER
 		resp.LeaderNode, resp.LeaderAddress, resp.Message = o.dir.LeaderHint(r)
-	case errors.Is(err, replica.ErrRefused):
+	case errors.Is(err, replica.ErrRejected):
 		resp.Code, resp.Message = kvpb.Code_INVALID, err.Error()
 	default:
 		resp.Code, resp.Message = kvpb.Code_OVERLOADED, err.Error()

@@ -102,6 +102,6 @@ func (j *Rejoiner) Receive(now env.Instant, from env.NodeID, payload []byte) boo
 	if r.Raft().Role() == raft.Leader && j.levels.checkNewMember(r, req.Node, req.Store) != "" {
 		return true // The node will ask again.
 	}
-	j.replicas.Use(r).Rejoin(now, req.Node, req.Store, req.Address)
+	j.replicas.Use(r).Membership().Rejoin(now, req.Node, req.Store, req.Address)
 	return true
 }

@@ -115,7 +115,7 @@ func describeReplica(r *replica.Replica) placement.ReplicaReport {
 	applied, _ := r.Applied()
 	out := placement.ReplicaReport{
 		Group: uint64(r.Group()), Replica: uint64(r.ID()), Term: core.Term(), Epoch: config.Epoch, Generation: config.Generation,
-		Index: applied, Bytes: r.Bytes(), Leader: core.Role() == raft.Leader && !r.Stopped(),
+		Index: applied, Bytes: r.SnapshotReceiver().StagedBytes(), Leader: core.Role() == raft.Leader && !r.Stopped(),
 	}
 	if !out.Leader {
 		return out

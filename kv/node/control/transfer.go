@@ -44,7 +44,7 @@ func (o *Operator) TransferLeader(req *kvpb.TransferLeaderRequest, reply func(*k
 		return
 	}
 	resp := &kvpb.TransferLeaderResponse{LeaderNode: r.Raft().Leader().Node()}
-	switch err := o.replicas.Use(r).Transfer(now, env.NodeID(req.ToNode)); {
+	switch err := o.replicas.Use(r).Membership().TransferLeadership(now, env.NodeID(req.ToNode)); {
 	case err == nil:
 		deadline := now.Add(TransferTimeouts * o.cfg.ElectionTimeout)
 		o.transfers = append(o.transfers, pendingTransfer{replica: r, to: env.NodeID(req.ToNode), reply: reply, deadline: deadline})
@@ -105,7 +105,7 @@ func (o *Operator) HandOver(done func()) {
 	now := o.host.Now()
 	waiting := false
 	for r := range o.replicas.All() {
-		waiting = o.replicas.Use(r).HandOver(now) || waiting
+		waiting = o.replicas.Use(r).Membership().HandOver(now) || waiting
 	}
 	if o.run.Stopped() || !waiting {
 		done()

@@ -249,6 +249,6 @@ func (u *Upgrader) raiseCluster(level uint64, done func(error)) {
 		u.driver.enqueue(change)
 		return
 	}
-	u.replicas.Use(u.replicas.Replica(TheGroup)).RaiseLevelOfMembers(level, max(u.cfg.Seed, 1))
+	u.replicas.Use(u.replicas.Replica(TheGroup)).Levels().RaiseForMembers(level, max(u.cfg.Seed, 1))
 	change.finish(nil)
 }

@@ -18,7 +18,7 @@ func (q *request) dropUserBelowQuotas() {
 	if q.req.User == "" {
 		return
 	}
-	if level, _ := q.replica.LevelOfMembers(); level < feature.LevelBounds {
+	if level, _ := q.replica.Levels().Required(); level < feature.LevelBounds {
 		q.req.User = ""
 	}
 }

@@ -46,7 +46,7 @@ func (q *request) checkLevel(need requirement) bool {
 		q.rejectNotLeader()
 		return false
 	}
-	switch level, known := q.replica.LevelOfMembers(); {
+	switch level, known := q.replica.Levels().Required(); {
 	case level >= need.level:
 		return true
 	case !known:

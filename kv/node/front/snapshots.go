@@ -65,7 +65,7 @@ func (f *Front) takeSnapshot(q *request) {
 		q.rejectOverloaded()
 		return
 	}
-	q.use().View(f.Host.Now(), q.req.Snapshot, &takeRequest{request: q, snapshots: s})
+	q.use().Barrier().View(f.Host.Now(), q.req.Snapshot, &takeRequest{request: q, snapshots: s})
 }
 
 // takeRequest takes the view of a partition.
@@ -100,7 +100,7 @@ func (t *takeRequest) ReadDropped(why replica.Drop) {
 
 // confirmSnapshot handles SNAPSHOT_CONFIRM.
 func (f *Front) confirmSnapshot(q *request) {
-	q.use().Confirm(q.req.Snapshot, &confirmRequest{request: q, snapshots: &f.snapshots})
+	q.use().Barrier().Confirm(q.req.Snapshot, &confirmRequest{request: q, snapshots: &f.snapshots})
 }
 
 // confirmRequest confirms that a partition has not changed since its view was taken. The views of
@@ -136,7 +136,7 @@ func (f *Front) scanSnapshot(q *request) {
 		v.released = true
 		s.sweep()
 		if r := f.Replicas.Replica(partition); r != nil {
-			f.Replicas.Use(r).LiftBarrier(q.req.Snapshot)
+			f.Replicas.Use(r).Barrier().Lift(q.req.Snapshot)
 		}
 		q.respond(&kvpb.Response{Code: kvpb.Code_OK, Partition: uint64(partition)})
 	default:

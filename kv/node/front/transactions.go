@@ -64,7 +64,7 @@ func (n *txnNode) Write(g raft.GroupID, command []byte, w replica.Writer) {
 		w.WriteDropped(replica.NotLeader)
 		return
 	}
-	if level, known := r.LevelOfMembers(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < max(feature.LevelTxn, n.Directory.Level())) {
+	if level, known := r.Levels().Required(); machine.KindOf(command) == machine.CmdPrepare && (!known || level < max(feature.LevelTxn, n.Directory.Level())) {
 		w.WriteDropped(replica.Overloaded)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/watch"
 )
 
 const (
@@ -64,7 +65,7 @@ func (f *Front) watch(q *request) {
 		until -= until % env.Instant(time.Second)
 	}
 	w := &watcher{request: *q, watches: &f.watches, after: q.req.WatchAfter}
-	w.watch = replica.Watch{
+	w.watch = watch.Watch{
 		Keys: q.req.WatchKeys, Prefix: q.req.ScanPrefix, After: q.req.WatchAfter, Until: until,
 		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: w,
 	}
@@ -73,7 +74,7 @@ func (f *Front) watch(q *request) {
 		q.use().Read(unknownPosition{w})
 		return
 	}
-	q.use().Watch(&w.watch)
+	q.use().Watches().Add(&w.watch)
 }
 
 // unknownPosition handles a watch whose position is beyond the end of the log. Either this replica
@@ -88,11 +89,11 @@ func (unknownPosition) Read(*machine.Machine) int { return 0 }
 func (u unknownPosition) ReadDone(uint64) { u.HistoryGone() }
 
 // ReadDropped implements replica.Reader.
-func (u unknownPosition) ReadDropped(why replica.Drop) { u.WatchDropped(why) }
+func (u unknownPosition) ReadDropped(why replica.Drop) { u.drop(why) }
 
 // watcher converts the events of a replica's watch into responses.
 type watcher struct {
-	watch   replica.Watch
+	watch   watch.Watch
 	watches *watches
 	// after is the index of the last response.
 	after uint64
@@ -106,7 +107,7 @@ type watchResponse struct {
 	list  [1]*kvpb.Change
 }
 
-// Changed implements replica.Watcher.
+// Changed implements watch.Watcher.
 func (w *watcher) Changed(index uint64, changes []machine.Change, more bool) {
 	if !more {
 		w.watches.count--
@@ -128,14 +129,16 @@ func (w *watcher) Changed(index uint64, changes []machine.Change, more bool) {
 	w.respond(&m.resp)
 }
 
-// HistoryGone implements replica.Watcher.
+// HistoryGone implements watch.Watcher.
 func (w *watcher) HistoryGone() {
 	w.watches.count--
 	w.reject(kvpb.Code_HISTORY_GONE, fmt.Sprintf("node %d does not have all changes after log index %d: read the current state", w.cfg.ID, w.after))
 }
 
-// WatchDropped implements replica.Watcher.
-func (w *watcher) WatchDropped(why replica.Drop) {
+// WatchDropped implements watch.Watcher.
+func (w *watcher) WatchDropped(why watch.Reason) { w.drop(replica.DropOf(why)) }
+
+func (w *watcher) drop(why replica.Drop) {
 	w.watches.count--
 	w.dropped(why)
 }
