@@ -17,7 +17,7 @@ var (
 	ErrSecret = errors.New("the token or password is wrong, or was replaced or revoked: `holdfast access token` makes a new token")
 
 	errRemoved = errors.New("this node was removed from its cluster: connect to another node")
-	errNoTLS   = &denial{reason: NoTLS, message: "this cluster accepts only callers with a certificate: " +
+	errNoTLS   = &denial{reason: NoTLS, message: "this cluster accepts only clients with a certificate: " +
 		"set --tls-dir, or HOLDFAST_TLS_DIR, to a directory that `holdfast certs create` made"}
 )
 

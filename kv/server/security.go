@@ -20,7 +20,7 @@ import (
 )
 
 // ErrWasSecure means that the node was secure in its previous run, and would now be insecure.
-var ErrWasSecure = errors.New("this node only accepted callers with certificates before, and --tls-dir is missing")
+var ErrWasSecure = errors.New("this node was secure in its previous run, but --tls-dir is missing")
 
 // loadCredentials reads the certificate in TLSDir, which must be this node's.
 func (s *Server) loadCredentials() error {
