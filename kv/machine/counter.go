@@ -23,9 +23,9 @@ func Sum(counter *OpResult, delta int64) (sum []byte, ok bool) {
 // IncrementError explains why Sum failed for a key with this value.
 func IncrementError(key, value []byte) string {
 	if _, ok := Integer(value); ok {
-		return fmt.Sprintf("key %.100q is %s, and the sum has more than 64 bits", key, value)
+		return fmt.Sprintf("incrementing key %.100q, whose value is %s, would overflow 64 bits", key, value)
 	}
-	return fmt.Sprintf("key %.100q is no counter: its value is %.40q, not a decimal integer", key, value)
+	return fmt.Sprintf("the value of key %.100q is not a decimal integer: %.40q", key, value)
 }
 
 // Integer parses the value of a counter. It accepts only the canonical form: decimal digits without

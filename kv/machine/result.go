@@ -64,11 +64,11 @@ func (s Status) String() string {
 	case StatusRestoring:
 		return "being restored"
 	case StatusRestored:
-		return "restored before"
+		return "the restore has already ended"
 	case StatusNotEmpty:
-		return "not empty"
+		return "the partition is not empty"
 	case StatusOtherRestore:
-		return "another restore"
+		return "not the current restore"
 	case StatusBlocked:
 		return "blocked by a transaction"
 	case StatusAborted:
