@@ -54,7 +54,7 @@ type Change struct {
 }
 
 // ErrRejected is wrapped by the error for a change that is not possible.
-var ErrRejected = errors.New("the change is refused")
+var ErrRejected = errors.New("the change is rejected")
 
 func rejected(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
@@ -169,7 +169,7 @@ func addStep(config *confchange.Config, m confchange.Member, ok bool, ch *Change
 	case ok:
 		return updateStep(m, ch), nil
 	case ch.Node == 0 || ch.Address == "" || ch.Store == 0:
-		return nil, rejected("a new node needs an id, an address and the number of its log")
+		return nil, rejected("a new node needs an id, an address and a store id")
 	}
 	id := raft.MakeReplicaID(uint64(ch.Node), config.Generation+1)
 	return &confchange.Change{Kind: confchange.AddLearner, Member: confchange.Member{
