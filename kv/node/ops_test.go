@@ -43,9 +43,9 @@ func TestIncrementReturnsTheSum(t *testing.T) {
 	respond(putting("n", "many"))
 	resp := respond(incrementing("n", 1))
 	require.Equal(t, kvpb.Code_CONDITION_FAILED, resp.Code)
-	require.Equal(t, `key "n" is no counter: its value is "many", not a decimal integer`, resp.Message)
+	require.Equal(t, `the value of key "n" is not a decimal integer: "many"`, resp.Message)
 	respond(putting("n", "9223372036854775807"))
-	require.Equal(t, `key "n" is 9223372036854775807, and the sum has more than 64 bits`, respond(incrementing("n", 1)).Message)
+	require.Equal(t, `incrementing key "n", whose value is 9223372036854775807, would overflow 64 bits`, respond(incrementing("n", 1)).Message)
 }
 
 // Goal: keys that expire need their feature level, the node explains an invalid lease, and a lease
