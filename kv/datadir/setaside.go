@@ -36,6 +36,9 @@ type Mark struct {
 	// Store is the store id of the log that replaces the old log, or 0 until that is chosen. No
 	// other log may be opened while the mark exists (DDIR-10).
 	Store uint64
+	// Unreadable is set by ReadMark if the file was damaged, so that the other fields are only a safe
+	// substitute. It is not stored.
+	Unreadable bool
 }
 
 // ReadMark returns the mark, and whether there is one. An unreadable mark counts as a mark
@@ -52,7 +55,7 @@ func ReadMark(files env.FS, dir string) (m Mark, found bool, err error) {
 	if listErr != nil {
 		return Mark{}, false, listErr
 	}
-	return Mark{Number: next(numbers), Reason: "the mark that the node has to rejoin was damaged: " + err.Error(), Moving: true}, true, nil
+	return Mark{Number: next(numbers), Reason: "the mark that the node has to rejoin was damaged: " + err.Error(), Moving: true, Unreadable: true}, true, nil
 }
 
 // WriteMark replaces the mark.

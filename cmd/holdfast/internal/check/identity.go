@@ -77,7 +77,7 @@ func (s *survey) checkMark() (moving bool) {
 		return true // perhaps
 	case !found:
 		return false
-	case m.Moving && strings.Contains(m.Reason, "was damaged: "):
+	case m.Unreadable:
 		s.damage(oracleIdentity, "mark", setsAside, "%s: %s", path, m.Reason)
 	case m.Moving:
 		s.notes = append(s.notes, fmt.Sprintf("moving damaged data away was interrupted, and the next start completes it: %s", cause(m.Reason)))
