@@ -59,8 +59,7 @@ type link struct {
 // isExpectedAt reports whether address is one of those that the cluster's membership, the operator
 // or an earlier run gave for the peer.
 func (r *remote) isExpectedAt(address string) bool {
-	discovered := r.discovered.get()
-	return address == r.address || address == r.hint || discovered != "" && address == discovered
+	return address != "" && (address == r.address || address == r.hint || address == r.discovered.get())
 }
 
 // candidates returns the addresses at which the peer may be, the most likely one first. With

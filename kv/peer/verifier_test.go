@@ -228,6 +228,19 @@ func TestMovedPeerIsAcceptedLater(t *testing.T) {
 	eventually(t, func() bool { return a.connectedTo(2) && b.connectedTo(1) })
 }
 
+// PEER-11: a peer that dials this node from a new address must wait as well, even if the operator
+// gave no hint for it. Method: the node cannot dial the peer, whose old address is dead.
+func TestMovedPeerWithoutAHintMustWait(t *testing.T) {
+	addr := addresses(t, 3)
+	cfg := quick(1, map[env.NodeID]string{2: addr[2]})
+	cfg.movedPause = time.Hour
+	a := startProcess(t, storage.Files(vfs.NewMem()), 11, cfg, addr[1])
+	moved := startProcess(t, storage.Files(vfs.NewMem()), 12, quick(2, map[env.NodeID]string{1: addr[1]}), addr[3])
+	eventually(t, func() bool { return strings.Contains(moved.log.String(), "is expected at") || moved.connectedTo(1) })
+	require.False(t, moved.connectedTo(1))
+	require.False(t, a.connectedTo(2))
+}
+
 // Nodes that all have new addresses find each other through seeds.
 func TestSeedsAreFound(t *testing.T) {
 	addr := addresses(t, 4)
