@@ -36,8 +36,8 @@ type Mark struct {
 	// Store is the store id of the log that replaces the old log, or 0 until that is chosen. No
 	// other log may be opened while the mark exists (DDIR-10).
 	Store uint64
-	// Unreadable is set by ReadMark if the file was damaged, so that the other fields are only a safe
-	// substitute. It is not stored.
+	// Unreadable is set by ReadMark if the file was damaged, so that the other fields are only a
+	// safe substitute. It is not stored.
 	Unreadable bool
 }
 

@@ -113,6 +113,19 @@ func (m *Machine) Stage(id StageID) (*Stage, error) {
 	return s, nil
 }
 
+// LeftoverStage returns the stage that an earlier process left in the engine, or nil if there is
+// none. It must be called before Stage. The result can only be aborted; Stage resumes the transfer.
+func (m *Machine) LeftoverStage() (*Stage, error) {
+	_, found, err := m.engine.Get(m.store.keys.outside(kindStage))
+	if err != nil {
+		return nil, fmt.Errorf("machine: partition %d: look for a staged snapshot: %w", m.Group(), err)
+	}
+	if found {
+		m.stage = &Stage{keys: m.store.keys.other(), engine: m.engine}
+	}
+	return m.stage, nil
+}
+
 // ID identifies the staged state.
 func (s *Stage) ID() StageID { return s.progress.id }
 

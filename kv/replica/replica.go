@@ -104,6 +104,9 @@ func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, 
 	}
 	r.job.replica = r
 	r.connectParts(restored.Tail)
+	if err := r.receiver.adoptLeftover(m); err != nil {
+		return nil, err
+	}
 	return r, nil
 }
 

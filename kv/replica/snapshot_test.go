@@ -123,10 +123,36 @@ func TestReceiverThatCrashesInTheMiddleResumes(t *testing.T) {
 	half := staged(h)
 	require.NoError(t, h.crash())
 	sent := l.sentChunks
-	g.until(l, "resumed", func() bool { return h.r.receiver.stage != nil })
+	g.until(l, "resumed", func() bool { return h.r.receiver.stage != nil && staged(h) > 0 })
 	require.GreaterOrEqual(t, staged(h), half)
 	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	require.Greater(t, l.sentChunks, sent)
+	g.requireConverged()
+}
+
+// Goal: a partial Raft snapshot does not stay on the disk forever if its receiver restarts and no
+// leader resumes the transfer. Method: crash in the middle, and cut the node off.
+func TestAbandonedStageIsDeletedAfterARestart(t *testing.T) {
+	g, l, h := laggingPastCompaction(t)
+	g.until(l, "half", func() bool { return h.r.receiver.stage != nil && staged(h) >= 4 })
+	require.NoError(t, h.engine.Flush())
+	require.NoError(t, h.crash())
+	g.isolated[3] = true
+	hasLeftover := func() bool {
+		m, err := openMachine(h)
+		require.NoError(t, err)
+		stage, err := m.LeftoverStage()
+		require.NoError(t, err)
+		return stage != nil
+	}
+	timeout := h.r.cfg.Snapshots.IdleTimeout
+	g.pass(l, timeout/2)
+	require.True(t, hasLeftover(), "a leader may still resume the transfer")
+	g.pass(l, timeout)
+	require.False(t, hasLeftover())
+
+	delete(g.isolated, 3)
+	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
 	g.requireConverged()
 }
 

@@ -74,6 +74,15 @@ func (in *installation) run(m *machine.Machine) {
 // the number is 0.
 func (r *SnapshotReceiver) Installed() (raft.Mark, uint64) { return r.installed, r.installs }
 
+// adoptLeftover takes over a partial Raft snapshot from before a restart. If no leader resumes its
+// transfer in time, it is deleted, since it may be as large as the partition.
+func (r *SnapshotReceiver) adoptLeftover(m *machine.Machine) (err error) {
+	if r.stage, err = m.LeftoverStage(); r.stage != nil {
+		r.protocol.Found(r.now)
+	}
+	return err
+}
+
 // StagedBytes returns the approximate size of the part of a Raft snapshot that has been received so
 // far, or 0 if none is being received.
 func (r *SnapshotReceiver) StagedBytes() uint64 {
