@@ -11,5 +11,8 @@
 //	TREE-3  Files and functions are small, names say what is inside, each package has a doc.go
 //	        (tidy_test.go).
 //
+// They also check the exported names of released packages (api_test.go), and the links, paths and
+// code excerpts of the documentation (docs_test.go).
+//
 // The rules have no exceptions: if one makes the code worse, change the rule.
 package holdfast
