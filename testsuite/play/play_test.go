@@ -184,7 +184,7 @@ func TestViolationsAreReported(t *testing.T) {
 	require.Equal(t, []Violation{{
 		At: 2 * second, Oracle: "election-safety", Promise: report.Property("election-safety"), Message: "nodes 1 and 2 both lead term 4", Node: 2,
 	}}, rec.Verdict.Violations)
-	require.Equal(t, "A promise is broken: “"+report.Property("election-safety")+"” nodes 1 and 2 both lead term 4", rec.Events[0].Text)
+	require.Equal(t, "A guarantee is violated: “"+report.Property("election-safety")+"” nodes 1 and 2 both lead term 4", rec.Events[0].Text)
 	rec.trim(1 * second)
 	require.Zero(t, rec.Verdict)
 }

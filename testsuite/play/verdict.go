@@ -32,7 +32,7 @@ func (r *Recording) addVerdict(v *verdict.Verdict, findings []linear.Finding, h 
 		r.Verdict.Violations = append(r.Verdict.Violations, out)
 		if out.At > 0 {
 			r.Events = append(r.Events, Event{
-				At: out.At, Kind: "violation", Text: fmt.Sprintf("A promise is broken: “%s” %s", out.Promise, out.Message), Node: out.Node, Group: bad.Group,
+				At: out.At, Kind: "violation", Text: fmt.Sprintf("A guarantee is violated: “%s” %s", out.Promise, out.Message), Node: out.Node, Group: bad.Group,
 			})
 		}
 	}

@@ -175,8 +175,8 @@ func describeRequest(out *Message, payload []byte) {
 
 // meanings explain the outcomes.
 var meanings = map[verdict.Outcome]string{
-	verdict.Pass:     "Every promise was kept: no answer was wrong, nothing was lost, and the cluster recovered after all faults had ended.",
-	verdict.Violated: "A promise was broken: the cluster answered, decided or stored something wrong.",
+	verdict.Pass:     "Every guarantee held: no response was wrong, nothing was lost, and the cluster recovered after all faults had ended.",
+	verdict.Violated: "A guarantee was violated: the cluster returned, decided or stored something wrong.",
 	verdict.Stalled:  "No response was wrong, but the cluster did not recover in time after all faults had ended.",
 	verdict.Unknown:  "Nothing wrong was found, but a check reached its limit, so it is not proven.",
 	verdict.Vacuous:  "Nothing wrong was found, but that proves little: something that was to be tested did not happen.",
