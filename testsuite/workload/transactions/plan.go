@@ -24,7 +24,7 @@ type Transaction struct {
 	// Value is the prefix of all values that the transaction writes. It is unique in the plan.
 	Value string `json:"value"`
 	// Interactive makes the client read first, and then commit only if nothing that it read has
-	// changed. Otherwise the whole transaction is one request.
+	// changed. After a conflict it retries. Otherwise the whole transaction is one request.
 	Interactive bool `json:"first,omitempty"`
 	// Follower allows any replica to serve the reads.
 	Follower bool `json:"follower,omitempty"`
@@ -32,6 +32,9 @@ type Transaction struct {
 
 // Keys returns all keys of the transaction.
 func (t *Transaction) Keys() []string { return slices.Concat(t.Reads, t.Puts, t.Deletes, t.Lists) }
+
+// reads returns the keys that the transaction reads, including the lists.
+func (t *Transaction) reads() []string { return slices.Concat(t.Reads, t.Lists) }
 
 // writes reports whether the transaction writes any key.
 func (t *Transaction) writes() bool { return len(t.Puts)+len(t.Deletes)+len(t.Lists) > 0 }

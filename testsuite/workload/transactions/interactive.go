@@ -1,0 +1,122 @@
+package transactions
+
+import (
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
+)
+
+// maxAttempts limits the attempts of an interactive transaction. Without a limit, contended
+// transactions would dominate a run.
+const maxAttempts = 3
+
+// interactive is a transaction that reads before it writes. core.TxnRun decides what to send and
+// when to retry, as it does for Client.Txn in production. Each attempt is a separate workload.Call,
+// and a separate transaction in the history.
+type interactive struct {
+	attempt
+	txn *core.TxnRun
+	// step is the step whose operation is pending.
+	step core.TxnStep
+}
+
+func (d *Driver) newInteractive(t *Transaction, index int) *interactive {
+	seed := netsim.Derive(d.run.Plan.Seed, "transaction", uint64(index))
+	return &interactive{attempt: attempt{Transaction: t, driver: d}, txn: core.NewTxnRun(core.TxnSpec{Seed: seed})}
+}
+
+// begin starts an attempt, which first reads all its keys in parallel.
+func (t *interactive) begin(c *workload.Client) {
+	t.txn.Begin(c.Host.Now())
+	t.invoke(c)
+	c.Begin(t)
+	var keys [][]byte
+	for _, key := range t.reads() {
+		keys = append(keys, []byte(key))
+	}
+	step, err := t.txn.Read(keys...)
+	if err != nil {
+		panic("workload: reading in a new transaction: " + err.Error())
+	}
+	t.submit(c, step)
+}
+
+func (t *interactive) submit(c *workload.Client, step core.TxnStep) {
+	t.step = step
+	op := step.Op
+	op.Follower, op.Deadline = t.Follower && !t.writes(), c.Deadline()
+	c.Submit(t, op)
+}
+
+// Complete implements workload.Call.
+func (t *interactive) Complete(c *workload.Client, d *core.Completion) bool {
+	next := t.txn.Completed(c.Host.Now(), d)
+	if next.Action == core.TxnResume {
+		if d.Outcome == core.OK {
+			t.seen = d.Result.Items
+			t.write(t.txn.Tx())
+		}
+		next = t.txn.Finish(nil)
+	}
+	switch next.Action {
+	case core.TxnCommit, core.TxnValidate:
+		if next.Action == core.TxnValidate {
+			t.driver.validations++
+		}
+		t.submit(c, next)
+		return false
+	case core.TxnBackOff:
+		t.recordConflict(t.step.Op.Items, d.Result.Items)
+		t.retry(c, next.Until)
+	default:
+		// Record what TxnRun reports to the application, so that its mistakes show in the history.
+		if result := t.txn.Result(); result.Outcome == core.OK {
+			t.recordSuccess(t.step.Op.Items, d.Result.Items)
+		} else {
+			t.recordFailure(result.Outcome, result.Err)
+		}
+	}
+	return true
+}
+
+// write is the part of the transaction function that follows the reads.
+func (t *interactive) write(tx *core.Tx) {
+	for _, key := range t.Puts {
+		tx.Put([]byte(key), []byte(t.value(key)), 0)
+	}
+	for _, key := range t.Deletes {
+		tx.Delete([]byte(key))
+	}
+	for _, key := range t.Lists {
+		list, _, _ := tx.Get([]byte(key))
+		if len(list) > 0 {
+			list = append(list, ',')
+		}
+		tx.Put([]byte(key), append(list, t.value(key)...), 0)
+	}
+}
+
+// retry schedules the next attempt after a conflict, or gives up.
+func (t *interactive) retry(c *workload.Client, at env.Instant) {
+	if t.retries++; t.retries == maxAttempts {
+		t.txn.Cancel()
+		return
+	}
+	run := t.driver.run
+	t.driver.retries++
+	run.AddWork()
+	run.World.After(at.Sub(c.Host.Now()), func() {
+		run.DoneWork()
+		run.Inject(t.Client, t.begin)
+	})
+}
+
+// Abandon implements workload.Call. Only a commit can have an effect.
+func (t *interactive) Abandon(*workload.Client) {
+	outcome := core.Failed
+	if t.step.Action == core.TxnCommit {
+		outcome = core.Unknown
+	}
+	t.recordFailure(outcome, nil)
+}
