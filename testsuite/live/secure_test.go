@@ -56,5 +56,5 @@ func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {
 	refused := exec.CommandContext(ctx, binary, "get", "k", "--endpoints", strings.Join(c.Addresses(), ","))
 	out, err = refused.CombinedOutput()
 	require.Error(t, err)
-	require.Contains(t, string(out), "this cluster accepts only callers with a certificate")
+	require.Contains(t, string(out), "this cluster accepts only clients with a certificate")
 }

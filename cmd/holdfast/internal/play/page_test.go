@@ -47,7 +47,7 @@ func TestPageInABrowser(t *testing.T) {
 
 	b.Eval("document.getElementById('speed').value = '1'")
 	b.Press("v")
-	b.Await(chromium.Contains("verdict", "'Every promise was kept'"))
+	b.Await(chromium.Contains("verdict", "'Every guarantee held'"))
 
 	// What comes after the check cannot be changed.
 	b.Eval("when = document.getElementById('when'); when.value = when.max; when.dispatchEvent(new Event('input'))")

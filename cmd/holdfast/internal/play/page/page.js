@@ -233,7 +233,7 @@ function drawLists(past) {
   controls();
 }
 
-// marks shows elections, faults and broken promises below the time.
+// marks shows elections, faults and violations below the timeline.
 function marks() {
   const bar = $("marks"), shown = rec.data.events.filter(e => ["leader", "fault", "violation"].includes(e.kind)).slice(0, 400);
   bar.setAttribute("viewBox", "0 0 1000 10");
@@ -417,7 +417,7 @@ addEventListener("popstate", () => {
 });
 addEventListener("resize", draw);
 
-// hunt tries seeds until a run breaks a promise.
+// hunt tries seeds until a run violates a guarantee.
 let hunting = false;
 async function search(bug) {
   hunting = !hunting;
@@ -436,7 +436,7 @@ async function search(bug) {
   }
 }
 
-// shown goes to the moment that breaks a promise.
+// shown goes to the time of the violation.
 function shown() {
   form();
   clearVerdict();
