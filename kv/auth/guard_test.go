@@ -21,7 +21,7 @@ func newGuard() *Guard { return NewGuard(nil, slog.New(slog.DiscardHandler), fun
 func permitOf(t *testing.T) *Permit {
 	g := newGuard()
 	g.SetUsers(&users.List{Key: "key", Restricted: true, Users: []users.User{{Role: users.RoleUser, Name: "app", Grants: users.Grants{
-		{Prefix: "r", Rights: users.Read}, {Prefix: "w", Rights: users.Write}, {Prefix: "x", Rights: users.Read | users.Write},
+		{Prefix: "r", Permissions: users.Read}, {Prefix: "w", Permissions: users.Write}, {Prefix: "x", Permissions: users.Read | users.Write},
 	}}}})
 	p, err := g.permit(app)
 	require.NoError(t, err)

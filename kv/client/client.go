@@ -55,7 +55,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg, start: time.Now(), loopDone: make(chan struct{})}
 	if cfg.TLSDir != "" {
-		credentials, err := secure.LoadCaller(cfg.TLSDir, cfg.TokenFile)
+		credentials, err := secure.LoadClient(cfg.TLSDir, cfg.TokenFile)
 		if err != nil {
 			return nil, fmt.Errorf("client: TLSDir: %w", err)
 		}

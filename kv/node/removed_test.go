@@ -82,7 +82,7 @@ func TestMessagesOfRemovedNodesAreDropped(t *testing.T) {
 			"raft":         envelope.AppendRaft(nil, &raft.Message{Type: raft.MsgHeartbeat, Group: 1, From: id, To: 1, Term: 99}),
 			"hash":         envelope.AppendHash(nil, envelope.StateHash{Group: 1, From: id, Index: 1}),
 			"rejoin":       envelope.AppendRejoin(nil, envelope.Rejoin{Group: placement.MetaGroup, Node: from, Store: 7}),
-			"transfer":     envelope.AppendAck(nil, &transfer.Ack{Group: 1, From: id, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Refused, Reason: 1}),
+			"transfer":     envelope.AppendAck(nil, &transfer.Ack{Group: 1, From: id, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Rejected, Reason: 1}),
 			"alive":        envelope.AppendAlive(nil, 1),
 			"response":     envelope.AppendReportResponse(nil, &envelope.ReportResponse{Leader: from}),
 			"level":        envelope.AppendLevelRequest(nil, 0),

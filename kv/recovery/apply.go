@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/versions"
@@ -222,7 +222,7 @@ func (c *conversion) dropOthers(kept []*Group) error {
 	end, _ := machine.Span(1<<64 - 1)
 	b.DeleteRange(from, end)
 	if c.plan.Sharded {
-		node.WriteTable(b, &c.table)
+		control.WriteTable(b, &c.table)
 	}
 	return c.engine.Apply(b)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -68,7 +68,7 @@ func stoppedNode(t *testing.T, files env.FS) {
 		require.NoError(t, err)
 	}
 	b := engine.NewBatch()
-	node.WriteTable(b, oldTable(5))
+	control.WriteTable(b, oldTable(5))
 	require.NoError(t, engine.Apply(b))
 	require.NoError(t, datadir.SetClosed(files, oldDir, true))
 	require.NoError(t, d.MarkReady())
@@ -88,7 +88,7 @@ func inspectOld(t *testing.T, files env.FS) *Inspection {
 	f.Log = found
 	f.States, err = machine.Verify(engine)
 	require.NoError(t, err)
-	f.Table, err = node.ReadTable(engine)
+	f.Table, err = control.ReadTable(engine)
 	require.NoError(t, err)
 	require.NoError(t, engine.Close())
 	x, err := Inspect(&f, log)
@@ -173,7 +173,7 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 			}
 			s, err := placement.Decode(records, reports[i].Index)
 			require.NoError(t, err)
-			table, err := node.ReadTable(engine)
+			table, err := control.ReadTable(engine)
 			require.NoError(t, err)
 			require.Greater(t, s.Version, table.Version, "nodes would keep their copy")
 			continue

@@ -19,7 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -192,7 +192,7 @@ func TestRevocationReachesOpenConnections(t *testing.T) {
 	require.ErrorContains(t, errOf(other.Status(ctx, &kvpb.StatusRequest{})), "operator p was revoked")
 
 	g.await("the table is stored", func() bool {
-		stored, err := node.ReadTable(g.servers[1].engine)
+		stored, err := control.ReadTable(g.servers[1].engine)
 		return err == nil && stored != nil && stored.Users.Find("operator", "p") != nil
 	})
 	g.kill(2)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -107,7 +107,7 @@ func (c *Cluster) OrderDestruction(number, choice int, done func()) {
 			gone = append(gone, placement.Gone{Group: uint64(rep.Group()), Replica: uint64(rep.ID())})
 		}
 		if len(gone) > 0 {
-			m.Node.Receive(senders[choice%len(senders)], node.OrderToDestroy(gone))
+			m.Node.Receive(senders[choice%len(senders)], envelope.AppendReportResponse(nil, &envelope.ReportResponse{Gone: gone}))
 			done()
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -187,10 +188,10 @@ func (o *Oracle) Sending(m *cluster.Member, to env.NodeID, channel env.Channel, 
 	if to < netsim.FirstClient && channel == env.ChannelControl {
 		o.specification.sending(m, payload)
 	}
-	if !o.leases && len(o.tables.dead) == 0 && node.IsHeartbeat(payload) {
+	if !o.leases && len(o.tables.dead) == 0 && envelope.IsHeartbeat(payload) {
 		return // most messages; without read leases they guarantee nothing
 	}
-	msg, ok := node.PeekRaft(payload)
+	msg, ok := envelope.PeekRaft(payload)
 	if !ok || o.done {
 		return
 	}

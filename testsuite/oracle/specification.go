@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/commitcheck"
 	"github.com/holdfastdb/holdfast/spec/raftcheck"
@@ -77,7 +78,7 @@ func (s *specification) sending(m *cluster.Member, payload []byte) {
 	if s == nil {
 		return
 	}
-	node.PeekConfirmations(env.NodeID(m.Number), payload, func(group raft.GroupID, by raft.ReplicaID, term uint64) {
+	envelope.PeekConfirmations(env.NodeID(m.Number), payload, func(group raft.GroupID, by raft.ReplicaID, term uint64) {
 		s.replica(group, by).ConfirmLeader(term)
 	})
 }

@@ -36,7 +36,7 @@ func (o *groupWatch) recovered(m *cluster.Member, rep *replica.Replica) *watched
 	o.readLog(w, core.Durable()) // a message in the same turn may have brought more already
 	// A job may have installed a snapshot or applied entries, although the crash came before its
 	// completion.
-	mark, installs := rep.Installed()
+	mark, installs := rep.SnapshotReceiver().Installed()
 	w.installs = installs
 	if mark.Index > o.machine.Applied(r) {
 		o.Check(o.machine.ObserveSnapshot(r, mark.Index, mark.Term))
@@ -179,7 +179,7 @@ func stateOf(rep *replica.Replica) state {
 	}
 	s.lastTerm, _ = core.TermAt(s.last)
 	s.applied, _ = rep.Applied()
-	_, s.installs = rep.Installed()
+	_, s.installs = rep.SnapshotReceiver().Installed()
 	return s
 }
 
@@ -211,7 +211,7 @@ func aspect(err error) string {
 // observeInstall handles an installed snapshot: the log begins after it, and keeps later entries
 // only if it agrees with it.
 func (o *groupWatch) observeInstall(w *watched, core *raft.Raft) {
-	mark, installs := w.replica.Installed()
+	mark, installs := w.replica.SnapshotReceiver().Installed()
 	if installs == w.installs {
 		return
 	}

@@ -35,7 +35,6 @@ type Plan struct {
 	Operations []Operation `json:"operations"`
 	// sections holds the items of the other workloads, by Section.Field.
 	sections map[string]any
-	forwarded
 	// Restored is the plan of a second cluster, into which one of the backups is restored. It runs
 	// after the first cluster. If it is nil, nothing is restored.
 	Restored *Plan `json:"restored,omitempty"`

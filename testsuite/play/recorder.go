@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -212,10 +212,10 @@ func (r *recorder) sent(now time.Duration, m *netsim.Message) {
 	out := Message{At: micros(now), End: -1, From: number(m.From), To: number(m.To)}
 	if m.From >= netsim.FirstClient || m.To >= netsim.FirstClient {
 		describeRequest(&out, m.Payload)
-	} else if rm, ok := node.PeekRaft(m.Payload); ok {
+	} else if rm, ok := envelope.PeekRaft(m.Payload); ok {
 		describeRaft(&out, &rm)
 		r.learn(rm.Group, rm.Entries)
-	} else if node.DescribeRounds(m.Payload) != "" {
+	} else if envelope.DescribeLeaderChecks(m.Payload) != "" {
 		out.Kind, out.Text = "other", "leadership check before a read"
 	} else {
 		out.Kind, out.Text = "other", "status report, partition table or chunk of a Raft snapshot"
@@ -238,7 +238,7 @@ func (r *recorder) arrived(e netsim.Event, lost string) {
 		m.End, m.Lost = micros(r.now), lost
 		delete(r.onWay, key)
 	}
-	m, ok := node.PeekRaft(e.Payload)
+	m, ok := envelope.PeekRaft(e.Payload)
 	if !ok || lost != "" {
 		return
 	}

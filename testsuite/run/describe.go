@@ -3,7 +3,7 @@ package run
 import (
 	"fmt"
 
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -24,10 +24,10 @@ func describe(e netsim.Event) string {
 	if e.Payload == nil || e.From >= netsim.FirstClient || e.To >= netsim.FirstClient {
 		return ""
 	}
-	if rounds := node.DescribeRounds(e.Payload); rounds != "" {
+	if rounds := envelope.DescribeLeaderChecks(e.Payload); rounds != "" {
 		return "  " + rounds
 	}
-	m, ok := node.PeekRaft(e.Payload)
+	m, ok := envelope.PeekRaft(e.Payload)
 	if !ok {
 		return ""
 	}

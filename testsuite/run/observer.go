@@ -109,7 +109,7 @@ func (o *observer) AfterTurn(m *cluster.Member) {
 	for rep := range m.Replicas() {
 		held++
 		core := rep.Raft()
-		mark, installs := rep.Installed()
+		mark, installs := rep.SnapshotReceiver().Installed()
 		is := role{core.Role(), core.Term(), installs}
 		was, known := n.roles[rep.Group()]
 		if known && was == is {

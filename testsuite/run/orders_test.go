@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -40,7 +40,7 @@ func TestDestroyedMembersAreNoticed(t *testing.T) {
 		rep := c.Member(1).Replica(1)
 		require.NotNil(t, rep)
 		c.Process(1).Inject(func(program env.Program) {
-			program.Receive(2, node.OrderToDestroy([]placement.Gone{{Group: 1, Replica: uint64(rep.ID())}}))
+			program.Receive(2, envelope.AppendReportResponse(nil, &envelope.ReportResponse{Gone: []placement.Gone{{Group: 1, Replica: uint64(rep.ID())}}}))
 		})
 	}})
 	require.Equal(t, verdict.Violated, r.Verdict.Outcome)

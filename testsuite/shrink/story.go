@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -140,7 +140,7 @@ func (s *story) see(e netsim.Event) {
 	if e.Payload == nil {
 		return
 	}
-	if m, ok := node.PeekRaft(e.Payload); ok {
+	if m, ok := envelope.PeekRaft(e.Payload); ok {
 		s.message(at, int(e.From), int(e.To), &m, e.Kind == netsim.KindDeliver)
 	}
 }

@@ -26,12 +26,12 @@ const (
 
 // Change modifies some users of one role.
 type Change struct {
-	Action   Action
-	Role     string
-	Names    []string
-	Prefixes []string
-	Rights   Permissions
-	Hash     string
+	Action      Action
+	Role        string
+	Names       []string
+	Prefixes    []string
+	Permissions Permissions
+	Hash        string
 	// Key is random. It becomes the key of the list if this is the first change.
 	Key string
 }
@@ -45,7 +45,7 @@ func (l *List) Apply(c *Change) (*List, error) {
 	if l != nil {
 		next = &List{Key: l.Key, Restricted: l.Restricted, Users: slices.Clone(l.Users)}
 	}
-	next.Restricted = next.Restricted || c.Action == SetGrants && c.Rights != 0
+	next.Restricted = next.Restricted || c.Action == SetGrants && c.Permissions != 0
 	for _, name := range c.Names {
 		i, known := next.search(c.Role, name)
 		if !known {
@@ -72,7 +72,7 @@ func (u *User) apply(c *Change, known bool) error {
 		return nil
 	case c.Action == SetGrants && len(c.Prefixes) == 0:
 		return errors.New("a grant needs a prefix; the empty one stands for all keys")
-	case c.Action == SetGrants && c.Rights != 0:
+	case c.Action == SetGrants && c.Permissions != 0:
 		u.Revoked = false
 	case u.Revoked:
 		return fmt.Errorf("%s %q was revoked: use another name", u.Role, u.Name)
@@ -81,7 +81,7 @@ func (u *User) apply(c *Change, known bool) error {
 	}
 	switch c.Action {
 	case SetGrants:
-		u.Grants = u.Grants.with(c.Prefixes, c.Rights)
+		u.Grants = u.Grants.with(c.Prefixes, c.Permissions)
 	case AddToken:
 		if !slices.Contains(u.Tokens, c.Hash) {
 			u.Tokens = slices.Concat(u.Tokens[max(0, len(u.Tokens)-MaxTokens+1):], []string{c.Hash})
@@ -100,7 +100,7 @@ func (g Grants) with(prefixes []string, r Permissions) Grants {
 	g = slices.DeleteFunc(slices.Clone(g), func(x Grant) bool { return slices.Contains(prefixes, x.Prefix) })
 	if r != 0 {
 		for _, p := range prefixes {
-			g = append(g, Grant{Prefix: p, Rights: r})
+			g = append(g, Grant{Prefix: p, Permissions: r})
 		}
 	}
 	slices.SortFunc(g, func(a, b Grant) int { return cmp.Compare(a.Prefix, b.Prefix) })

@@ -25,7 +25,7 @@ func appendUser(dst []byte, u *User) []byte {
 	dst = appendBool(canon.AppendString(canon.AppendString(dst, u.Role), u.Name), u.Revoked)
 	dst = binary.AppendUvarint(dst, uint64(len(u.Grants)))
 	for _, g := range u.Grants {
-		dst = append(canon.AppendString(dst, g.Prefix), byte(g.Rights))
+		dst = append(canon.AppendString(dst, g.Prefix), byte(g.Permissions))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(u.Tokens)))
 	for _, hash := range u.Tokens {
@@ -51,7 +51,7 @@ func Decode(b []byte) (*List, error) {
 	for range r.Upto(MaxUsers) {
 		u := User{Role: r.Text(maxName), Name: r.Text(maxName), Revoked: r.Upto(1) == 1}
 		for range r.Upto(MaxGrants) {
-			u.Grants = append(u.Grants, Grant{Prefix: r.Text(maxPrefix), Rights: Permissions(r.Byte())})
+			u.Grants = append(u.Grants, Grant{Prefix: r.Text(maxPrefix), Permissions: Permissions(r.Byte())})
 		}
 		for range r.Upto(MaxTokens) {
 			u.Tokens = append(u.Tokens, r.Text(TokenBytes))
@@ -116,7 +116,7 @@ func (u *User) check() error {
 		switch {
 		case len(g.Prefix) > maxPrefix:
 			return fmt.Errorf("a prefix has at most %d bytes, like keys", maxPrefix)
-		case g.Rights == 0 || g.Rights > Read|Write || i > 0 && g.Prefix <= u.Grants[i-1].Prefix:
+		case g.Permissions == 0 || g.Permissions > Read|Write || i > 0 && g.Prefix <= u.Grants[i-1].Prefix:
 			return errors.New("the grants are not in ascending order, or have unknown permissions")
 		}
 	}

@@ -59,21 +59,21 @@ func (r Permissions) String() string {
 
 // Grant gives permissions for all keys that begin with a prefix.
 type Grant struct {
-	Prefix string
-	Rights Permissions
+	Prefix      string
+	Permissions Permissions
 }
 
 // Grants are sorted by prefix. They add up: no grant takes a permission away.
 type Grants []Grant
 
 // Everything grants all keys.
-func Everything() Grants { return Grants{{Rights: Read | Write}} }
+func Everything() Grants { return Grants{{Permissions: Read | Write}} }
 
 // On returns the permissions for a key, which also apply to all keys that begin with it.
 func (g Grants) On(key []byte) (r Permissions) {
 	for i := range g {
 		if p := g[i].Prefix; len(key) >= len(p) && string(key[:len(p)]) == p {
-			r |= g[i].Rights
+			r |= g[i].Permissions
 		}
 	}
 	return r

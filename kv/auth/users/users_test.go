@@ -13,7 +13,7 @@ import (
 func hash(n int) string { return fmt.Sprintf("%032d", n) }
 
 func grant(name string, r Permissions, prefixes ...string) *Change {
-	return &Change{Action: SetGrants, Role: RoleUser, Names: []string{name}, Prefixes: prefixes, Rights: r, Key: hash(0)}
+	return &Change{Action: SetGrants, Role: RoleUser, Names: []string{name}, Prefixes: prefixes, Permissions: r, Key: hash(0)}
 }
 
 func change(a Action, role, name, secret string) *Change {
@@ -84,9 +84,9 @@ func TestChangesAreIdempotentAndLeaveTheOldList(t *testing.T) {
 		for range 30 {
 			c := &Change{
 				Action: Action(rapid.IntRange(1, 5).Draw(rt, "action")), Role: rapid.SampledFrom([]string{RoleUser, RoleUser, RoleViewer}).Draw(rt, "role"),
-				Names:    rapid.SliceOfN(rapid.StringMatching("[ab]"), 1, 2).Draw(rt, "names"),
-				Prefixes: rapid.SliceOfN(rapid.StringMatching("[xy]{0,2}"), 1, 3).Draw(rt, "prefixes"),
-				Rights:   Permissions(rapid.IntRange(0, 3).Draw(rt, "rights")), Hash: hash(rapid.IntRange(0, 4).Draw(rt, "hash")),
+				Names:       rapid.SliceOfN(rapid.StringMatching("[ab]"), 1, 2).Draw(rt, "names"),
+				Prefixes:    rapid.SliceOfN(rapid.StringMatching("[xy]{0,2}"), 1, 3).Draw(rt, "prefixes"),
+				Permissions: Permissions(rapid.IntRange(0, 3).Draw(rt, "rights")), Hash: hash(rapid.IntRange(0, 4).Draw(rt, "hash")),
 			}
 			if c.Action == SetPassword {
 				c.Hash += c.Hash[:PasswordBytes-TokenBytes]

@@ -70,7 +70,7 @@ func changeOf(req *kvpb.AccessRequest, key string) *users.Change {
 	for _, p := range req.Prefixes {
 		c.Prefixes = append(c.Prefixes, string(p))
 	}
-	c.Rights = users.RightsOf(req.Read, req.Write)
+	c.Permissions = users.PermissionsOf(req.Read, req.Write)
 	return c
 }
 
@@ -84,7 +84,7 @@ func describeUsers(resp *kvpb.AccessResponse, s *placement.State) {
 		u := &s.Users.Users[i]
 		out := &kvpb.AccessUser{Role: u.Role, Name: u.Name, Revoked: u.Revoked, Tokens: uint32(len(u.Tokens)), Password: u.Password != ""}
 		for _, g := range u.Grants {
-			out.Grants = append(out.Grants, &kvpb.AccessGrant{Prefix: []byte(g.Prefix), Read: g.Rights&users.Read != 0, Write: g.Rights&users.Write != 0})
+			out.Grants = append(out.Grants, &kvpb.AccessGrant{Prefix: []byte(g.Prefix), Read: g.Permissions&users.Read != 0, Write: g.Permissions&users.Write != 0})
 		}
 		resp.Users = append(resp.Users, out)
 	}

@@ -73,7 +73,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(AppendRaft(nil, &m))
 	f.Add(AppendHash(nil, StateHash{Group: 1, From: 2, Index: 1024, Hash: 1 << 63}))
 	f.Add(AppendRejoin(nil, Rejoin{Group: 1, Node: 2, Store: 1 << 63, Address: "127.0.0.1:7002"}))
-	ack := transfer.Ack{Group: 1, From: 2, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Refused, Reason: 1}
+	ack := transfer.Ack{Group: 1, From: 2, To: 1, Identity: transfer.Identity{Index: 9}, Try: 1, Status: transfer.Rejected, Reason: 1}
 	f.Add(AppendAck(nil, &ack))
 	chunk := transfer.Chunk{Kind: transfer.Data, Group: 1, From: 1, To: 2, Mark: raft.Mark{Index: 9}, Try: 1, Data: []byte("d")}
 	f.Add(AppendChunk(nil, &chunk))

@@ -28,9 +28,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/hashing"
 	"github.com/holdfastdb/holdfast/internal/race"
-	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -212,7 +212,7 @@ func (r *run) rpc() func() {
 	require.NoError(r.t, err)
 	var messages [][]byte
 	if method.Name() == "Connect" && r.IntN(4) > 0 {
-		hello := &kvpb.Hello{Protocol: grpcio.Protocol, Cluster: server.ClusterID(clusterName), From: 2, To: 1}
+		hello := &kvpb.Hello{Protocol: peer.Protocol, Cluster: server.ClusterID(clusterName), From: 2, To: 1}
 		r.mutate(hello, r.IntN(3))
 		messages = append(messages, encode(&kvpb.PeerFrame{Hello: hello}))
 	}

@@ -109,7 +109,7 @@ type node struct {
 	nodeSettings
 	t         *testing.T
 	ports     []*os.File
-	authority *secure.Authority
+	authority *secure.CA
 	process   *exec.Cmd
 	log       *output.Buffer
 	// running ends with the process.
@@ -128,7 +128,7 @@ func startNode(t *testing.T, partitions int, tls bool) *node {
 	}
 	if tls {
 		var err error
-		n.authority, _, err = secure.NewAuthority(clusterName, time.Now())
+		n.authority, _, err = secure.NewCA(clusterName, time.Now())
 		require.NoError(t, err)
 		n.TLSDir = n.certify(secure.Node, "1")
 	}
@@ -168,7 +168,7 @@ func (n *node) certify(role secure.Role, name string) string {
 	id, dir := secure.Identity{Cluster: clusterName, Role: role, Name: name}, n.t.TempDir()
 	certificate, key, err := n.authority.Issue(id, []string{"127.0.0.1"}, time.Now())
 	require.NoError(n.t, err)
-	for file, data := range map[string][]byte{secure.AuthorityFile: n.authority.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key} {
+	for file, data := range map[string][]byte{secure.CAFile: n.authority.Certificate, secure.CertificateFile: certificate, secure.KeyFile: key} {
 		require.NoError(n.t, os.WriteFile(filepath.Join(dir, file), data, 0o600))
 	}
 	return dir

@@ -137,7 +137,7 @@ func (o *connection) explain(err error, what string) error {
 // clusterName returns the name of the cluster for display. It may be empty.
 func (o *connection) clusterName(ctx context.Context) (name string) {
 	if o.TLSDir != "" { // a user may not ask the nodes
-		if credentials, err := secure.LoadCaller(o.TLSDir, o.TokenFile); err == nil {
+		if credentials, err := secure.LoadClient(o.TLSDir, o.TokenFile); err == nil {
 			return credentials.Identity().Cluster
 		}
 	}

@@ -232,7 +232,7 @@ func (r *restoration) planUsers(ctx context.Context, changed func(role, name str
 	if err != nil {
 		return nil, err
 	}
-	credentials, err := secure.LoadCaller(r.TLSDir, r.TokenFile)
+	credentials, err := secure.LoadClient(r.TLSDir, r.TokenFile)
 	if err != nil {
 		return nil, err
 	}

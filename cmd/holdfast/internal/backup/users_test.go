@@ -30,7 +30,7 @@ func restricted(all ...users.User) *users.List {
 }
 
 func reader(name, prefix string) users.User {
-	return users.User{Role: users.RoleUser, Name: name, Grants: users.Grants{{Prefix: prefix, Rights: users.Read}}}
+	return users.User{Role: users.RoleUser, Name: name, Grants: users.Grants{{Prefix: prefix, Permissions: users.Read}}}
 }
 
 // keyring holds the certificates of secure clusters with the users app, backup and gone.

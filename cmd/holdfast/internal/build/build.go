@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/datadir"
-	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/peer"
 )
 
 // release is the version of builds without one.
@@ -39,7 +39,7 @@ type Formats struct {
 func Read() Info {
 	i := Info{
 		Version: cmp.Or(stamped, release), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
-		Formats: Formats{DataDirectory: datadir.IdentityFormat, PeerProtocol: grpcio.Protocol, History: history.Version},
+		Formats: Formats{DataDirectory: datadir.IdentityFormat, PeerProtocol: peer.Protocol, History: history.Version},
 	}
 	b, ok := debug.ReadBuildInfo()
 	if !ok {

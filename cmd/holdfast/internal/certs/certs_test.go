@@ -48,7 +48,7 @@ func TestCertificatesOfAClusterHaveOneCA(t *testing.T) {
 	require.False(t, first)
 	require.Len(t, made, 4)
 
-	authority, err := os.ReadFile(filepath.Join(dir, "ca", secure.AuthorityFile))
+	authority, err := os.ReadFile(filepath.Join(dir, "ca", secure.CAFile))
 	require.NoError(t, err)
 	for name, is := range map[string]secure.Identity{
 		"node-1": secure.NodeIdentity("mine", 1), "node-3": secure.NodeIdentity("mine", 3),
@@ -57,7 +57,7 @@ func TestCertificatesOfAClusterHaveOneCA(t *testing.T) {
 		credentials, err := secure.Load(filepath.Join(dir, "certs", name), nil)
 		require.NoError(t, err)
 		require.Equal(t, is, credentials.Identity())
-		trusted, err := os.ReadFile(filepath.Join(dir, "certs", name, secure.AuthorityFile))
+		trusted, err := os.ReadFile(filepath.Join(dir, "certs", name, secure.CAFile))
 		require.NoError(t, err)
 		require.Equal(t, authority, trusted)
 	}
@@ -97,7 +97,7 @@ func TestMistakesMakeNothing(t *testing.T) {
 	require.ErrorContains(t, err, `belongs to cluster "mine", not to "yours"`)
 	_, _, err = Create(options(dir), time.Now())
 	require.ErrorContains(t, err, "no certificates were requested")
-	require.NoError(t, os.Remove(filepath.Join(dir, "ca", secure.AuthorityKeyFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, "ca", secure.CAKeyFile)))
 	_, _, err = Create(options(dir), time.Now())
 	require.ErrorContains(t, err, "cannot read the certificate authority")
 	delete(before, "ca/ca.key")

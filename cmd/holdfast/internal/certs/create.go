@@ -75,7 +75,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 			}
 			if behind := distrusting(o.Dir, made, time.Now()); len(behind) > 0 {
 				streams.Talk("Warning: the new certificates are rejected by %s. Append %s to the ca.crt there before you use them.",
-					strings.Join(behind, ", "), filepath.Join(o.AuthorityDir, secure.AuthorityFile))
+					strings.Join(behind, ", "), filepath.Join(o.AuthorityDir, secure.CAFile))
 			}
 			if *format == style.JSON {
 				return style.PrintJSON(streams.Out, append([]Made{}, made...))
@@ -135,7 +135,7 @@ func Create(o Options, now time.Time) (made []Made, first bool, err error) {
 		}
 	}
 	if first {
-		if err := createDir(o.AuthorityDir, file{secure.AuthorityKeyFile, ca.key, 0o600}, file{secure.AuthorityFile, ca.Certificate, 0o600}); err != nil {
+		if err := createDir(o.AuthorityDir, file{secure.CAKeyFile, ca.key, 0o600}, file{secure.CAFile, ca.Certificate, 0o600}); err != nil {
 			return nil, false, notWritten(err)
 		}
 	}
@@ -159,7 +159,7 @@ func notWritten(err error) error {
 
 // issuer is a CA, with its key if it is new.
 type issuer struct {
-	*secure.Authority
+	*secure.CA
 	key []byte
 	// cluster is the cluster that certificates are issued for.
 	cluster string
@@ -167,18 +167,18 @@ type issuer struct {
 
 // authority opens the CA, or creates a CA that has not been written yet.
 func (o *Options) authority(existing directories, now time.Time) (a issuer, err error) {
-	certificate, err := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityFile))
-	key, keyErr := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.AuthorityKeyFile))
+	certificate, err := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.CAFile))
+	key, keyErr := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.CAKeyFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
 		a.cluster = cmp.Or(o.Cluster, existing.cluster(), "holdfast")
-		a.Authority, a.key, err = secure.NewAuthority(a.cluster, now)
+		a.CA, a.key, err = secure.NewCA(a.cluster, now)
 		return a, err
 	case err != nil || keyErr != nil:
 		return a, exit.With(exit.Failure, fmt.Errorf("cannot read the certificate authority: %w", errors.Join(err, keyErr)),
 			"restore "+o.AuthorityDir+", or use another --ca-dir to create a new CA")
 	}
-	if a.Authority, err = secure.OpenAuthority(certificate, key); err != nil {
+	if a.CA, err = secure.OpenCA(certificate, key); err != nil {
 		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.AuthorityDir, err),
 			"restore it, or use another --ca-dir to create a new CA")
 	}

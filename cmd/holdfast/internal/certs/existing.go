@@ -27,7 +27,7 @@ type directory struct {
 // inspect reads a directory, which need not exist.
 func inspect(path string) (*directory, error) {
 	d := &directory{path: path}
-	for name, data := range map[string]*[]byte{secure.AuthorityFile: &d.authorities, secure.CertificateFile: &d.certificate, secure.KeyFile: &d.key} {
+	for name, data := range map[string]*[]byte{secure.CAFile: &d.authorities, secure.CertificateFile: &d.certificate, secure.KeyFile: &d.key} {
 		var err error
 		if *data, err = secure.ReadFile(filepath.Join(path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err

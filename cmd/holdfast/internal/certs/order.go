@@ -45,13 +45,13 @@ func (x *order) prepare(o *Options, ca issuer, existing directories, now time.Ti
 		return err
 	}
 	if bundle, err := secure.ParseBundle(authorities); err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("%s for %s: %w", secure.AuthorityFile, x.dir, err), "repair "+o.AuthorityDir)
+		return exit.With(exit.Failure, fmt.Errorf("%s for %s: %w", secure.CAFile, x.dir, err), "repair "+o.AuthorityDir)
 	} else if _, err := bundle.Verify(chain, now, x509.ExtKeyUsageClientAuth); err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("the CA in %s cannot issue a valid certificate: %w", o.AuthorityDir, err), "check the clock, or use another --ca-dir")
 	}
 	x.renewal = old.authorities != nil || old.certificate != nil || old.key != nil
 	if !slices.Equal(authorities, old.authorities) {
-		x.files = append(x.files, file{secure.AuthorityFile, authorities, 0o644})
+		x.files = append(x.files, file{secure.CAFile, authorities, 0o644})
 	}
 	if previous := secure.KeyOf(old.chain, old.key); previous != nil {
 		// Two files cannot be replaced at once, so the key file fits both certificates in between
@@ -65,7 +65,7 @@ func (x *order) prepare(o *Options, ca issuer, existing directories, now time.Ti
 // mayReplace returns an error if the directory holds something other than an earlier certificate of
 // the same identity.
 func (x *order) mayReplace(old *directory, authorityDir string) error {
-	_, err := os.Stat(filepath.Join(x.dir, secure.AuthorityKeyFile))
+	_, err := os.Stat(filepath.Join(x.dir, secure.CAKeyFile))
 	switch {
 	case err == nil || samePath(x.dir, authorityDir):
 		return fmt.Errorf("%s is the directory of a CA, and cannot also be the directory of %s", x.dir, x)
@@ -89,8 +89,8 @@ func samePath(a, b string) bool {
 func (x *order) authorities(o *Options, ca issuer, old *directory, ours directories, chain []*x509.Certificate, now time.Time) ([]byte, error) {
 	untrusted := func(d *directory) error {
 		return exit.Usagef(fmt.Sprintf("use the --ca-dir that issued the certificate there; to switch to this CA, first append %s to the %s of every node and client",
-			filepath.Join(o.AuthorityDir, secure.AuthorityFile), secure.AuthorityFile),
-			"%s does not trust the CA in %s", filepath.Join(d.path, secure.AuthorityFile), o.AuthorityDir)
+			filepath.Join(o.AuthorityDir, secure.CAFile), secure.CAFile),
+			"%s does not trust the CA in %s", filepath.Join(d.path, secure.CAFile), o.AuthorityDir)
 	}
 	switch {
 	case old.accepts(chain, now):
@@ -105,7 +105,7 @@ func (x *order) authorities(o *Options, ca issuer, old *directory, ours director
 	case old.bundle != nil:
 		return slices.Concat(secure.EncodeCertificates(old.bundle.Certificates...), ca.Certificate), nil
 	case len(old.authorities) > 0:
-		return nil, exit.Usagef("repair or delete that file", "%s is not a valid list of CAs", filepath.Join(x.dir, secure.AuthorityFile))
+		return nil, exit.Usagef("repair or delete that file", "%s is not a valid list of CAs", filepath.Join(x.dir, secure.CAFile))
 	}
 	own, err := secure.ParseCertificates(ca.Certificate)
 	shared = slices.DeleteFunc(shared, func(c *x509.Certificate) bool { return slices.ContainsFunc(own, c.Equal) })

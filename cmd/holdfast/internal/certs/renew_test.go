@@ -113,7 +113,7 @@ func TestTheCARotatesWithoutAnOutage(t *testing.T) {
 				if keepOld {
 					bundle = string(d.authorities) + bundle
 				}
-				write(t, filepath.Join(d.path, secure.AuthorityFile), bundle)
+				write(t, filepath.Join(d.path, secure.CAFile), bundle)
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func TestDirectoriesWithoutTheNewCAAreNamed(t *testing.T) {
 	require.NoError(t, err)
 	all := contents(t, dir)
 	for _, name := range []string{"node-1", "operator"} {
-		write(t, filepath.Join(o.Dir, name, secure.AuthorityFile), all["ca/ca.crt"]+all["new-ca/ca.crt"])
+		write(t, filepath.Join(o.Dir, name, secure.CAFile), all["ca/ca.crt"]+all["new-ca/ca.crt"])
 	}
 	o.Nodes = []string{"1=10.0.0.1"}
 	made, _, err := Create(o, time.Now())

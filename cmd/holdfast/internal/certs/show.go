@@ -36,7 +36,7 @@ func describe(credentials *secure.Credentials, now time.Time) Shown {
 	if v.LimitedBy != nil {
 		s.ExpiresWith = v.LimitedBy.Subject.String()
 	}
-	for _, ca := range credentials.Authorities().Certificates {
+	for _, ca := range credentials.TrustedCAs().Certificates {
 		s.TrustedCAs = append(s.TrustedCAs, fingerprint(ca))
 	}
 	return s
@@ -61,7 +61,7 @@ func (s *Shown) line(now time.Time) string {
 		line += ", with its CA (" + s.ExpiresWith + ")"
 	}
 	if len(s.TrustedCAs) > 1 {
-		line += fmt.Sprintf("  issued by CA %s, one of %d in %s", s.CA, len(s.TrustedCAs), secure.AuthorityFile)
+		line += fmt.Sprintf("  issued by CA %s, one of %d in %s", s.CA, len(s.TrustedCAs), secure.CAFile)
 	}
 	return line
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -147,11 +147,11 @@ func (s *survey) readEngine() (reports []machine.GroupReport, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if version, err := node.VerifyTable(reader); err != nil {
+	if version, err := control.VerifyTable(reader); err != nil {
 		s.damage(oracleRecords, "table", "the next start gets it from the other nodes", "the partition table in %s: %v", s.engineDir(), err)
 	} else if version > 0 {
 		s.facts = append(s.facts, fmt.Sprintf("partition table: version %d", version))
-		if s.table, err = node.ReadTable(reader); err != nil {
+		if s.table, err = control.ReadTable(reader); err != nil {
 			return nil, errors.Join(err, reader.Close())
 		}
 	}

@@ -340,7 +340,7 @@ func rightsText(u *kvpb.AccessUser) string {
 		if len(g.Prefix) > 0 {
 			keys = strconv.Quote(string(g.Prefix))
 		}
-		texts = append(texts, users.RightsOf(g.Read, g.Write).String()+" "+keys)
+		texts = append(texts, users.PermissionsOf(g.Read, g.Write).String()+" "+keys)
 	}
 	return cmp.Or(strings.Join(texts, ", "), "none")
 }

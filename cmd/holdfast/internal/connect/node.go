@@ -25,7 +25,7 @@ func WithTLS(ctx context.Context, dir, tokenFile string, optional bool) (context
 	if dir == "" {
 		return ctx, nil
 	}
-	credentials, err := secure.LoadCaller(dir, tokenFile)
+	credentials, err := secure.LoadClient(dir, tokenFile)
 	if err != nil && tokenFile != "" {
 		return ctx, exit.Usagef("check --tls-dir and --token-file", "%w", err)
 	}

@@ -20,7 +20,7 @@ func Explain(err error, portHint string) error {
 		return exit.With(exit.Failure, err, portHint)
 	case errors.Is(err, datadir.ErrEmpty):
 		return exit.With(exit.Failure, err, "if this node never ran before, start it once with --new; if its data is lost, with --rejoin")
-	case errors.Is(err, server.ErrWasClosed):
+	case errors.Is(err, server.ErrWasSecure):
 		return exit.With(exit.Failure, err, "set --tls-dir; to accept unauthenticated clients, start it with --insecure")
 	case errors.Is(err, datadir.ErrDataMissing):
 		return exit.With(exit.Failure, err, "if the files are lost, start it with --rejoin")

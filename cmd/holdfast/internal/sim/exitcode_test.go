@@ -20,7 +20,6 @@ import (
 func calm() *plan.Plan {
 	p := bench.Steady(1)
 	p.Nodes, p.Clients, p.HealAt, p.Operations, p.Faults = 3, 1, time.Second, nil, nil
-	p.Increments, p.Expiring = nil, nil
 	for at := time.Duration(0); at < p.HealAt; at += 50 * time.Millisecond {
 		p.Operations = append(p.Operations, plan.Operation{At: at, Client: 1, Kind: history.Put, Key: "k", Value: at.String()})
 	}

@@ -104,10 +104,10 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 		options.Sound = keep
 	}
 	if o.locks {
-		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWithLocks(seed, o.sharded) }
+		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWith("locks", seed, o.sharded) }
 	}
 	if o.backups {
-		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWithBackups(seed, o.sharded) }
+		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWith("backups", seed, o.sharded) }
 	}
 	report := hunt.Run(options)
 	if kept != nil {

@@ -1,4 +1,0 @@
-package server
-
-// ErrWasClosed is the former name of ErrWasSecure.
-var ErrWasClosed = ErrWasSecure

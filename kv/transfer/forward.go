@@ -1,4 +1,0 @@
-package transfer
-
-// Refused is the earlier name of Rejected.
-const Refused = Rejected
