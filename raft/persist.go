@@ -1,8 +1,8 @@
 package raft
 
-// diskPatience times ElectionTimeout is how long a write may take before the disk counts as
+// diskStallTimeouts times ElectionTimeout is how long a write may take before the disk counts as
 // hanging.
-const diskPatience = 10
+const diskStallTimeouts = 10
 
 // diskHangs reports whether a hanging disk makes this replica useless as a leader. Such a leader
 // would only send heartbeats: it steps down so that another one can be elected. A follower would
@@ -12,7 +12,7 @@ func (r *Raft) diskHangs() bool {
 		return false
 	}
 	h := r.log.writes
-	return r.unfit || len(h) > 0 && r.now-h[0].at > diskPatience*r.cfg.ElectionTimeout
+	return r.unfit || len(h) > 0 && r.now-h[0].at > diskStallTimeouts*r.cfg.ElectionTimeout
 }
 
 // SetUnfit tells the core that its shell cannot do a leader's work though the disk is fine, for

@@ -105,7 +105,7 @@ func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
 		s := newSolo(t, 3, nil, 1, 1)
 		s.lead()
 		s.mustPropose(1)
-		until := s.now + (diskPatience+1)*testElection
+		until := s.now + (diskStallTimeouts+1)*testElection
 		for s.now < until && s.Role() == Leader {
 			s.tick()
 			for _, m := range of(s.out().Messages, MsgHeartbeat) {
@@ -124,7 +124,7 @@ func TestReplicaWithHangingDiskDoesNotCampaign(t *testing.T) {
 	s := newSolo(t, 3, nil, 1, 1)
 	s.get(Message{Type: MsgAppend, From: 2, Term: 1, LogIndex: 1, LogTerm: 1, Entries: []Entry{{Index: 2, Term: 1}}})
 	s.out()
-	until := s.now + (diskPatience+4)*testElection
+	until := s.now + (diskStallTimeouts+4)*testElection
 	for s.now < until {
 		s.tick()
 		s.out()

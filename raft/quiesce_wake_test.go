@@ -323,8 +323,8 @@ func TestDiskTimeoutBeginsWhenQuiescenceEnds(t *testing.T) {
 	for s.Role() == Leader {
 		s.beatAllHeld()
 	}
-	require.Greater(t, s.now-woken, diskPatience*testElection)
-	require.Less(t, s.now-woken, (diskPatience+1)*testElection)
+	require.Greater(t, s.now-woken, diskStallTimeouts*testElection)
+	require.Less(t, s.now-woken, (diskStallTimeouts+1)*testElection)
 
 	f := quiescentFollower(t, nil)
 	f.SetApplied(1)

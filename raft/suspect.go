@@ -29,14 +29,14 @@ func (r *Raft) SuspectLeader(now, heard time.Duration) {
 	asked := r.quiescence.active
 	r.WakeSilent(now, heard)
 	r.election.suspected = true
-	wait := r.cfg.heartbeatPatience()
+	wait := r.cfg.heartbeatTimeout()
 	if r.cfg.LeaseReads {
 		wait = r.cfg.ElectionTimeout
 	}
 	// The others may have heard the leader a little later.
 	wait += r.cfg.HeartbeatInterval / 4
 	if asked {
-		wait = max(wait, r.now-r.election.lastContact+r.cfg.heartbeatPatience())
+		wait = max(wait, r.now-r.election.lastContact+r.cfg.heartbeatTimeout())
 	}
 	for i := range r.peers {
 		if p := &r.peers[i]; p.voter && p.id != r.leader && r.before(p.id, r.id) {
@@ -55,11 +55,11 @@ func (r *Raft) before(a, b ReplicaID) bool {
 	return mix(uint64(r.cfg.Group)^uint64(a)) < mix(uint64(r.cfg.Group)^uint64(b))
 }
 
-// heartbeatPatience is how long a leader may be silent until it is late with a heartbeat. It is
+// heartbeatTimeout is how long a leader may be silent until it is late with a heartbeat. It is
 // below ElectionTimeout.
-func (c *Config) heartbeatPatience() time.Duration { return c.HeartbeatInterval * 5 / 4 }
+func (c *Config) heartbeatTimeout() time.Duration { return c.HeartbeatInterval * 5 / 4 }
 
 // leaderGone reports whether the leader is suspected, and late with a heartbeat.
 func (r *Raft) leaderGone() bool {
-	return r.election.suspected && r.now-r.election.lastContact >= r.cfg.heartbeatPatience()
+	return r.election.suspected && r.now-r.election.lastContact >= r.cfg.heartbeatTimeout()
 }

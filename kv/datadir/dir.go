@@ -56,8 +56,8 @@ type Dir struct {
 // Open opens and locks a data directory, after checking that it belongs to this node and that the
 // node's durable state is still present. All errors are *Error. Dir.Start starts the node.
 func Open(opts Options) (*Dir, error) {
-	opts.Identity.Founders = slices.Sorted(slices.Values(opts.Identity.Founders))
-	if f := opts.Identity.Founders; len(f) > 0 && !slices.Contains(f, opts.Identity.Node) {
+	opts.Identity.InitialMembers = slices.Sorted(slices.Values(opts.Identity.InitialMembers))
+	if f := opts.Identity.InitialMembers; len(f) > 0 && !slices.Contains(f, opts.Identity.Node) {
 		panic(fmt.Sprintf("datadir: Open for node %d, which is not one of the initial members %v", opts.Identity.Node, f))
 	}
 	exists, err := inspect(&opts)
@@ -133,7 +133,7 @@ func (d *Dir) claim(opts *Options) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		if opts.Rejoin {
-			d.id.Founders = nil
+			d.id.InitialMembers = nil
 			if err := WriteMark(d.files, d.path, Mark{Reason: "the data directory was empty"}); err != nil {
 				return ioError(d.path, "mark", err)
 			}
@@ -156,8 +156,8 @@ func (d *Dir) claim(opts *Options) error {
 	d.state, d.outdated = owner.state, owner.format < d.id.format()
 	// The earliest versions did not record the initial members. In that case the given members are
 	// recorded permanently.
-	if len(owner.Founders) > 0 || owner.format > 1 {
-		d.id.Founders = owner.Founders
+	if len(owner.InitialMembers) > 0 || owner.format > 1 {
+		d.id.InitialMembers = owner.InitialMembers
 	}
 	if err := d.resume(); err != nil {
 		return err

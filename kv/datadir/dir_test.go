@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 )
 
-var nodeOne = Identity{Cluster: 0xfeedfacecafebeef, ClusterName: "test", Node: 1, Founders: members(3, 1, 2)}
+var nodeOne = Identity{Cluster: 0xfeedfacecafebeef, ClusterName: "test", Node: 1, InitialMembers: members(3, 1, 2)}
 
 func members(ids ...env.NodeID) []env.NodeID { return ids }
 
@@ -169,18 +169,19 @@ func listing(t *testing.T, path string) map[string]string {
 	return names
 }
 
-// DDIR-8: whatever members the directory is opened with, the founders are those it was created
-// with, and the lists that the caller has are left as they are. A node that joined has none.
+// DDIR-8: whatever members the directory is opened with, the initial members are those it was
+// created with, and the lists that the caller has are left as they are. A node that joined has
+// none.
 func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "data")
 	makeReady(t, path)
 	for _, given := range [][]env.NodeID{members(5, 1, 2, 3, 4), members(2, 1), nil} {
 		id := nodeOne
-		id.Founders = slices.Clone(given)
+		id.InitialMembers = slices.Clone(given)
 		d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: id})
 		require.NoError(t, err)
-		require.Equal(t, members(1, 2, 3), d.Founders())
-		require.Equal(t, given, id.Founders)
+		require.Equal(t, members(1, 2, 3), d.InitialMembers())
+		require.Equal(t, given, id.InitialMembers)
 		require.NoError(t, d.Close())
 	}
 	id := nodeOne
@@ -188,7 +189,7 @@ func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 	require.Panics(t, func() { _, _ = Open(Options{FS: osio.RealFS(), Path: path, Identity: id}) }, "the node is not an initial member")
 
 	joined := Options{FS: osio.RealFS(), Path: filepath.Join(t.TempDir(), "data"), Identity: nodeOne, Create: true}
-	joined.Identity.Founders = nil
+	joined.Identity.InitialMembers = nil
 	d, err := Open(joined)
 	require.NoError(t, err)
 	populate(t, d)
@@ -196,14 +197,14 @@ func TestInitialMembersAreFixedAtCreation(t *testing.T) {
 	require.NoError(t, d.Close())
 	d, err = Open(Options{FS: osio.RealFS(), Path: joined.Path, Identity: nodeOne})
 	require.NoError(t, err)
-	require.Empty(t, d.Founders())
+	require.Empty(t, d.InitialMembers())
 	require.NoError(t, d.Close())
 }
 
 // DDIR-8: an IDENTITY of format 1 is accepted and brought up to date once the node's data is open
-// and not before. Its members are the founders; where it is from before they were recorded, those
-// that it is opened with the first time are. Method: the texts the earlier programs wrote, in both
-// states.
+// and not before. Its members are the initial members; where it is from before they were recorded,
+// those that it is opened with the first time are. Method: the texts the earlier programs wrote, in
+// both states.
 func TestOldIdentityIsBroughtUpToDate(t *testing.T) {
 	for name, list := range map[string]string{"with members": "  \"members\": [1, 2, 4],\n", "without": ""} {
 		for _, state := range []state{stateCreating, stateReady} {
@@ -214,9 +215,9 @@ func TestOldIdentityIsBroughtUpToDate(t *testing.T) {
 				old := fmt.Sprintf("{\n  \"format\": 1,\n  \"cluster\": \"feedfacecafebeef\",\n  \"cluster_name\": \"test\",\n"+
 					"  \"node\": 1,\n%s  \"state\": %q\n}\n", list, state)
 				require.NoError(t, os.WriteFile(file, []byte(old), 0o600))
-				founders := members(1, 2, 3)
+				initial := members(1, 2, 3)
 				if list != "" {
-					founders = members(1, 2, 4)
+					initial = members(1, 2, 4)
 				}
 
 				d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne})
@@ -224,14 +225,14 @@ func TestOldIdentityIsBroughtUpToDate(t *testing.T) {
 				got, err := os.ReadFile(file)
 				require.NoError(t, err)
 				require.Equal(t, old, string(got))
-				require.Equal(t, founders, d.Founders())
+				require.Equal(t, initial, d.InitialMembers())
 				require.NoError(t, d.MarkReady())
 				require.NoError(t, d.Close())
 
 				found, err := ReadIdentity(osio.RealFS(), path)
 				require.NoError(t, err)
 				require.Equal(t, Owner{
-					Identity: Identity{Cluster: nodeOne.Cluster, ClusterName: "test", Node: 1, Founders: founders}, state: stateReady, format: nodeOne.format(),
+					Identity: Identity{Cluster: nodeOne.Cluster, ClusterName: "test", Node: 1, InitialMembers: initial}, state: stateReady, format: nodeOne.format(),
 				}, found)
 			})
 		}

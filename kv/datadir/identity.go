@@ -23,11 +23,11 @@ type Identity struct {
 	Cluster     uint64
 	ClusterName string
 	Node        env.NodeID
-	// Founders are the ids of the cluster's initial members, in any order, or empty for a node that
-	// joined later. A directory keeps the initial members that it was created with, whatever it is
-	// opened with later (Dir.Founders). The first entry of its log is built from them, and peers
-	// with different initial members are rejected.
-	Founders []env.NodeID
+	// InitialMembers are the ids of the cluster's initial members, in any order, or empty for a
+	// node that joined later. A directory keeps the initial members that it was created with,
+	// whatever it is opened with later (Dir.InitialMembers). The first entry of its log is built
+	// from them, and peers with different initial members are rejected.
+	InitialMembers []env.NodeID
 	// Sharded is set if the cluster has partitions. Group numbers have a different meaning in an
 	// unsharded cluster, so a directory can never switch between the two.
 	Sharded bool
@@ -100,14 +100,14 @@ func ReadIdentity(files env.FS, dir string) (o Owner, err error) {
 	if raw.Format > IdentityFormat {
 		return o, fmt.Errorf("%w: it has format %d, this program knows up to %d", ErrNewerFormat, raw.Format, IdentityFormat)
 	}
-	id := Identity{ClusterName: raw.ClusterName, Node: raw.Node, Founders: raw.Members, Sharded: raw.Format == 3}
+	id := Identity{ClusterName: raw.ClusterName, Node: raw.Node, InitialMembers: raw.Members, Sharded: raw.Format == 3}
 	if raw.Format >= 4 {
 		id.Sharded, id.Level = raw.Sharded, raw.Level
 	}
 	_, err = fmt.Sscanf(raw.Cluster, "%016x", &id.Cluster)
 	if err != nil || len(raw.Cluster) != 16 || raw.Format < 1 || raw.Format >= 4 && id.Level < 2 || id.Node < 1 ||
 		raw.State != stateCreating && raw.State != stateReady ||
-		len(id.Founders) > 0 && (!slices.IsSorted(id.Founders) || !slices.Contains(id.Founders, id.Node)) {
+		len(id.InitialMembers) > 0 && (!slices.IsSorted(id.InitialMembers) || !slices.Contains(id.InitialMembers, id.Node)) {
 		return o, fmt.Errorf("%w: invalid content: format %d, cluster %q, node %d, members %v, state %q",
 			ErrBadIdentity, raw.Format, raw.Cluster, raw.Node, raw.Members, raw.State)
 	}
@@ -120,7 +120,7 @@ func writeIdentity(files env.FS, dir string, id Identity, state state) error {
 		Cluster:     fmt.Sprintf("%016x", id.Cluster),
 		ClusterName: id.ClusterName,
 		Node:        id.Node,
-		Members:     id.Founders,
+		Members:     id.InitialMembers,
 		State:       state,
 	}
 	if raw.Format >= 4 {
@@ -182,10 +182,10 @@ const (
 		"replace its replicas; or restore IDENTITY from a backup of this directory"
 )
 
-// Founders returns the cluster's initial members in ascending order, as recorded when the directory
-// was created. The result is empty if the node joined later or ever had to rejoin. The recorded
-// members take precedence over those passed to Open.
-func (d *Dir) Founders() []env.NodeID { return slices.Clone(d.id.Founders) }
+// InitialMembers returns the cluster's initial members in ascending order, as recorded when the
+// directory was created. The result is empty if the node joined later or ever had to rejoin. The
+// recorded members take precedence over those passed to Open.
+func (d *Dir) InitialMembers() []env.NodeID { return slices.Clone(d.id.InitialMembers) }
 
 // Level is the highest feature level that the data in the directory may have. Programs that do not
 // support it reject the directory.

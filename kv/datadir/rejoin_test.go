@@ -42,7 +42,7 @@ func TestSetAsideUntilRejoined(t *testing.T) {
 		reason, rejoining := d.rejoining()
 		require.True(t, rejoining)
 		require.Equal(t, "frame 7 is rotten", reason)
-		require.Empty(t, d.Founders(), "it does not begin the cluster a second time")
+		require.Empty(t, d.InitialMembers(), "it does not begin the cluster a second time")
 		require.False(t, d.mustHaveLog())
 		if round == 0 {
 			populate(t, d)
@@ -61,7 +61,7 @@ func TestSetAsideUntilRejoined(t *testing.T) {
 	_, rejoining = d.rejoining()
 	require.False(t, rejoining)
 	require.True(t, d.mustHaveLog())
-	require.Empty(t, d.Founders())
+	require.Empty(t, d.InitialMembers())
 	require.NoError(t, d.Close())
 }
 
@@ -151,7 +151,7 @@ func TestRejoinAfterLoss(t *testing.T) {
 		require.Contains(t, reason, why)
 		require.NoDirExists(t, d.WALPath())
 		require.NoDirExists(t, d.EnginePath())
-		require.Empty(t, d.Founders())
+		require.Empty(t, d.InitialMembers())
 		require.False(t, d.mustHaveLog())
 		_, recovery, err := openLog(d)
 		require.NoError(t, err)
@@ -212,7 +212,7 @@ func TestRejoinAfterAnUnfinishedCreation(t *testing.T) {
 			reason, rejoining := d.rejoining()
 			require.True(t, rejoining)
 			require.Contains(t, reason, "not finished")
-			require.Empty(t, d.Founders())
+			require.Empty(t, d.InitialMembers())
 			require.NoDirExists(t, d.WALPath())
 			require.NoDirExists(t, filepath.Join(opts.Path, "damaged-2"), "it is set aside once")
 			require.NoError(t, d.Close())
@@ -220,9 +220,9 @@ func TestRejoinAfterAnUnfinishedCreation(t *testing.T) {
 	}
 }
 
-// DDIR-3: a node whose mark got lost after its data did begins no cluster: it has no founders, at
-// this start or a later one. Method: mark a directory in each way, also as programs did that kept
-// the founders; delete the mark.
+// DDIR-3: a node whose mark got lost after its data did begins no cluster: it has no initial
+// members, at this start or a later one. Method: mark a directory in each way, also as programs did
+// that kept the initial members; delete the mark.
 func TestLostMarkIsHarmless(t *testing.T) {
 	reopen := func(path string, rejoin bool, then func(d *Dir)) {
 		d, err := Open(Options{FS: osio.RealFS(), Path: path, Identity: nodeOne, Rejoin: rejoin})
@@ -244,7 +244,7 @@ func TestLostMarkIsHarmless(t *testing.T) {
 		"kept by an earlier program": func(path string) {
 			require.NoError(t, os.Mkdir(path, 0o700))
 			require.NoError(t, WriteMark(osio.RealFS(), path, Mark{Reason: "rotten"}))
-			require.NoError(t, writeIdentity(osio.RealFS(), path, Identity{Cluster: nodeOne.Cluster, Node: 1, Founders: members(1, 2, 3)}, stateCreating))
+			require.NoError(t, writeIdentity(osio.RealFS(), path, Identity{Cluster: nodeOne.Cluster, Node: 1, InitialMembers: members(1, 2, 3)}, stateCreating))
 			reopen(path, false, func(*Dir) {})
 		},
 	}
@@ -257,7 +257,7 @@ func TestLostMarkIsHarmless(t *testing.T) {
 				reopen(path, false, func(d *Dir) {
 					_, rejoining := d.rejoining()
 					require.False(t, rejoining)
-					require.Empty(t, d.Founders())
+					require.Empty(t, d.InitialMembers())
 					populate(t, d)
 					require.NoError(t, d.MarkReady())
 				})

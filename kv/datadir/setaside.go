@@ -156,11 +156,11 @@ func (d *Dir) resume() error {
 		return nil
 	}
 	d.mark = &m
-	if !m.Moving && len(d.id.Founders) == 0 {
+	if !m.Moving && len(d.id.InitialMembers) == 0 {
 		return nil
 	}
 	id, state := d.id, d.state
-	id.Founders = nil
+	id.InitialMembers = nil
 	if m.Moving {
 		state = stateCreating
 	}

@@ -63,7 +63,7 @@ func isDamage(err error) bool {
 
 func (d *Dir) start(o *StartOptions) (_ *Data, err error) {
 	data := &Data{Start: node.StartAsIs}
-	if len(d.id.Founders) > 0 {
+	if len(d.id.InitialMembers) > 0 {
 		data.Start = node.StartBootstrap
 	}
 	log := o.Log

@@ -29,7 +29,7 @@ func (idle) Arm(env.Instant)                      {}
 func (idle) Send(env.NodeID, env.Channel, []byte) {}
 func (idle) Submit(env.Lane, env.Job)             {}
 
-// starting is how a test starts node 1 of three, the founders of a cluster.
+// starting is how a test starts node 1 of three, the initial members of a cluster.
 type starting struct {
 	Options
 	StartOptions
@@ -204,7 +204,7 @@ func files(disk *netsim.Disk, dirs ...string) map[string]string {
 func TestNodeWithoutALogStartsAsConfigured(t *testing.T) {
 	for want, tell := range map[node.Start]func(o *starting){
 		node.StartBootstrap: func(*starting) {},
-		node.StartAsIs:      func(o *starting) { o.Identity.Founders = nil },
+		node.StartAsIs:      func(o *starting) { o.Identity.InitialMembers = nil },
 		node.StartRejoin:    func(o *starting) { o.Rejoin = true },
 	} {
 		disk := newDisk()

@@ -14,11 +14,11 @@ type Change struct {
 	// Index is the entry's log index.
 	Index uint64
 	Key   []byte
-	// Value and Version are the key's new value and version. If Erased is set, the key was deleted:
-	// it has no value, and Version is the version of the deletion.
+	// Value and Version are the key's new value and version. If Deleted is set, the key was
+	// deleted: it has no value, and Version is the version of the deletion.
 	Value   []byte
 	Version uint64
-	Erased  bool
+	Deleted bool
 }
 
 // ChangeReader derives changes from log entries. That works for most entries, whose effect is
@@ -64,7 +64,7 @@ func appendChanges(out []Change, index, version uint64, e evaluated) []Change {
 		case e.puts(i):
 			out = append(out, Change{Index: index, Key: key, Value: e.value(i), Version: version})
 		case e.effect(i) == deletesKey && (e.results == nil || e.results[i].Found):
-			out = append(out, Change{Index: index, Key: key, Version: version, Erased: true})
+			out = append(out, Change{Index: index, Key: key, Version: version, Deleted: true})
 		}
 	}
 	return out[:first+len(lastOfEachKey(out[first:]))]
@@ -128,5 +128,5 @@ func transientKeys(s *store, e evaluated) (transient map[string]bool, err error)
 // withoutTransient removes, in place, the deletions of transient keys. Such a key is missing both
 // before and after the entry, so it has not changed.
 func withoutTransient(changes []Change, transient map[string]bool) []Change {
-	return slices.DeleteFunc(changes, func(c Change) bool { return c.Erased && transient[string(c.Key)] })
+	return slices.DeleteFunc(changes, func(c Change) bool { return c.Deleted && transient[string(c.Key)] })
 }

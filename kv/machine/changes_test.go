@@ -47,7 +47,7 @@ func TestChangesLeadFromStateToState(t *testing.T) {
 					require.Equal(t, res.Index, c.Index)
 					require.NotContains(t, changed, string(c.Key), "one entry changed the key twice")
 					changed[string(c.Key)] = true
-					if !c.Erased {
+					if !c.Deleted {
 						now[string(c.Key)] = fmt.Sprintf("%s@%d", c.Value, c.Version)
 						continue
 					}
@@ -98,7 +98,7 @@ func TestChangesAreTheNetEffectOfAnEntry(t *testing.T) {
 			}
 			var got []string
 			for _, change := range changes {
-				if change.Erased {
+				if change.Deleted {
 					got = append(got, fmt.Sprintf("delete %s", change.Key))
 				} else {
 					got = append(got, fmt.Sprintf("%s=%s", change.Key, change.Value))

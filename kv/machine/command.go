@@ -34,10 +34,10 @@ const (
 	// CmdEndRestore ends the restore whose ID is Session, and opens the group to clients. From
 	// LevelBounds on, it also raises the versions to Seq, like CmdRaiseVersions.
 	CmdEndRestore CommandKind = 8
-	// CmdAdvance advances the lease time by Seq nanoseconds, but at most by MaxAdvance, and deletes
-	// the leases and keys that have expired. Seq is the time that the leader has measured since its
-	// previous CmdAdvance.
-	CmdAdvance CommandKind = 9
+	// CmdAdvanceLeaseTime advances the lease time by Seq nanoseconds, but at most by MaxAdvance,
+	// and deletes the leases and keys that have expired. Seq is the time that the leader has
+	// measured since its previous CmdAdvanceLeaseTime.
+	CmdAdvanceLeaseTime CommandKind = 9
 	// CmdRaiseVersions makes the versions of all later writes exceed Seq, which is at most
 	// MaxRestoreBase.
 	CmdRaiseVersions CommandKind = 16

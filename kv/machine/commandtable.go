@@ -77,7 +77,7 @@ var commandTable = [...]commandSpec{
 		name: "end restore", level: feature.LevelRestore, duringRestore: true, check: checkRestoreID,
 		run: func(s *state, c *Command, res *Result) error { s.restorer.end(c, res); return nil },
 	},
-	CmdAdvance: {
+	CmdAdvanceLeaseTime: {
 		name: "advance lease time", level: feature.LevelLeases, duringRestore: true, ignoresLogTime: true,
 		needsNewBatch: func(*state) bool { return true },
 		run:           func(s *state, c *Command, res *Result) error { return s.expiries.advance(c, res) },

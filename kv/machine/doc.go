@@ -58,10 +58,11 @@
 // # Key leases and TTLs
 //
 // A key can expire together with a lease, or when its own TTL runs out. Both are measured in lease
-// time, a replicated clock that only CmdAdvance moves: the leader proposes the time that its
-// monotonic clock has measured while it was leader. So neither a wrong wall clock nor an election
-// makes anything expire early, and a new leader does not restart the TTLs. Nothing expires between
-// two such commands. An expiry applies to one version of a key, so overwriting the key cancels it.
+// time, a replicated clock that only CmdAdvanceLeaseTime moves: the leader proposes the time that
+// its monotonic clock has measured while it was leader. So neither a wrong wall clock nor an
+// election makes anything expire early, and a new leader does not restart the TTLs. Nothing expires
+// between two such commands. An expiry applies to one version of a key, so overwriting the key
+// cancels it.
 //
 // # Transactions
 //

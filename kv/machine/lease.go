@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// MaxAdvance is the most that one CmdAdvance adds to the lease time, so that a pause of the leader
-// does not expire leases. Every lease and every TTL is extended by this much, because the first
-// CmdAdvance after a renewal may include time that passed before the renewal.
+// MaxAdvance is the most that one CmdAdvanceLeaseTime adds to the lease time, so that a pause of
+// the leader does not expire leases. Every lease and every TTL is extended by this much, because
+// the first CmdAdvanceLeaseTime after a renewal may include time that passed before the renewal.
 const MaxAdvance = time.Second
 
 // leaseTable is the part that owns the lease time and the key leases (kindLease, MACH-15). The keys
@@ -37,11 +37,12 @@ type lease struct {
 	user string
 }
 
-// LeaseState tells the leader whether it has to propose CmdAdvance.
+// LeaseState tells the leader whether it has to propose CmdAdvanceLeaseTime.
 type LeaseState struct {
 	// Any is set if there are leases or keys with a TTL, so that the lease time must advance.
 	Any bool
-	// Overdue is set if expired leases or keys are waiting for the next CmdAdvance to delete them.
+	// Overdue is set if expired leases or keys are waiting for the next CmdAdvanceLeaseTime to
+	// delete them.
 	Overdue bool
 }
 
@@ -110,8 +111,8 @@ func (t *leaseTable) allows(earlier evaluated, op *kvop.Op) bool {
 	}
 }
 
-// apply grants, renews or revokes a lease. A revoked lease only expires: the next CmdAdvance
-// deletes it and its keys.
+// apply grants, renews or revokes a lease. A revoked lease only expires: the next
+// CmdAdvanceLeaseTime deletes it and its keys.
 func (t *leaseTable) apply(op *kvop.Op) {
 	l := t.byID[op.Lease]
 	if op.Kind == kvop.RevokeLease {

@@ -20,7 +20,7 @@ func onLease(kind kvop.Kind, key string, id uint64, ttl time.Duration) kvop.Op {
 // pass lets lease time pass in steps of half a second.
 func (r *rig) pass(d time.Duration) {
 	for ; d > 0; d -= time.Second / 2 {
-		r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Second / 2)})
+		r.do(machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second / 2)})
 	}
 }
 
@@ -53,9 +53,9 @@ func TestKeysExpireWithTheirLease(t *testing.T) {
 func TestPausesExpireNoLease(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, onLease(kvop.LeasedPut, "a", 0, time.Second)))
-	r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Hour)})
+	r.do(machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Hour)})
 	require.True(t, r.get("a").Found)
-	r.do(machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Hour)})
+	r.do(machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Hour)})
 	require.False(t, r.get("a").Found)
 }
 
@@ -76,7 +76,7 @@ func TestManyKeysExpireInSteps(t *testing.T) {
 	require.Equal(t, keys-1000, left())
 	for _, want := range []int{keys - 2000, 0} {
 		require.True(t, r.m.Leases().Overdue)
-		r.do(machine.Command{Kind: machine.CmdAdvance})
+		r.do(machine.Command{Kind: machine.CmdAdvanceLeaseTime})
 		require.Equal(t, want, left())
 	}
 	require.Equal(t, machine.LeaseState{}, r.m.Leases())

@@ -84,7 +84,7 @@ func (m *model) apply(e raft.Entry, c *machine.Command) machine.Result {
 	if c == nil {
 		return res
 	}
-	if c.Kind == machine.CmdAdvance {
+	if c.Kind == machine.CmdAdvanceLeaseTime {
 		m.advance(int64(min(c.Seq, 1e9)))
 		return res
 	}

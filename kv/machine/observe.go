@@ -4,7 +4,7 @@ import "github.com/holdfastdb/holdfast/raft"
 
 // Observer is notified of what a machine does, so that a test can check each step. It is called on
 // the machine's lane, and may call the machine's Group, Applied, Txns, PendingTxns, Locks and
-// Unused. It must not change anything, or retain its arguments.
+// SeqUnused. It must not change anything, or retain its arguments.
 type Observer interface {
 	// Loaded reports a state that the machine did not reach by applying entries: its state when the
 	// observer was set, or that of an installed snapshot.

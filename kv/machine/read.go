@@ -53,14 +53,15 @@ func (m *Machine) TTL(key []byte) (time.Duration, error) {
 	return m.expiries.ttlAfter(evaluated{}, key)
 }
 
-// Erased returns an index after which no key was deleted. After a restart it is the applied index.
-func (m *Machine) Erased() uint64 { return m.store.lastDelete }
+// LastDelete returns an index after which no key was deleted. After a restart it is the applied
+// index.
+func (m *Machine) LastDelete() uint64 { return m.store.lastDelete }
 
 // Sessions returns the number of open sessions.
 func (m *Machine) Sessions() int { return len(m.sessions.byID) }
 
-// Unused reports whether a session's sequence number has not been executed, and still can be.
-func (m *Machine) Unused(session, seq uint64) bool {
+// SeqUnused reports whether a session's sequence number has not been executed, and still can be.
+func (m *Machine) SeqUnused(session, seq uint64) bool {
 	s, _ := m.sessions.findUnused(session, seq)
 	return s != nil
 }

@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// maxSweep bounds the attachments that one CmdAdvance processes. The following ones do the rest.
+// maxSweep bounds the attachments that one CmdAdvanceLeaseTime processes. The following ones do the
+// rest.
 const maxSweep = 1000
 
-// sweep is the progress of one CmdAdvance in deleting expired keys.
+// sweep is the progress of one CmdAdvanceLeaseTime in deleting expired keys.
 type sweep struct {
 	// index is the log index of the command.
 	index uint64
@@ -19,8 +20,8 @@ type sweep struct {
 	deleted []Change
 }
 
-// advance executes CmdAdvance, the only command that lets lease time pass and that deletes expired
-// leases and keys.
+// advance executes CmdAdvanceLeaseTime, the only command that lets lease time pass and that deletes
+// expired leases and keys.
 func (t *expiryTable) advance(c *Command, res *Result) error {
 	t.leases.advanceClock(c.Seq)
 	s := sweep{index: res.Index, budget: maxSweep}
@@ -98,7 +99,7 @@ func (t *expiryTable) sweepRange(s *sweep, lo, hi trigger) (complete bool, err e
 		}
 		if current.Found && current.Version == e.version {
 			t.store.delete(key)
-			s.deleted = append(s.deleted, Change{Index: s.index, Key: key, Version: t.versions.at(s.index), Erased: true})
+			s.deleted = append(s.deleted, Change{Index: s.index, Key: key, Version: t.versions.at(s.index), Deleted: true})
 		}
 	}
 	return complete, nil

@@ -170,9 +170,9 @@ func TestTheCoordinatorDecidesOnce(t *testing.T) {
 	require.False(t, r.m.Txns().Any())
 
 	session = r.openSession()
-	require.True(t, r.m.Unused(session, 100))
+	require.True(t, r.m.SeqUnused(session, 100))
 	require.Equal(t, machine.StatusAborted, r.do(queryDecision(session, 100, ref)).Status, "also beyond the window")
-	require.False(t, r.m.Unused(session, 100))
+	require.False(t, r.m.SeqUnused(session, 100))
 	late := r.do(commit(session, 100, 3, []machine.PreparedRef{ref}, opPut("a", "2")))
 	require.Equal(t, machine.StatusAborted, late.Status)
 	require.Equal(t, "1", string(r.get("a").Value))
@@ -184,7 +184,7 @@ func TestLockedKeysExpireAfterwards(t *testing.T) {
 	r := newTxnRig(t)
 	r.do(apply(0, 0, kvop.Op{Kind: kvop.LeasedPut, Key: []byte("a"), Value: []byte("1"), TTL: 1}))
 	p := r.do(prepare(1, 1, opGet("a")))
-	advance := machine.Command{Kind: machine.CmdAdvance, Seq: uint64(machine.MaxAdvance)}
+	advance := machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(machine.MaxAdvance)}
 	r.do(advance)
 	r.do(advance)
 	require.True(t, r.get("a").Found)

@@ -9,22 +9,22 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// ErrRefused means that a command cannot be executed as requested. The error message says what to
+// ErrRejected means that a command cannot be executed as requested. The error message says what to
 // do instead.
-var ErrRefused = errors.New("refused")
+var ErrRejected = errors.New("refused")
 
 func refused(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: %s", ErrRejected, fmt.Sprintf(format, args...))
 }
 
 // Each command returns a transaction based on the given State. Commands are declarative: if the
 // State is already as requested, the Txn is empty. A transaction whose condition fails has changed
 // nothing, and the caller should read the State again and retry the command.
 
-// Bootstrap creates the cluster. founders are its initial members, which become the initial voters
+// Bootstrap creates the cluster. initial lists its initial members, which become the initial voters
 // of the metadata group. The driver creates the partitions once the nodes report. If the cluster
-// exists with these parameters, the Txn is empty. Errors: ErrRefused.
-func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
+// exists with these parameters, the Txn is empty. Errors: ErrRejected.
+func Bootstrap(s *State, c Cluster, initial []Node) (Txn, error) {
 	if c.VirtualNodes == 0 {
 		c.VirtualNodes = hashing.DefaultVirtualNodes
 	}
@@ -40,17 +40,17 @@ func Bootstrap(s *State, c Cluster, founders []Node) (Txn, error) {
 	if err := c.check(); err != nil {
 		return Txn{}, refused("%v", err)
 	}
-	if len(founders) < 1 || len(founders) > MaxReplicas {
-		return Txn{}, refused("%d initial members: there must be 1 to %d; further nodes can join later", len(founders), MaxReplicas)
+	if len(initial) < 1 || len(initial) > MaxReplicas {
+		return Txn{}, refused("%d initial members: there must be 1 to %d; further nodes can join later", len(initial), MaxReplicas)
 	}
 	t := s.change(c)
 	meta := Partition{Group: MetaGroup, Epoch: 1}
-	for i, n := range founders {
+	for i, n := range initial {
 		n = asNew(n)
 		if err := n.check(); err != nil {
 			return Txn{}, refused("%v", err)
 		}
-		if slices.ContainsFunc(founders[:i], func(m Node) bool { return m.ID == n.ID || m.Store == n.Store }) {
+		if slices.ContainsFunc(initial[:i], func(m Node) bool { return m.ID == n.ID || m.Store == n.Store }) {
 			return Txn{}, refused("node %d, or its data directory, is listed twice", n.ID)
 		}
 		t.putNode(n, fmt.Sprintf("node %d is an initial member", n.ID))
@@ -79,7 +79,7 @@ func asNew(n Node) Node {
 // may rejoin in the same way, and those of its replicas that have not been replaced by then are
 // reused.
 //
-// Errors: ErrRefused, also for the id or the store of a removed node.
+// Errors: ErrRejected, also for the id or the store of a removed node.
 func Join(s *State, n Node, rejoin bool, there Evidence) (Txn, error) {
 	if !s.Bootstrapped() {
 		return Txn{}, noCluster()
@@ -158,7 +158,7 @@ func (s *State) serving(id uint64) (*Node, error) {
 	return n, nil
 }
 
-// SetWeight changes the share of the replicas that a node gets. Errors: ErrRefused.
+// SetWeight changes the share of the replicas that a node gets. Errors: ErrRejected.
 func SetWeight(s *State, id uint64, weight uint32) (Txn, error) {
 	n, err := s.serving(id)
 	if err != nil {
@@ -169,7 +169,7 @@ func SetWeight(s *State, id uint64, weight uint32) (Txn, error) {
 	return s.changeNode(n, next, fmt.Sprintf("node %d has weight %d", id, weight))
 }
 
-// SetZone changes the failure domain of a node. Errors: ErrRefused.
+// SetZone changes the failure domain of a node. Errors: ErrRejected.
 func SetZone(s *State, id uint64, zone string) (Txn, error) {
 	n, err := s.serving(id)
 	if err != nil {
@@ -182,7 +182,7 @@ func SetZone(s *State, id uint64, zone string) (Txn, error) {
 
 // Drain requests that all replicas of a node move to other nodes. A replica that no other node can
 // take stays (PLACE-11), unless the drain is forced. Only Undrain cancels a forced drain. Errors:
-// ErrRefused.
+// ErrRejected.
 func Drain(s *State, id uint64, force bool) (Txn, error) {
 	n, err := s.serving(id)
 	if err != nil {
@@ -203,7 +203,7 @@ func lastNode(id uint64) error {
 	return refused("node %d is the only one in use: add another node first", id)
 }
 
-// Undrain revokes Drain. Errors: ErrRefused.
+// Undrain revokes Drain. Errors: ErrRejected.
 func Undrain(s *State, id uint64) (Txn, error) {
 	n, err := s.serving(id)
 	if err != nil {
@@ -216,7 +216,8 @@ func Undrain(s *State, id uint64) (Txn, error) {
 
 // Remove removes a node permanently. The node must be drained and empty. With force it may be dead
 // instead, and its replicas are then replaced. A node is never removed while a group has no
-// majority without it, because that group can only recover if the node returns. Errors: ErrRefused.
+// majority without it, because that group can only recover if the node returns. Errors:
+// ErrRejected.
 func Remove(s *State, id uint64, force bool, about Evidence) (Txn, error) {
 	if n := s.Node(id); n != nil && n.State == Removed {
 		return Txn{}, nil
@@ -302,7 +303,7 @@ const (
 
 // RaiseLevel raises the feature level of the cluster. ready reports whether a node in service
 // supports it and protects its store from older programs. A node that does not respond is not
-// ready: it may be restarted with an older program. Errors: ErrRefused.
+// ready: it may be restarted with an older program. Errors: ErrRejected.
 func RaiseLevel(s *State, level uint64, ready func(node, store uint64) bool) (Txn, error) {
 	if !s.Bootstrapped() {
 		return Txn{}, noCluster()

@@ -12,7 +12,7 @@ import (
 
 func requireRefused(t *testing.T, err error, because string) {
 	t.Helper()
-	require.ErrorIs(t, err, ErrRefused)
+	require.ErrorIs(t, err, ErrRejected)
 	require.ErrorContains(t, err, because)
 }
 
@@ -226,7 +226,7 @@ func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
 	is := func(node, _ uint64) bool { return ready[node] }
 	for id := uint64(1); id <= 3; id++ {
 		_, err := RaiseLevel(l.state(), feature.MaxLevel, is)
-		require.ErrorIs(t, err, ErrRefused)
+		require.ErrorIs(t, err, ErrRejected)
 		require.EqualValues(t, feature.LevelFirst, l.state().Cluster.Level)
 		ready[id] = true
 	}
@@ -236,7 +236,7 @@ func TestLevelRisesWhenAllNodesAreReady(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, txn.Empty())
 	_, err = RaiseLevel(l.state(), feature.MaxLevel+1, is)
-	require.ErrorIs(t, err, ErrRefused)
+	require.ErrorIs(t, err, ErrRejected)
 
 	table := l.state()
 	got, err := DecodeTable(AppendTable(nil, table))

@@ -60,7 +60,7 @@ func TestMetadataGroupKeepsThoseThatLive(t *testing.T) {
 	require.Equal(t, []uint64{1, 3, 5}, r.metaGoal())
 }
 
-// Goal: the metadata group does not shrink while expected founders may be late.
+// Goal: the metadata group does not shrink while expected initial members may be late.
 func TestMetadataGroupWaitsForNodesThatAreExpected(t *testing.T) {
 	r := metaRig(t, []uint64{1, 2, 3}, 1, 2, 3)
 	r.d.cfg.Expect, r.d.cfg.ExpectFor = 3, 30*time.Second

@@ -62,7 +62,7 @@ func (c *chaos) join() {
 // command executes a command that may be rejected.
 func (c *chaos) command(txn Txn, err error) {
 	if err != nil {
-		require.ErrorIs(c.t, err, ErrRefused)
+		require.ErrorIs(c.t, err, ErrRejected)
 		c.seen["refused"]++
 		return
 	}

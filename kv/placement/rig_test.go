@@ -208,9 +208,9 @@ func plains(ids ...uint64) (nodes []Node) {
 func bootstrapped(t require.TestingT, c Cluster, ids ...uint64) *ledger {
 	l := newLedger(t)
 	c.Level = cmp.Or(c.Level, feature.MaxLevel)
-	founders := min(len(ids), 3)
-	l.do(Bootstrap(l.state(), c, plains(ids[:founders]...)))
-	for _, id := range ids[founders:] {
+	initial := min(len(ids), 3)
+	l.do(Bootstrap(l.state(), c, plains(ids[:initial]...)))
+	for _, id := range ids[initial:] {
 		l.do(Join(l.state(), plain(id), false, Evidence{}))
 	}
 	return l

@@ -77,14 +77,14 @@ func newSim(t require.TestingT, seed uint64, c Cluster, ids ...uint64) *simWorld
 	for _, id := range ids {
 		w.addNode(id)
 	}
-	founders := ids[:min(len(ids), 3)]
-	w.groups[MetaGroup] = newSimGroup(w, MetaGroup, confchange.Initial(founders))
-	for _, id := range founders {
+	initial := ids[:min(len(ids), 3)]
+	w.groups[MetaGroup] = newSimGroup(w, MetaGroup, confchange.Initial(initial))
+	for _, id := range initial {
 		w.nodes[id].begin(MetaGroup)
 	}
 	c.Level = feature.MaxLevel
-	w.ledger.do(Bootstrap(w.ledger.state(), c, plains(founders...)))
-	for _, id := range ids[len(founders):] {
+	w.ledger.do(Bootstrap(w.ledger.state(), c, plains(initial...)))
+	for _, id := range ids[len(initial):] {
 		w.ledger.do(Join(w.ledger.state(), plain(id), false, Evidence{}))
 	}
 	w.driver = New(w.cfg, w.now)

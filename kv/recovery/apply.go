@@ -144,10 +144,10 @@ func (c *conversion) build(ctx context.Context, dir string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	if closed, err := datadir.WasClosed(files, c.at.From); err != nil {
+	if closed, err := datadir.WasSecure(files, c.at.From); err != nil {
 		return err
 	} else if closed {
-		if err := datadir.SetClosed(files, dir, true); err != nil {
+		if err := datadir.SetSecure(files, dir, true); err != nil {
 			return err
 		}
 	}

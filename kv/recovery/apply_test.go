@@ -45,7 +45,7 @@ func voters1to3(epoch uint64) confchange.Config {
 // Each entry of partition N writes its index to key N.
 func stoppedNode(t *testing.T, files env.FS) {
 	d, err := datadir.Open(datadir.Options{FS: files, Path: oldDir, Create: true, Identity: datadir.Identity{
-		Cluster: 7, ClusterName: "old", Node: 1, Founders: []env.NodeID{1, 2, 3}, Sharded: true, Level: 1,
+		Cluster: 7, ClusterName: "old", Node: 1, InitialMembers: []env.NodeID{1, 2, 3}, Sharded: true, Level: 1,
 	}})
 	require.NoError(t, err)
 	log, _, err := wal.Open(wal.Options{FS: files, Dir: d.WALPath(), SegmentBytes: 4 << 10, Cluster: 7, Node: 1, Store: 100})
@@ -70,7 +70,7 @@ func stoppedNode(t *testing.T, files env.FS) {
 	b := engine.NewBatch()
 	control.WriteTable(b, oldTable(5))
 	require.NoError(t, engine.Apply(b))
-	require.NoError(t, datadir.SetClosed(files, oldDir, true))
+	require.NoError(t, datadir.SetSecure(files, oldDir, true))
 	require.NoError(t, d.MarkReady())
 	require.NoError(t, errors.Join(engine.Flush(), engine.Close(), log.Close(), d.Close()))
 }
@@ -141,7 +141,7 @@ func requireNew(t *testing.T, files env.FS, p *Plan) {
 	require.NoError(t, err)
 	require.True(t, owner.Ready())
 	require.Equal(t, datadir.Identity{Cluster: 8, ClusterName: "new", Node: 1, Sharded: true, Level: feature.MaxLevel}, owner.Identity)
-	closed, err := datadir.WasClosed(files, newDir)
+	closed, err := datadir.WasSecure(files, newDir)
 	require.NoError(t, err)
 	require.True(t, closed)
 	_, log, err := wal.OpenReader(files, files.PathJoin(newDir, datadir.WALDir))

@@ -21,7 +21,7 @@ const (
 
 // dataNames are the files that are moved into an existing directory before IDENTITY, which
 // completes it.
-var dataNames = []string{datadir.WALDir, datadir.EngineDir, datadir.ClosedFile}
+var dataNames = []string{datadir.WALDir, datadir.EngineDir, datadir.SecureFile}
 
 // target is the new directory while it is built under a temporary name (RECO-2).
 type target struct {
@@ -88,7 +88,7 @@ func (t *target) removeRemains() error {
 		return err
 	}
 	ours := append([]string{
-		datadir.LockFile, datadir.IdentityFile, datadir.IdentityFile + env.TempSuffix, datadir.ClosedFile + env.TempSuffix,
+		datadir.LockFile, datadir.IdentityFile, datadir.IdentityFile + env.TempSuffix, datadir.SecureFile + env.TempSuffix,
 	}, dataNames...)
 	for _, name := range names {
 		if !slices.Contains(ours, name) {

@@ -60,7 +60,7 @@ func (c *leaseClock) propose(now env.Instant, q *writeQueue) {
 	if now < c.deadline(false) {
 		return
 	}
-	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdAdvance, Seq: uint64(now.Sub(c.until))})
+	cmd := machine.AppendCommand(nil, &machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(now.Sub(c.until))})
 	c.until, c.proposed = now, true
 	q.pushBack(cmd, advanceWriter{c, term})
 }

@@ -23,7 +23,7 @@ import (
 func TestAddressBookFollowsTheMembers(t *testing.T) {
 	fs := storage.Files(vfs.NewMem())
 	dir, err := datadir.Open(datadir.Options{
-		FS: fs, Path: "/data", Create: true, Identity: datadir.Identity{Cluster: 1, ClusterName: "c", Node: 1, Founders: []env.NodeID{1}},
+		FS: fs, Path: "/data", Create: true, Identity: datadir.Identity{Cluster: 1, ClusterName: "c", Node: 1, InitialMembers: []env.NodeID{1}},
 	})
 	require.NoError(t, err)
 	defer dir.Close()

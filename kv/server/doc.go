@@ -17,7 +17,7 @@
 //	       rejects requests.
 //	SRV-6  The members' addresses are saved in the file PEERS whenever the cluster changes them,
 //	       and are read at startup. An unreadable PEERS is logged and harmless. The initial members
-//	       of the cluster are fixed at the first start (datadir.Dir.Founders).
+//	       of the cluster are fixed at the first start (datadir.Dir.InitialMembers).
 //	SRV-7  Damage to the log or the engine does not prevent a start. The damaged data is set aside,
 //	       and the node waits without a replica until the other nodes replace it (package datadir).
 //	       Damage that is found while the node runs is handled at the next start.

@@ -77,7 +77,7 @@ func TestTextsAreUTF8(t *testing.T) {
 	c.tune = func(cfg *Config) { cfg.ClusterName = "caf\xe9" }
 	cfg := c.config(1, true)
 	dir, err := datadir.Open(datadir.Options{FS: osio.RealFS(), Path: cfg.Dir, Create: true, Identity: datadir.Identity{
-		Cluster: ClusterID(cfg.ClusterName), ClusterName: cfg.ClusterName, Node: 1, Founders: []env.NodeID{1},
+		Cluster: ClusterID(cfg.ClusterName), ClusterName: cfg.ClusterName, Node: 1, InitialMembers: []env.NodeID{1},
 	}})
 	require.NoError(t, err)
 	require.NoError(t, dir.Close())

@@ -48,14 +48,14 @@ func (s *Server) loadCredentials() error {
 // checkSecureMode fails if a secure node would become insecure by mistake (SRV-9), and records the
 // current mode.
 func (s *Server) checkSecureMode() error {
-	wasSecure, err := datadir.WasClosed(s.cfg.FS, s.dir.Path())
+	wasSecure, err := datadir.WasSecure(s.cfg.FS, s.dir.Path())
 	switch isSecure := s.secure != nil; {
 	case err != nil:
 		return fmt.Errorf("cannot determine whether the node was secure before: %w", err)
 	case wasSecure && !isSecure && !s.cfg.Insecure:
 		return ErrWasSecure
 	case wasSecure != isSecure:
-		return datadir.SetClosed(s.cfg.FS, s.dir.Path(), isSecure)
+		return datadir.SetSecure(s.cfg.FS, s.dir.Path(), isSecure)
 	}
 	return nil
 }

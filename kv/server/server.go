@@ -147,7 +147,7 @@ func (s *Server) openData() (err error) {
 	s.dir, err = datadir.Open(datadir.Options{
 		FS: s.cfg.FS, Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
 		Identity: datadir.Identity{
-			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, Founders: initialMembers,
+			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, InitialMembers: initialMembers,
 			Sharded: s.cfg.Partitions > 0, Level: feature.MaxLevel,
 		},
 	})
@@ -159,7 +159,7 @@ func (s *Server) openData() (err error) {
 	}
 	s.addresses = s.knownAddresses()
 	s.peers.SetPeers(s.addresses)
-	s.peers.SetInitialMembers(s.dir.Founders())
+	s.peers.SetInitialMembers(s.dir.InitialMembers())
 	data, err := s.dir.Start(datadir.StartOptions{
 		Log: wal.Options{Store: rand.Uint64() | 1, TailBytes: tailBytes}, OpenEngine: s.openEngine, NewNode: s.newNode,
 	})
@@ -179,7 +179,7 @@ func (s *Server) openData() (err error) {
 func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	members := sortedIDs(s.addresses)
 	if d.Start == node.StartBootstrap {
-		members = s.dir.Founders()
+		members = s.dir.InitialMembers()
 	}
 	cfg := s.cfg.nodeConfig(members, s.addresses)
 	cfg.Start, cfg.Damage, cfg.OnViolation = d.Start, d.SetAside, s.logViolation

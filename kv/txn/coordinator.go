@@ -96,7 +96,7 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 		m.observer.Began(id, t.Parts[1:])
 	}
 	unused := false
-	node.Read(id.Coordinator, func(machine *machine.Machine) { unused = machine.Unused(t.Session, t.Seq) }, func(ok bool) {
+	node.Read(id.Coordinator, func(machine *machine.Machine) { unused = machine.SeqUnused(t.Session, t.Seq) }, func(ok bool) {
 		switch {
 		case c.phase != checking:
 		case !ok:

@@ -94,8 +94,8 @@ var accepted = []struct {
 		r.machines[side] = r.newReplica(side) // without an observer, so that the batch comes first
 		r.replay(r.machines[side], r.logs[side]...)
 		r.apply(side, plain(kvop.Op{Kind: kvop.LeasedPut, Key: []byte("k"), TTL: time.Millisecond}))
-		r.apply(side, machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Second)})
-		r.apply(side, machine.Command{Kind: machine.CmdAdvance, Seq: uint64(time.Second)})
+		r.apply(side, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
+		r.apply(side, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
 		m := r.newReplica(side)
 		m.Observe(r)
 		r.replay(m, r.logs[side]...)

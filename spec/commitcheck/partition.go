@@ -190,7 +190,7 @@ func (a *application) decide() {
 // entry that caused this may be an earlier one, such as the expiry of the session.
 func (a *application) abortIfUsed(about subject) {
 	t := about.txn
-	if a.state.Get(a.program.outcome, t.value) == a.program.undecided && !a.machine.Unused(t.id.Session, t.id.Seq) {
+	if a.state.Get(a.program.outcome, t.value) == a.program.undecided && !a.machine.SeqUnused(t.id.Session, t.id.Seq) {
 		a.take(abort, about, t.value)
 	}
 }

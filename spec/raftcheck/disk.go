@@ -58,7 +58,7 @@ func (r *Replica) Written(p *raft.Persist) {
 // start takes the step Restart, also at the first start of a replica.
 func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 	g := r.group
-	if !r.checkFounders(cfg, restored) {
+	if !r.checkInitialMembers(cfg, restored) {
 		return
 	}
 	if r.started && restored.LastIndex == 0 && !r.wasVoter {
@@ -73,28 +73,28 @@ func (r *Replica) start(cfg *raft.Config, restored *raft.Restored) {
 	r.started, r.learned, r.disk = true, 0, disk{log: log}
 }
 
-// checkFounders begins the group with the first configuration of its first replica, and requires
-// the same of all others that know it. That configuration is either Config.Voters, or a bootstrap
-// entry at index 1.
-func (r *Replica) checkFounders(cfg *raft.Config, restored *raft.Restored) bool {
+// checkInitialMembers begins the group with the first configuration of its first replica, and
+// requires the same of all others that know it. That configuration is either Config.Voters, or a
+// bootstrap entry at index 1.
+func (r *Replica) checkInitialMembers(cfg *raft.Config, restored *raft.Restored) bool {
 	g := r.group
-	var founders config
+	var initial config
 	var length uint64
 	switch {
 	case len(cfg.Voters) > 0:
 		voters := g.voterSet(cfg.Voters)
-		founders = config{voters, voters}
+		initial = config{voters, voters}
 	case len(restored.Configs) > 0 && restored.Configs[0].Index == 1 && (g.logs == nil || g.logs.length(emptyLog) == 1):
-		founders, length = g.decodeConfig(restored.Configs[0].Data), 1
+		initial, length = g.decodeConfig(restored.Configs[0].Data), 1
 	case g.logs != nil:
 		return true
 	}
 	if g.logs == nil {
-		g.logs = newLogs(length, founders)
+		g.logs = newLogs(length, initial)
 		g.machine = g.program.code.Start(background(g.sets, g.logs))
 	}
-	if first := g.logs.all[emptyLog].config; first != founders {
-		r.rejectState("founders", g.describeConfig(founders), g.describeConfig(first))
+	if first := g.logs.all[emptyLog].config; first != initial {
+		r.rejectState("founders", g.describeConfig(initial), g.describeConfig(first))
 	}
 	return g.rejection == nil
 }

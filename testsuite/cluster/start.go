@@ -74,7 +74,7 @@ func (c *Cluster) openDir(number int, disk *netsim.Disk) (*datadir.Dir, error) {
 		},
 	}
 	for i := 1; i <= c.plan.Nodes && number <= c.plan.Nodes; i++ {
-		o.Identity.Founders = append(o.Identity.Founders, env.NodeID(i))
+		o.Identity.InitialMembers = append(o.Identity.InitialMembers, env.NodeID(i))
 	}
 	dir, err := datadir.Open(o)
 	if c.old[number] && errors.Is(err, datadir.ErrNewerFormat) {

@@ -29,9 +29,9 @@ type ClusterConfig struct {
 	Dir string
 	// Name is the cluster's name.
 	Name string
-	// Nodes is the number of nodes, with ids from 1. Founders is how many of them found the cluster
-	// (0: all); the others can be added (Cluster.Grow).
-	Nodes, Founders int
+	// Nodes is the number of nodes, with ids from 1. InitialMembers is how many of them bootstrap
+	// the cluster (0: all); the others can be added (Cluster.Grow).
+	Nodes, InitialMembers int
 	// Partitions is the number of partitions; 0 is an unsharded cluster, whose members are changed
 	// by hand.
 	Partitions int
@@ -83,8 +83,8 @@ type node struct {
 
 // NewCluster reserves the ports of a cluster and starts nothing.
 func NewCluster(cfg ClusterConfig) (*Cluster, error) {
-	if cfg.Founders == 0 {
-		cfg.Founders = cfg.Nodes
+	if cfg.InitialMembers == 0 {
+		cfg.InitialMembers = cfg.Nodes
 	}
 	c := &Cluster{cfg: cfg, course: target.NewCourse()}
 	if cfg.TLSDir != "" {
@@ -101,7 +101,7 @@ func NewCluster(cfg ClusterConfig) (*Cluster, error) {
 			return nil, errors.Join(err, c.Close())
 		}
 		c.nodes = append(c.nodes, &node{
-			id: id + 1, address: l.Addr().String(), reserved: l, outside: id >= uint64(cfg.Founders),
+			id: id + 1, address: l.Addr().String(), reserved: l, outside: id >= uint64(cfg.InitialMembers),
 			data: filepath.Join(cfg.Dir, fmt.Sprintf("node%d", id+1)),
 			log:  filepath.Join(cfg.Dir, fmt.Sprintf("node%d.log", id+1)),
 		})
@@ -173,24 +173,24 @@ func (c *Cluster) Data(id uint64) string { return c.node(id).data }
 func (c *Cluster) Args(id uint64, flags ...string) []string {
 	n := c.node(id)
 	var peers []string
-	for _, m := range c.nodes[:c.cfg.Founders] {
+	for _, m := range c.nodes[:c.cfg.InitialMembers] {
 		peers = append(peers, fmt.Sprintf("%d=%s", m.id, m.public))
 	}
 	args := []string{
 		"server", "--id", fmt.Sprint(id), "--cluster", c.cfg.Name, "--data", n.data, "--partitions", fmt.Sprint(c.cfg.Partitions),
 	}
 	switch {
-	case id <= uint64(c.cfg.Founders):
+	case id <= uint64(c.cfg.InitialMembers):
 		args = append(args, "--peers", strings.Join(peers, ","))
 	case c.cfg.Proxied:
 		args = append(args, "--peers", fmt.Sprintf("%d=%s", id, n.public))
 	}
-	if id > uint64(c.cfg.Founders) || c.cfg.Proxied {
+	if id > uint64(c.cfg.InitialMembers) || c.cfg.Proxied {
 		args = append(args, "--listen", n.address)
 	}
 	if n.wiped {
 		args = append(args, "--rejoin")
-		if id > uint64(c.cfg.Founders) {
+		if id > uint64(c.cfg.InitialMembers) {
 			args = append(args, "--join", strings.Join(c.Endpoints(), ","))
 		}
 	}

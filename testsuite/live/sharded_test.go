@@ -20,7 +20,7 @@ func TestPartitionsFollowTheNodesUnderLoad(t *testing.T) {
 	t.Parallel()
 	requireLong(t)
 	c, err := NewCluster(ClusterConfig{
-		Binary: program(t), Dir: t.TempDir(), Name: "sharded", Nodes: 5, Founders: 3, Partitions: 16, Flags: []string{"--dead-after", "6s"},
+		Binary: program(t), Dir: t.TempDir(), Name: "sharded", Nodes: 5, InitialMembers: 3, Partitions: 16, Flags: []string{"--dead-after", "6s"},
 	})
 	require.NoError(t, err)
 	closeAtEnd(t, c)

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-var errUnknownAction = errors.Join(placement.ErrRefused, errors.New("unknown action: this node must be upgraded to support it"))
+var errUnknownAction = errors.Join(placement.ErrRejected, errors.New("unknown action: this node must be upgraded to support it"))
 
 // ManageNode changes the state, weight or zone of a node, and responds once the change is recorded.
 // It is idempotent.
@@ -45,7 +45,7 @@ func (o *Operator) changeRecords(decide decision, reply func(*kvpb.ManageNodeRes
 			switch {
 			case err == nil:
 				resp.Code = kvpb.Code_OK
-			case errors.Is(err, placement.ErrRefused):
+			case errors.Is(err, placement.ErrRejected):
 				resp.Code, resp.Message = kvpb.Code_INVALID, err.Error()
 			case errors.Is(err, errNotDriver):
 				resp.Code, resp.Message = kvpb.Code_NOT_LEADER, err.Error()

@@ -35,7 +35,7 @@ func (q *request) Read(m *machine.Machine) (size int) {
 		return replica.Blocked
 	}
 	q.observeRead(m)
-	q.lastDeleted = max(m.Erased(), 1) // Clients take 0 for a node that does not report it.
+	q.lastDeleted = max(m.LastDelete(), 1) // Clients take 0 for a node that does not report it.
 	if q.req.Kind == kvpb.RequestKind_SCAN {
 		q.pairs, q.more, q.err = m.Scan(q.req.ScanPrefix, q.req.ScanAfter, pageLimit(q.req), maxPageBytes)
 		for i := range q.pairs {

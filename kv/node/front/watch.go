@@ -124,7 +124,7 @@ func (w *watcher) Changed(index uint64, changes []machine.Change, more bool) {
 			m.resp.Changes = append(m.resp.Changes, &kvpb.Change{})
 		}
 		c, out := &changes[i], m.resp.Changes[i]
-		out.Key, out.Value, out.Version, out.Erased, out.Index = c.Key, c.Value, c.Version, c.Erased, c.Index
+		out.Key, out.Value, out.Version, out.Erased, out.Index = c.Key, c.Value, c.Version, c.Deleted, c.Index
 	}
 	w.respond(&m.resp)
 }

@@ -9,5 +9,5 @@ specification:
 edits:
   - package: raft
     func: Raft.diskHangs
-    old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > diskPatience*r.cfg.ElectionTimeout'
+    old: 'return r.unfit || len(h) > 0 && r.now-h[0].at > diskStallTimeouts*r.cfg.ElectionTimeout'
     new: 'return r.unfit || len(h) < 0'

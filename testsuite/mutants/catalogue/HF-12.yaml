@@ -12,5 +12,5 @@ edits:
     new: '{'
   - package: kv/datadir
     func: Dir.resume
-    old: 'id.Founders = nil'
+    old: 'id.InitialMembers = nil'
     new: ''

@@ -41,7 +41,7 @@ func (s *survey) compare(groups []wal.GroupState, reports []machine.GroupReport)
 		known := slices.ContainsFunc(groups, func(g wal.GroupState) bool { return g.Group == r.Group })
 		if !known && r.Index > 0 {
 			next := "the next start has no replica of this group: " + byHand
-			if len(s.id.Founders) > 0 && s.rejoins == "" { // it creates the cluster again, and finds the state
+			if len(s.id.InitialMembers) > 0 && s.rejoins == "" { // it creates the cluster again, and finds the state
 				next = setsAside
 			}
 			s.damage(oracleAgree, "group", next,

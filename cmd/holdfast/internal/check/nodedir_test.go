@@ -48,7 +48,7 @@ func openNode(t *testing.T, path string, node env.NodeID) *nodeDir {
 	var err error
 	d.dir, err = datadir.Open(datadir.Options{
 		FS: osio.RealFS(), Path: path, Create: true,
-		Identity: datadir.Identity{Cluster: theCluster, ClusterName: "mine", Node: node, Founders: []env.NodeID{node}},
+		Identity: datadir.Identity{Cluster: theCluster, ClusterName: "mine", Node: node, InitialMembers: []env.NodeID{node}},
 	})
 	require.NoError(t, err)
 	var found *wal.Recovery

@@ -105,5 +105,5 @@ func Summaries(reports []Report) []Node {
 // RejectionText returns the reason for which the placement driver rejected something, without
 // the prefix that all its rejections have.
 func RejectionText(refusal string) string {
-	return strings.TrimPrefix(refusal, placement.ErrRefused.Error()+": ")
+	return strings.TrimPrefix(refusal, placement.ErrRejected.Error()+": ")
 }

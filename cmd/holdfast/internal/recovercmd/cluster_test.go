@@ -32,7 +32,7 @@ type testNodes struct {
 	t          *testing.T
 	dir        string
 	partitions int
-	founders   int
+	initial    int
 	members    map[env.NodeID]string
 	reserved   map[string]net.Listener
 	running    map[env.NodeID]*server.Server
@@ -40,9 +40,9 @@ type testNodes struct {
 }
 
 // newNodes reserves ports for nodes, of which some found a cluster. None runs yet.
-func newNodes(t *testing.T, n, founders, partitions int) *testNodes {
+func newNodes(t *testing.T, n, initial, partitions int) *testNodes {
 	c := &testNodes{
-		t: t, dir: t.TempDir(), partitions: partitions, founders: founders, members: map[env.NodeID]string{},
+		t: t, dir: t.TempDir(), partitions: partitions, initial: initial, members: map[env.NodeID]string{},
 		reserved: map[string]net.Listener{}, running: map[env.NodeID]*server.Server{}, journals: map[env.NodeID]*output.Buffer{},
 	}
 	for id := range env.NodeID(n) {
@@ -79,8 +79,8 @@ func (c *testNodes) start(cluster string, id env.NodeID, change func(*server.Con
 			return net.Listen(network, address)
 		},
 	}
-	for founder := range env.NodeID(c.founders) {
-		cfg.Members[founder+1] = c.members[founder+1]
+	for member := range env.NodeID(c.initial) {
+		cfg.Members[member+1] = c.members[member+1]
 	}
 	cfg.Members[id] = c.members[id]
 	if change != nil {
@@ -93,7 +93,7 @@ func (c *testNodes) start(cluster string, id env.NodeID, change func(*server.Con
 
 // found starts the initial members for the first time.
 func (c *testNodes) found(cluster string) {
-	for id := range env.NodeID(c.founders) {
+	for id := range env.NodeID(c.initial) {
 		c.start(cluster, id+1, func(cfg *server.Config) { cfg.New = true })
 	}
 }

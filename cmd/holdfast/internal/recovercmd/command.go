@@ -132,7 +132,7 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 			if err != nil && !errors.Is(err, recovery.ErrDone) {
 				return explain(err)
 			}
-			secureCluster, err := datadir.WasClosed(osio.ReadFS(), made)
+			secureCluster, err := datadir.WasSecure(osio.ReadFS(), made)
 			if err != nil {
 				return explain(err)
 			}
