@@ -155,6 +155,9 @@ const (
 	Reason_OTHER_RESTORE Reason = 6
 	// UNSUPPORTED_RESTORE_OP: RESTORE_PUT contains an operation that the node cannot restore.
 	Reason_UNSUPPORTED_RESTORE_OP Reason = 7
+	// FEATURE_LEVEL_TOO_LOW: the request needs a higher feature level than the cluster has. An
+	// operator must run `holdfast cluster upgrade`.
+	Reason_FEATURE_LEVEL_TOO_LOW Reason = 8
 )
 
 // Enum value maps for Reason.
@@ -168,6 +171,7 @@ var (
 		5: "METHOD_NOT_PERMITTED",
 		6: "OTHER_RESTORE",
 		7: "UNSUPPORTED_RESTORE_OP",
+		8: "FEATURE_LEVEL_TOO_LOW",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":     0,
@@ -178,6 +182,7 @@ var (
 		"METHOD_NOT_PERMITTED":   5,
 		"OTHER_RESTORE":          6,
 		"UNSUPPORTED_RESTORE_OP": 7,
+		"FEATURE_LEVEL_TOO_LOW":  8,
 	}
 )
 
@@ -6527,7 +6532,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\rWRONG_CLUSTER\x10\f\x12\x11\n" +
 	"\rSNAPSHOT_GONE\x10\r\x12\x10\n" +
 	"\fHISTORY_GONE\x10\x0e\x12\v\n" +
-	"\aABORTED\x10\x14*\xcd\x01\n" +
+	"\aABORTED\x10\x14*\xe8\x01\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16KEY_IN_OTHER_PARTITION\x10\x01\x12\x15\n" +
@@ -6536,7 +6541,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x12UNSUPPORTED_METHOD\x10\x04\x12\x18\n" +
 	"\x14METHOD_NOT_PERMITTED\x10\x05\x12\x11\n" +
 	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
-	"\x16UNSUPPORTED_RESTORE_OP\x10\a*\xaf\x02\n" +
+	"\x16UNSUPPORTED_RESTORE_OP\x10\a\x12\x19\n" +
+	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xaf\x02\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +

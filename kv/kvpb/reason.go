@@ -3,7 +3,7 @@ package kvpb
 import "strings"
 
 // releasedMessages are the texts by which nodes that predate Response.Reason report a reason.
-// Released clients look for the same texts, so today's nodes still send them.
+// Released clients look for most of these texts, so today's nodes must still send those.
 var releasedMessages = []struct {
 	text   string
 	reason Reason
@@ -16,6 +16,7 @@ var releasedMessages = []struct {
 	{" may not call ", Reason_METHOD_NOT_PERMITTED},
 	{"restored from another backup", Reason_OTHER_RESTORE},
 	{"a restore only has PUT operations", Reason_UNSUPPORTED_RESTORE_OP},
+	{" needs feature level ", Reason_FEATURE_LEVEL_TOO_LOW},
 }
 
 // RejectionReason returns the reason of an INVALID response. If the node is too old to set

@@ -22,6 +22,7 @@ func TestReasonsOfReleasedNodesAreRecognized(t *testing.T) {
 		"user app may not call /holdfast.v1.Cluster/Access: use another certificate":     kvpb.Reason_METHOD_NOT_PERMITTED,
 		"partition 3 was or is restored from another backup":                             kvpb.Reason_OTHER_RESTORE,
 		"a restore only has PUT operations with a version, and without a condition":      kvpb.Reason_UNSUPPORTED_RESTORE_OP,
+		"an increment needs feature level 4, and the cluster has 3":                      kvpb.Reason_FEATURE_LEVEL_TOO_LOW,
 		"the key has 5000 bytes, the limit is 4096":                                      kvpb.Reason_REASON_UNSPECIFIED,
 		"this node does not know the users of its cluster yet: try again, or use others": kvpb.Reason_REASON_UNSPECIFIED,
 	} {

@@ -30,6 +30,7 @@ func TestIncrementReturnsTheSum(t *testing.T) {
 	rejected := newRig(t, 1).lead().call(incrementing("n", 1))
 	require.Equal(t, kvpb.Code_INVALID, rejected.code())
 	require.Contains(t, rejected.responses[0].Message, "an increment needs feature level 4, and the cluster has 1: run `holdfast cluster upgrade`")
+	require.Equal(t, kvpb.Reason_FEATURE_LEVEL_TOO_LOW, rejected.responses[0].Reason)
 
 	r := leveled(t)
 	respond := func(req *kvpb.Request) *kvpb.Response {

@@ -1,8 +1,6 @@
 package workload
 
 import (
-	"strings"
-
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -116,7 +114,3 @@ func DecodeResponses(payload []byte) []*kvpb.Response {
 	}
 	return batch.Responses
 }
-
-// NeedsUpgrade reports whether a request was rejected because the cluster's feature level is too
-// low. kvpb.Reason has no code for this rejection, so the message has to be matched.
-func NeedsUpgrade(message string) bool { return strings.Contains(message, "holdfast cluster upgrade") }

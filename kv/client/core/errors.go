@@ -76,6 +76,8 @@ type Error struct {
 	Reason  Reason
 	// Message has further details, if there are any.
 	Message string
+	// Rejection is the node's reason code if a node rejected the operation as invalid.
+	Rejection kvpb.Reason
 	// Attempts is the number of times the operation was sent.
 	Attempts int
 	// LastCode, LastMessage and LastEndpoint describe the last response that did not end the

@@ -111,6 +111,8 @@ type op struct {
 	lastCode     kvpb.Code
 	lastMessage  string
 	lastEndpoint int
+	// rejection is the reason code of the INVALID response that ended the operation.
+	rejection kvpb.Reason
 }
 
 func (o *op) giveUpAt() env.Instant {
@@ -198,7 +200,7 @@ func (o *op) newError(outcome Outcome, reason Reason, message string) *Error {
 		kind = o.parent.spec.Kind
 	}
 	return &Error{
-		Kind: kind, Outcome: outcome, Reason: reason, Message: message, Attempts: o.attempts,
+		Kind: kind, Outcome: outcome, Reason: reason, Message: message, Rejection: o.rejection, Attempts: o.attempts,
 		LastCode: o.lastCode, LastMessage: o.lastMessage, LastEndpoint: o.lastEndpoint,
 	}
 }

@@ -64,6 +64,12 @@ func TestRejectionsAreRecognizedByReasonOrReleasedText(t *testing.T) {
 			s.answer(s.next(), resp)
 			return s.completion().Err.Message != resp.Message
 		}},
+		{"low feature level", kvpb.Reason_FEATURE_LEVEL_TOO_LOW, "an increment needs feature level 4", func(t *testing.T, resp *kvpb.Response) bool {
+			s := newScript(t, 1, nil)
+			s.submit(Op{Kind: Increment, Key: []byte("n"), NoSession: true})
+			s.answer(s.next(), resp)
+			return s.completion().Err.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW
+		}},
 		{"other restore", kvpb.Reason_OTHER_RESTORE, "partition 1 was or is restored from another backup", func(_ *testing.T, resp *kvpb.Response) bool {
 			done, _, _ := restorerOfOne(7).Begin(100)[0].Answered(resp)
 			return !done

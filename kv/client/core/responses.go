@@ -193,6 +193,7 @@ func (c *Core) rejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a a
 		case resp.Denied:
 			c.giveUp(now, o, ReasonRefused, resp.Message)
 		default:
+			o.rejection = resp.RejectionReason()
 			c.giveUp(now, o, ReasonInvalid, o.explainInvalid(resp))
 		}
 	case kvpb.Code_SEQUENCE_TOO_OLD:

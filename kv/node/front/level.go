@@ -1,8 +1,6 @@
 package front
 
 import (
-	"fmt"
-
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -64,6 +62,6 @@ func (q *request) rejectLevel(need requirement, level uint64) {
 		q.reject(kvpb.Code_UNAVAILABLE, "the partition is about to reach the feature level of the cluster: try again")
 		return
 	}
-	q.reject(kvpb.Code_INVALID, fmt.Sprintf("%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
+	q.rejectInvalid(reasonf(kvpb.Reason_FEATURE_LEVEL_TOO_LOW, "%s needs feature level %d, and the cluster has %d: run `holdfast cluster upgrade` first",
 		need.feature, need.level, level))
 }

@@ -155,7 +155,7 @@ func (c *restoreCommand) handle(q *core.RestoreRequest, resp *kvpb.Response, the
 		c.send(q, then)
 	case reason == 0:
 		then()
-	case workload.NeedsUpgrade(message):
+	case resp.RejectionReason() == kvpb.Reason_FEATURE_LEVEL_TOO_LOW:
 		// An initial member was late. The cluster raises its feature level once all are up.
 		c.last, c.killed = message, true
 		c.After(upgradePause, c.begin)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
@@ -241,7 +242,7 @@ func (l *lockClient) observe() {
 	switch {
 	case w.lock.Ended(now):
 		if err := w.lock.Err(); !errors.Is(err, core.ErrLeaseLost) && !errors.Is(err, core.ErrLockKeyLost) {
-			if l.lastFailure = "it failed: " + err.Error(); l.final && workload.NeedsUpgrade(err.Error()) {
+			if l.lastFailure = "it failed: " + err.Error(); l.final && needsUpgrade(err) {
 				l.end() // this cluster does not support locks
 			}
 		} else if l.lastFailure = "its lease expired"; w.renewed != 0 {
@@ -337,4 +338,11 @@ func (l *lockClient) finish() {
 			l.leave()
 		}
 	})
+}
+
+// needsUpgrade reports whether a request was rejected because the cluster's feature level is too
+// low.
+func needsUpgrade(err error) bool {
+	var e *core.Error
+	return errors.As(err, &e) && e.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW
 }
