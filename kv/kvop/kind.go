@@ -67,8 +67,8 @@ type traits struct {
 	// wire is the kind on the wire. wireExpiry is the wire kind of the variant with Op.Expiry. Both
 	// are unspecified if there is no such kind.
 	wire, wireExpiry kvpb.OpKind
-	// usesLease is set if Op.Lease is an argument of the operation.
-	usesLease bool
+	// usesValue and usesLease are set if Op.Value and Op.Lease are arguments of the operation.
+	usesValue, usesLease bool
 	// check validates the TTL and the lease. It is nil if the operation ignores both. It takes a
 	// copy, because a pointer would move every checked operation to the heap.
 	check func(Op) error
@@ -77,7 +77,7 @@ type traits struct {
 var table = [...]traits{
 	Put: {
 		name: "put", effect: writesKey, permission: Write, level: feature.LevelFirst,
-		wire: kvpb.OpKind_PUT, wireExpiry: kvpb.OpKind_PUT_KEEP_TTL,
+		wire: kvpb.OpKind_PUT, wireExpiry: kvpb.OpKind_PUT_KEEP_TTL, usesValue: true,
 	},
 	Delete: {
 		name: "delete", effect: writesKey, permission: Write, level: feature.LevelFirst,
@@ -89,7 +89,7 @@ var table = [...]traits{
 	},
 	Restore: {
 		name: "restore", effect: writesKey, permission: Write, level: feature.LevelRestore,
-		check: checkRestore,
+		usesValue: true, check: checkRestore,
 	},
 	Increment: {
 		name: "increment", effect: writesKey, permission: Read | Write, level: feature.LevelLeases,
@@ -97,7 +97,7 @@ var table = [...]traits{
 	},
 	LeasedPut: {
 		name: "put with a TTL or lease", effect: writesKey, permission: Write, level: feature.LevelLeases,
-		wire: kvpb.OpKind_LEASED_PUT, usesLease: true, check: checkLeasedPut,
+		wire: kvpb.OpKind_LEASED_PUT, usesValue: true, usesLease: true, check: checkLeasedPut,
 	},
 	GrantLease: {
 		name: "lease grant", effect: ignoresKey, permission: Read | Write, level: feature.LevelLeases,
@@ -144,6 +144,9 @@ func (k Kind) Writes() bool { return k.traits().effect == writesKey }
 
 // UsesKey reports whether the operation reads or writes its key. Lease operations do neither.
 func (k Kind) UsesKey() bool { return k.ReadOnly() || k.Writes() }
+
+// UsesValue reports whether Op.Value is an argument of the operation.
+func (k Kind) UsesValue() bool { return k.traits().usesValue }
 
 // UsesLease reports whether Op.Lease is an argument of the operation.
 func (k Kind) UsesLease() bool { return k.traits().usesLease }

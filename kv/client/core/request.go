@@ -80,7 +80,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 func fillOp(p *kvpb.Op, kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) {
 	row := kind.traits()
 	p.Kind, p.Key = row.op.Wire(false), key
-	if row.op == kvop.Put {
+	if row.op.UsesValue() {
 		p.Value = value
 	}
 	switch row.cond {
