@@ -40,7 +40,7 @@ func TestReloadKeepsWorkingCredentials(t *testing.T) {
 				"never valid at the same":     {sign(t, expired, 0, year, nil, same), []*issued{expired}},
 				"does not allow":              {sign(t, root, -day, year, nil, as(role, "1", lacking)), []*issued{root}},
 				"they name":                   {sign(t, root, -day, year, nil, as(role, "2")), []*issued{root}},
-				"not issued by a CA":  {sign(t, other, -day, year, nil, same), []*issued{root}},
+				"not issued by a CA":          {sign(t, other, -day, year, nil, same), []*issued{root}},
 				"an unrelated CA":             {sign(t, other, -day, year, nil, same), []*issued{other}},
 				"does not support its key":    {sign(t, root, -day, year, weak, same), []*issued{root}},
 				"intermediate CAs belong in":  {good, []*issued{other}},

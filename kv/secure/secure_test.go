@@ -301,7 +301,7 @@ func TestLoadNamesTheMistake(t *testing.T) {
 	require.NoError(t, err)
 	for why, files := range map[string][3][]byte{
 		"tls.crt and tls.key in ":      {mine.Certificate, certificate, otherKey},
-		"not issued by a CA":   {other.Certificate, certificate, key},
+		"not issued by a CA":           {other.Certificate, certificate, key},
 		"no certificate in PEM format": {nil, certificate, key},
 		"is not a CA certificate":      {certificate, certificate, key},
 		"should have only":             {key, certificate, key},

@@ -42,5 +42,5 @@ func TestIncrementsAddUp(t *testing.T) {
 	require.NoError(t, err)
 	_, _, err = cl.Increment(t.Context(), []byte("word"), 1)
 	require.ErrorIs(t, err, client.ErrInvalid)
-	require.ErrorContains(t, err, `its value is "many", not a decimal integer`)
+	require.ErrorContains(t, err, `is not a decimal integer: "many"`)
 }
