@@ -35,7 +35,7 @@ func TestManifestsHaveValidSettings(t *testing.T) {
 		for _, variant := range variants {
 			for _, args := range containers(t, variant) {
 				for _, id := range []string{"1", "4"} {
-					p := newProgram(t)
+					p := offline(t)
 					p.env["HOLDFAST_ID"] = id
 					values := strings.NewReplacer("$(JOB_COMPLETION_INDEX)", "3", "$(HOLDFAST_ID)", id, "$(NAMESPACE)", "default", "/tls/", certs+"/")
 					code, shown, talk := p.run(strings.Fields("config show " + values.Replace(strings.Join(args, " ")))...)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 )
 
 // CLI-1: one command reads or writes several keys, with their exit codes. Mistakes are usage errors
@@ -50,6 +51,7 @@ var fiveKeys = []string{"k1", "a", "k2", "b\tc", "k3", "d", "k4", "e", "k5", "f"
 // CLI-2 for several keys, in each form.
 func TestOutputsOfManyKeys(t *testing.T) {
 	p := newProgram(t)
+	p.fault = intercepting(testnode.SmallPages)
 	for _, c := range []struct {
 		line, want string
 		code       int
@@ -81,6 +83,7 @@ func TestOutputsOfManyKeys(t *testing.T) {
 func TestScanResumesFromItsCursor(t *testing.T) {
 	p := newProgram(t)
 	p.Put(fiveKeys...)
+	p.fault = intercepting(testnode.SmallPages)
 	_, out, talk := p.run("scan", "--limit", "4")
 	require.Equal(t, 4, strings.Count(out, "\n"))
 	require.Regexp(t, "^more keys available; continue with --cursor \\S+\\n$", talk)

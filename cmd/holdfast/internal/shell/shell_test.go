@@ -156,7 +156,7 @@ func TestDialogueInJSON(t *testing.T) {
 // SCAN lists the keys with a prefix, over several pages, up to its limit.
 func TestScanLists(t *testing.T) {
 	n := testnode.Start(t)
-	m := n.Client
+	m := testnode.Dial(t, n.Proxy(testnode.SmallPages))
 	script := "PUT user1 john\nPUT user2 \"a\\tb\"\nPUT user3 c\nPUT user4 d\nPUT other x\n"
 	out, _, err := talk(t, m, script+"SCAN user\nscan none\nSCAN\n", nil)
 	require.NoError(t, err)

@@ -28,6 +28,15 @@ func Reject(message string) *kvpb.Response {
 // its writes time out without having been sent.
 func Unreachable(*kvpb.Request) *kvpb.Response { return Drop }
 
+// SmallPages is an Interceptor that limits the pages of scans to three pairs, so that a few keys
+// take several pages.
+func SmallPages(req *kvpb.Request) *kvpb.Response {
+	if req.Kind == kvpb.RequestKind_SCAN && (req.ScanLimit == 0 || req.ScanLimit > 3) {
+		req.ScanLimit = 3
+	}
+	return nil
+}
+
 // OnWrite returns an Interceptor that applies intercept to writes and forwards everything else.
 func OnWrite(intercept Interceptor) Interceptor {
 	return func(req *kvpb.Request) *kvpb.Response {
