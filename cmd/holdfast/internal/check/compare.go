@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// compare compares the log of each group with its state in the engine, as a start does
-// (kv/replica).
+// compare compares the log of each group with its state in the engine, as kv/replica does when the
+// node starts.
 func (s *survey) compare(groups []wal.GroupState, reports []machine.GroupReport) {
 	for i := range groups {
 		g := &groups[i]
@@ -41,16 +41,17 @@ func (s *survey) compare(groups []wal.GroupState, reports []machine.GroupReport)
 		known := slices.ContainsFunc(groups, func(g wal.GroupState) bool { return g.Group == r.Group })
 		if !known && r.Index > 0 {
 			next := "the next start has no replica of this group: " + byHand
-			if len(s.id.InitialMembers) > 0 && s.rejoins == "" { // it creates the cluster again, and finds the state
+			if len(s.id.InitialMembers) > 0 && s.rejoins == "" { // it bootstraps again, and finds the state
 				next = setsAside
 			}
 			s.damage(oracleAgree, "group", next,
-				"%s: the storage engine has the state of entry %d, the log does not have it", groupName(r.Group), r.Index)
+				"%s: the storage engine has applied entry %d, but the log does not contain it", groupName(r.Group), r.Index)
 		}
 	}
 }
 
-// disagreement is how log and state contradict each other, "" if they do not.
+// disagreement describes how the log and the state contradict each other, or returns "" if they
+// agree.
 func disagreement(log *raft.Restored, state *machine.GroupReport) string {
 	mark := state.Installed
 	if mark.Index > log.SnapIndex && log.TermAt(mark.Index) != mark.Term {
@@ -70,7 +71,7 @@ func disagreement(log *raft.Restored, state *machine.GroupReport) string {
 	return ""
 }
 
-// replicaName writes a replica's id as node.generation.
+// replicaName formats a replica's id as node.generation.
 func replicaName(id raft.ReplicaID) string {
 	if id == 0 {
 		return "-"

@@ -12,9 +12,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/recovery"
 )
 
-// Read checks a data directory as `check data` does, and returns what it holds, but for the
-// address. It fails if log or engine are damaged. The address book and the copy of the partition
-// table are elsewhere, too.
+// Read checks a data directory as `check data` does, and returns its contents, except for the
+// node's address. It fails if the log or the engine is damaged. It tolerates damage to the address
+// book and to the copy of the partition table, because other nodes have the same information.
 func Read(files env.FS, dir string) (*recovery.Found, error) {
 	s, unlock, err := openSurvey(files, dir)
 	if err != nil {

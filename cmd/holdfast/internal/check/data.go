@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/wal"
 )
 
-// DataCommand is `check data DIR`.
+// DataCommand returns `check data DIR`.
 func DataCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	var dump bool
 	c := &cobra.Command{
@@ -70,7 +70,8 @@ func (s *survey) print(streams *style.Streams, v *verdict.Verdict) {
 	}
 }
 
-// verdict sums up the findings: damage before unreadable data before no data.
+// verdict sums up the findings. Damage takes precedence over unreadable data, and unreadable data
+// over an empty directory.
 func (s *survey) verdict() verdict.Verdict {
 	v := verdict.Verdict{Outcome: verdict.Pass, Violations: s.violations, Evidence: s.evidence}
 	for i := range s.violations {
@@ -91,17 +92,17 @@ func (s *survey) verdict() verdict.Verdict {
 	return v
 }
 
-// What the next start does about a damage.
+// These texts say what the node does about the damage when it next starts.
 const (
-	setsAside = "the next start moves log and engine to a directory damaged-N, and restores the replicas from the other nodes, " +
+	setsAside = "the next start moves the log and the engine to a directory damaged-N, and restores the replicas from the other nodes, " +
 		"which must be a majority"
-	setsAsideWhenRead = "the next start, or the one after the node has read the damage and stopped, moves log and engine to a directory damaged-N, " +
+	setsAsideWhenRead = "the next start, or the one after the node has read the damage and stopped, moves the log and the engine to a directory damaged-N, " +
 		"and restores the replicas from the other nodes, which must be a majority"
 	refuses = "the next start rejects the directory"
 	// Without IDENTITY the owner of the data is unknown.
 	refusesIdentity = refuses + ": restore IDENTITY from a backup of this directory; or move the directory away and start the node with an empty one " +
 		"and --rejoin, which requires a majority of the other nodes"
-	byHand = "move log and engine away and start with --rejoin: see docs/operations.md"
+	byHand = "move the log and the engine away and start with --rejoin: see docs/operations.md"
 )
 
 // damage records a violation of one of the oracles below; next says what the next start does about

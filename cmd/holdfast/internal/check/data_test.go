@@ -93,22 +93,22 @@ var damages = map[string]struct {
 		segment := files(t, dir, "wal/*.log")[1]
 		flip(t, segment, 1500)
 		return segment + " at offset "
-	}, "log-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "log-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"a missing segment": {func(t *testing.T, dir string) string {
 		segment := files(t, dir, "wal/*.log")[1]
 		require.NoError(t, os.Remove(segment))
 		return filepath.Dir(segment)
-	}, "log-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "log-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"a bit in a block of a table": {func(t *testing.T, dir string) string {
 		table := files(t, dir, "engine/*.sst")[0]
 		flip(t, table, 300)
 		return table
-	}, "engine-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "engine-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"a missing table": {func(t *testing.T, dir string) string {
 		table := files(t, dir, "engine/*.sst")[0]
 		require.NoError(t, os.Remove(table))
 		return strings.TrimSuffix(filepath.Base(table), ".sst")
-	}, "engine-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "engine-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"no log": {func(t *testing.T, dir string) string {
 		require.NoError(t, os.RemoveAll(filepath.Join(dir, "wal")))
 		return filepath.Join(dir, "wal") + " is missing"
@@ -118,24 +118,24 @@ var damages = map[string]struct {
 		newest := segments[len(segments)-1]
 		require.NoError(t, os.Remove(newest))
 		return newest
-	}, "log-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "log-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"a newest segment cut short": {func(t *testing.T, dir string) string {
 		segments := files(t, dir, "wal/*.log")
 		newest := segments[len(segments)-1]
 		require.NoError(t, os.Truncate(newest, 1000))
 		return newest + " at offset 1000: the file is cut short"
-	}, "log-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "log-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"no segment": {func(t *testing.T, dir string) string {
 		for _, segment := range files(t, dir, "wal/*.log") {
 			require.NoError(t, os.Remove(segment))
 		}
 		return filepath.Join(dir, "wal")
-	}, "log-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "log-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"a table cut short": {func(t *testing.T, dir string) string {
 		table := files(t, dir, "engine/*.sst")[0]
 		require.NoError(t, os.Truncate(table, 700))
 		return table
-	}, "engine-intact/damaged", "moves log and engine to a directory damaged-N"},
+	}, "engine-intact/damaged", "moves the log and the engine to a directory damaged-N"},
 	"an empty log": {func(t *testing.T, dir string) string {
 		for _, segment := range files(t, dir, "wal/*") {
 			require.NoError(t, os.Remove(segment))
@@ -177,7 +177,7 @@ var damages = map[string]struct {
 		require.NoError(t, datadir.WriteMark(osio.RealFS(), dir, datadir.Mark{Reason: "x"}))
 		flip(t, filepath.Join(dir, "REJOIN"), 25)
 		return filepath.Join(dir, "REJOIN")
-	}, "directory-intact/mark", "moves log and engine to a directory damaged-N"},
+	}, "directory-intact/mark", "moves the log and the engine to a directory damaged-N"},
 }
 
 // onlyFirst leaves only the first segment of the log, with the given content.
@@ -244,16 +244,16 @@ func TestStateWithoutALogOfItsGroup(t *testing.T) {
 	}
 	dir := build()
 	_, out, _ := checkData(t, dir)
-	require.Contains(t, out, "the log does not have it; "+setsAside)
+	require.Contains(t, out, "the log does not contain it; "+setsAside)
 	require.NoError(t, datadir.WriteMark(osio.RealFS(), dir, datadir.Mark{Reason: "x"}))
 	_, out, _ = checkData(t, dir)
-	require.Contains(t, out, "the log does not have it; the next start has no replica of this group: "+byHand)
+	require.Contains(t, out, "the log does not contain it; the next start has no replica of this group: "+byHand)
 	d, err := datadir.Open(datadir.Options{FS: osio.RealFS(), Path: dir, Identity: datadir.Identity{Cluster: theCluster, ClusterName: "mine", Node: 1}})
 	require.NoError(t, err)
 	require.NoError(t, d.Close())
 	require.NoError(t, os.Remove(filepath.Join(dir, "REJOIN")))
 	_, out, _ = checkData(t, dir)
-	require.Contains(t, out, "the log does not have it; the next start has no replica of this group: "+byHand)
+	require.Contains(t, out, "the log does not contain it; the next start has no replica of this group: "+byHand)
 }
 
 // CHECK-4: each damage is found and reported with its place and what the next start does about it.
@@ -325,7 +325,7 @@ func TestLogAndEngineMustAgree(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(empty, "wal"), filepath.Join(unknown, "wal")))
 	code, out, _ = checkData(t, unknown)
 	require.Equal(t, exit.Violation, code, out)
-	require.Contains(t, out, "has the state of entry 30, the log does not have it; "+setsAside)
+	require.Contains(t, out, "has applied entry 30, but the log does not contain it; "+setsAside)
 }
 
 // An invalid record of the state machine is found, with its group, although its blocks are intact.
@@ -341,7 +341,7 @@ func TestDamagedRecordIsFound(t *testing.T) {
 	require.Equal(t, exit.Violation, code, out)
 	require.Equal(t, []string{"records-intact/damaged"}, oraclesOf(t, dir))
 	require.Contains(t, out, "partition 1 in "+filepath.Join(dir, "engine")+": ")
-	require.Contains(t, out, "but not every start does: move log and engine away")
+	require.Contains(t, out, "but not every start does: move the log and the engine away")
 }
 
 // A state of another replica of the node is no damage: the next start begins with an empty one.

@@ -8,9 +8,9 @@
 //
 //	CHECK-1  Exit code 0 means that everything was checked and nothing was wrong: a search that hit
 //	         a bound, a history without acknowledged operations, and unreadable data end with 11.
-//	CHECK-2  Input of another kind is an error (1), never a verdict.
+//	CHECK-2  Input of the wrong kind is an error (exit code 1), never a verdict.
 //	CHECK-3  `check data` changes nothing, and rejects a directory that is in use.
-//	CHECK-4  It reports the place of each damage and what the next start of the node does about it.
+//	CHECK-4  It reports where the damage is, and what the node does about it when it next starts.
 //	         Unreadable data does not hide damage.
 //	CHECK-5  The end of the context and --timeout stop every phase of `check history` promptly. It
 //	         still prints a verdict, which is unknown unless the check had already decided.

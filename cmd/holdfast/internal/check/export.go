@@ -20,7 +20,7 @@ type exportOptions struct {
 	to, key, dir string
 }
 
-// ExportCommand is `check export FILE`.
+// ExportCommand returns `check export FILE`.
 func ExportCommand(streams *style.Streams) *cobra.Command {
 	var o exportOptions
 	c := &cobra.Command{
@@ -113,7 +113,7 @@ func writeKey(path string, h *history.History, form jepsen.Form) (dropped jepsen
 	return jepsen.Write(f, h, form)
 }
 
-// plain is a key as a part of a file's name.
+// plain converts a key for use in a file name.
 func plain(key string) string {
 	const most = 40
 	return strings.Map(func(c rune) rune {

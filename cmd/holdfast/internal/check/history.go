@@ -36,7 +36,7 @@ const historyExamples = `  holdfast bench --ops all --keys 50 --duration 5s --re
   holdfast check history store/queue/latest --model queue --timeout 5m
   holdfast check history store/bank/latest --model bank --total 100`
 
-// HistoryCommand is `check history FILE`.
+// HistoryCommand returns `check history FILE`.
 func HistoryCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 	o := &historyOptions{}
 	c := &cobra.Command{

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// openSurvey locks a data directory, until unlock. It rejects one that is in use or not a node's.
+// openSurvey locks a data directory until unlock is called. It rejects a directory that is in use
+// or does not belong to a node.
 func openSurvey(files env.FS, dir string) (s *survey, unlock func(), err error) {
 	names, err := files.List(dir)
 	if err != nil {
@@ -52,7 +53,7 @@ func (s *survey) whose() string {
 	return fmt.Sprintf("node %d of cluster %q in %s", s.id.Node, s.id.ClusterName, s.dir)
 }
 
-// checkIdentity reads IDENTITY. Without one the node never served.
+// checkIdentity reads IDENTITY. If the file is missing, the node has never served requests.
 func (s *survey) checkIdentity() {
 	path := s.fs.PathJoin(s.dir, datadir.IdentityFile)
 	owner, err := datadir.ReadIdentity(s.fs, s.dir)
@@ -66,7 +67,7 @@ func (s *survey) checkIdentity() {
 	}
 }
 
-// checkMark reads the mark that the node must rejoin, and reports whether the data is about to be
+// checkMark reads the rejoin mark, and reports whether the data is about to be
 // moved away.
 func (s *survey) checkMark() (moving bool) {
 	path := s.fs.PathJoin(s.dir, datadir.MarkFile)
@@ -74,7 +75,7 @@ func (s *survey) checkMark() (moving bool) {
 	switch {
 	case err != nil:
 		s.cannot("%s: %v", path, err)
-		return true // perhaps
+		return true // the data may be about to be moved
 	case !found:
 		return false
 	case m.Unreadable:
@@ -98,7 +99,7 @@ func (s *survey) noteRejoin(groups int) {
 	}
 }
 
-// cause is a reason without the advice after it.
+// cause strips the trailing advice from a reason.
 func cause(reason string) string {
 	what, _, _ := strings.Cut(reason, "; ")
 	return what
@@ -116,7 +117,7 @@ func (s *survey) checkPeers() {
 	}
 }
 
-// listDamaged names the damaged data that was moved away earlier.
+// listDamaged adds a note for each directory of damaged data that was moved away earlier.
 func (s *survey) listDamaged() {
 	numbers, err := datadir.Damaged(s.fs, s.dir)
 	if err != nil {

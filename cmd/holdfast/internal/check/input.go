@@ -31,7 +31,7 @@ type input struct {
 	jepsen *jepsen.File
 }
 
-// readInput reads a history in any form that docs/history-format.md lists, whatever the file's
+// readInput reads a history in any format that docs/history-format.md lists, whatever the file's
 // name. If the context ends first, it returns the context's error at once.
 func readInput(ctx context.Context, streams *style.Streams, path string) (*input, error) {
 	// Opening or reading a pipe cannot be interrupted, so a goroutine does it. After the context
@@ -111,7 +111,8 @@ func unreadable(path string, err error) error {
 	return exit.With(exit.Failure, fmt.Errorf("cannot check %s: %w", path, err), "docs/history-format.md describes the format")
 }
 
-// readFile has a history decoded, whose beginning is head. Errors name the file.
+// readFile opens a history and passes it to the decoder, together with its first bytes (head).
+// Errors name the file.
 func readFile(streams *style.Streams, path string, decode func(b *bufio.Reader, head []byte) error) error {
 	in := streams.In
 	if path != "-" {
@@ -144,7 +145,7 @@ func explainCompression(err error) error {
 	return err
 }
 
-// openHistory opens a file, or the history in a directory of Jepsen.
+// openHistory opens a file, or the history in a Jepsen result directory.
 func openHistory(path string) (*os.File, error) {
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
@@ -158,7 +159,7 @@ func openHistory(path string) (*os.File, error) {
 	return os.Open(path)
 }
 
-// peeked is how much of a file is read to recognize its form.
+// peeked is how much of a file is read to recognize its format.
 const peeked = 64 << 10
 
 // notHistories are files that are mistaken for histories, by their first bytes.
@@ -170,7 +171,7 @@ var notHistories = []struct{ magic, what string }{
 	{"BZh", "this is compressed with bzip2: unpack it with bzip2 -d"},
 }
 
-// plainText unpacks and converts a file of text, and returns its beginning too.
+// plainText decompresses a text file and converts it to UTF-8. It also returns the first bytes.
 func plainText(in io.Reader) (b *bufio.Reader, head []byte, err error) {
 	if b, err = textfile.Unpack(in, peeked); err != nil {
 		return nil, nil, err

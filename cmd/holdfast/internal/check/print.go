@@ -124,7 +124,7 @@ func (r *result) advice(o *historyOptions) (next []string) {
 	return next
 }
 
-// painted is an outcome in its color.
+// painted returns an outcome in its color.
 func painted(streams *style.Streams, o verdict.Outcome) string {
 	if o == verdict.Pass {
 		return streams.OutPaint().Good(exit.Outcome(o))

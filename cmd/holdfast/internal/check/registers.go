@@ -50,8 +50,9 @@ func checkRegisters(h *history.History, o *historyOptions) check {
 	}
 }
 
-// judge is verdict.Judge, but Jepsen only asks for an order where nothing was acknowledged. The
-// reason still says so.
+// judge is verdict.Judge, except that a Jepsen history without acknowledged operations passes,
+// because Jepsen only requires that a valid order exists. The reason still mentions that nothing
+// was acknowledged.
 func judge(h *history.History, c verdict.Case) verdict.Verdict {
 	v := verdict.Judge(c)
 	if v.Outcome == verdict.Vacuous && h.Header.Source == jepsen.Source && len(h.Operations)+len(h.Transactions) > 0 {
@@ -67,7 +68,7 @@ func historySize(entries string, keys, acknowledged, failed, unknown int) string
 }
 
 // hasRead reports whether a response in the history depends on the stored data. Besides reads, this
-// is true of conditional writes, and of deletions that say whether they found the key.
+// is true of conditional writes, and of deletes that report whether they found the key.
 func hasRead(h *history.History) bool {
 	reads := func(kind history.Kind, foundUnknown bool) bool {
 		return kind != history.Put && kind != history.Append && !foundUnknown

@@ -116,7 +116,7 @@ func replayCommand(path string, o *historyOptions) string {
 // writePictures writes a page for each of the first violations into dir, and returns the paths.
 func writePictures(ctx context.Context, dir string, violations int, name func(i int) string, write func(w io.Writer, i int) error) ([]string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("cannot make the directory for the pictures: %w", err)
+		return nil, fmt.Errorf("cannot create the directory for the pictures: %w", err)
 	}
 	var paths []string
 	for i := range min(violations, maxShown) {

@@ -23,14 +23,15 @@ type survey struct {
 	dir string
 	// id has no Node if IDENTITY could not be read.
 	id datadir.Owner
-	// rejoins is why the node must rejoin, "" if it need not.
+	// rejoins is the reason why the node must rejoin, or "" if it need not.
 	rejoins string
-	// log, states and table are what could be read; table is nil without one.
+	// log, states and table hold the data that could be read. table is nil if the node has no
+	// partition table.
 	log    *wal.Recovery
 	states []machine.GroupReport
 	table  *placement.State
 
-	// anything: there is a log or an engine.
+	// anything is set if the directory has a log or an engine.
 	anything   bool
 	violations []verdict.Violation
 	undecided  []string
@@ -52,7 +53,7 @@ func (s *survey) run() {
 	s.checkPeers()
 	s.listDamaged()
 	if moving {
-		s.notes = append(s.notes, "log and engine are about to be moved away and were not checked")
+		s.notes = append(s.notes, "the log and the engine are about to be moved away and were not checked")
 		return
 	}
 	var logRead, engineRead bool
@@ -71,7 +72,7 @@ func (s *survey) gone(oracle, what string) {
 	}
 }
 
-// checkLog reads the log. read reports whether all of it could be.
+// checkLog reads the log. read reports whether all of it was readable.
 func (s *survey) checkLog() (found *wal.Recovery, read bool) {
 	found, err := wal.Verify(s.fs, s.walDir())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -159,7 +160,7 @@ func (s *survey) readEngine() (reports []machine.GroupReport, err error) {
 	return reports, errors.Join(err, reader.Close())
 }
 
-// groupName names a group for people.
+// groupName returns the name of a group for messages.
 func groupName(g raft.GroupID) string {
 	if g == placement.MetaGroup {
 		return "metadata group"
@@ -170,7 +171,7 @@ func groupName(g raft.GroupID) string {
 // checkReport records the findings about one group.
 func (s *survey) checkReport(r *machine.GroupReport) {
 	for _, problem := range r.Problems {
-		s.damage(oracleRecords, "damaged", "a start that reads the record moves log and engine away, but not every start does: "+byHand,
+		s.damage(oracleRecords, "damaged", "a start that reads the record moves the log and the engine away, but not every start does: "+byHand,
 			"%s in %s: %s", groupName(r.Group), s.engineDir(), problem)
 	}
 	if r.Omitted > 0 {
@@ -184,6 +185,6 @@ func (s *survey) checkReport(r *machine.GroupReport) {
 	s.facts = append(s.facts, fmt.Sprintf("%s: replica %s, state of entry %d (term %d, hash %016x), %s keys, %s sessions, %s bytes",
 		groupName(r.Group), replicaName(r.Owner), r.Index, r.Term, r.Hash, style.Count(int64(r.Keys)), style.Count(int64(r.Sessions)), style.Count(int64(r.Bytes))))
 	if r.Staged > 0 {
-		s.notes = append(s.notes, fmt.Sprintf("%s has %s pairs of an incomplete snapshot", groupName(r.Group), style.Count(int64(r.Staged))))
+		s.notes = append(s.notes, fmt.Sprintf("%s has %s pairs of an incomplete Raft snapshot", groupName(r.Group), style.Count(int64(r.Staged))))
 	}
 }

@@ -13,11 +13,11 @@
 //
 // Invariants:
 //
-//	CFG-1   Flag before environment before file before default, for each setting by itself.
+//	CFG-1   For each setting, the order of precedence is flag, environment, file, default.
 //	CFG-2   An unknown or duplicate name in the file is an error that names the line, and the
 //	        nearest known name.
 //	CFG-3   A value that does not parse is an error that names its origin.
-//	CFG-4   Arguments of one call (Argument) come only from the command line.
+//	CFG-4   Flags that apply to one invocation (see Argument) come only from the command line.
 //	CFG-5   Lists are split at commas, spaces and line breaks, whatever their origin; an empty value
 //	        between two commas is an error.
 package config

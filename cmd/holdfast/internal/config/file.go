@@ -17,12 +17,12 @@ import (
 	"github.com/holdfastdb/holdfast/internal/bounded"
 )
 
-// Known are the names a file may use.
+// Known lists the names that a configuration file may use.
 type Known struct {
-	// Commands are the settings of each command, by its path without the program's name, such as
-	// "server" or "check history".
+	// Commands has the settings of each command, keyed by its path without the program's name, such
+	// as "server" or "check history".
 	Commands map[string][]string
-	// Aliases are the paths of commands by their other names.
+	// Aliases maps the alternative paths of commands to their main paths.
 	Aliases map[string]string
 }
 
@@ -48,7 +48,7 @@ type file struct {
 	sections map[string]map[string]entry
 }
 
-// find returns what the file says of a setting of a command.
+// find returns the file's entry for a setting of a command.
 func (f *file) find(command, name string) (entry, bool) {
 	if f == nil {
 		return entry{}, false
@@ -84,7 +84,7 @@ func readFile(path string, known Known) (*file, error) {
 	return f, nil
 }
 
-// parse reads the only document of a file; nil if there is none.
+// parse returns the only YAML document of a file, or nil if the file has none.
 func parse(data []byte) (*yaml.Node, error) {
 	var root *yaml.Node
 	for dec := yaml.NewDecoder(bytes.NewReader(data)); ; {
@@ -104,8 +104,8 @@ func parse(data []byte) (*yaml.Node, error) {
 	}
 }
 
-// suspect names a common reason why a file is not YAML, with its line: the package names the line
-// before, or none.
+// suspect looks for a common reason why a file is not valid YAML, and returns it with its line
+// number. The YAML parser reports the preceding line, or no line at all.
 func suspect(data []byte) string {
 	for i, line := range bytes.Split(data, []byte("\n")) {
 		reason := ""
@@ -127,8 +127,8 @@ func suspect(data []byte) string {
 // isNull reports whether a node has no value.
 func isNull(n *yaml.Node) bool { return n == nil || n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// once rejects a mapping that has a name twice, which the package does only when it fills Go
-// values.
+// once rejects a mapping with a duplicate name. The YAML parser checks this only when it decodes
+// into Go values.
 func once(mapping *yaml.Node) error {
 	first := map[string]int{}
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
@@ -151,7 +151,8 @@ func (f *file) load(root *yaml.Node, known Known) error {
 	all := known.settings()
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		name, value := root.Content[i], root.Content[i+1]
-		// A command and a setting may have the same name, as cluster. Then it is the setting.
+		// A command and a setting may have the same name, such as cluster. The setting then takes
+		// precedence.
 		command := cmp.Or(known.Aliases[name.Value], name.Value)
 		if names, ok := known.Commands[command]; ok && (value.Kind == yaml.MappingNode || isNull(value)) && !slices.Contains(all, name.Value) {
 			if f.sections[command] != nil {
@@ -176,7 +177,7 @@ func (f *file) load(root *yaml.Node, known Known) error {
 	return nil
 }
 
-// within names a subcommand of a command, "" if there is none.
+// within returns the path of a subcommand of the command, or "" if it has none.
 func within(command string, known Known) string {
 	if _, ok := known.Commands[command]; !ok {
 		return ""
@@ -219,7 +220,8 @@ func loadSetting(name, value *yaml.Node, names []string, of string) (entry, erro
 	return entry{value: text, line: name.Line}, nil
 }
 
-// flat writes a value as its flag accepts it: lists and mappings with commas.
+// flat formats a YAML value as its flag accepts it, with commas between the elements of lists and
+// mappings.
 func flat(n *yaml.Node) (string, error) {
 	switch n.Kind {
 	case yaml.ScalarNode:

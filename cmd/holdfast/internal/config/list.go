@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// list is a flag with several values. pflag's own reads one line of CSV and drops further lines.
+// list is a flag with several values. pflag's list type is not used because it reads one line of
+// CSV and drops all further lines.
 type list struct {
 	values *[]string
 	given  bool
@@ -21,8 +22,8 @@ func ListVar(flags *pflag.FlagSet, p *[]string, name string, value []string, usa
 	flags.Var(&list{values: p}, name, usage)
 }
 
-// split splits a list at commas, spaces and line breaks. It drops quotes, since docker's --env-file
-// keeps those around a value, and no value of a list has any.
+// split splits a list at commas, spaces and line breaks. It drops quotes, because Docker's
+// --env-file keeps the quotes around a value, and no list element contains a quote.
 func split(text string) ([]string, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
@@ -38,7 +39,7 @@ func split(text string) ([]string, error) {
 	return out, nil
 }
 
-// Set implements pflag.Value: the first call replaces the default, the others add to it.
+// Set implements pflag.Value: the first call replaces the default, and later calls append.
 func (l *list) Set(text string) error {
 	values, err := split(text)
 	if err != nil {

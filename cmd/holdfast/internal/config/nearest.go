@@ -1,7 +1,7 @@
 package config
 
-// Nearest returns the most similar name, "" if none is similar: at most two letters, or half of the
-// longer one, may differ.
+// Nearest returns the most similar name, or "" if no name is similar. Two names are similar if they
+// differ in at most two letters, or in at most half of the longer name.
 func Nearest(text string, names []string) string {
 	best, distance := "", 3
 	for _, name := range names {
@@ -12,7 +12,8 @@ func Nearest(text string, names []string) string {
 	return best
 }
 
-// editDistance counts the letters to insert, remove or replace (Levenshtein).
+// editDistance returns the Levenshtein distance: the number of letters to insert, remove or
+// replace.
 func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

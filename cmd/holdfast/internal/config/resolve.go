@@ -14,7 +14,7 @@ import (
 // Source is where a value came from.
 type Source string
 
-// The sources, the strongest first (CFG-1).
+// The sources, in order of precedence (CFG-1).
 const (
 	FromFlag    Source = "flag"
 	FromEnv     Source = "env"
@@ -22,14 +22,14 @@ const (
 	FromDefault Source = "default"
 )
 
-// EnvPrefix begins the names of the variables.
+// EnvPrefix is the prefix of all environment variables.
 const EnvPrefix = "HOLDFAST_"
 
 // FileFlag is the flag that names the configuration file. It cannot be set in the file.
 const FileFlag = "config"
 
-// SettingsOf is the annotation of a command that has the settings of another one: it names the
-// section of the file.
+// SettingsOf is the annotation of a command that uses the settings of another command. Its value
+// names that command's section in the file.
 const SettingsOf = "holdfast-settings-of"
 
 // argument marks flags that are not settings.
@@ -44,12 +44,13 @@ type Setting struct {
 	Where string `json:"where,omitempty"`
 }
 
-// EnvName is the variable of a setting.
+// EnvName returns the environment variable of a setting.
 func EnvName(name string) string {
 	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 }
 
-// Argument marks flags that are arguments of one call, such as --expect-version (CFG-4).
+// Argument marks flags that apply to one invocation and are not settings, such as --expect-version
+// (CFG-4).
 func Argument(flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		if err := flags.SetAnnotation(name, argument, nil); err != nil {
@@ -58,13 +59,13 @@ func Argument(flags *pflag.FlagSet, names ...string) {
 	}
 }
 
-// IsSetting reports whether a flag may be set by environment and file.
+// IsSetting reports whether a flag may be set in the environment and in the file.
 func IsSetting(f *pflag.Flag) bool {
 	_, local := f.Annotations[argument]
 	return !local && !f.Hidden && f.Name != "help" && f.Name != FileFlag
 }
 
-// Names are the settings among the flags.
+// Names returns the names of the flags that are settings.
 func Names(flags *pflag.FlagSet) []string {
 	var names []string
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -127,8 +128,8 @@ func resolve(flag *pflag.Flag, e entry, where string, inFile bool, lookup func(s
 	return s, nil
 }
 
-// written is a value of the environment or the file as its flag accepts it: without the line break
-// that a YAML block or a file from Windows leaves at its end, and with YAML's words for true and
+// written normalizes a value from the environment or the file for its flag. It removes the trailing
+// line break that a YAML block or a Windows file leaves, and translates YAML's words for true and
 // false.
 func written(flag *pflag.Flag, value string) string {
 	value = strings.TrimSpace(value)
@@ -151,8 +152,8 @@ const LockTokenVariable = EnvPrefix + "LOCK_TOKEN"
 // holdfast or holdfast-something.
 var ofService = regexp.MustCompile(`_SERVICE_(HOST|PORT(_\w+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$`)
 
-// UnknownVariables are variables that begin like settings but are none of any command, as NAME or
-// "NAME, did you mean OTHER?".
+// UnknownVariables returns the variables that have EnvPrefix but are not a setting of any command,
+// each as NAME or "NAME, did you mean OTHER?".
 func UnknownVariables(environ []string, known Known) []string {
 	names := []string{EnvName(FileFlag), LockTokenVariable}
 	for _, name := range known.settings() {

@@ -16,7 +16,7 @@ import (
 // sampleRows bounds the rows from which the dialect is inferred.
 const sampleRows = 1000
 
-// separators are those that spreadsheets use, with the default first.
+// separators lists the separators that spreadsheets use, with the default first.
 var separators = []rune{',', ';', '\t'}
 
 // preamble is what precedes the first row of a CSV file.
@@ -107,8 +107,8 @@ type candidate struct {
 	rows      []record
 	// fitting is the number of rows, from the first, that have the expected columns.
 	fitting int
-	// mistake is the line of the first row that does not. Lines are compared instead of rows, because
-	// a wrong separator may split a quoted value into several rows.
+	// mistake is the line of the first row that does not. Lines are compared instead of rows,
+	// because a wrong separator may split a quoted value into several rows.
 	mistake int
 }
 

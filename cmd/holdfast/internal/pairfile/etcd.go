@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// maxLeases bounds the leases of etcd that are remembered.
+// maxLeases bounds the number of etcd leases that are remembered.
 const maxLeases = 1 << 20
 
 // etcdDump is what is known about the output of etcdctl that has been read so far. The output of
@@ -40,7 +40,7 @@ func (d *etcdDump) addLease(fields object) error {
 	seconds, ttlErr := integer(fields["ttl"])
 	switch {
 	case idErr != nil || ttlErr != nil:
-		return errors.New("the id and the ttl of a lease of etcd must be whole numbers")
+		return errors.New("the id and the ttl of an etcd lease must be integers")
 	case len(d.leases) == maxLeases:
 		return fmt.Errorf("the file has more than %d leases", maxLeases)
 	case seconds < 0: // The lease has expired.
@@ -60,11 +60,11 @@ func (d *etcdDump) addResponse(fields object, before int) {
 	d.found = max(d.found, int64(before)+count)
 }
 
-// pair decodes a key of etcd, whose key and value are base64.
+// pair decodes an etcd pair, whose key and value are base64.
 func (d *etcdDump) pair(fields object) (p Pair, err error) {
 	value := fields["value"] // etcd omits an empty value.
 	if json.Unmarshal(fields["key"], &p.Key) != nil || value != nil && json.Unmarshal(value, &p.Value) != nil {
-		return p, errors.New("key and value of etcd must be base64")
+		return p, errors.New("the key and the value of an etcd pair must be base64")
 	}
 	if d.keys++; value != nil {
 		d.values++

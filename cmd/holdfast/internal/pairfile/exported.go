@@ -33,7 +33,7 @@ var exportedFields = []string{"key", "value", "version", "ttl_ms", "leased", "fo
 
 var (
 	errNoPair = errors.New(`no pair: write {"key":"...","value":"..."}`)
-	errConsul = errors.New("this looks like an export of Consul, whose values are base64: " +
+	errConsul = errors.New("this looks like a Consul export, whose values are base64: " +
 		"convert it with jq -c '.[] | {key, value: {base64: .value}}', or else remove the field \"flags\"")
 )
 

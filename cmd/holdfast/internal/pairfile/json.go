@@ -38,7 +38,7 @@ func readJSON(in io.Reader, layout *Layout, emit func(Pair) error) error {
 	}
 }
 
-// wrong is an error at the current place.
+// wrong adds the current line number to an error.
 func (f *jsonFile) wrong(err error) error {
 	offset := f.dec.InputOffset()
 	if syntax, is := errors.AsType[*json.SyntaxError](err); is {
@@ -68,7 +68,7 @@ func (f *jsonFile) value() error {
 	return f.wrong(errNoPair)
 }
 
-// list reads the pairs of a list that has begun. etcd is set for etcd's list "kvs".
+// list reads the pairs of a list, after its opening bracket. etcd is set for etcd's list "kvs".
 func (f *jsonFile) list(etcd bool) error {
 	for f.dec.More() {
 		start, err := f.dec.Token()
@@ -93,8 +93,8 @@ func (f *jsonFile) list(etcd bool) error {
 	return nil
 }
 
-// object reads an object that has begun. At the top level, it also reads the pairs of a list in
-// the object, and reports whether there was such a list.
+// object reads an object, after its opening brace. At the top level, it also reads the pairs of a
+// list in the object, and reports whether there was such a list.
 func (f *jsonFile) object(top bool) (fields object, listed bool, err error) {
 	fields = object{}
 	for f.dec.More() {
@@ -130,7 +130,8 @@ func (f *jsonFile) object(top bool) (fields object, listed bool, err error) {
 	return fields, listed, nil
 }
 
-// topObject reads an object that has begun: a pair, a container of pairs, or a lease of etcd.
+// topObject reads a top-level object, after its opening brace. The object is a pair, a container of
+// pairs, or an etcd lease.
 func (f *jsonFile) topObject() error {
 	line := f.lines.at(f.dec.InputOffset() - 1)
 	before := f.pairs

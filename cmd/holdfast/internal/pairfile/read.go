@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
 )
 
-// Pair is a key in a file.
+// Pair is a key and its value in a file.
 type Pair struct {
 	Key, Value []byte
 	// Line is the line on which the pair begins.
@@ -38,7 +38,7 @@ const (
 	EtcdLease
 )
 
-// Options settle what is ambiguous. With the zero value, everything is inferred from the file.
+// Options resolve ambiguities. With the zero value, everything is inferred from the file.
 type Options struct {
 	// Encoding applies unless the file has a byte-order mark.
 	Encoding textfile.Encoding
@@ -77,9 +77,9 @@ type Escapes string
 const (
 	// EscapesUnknown makes a backslash in such a field an error.
 	EscapesUnknown Escapes = ""
-	// EscapesNone: it stands for itself, and "" for a quote, as in spreadsheets.
+	// EscapesNone makes a backslash stand for itself, and "" for a quote, as in spreadsheets.
 	EscapesNone Escapes = "none"
-	// EscapesRedis: \n, \xff and others are escapes, as redis-cli writes them.
+	// EscapesRedis interprets \n, \xff and the other escapes that redis-cli writes.
 	EscapesRedis Escapes = "redis"
 )
 
@@ -154,7 +154,8 @@ type Reader struct {
 // NewReader returns a reader for a file.
 func NewReader(in io.Reader, o Options) *Reader { return &Reader{in: in, options: o} }
 
-// Pairs returns the pairs in the order of the file. It ends after an error, and can be used once.
+// Pairs returns the pairs in the order of the file. It stops after an error, and can be used only
+// once.
 func (r *Reader) Pairs() iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
 		err := r.read(func(p Pair) error {

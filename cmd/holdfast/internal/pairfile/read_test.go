@@ -89,7 +89,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		{`{"key":"a","value":"1","value":"2"}`, `line 1: the object has the field "value" twice`},
 		{`{"key":"a","value":"1","ttl_ms":-1}`, "line 1: ttl_ms must be"},
 		{`{"key":"a","value":"1","ttl_ms":9223372036854775807}`, "line 1: ttl_ms must be"},
-		{`[{"key":"a","flags":0,"value":"MQ=="}]`, "export of Consul"},
+		{`[{"key":"a","flags":0,"value":"MQ=="}]`, "a Consul export"},
 		{`["a","1"]`, "line 1: no pair"},
 		{`[1,2]`, "line 1: no pair"},
 		{`{'key': 'a', 'value': '1'}`, "line 1: invalid character"},

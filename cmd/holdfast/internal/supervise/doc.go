@@ -12,7 +12,7 @@
 // job control work as they would without the caller. The supervisor moves to a session of its own,
 // where signals for that group do not reach it. It finds the command's processes by ancestry, not
 // by group, which also covers programs that create groups of their own, such as timeout(1). The
-// witness tells the caller whether a signal went to the whole group, as Ctrl-C does.
+// witness reports to the caller whether a signal went to the whole group, as Ctrl-C does.
 //
 // Linux makes the supervisor the parent of orphaned descendants. macOS cannot, so there a command
 // without a terminal gets its own process group, and with a terminal a process that was orphaned

@@ -55,7 +55,7 @@ func newPolicy(first order) *policy {
 	return &policy{deadline: first.Deadline, notice: first.Notice, grace: first.Grace}
 }
 
-// obey takes an order.
+// obey applies an order from the caller.
 func (p *policy) obey(now time.Duration, o order) {
 	p.deadline = max(p.deadline, o.Deadline)
 	p.flushed = p.flushed || o.Flushed
@@ -84,7 +84,8 @@ func (p *policy) beginStop(now time.Duration, signal syscall.Signal) {
 	}
 }
 
-// expire stops a command whose time is up. A command that has exited already finished in time.
+// expire stops a command that has reached its deadline. A command that has already exited counts as
+// having finished in time.
 func (p *policy) expire(now time.Duration) {
 	p.result.Expired = p.result.Expired || !p.exited
 	p.beginStop(now, syscall.SIGTERM)

@@ -58,7 +58,7 @@ func (w *witness) saw(s syscall.Signal) bool {
 		return false
 	}
 	_, _ = w.questions.Write([]byte{byte(s)})
-	_ = w.cmd.Process.Signal(syscall.SIGCONT) // after Ctrl-Z, somebody may have resumed only the caller
+	_ = w.cmd.Process.Signal(syscall.SIGCONT) // after Ctrl-Z, the user may have resumed only the caller
 	answer := make([]byte, 1)
 	_, err := io.ReadFull(w.answers, answer)
 	return err != nil || answer[0] == 1 // the signal kills a witness that is still starting
