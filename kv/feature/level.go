@@ -1,9 +1,10 @@
 package feature
 
 const (
-	// LevelFirst is the level of versions that predate feature levels.
+	// LevelFirst is the level of the releases that predate feature levels.
 	LevelFirst = 1
-	// LevelClusterID gives a group the ID of its cluster, and session IDs that no other cluster uses.
+	// LevelClusterID gives a group the ID of its cluster, and session IDs that no other cluster
+	// uses.
 	LevelClusterID = 2
 	// LevelRestore lets an empty group restore keys, with their versions, from a backup.
 	LevelRestore = 3
@@ -11,12 +12,13 @@ const (
 	LevelLeases = 4
 	// LevelTxn adds transactions that span partitions.
 	LevelTxn = 5
-	// LevelExpiry adds operations that read, preserve or change the TTL of a key, and lets the
-	// metadata group store a list of users.
+	// LevelExpiry adds operations that read, preserve or change the TTL of a key, lets a
+	// participant of a transaction put a key with a TTL, and lets the metadata group store a list
+	// of users.
 	LevelExpiry = 6
 	// LevelBounds bounds the size of saved results and of prepared transactions, gives each user a
-	// quota of leases, lets a restore write TTLs, and makes the condition of a lease operation wait
-	// for key locks.
+	// quota of leases, lets a restore write TTLs, allows further restores and raises of the version
+	// base, and makes the condition of a lease operation wait for key locks.
 	LevelBounds = 7
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelBounds

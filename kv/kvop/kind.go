@@ -23,8 +23,8 @@ const (
 	// Increment adds Delta to the decimal integer under Key. A missing key counts as 0. The command
 	// fails if the value is not an integer, or if the sum overflows 64 bits.
 	Increment Kind = 5
-	// LeasedPut is a Put whose key expires with Lease or, if Lease is 0, after TTL. The command fails
-	// if the lease does not exist.
+	// LeasedPut is a Put whose key expires with Lease or, if Lease is 0, after TTL. The command
+	// fails if the lease does not exist.
 	LeasedPut Kind = 6
 	// GrantLease creates Lease with TTL, or renews it. For this and the other lease operations, Key
 	// only selects the partition.
@@ -33,15 +33,17 @@ const (
 	RenewLease Kind = 8
 	// RevokeLease ends Lease if it exists. The keys of the lease are deleted soon afterwards.
 	RevokeLease Kind = 9
-	// Expire rewrites the value of Key so that it expires after TTL, or never if TTL is 0. It does
-	// nothing if the key is missing, if If does not hold, or if there is no TTL to remove.
+	// Expire makes Key expire after TTL, or never if TTL is 0. It writes the value again, so the
+	// key gets a new version. It does nothing if the key is missing, if Op.If does not hold, or if
+	// there is no TTL to remove.
 	Expire Kind = 10
 )
 
 // Permission is the set of permissions that an operation requires on its key.
 type Permission uint8
 
-// An operation whose result reveals something about the previous value requires Read.
+// An operation whose result reveals something about the previous value requires Read. Delete is the
+// exception: it requires only Write, although it reveals whether the key existed.
 const (
 	Read Permission = 1 << iota
 	Write
@@ -69,8 +71,9 @@ type traits struct {
 	wire, wireExpiry kvpb.OpKind
 	// usesValue and usesLease are set if Op.Value and Op.Lease are arguments of the operation.
 	usesValue, usesLease bool
-	// check validates the TTL and the lease. It is nil if the operation ignores both. It takes a
-	// copy, because a pointer would move every checked operation to the heap.
+	// check validates the arguments other than the key, the value and the condition, such as the
+	// TTL and the lease. It is nil if there is nothing to validate. It takes a copy, because a
+	// pointer would move every checked operation to the heap.
 	check func(Op) error
 }
 

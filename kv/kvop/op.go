@@ -6,13 +6,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// Op is one operation of a command. Any operation may have a condition, which is evaluated against
-// the state before the command.
+// Op is one operation of a command, which is the payload of a log entry (machine.Command). Any
+// operation may have a condition, which is evaluated against the state before the command.
 type Op struct {
 	Kind Kind
 	Cond CondKind
-	// Expiry makes a Put or an Increment preserve the key's TTL or lease, and makes a Get return the
-	// remaining TTL.
+	// Expiry makes a Put or an Increment preserve the key's TTL or lease, and makes a Get return
+	// the remaining TTL.
 	Expiry bool
 	// If restricts the keys that Expire changes.
 	If  ExpireIf
@@ -109,7 +109,7 @@ const (
 )
 
 // Holds reports whether a key with the remaining TTL left may get the new ttl. For both, 0 means
-// that the key does not expire.
+// that the key does not expire, which is longer than any TTL.
 func (c ExpireIf) Holds(left, ttl time.Duration) bool {
 	is := IfTTL
 	if left == 0 {

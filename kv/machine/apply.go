@@ -11,8 +11,9 @@ import (
 // Apply applies committed entries, and appends one Result for each entry to out. It panics unless
 // the entries follow the applied index without a gap (MACH-1).
 //
-// Keys, sessions and the applied index are written to the engine in one batch (MACH-2). Any error
-// is fatal: nothing is appended to out, and every later call returns the same error.
+// Keys, sessions and the applied index are written to the engine in the same batch (MACH-2). A call
+// uses one batch, unless a command has to scan the engine and so starts another. Any error is
+// fatal: nothing is appended to out, and every later call returns the same error.
 //
 // A small entry can have a large result, so use ApplyUpTo for entries that come from clients.
 func (m *Machine) Apply(entries []raft.Entry, out []Result) ([]Result, error) {
@@ -71,7 +72,7 @@ func (m *Machine) checkOrder(entries []raft.Entry) {
 	}
 }
 
-// commit applies the current batch to the engine, and lets the parts release what they held in
+// commit applies the current batch to the engine, and lets the components release what they held in
 // memory only until then.
 func (m *Machine) commit() error {
 	m.sessions.writeDirty()
@@ -105,8 +106,8 @@ func (m *Machine) applyEntry(e *raft.Entry, res *Result) error {
 	return nil
 }
 
-// supports reports whether every version of the program that can be in the group at its feature
-// level knows the command. Any other command must be treated as an older version treats it: as a
+// supports reports whether every release of the program that can be in the group at its feature
+// level knows the command. Any other command must be treated as an older release treats it: as a
 // payload that cannot be decoded.
 func (m *Machine) supports(c *Command) bool {
 	if c.Kind == CmdRaiseLevel {

@@ -17,12 +17,12 @@ const chunkVersion = 1
 const chunkFinal byte = 1
 
 // chunkHeader is the length of a chunk's header: version, flags, the number of pairs in the chunk
-// (4 bytes), the number of pairs up to its end (8), and the running sums before and after it (8
-// each). All numbers are big-endian.
+// (4 bytes), the number of pairs up to its end (8), and the running checksums before and after it
+// (8 each). All numbers are big-endian.
 const chunkHeader = 1 + 1 + 4 + 8 + 8 + 8
 
-// tally is the number of pairs, and a running checksum over them in key order. It does not depend
-// on how the pairs are divided into chunks.
+// tally is a number of pairs, which are the records of a Raft snapshot, and a running checksum over
+// them in key order. It does not depend on how the pairs are divided into chunks.
 type tally struct{ pairs, sum uint64 }
 
 // add adds one pair, given its image key (see Export). It returns scratch for reuse.

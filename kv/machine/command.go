@@ -23,9 +23,9 @@ const (
 	// CmdRaiseLevel raises the group's feature level to Seq. Session becomes the group's cluster
 	// ID, unless the group already has one.
 	CmdRaiseLevel CommandKind = 5
-	// CmdBeginRestore begins to restore a backup into a group without keys. Session is the ID of
+	// CmdBeginRestore begins to restore a backup into an empty group. Session is the ID of
 	// the restore. Seq is its version base, which is at least the highest version in the backup and
-	// at most MaxRestoreBase. With base 0 the command is a dry run: it only reports whether the
+	// at most MaxRestoreBase. If Seq is 0, the command is a dry run: it only reports whether the
 	// restore could begin or resume.
 	CmdBeginRestore CommandKind = 6
 	// CmdRestore writes keys with the versions that they have in the backup. Session is the ID of
@@ -52,14 +52,15 @@ const (
 	CmdCommitPrepared CommandKind = 11
 	// CmdAbortPrepared discards a prepared transaction, and releases its locks.
 	CmdAbortPrepared CommandKind = 12
-	// CmdCommit decides a transaction in its coordinator partition, and executes the Ops on that
-	// partition's keys.
+	// CmdCommit decides a transaction in its coordinator partition. Ops are that partition's own
+	// part, and executing them commits the transaction. The transaction is aborted instead if
+	// Txn.Status is not StatusOK, or if a condition of Ops fails.
 	CmdCommit CommandKind = 13
 	// CmdQueryDecision asks the coordinator partition whether a prepared transaction has committed,
 	// and aborts the transaction if it is still undecided.
 	CmdQueryDecision CommandKind = 14
 	// CmdForget removes prepared transactions that their participants have committed from the
-	// commit decisions that list them.
+	// decision records that list them.
 	CmdForget CommandKind = 15
 )
 

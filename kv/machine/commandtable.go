@@ -9,7 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// commandSpec is one row of the table of commands. Every field but name is replicated behaviour.
+// commandSpec is one row of the table of commands. Every field but name affects the replicated
+// state, so changing it requires a new feature level.
 type commandSpec struct {
 	name string
 	// level is the feature level that introduced the command.
@@ -23,7 +24,7 @@ type commandSpec struct {
 	// sessions.
 	ignoresLogTime bool
 	// needsNewBatch, if not nil, reports whether the command is going to scan the engine. A scan
-	// does not see the current batch, which therefore has to be committed first.
+	// does not see the current batch, which therefore has to be applied to the engine first.
 	needsNewBatch func(*state) bool
 	// check, if not nil, validates the arguments other than Ops.
 	check func(*Command) error

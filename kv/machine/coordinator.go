@@ -9,9 +9,11 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// coordinator is the part that plays the coordinator's role in two-phase commit. It owns the commit
-// decisions (kindDecision). Aborts need no such record: a prepared transaction that no decision
-// lists is presumed aborted, and the client's session makes sure that it cannot commit later.
+// coordinator is the component that applies the coordinator partition's commands of two-phase
+// commit. (Package txn sends the messages.) It owns the decision records (kindDecision), one for
+// each commit that has unfinished participants. Aborts need no such record: a prepared transaction
+// that no decision lists is presumed aborted, and the client's session makes sure that it cannot
+// commit later.
 type coordinator struct {
 	store    *store
 	sessions *sessionTable
@@ -54,8 +56,8 @@ func (co *coordinator) commit(c *Command, res *Result) error {
 	return nil
 }
 
-// execute executes the coordinator partition's own part of a transaction, unless a participant has
-// voted to abort, and appends the participants' results to its own.
+// execute executes the coordinator partition's own part of a transaction, unless the command is a
+// decision to abort, and appends the participants' results to its own.
 func (co *coordinator) execute(c *Command, res *Result) error {
 	if c.Txn.Status != StatusOK {
 		res.Status = c.Txn.Status

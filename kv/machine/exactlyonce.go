@@ -89,8 +89,8 @@ func (t *sessionTable) acknowledge(s *session, acked uint64) {
 	s.acked = acked
 }
 
-// window returns how far a sequence number may be ahead of its session's acknowledged one. It
-// depends only on replicated state.
+// window returns how far a sequence number may be ahead of the highest one that its session has
+// acknowledged. It depends only on replicated state.
 func (t *sessionTable) window() uint64 {
 	w := uint64(t.limits.SessionWindow)
 	if t.results >= t.limits.MaxSavedResults {

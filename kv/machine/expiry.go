@@ -25,7 +25,7 @@ type expiry struct {
 	trigger trigger
 }
 
-// expiryTable is the part that knows which keys expire, and deletes them. It owns two kinds of
+// expiryTable is the component that knows which keys expire, and deletes them. It owns two kinds of
 // records, neither of which is loaded into memory:
 //
 //   - An attachment (kindAttachment) stores an expiry under its trigger and key, so that a scan

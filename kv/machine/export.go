@@ -14,13 +14,14 @@ import (
 // including its sessions and their saved results (mutant SESS-01). It is read in chunks. One
 // goroutine at a time may read it, on any lane, while the machine continues to apply entries.
 //
-// The keys in a chunk are image keys: engine keys without the group and without imageBit.
+// A chunk contains records of the current image as key-value pairs. Their keys are image keys:
+// engine keys without the group and without imageBit.
 type Export struct {
 	keys     layout
 	snapshot env.Snapshot
 	meta     meta
 	// boundaries are the ends of earlier chunks, in key order. They save Read from recomputing the
-	// running sum from the start.
+	// running checksum from the start.
 	boundaries []boundary
 	// keyBuf holds the image key of the current pair.
 	keyBuf, scratch []byte
@@ -66,7 +67,7 @@ func (e *Export) Close() error { return e.snapshot.Close() }
 // depends only on the state, after and maxBytes.
 //
 // Resuming where any earlier Read ended is cheap. From any other key, as when a new leader resumes
-// a transfer, Read also has to read the preceding pairs to compute the running sum.
+// a transfer, Read also has to read the preceding pairs to compute the running checksum.
 func (e *Export) Read(after []byte, maxBytes int) (data, last []byte, done bool, err error) {
 	from, err := e.tallyAt(after)
 	if err != nil {
@@ -95,8 +96,8 @@ func (e *Export) Read(after []byte, maxBytes int) (data, last []byte, done bool,
 	return data, to.key, done, nil
 }
 
-// Total returns the number and the running sum of the pairs up to and including a key at which an
-// earlier Read ended.
+// Total returns the number and the running checksum of the pairs up to and including a key at which
+// an earlier Read ended.
 func (e *Export) Total(key []byte) (pairs, sum uint64, err error) {
 	t, err := e.tallyAt(key)
 	return t.pairs, t.sum, err

@@ -12,8 +12,9 @@ import (
 // index (mutant SNAP-03).
 var ErrSnapshotStale = errors.New("machine: the snapshot is not ahead of what is applied")
 
-// Installed returns the mark of the last Raft snapshot that was installed, if any. The mark becomes
-// durable here before it does in the log, so the log may have to be repaired after a crash.
+// Installed returns the mark (index, term and configuration) of the last Raft snapshot that was
+// installed, if any. The mark becomes durable in the engine before it does in the Raft log, so the
+// log may have to be repaired after a crash.
 func (m *Machine) Installed() (raft.Mark, bool) {
 	return m.installed, m.installed.Index != 0
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// A small command can have a large result, which its session saves in the engine until the client
-// acknowledges it. From LevelBounds on, two limits bound these results (MACH-19). Both are
-// multiples of Limits.MaxValue, and like Limits they must never change.
+// A small command can have a large result, one above maxInlineResult, which its session saves in
+// the engine until the client acknowledges it. From LevelBounds on, two limits bound these results
+// (MACH-19). Both are multiples of Limits.MaxValue, and like Limits they must never change.
 const (
 	// sessionResultValues is the limit at which a session's commands wait for acknowledgements.
 	sessionResultValues = 64
@@ -36,8 +36,9 @@ func (t *sessionTable) mustAcknowledge(s *session, at int, c *Command) bool {
 	return earlier >= limit
 }
 
-// returnsValues reports whether a command's result may contain values. Plain writes and lease
-// renewals return none, so large results never delay them.
+// returnsValues reports whether a command's result may contain stored values: from a read, a failed
+// condition or a participant. Unconditional writes and lease renewals ask for none, so large
+// results never delay them.
 func (c *Command) returnsValues() bool {
 	if c.Txn != nil && valueBytes(c.Txn.Results) > maxInlineResult {
 		return true

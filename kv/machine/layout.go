@@ -9,8 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// An engine key consists of the group, one byte for the kind of record, and a rest that depends on
-// the kind (docs/formats.md, "Engine keys"). Never reuse the number of a kind.
+// An engine key consists of the group, one byte for the kind of record, and a suffix, called the
+// rest, that depends on the kind (docs/formats.md, "Engine keys"). Never reuse the number of a
+// kind.
 const (
 	// The kinds below imageEnd make up an image. In image 1 they have imageBit set.
 	kindFormat     byte = 0x00 // featureState
@@ -19,7 +20,7 @@ const (
 	kindSaved      byte = 0x03 // a separate saved result, by session and sequence number
 	kindVersions   byte = 0x04 // versionState
 	kindPrepared   byte = 0x05 // a prepared transaction, by the index of its CmdPrepare
-	kindDecision   byte = 0x06 // a commit decision, by the index of its CmdCommit
+	kindDecision   byte = 0x06 // a decision record, by the index of its CmdCommit
 	kindLease      byte = 0x07 // a lease, by ID; the record without an ID holds the lease time
 	kindAttachment byte = 0x08 // an expiry, by trigger and key
 	kindExpiry     byte = 0x09 // the newest expiry of a key, by key

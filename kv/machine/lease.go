@@ -9,13 +9,14 @@ import (
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
 
-// MaxAdvance is the most that one CmdAdvanceLeaseTime adds to the lease time, so that a pause of
-// the leader does not expire leases. Every lease and every TTL is extended by this much, because
-// the first CmdAdvanceLeaseTime after a renewal may include time that passed before the renewal.
+// MaxAdvance is the most that one CmdAdvanceLeaseTime adds to the lease time, so that leases do not
+// expire merely because the leader's process was suspended. Every lease and every TTL is extended
+// by this much, because the first CmdAdvanceLeaseTime after a renewal may include time that passed
+// before the renewal.
 const MaxAdvance = time.Second
 
-// leaseTable is the part that owns the lease time and the key leases (kindLease, MACH-15). The keys
-// that are attached to a lease belong to expiryTable.
+// leaseTable is the component that owns the lease time and the key leases (kindLease, MACH-15). The
+// keys that are attached to a lease belong to expiryTable.
 type leaseTable struct {
 	store *store
 
@@ -102,7 +103,7 @@ func (t *leaseTable) allows(earlier evaluated, op *kvop.Op) bool {
 	}
 	switch op.Kind {
 	case kvop.GrantLease:
-		// An expired lease cannot be granted again while it still has keys to delete.
+		// An expired lease cannot be granted again until a sweep has deleted it and its keys.
 		return alive || l.deadline == 0 && t.hasRoomFor(op.User)
 	case kvop.RevokeLease:
 		return true
@@ -111,7 +112,7 @@ func (t *leaseTable) allows(earlier evaluated, op *kvop.Op) bool {
 	}
 }
 
-// apply grants, renews or revokes a lease. A revoked lease only expires: the next
+// apply grants, renews or revokes a lease. Revoking only makes the lease expire now: a later
 // CmdAdvanceLeaseTime deletes it and its keys.
 func (t *leaseTable) apply(op *kvop.Op) {
 	l := t.byID[op.Lease]

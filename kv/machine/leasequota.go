@@ -6,9 +6,9 @@ import "github.com/holdfastdb/holdfast/kv/feature"
 // is half as large.
 const maxLeases = 1 << 17
 
-// hasRoomFor reports whether a user may create another lease. A user may hold no more leases than
-// remain free, so the first user can take half of them and leaves room for the others (MACH-20).
-// Leases without a user are only bounded by the limit of the group.
+// hasRoomFor reports whether a user may create another lease. That requires the user to hold fewer
+// leases than remain free, so the first user can take half of them and leaves room for the others
+// (MACH-20). Leases without a user are only bounded by the limit of the group.
 func (t *leaseTable) hasRoomFor(user []byte) bool {
 	limit := maxLeases
 	if !t.store.atLeast(feature.LevelBounds) {

@@ -9,9 +9,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// Limits bound commands and the machine's memory. They affect the results of commands, so they must
-// be the same on all replicas of a group: otherwise the state hashes differ and the replica is
-// stopped (MACH-8).
+// Limits bound commands and the machine's memory. They affect the results of commands, so all but
+// MaxLevel must be the same on all replicas of a group: otherwise the state hashes differ and the
+// replica is stopped (MACH-8).
 type Limits struct {
 	// MaxKey and MaxValue bound keys and values, in bytes.
 	MaxKey   int

@@ -18,8 +18,8 @@ type Observer interface {
 // AppliedEntry is a log entry and its effect.
 type AppliedEntry struct {
 	Entry *raft.Entry
-	// Command is nil if the entry has no valid command. Its operations have been evaluated, so a
-	// kvop.Expire that changes its key appears as a put.
+	// Command is nil if the entry has no command, or got StatusInvalid. Its operations have been
+	// evaluated, so a kvop.Expire that changes its key appears as a put.
 	Command *Command
 	Result  Result
 	// Written lists the keys that the entry has put or deleted, in order, possibly with duplicates.

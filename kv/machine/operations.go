@@ -11,8 +11,9 @@ import (
 // operations are possible are their effects applied, either at once or when a prepared transaction
 // commits.
 //
-// This file has everything that is specific to a kind of operation; the rest of the package works
-// with effects. A new kind needs a row in the table below, and its encoding in codec.go.
+// This file says how each kind of operation is evaluated, and which effect it has. The rest of the
+// package works with effects, apart from the code for leases and TTLs. A new kind needs a row in
+// the table below, and its encoding in codec.go.
 
 // effect is what an operation does once it has been evaluated.
 type effect uint8
@@ -97,7 +98,8 @@ func evaluateLeaseUse(x *executor, earlier evaluated, op *kvop.Op, res *OpResult
 }
 
 // evaluateExpire rewrites the operation into a put of the key's current value with the new TTL. It
-// leaves the operation as it is if the TTL does not change.
+// leaves the operation as it is if the key is missing, if op.If does not hold, or if there is no
+// TTL to remove.
 func evaluateExpire(x *executor, earlier evaluated, op *kvop.Op, res *OpResult) error {
 	current, err := x.readAfter(earlier, op.Key)
 	if err != nil || !current.Found {

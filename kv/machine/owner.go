@@ -52,7 +52,7 @@ func decodeOwnerRecord(b []byte) (ownerRecord, error) {
 
 // claimState makes a replica the owner of a group's state in the engine, and returns the resulting
 // record. It deletes the state of any other owner (MACH-12). It adopts a state without an owner
-// record, which versions of the program from before images wrote.
+// record, as written by releases that did not have two images yet.
 func claimState(engine env.Engine, group raft.GroupID, owner raft.ReplicaID) (ownerRecord, error) {
 	key := layout{group: group}.outside(kindOwner)
 	value, found, err := engine.Get(key)

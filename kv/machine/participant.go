@@ -12,14 +12,14 @@ import (
 
 // maxPrepared bounds the number of prepared transactions in a partition, and maxPreparedBytes the
 // size of their operations, which are kept in memory. From LevelBounds on, maxPreparedBytes also
-// bounds the values that they have read, which are kept in the engine. A transaction that exceeds
-// these limits waits, as it does for a locked key.
+// bounds the values that they have read, which are kept in the engine. A CmdPrepare that exceeds
+// these limits gets StatusBlocked, as it does for a locked key, and its coordinator retries later.
 const (
 	maxPrepared      = 4096
 	maxPreparedBytes = 64 << 20
 )
 
-// participant is the part that plays the participant's role in two-phase commit. It owns the
+// participant is the component that plays the participant's role in two-phase commit. It owns the
 // prepared transactions (kindPrepared) and their key locks, which are not stored but derived from
 // them.
 type participant struct {

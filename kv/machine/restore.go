@@ -11,7 +11,7 @@ import (
 // ErrRestoring is returned by reads while the group is being restored.
 var ErrRestoring = errors.New("the cluster is being restored from a backup")
 
-// restorer is the part that restores backups and raises versions. It owns the versionState
+// restorer is the component that restores backups and raises versions. It owns the versionState
 // (kindVersions). All commands of a restore are idempotent, and change nothing if they arrive after
 // the restore has ended (MACH-14).
 type restorer struct {
@@ -19,8 +19,8 @@ type restorer struct {
 	versions *versionState
 	expiries *expiryTable
 
-	// These parts are only read: to check that no transaction is unfinished, and to find the oldest
-	// entry whose version base is still needed.
+	// These components are only read: to check that no transaction is unfinished, and to find the
+	// oldest entry whose version base is still needed.
 	sessions    *sessionTable
 	participant *participant
 	coordinator *coordinator

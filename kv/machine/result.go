@@ -20,29 +20,31 @@ const (
 	StatusSessionUnknown
 	// StatusSeqTooOld means that the client has already acknowledged this sequence number.
 	StatusSeqTooOld
-	// StatusWindowFull means that the session has too many unacknowledged results. The same
-	// sequence number may be retried once Acked has advanced.
+	// StatusWindowFull means that the session's unacknowledged results are too many or too large.
+	// The same sequence number may be retried once Acked has advanced.
 	StatusWindowFull
-	// StatusInvalid means that the command cannot be decoded, or exceeds a limit.
+	// StatusInvalid means that the command cannot be decoded, needs a higher feature level, has
+	// invalid arguments, or exceeds a limit.
 	StatusInvalid
-	// StatusRestoring means that the group is being restored, and executes nothing else.
+	// StatusRestoring means that the command was not executed because the group is being restored.
 	StatusRestoring
 	// StatusRestored means that the command's restore has already ended.
 	StatusRestored
-	// StatusNotEmpty means that a restore cannot begin because the group has keys.
+	// StatusNotEmpty means that a restore cannot begin because the group has keys or unfinished
+	// transactions.
 	StatusNotEmpty
 	// StatusOtherRestore means that the command does not belong to the group's current or last
 	// restore, or that the group has never been restored.
 	StatusOtherRestore
-	// StatusBlocked means that a prepared transaction is in the way. Nothing was done, and the
-	// sequence number remains unused, so the command may be retried once that transaction has been
-	// committed or aborted.
+	// StatusBlocked means that a prepared transaction has locked one of the command's keys or, for
+	// CmdPrepare, that there is no room for another prepared transaction. Nothing was done, and the
+	// sequence number remains unused, so the command may be retried later.
 	StatusBlocked
 	// StatusAborted means that the transaction was not executed, and that its sequence number never
 	// will be.
 	StatusAborted
-	// StatusSuperseded means that the command belongs to an earlier attempt of its transaction.
-	// Nothing was done.
+	// StatusSuperseded means that a CmdPrepare belongs to an earlier attempt than the one that is
+	// prepared, or that a CmdCommit was not proposed in the term of its attempt. Nothing was done.
 	StatusSuperseded
 )
 
@@ -84,7 +86,7 @@ type OpResult struct {
 	// Found reports whether the key exists, for kvop.Get and kvop.Expire and with CondFailed. For
 	// kvop.Delete it reports whether the key existed. kvop.Put does not set it.
 	Found bool
-	// Applied is set if the operation was executed.
+	// Applied is set if the operation was executed, except for a kvop.Expire that did nothing.
 	Applied bool
 	// CondFailed is set if this operation's condition did not hold, or the operation was
 	// impossible. Found, Version and Value then describe the key: for kvop.Increment, the value

@@ -23,7 +23,8 @@ const (
 )
 
 // maxInlineResult is the maximum size of a saved result that is kept in memory and in its session's
-// record. A larger result is stored separately, under its own engine key.
+// record. Such a result is inline. A larger result is separate: it is stored under its own engine
+// key, as are all new results once Limits.MaxSavedBytes is reached.
 const maxInlineResult = 1 << 10
 
 // flags returns the result's booleans as one byte.

@@ -23,7 +23,7 @@ type Page struct {
 	Prefix, From []byte
 	// Backward reads in descending order.
 	Backward bool
-	// Since, if not 0, omits the values of keys whose version is not higher.
+	// Since, if not 0, omits the values of keys whose version is at most Since.
 	Since uint64
 	// TTLs makes a View report when keys expire.
 	TTLs bool

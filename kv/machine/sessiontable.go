@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// sessionTable is the part that owns the client sessions and their saved results (kindSession,
+// sessionTable is the component that owns the client sessions and their saved results (kindSession,
 // kindSaved). It makes retried commands take effect exactly once.
 type sessionTable struct {
 	store    *store

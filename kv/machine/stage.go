@@ -130,7 +130,8 @@ func (m *Machine) LeftoverStage() (*Stage, error) {
 func (s *Stage) ID() StageID { return s.progress.id }
 
 // Next returns where the transfer resumes: the number of the next chunk, counted from 0, the last
-// key before that chunk (the argument for Export.Read), and the running sum of the staged pairs.
+// key before that chunk (the argument for Export.Read), and the running checksum of the staged
+// pairs.
 func (s *Stage) Next() (number uint64, after []byte, sum uint64) {
 	return s.progress.chunks, s.progress.last, s.progress.sum
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// state is the replicated state of a partition, divided into parts. Each part owns its in-memory
-// state and its engine records, and writes them through the store. Installing a Raft snapshot
-// replaces all parts at once.
+// state is the replicated state of a partition, divided into components. Each one owns its
+// in-memory state and its engine records, and writes them through the store. Installing a Raft
+// snapshot replaces all components at once.
 type state struct {
 	limits      *Limits
 	store       *store
@@ -21,7 +21,7 @@ type state struct {
 	restorer    *restorer
 }
 
-// loadState connects the parts, and loads everything but the user's keys from an image.
+// loadState connects the components, and loads everything but the user's keys from an image.
 func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 	store, err := openStore(engine, image, limits.MaxLevel)
 	if err != nil {

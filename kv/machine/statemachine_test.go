@@ -241,7 +241,7 @@ func requireSame(t *rapid.T, want, got machine.Result) {
 	require.Equal(t, want, got)
 }
 
-// Goal: all results and reads are those of the model. Method: random logs with retries and expiry.
+// Goal: all results and reads match the model. Method: random logs with retries and expiry.
 func TestTheMachineDoesWhatTheModelDoes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := drawLog(t)

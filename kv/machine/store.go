@@ -9,12 +9,13 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// store is the one abstraction that all parts of the machine share: an image in the engine,
+// store is the one abstraction that all components of the machine share: an image in the engine,
 // together with the batch of writes that is being collected for it.
 //
 // The user's keys go through read, put and delete, which see the current batch and feed the state
-// hash. The parts' own records go through getRecord, scanRecords, setRecord and deleteRecord. Reads
-// of records do not see the current batch, and each part adds its own effects to the hash.
+// hash. The components' own records go through getRecord, scanRecords, setRecord and deleteRecord.
+// Reads of records do not see the current batch, and each component adds its own effects to the
+// hash.
 type store struct {
 	keys   layout
 	engine env.Engine
@@ -32,8 +33,8 @@ type store struct {
 	hasher  stateHasher
 	// produced is the total size of the values that the current Apply has read, written and saved.
 	produced int
-	// keyBuf and valBuf are scratch space for any part. They are valid until the next use of the
-	// store.
+	// keyBuf and valBuf are scratch space for any component. They are valid until the next use of
+	// the store.
 	keyBuf, valBuf []byte
 }
 

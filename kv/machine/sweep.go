@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// maxSweep bounds the attachments that one CmdAdvanceLeaseTime processes. The following ones do the
-// rest.
+// maxSweep bounds the attachments that one CmdAdvanceLeaseTime processes. Later commands process
+// the rest.
 const maxSweep = 1000
 
 // sweep is the progress of one CmdAdvanceLeaseTime in deleting expired keys.

@@ -9,7 +9,8 @@ type TxnID struct {
 	Session, Seq uint64
 }
 
-// Attempt identifies one attempt to prepare a transaction. Later attempts compare greater.
+// Attempt identifies one round of prepare requests for a transaction. Later attempts compare
+// greater.
 type Attempt struct {
 	// Term is the term of the coordinator partition's leader. Count increases within that term,
 	// across all of the leader's transactions.
@@ -27,12 +28,13 @@ type PreparedRef struct {
 	Group raft.GroupID
 	Index uint64
 	// Decision is the log index, in the coordinator partition, of the commit decision that lists
-	// the prepared transaction. Only CmdForget uses it.
+	// the prepared transaction. PendingTxns sets it, and CmdForget is the only command that reads
+	// it.
 	Decision uint64
 }
 
 // TxnPart holds the arguments that the commands of two-phase commit have in addition to Session,
-// Seq, Acked and Ops.
+// Seq, Acked and Ops. It is a part of a Command, not a partition's part of a transaction.
 type TxnPart struct {
 	// Coordinator is the coordinator partition, for CmdPrepare and CmdAbortPrepared.
 	Coordinator raft.GroupID

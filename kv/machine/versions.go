@@ -13,8 +13,9 @@ import (
 const MaxRestoreBase = 1 << 62
 
 const (
-	// keptRaises is the number of raises that a group always remembers, for watches that lag
-	// behind. Older raises are kept only while a saved result or a prepared transaction needs them.
+	// keptRaises is the number of raises that a group always remembers, so that a lagging watch can
+	// still compute the versions of old entries. Older raises are kept only while a saved result or
+	// a prepared transaction needs them.
 	keptRaises = 32
 	// maxRaises bounds the raises that a group remembers. At the limit, further raises are
 	// rejected.

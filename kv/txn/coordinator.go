@@ -47,7 +47,8 @@ type coordination struct {
 	term    uint64
 	phase   phase
 	attempt machine.Attempt
-	// unused is set if the session had no result for the sequence number when coordination began.
+	// unused is set if the sequence number could still be executed when coordination began: the
+	// session existed, and had neither executed nor acknowledged it.
 	unused bool
 	// votes[i] is the vote of the participant Parts[i+1] in the current attempt.
 	votes []vote
@@ -68,8 +69,9 @@ type vote struct {
 	results  []machine.OpResult
 }
 
-// Begin executes a transaction whose coordinator partition this node leads. w receives the result
-// as for an ordinary write, with the results of the operations in the order of the parts.
+// Begin starts to coordinate a transaction whose coordinator partition this node leads. w receives
+// the result as for an ordinary write, with the results of the operations in the order of the
+// parts.
 func (m *Manager) Begin(t Txn, w replica.Writer) {
 	node := m.outbox.node
 	id := machine.TxnID{Coordinator: t.Parts[0].Group, Session: t.Session, Seq: t.Seq}
@@ -108,10 +110,11 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 	})
 }
 
-// startAttempt starts the next attempt. If the sequence number was already executed, it only
-// fetches the saved result, by proposing a decision that the session rejects as a duplicate.
-// Preparing again would replace the prepared parts of the committed attempt, or abort them together
-// with the new parts (TPC-3).
+// startAttempt starts the next attempt. If the sequence number can no longer be executed, it
+// prepares nothing and proposes an abort. The session does not execute that entry, but returns the
+// saved result of the earlier execution, or the reason why there is none. Preparing again could
+// replace the prepared parts of the committed attempt, or abort them together with the new parts
+// (TPC-3).
 func (c *coordination) startAttempt() {
 	if !c.unused {
 		c.decide(machine.StatusAborted, nil)
@@ -223,10 +226,12 @@ func (c *coordination) decide(status machine.Status, rejected *vote) {
 	}), (*decision)(c))
 }
 
-// decision is a coordination that waits for its decision to be applied.
+// decision is a coordination in its role as the replica.Writer of its decision: it receives the
+// result of that entry.
 type decision coordination
 
-// Written implements replica.Writer. It begins phase two, and responds to the clients.
+// Written implements replica.Writer. It begins phase two and responds to the clients, unless a key
+// lock in the coordinator partition has blocked the decision, which needs another attempt.
 func (d *decision) Written(res *machine.Result) {
 	c := (*coordination)(d)
 	switch {
@@ -289,7 +294,7 @@ func (c *coordination) retry() {
 }
 
 // giveUp ends the coordination without a result. It aborts the prepared parts at once, unless the
-// decision is in doubt (TPC-5).
+// decision is in the log and may still be applied (TPC-5).
 func (c *coordination) giveUp(why replica.Drop) {
 	if why != replica.Unknown {
 		c.sendAborts()
@@ -307,7 +312,7 @@ func (c *coordination) releaseResults() {
 	c.manager.memory.release(&c.usage)
 }
 
-// endAttempt frees the memory of an attempt, and returns its admission.
+// endAttempt frees the memory of an attempt, and its place among the admitted heavy transactions.
 func (c *coordination) endAttempt() {
 	c.releaseResults()
 	c.manager.memory.leave(&c.usage)

@@ -1,33 +1,38 @@
 // Package txn executes transactions that span partitions, by two-phase commit over the Raft logs of
 // those partitions.
 //
-// A transaction is identified by a sequence number in a client's session in one partition, its
-// coordinator partition. The leader of that partition is the coordinator, and the other partitions
-// are the participants. The coordinator asks each participant to prepare its part, which checks the
-// conditions and locks the keys. It then appends one entry, the decision, to the log of the
-// coordinator partition. The decision lists the prepared parts by their log positions, and each
-// participant is then told to commit its part.
+// A transaction has one part for each partition that holds some of its keys. One of these is its
+// coordinator partition. The transaction is identified by a sequence number in the client's session
+// in that partition, and a session executes each sequence number at most once (MACH-4). The leader
+// of that partition is the coordinator, and the other partitions are the participants. The
+// coordinator asks each participant to prepare its part, which checks the conditions and locks the
+// keys. It then appends one entry, the decision, to the log of the coordinator partition. A
+// decision to commit executes the coordinator partition's own part, and lists the prepared parts by
+// their log indexes. Each participant is then asked to commit its part. (In package machine, a
+// prepared part is called a prepared transaction.)
 //
 //	coordinator                            participant
 //	  │── prepare ──────────────────────────►│ entry j: check conditions, lock keys
 //	  │◄─────────────── vote: prepared at j ─│
 //	entry d, the decision: check conditions,
 //	  write, and record the prepared part j
-//	  │── commit j ─────────────────────────►│ entry: write with version j, unlock
+//	  │── commit j ─────────────────────────►│ entry: write the keys, unlock
 //	  │◄──────────────────────── commit ack ─│
 //	entry, shared by many transactions:
 //	  forget the prepared part j
 //
-// Recovery needs no other state. A new leader of the coordinator partition finds the decisions in
-// its state machine and resends their commit requests. A participant that has held a prepared
-// transaction for a long time queries the coordinator partition for the decision.
+// Recovery needs no other state. The state machine keeps a record of each decision to commit until
+// all its parts are forgotten, so a new leader of the coordinator partition can resend the commit
+// requests. A participant that has held a prepared part for a long time queries the coordinator
+// partition for the decision.
 //
 // Package machine applies the log entries. This package decides which messages to send and which
 // commands to propose. It is deterministic, and kv/node calls it on the event loop. Messages may be
 // lost, duplicated and delayed.
 //
-// A transaction that runs into another transaction's key lock releases its own locks, and retries
-// after a random backoff. No transaction waits while it holds a lock, so there are no deadlocks.
+// One round of prepare requests is an attempt. If an attempt runs into another transaction's key
+// lock, the coordinator aborts it, which releases its locks, and starts another attempt after a
+// random backoff. No transaction waits for a lock while it holds one, so there are no deadlocks.
 //
 // spec/commit.spec specifies this protocol and proves its safety. Tests use an Observer to check
 // each message and proposal against that specification.
@@ -45,9 +50,10 @@
 //	      lists are committed.
 //	TPC-5 Once a commit decision is proposed, no prepared part is aborted until the coordinator
 //	      knows that the decision did not commit the transaction.
-//	TPC-6 A decision is kept until all participants have acknowledged their commit.
-//	TPC-7 Timeouts only determine when a participant queries the decision. The outcome of a prepared
-//	      transaction always comes from the log of the coordinator partition.
+//	TPC-6 The record of a decision is kept until all participants have acknowledged their commit.
+//	TPC-7 Timeouts only determine when a participant queries the decision. A prepared part is
+//	      committed or aborted only as the log of the coordinator partition says, or aborted because
+//	      its coordinator has abandoned the attempt (TPC-5).
 //	TPC-8 A coordinator holds a bounded amount of values that participants have read. Transactions
 //	      that read large values still complete when they do not all fit at once.
 package txn

@@ -57,7 +57,7 @@ func (r *readMemory) admit(id machine.TxnID, u *readUsage) bool {
 	return u.admitted
 }
 
-// leave returns a transaction's admission, if it has one.
+// leave frees a transaction's place among the admitted ones, if it has one.
 func (r *readMemory) leave(u *readUsage) {
 	if u.admitted {
 		u.admitted = false

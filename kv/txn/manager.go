@@ -38,6 +38,7 @@ type Part struct {
 // Txn is a transaction that spans partitions. Parts[0] belongs to the coordinator partition, and
 // the other parts to the participants.
 type Txn struct {
+	// Session, Seq and Acked come from the client's request, and are as in machine.Command.
 	Session, Seq, Acked uint64
 	Parts               []Part
 }
@@ -51,8 +52,9 @@ type Manager struct {
 	outbox   outbox
 	resolver resolver
 	rng      *rand.Rand
-	// attempts is the Count of the newest attempt. All transactions share the counter, so a message
-	// of an earlier attempt can never be mistaken for a message of a later attempt.
+	// attempts is the machine.Attempt.Count of the newest attempt. All transactions share the
+	// counter, so a message of an earlier attempt can never be mistaken for a message of a later
+	// attempt.
 	attempts uint64
 	// running contains the transactions that this node coordinates. order lists them by their
 	// start, and may still contain some that have ended.
@@ -81,7 +83,7 @@ func New(node Node, self env.NodeID, seed uint64) *Manager {
 // Running returns the number of transactions that the node coordinates.
 func (m *Manager) Running() int { return len(m.running) }
 
-// NotePending notifies the manager that a partition has prepared transactions or decisions. If this
+// NotePending notifies the manager that a partition has prepared parts or decision records. If this
 // node leads the partition, it checks on them until they are resolved.
 func (m *Manager) NotePending(id raft.GroupID) { m.resolver.notePending(id) }
 

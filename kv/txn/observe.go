@@ -8,8 +8,8 @@ import (
 )
 
 // Observer is notified of what a Manager sends and proposes, before that can have an effect, so
-// that a test can check each step. Repeated messages are reported again, forwarded ones are not. An
-// observer must not modify or retain its arguments.
+// that a test can check each step. Resent messages are reported again, but messages that the node
+// only forwards are not. An observer must not modify or retain its arguments.
 type Observer interface {
 	// Began reports a transaction that the manager coordinates, with the parts of its participants.
 	Began(id machine.TxnID, participants []Part)

@@ -14,8 +14,7 @@ import (
 const (
 	// scanEvery is how often a leader scans its partition for pending transactions.
 	scanEvery = 250 * time.Millisecond
-	// queryAfter is how long a participant holds a prepared transaction before it queries the
-	// decision.
+	// queryAfter is how long a participant holds a prepared part before it queries the decision.
 	queryAfter = time.Second
 	// Acknowledged commits are collected for forgetAfter, or until there are maxForget of them, and
 	// are then removed from their decisions by a single log entry.
@@ -24,8 +23,10 @@ const (
 )
 
 // resolver completes the pending transactions of the partitions that the node leads, including
-// those that earlier leaders left behind. For a decision it resends the commit requests until all
-// participants have acknowledged them. For a prepared transaction it queries the decision.
+// those that earlier leaders left behind. A transaction is pending in a partition that has its
+// decision record or one of its prepared parts. For a decision record, the resolver resends the
+// commit requests until all participants have acknowledged them. For a prepared part, it queries
+// the decision.
 type resolver struct {
 	outbox *outbox
 	groups map[raft.GroupID]*pendingGroup
