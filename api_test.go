@@ -30,7 +30,7 @@ var releasedPackages = []string{
 	"hashing", "kv/client", "kv/client/core", "kv/kvpb", "raft", "raft/confchange", "testsuite/live/target",
 }
 
-// api collects lines, each of which is a promise: a name with its type.
+// api collects lines, each of which is a name with its type that must not change.
 type api map[string]bool
 
 func (a api) add(format string, args ...any) { a[fmt.Sprintf(format, args...)] = true }

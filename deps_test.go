@@ -61,7 +61,7 @@ var sets = map[string]string{
 	"vfs":      "github.com/cockroachdb/pebble/v2/vfs",
 }
 
-// matches tells whether one of the patterns covers a package.
+// matches reports whether one of the patterns covers a package.
 func matches(patterns, pkg string) bool {
 	return slices.ContainsFunc(strings.Fields(patterns), func(p string) bool {
 		switch root, below := strings.CutSuffix(p, "/..."); {
@@ -82,7 +82,7 @@ func roleOf(dir string) role {
 	return roles[slices.IndexFunc(roles, func(r role) bool { return matches(r.packages, dir) })]
 }
 
-// allows tells whether a file may import a package. Tests may use more, but what is kept to a few
+// allows reports whether a file may import a package. Tests may use more, but what is kept to a few
 // packages stays there, and netsim sees nothing else of this module.
 func (r role) allows(s source, imp string) bool {
 	return matches(r.may, imp) || s.generated && matches("grpc", imp) ||

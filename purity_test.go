@@ -30,7 +30,7 @@ var harmful = map[string]string{
 	"fmt": "Print Printf Println Scan Scanf Scanln",
 }
 
-// reachesOut tells whether a name of a package reads the world or writes to it.
+// reachesOut reports whether a name of a package reads the world or writes to it.
 func reachesOut(dir, imp, name string) bool {
 	if allowed, ok := harmless[imp]; ok {
 		if imp == "time" && matches("netsim/... kv/backup/...", dir) {
@@ -54,7 +54,8 @@ var purityRules = []rule{
 	},
 }
 
-// isPure tells whether the rules hold for a file. Tests may use real files and several goroutines.
+// isPure reports whether the rules hold for a file. Tests may use real files and several
+// goroutines.
 func isPure(s source) bool { return !s.test && roleOf(s.dir).pure }
 
 var majorVersion = regexp.MustCompile(`/v\d+$`)

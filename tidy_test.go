@@ -145,7 +145,7 @@ func undocumented(tree []source) []finding {
 	return out
 }
 
-// introduces tells whether a package comment starts the way go doc expects.
+// introduces reports whether a package comment starts the way go doc expects.
 func introduces(s source) bool {
 	first := "Package " + s.file.Name.Name + " "
 	if s.file.Name.Name == "main" {

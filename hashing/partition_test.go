@@ -150,7 +150,7 @@ func TestPartitionRefusesNoPartitions(t *testing.T) {
 	require.Panics(t, func() { Partition(1, -3, []byte("a")) })
 }
 
-// Goal: tags are those of Redis Cluster. Method: the examples of its specification.
+// Goal: tags follow the rules of Redis Cluster. Method: the examples of its specification.
 func TestTagOfAKey(t *testing.T) {
 	for key, want := range map[string]string{
 		"user1000":                "",

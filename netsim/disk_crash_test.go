@@ -127,7 +127,7 @@ func TestSectorsAreOldOrNew(t *testing.T) {
 }
 
 // Goal: torn sectors hold bytes of two neighbouring versions and nothing else (SIM-9).
-// Method: rapid; each byte is that of some version, and a sector has at most one tear.
+// Method: rapid; each byte comes from some version, and a sector has at most one tear.
 func TestTornSectorsMixTwoVersions(t *testing.T) {
 	s := crashed(t, DiskConfig{Torn: 1, Keep: []float64{0.3}}, func(rt *rapid.T, v *versions, got []byte) {
 		for i := 0; i*SectorSize < len(v.last()); i++ {

@@ -184,7 +184,7 @@ func (n *simNode) check() error {
 	return n.checkConfigs()
 }
 
-// checkConfigs: the configurations are those of the log (§6), whatever was appended and truncated.
+// checkConfigs: the configurations match the log (§6), whatever was appended and truncated.
 func (n *simNode) checkConfigs() error {
 	configs := n.Core.configs[1:]
 	for i := range n.Core.log.cache.entries {

@@ -314,8 +314,8 @@ type worker struct {
 	loaded  *specState
 }
 
-// reactions are those of one state of a replica, to the events with the same positions in codes.
-// There are a few dozen, so a linear search is faster than a map of all.
+// reactions holds the reactions of one state of a replica to the events with the same positions in
+// codes. There are a few dozen, so a linear search is faster than a map of all.
 type reactions struct {
 	codes []uint32
 	to    []*reaction

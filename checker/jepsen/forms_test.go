@@ -119,7 +119,7 @@ func TestKeysAndClients(t *testing.T) {
 	require.Contains(t, notes, "line 2: the :fail has no key")
 }
 
-// Goal: a write of nil is an erasure. Method: one on an empty register, and one whose effect is not
+// Goal: a write of nil is a delete. Method: one on an empty register, and one whose effect is not
 // seen.
 func TestWriteOfNilErases(t *testing.T) {
 	write := `{:type :invoke, :f :write, :value nil, :process 0} {:type :ok, :f :write, :value nil, :process 0}` + "\n"
@@ -136,7 +136,7 @@ func TestWriteOfNilErases(t *testing.T) {
 }
 
 // Goal: Knossos gets one register, and a read of nil says nothing. Method: a write that is not
-// seen, and a key that is erased, read back as Knossos does.
+// seen, and a key that is deleted, read back as Knossos does.
 func TestKnossosSeesAbsence(t *testing.T) {
 	put := history.Operation{ID: 1, Call: 1, Return: 2, Outcome: history.OK, Input: history.Input{Kind: history.Put, Key: "k", Value: "a"}}
 	erase := history.Operation{ID: 2, Call: 3, Return: 4, Outcome: history.OK, Input: history.Input{Kind: history.Erase, Key: "k"}, Result: history.Result{Found: true}}

@@ -10,7 +10,7 @@ import (
 )
 
 // Goal: histories of Jepsen's workloads for counters, sets, queues, locks and lists are read, and
-// judged as they should. Method: a correct and a wrong one of each, some in JSON, some with keys.
+// get the right verdicts. Method: a correct and a wrong one of each, some in JSON, some with keys.
 func TestObjectsInJepsenHistories(t *testing.T) {
 	for _, c := range []struct {
 		model objects.Model

@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/txn"
 )
 
-// Goal: histories of Elle are read, and judged as Elle does. Method: its example of lists, one of
-// registers, and both without the answer that makes them wrong.
+// Goal: histories of Elle are read, and get the same verdicts as from Elle. Method: its example of
+// lists, one of registers, and both without the answer that makes them wrong.
 func TestHistoriesOfElleAreJudged(t *testing.T) {
 	lists := `
 {:type :invoke, :process 0, :f :txn, :value [[:append :x 1] [:r :y nil]], :time 3, :index 0}
@@ -102,8 +102,8 @@ func TestTransactionsKeepTheirVerdict(t *testing.T) {
 	}
 }
 
-// Goal: what the other checkers do not know is left out, and counted. Method: transactions with an
-// erasure, a scan, and both lists and values.
+// Goal: what the other checkers do not know is left out, and counted. Method: transactions with a
+// delete, a scan, and both lists and values.
 func TestWhatElleDoesNotKnowIsLeftOut(t *testing.T) {
 	r := history.NewRecorder()
 	r.InvokeTxn(1, []history.TxnOp{

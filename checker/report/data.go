@@ -37,7 +37,7 @@ type Data struct {
 	// Nodes is the number of nodes; Groups are their groups.
 	Nodes  int
 	Groups []Group
-	// Settings are those of the run, by section.
+	// Settings lists the run's settings by section.
 	Settings []Section
 }
 

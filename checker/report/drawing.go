@@ -86,8 +86,8 @@ type transaction struct {
 	ops          []history.TxnOp
 	outcome      history.Outcome
 	call, back   int64
-	// keys are those of the reasons that concern it, and reason is why it comes before the next
-	// one.
+	// keys lists the keys in the reasons that concern this transaction. reason says why it precedes
+	// the next transaction.
 	keys   []string
 	reason string
 }

@@ -27,7 +27,8 @@ func histories(t *testing.T) uint64 {
 	return n
 }
 
-// drawShape is that of a small history: what the search can decide, and full of odd cases.
+// drawShape draws the shape of a history that is small enough for the search to decide, and full of
+// odd cases.
 func drawShape(rng *rand.Rand) shape {
 	pick := func(of ...float64) float64 { return of[rng.IntN(len(of))] }
 	return shape{

@@ -80,7 +80,7 @@ type Explorer struct {
 	sharded  bool
 	// Map has the states of all runs.
 	Map *coverage.Map `json:"coverage"`
-	// Yields are those of the strategies.
+	// Yields holds the yield of each strategy.
 	Yields map[Strategy]*Yield `json:"yields"`
 	Corpus Corpus              `json:"corpus"`
 }

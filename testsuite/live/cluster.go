@@ -153,8 +153,8 @@ func (c *Cluster) node(id uint64) *node {
 	return c.nodes[id-1]
 }
 
-// Addresses are those of all nodes, members or not, in the order of their ids; of their proxies, if
-// they have some.
+// Addresses returns the addresses of all nodes, members or not, in the order of their ids. For a
+// node with a proxy, that is the proxy's address.
 func (c *Cluster) Addresses() []string {
 	var out []string
 	for _, n := range c.nodes {

@@ -10,10 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 )
 
-// askTime bounds one question for a status.
+// askTime is the timeout of one status request.
 const askTime = 2 * time.Second
 
-// Ids are those of all members.
+// Ids returns the ids of all members.
 func (c *Cluster) Ids() []uint64 {
 	return c.those(func(n *node) bool { return !n.outside })
 }

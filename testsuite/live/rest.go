@@ -13,7 +13,7 @@ import (
 
 var _ target.Restful = (*Holdfast)(nil)
 
-// restPause is the time between two rounds of questions.
+// restPause is the time between two rounds of status requests.
 const restPause = 100 * time.Millisecond
 
 // counterRest counts the placements that were compared at rest.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An open cluster becomes a closed one by restarts, one node after the other, while clients work:
+// An insecure cluster becomes a secure one by a rolling restart, while clients work:
 // no operation fails, and the history is linearizable. Afterwards nobody gets in without a
 // certificate.
 func TestAnOpenClusterIsClosedUnderLoad(t *testing.T) {

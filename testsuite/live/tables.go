@@ -17,7 +17,7 @@ const oraclePlacement = "placement"
 // tables checks partition tables: within one process they only get newer, epochs do not decrease
 // from one to the next, and all nodes have the same under one version.
 type tables struct {
-	// hashes are those of the tables by version.
+	// hashes maps each version of the table to its hash.
 	hashes map[uint64]uint64
 	// had is what each node had last, in its current start.
 	had map[uint64]tableOf
@@ -26,7 +26,7 @@ type tables struct {
 type tableOf struct {
 	start   int
 	version uint64
-	// epochs are those of the groups of the last whole table, of version of.
+	// epochs holds each group's epoch in the last complete table, and of is that table's version.
 	epochs map[uint64]uint64
 	of     uint64
 }

@@ -33,7 +33,7 @@ func newTeller(course *target.Course) teller {
 	return teller{course: course, said: map[uint64]*saying{}}
 }
 
-// tell records what is new in an answer.
+// tell records what is new in a node's status.
 func (t *teller) tell(id uint64, start int, s *kvpb.NodeStatus) {
 	was := t.said[id]
 	if was == nil || was.start != start {

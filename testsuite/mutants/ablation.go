@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 )
 
-// Ablation says which parts of the testbed are needed to find a mutant. Each question is tried with
-// at most Seeds seeds.
+// Ablation says which parts of the testbed are needed to find a mutant. Each experiment removes one
+// part, and tries at most Seeds seeds.
 type Ablation struct {
 	Seeds uint64 `json:"seeds"`
 	// Needs are the classes of faults without which it was not found.
@@ -34,10 +34,10 @@ const (
 	enough     = 50
 )
 
-// AblationTime is the time limit for each question on a scoreboard.
+// AblationTime is the time limit for each experiment on a scoreboard.
 const AblationTime = 5 * time.Second
 
-// Ablate asks the questions in the current program, which must have found its mutant in task t.
+// Ablate runs the experiments in the current program, which must have found its mutant in task t.
 func Ablate(found *hunt.Report, t *Task) *Ablation {
 	first := found.Found.Plan
 	if first == nil {

@@ -31,7 +31,7 @@ type Options struct {
 	Ranges int
 	// Strategy selects plans; the default is all of them together.
 	Strategy explore.Strategy
-	// Ablate is the time limit for each question of an Ablation, asked in the first range; 0 asks
+	// Ablate is the time limit for each experiment of an Ablation, run in the first range; 0 runs
 	// none.
 	Ablate time.Duration
 	// For limits the total time: mutants get fewer ranges if it gets short, and those without any

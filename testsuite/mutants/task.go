@@ -31,7 +31,7 @@ type Task struct {
 	// Wanted, if set, is the fingerprint that ends the search. If no run has it, the first failure
 	// is reported.
 	Wanted string `json:"wanted,omitempty"`
-	// Ablate is the time limit for each question of an Ablation; 0 asks none.
+	// Ablate is the time limit for each experiment of an Ablation; 0 runs none.
 	Ablate time.Duration `json:"ablate_ns,omitempty"`
 	// Shrink, if not nil, shrinks the plan that failed.
 	Shrink *ShrinkTask `json:"shrink,omitempty"`
@@ -58,8 +58,8 @@ type Report struct {
 	Floods uint64 `json:"floods,omitempty"`
 	// Ablation is nil if it was not requested.
 	Ablation *Ablation `json:"ablation,omitempty"`
-	// Shrunk and ShrunkPlan are the result of shrinking, nil if that was not requested; ShrinkCPU is
-	// its CPU time.
+	// Shrunk and ShrunkPlan are the result of shrinking, nil if that was not requested; ShrinkCPU
+	// is its CPU time.
 	Shrunk     *shrink.Report `json:"shrunk,omitempty"`
 	ShrunkPlan *plan.Plan     `json:"shrunk_plan,omitempty"`
 	ShrinkCPU  time.Duration  `json:"shrink_cpu_ns,omitempty"`

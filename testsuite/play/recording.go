@@ -57,7 +57,7 @@ type ReplicaState struct {
 	Last    uint64 `json:"last"`
 	Durable uint64 `json:"durable"`
 	Commit  uint64 `json:"commit"`
-	// Terms are those of the newest entries, the last at Last.
+	// Terms holds the terms of the newest entries, up to the entry at index Last.
 	Terms []uint64 `json:"terms,omitempty"`
 	// Quiet: the group is idle and sends no heartbeats.
 	Quiet bool `json:"quiet,omitempty"`

@@ -86,7 +86,7 @@ func TestCrashedClientLeavesUnknownOutcomesAndASession(t *testing.T) {
 }
 
 // Goal: multi-key operations and scans are one operation for each key in the history. Method: one
-// after the other on two keys, the second of which is erased in the end. The scan has a page for
+// after the other on two keys, the second of which is deleted in the end. The scan has a page for
 // each key.
 func TestOperationsOnSeveralKeysAreJudgedKeyByKey(t *testing.T) {
 	p := quiet(plan.Fault{})

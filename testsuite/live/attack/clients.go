@@ -18,7 +18,7 @@ type clients struct {
 	run      *Run
 	recorder *history.SyncRecorder
 	all      []*actor
-	// keys are those of the plan.
+	// keys lists the keys that the plan uses.
 	keys    []string
 	working sync.WaitGroup
 

@@ -18,8 +18,9 @@ func linksOf(f *plan.Fault, hit uint64, nodes int) (links []proxy.Link) {
 	return links
 }
 
-// rules are those of the whole network: the plan's delays, and the active faults. Faults with an
-// even number stall links, the others cut them; a clog always stalls, since everything must arrive.
+// rules returns the rules for all links, from the plan's delays and the active faults. Faults with
+// an even number stall links, the others cut them; a clog always stalls, since everything must
+// arrive.
 func rules(p *plan.Plan, nodes []uint64, active []*activeFault) map[proxy.Link]proxy.Rule {
 	out := map[proxy.Link]proxy.Rule{}
 	for _, from := range nodes {

@@ -72,7 +72,7 @@ func (n *Net) Set(rules map[Link]Rule) {
 	n.changed = make(chan struct{})
 }
 
-// Effects are those of some links so far, or of all if none is named.
+// Effects returns the total effects so far on the given links, or on all links if none is given.
 func (n *Net) Effects(links ...Link) (sum Effects) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -47,8 +47,8 @@ func today(t *testing.T) string {
 	return binary
 }
 
-// patience bounds a test that waits for something; running into it says nothing about the cluster
-// but that it hangs.
+// patience is the timeout of a test that waits for something; running into it says nothing about
+// the cluster but that it hangs.
 func patience(t *testing.T, most time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), most)

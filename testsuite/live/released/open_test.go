@@ -12,11 +12,11 @@ import (
 )
 
 // Goal: what a released program wrote opens in today's: each key has its value and its version,
-// what was erased stays so, and the cluster takes writes and restarts. Method: three processes on
+// deleted keys stay deleted, and the cluster takes writes and restarts. Method: three processes on
 // copies of the released directories, at other addresses than those which the directories name. All
-// keys are read, some are written, erased and compared by their old versions, all nodes are killed,
-// and all is read again. Newer releases also left TTLs, a lease, counters, users and a watch
-// position.
+// keys are read, some are written, deleted and compared by their old versions, all nodes are
+// killed, and all is read again. Newer releases also left TTLs, a lease, counters, users and a
+// watch position.
 func TestReleasedDataOpens(t *testing.T) {
 	binary := today(t)
 	for _, s := range sets {
