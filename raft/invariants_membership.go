@@ -52,7 +52,7 @@ func (r *Raft) checkMembership() error {
 		return fmt.Errorf("RAFT-13: configurations from %d to %d of a log (%d, %d]", r.configs[0].index, c.index, r.log.snapIndex, r.log.last)
 	}
 	if es := r.log.cache.entries; len(es) > 0 && es[len(es)-1].Kind == EntryConfig && c.index != r.log.last {
-		return fmt.Errorf("RAFT-13: entry %d is a configuration, the one in effect is that of %d", r.log.last, c.index)
+		return fmt.Errorf("RAFT-13: entry %d is a configuration, but the configuration in effect comes from entry %d", r.log.last, c.index)
 	}
 	if candidate := r.role == PreCandidate || r.role == Candidate; candidate && !r.mayLead() {
 		return errors.New("RAFT-16: campaigns without a vote")

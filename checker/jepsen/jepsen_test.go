@@ -180,7 +180,7 @@ func TestBadHistoriesAreRefused(t *testing.T) {
 		`{:type :invoke, :process 0, :f :txn, :value 5}`:                                               "must be a list such as",
 		"{:type :invoke, :process 0, :f :txn, :value []} {:type :invoke, :process 1, :f :read}":        "either all are :txn, or none",
 		`{:type :invoke, :process 0, :f :cas, :value 3}`:                                               "must be [old new]",
-		`{:type :invoke, :process 0, :f :cas, :value [3 nil]}`:                                         "erasure under a condition",
+		`{:type :invoke, :process 0, :f :cas, :value [3 nil]}`:                                         "is a conditional delete",
 		`{:type :invoke, :process 0, :f :write, :value {1 2}}`:                                         "known are numbers",
 		`{:type :invoke, :process 0}`:                                                                  "no :f",
 		`{:type :invoke, :f :read} {:type :ok, :f :write}`:                                             "no :process",

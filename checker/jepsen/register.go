@@ -196,7 +196,7 @@ func (r *reader) write(out *history.Operation, value form) (err error) {
 		case !ok:
 			return fmt.Errorf("the :value of a :cas must be [old new] or, with a key, [key [old new]], not %s", value)
 		case replacement == null:
-			return errors.New("a :cas to nil is an erasure under a condition, which cannot be checked: write a value that stands for nil, such as :none")
+			return errors.New("a :cas to nil is a conditional delete, which cannot be checked: write a value that stands for nil, such as :none")
 		case old == null:
 			out.Kind = history.PutIfAbsent
 		default:

@@ -25,7 +25,7 @@ func (r *Result) WriteVisualizationContext(ctx context.Context, dir string) ([]s
 		return nil, nil
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("linear: cannot make the directory for the pictures: %w", err)
+		return nil, fmt.Errorf("linear: cannot create the directory for the pictures: %w", err)
 	}
 	var paths []string
 	for i := range r.Findings {

@@ -78,7 +78,7 @@ func (g *Guard) permit(who *Principal) (Permit, error) {
 		return Permit{}, fmt.Errorf("%s was revoked", who.Identity)
 	case who.Role != secure.User || !index.list.Restricted:
 	case u == nil || len(u.Grants) == 0:
-		return Permit{}, fmt.Errorf("%s has no rights: `holdfast access user %s --prefix PREFIX --read --write` gives some", who.Identity, who.Name)
+		return Permit{}, fmt.Errorf("%s has no permissions: grant some with `holdfast access user %s --prefix PREFIX --read --write`", who.Identity, who.Name)
 	default:
 		p.grants = u.Grants
 	}

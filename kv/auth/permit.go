@@ -16,7 +16,7 @@ import (
 // access is allowed, and otherwise an error that tells the client how to obtain the permission.
 type Permit struct {
 	who *Principal
-	// permissions are those of the principal's role. For a user, grants restrict them to some keys.
+	// permissions come from the principal's role. For a user, grants restrict them to some keys.
 	permissions Permissions
 	grants      users.Grants
 	// ticketKey is the secret key of the list of users, or "" if there is no list.

@@ -75,8 +75,8 @@ func unauthenticated(c net.Conn) bool {
 }
 
 // chargeLargeResponses charges the large responses of the Cluster service to their calls, since
-// gRPC keeps them for as long as the client does not read. Access is exempt: it may have changed
-// something, and only operators can call it.
+// gRPC keeps them for as long as the client does not read. Access is exempt, because it may have
+// changed something. Only operators and users who may read all keys can call it.
 func chargeLargeResponses(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 	resp, err := handler(ctx, req)
 	if err != nil || !strings.HasPrefix(info.FullMethod, clusterMethods) {

@@ -5538,7 +5538,7 @@ func (*RecentRequest) Descriptor() ([]byte, []int) {
 type RecentResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Node  uint64                 `protobuf:"varint,1,opt,name=node,proto3" json:"node,omitempty"`
-	// samples are those of the last hour since the node was started, oldest first.
+	// samples cover the last hour, or the time since the node was started, oldest first.
 	Samples []*Sample `protobuf:"bytes,2,rep,name=samples,proto3" json:"samples,omitempty"`
 	// latency_bounds and commit_bounds are the upper bounds of the buckets of latencies and commits,
 	// in seconds. The last bucket has none.

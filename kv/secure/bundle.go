@@ -170,7 +170,7 @@ func (b *Bundle) verifyPeer(chain []*x509.Certificate, now time.Time, usage x509
 	case wrongUsage(err):
 		return v, fmt.Sprintf("has a certificate that does not allow %s: add that usage, or use `holdfast certs create`", usageNames[usage])
 	case unknown:
-		return v, "has a certificate of an unknown authority: use certificates of one `holdfast certs create`, or add the CA to " + CAFile
+		return v, "has a certificate from an unknown CA: use certificates of one `holdfast certs create`, or add the CA to " + CAFile
 	}
 	return v, "has an invalid certificate: " + err.Error()
 }

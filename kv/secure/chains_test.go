@@ -317,7 +317,7 @@ func TestRejectedClientsGetAnotherChance(t *testing.T) {
 		early, unknown := sign(t, root, time.Minute, year, nil, as(User, "app")).load(t, root), added.user(t, year).load(t, root, added)
 		first, second := connect(t, early, node), connect(t, unknown, node)
 		require.Contains(t, first.client.Problem, "not valid until 2000-01-01 00:01:00 UTC")
-		require.Contains(t, second.client.Problem, "unknown authority")
+		require.Contains(t, second.client.Problem, "unknown CA")
 		require.True(t, first.openAfter(time.Minute-time.Second))
 		require.False(t, first.openAfter(2*time.Second))
 		works(t, early, node)

@@ -110,7 +110,7 @@ func TestClientsAuthenticateNodes(t *testing.T) {
 		{mine.load(t, Node, "2"), 2, ""},
 		{mine.load(t, Node, "2"), 0, ""},
 		{mine.load(t, Node, "3"), 2, "10.0.0.3:7001 has the certificate of node 3, not of node 2: check the addresses in --peers"},
-		{other.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate of an unknown authority"},
+		{other.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate from an unknown CA"},
 		{foreign.load(t, Node, "2"), 2, `10.0.0.3:7001 belongs to cluster "theirs"`},
 		{mine.load(t, User, "app1"), 2, "10.0.0.3:7001 has a certificate that does not allow server authentication"},
 		{old.load(t, Node, "2"), 2, "10.0.0.3:7001 has a certificate that expired on "},
@@ -140,7 +140,7 @@ func TestNodesAuthenticateClients(t *testing.T) {
 		{mine.load(t, User, "app1"), ""},
 		{mine.load(t, Viewer, "grafana"), ""},
 		{mine.load(t, Operator, "a b/c"), ""},
-		{other.load(t, User, "app1"), "this caller has a certificate of an unknown authority"},
+		{other.load(t, User, "app1"), "this caller has a certificate from an unknown CA"},
 		{foreign.load(t, User, "app1"), `the certificate is for cluster "theirs", and this is cluster "mine"`},
 		{old.load(t, User, "app1"), "this caller has a certificate that expired on "},
 		{nil, "this cluster needs a certificate"},
@@ -226,7 +226,7 @@ func TestCertificatesRotateWithoutARestart(t *testing.T) {
 		conn := tls.Client(raw, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{before.load(t, User, "old").loaded.Load().certificate}})
 		return conn, conn.Handshake()
 	})
-	require.Contains(t, m.client.Problem, "unknown authority")
+	require.Contains(t, m.client.Problem, "unknown CA")
 
 	// A certificate of somebody else is a mistake, not a renewal.
 	after.write(t, dir, Node, "2")

@@ -137,7 +137,7 @@ func TestUsersHaveOnlyTheirPrefixes(t *testing.T) {
 			require.ErrorContains(t, err, "user app may not", i)
 		}
 	}
-	require.ErrorContains(t, errOf(g.dial(g.keys.of(secure.User, "other"), "").Get(ctx, []byte("a/1"))), "user other has no rights")
+	require.ErrorContains(t, errOf(g.dial(g.keys.of(secure.User, "other"), "").Get(ctx, []byte("a/1"))), "user other has no permissions")
 	for id := range g.members { // some would forward the call with their own permissions
 		_, err := kvpb.NewKVClient(g.conn(id, secure.User, "app")).Put(ctx, &kvpb.PutRequest{Key: []byte("w/1"), IfAbsent: true})
 		require.Equal(t, codes.PermissionDenied, status.Code(err))
@@ -200,7 +200,7 @@ func TestRevocationReachesOpenConnections(t *testing.T) {
 	g.stop(1)
 	g.start(1, false)
 	_, err = kvpb.NewKVClient(g.conn(1, secure.User, "app")).Get(ctx, &kvpb.GetRequest{Key: []byte("a/1"), Stale: true})
-	require.ErrorContains(t, err, "user app has no rights")
+	require.ErrorContains(t, err, "user app has no permissions")
 }
 
 // do repeats a request until there is a leader for it.

@@ -531,7 +531,7 @@ func TestRedisClientsOfSecureClustersNeedCertificates(t *testing.T) {
 	}
 	refused(c.redisWith(k, k.of(secure.Viewer, "v")), "-NOPERM viewer v may not read and write keys")
 	c.redisWith(k, "").converse(`GET a => -NOAUTH Authentication required`)
-	refused(c.redisWith(k, newKeyring(t).of(secure.User, "u")), "-NOAUTH this caller has a certificate of an unknown authority")
+	refused(c.redisWith(k, newKeyring(t).of(secure.User, "u")), "-NOAUTH this caller has a certificate from an unknown CA")
 	refused(c.redis(1), "-NOAUTH this cluster needs certificates: connect with TLS")
 
 	c.stop(1)

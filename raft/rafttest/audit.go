@@ -178,11 +178,11 @@ func (c *Cluster) auditMessage(p *replica, m *raft.Message) {
 	switch m.Type {
 	case raft.MsgVote:
 		if d.State.Term != m.Term || d.State.Vote != p.id {
-			c.violate("ELEC-04: %s leaves before the candidacy is durable", messageText(m))
+			c.violate("%s leaves before the candidacy is durable (mutant ELEC-04)", messageText(m))
 		}
 	case raft.MsgVoteResp:
 		if !m.Reject && (d.State.Term != m.Term || d.State.Vote != m.To) {
-			c.violate("ELEC-03: %s leaves before the vote is durable", messageText(m))
+			c.violate("%s leaves before the vote is durable (mutant ELEC-03)", messageText(m))
 		}
 	case raft.MsgAppendResp:
 		term, _ := p.core.TermAt(m.LogIndex)

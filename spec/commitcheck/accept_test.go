@@ -25,7 +25,7 @@ var accepted = []struct {
 		part := r.commit(first)
 		r.complete(part)
 		r.complete(part)
-		r.view(side)
+		r.view(participantID)
 	}, map[string]int64{
 		"EnterTerm": 2, "StartAttempt": 1, "Prepare": 1, "ReceiveVote": 1, "ProposeCommit": 1, "Commit": 1, "WriteKey": 1,
 		"SendCommit": 2, "CommitPrepared": 1, "AcknowledgeCommit": 2, "Forget": 1, "ReadPartition": 1,
@@ -45,8 +45,8 @@ var accepted = []struct {
 		r.complete(part)
 	}, map[string]int64{"LearnCommitFailed": 1, "ReplacePrepared": 1, "AbortPrepared": 0, "CommitPrepared": 1}},
 	{"a blocked commit leaves the transaction undecided", func(r *rig) {
-		r.apply(home, machine.Command{
-			Kind: machine.CmdPrepare, Session: 9, Seq: 9, Ops: []kvop.Op{put("h")}, Txn: &machine.TxnPart{Coordinator: side, Attempt: first},
+		r.apply(coordinatorID, machine.Command{
+			Kind: machine.CmdPrepare, Session: 9, Seq: 9, Ops: []kvop.Op{put("h")}, Txn: &machine.TxnPart{Coordinator: participantID, Attempt: first},
 		})
 		r.commit(first)
 		r.prepare(second)
@@ -78,35 +78,35 @@ var accepted = []struct {
 	}, map[string]int64{"Prepare": 2, "RejectQuery": 1, "SendAbortPart": 1, "AbortPrepared": 1, "Abort": 0}},
 	{"a query after the end of the session", func(r *rig) {
 		part := r.prepare(first)
-		r.apply(home, machine.Command{Kind: machine.CmdCloseSession, Session: r.id.Session})
+		r.apply(coordinatorID, machine.Command{Kind: machine.CmdCloseSession, Session: r.id.Session})
 		r.query(r.id.Seq, part)
 	}, map[string]int64{"Abort": 1, "RejectQuery": 1}},
 	{"reads and writes beside a prepared part", func(r *rig) {
 		r.prepare(first)
 		r.deliverPrepare(2, first, get("r"))
-		r.apply(side, plain(get("r"), put("other")))
-		r.apply(side, plain(put("r"))) // blocked
-		r.apply(home, plain(put("w")))
-		r.KeyRead(r.machines[side], []byte("r"))
-		r.PrefixRead(r.machines[side], []byte("r"))
+		r.apply(participantID, plain(get("r"), put("other")))
+		r.apply(participantID, plain(put("r"))) // blocked
+		r.apply(coordinatorID, plain(put("w")))
+		r.KeyRead(r.machines[participantID], []byte("r"))
+		r.PrefixRead(r.machines[participantID], []byte("r"))
 	}, map[string]int64{"Prepare": 2, "WriteKey": 2, "ReadKey": 4}},
 	{"a key expires in the batch that wrote it", func(r *rig) {
-		r.machines[side] = r.newReplica(side) // without an observer, so that the batch comes first
-		r.replay(r.machines[side], r.logs[side]...)
-		r.apply(side, plain(kvop.Op{Kind: kvop.LeasedPut, Key: []byte("k"), TTL: time.Millisecond}))
-		r.apply(side, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
-		r.apply(side, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
-		m := r.newReplica(side)
+		r.machines[participantID] = r.newReplica(participantID) // without an observer, so that the batch comes first
+		r.replay(r.machines[participantID], r.logs[participantID]...)
+		r.apply(participantID, plain(kvop.Op{Kind: kvop.LeasedPut, Key: []byte("k"), TTL: time.Millisecond}))
+		r.apply(participantID, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
+		r.apply(participantID, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: uint64(time.Second)})
+		m := r.newReplica(participantID)
 		m.Observe(r)
-		r.replay(m, r.logs[side]...)
+		r.replay(m, r.logs[participantID]...)
 	}, map[string]int64{"WriteKey": 2}},
 	{"a replica that lags reads a key, and catches up", func(r *rig) {
-		lagging := r.newReplica(side)
+		lagging := r.newReplica(participantID)
 		lagging.Observe(r)
 		part := r.commit(first)
 		r.KeyRead(lagging, []byte("w"))
 		r.complete(part)
-		r.replay(lagging, r.logs[side]...)
+		r.replay(lagging, r.logs[participantID]...)
 	}, map[string]int64{"ReadKey": 0, "Prepare": 1, "CommitPrepared": 1}},
 }
 
@@ -160,7 +160,7 @@ func TestAxiomsHoldForTheBackground(t *testing.T) {
 func TestAConditionalLeaseOperationWaitsForACommittedWrite(t *testing.T) {
 	r := newRig(t)
 	r.commit(first)
-	res := r.apply(side, plain(kvop.Op{Kind: kvop.RevokeLease, Key: []byte("w"), Lease: kvop.LeaseBit, Cond: kvop.CondAbsent}, put("k")))
+	res := r.apply(participantID, plain(kvop.Op{Kind: kvop.RevokeLease, Key: []byte("w"), Lease: kvop.LeaseBit, Cond: kvop.CondAbsent}, put("k")))
 	r.requireAccepted()
 	require.Equal(t, machine.StatusBlocked, res.Status)
 }

@@ -21,7 +21,7 @@ func (r *rig) requireAccepted() {
 func TestAQueryFindsACommitAfterTheSessionHasEnded(t *testing.T) {
 	r := newRig(t)
 	part := r.commit(first)
-	r.apply(home, machine.Command{Kind: machine.CmdCloseSession, Session: r.id.Session})
+	r.apply(coordinatorID, machine.Command{Kind: machine.CmdCloseSession, Session: r.id.Session})
 	status := r.query(r.id.Seq, part)
 	r.complete(part)
 	r.requireAccepted()
@@ -33,7 +33,7 @@ func TestAQueryFindsACommitAfterTheSessionHasEnded(t *testing.T) {
 func TestAQueryAbortsATransactionBeyondTheWindow(t *testing.T) {
 	r := newRig(t)
 	r.id.Seq = uint64(machine.DefaultLimits().SessionWindow) + 1
-	r.Began(r.id, []txn.Part{{Group: side}})
+	r.Began(r.id, []txn.Part{{Group: participantID}})
 	status := r.query(r.id.Seq, r.prepare(first))
 	r.requireAccepted()
 	require.Equal(t, machine.StatusAborted, status)

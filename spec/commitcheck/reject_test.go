@@ -20,7 +20,7 @@ var rejected = map[string]func(r *rig){
 	"EnterTerm/terms-increase": func(r *rig) {
 		r.elect()
 		r.tamper = func(e *machine.AppliedEntry) { e.Result.Term = 1 }
-		r.apply(home, plain(get("x")))
+		r.apply(coordinatorID, plain(get("x")))
 	},
 	"StartAttempt/earlier-terms-applied": func(r *rig) { r.PrepareSent(r.id, newTerm) },
 	"StartAttempt/not-committed":         func(r *rig) { r.commit(first); r.elect(); r.PrepareSent(r.id, newTerm) },
@@ -49,7 +49,7 @@ var rejected = map[string]func(r *rig){
 	},
 	"ReceiveVote/vote-sent": func(r *rig) {
 		r.PrepareSent(r.id, first)
-		r.CommitProposed(r.id, first, votes(machine.PreparedRef{Group: side, Index: 1}))
+		r.CommitProposed(r.id, first, votes(machine.PreparedRef{Group: participantID, Index: 1}))
 	},
 	"ReceiveVote/same-attempt": func(r *rig) {
 		part := r.prepare(first)
@@ -113,13 +113,13 @@ var rejected = map[string]func(r *rig){
 	"AbortPrepared/abort-sent without a message":  func(r *rig) { r.drop(first, r.prepare(first).Index) },
 	"AbortPrepared/abort-sent for an old attempt": func(r *rig) { r.prepare(first); r.AbortSent(r.id, first); r.drop(first, r.prepare(second).Index) },
 
-	"WriteKey/not-locked":                   func(r *rig) { r.prepare(first); r.tamper = alsoWrite("r"); r.apply(side, plain(put("k"))) },
-	"ReadKey/not-write-locked in a command": func(r *rig) { r.prepare(first); r.tamper = succeed; r.apply(side, plain(get("w"))) },
-	"ReadKey/not-write-locked in a read":    func(r *rig) { r.prepare(first); r.KeyRead(r.machines[side], []byte("w")) },
-	"ReadKey/not-write-locked in a scan":    func(r *rig) { r.prepare(first); r.PrefixRead(r.machines[side], nil) },
-	"ReadPartition/nothing-prepared":        func(r *rig) { r.prepare(first); r.view(side) },
+	"WriteKey/not-locked":                   func(r *rig) { r.prepare(first); r.tamper = alsoWrite("r"); r.apply(participantID, plain(put("k"))) },
+	"ReadKey/not-write-locked in a command": func(r *rig) { r.prepare(first); r.tamper = succeed; r.apply(participantID, plain(get("w"))) },
+	"ReadKey/not-write-locked in a read":    func(r *rig) { r.prepare(first); r.KeyRead(r.machines[participantID], []byte("w")) },
+	"ReadKey/not-write-locked in a scan":    func(r *rig) { r.prepare(first); r.PrefixRead(r.machines[participantID], nil) },
+	"ReadPartition/nothing-prepared":        func(r *rig) { r.prepare(first); r.view(participantID) },
 
-	"State/participants":        func(r *rig) { r.Began(r.id, []txn.Part{{Group: side + 1}}) },
+	"State/participants":        func(r *rig) { r.Began(r.id, []txn.Part{{Group: participantID + 1}}) },
 	"State/writes by a prepare": func(r *rig) { r.tamper = alsoWrite("w"); r.prepare(first) },
 	"State/writes that are missing": func(r *rig) {
 		part := r.commit(first)
@@ -138,15 +138,15 @@ var rejected = map[string]func(r *rig){
 	},
 	"State/prepared-parts of a replica that restarts": func(r *rig) {
 		r.prepare(first)
-		m, other := r.newReplica(side), r.logs[side][1]
+		m, other := r.newReplica(participantID), r.logs[participantID][1]
 		other.Data = nil
-		r.replay(m, r.logs[side][0], other)
+		r.replay(m, r.logs[participantID][0], other)
 		m.Observe(r)
 	},
 	"State/applied-index": func(r *rig) {
-		m, next := r.newReplica(side), r.logs[side][0]
+		m, next := r.newReplica(participantID), r.logs[participantID][0]
 		next.Index++
-		r.replay(m, r.logs[side][0], next)
+		r.replay(m, r.logs[participantID][0], next)
 		m.Observe(r)
 	},
 }
@@ -158,7 +158,7 @@ func TestFaultsAreRejectedByTheirGuard(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
 			run(r)
-			r.CommitSent(machine.PreparedRef{Group: side, Index: 99}) // a second fault
+			r.CommitSent(machine.PreparedRef{Group: participantID, Index: 99}) // a second fault
 			require.Len(t, r.rejections, 1)
 			want, _, _ := strings.Cut(name, " ")
 			require.Equal(t, want, r.rejections[0].Rule, r.rejections[0].Message)
@@ -185,7 +185,7 @@ func TestARejectionSaysWhereToLook(t *testing.T) {
 	r := newRig(t)
 	rejected["WriteKey/not-locked"](r)
 	require.Equal(t, []Rejection{{
-		Rule: "WriteKey/not-locked", Partition: side,
+		Rule: "WriteKey/not-locked", Partition: participantID,
 		Message: `partition 2 at entry 3, key "r" (locked by entry 2 for ` + r.transaction(r.id).String() +
 			`): guard not-locked of step WriteKey does not hold (spec/commit.spec)`,
 	}}, r.rejections)

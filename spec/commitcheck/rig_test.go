@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	home raft.GroupID = 1
-	side raft.GroupID = 2
+	coordinatorID raft.GroupID = 1
+	participantID raft.GroupID = 2
 )
 
 var (
@@ -45,13 +45,13 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	r := &rig{t: t, machines: map[raft.GroupID]*machine.Machine{}, logs: map[raft.GroupID][]raft.Entry{}, term: 1}
 	r.Checker = New(program, func(v Rejection) { r.rejections = append(r.rejections, v) })
-	for _, g := range []raft.GroupID{home, side} {
+	for _, g := range []raft.GroupID{coordinatorID, participantID} {
 		r.machines[g] = r.newReplica(g)
 		r.machines[g].Observe(r)
 		r.apply(g, machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5})
 	}
-	r.id = machine.TxnID{Coordinator: home, Session: r.apply(home, machine.Command{Kind: machine.CmdOpenSession}).Session, Seq: 1}
-	r.Began(r.id, []txn.Part{{Group: side}})
+	r.id = machine.TxnID{Coordinator: coordinatorID, Session: r.apply(coordinatorID, machine.Command{Kind: machine.CmdOpenSession}).Session, Seq: 1}
+	r.Began(r.id, []txn.Part{{Group: participantID}})
 	return r
 }
 
@@ -106,15 +106,15 @@ func plain(ops ...kvop.Op) machine.Command {
 // elect gives the coordinator partition a leader of the next term.
 func (r *rig) elect() {
 	r.term++
-	r.apply(home, plain(get("x")))
+	r.apply(coordinatorID, plain(get("x")))
 }
 
 // deliverPrepare applies a prepare request of the transaction with the sequence number seq.
 func (r *rig) deliverPrepare(seq uint64, a machine.Attempt, ops ...kvop.Op) machine.PreparedRef {
-	res := r.apply(side, machine.Command{
-		Kind: machine.CmdPrepare, Session: r.id.Session, Seq: seq, Ops: ops, Txn: &machine.TxnPart{Coordinator: home, Attempt: a},
+	res := r.apply(participantID, machine.Command{
+		Kind: machine.CmdPrepare, Session: r.id.Session, Seq: seq, Ops: ops, Txn: &machine.TxnPart{Coordinator: coordinatorID, Attempt: a},
 	})
-	return machine.PreparedRef{Group: side, Index: res.ResultIndex}
+	return machine.PreparedRef{Group: participantID, Index: res.ResultIndex}
 }
 
 // prepare starts an attempt, whose part reads the key "r" and writes the key "w".
@@ -132,7 +132,7 @@ func (r *rig) propose(a machine.Attempt) machine.PreparedRef {
 
 // decide applies CmdCommit.
 func (r *rig) decide(a machine.Attempt, status machine.Status, votes ...machine.PreparedRef) machine.Result {
-	return r.apply(home, machine.Command{
+	return r.apply(coordinatorID, machine.Command{
 		Kind: machine.CmdCommit, Session: r.id.Session, Seq: r.id.Seq, Ops: []kvop.Op{put("h")},
 		Txn: &machine.TxnPart{Attempt: a, Status: status, Refs: votes},
 	})
@@ -148,11 +148,11 @@ func (r *rig) commit(a machine.Attempt) machine.PreparedRef {
 }
 
 func (r *rig) finish(part machine.PreparedRef) {
-	r.apply(side, machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: part.Index}})
+	r.apply(participantID, machine.Command{Kind: machine.CmdCommitPrepared, Txn: &machine.TxnPart{Index: part.Index}})
 }
 
 func (r *rig) forget(part machine.PreparedRef) {
-	r.apply(home, machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{part}}})
+	r.apply(coordinatorID, machine.Command{Kind: machine.CmdForget, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{part}}})
 }
 
 // complete runs the second phase for a committed part.
@@ -165,14 +165,14 @@ func (r *rig) complete(part machine.PreparedRef) {
 
 // drop applies CmdAbortPrepared for the attempts up to a or, if index is not 0, for that part.
 func (r *rig) drop(a machine.Attempt, index uint64) {
-	r.apply(side, machine.Command{
-		Kind: machine.CmdAbortPrepared, Session: r.id.Session, Seq: r.id.Seq, Txn: &machine.TxnPart{Coordinator: home, Attempt: a, Index: index},
+	r.apply(participantID, machine.Command{
+		Kind: machine.CmdAbortPrepared, Session: r.id.Session, Seq: r.id.Seq, Txn: &machine.TxnPart{Coordinator: coordinatorID, Attempt: a, Index: index},
 	})
 }
 
 // query applies CmdQueryDecision for a part of the transaction with the sequence number seq.
 func (r *rig) query(seq uint64, part machine.PreparedRef) machine.Status {
-	return r.apply(home, machine.Command{
+	return r.apply(coordinatorID, machine.Command{
 		Kind: machine.CmdQueryDecision, Session: r.id.Session, Seq: seq, Txn: &machine.TxnPart{Refs: []machine.PreparedRef{part}},
 	}).Status
 }

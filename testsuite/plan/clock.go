@@ -57,7 +57,7 @@ var ClockDrift = FaultKind{&kind{
 	},
 	check: func(f *Fault) error {
 		if f.Param > netsim.MaxDrift || f.Param < -netsim.MaxDrift {
-			return fmt.Errorf("%d parts per million, allowed are up to %d", f.Param, netsim.MaxDrift)
+			return fmt.Errorf("%d parts per million, but the limit is %d", f.Param, netsim.MaxDrift)
 		}
 		return nil
 	},

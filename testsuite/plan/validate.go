@@ -24,11 +24,11 @@ func (p *Plan) Validate() error {
 	case p.Version < oldestVersion || p.Version > Version:
 		return fmt.Errorf("plan: format version %d, this program understands %d to %d", p.Version, oldestVersion, Version)
 	case p.Nodes < 1 || p.Nodes > MaxNodes:
-		return fmt.Errorf("plan: %d nodes, allowed are 1 to %d", p.Nodes, MaxNodes)
+		return fmt.Errorf("plan: %d nodes, but the valid range is 1 to %d", p.Nodes, MaxNodes)
 	case p.Spares < 0 || p.Spares > MaxSpares:
-		return fmt.Errorf("plan: %d spare nodes, allowed are 0 to %d", p.Spares, MaxSpares)
+		return fmt.Errorf("plan: %d spare nodes, but the valid range is 0 to %d", p.Spares, MaxSpares)
 	case p.Clients < 1 || p.Clients > MaxClients:
-		return fmt.Errorf("plan: %d clients, allowed are 1 to %d", p.Clients, MaxClients)
+		return fmt.Errorf("plan: %d clients, but the valid range is 1 to %d", p.Clients, MaxClients)
 	case p.HealAt < 0:
 		return fmt.Errorf("plan: heal_at is negative")
 	}
@@ -114,13 +114,13 @@ func (p *Plan) lost() int {
 func (s *Sharding) check() error {
 	switch {
 	case s.Partitions < 1 || s.Partitions > maxPartitions:
-		return fmt.Errorf("plan: %d partitions, allowed are 1 to %d", s.Partitions, maxPartitions)
+		return fmt.Errorf("plan: %d partitions, but the valid range is 1 to %d", s.Partitions, maxPartitions)
 	case s.Replicas < 1 || s.Replicas > MaxNodes:
-		return fmt.Errorf("plan: %d replicas, allowed are 1 to %d", s.Replicas, MaxNodes)
+		return fmt.Errorf("plan: %d replicas, but the valid range is 1 to %d", s.Replicas, MaxNodes)
 	case s.ApplyLanes < 0 || s.ApplyLanes > env.ApplyLanes:
-		return fmt.Errorf("plan: %d apply lanes, allowed are 0 to %d", s.ApplyLanes, env.ApplyLanes)
+		return fmt.Errorf("plan: %d apply lanes, but the valid range is 0 to %d", s.ApplyLanes, env.ApplyLanes)
 	case s.Busy < 0 || s.Busy > 1:
-		return fmt.Errorf("plan: nodes are busy at a rate of %v, allowed are 0 to 1", s.Busy)
+		return fmt.Errorf("plan: nodes are busy at a rate of %v, but the valid range is 0 to 1", s.Busy)
 	case s.ReportEvery <= 0 || s.DeadAfter < 4*s.ReportEvery || s.FlapDamping < 0 || s.QuiesceAfter < 0 || s.GatherAfter < 0 || s.MaxMoves < 1:
 		return fmt.Errorf("plan: sharding: report_every must be positive, dead_after at least four times that, max_moves at least 1, " +
 			"and no time negative")
@@ -133,7 +133,7 @@ func (s *Settings) check() error {
 	case s.LeaseReads && s.NoCheckQuorum:
 		return fmt.Errorf("plan: leases need check-quorum")
 	case s.MaxClockDrift < 0 || s.MaxClockDrift > netsim.MaxDrift:
-		return fmt.Errorf("plan: a clock drift of %d parts per million, allowed are 0 to %d", s.MaxClockDrift, netsim.MaxDrift)
+		return fmt.Errorf("plan: a clock drift of %d parts per million, but the valid range is 0 to %d", s.MaxClockDrift, netsim.MaxDrift)
 	case s.ApplyDelay < 0:
 		return fmt.Errorf("plan: apply_delay must not be negative")
 	case s.CompactBytes < 0 || s.SnapshotChunkBytes < 0 || s.SnapshotWindow < 0:
@@ -141,7 +141,7 @@ func (s *Settings) check() error {
 	}
 	for i, priority := range s.Priorities {
 		if priority < 0 || priority > 255 {
-			return fmt.Errorf("plan: node %d has priority %d, allowed are 0 to 255", i+1, priority)
+			return fmt.Errorf("plan: node %d has priority %d, but the valid range is 0 to 255", i+1, priority)
 		}
 	}
 	return nil

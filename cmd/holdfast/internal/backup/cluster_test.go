@@ -290,7 +290,7 @@ func TestBackupsOfASecureCluster(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	_, _, err := certs.Create(certs.Options{
-		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"backup"}, Viewers: []string{"v"}, Dir: dir, AuthorityDir: t.TempDir(),
+		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"backup"}, Viewers: []string{"v"}, Dir: dir, CADir: t.TempDir(),
 	}, time.Now())
 	require.NoError(t, err)
 	node := func(env.NodeID) string { return filepath.Join(dir, "node-1") }

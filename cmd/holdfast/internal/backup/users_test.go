@@ -42,7 +42,7 @@ type keyring struct {
 func newKeyring(t *testing.T) keyring {
 	k := keyring{t, t.TempDir()}
 	_, _, err := certs.Create(certs.Options{
-		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Dir: k.dir, AuthorityDir: t.TempDir(),
+		Cluster: "test", Nodes: []string{"1=localhost"}, Users: []string{"app", "backup", "gone"}, Dir: k.dir, CADir: t.TempDir(),
 	}, time.Now())
 	require.NoError(t, err)
 	return k

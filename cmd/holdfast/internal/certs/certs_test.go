@@ -14,7 +14,7 @@ import (
 )
 
 func options(dir string) Options {
-	return Options{Dir: filepath.Join(dir, "certs"), AuthorityDir: filepath.Join(dir, "ca")}
+	return Options{Dir: filepath.Join(dir, "certs"), CADir: filepath.Join(dir, "ca")}
 }
 
 // files lists what is below a directory, with the modes.

@@ -27,8 +27,8 @@ type Options struct {
 	Cluster string
 	// Nodes are ID=HOST pairs. The others are names.
 	Nodes, Users, Viewers, Operators []string
-	// Dir gets a directory for each certificate, and AuthorityDir holds the CA.
-	Dir, AuthorityDir string
+	// Dir gets a directory for each certificate, and CADir holds the CA.
+	Dir, CADir string
 	// Renew also renews every certificate of the cluster in Dir.
 	Renew bool
 }
@@ -75,7 +75,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 			}
 			if behind := distrusting(o.Dir, made, time.Now()); len(behind) > 0 {
 				streams.Talk("Warning: the new certificates are rejected by %s. Append %s to the ca.crt there before you use them.",
-					strings.Join(behind, ", "), filepath.Join(o.AuthorityDir, secure.CAFile))
+					strings.Join(behind, ", "), filepath.Join(o.CADir, secure.CAFile))
 			}
 			if *format == style.JSON {
 				return style.PrintJSON(streams.Out, append([]Made{}, made...))
@@ -94,7 +94,7 @@ func createCommand(streams *style.Streams, format *style.Format) *cobra.Command 
 	config.ListVar(f, &o.Viewers, "viewers", nil, "names that may see the state of the cluster (comma-separated)")
 	config.ListVar(f, &o.Operators, "operators", nil, "names that may do everything (comma-separated)")
 	f.StringVar(&o.Dir, "dir", "certs", "where to write the certificates")
-	f.StringVar(&o.AuthorityDir, "ca-dir", "holdfast-ca", "directory of the certificate authority")
+	f.StringVar(&o.CADir, "ca-dir", "holdfast-ca", "directory of the certificate authority")
 	f.BoolVar(&o.Renew, "renew", false, "renew all certificates of the cluster in --dir, with the host names that they have")
 	config.Argument(f, "cluster", "nodes", "users", "viewers", "operators", "dir", "ca-dir", "renew")
 	return c
@@ -105,11 +105,11 @@ func (o *Options) advise(streams *style.Streams, made []Made, first bool) {
 	switch {
 	case len(made) == 0:
 		streams.Talk("Created a new CA in %s, and left the certificates in %s as they are. To switch to it, append its ca.crt to every other ca.crt, "+
-			"and then run `holdfast certs create --ca-dir %[1]s --dir %[2]s --renew`.", o.AuthorityDir, o.Dir)
+			"and then run `holdfast certs create --ca-dir %[1]s --dir %[2]s --renew`.", o.CADir, o.Dir)
 	case first:
-		streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.AuthorityDir)
+		streams.Talk("Copy each node's directory to its machine, and start it with --tls-dir. Keep %s on a safe machine.", o.CADir)
 	case time.Until(made[0].Expires) < nodestatus.RenewBefore:
-		streams.Talk("The CA in %s expires soon, and these certificates expire with it. To start replacing it, give a new --ca-dir and no names.", o.AuthorityDir)
+		streams.Talk("The CA in %s expires soon, and these certificates expire with it. To start replacing it, give a new --ca-dir and no names.", o.CADir)
 	}
 }
 
@@ -135,7 +135,7 @@ func Create(o Options, now time.Time) (made []Made, first bool, err error) {
 		}
 	}
 	if first {
-		if err := createDir(o.AuthorityDir, file{secure.CAKeyFile, ca.key, 0o600}, file{secure.CAFile, ca.Certificate, 0o600}); err != nil {
+		if err := createDir(o.CADir, file{secure.CAKeyFile, ca.key, 0o600}, file{secure.CAFile, ca.Certificate, 0o600}); err != nil {
 			return nil, false, notWritten(err)
 		}
 	}
@@ -167,8 +167,8 @@ type issuer struct {
 
 // authority opens the CA, or creates a CA that has not been written yet.
 func (o *Options) authority(existing directories, now time.Time) (a issuer, err error) {
-	certificate, err := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.CAFile))
-	key, keyErr := secure.ReadFile(filepath.Join(o.AuthorityDir, secure.CAKeyFile))
+	certificate, err := secure.ReadFile(filepath.Join(o.CADir, secure.CAFile))
+	key, keyErr := secure.ReadFile(filepath.Join(o.CADir, secure.CAKeyFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
 		a.cluster = cmp.Or(o.Cluster, existing.cluster(), "holdfast")
@@ -176,17 +176,17 @@ func (o *Options) authority(existing directories, now time.Time) (a issuer, err 
 		return a, err
 	case err != nil || keyErr != nil:
 		return a, exit.With(exit.Failure, fmt.Errorf("cannot read the certificate authority: %w", errors.Join(err, keyErr)),
-			"restore "+o.AuthorityDir+", or use another --ca-dir to create a new CA")
+			"restore "+o.CADir+", or use another --ca-dir to create a new CA")
 	}
 	if a.CA, err = secure.OpenCA(certificate, key); err != nil {
-		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.AuthorityDir, err),
+		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s is damaged: %w", o.CADir, err),
 			"restore it, or use another --ca-dir to create a new CA")
 	}
 	if a.cluster = cmp.Or(a.Cluster(), o.Cluster, existing.cluster()); o.Cluster != "" && o.Cluster != a.cluster {
-		return a, exit.Usagef("use another --ca-dir for another cluster", "the CA in %s belongs to cluster %q, not to %q", o.AuthorityDir, a.cluster, o.Cluster)
+		return a, exit.Usagef("use another --ca-dir for another cluster", "the CA in %s belongs to cluster %q, not to %q", o.CADir, a.cluster, o.Cluster)
 	}
 	if now.After(a.Expires()) {
-		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s expired on %s", o.AuthorityDir, a.Expires().UTC().Format(time.DateOnly)),
+		return a, exit.With(exit.Failure, fmt.Errorf("the certificate authority in %s expired on %s", o.CADir, a.Expires().UTC().Format(time.DateOnly)),
 			"create a new CA and new certificates with `holdfast certs create --ca-dir NEW --renew`")
 	}
 	return a, nil
@@ -213,7 +213,7 @@ func (o *Options) orders(ca issuer, existing directories, now time.Time) ([]orde
 			return nil, nil
 		}
 		return nil, exit.Usagef("set --ca-dir to the CA that issued them; to start replacing that CA, give a new --ca-dir and no names",
-			"%s has certificates of cluster %q, but there is no CA in %s, and the cluster would not trust a new CA", o.Dir, ca.cluster, o.AuthorityDir)
+			"%s has certificates of cluster %q, but there is no CA in %s, and the cluster would not trust a new CA", o.Dir, ca.cluster, o.CADir)
 	}
 	operator := order{Identity: secure.Identity{Cluster: ca.cluster, Role: secure.Operator, Name: firstOperator}, dir: filepath.Join(o.Dir, firstOperator)}
 	for _, d := range ours {

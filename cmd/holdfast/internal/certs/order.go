@@ -29,7 +29,7 @@ func (x *order) prepare(o *Options, ca issuer, existing directories, now time.Ti
 	if err != nil {
 		return notWritten(err)
 	}
-	if err := x.mayReplace(old, o.AuthorityDir); err != nil {
+	if err := x.mayReplace(old, o.CADir); err != nil {
 		return exit.With(exit.Usage, err, "use another --dir, or move that directory away")
 	}
 	certificate, key, err := ca.Issue(x.Identity, x.hosts, now)
@@ -45,9 +45,9 @@ func (x *order) prepare(o *Options, ca issuer, existing directories, now time.Ti
 		return err
 	}
 	if bundle, err := secure.ParseBundle(authorities); err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("%s for %s: %w", secure.CAFile, x.dir, err), "repair "+o.AuthorityDir)
+		return exit.With(exit.Failure, fmt.Errorf("%s for %s: %w", secure.CAFile, x.dir, err), "repair "+o.CADir)
 	} else if _, err := bundle.Verify(chain, now, x509.ExtKeyUsageClientAuth); err != nil {
-		return exit.With(exit.Failure, fmt.Errorf("the CA in %s cannot issue a valid certificate: %w", o.AuthorityDir, err), "check the clock, or use another --ca-dir")
+		return exit.With(exit.Failure, fmt.Errorf("the CA in %s cannot issue a valid certificate: %w", o.CADir, err), "check the clock, or use another --ca-dir")
 	}
 	x.renewal = old.authorities != nil || old.certificate != nil || old.key != nil
 	if !slices.Equal(authorities, old.authorities) {
@@ -89,8 +89,8 @@ func samePath(a, b string) bool {
 func (x *order) authorities(o *Options, ca issuer, old *directory, ours directories, chain []*x509.Certificate, now time.Time) ([]byte, error) {
 	untrusted := func(d *directory) error {
 		return exit.Usagef(fmt.Sprintf("use the --ca-dir that issued the certificate there; to switch to this CA, first append %s to the %s of every node and client",
-			filepath.Join(o.AuthorityDir, secure.CAFile), secure.CAFile),
-			"%s does not trust the CA in %s", filepath.Join(d.path, secure.CAFile), o.AuthorityDir)
+			filepath.Join(o.CADir, secure.CAFile), secure.CAFile),
+			"%s does not trust the CA in %s", filepath.Join(d.path, secure.CAFile), o.CADir)
 	}
 	switch {
 	case old.accepts(chain, now):

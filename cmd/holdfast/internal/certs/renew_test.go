@@ -62,7 +62,7 @@ func TestWorkingFilesAreNeverReplacedByMistake(t *testing.T) {
 		{"is the directory of a CA", filepath.Join(dir, "certs", "user-new"), Options{Cluster: "yours", Users: []string{"new"}}},
 		{"cannot read the certificate authority", filepath.Join(dir, "certs", "node-1"), Options{Users: []string{"new"}}},
 	} {
-		x.o.Dir, x.o.AuthorityDir = filepath.Join(dir, "certs"), x.ca
+		x.o.Dir, x.o.CADir = filepath.Join(dir, "certs"), x.ca
 		_, _, err := Create(x.o, time.Now())
 		require.ErrorContains(t, err, x.why)
 		require.Equal(t, before, contents(t, dir), x.why)
@@ -81,7 +81,7 @@ func TestWorkingFilesAreNeverReplacedByMistake(t *testing.T) {
 func TestTheCARotatesWithoutAnOutage(t *testing.T) {
 	dir := cluster(t, time.Now())
 	o := options(dir)
-	o.AuthorityDir = filepath.Join(dir, "new-ca")
+	o.CADir = filepath.Join(dir, "new-ca")
 	var previous, present directories
 	step := func(change func()) {
 		t.Helper()
@@ -135,7 +135,7 @@ func TestTheCARotatesWithoutAnOutage(t *testing.T) {
 func TestDirectoriesWithoutTheNewCAAreNamed(t *testing.T) {
 	dir := cluster(t, time.Now())
 	o := options(dir)
-	o.AuthorityDir = filepath.Join(dir, "new-ca")
+	o.CADir = filepath.Join(dir, "new-ca")
 	_, _, err := Create(o, time.Now())
 	require.NoError(t, err)
 	all := contents(t, dir)
@@ -151,7 +151,7 @@ func TestDirectoriesWithoutTheNewCAAreNamed(t *testing.T) {
 // A cluster whose CA has expired gets a new CA and new certificates with one command.
 func TestAnExpiredCAIsReplacedAtOnce(t *testing.T) {
 	o := options(cluster(t, time.Now().Add(-11*year)))
-	o.AuthorityDir, o.Renew = t.TempDir(), true
+	o.CADir, o.Renew = t.TempDir(), true
 	made, first, err := Create(o, time.Now())
 	require.NoError(t, err)
 	require.True(t, first)

@@ -24,7 +24,7 @@ func (a *App) configCommand() *cobra.Command {
 			"  holdfast config show server --config node1.yaml --id 1\n" +
 			"  HOLDFAST_TIMEOUT=1s holdfast config show put -o json",
 		DisableFlagParsing: true,
-		// The flags are those of the other command, which resolves them.
+		// The flags belong to the other command, which resolves them.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE:              func(c *cobra.Command, args []string) error { return a.showConfig(c, args) },
 	})

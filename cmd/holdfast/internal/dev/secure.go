@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// certificates are those of a cluster started with --secure.
+// certificates holds the certificates of a cluster started with --secure.
 type certificates struct{ dir string }
 
 // certificatesIn returns the certificates in a data directory, or nil if there are none. If create
@@ -30,7 +30,7 @@ func certificatesIn(dir string, create bool) (*certificates, error) {
 }
 
 func (c *certificates) options() certs.Options {
-	return certs.Options{Cluster: clusterName, Dir: c.dir, AuthorityDir: filepath.Join(c.dir, "ca")}
+	return certs.Options{Cluster: clusterName, Dir: c.dir, CADir: filepath.Join(c.dir, "ca")}
 }
 
 // operator is the directory of the shell's certificate.

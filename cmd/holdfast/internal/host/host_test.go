@@ -153,7 +153,7 @@ func TestPortsOfTheNode(t *testing.T) {
 func TestCertificateOfTheNode(t *testing.T) {
 	dir := t.TempDir()
 	make := func(name string, since time.Duration) string {
-		made, _, err := certs.Create(certs.Options{Cluster: "mine", Nodes: []string{"1=10.0.0.1"}, Dir: filepath.Join(dir, name), AuthorityDir: filepath.Join(dir, name, "ca")}, time.Now().Add(-since))
+		made, _, err := certs.Create(certs.Options{Cluster: "mine", Nodes: []string{"1=10.0.0.1"}, Dir: filepath.Join(dir, name), CADir: filepath.Join(dir, name, "ca")}, time.Now().Add(-since))
 		require.NoError(t, err)
 		return made[0].Directory
 	}
