@@ -1,16 +1,12 @@
 package client_test
 
 import (
-	"log/slog"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/server"
 )
 
 // These TTLs are so long, and so far apart, that the duration of a test does not matter.
@@ -23,19 +19,8 @@ type ttlTest struct {
 }
 
 func newTTLTest(t *testing.T) ttlTest {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := listener.Addr().String()
-	node, err := server.Start(server.Config{
-		Node: 1, ClusterName: "ttl", Members: map[env.NodeID]string{1: address},
-		Listen: func(string, string) (net.Listener, error) { return listener, nil },
-		Dir:    t.TempDir(), New: true, Partitions: 4, Replicas: 1, Logger: slog.New(slog.DiscardHandler),
-	})
-	require.NoError(t, err)
-	t.Cleanup(node.Kill)
-	c, err := client.Dial(t.Context(), client.Config{Endpoints: []string{address}, RequestTimeout: -1})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, c.Close()) })
+	c, stop := startCluster()
+	t.Cleanup(stop)
 	return ttlTest{t, c}
 }
 
