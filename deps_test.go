@@ -38,7 +38,9 @@ var roles = []role{
 	{"kv/auth kv/grpcio/... kv/peer kv/server/...", "* grpc protobuf", "tests", false, "shells carry gRPC's events in and effects out"},
 	{"kv/kvpb/...", "* protobuf", "tests", false, "only generated files import gRPC here"},
 	{"kv/...", "*", "tests", false, "what users run does not know that it can be simulated, checked or mutated: move the code into a _test.go file or into testsuite"},
-	{"cmd/... testsuite/live/...", "* grpc protobuf", "", false, "commands and live tests talk to real servers"},
+	{"attack/...", "*", "kv/... raft/... hashing/... testsuite/... netsim/...", false, "the faults for real processes work with any server"},
+	{"testsuite/inprocess/...", "* grpc protobuf pebble", "", false, "real servers run on a file system that Pebble can use"},
+	{"cmd/... testsuite/live/... testsuite/clients/...", "* grpc protobuf", "", false, "commands and live tests talk to real servers"},
 	{"testsuite/... internal/tools/...", "* protobuf", "", false, "simulated clients speak kvpb without gRPC"},
 	{"...", "*", "", false, "gRPC, protobuf and Pebble can change without the rest: use kv/client, env.Engine or env.FS, or convert at the edge"},
 }
@@ -49,7 +51,7 @@ var sets = map[string]string{
 		"math/bits math/rand/v2 slices sort strconv strings time unicode/utf8",
 	"decisions": "kv/feature kv/kvop kv/machine/... kv/env/... kv/replica/... kv/watch kv/transfer/... kv/node/... kv/placement/... kv/txn/... kv/auth/users/... kv/client/core/...",
 	"shells":    "kv/auth kv/client kv/grpcio/... kv/peer kv/osio/... kv/server/... kv/storage/...",
-	"ours":      "checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
+	"ours":      "attack/... checker/... cmd/... hashing/... internal/... kv/... netsim/... raft/... spec/... testsuite/...",
 	"tests":     "spec/... harness",
 	"harness": "netsim/... checker/... testsuite/... testing/... github.com/stretchr/testify/... pgregory.net/rapid/... " +
 		"go.uber.org/goleak/... github.com/anishathalye/porcupine/...",

@@ -170,7 +170,9 @@ func (l *lifecycle) open(g *group, id raft.ReplicaID, restored raft.Restored) er
 	cfg.Pace = &l.watchPacer
 	if deps.Observer != nil {
 		cfg.Raft.Observer = deps.Observer.Raft(g.id, id)
-		m.Observe(deps.Observer.Transactions())
+		if o := deps.Observer.Transactions(); o != nil {
+			m.Observe(o)
+		}
 	}
 	r, err := replica.New(cfg, restored, m, deps.Log, l.services, deps.Host.Now())
 	if err != nil {

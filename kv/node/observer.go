@@ -13,7 +13,7 @@ type Observer interface {
 	// Written is called for each record of a replica that the log has made durable, in order, and
 	// before the replica learns of it.
 	Written(group raft.GroupID, id raft.ReplicaID, p *raft.Persist)
-	// Transactions returns the observer for two-phase commit.
+	// Transactions returns the observer for two-phase commit, or nil.
 	Transactions() TxnObserver
 }
 

@@ -40,11 +40,22 @@ type Watcher interface {
 	Observer() node.Observer
 }
 
+// TrafficWatcher is a Watcher that also sees what nodes receive, and all their responses.
+type TrafficWatcher interface {
+	// Receiving and Received are called before and after a node handles a message of another node.
+	Receiving(m *Member, from env.NodeID, payload []byte)
+	Received(m *Member, from env.NodeID, payload []byte)
+	// Responding is called before a node responds to a client.
+	Responding(m *Member, client env.NodeID, req *kvpb.Request, resp *kvpb.Response)
+}
+
 // Cluster is the nodes of one world.
 type Cluster struct {
 	World   *netsim.World
 	plan    *plan.Plan
 	watcher Watcher
+	// traffic is the watcher if it is a TrafficWatcher, and otherwise nil.
+	traffic TrafficWatcher
 	// members are the nodes' current or last incarnations, by number minus 1.
 	members []*Member
 	procs   []*netsim.Process
@@ -74,6 +85,7 @@ type Member struct {
 func New(w *netsim.World, p *plan.Plan, watcher Watcher) *Cluster {
 	size := p.Nodes + p.Spares
 	c := &Cluster{World: w, plan: p, watcher: watcher, members: make([]*Member, size), wiped: make(map[int]bool), old: make(map[int]bool), quirked: make(map[Quirk]int64)}
+	c.traffic, _ = watcher.(TrafficWatcher)
 	w.OnCrash = c.crashed
 	for i := 1; i <= size; i++ {
 		number := i

@@ -22,7 +22,7 @@ type clientReplies struct {
 // stream of the KV service; both worlds use the same encoding.
 func (m *Member) Receive(from env.NodeID, payload []byte) {
 	if from < netsim.FirstClient {
-		m.Node.Receive(from, payload)
+		m.receiveFromNode(from, payload)
 		return
 	}
 	var batch kvpb.RequestBatch
@@ -39,8 +39,22 @@ func (m *Member) Receive(from env.NodeID, payload []byte) {
 				m.cluster.watcher.Answering(m, raft.GroupID(resp.Partition), resp.Index)
 			}
 			answered(resp)
+			if t := m.cluster.traffic; t != nil {
+				t.Responding(m, from, req, resp)
+			}
 			m.answer(from, resp)
 		})
+	}
+}
+
+func (m *Member) receiveFromNode(from env.NodeID, payload []byte) {
+	t := m.cluster.traffic
+	if t != nil {
+		t.Receiving(m, from, payload)
+	}
+	m.Node.Receive(from, payload)
+	if t != nil {
+		t.Received(m, from, payload)
 	}
 }
 
@@ -107,7 +121,7 @@ func (c *Cluster) OrderDestruction(number, choice int, done func()) {
 			gone = append(gone, placement.Gone{Group: uint64(rep.Group()), Replica: uint64(rep.ID())})
 		}
 		if len(gone) > 0 {
-			m.Node.Receive(senders[choice%len(senders)], envelope.AppendReportResponse(nil, &envelope.ReportResponse{Gone: gone}))
+			m.receiveFromNode(senders[choice%len(senders)], envelope.AppendReportResponse(nil, &envelope.ReportResponse{Gone: gone}))
 			done()
 		}
 	})

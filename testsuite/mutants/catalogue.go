@@ -131,11 +131,8 @@ func (m *Mutant) named(id string) bool {
 }
 
 // Names reports whether the mutant names a fingerprint.
-func (m *Mutant) Names(fingerprint string) bool {
-	for _, o := range m.Oracles {
-		if strings.HasPrefix(fingerprint, o) {
-			return true
-		}
-	}
-	return false
+func (m *Mutant) Names(fingerprint string) bool { return hasPrefixIn(fingerprint, m.Oracles) }
+
+func hasPrefixIn(s string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(s, prefix) })
 }

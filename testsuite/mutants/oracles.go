@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/rules"
 )
 
 // OracleSet selects the oracles that are on in the runs of a Task.
@@ -15,24 +16,39 @@ const (
 	AllOracles OracleSet = ""
 	// WithoutSpecification are all oracles except the specification.
 	WithoutSpecification OracleSet = "without-specification"
+	// OnlyHarm are all oracles except those that check single steps: the specification and the
+	// rules.
+	OnlyHarm OracleSet = "only-harm"
 	// OnlySpecification is the specification alone.
 	OnlySpecification OracleSet = "only-specification"
 )
 
 // Mutes reports whether an oracle is off (run.Options.Mute).
 func (s OracleSet) Mutes(name string) bool {
-	if name == oracle.Specification {
-		return s == WithoutSpecification
+	switch name {
+	case oracle.Specification:
+		return s == WithoutSpecification || s == OnlyHarm
+	case rules.Oracle:
+		return s == OnlySpecification || s == OnlyHarm
+	default:
+		return s == OnlySpecification
 	}
-	return s == OnlySpecification
 }
 
-// oracleSet returns the oracles that hunt the mutant. The specification usually rejects a step
-// before any harm is visible, so it would hide whether the oracles that the mutant names still
-// work. It is therefore off unless the mutant names it (MUT-5).
+// oracleSet returns the oracles that hunt the mutant. The specification and the rules usually
+// reject a step before any harm is visible, so they would hide whether the oracles that the mutant
+// names still work. They are therefore off unless the mutant names them (MUT-5).
 func (m *Mutant) oracleSet() OracleSet {
-	if slices.ContainsFunc(m.Oracles, func(o string) bool { return strings.HasPrefix(o, oracle.Specification) }) {
+	switch {
+	case m.namesOracle(oracle.Specification):
 		return AllOracles
+	case m.namesOracle(rules.Oracle):
+		return WithoutSpecification
+	default:
+		return OnlyHarm
 	}
-	return WithoutSpecification
+}
+
+func (m *Mutant) namesOracle(name string) bool {
+	return slices.ContainsFunc(m.Oracles, func(o string) bool { return strings.HasPrefix(o, name) })
 }

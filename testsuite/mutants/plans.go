@@ -46,7 +46,9 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	if p == nil {
 		return nil, err
 	}
-	r, err := b.hunt(ctx, m, replay(p, replaySeeds, m.oracleSet()))
+	t := replay(p, replaySeeds, m.oracleSet())
+	t.Wanted = m.Oracles
+	r, err := b.hunt(ctx, m, t)
 	if err != nil || !r.finds(m) {
 		return nil, err
 	}

@@ -127,7 +127,7 @@ func (s *rejectionSearch) try(ctx context.Context, t Task) error {
 	const prefix = oracle.Specification + "/"
 	t.Oracles = OnlySpecification
 	if rule := s.mutant.Specification.Rule; rule != "" {
-		t.Wanted = prefix + rule
+		t.Wanted = []string{prefix + rule}
 	}
 	r, err := s.hunt(ctx, s.mutant, t)
 	if err != nil {

@@ -28,13 +28,18 @@ type Task struct {
 	Sharded  bool             `json:"sharded,omitempty"`
 	// Oracles are the oracles that are on.
 	Oracles OracleSet `json:"oracles,omitempty"`
-	// Wanted, if set, is the fingerprint that ends the search. If no run has it, the first failure
-	// is reported.
-	Wanted string `json:"wanted,omitempty"`
+	// Wanted, if set, are the fingerprints, or prefixes of them, that end the search. If no run has
+	// one, the first failure is reported.
+	Wanted []string `json:"wanted,omitempty"`
 	// Ablate is the time limit for each experiment of an Ablation; 0 runs none.
 	Ablate time.Duration `json:"ablate_ns,omitempty"`
 	// Shrink, if not nil, shrinks the plan that failed.
 	Shrink *ShrinkTask `json:"shrink,omitempty"`
+}
+
+// Wants reports whether a violation ends the search.
+func (t *Task) Wants(fingerprint string) bool {
+	return len(t.Wanted) == 0 || hasPrefixIn(fingerprint, t.Wanted)
 }
 
 // ShrinkTask bounds the shrinking of a plan as shrink.Options does.
@@ -67,7 +72,7 @@ type Report struct {
 
 // search returns the task of hunting the mutant in the range of seeds that begins with from.
 func (m *Mutant) search(from uint64, strategy explore.Strategy) Task {
-	return Task{From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet()}
+	return Task{From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet(), Wanted: m.Oracles}
 }
 
 // replay returns the task of running a plan with its own seed, and then with the following ones.

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/coverage"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/rules"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
@@ -129,7 +130,8 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 		seer = coverage.Watch(watcher, o.Seen)
 		watcher = seer
 	}
-	r.cluster = cluster.New(r.world, p, watcher)
+	checkers := &rules.Watcher{Watcher: watcher}
+	r.cluster = cluster.New(r.world, p, checkers)
 	seer.Of(r.cluster)
 	r.oracle.Watch(r.cluster)
 	r.nemesis = newNemesis(r)
@@ -148,6 +150,7 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 	r.oracle.Damaged = r.nemesis.lostCopy
 	r.oracle.Forced = func(number int) bool { return r.nemesis.forced[number] }
 	r.world.OnBoot = r.booted
+	r.addRules(checkers)
 	if imported != nil {
 		r.oracle.Restored()
 	}
@@ -158,6 +161,7 @@ func execute(p *plan.Plan, o Options, s sabotage, imported any) *Result {
 	if err := r.cluster.Start(); err == nil {
 		r.phases(&o)
 	}
+	checkers.End()
 	exported := r.export()
 	res := r.check(o.Linear)
 	res.exported = exported

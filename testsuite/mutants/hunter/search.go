@@ -44,7 +44,7 @@ func search(t *mutants.Task) *mutants.Report {
 			continue
 		}
 		v := &e.Verdict.Violations[0]
-		wanted := t.Wanted == "" || t.Wanted == v.Fingerprint
+		wanted := t.Wants(v.Fingerprint)
 		if wanted || r.Found == nil {
 			r.Found = &hunt.Found{
 				Seed: seed, Strategy: by, Plan: p, Outcome: e.Verdict.Outcome,

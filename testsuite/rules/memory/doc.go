@@ -1,0 +1,2 @@
+// Package memory checks the bounds on the memory of a node.
+package memory

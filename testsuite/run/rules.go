@@ -1,0 +1,23 @@
+package run
+
+import (
+	"github.com/holdfastdb/holdfast/testsuite/rules"
+	"github.com/holdfastdb/holdfast/testsuite/rules/commit"
+	"github.com/holdfastdb/holdfast/testsuite/rules/consensus"
+	"github.com/holdfastdb/holdfast/testsuite/rules/control"
+	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
+	"github.com/holdfastdb/holdfast/testsuite/rules/storage"
+)
+
+// addRules adds the checkers of package rules. They cost nothing while their oracle is muted.
+func (r *runner) addRules(w *rules.Watcher) {
+	e := &rules.Env{Cluster: r.cluster, Oracle: r.oracle}
+	w.Add(memory.New(e))
+	if r.mute != nil && r.mute(rules.Oracle) {
+		return
+	}
+	w.Add(consensus.New(e))
+	w.Add(storage.New(e))
+	w.Add(control.New(e))
+	w.Add(commit.New(e))
+}
