@@ -1,0 +1,283 @@
+package mixed
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// Call is one call of a client.
+type Call struct {
+	At     time.Duration `json:"at"`
+	Client int           `json:"client"`
+	// Op is Single, Batch, MultiGet, MultiPut, Txn, Request, Scan, Snapshot or Watch.
+	Op    string `json:"op"`
+	Steps []Step `json:"steps,omitempty"`
+	// Read is Follower or Stale. If it is empty, the leader serves reads.
+	Read string `json:"read,omitempty"`
+	// NoSession sends a write without a session.
+	NoSession bool `json:"no_session,omitempty"`
+	// Abort makes the function of a Txn return an error after its last step.
+	Abort bool `json:"abort,omitempty"`
+	// Lock names a distributed lock that the client tries to acquire before a Batch. If it gets the
+	// lock, the lock's guard becomes the last item of the batch. UnlockEarly releases the lock
+	// while the batch is in flight, and not afterwards.
+	Lock        string `json:"lock,omitempty"`
+	UnlockEarly bool   `json:"unlock_early,omitempty"`
+	// Prefix selects the keys of a Scan, or of a Watch without steps.
+	Prefix string `json:"prefix,omitempty"`
+	// Page is the number of keys in a page of a Scan or a Snapshot.
+	Page int `json:"page,omitempty"`
+	// State makes a Watch start with the current state. ResumeEvery is the number of responses
+	// after which it restarts from its token, or 0 for never.
+	State       bool `json:"state,omitempty"`
+	ResumeEvery int  `json:"resume_every,omitempty"`
+}
+
+// The values of Call.Op.
+const (
+	// Single executes its only step.
+	Single = "single"
+	// Batch executes its steps atomically, in any partitions.
+	Batch = "batch"
+	// MultiGet and MultiPut execute their steps independently.
+	MultiGet = "multi-get"
+	MultiPut = "multi-put"
+	// Txn is an interactive transaction. Its reads come first, it writes each key at most once, and
+	// its first write is a put whose value is unique in the plan.
+	Txn = "txn"
+	// Request is a write of the gRPC API, without a session, whose steps all have the same key. It
+	// allows a condition on any step, which the Go client does not.
+	Request = "request"
+	// Scan reads all pages of a prefix.
+	Scan = "scan"
+	// Snapshot takes a cluster snapshot, and reads it with its TTLs.
+	Snapshot = "snapshot"
+	// Watch watches the keys of its steps, or a prefix, until the end of the run.
+	Watch = "watch"
+)
+
+// The values of Call.Read.
+const (
+	Follower = "follower"
+	Stale    = "stale"
+)
+
+// Step is an operation on one key.
+type Step struct {
+	// Op is Get, GetTTL, Put, Delete, Increment, Expire, GrantLease, RenewLease or RevokeLease.
+	Op  string `json:"op"`
+	Key string `json:"key"`
+	// If is the step's condition: IfAbsent, IfVersion or IfValue. The last two expect what the
+	// clients last saw of the key. Outside a Request, only a Put or a Get can have a condition.
+	If    string `json:"if,omitempty"`
+	Value string `json:"value,omitempty"`
+	Delta int64  `json:"delta,omitempty"`
+	// TTL is the TTL of a Put, an Expire or a GrantLease.
+	TTL time.Duration `json:"ttl,omitempty"`
+	// KeepTTL makes a Put or an Increment preserve the key's TTL or lease.
+	KeepTTL bool `json:"keep_ttl,omitempty"`
+	// Lease is the number of the lease that a Put or a lease operation uses, from 1.
+	Lease int `json:"lease,omitempty"`
+	// ExpireIf is the condition of an Expire: "no-ttl", "ttl", "longer" or "shorter".
+	ExpireIf string `json:"expire_if,omitempty"`
+}
+
+// The values of Step.Op.
+const (
+	Get         = "get"
+	GetTTL      = "get-ttl"
+	Put         = "put"
+	Delete      = "delete"
+	Increment   = "increment"
+	Expire      = "expire"
+	GrantLease  = "grant-lease"
+	RenewLease  = "renew-lease"
+	RevokeLease = "revoke-lease"
+)
+
+// The values of Step.If.
+const (
+	IfAbsent  = "absent"
+	IfVersion = "version"
+	IfValue   = "value"
+)
+
+// Reads reports whether the step changes nothing.
+func (s *Step) Reads() bool { return s.Op == Get || s.Op == GetTTL }
+
+const (
+	maxTTL     = time.Hour
+	maxSteps   = 64
+	maxWatches = 16
+)
+
+// Workload is the workload of all operations on the same keys.
+var Workload = definition{plan.Section[Call]{
+	Field: "mixed_calls", Noun: "mixed call", Scheduled: true,
+	At:      func(c *Call) *time.Duration { return &c.At },
+	Client:  func(c *Call) *int { return &c.Client },
+	Unshare: func(c *Call) { c.Steps = slices.Clone(c.Steps) },
+}}
+
+type definition struct{ plan.Section[Call] }
+
+func (definition) Name() string { return "mixed" }
+
+func (definition) Stage() plan.Stage { return plan.SwarmOnly }
+
+// Keys returns the keys of all steps, in the order of their first use.
+func Keys(calls []Call) (keys []string) {
+	for i := range calls {
+		for _, s := range calls[i].Steps {
+			if !slices.Contains(keys, s.Key) {
+				keys = append(keys, s.Key)
+			}
+		}
+	}
+	return keys
+}
+
+func (w definition) Validate(p *plan.Plan) error {
+	calls, registers, watches := w.Of(p), p.Keys(), 0
+	puts := map[string]int{}
+	for i := range calls {
+		for _, s := range calls[i].Steps {
+			if s.Op == Put {
+				puts[s.Value]++
+			}
+			if s.Key == "" || slices.Contains(registers, s.Key) {
+				return w.Errorf(i, "key %q is empty, or is also used by operations", s.Key)
+			}
+		}
+	}
+	for i := range calls {
+		c := &calls[i]
+		if err := c.validate(); err != nil {
+			return w.Errorf(i, "%w", err)
+		}
+		if first := c.firstWrite(); c.Op == Txn && first != nil && (first.Op != Put || puts[first.Value] > 1) {
+			return w.Errorf(i, "the first write of a transaction must be a put of a unique value")
+		}
+		if c.Op == Watch {
+			if watches++; watches > maxWatches {
+				return w.Errorf(i, "at most %d watches are allowed", maxWatches)
+			}
+		}
+	}
+	return nil
+}
+
+// firstWrite returns the first step that writes, or nil.
+func (c *Call) firstWrite() *Step {
+	for i := range c.Steps {
+		if !c.Steps[i].Reads() {
+			return &c.Steps[i]
+		}
+	}
+	return nil
+}
+
+func (c *Call) validate() error {
+	least, most := 1, maxSteps
+	switch c.Op {
+	case Single:
+		most = 1
+	case Scan, Snapshot:
+		least, most = 0, 0
+	case Watch:
+		least = 0
+	case Batch, MultiGet, MultiPut, Txn, Request:
+	default:
+		return fmt.Errorf("unknown op %q", c.Op)
+	}
+	switch {
+	case len(c.Steps) < least || len(c.Steps) > most:
+		return fmt.Errorf("%s must have %d to %d steps, got %d", c.Op, least, most, len(c.Steps))
+	case c.Read != "" && c.Read != Follower && c.Read != Stale:
+		return fmt.Errorf("read must be %q or %q, got %q", Follower, Stale, c.Read)
+	case c.Read == Stale && c.Op == Txn:
+		return errors.New("a transaction cannot use stale reads")
+	case c.Page < 0 || c.Page > plan.MaxScanPage || c.ResumeEvery < 0:
+		return fmt.Errorf("page must be between 0 and %d, and resume_every must not be negative", plan.MaxScanPage)
+	case c.Lock != "" && c.Op != Batch:
+		return errors.New("only a batch can be guarded by a lock")
+	}
+	for i := range c.Steps {
+		if err := c.validateStep(i); err != nil {
+			return fmt.Errorf("step %d: %w", i, err)
+		}
+	}
+	return nil
+}
+
+func (c *Call) validateStep(i int) error {
+	s := &c.Steps[i]
+	_, knownOp := stepKinds[s.Op]
+	_, knownIf := conditions[s.If]
+	_, knownExpireIf := expireConditions[s.ExpireIf]
+	writtenBefore := slices.ContainsFunc(c.Steps[:i], func(x Step) bool { return !x.Reads() && (s.Reads() || x.Key == s.Key) })
+	switch {
+	case !knownOp || !knownIf || !knownExpireIf:
+		return fmt.Errorf("unknown op %q, if %q or expire_if %q", s.Op, s.If, s.ExpireIf)
+	case s.TTL < 0 || s.TTL > maxTTL || s.TTL%time.Millisecond != 0 || s.Lease < 0:
+		return fmt.Errorf("ttl must be whole milliseconds up to %v, and lease must not be negative", maxTTL)
+	case s.KeepTTL && (s.Op != Put && s.Op != Increment || s.TTL != 0 || s.Lease != 0):
+		return errors.New("only a put or an increment without a TTL or lease can have keep_ttl")
+	case c.Op == Request && s.Key != c.Steps[0].Key:
+		return errors.New("the steps of a request must have the same key")
+	case c.Op != Request && s.If != "" && s.Op != Put && s.Op != Get:
+		return fmt.Errorf("only a request can have a condition on %s", s.Op)
+	case c.Op == Txn && (writtenBefore || !s.inTxn()):
+		return errors.New("a transaction reads first, and then puts, deletes or increments each key at most once, without leases")
+	}
+	return nil
+}
+
+// inTxn reports whether core.Tx has a method for the step.
+func (s *Step) inTxn() bool {
+	return s.Reads() || s.If == "" && s.Lease == 0 && (s.Op == Put || s.Op == Delete || s.Op == Increment && !s.KeepTTL)
+}
+
+// Prefix implements plan.Prefixer.
+func (w definition) Prefix(p *plan.Plan, prefix string) {
+	calls := w.Of(p)
+	for i := range calls {
+		c := &calls[i]
+		if c.Prefix != "" {
+			c.Prefix = prefix + c.Prefix
+		}
+		for j := range c.Steps {
+			c.Steps[j].Key = prefix + c.Steps[j].Key
+		}
+	}
+}
+
+// Simplifications implements plan.Simplifier. The shrinker discards edits that make a plan invalid.
+func (w definition) Simplifications() []plan.Edit {
+	edit := func(name string, change func(*Call)) plan.Edit {
+		return plan.Edit{Name: name, Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
+			for i := from; i < to; i++ {
+				change(&w.Of(p)[i])
+			}
+		}}
+	}
+	return []plan.Edit{
+		edit("plain mixed calls", func(c *Call) {
+			c.Read, c.NoSession, c.Abort, c.Lock, c.UnlockEarly, c.ResumeEvery = "", false, false, "", false, 0
+		}),
+		edit("drop the last step of mixed calls", func(c *Call) {
+			if n := len(c.Steps); n > 1 {
+				c.Steps = c.Steps[:n-1]
+			}
+		}),
+		edit("drop the first step of mixed calls", func(c *Call) {
+			if len(c.Steps) > 1 {
+				c.Steps = c.Steps[1:]
+			}
+		}),
+	}
+}
