@@ -15,11 +15,13 @@ import (
 // maxFileBytes limits what Decode reads. A typical plan is smaller than 100 KiB.
 const maxFileBytes = 32 << 20
 
-// Encode writes the plan as indented JSON.
+// Encode writes the plan as JSON that people can edit.
 func (p *Plan) Encode(w io.Writer) error {
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	return e.Encode(p)
+	compact, err := p.MarshalJSON()
+	if err == nil {
+		_, err = w.Write(indent(compact))
+	}
+	return err
 }
 
 // Decode reads and validates a plan.
@@ -50,16 +52,26 @@ var fileFormat = sync.OnceValue(func() reflect.Type {
 			for s := range Workloads[section] {
 				name, list := s.describe()
 				tag := reflect.StructTag(fmt.Sprintf(`json:"%s,omitempty" section:"%[1]s"`, name))
-				fields = append(fields, reflect.StructField{Name: fmt.Sprint("Section", len(fields)), Type: list, Tag: tag})
+				fields = append(fields, reflect.StructField{Name: fmt.Sprint("Section", len(fields)), Type: fileType(list), Tag: tag})
 			}
 		case f.Name == restoredField:
 			fields = append(fields, reflect.StructField{Name: f.Name, Type: reflect.TypeFor[*json.RawMessage](), Tag: f.Tag})
 		case f.IsExported():
-			fields = append(fields, f)
+			fields = append(fields, reflect.StructField{Name: f.Name, Type: fileType(f.Type), Tag: f.Tag})
 		}
 	}
 	return reflect.StructOf(fields)
 })
+
+// sectionType returns the type of the list with a Section.Field.
+func sectionType(field string) reflect.Type {
+	for s := range Workloads[section] {
+		if name, list := s.describe(); name == field {
+			return list
+		}
+	}
+	panic("plan: no workload has the section " + field)
+}
 
 const restoredField = "Restored"
 
@@ -72,10 +84,10 @@ func (p *Plan) MarshalJSON() ([]byte, error) {
 		switch name := f.Tag.Get("section"); {
 		case name != "":
 			if list, ok := p.sections[name]; ok {
-				value.Set(reflect.ValueOf(list))
+				convert(value, reflect.ValueOf(list))
 			}
 		case f.Name != restoredField:
-			value.Set(reflect.ValueOf(p).Elem().FieldByName(f.Name))
+			convert(value, reflect.ValueOf(p).Elem().FieldByName(f.Name))
 		case p.Restored != nil:
 			restored, err := p.Restored.MarshalJSON()
 			if err != nil {
@@ -102,9 +114,11 @@ func (p *Plan) unmarshal(data []byte, nested bool) error {
 	for f, value := range file.Elem().Fields() {
 		switch name := f.Tag.Get("section"); {
 		case name != "":
-			p.setSection(name, value.Interface(), value.Len())
+			list := reflect.New(sectionType(name)).Elem()
+			convert(list, value)
+			p.setSection(name, list.Interface(), list.Len())
 		case f.Name != restoredField:
-			reflect.ValueOf(p).Elem().FieldByName(f.Name).Set(value)
+			convert(reflect.ValueOf(p).Elem().FieldByName(f.Name), value)
 		case value.IsNil():
 		case nested:
 			return errRestoredTwice
