@@ -45,6 +45,15 @@ var properties = map[string]string{
 	"crash":                "No program panics.",
 	"process":              "A node's process ends only when it is told to.",
 	"routing":              "A key belongs to one partition permanently, and a cluster rejects requests that are meant for another.",
+	"rules":                "Each step of a node follows the documented rules, whether or not breaking one would do harm in this run.",
+	"model":                "Every response and every watch event is the one that a sequential model of the store predicts from the committed logs.",
+	"memory":               "What a node keeps in memory stays within its limits.",
+	"counters":             "Each increment takes effect once, between its call and its response.",
+	"leases":               "No key expires before its TTL has passed.",
+	"watch":                "A watch receives each change of a key once, and in order.",
+	"locks":                "One client at a time holds a lock, and fencing tokens increase.",
+	"snapshot":             "A cluster snapshot shows all partitions at one point in time.",
+	"restore":              "A new cluster accepts a backup, and then has its contents.",
 	"read-index":           "A read sees everything that was committed when its client sent it.",
 }
 

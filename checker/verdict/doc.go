@@ -9,7 +9,7 @@
 //	VER-1  A run passes only if no oracle fired, every check finished, and the evidence meets
 //	       every requirement. At least one operation must always have been acknowledged.
 //	VER-2  Precedence: violation, liveness, unknown, vacuous, pass. A check that did not finish
-//	       never hides a safety violation.
+//	       never hides a safety violation. A verdict with a violation lists no unmet requirements.
 //	VER-3  Encoding is stable byte for byte: evidence is sorted by name, violations keep the order
 //	       in which they were found.
 //	VER-4  A fingerprint identifies the kind of violation, independent of the nodes, times and

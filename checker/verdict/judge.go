@@ -70,6 +70,9 @@ func Judge(c Case) Verdict {
 		}
 		v.Reasons = append(v.Reasons, "not decided: "+u)
 	}
+	if len(c.Violations) > 0 {
+		return v // a violation ends a run early, so what did not happen means nothing
+	}
 	for _, missing := range unmet(&c.Evidence, c.Requirements) {
 		if v.Outcome == Pass {
 			v.Outcome = Vacuous

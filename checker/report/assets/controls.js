@@ -192,16 +192,26 @@ keyInput.addEventListener("input", () => {
   redraw();
 });
 
+function showFinding(f) {
+  const all = [f.op, ...f.related];
+  const from = Math.min(...all.map((i) => ops.from[i])), to = Math.max(...all.map((i) => (ops.took[i] < 0 ? ops.from[i] : ops.to[i])));
+  const margin = Math.max(MIN_SPAN, (to - from) * 0.15);
+  showKey(ops.key[f.op]);
+  show(from - margin, to + margin);
+  choose({ text: describeOp(f.op), op: f.op });
+}
 for (const b of document.querySelectorAll("[data-finding]")) {
   b.addEventListener("click", () => {
-    const f = D.findings[+b.dataset.finding], all = [f.op, ...f.related];
-    const from = Math.min(...all.map((i) => ops.from[i])), to = Math.max(...all.map((i) => (ops.took[i] < 0 ? ops.from[i] : ops.to[i])));
-    const margin = Math.max(MIN_SPAN, (to - from) * 0.15);
-    showKey(ops.key[f.op]);
-    show(from - margin, to + margin);
-    choose({ text: describeOp(f.op), op: f.op });
+    showFinding(D.findings[+b.dataset.finding]);
     document.getElementById("timeline").scrollIntoView({ behavior: "smooth" });
   });
+}
+
+// The page opens at the first violation, with the time before it in which its cause is likely to be.
+const BEFORE_ALARM = 2e6, AFTER_ALARM = 2e5;
+function showFirstViolation() {
+  if (D.alarms.length && D.unit === "us") show(D.alarms[0].at - BEFORE_ALARM, D.alarms[0].at + AFTER_ALARM);
+  else if (D.findings.length && D.findings[0].op >= 0) showFinding(D.findings[0]);
 }
 
 function legend() {
@@ -233,6 +243,7 @@ addPanel(latencyPanel, ops.n > 0 && !D.objects);
 addPanel(ratePanel, ops.n > 0 && !D.objects);
 addPanel(axisPanel, true);
 legend();
+showFirstViolation();
 draw();
 addEventListener("resize", redraw);
 // Paper is light.
