@@ -15,7 +15,7 @@ import (
 // Goal: a plan can be carried out on real servers, over gRPC, with signals and connections, and
 // they survive it. Method: a plan with a fault of each class, most of them at the leader, and a
 // node that is killed repeatedly while it recovers; each kind must take effect.
-func TestLiveServersSurviveAPlan(t *testing.T) {
+func TestChaosRealProcesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}

@@ -1,11 +1,14 @@
 package testsuite_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
 // seeds is how many seeds a plain `go test` runs; HOLDFAST_SEEDS overrides it, and HOLDFAST_LONG
@@ -33,18 +37,36 @@ func seeds(t *testing.T) uint64 {
 	return 240
 }
 
-// Goal: no oracle fires on the correct code, every history is decided, and at most half of the runs
-// are inconclusive (MUT-3, ORA-1). Method: a range of seeds.
-func TestSeedsAreClean(t *testing.T) {
-	t.Parallel()
-	n := seeds(t)
+// simulate runs seeds, and logs a line for each and a summary. No oracle may fire, every history
+// must be decided, and few runs may be inconclusive (MUT-3, ORA-1).
+func simulate(t *testing.T, seeds uint64, sharded bool) *hunt.Report {
+	t.Helper()
 	report := hunt.Run(hunt.Options{
-		From: 1, Seeds: n, Workers: runtime.GOMAXPROCS(0),
+		From: 1, Seeds: seeds, Workers: runtime.GOMAXPROCS(0), Sharded: sharded,
 		Failed: func(r *run.Result) { explain(t, r) },
+		Sound: func(r *run.Result) {
+			if r.Verdict.Outcome == verdict.Unknown {
+				explain(t, r)
+				return
+			}
+			fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Virtual))
+		},
 	})
-	require.Nil(t, report.Found)
-	require.Zero(t, report.Outcomes[verdict.Unknown], "runs whose history could not be decided")
-	require.Less(t, report.Outcomes[verdict.Vacuous], n/2+1, "runs that tested less than they were meant to")
+	if t.Failed() {
+		t.FailNow()
+	}
+	inconclusive := report.Outcomes[verdict.Vacuous]
+	fmt.Fprintf(t.Output(), "%d runs, %v of simulated time, every history is linearizable; %d runs were inconclusive\n%s\n",
+		report.Runs, report.Virtual.Round(time.Second), inconclusive, summary.Evidence(&report.Evidence))
+	require.LessOrEqual(t, inconclusive, seeds/5+3, "runs that tested less than they were meant to")
+	return report
+}
+
+// Goal: unsharded clusters keep their guarantees under random faults. Method: a range of seeds in
+// the simulation.
+func TestChaosUnshardedClusters(t *testing.T) {
+	t.Parallel()
+	report := simulate(t, seeds(t), false)
 	for _, counter := range []string{
 		verdict.CounterAcknowledged, "leaders deposed", "durability audits", "world DroppedCut", "world LostSectors",
 		"world FuseCrashes", "world Reordered", "world Duplicated", "world SyncErrors", "operations unknown",
@@ -57,16 +79,9 @@ func TestSeedsAreClean(t *testing.T) {
 
 // Goal: the same for sharded clusters, whose nodes join, drain, leave and die under all other
 // faults. Method: a range of seeds.
-func TestShardedSeedsAreClean(t *testing.T) {
+func TestChaosShardedClusters(t *testing.T) {
 	t.Parallel()
-	n := max(seeds(t)/3, 80) // fewer do not have everything
-	report := hunt.Run(hunt.Options{
-		From: 1, Seeds: n, Workers: runtime.GOMAXPROCS(0), Sharded: true,
-		Failed: func(r *run.Result) { explain(t, r) },
-	})
-	require.Nil(t, report.Found)
-	require.Zero(t, report.Outcomes[verdict.Unknown], "runs whose history could not be decided")
-	require.Less(t, report.Outcomes[verdict.Vacuous], n/2+1, "runs that tested less than they were meant to")
+	report := simulate(t, max(seeds(t)/3, 80), true) // fewer do not have everything
 	for _, counter := range []string{
 		verdict.CounterAcknowledged, "durability audits", "nodes that joined", "placements changed", "replicas added",
 		"replicas destroyed", "replicas replaced", "snapshots installed", "fault drain took effect", "fault retire took effect",
@@ -82,15 +97,12 @@ func TestShardedSeedsAreClean(t *testing.T) {
 func explain(t *testing.T, r *run.Result) {
 	dir := filepath.Join(os.TempDir(), "holdfast-runs", "seed-"+strconv.FormatUint(r.Plan.Seed, 10))
 	require.NoError(t, r.Write(dir))
-	t.Errorf("seed %d ended in %s after %v of virtual time\nreplay it with: go run ./cmd/holdfast sim replay %s",
-		r.Plan.Seed, r.Verdict.Outcome, r.Virtual, dir)
-	for _, reason := range r.Verdict.Reasons {
-		t.Log(reason)
-	}
+	t.Errorf("%s\n%s\nreplay it: go run ./cmd/holdfast sim replay %s\nreport: %s",
+		summary.Run(r.Plan, &r.Verdict, r.Virtual), strings.Join(r.Verdict.Reasons, "\n"), dir, filepath.Join(dir, run.ReportFile))
 }
 
 // Goal: fixed bugs stay fixed. Method: the kept plans that found them.
-func TestKeptPlansAreClean(t *testing.T) {
+func TestChaosKeptPlans(t *testing.T) {
 	files, err := filepath.Glob("testdata/kept/*.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)

@@ -116,6 +116,7 @@ func (c *Campaign) find(f *Found, runs uint64) bool {
 // merge adds another report, without the run that it names: a campaign has its Findings.
 func (r *Report) merge(o *Report) {
 	r.Runs += o.Runs
+	r.Sharded += o.Sharded
 	for outcome, n := range o.Outcomes {
 		r.Outcomes[outcome] += n
 	}

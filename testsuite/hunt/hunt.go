@@ -48,7 +48,9 @@ type Options struct {
 
 // Report is what a hunt found.
 type Report struct {
-	Runs     uint64                     `json:"runs"`
+	Runs uint64 `json:"runs"`
+	// Sharded is how many of the runs had partitions.
+	Sharded  uint64                     `json:"sharded,omitempty"`
 	Outcomes map[verdict.Outcome]uint64 `json:"outcomes"`
 	Virtual  time.Duration              `json:"virtual_ns"`
 	Events   uint64                     `json:"events"`
@@ -161,6 +163,9 @@ func failed(res *run.Result) bool {
 // add counts a run and reports whether it failed, in a way that is not known.
 func (r *Report) add(res *run.Result) bool {
 	r.Runs++
+	if res.Plan.Sharded() {
+		r.Sharded++
+	}
 	r.Virtual += res.Virtual
 	r.Events += res.Events
 	r.Evidence.Merge(&res.Verdict.Evidence)
@@ -191,12 +196,18 @@ func newFound(res *run.Result) *Found {
 	return f
 }
 
-// idleAfter is the number of runs after which each kind of fault must have had an effect.
+// idleAfter is the number of runs after which each kind of fault must have had an effect. Sharded
+// and unsharded clusters have different faults, so each of them that occurs needs so many runs.
 const idleAfter = 500
+
+func (r *Report) longEnough() bool {
+	enough := func(runs uint64) bool { return runs == 0 || runs >= idleAfter }
+	return r.Runs > 0 && enough(r.Sharded) && enough(r.Runs-r.Sharded)
+}
 
 // Idle are the effects that never happened in so many runs: their faults do nothing.
 func (r *Report) Idle() []string {
-	if r.Runs < idleAfter {
+	if !r.longEnough() {
 		return nil
 	}
 	var idle []string
@@ -211,7 +222,7 @@ func (r *Report) Idle() []string {
 // UnusedSteps are the steps of the specification that never occurred in so many runs: nothing
 // checks the code that takes them.
 func (r *Report) UnusedSteps() []string {
-	if r.Runs < idleAfter {
+	if !r.longEnough() {
 		return nil
 	}
 	var unused []string

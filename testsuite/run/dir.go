@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -27,6 +28,11 @@ type Summary struct {
 	TraceHash string        `json:"trace_hash"`
 	Virtual   time.Duration `json:"virtual_ns"`
 	Events    uint64        `json:"events"`
+}
+
+// Failed reports whether the run ended in a violation.
+func (s Summary) Failed() bool {
+	return s.Outcome == string(verdict.Violated) || s.Outcome == string(verdict.Stalled)
 }
 
 const summaryFormat = "holdfast-run"
@@ -140,35 +146,41 @@ func (r *Result) writeTrace(w io.Writer, log *events.Log) error {
 	return nil
 }
 
-// ReadPlan reads the plan of a run directory, or a plan file, and the run's trace hash, "" if that
-// is not known, as for a live run.
+// ReadPlan is like Read, but returns only the trace hash of what was recorded.
 func ReadPlan(path string) (p *plan.Plan, hash string, err error) {
+	p, recorded, err := Read(path)
+	return p, recorded.TraceHash, err
+}
+
+// Read reads the plan of a run directory, or a plan file, and what was recorded of the run. A
+// plan file has an empty summary, and a live run has no trace hash.
+func Read(path string) (p *plan.Plan, recorded Summary, err error) {
 	planFile := path
 	if info, err := os.Stat(path); err != nil {
-		return nil, "", err
+		return nil, recorded, err
 	} else if info.IsDir() {
 		planFile = filepath.Join(path, "plan.json")
-		if hash, err = courseOf(path); err != nil {
-			return nil, "", err
+		if recorded, err = readSummary(path); err != nil {
+			return nil, recorded, err
 		}
 	}
 	f, err := os.Open(planFile)
 	if err != nil {
-		return nil, "", err
+		return nil, recorded, err
 	}
 	defer f.Close()
 	p, err = plan.Decode(bufio.NewReader(f))
 	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", planFile, err)
+		return nil, recorded, fmt.Errorf("%s: %w", planFile, err)
 	}
-	return p, hash, nil
+	return p, recorded, nil
 }
 
 // maxSummaryBytes bounds run.json and live.json.
 const maxSummaryBytes = 4 << 20
 
-// courseOf is the trace hash of a directory's run, "" for a live run.
-func courseOf(dir string) (hash string, err error) {
+// readSummary reads the summary of a simulated or a live run.
+func readSummary(dir string) (s Summary, err error) {
 	name, format := filepath.Join(dir, "run.json"), summaryFormat
 	b, err := bounded.ReadFile(name, maxSummaryBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -178,11 +190,10 @@ func courseOf(dir string) (hash string, err error) {
 		}
 	}
 	if b == nil && err != nil {
-		return "", err
+		return s, err
 	}
-	var s Summary
 	if err := json.Unmarshal(b, &s); err != nil || s.Format != format {
-		return "", fmt.Errorf("%s is not the summary of a run: %v", name, err)
+		return s, fmt.Errorf("%s is not the summary of a run: %v", name, err)
 	}
-	return s.TraceHash, nil
+	return s, nil
 }

@@ -68,7 +68,7 @@ func ReportGroups(p *plan.Plan) (out []report.Group) {
 // seedCommand returns the command that draws the plan from its seed, or "" if the plan was edited.
 // `sim run` has a flag for each plan.Ensurer, with the workload's name.
 func (r *Result) seedCommand() string {
-	flags := ""
+	flags := " --unsharded"
 	if r.Plan.Sharded() {
 		flags = " --sharded"
 	}

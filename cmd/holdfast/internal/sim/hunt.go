@@ -165,7 +165,7 @@ func showCampaign(streams *style.Streams, c *hunt.Campaign, asJSON bool) error {
 		}
 		return exit.Ended(o)
 	}
-	showEvidence(streams, &c.Report)
+	showEvidence(streams, &c.Report, false)
 	streams.Data("%s: %s", exit.Outcome(o), progress(c))
 	for _, fingerprint := range slices.Sorted(maps.Keys(c.Report.Known)) {
 		streams.Data("  known: %d runs ended in %s", c.Report.Known[fingerprint], fingerprint)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -24,8 +25,8 @@ func replayCommand(streams *style.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "replay RUN",
 		Short: "Replay a saved run or a plan file",
-		Long: "Replay the plan of a run directory (or a plan.json). If the directory has the trace hash of the run, the replay must\n" +
-			"match it event by event.\n" +
+		Long: "Replay the plan of a run directory (or a plan.json). With the same program, the replay matches the saved run event by\n" +
+			"event. After a change to the code, it says whether the failure of the saved run is gone.\n" +
 			"\n" +
 			"With --seeds the plan is also executed under other seeds, which order its events differently, until one fails. Use this\n" +
 			"to reproduce in the simulator what failed with real processes.",
@@ -47,12 +48,12 @@ func replayCommand(streams *style.Streams) *cobra.Command {
 }
 
 // readPlan reads the plan to replay.
-func readPlan(path string) (p *plan.Plan, hash string, err error) {
-	if p, hash, err = run.ReadPlan(path); err != nil {
-		return nil, "", exit.With(exit.Failure, fmt.Errorf("cannot replay: %w", err),
+func readPlan(path string) (p *plan.Plan, recorded run.Summary, err error) {
+	if p, recorded, err = run.Read(path); err != nil {
+		return nil, recorded, exit.With(exit.Failure, fmt.Errorf("cannot replay: %w", err),
 			usePlan)
 	}
-	return p, hash, nil
+	return p, recorded, nil
 }
 
 const usePlan = "use a run directory of `holdfast sim run` or `holdfast live run`, or a plan.json"
@@ -95,7 +96,7 @@ func replayMany(streams *style.Streams, path, dir string, seeds uint64, asJSON b
 }
 
 func replay(streams *style.Streams, path, dir string, trace, asJSON bool) error {
-	p, hash, err := readPlan(path)
+	p, recorded, err := readPlan(path)
 	if err != nil {
 		return err
 	}
@@ -111,14 +112,26 @@ func replay(streams *style.Streams, path, dir string, trace, asJSON bool) error 
 		}
 		streams.Talk("report: %s", filepath.Join(dir, run.ReportFile))
 	}
-	if got := r.Summarize().TraceHash; hash != "" && got != hash {
+	now := r.Summarize()
+	changed := recorded.TraceHash != "" && now.TraceHash != recorded.TraceHash
+	if changed && !recorded.Failed() && !now.Failed() {
 		return fmt.Errorf("the replay differs from the recorded run (trace hash %s, recorded %s): "+
-			"the program has changed, or the simulation is not deterministic", got, hash)
+			"the program has changed, or the simulation is not deterministic", now.TraceHash, recorded.TraceHash)
 	}
 	if asJSON {
 		if err := r.Verdict.Encode(streams.Out); err != nil {
 			return err
 		}
+	}
+	// A live run has no trace hash, and one simulated run says little about its failure.
+	if recorded.TraceHash != "" && recorded.Failed() && !now.Failed() && r.Verdict.Outcome != verdict.Unknown {
+		streams.Talk("\nThe failure is gone: the saved run ended in %q, but this program executes its plan without one.\n"+
+			"A change can also hide a failure by reordering events, so try other seeds too: holdfast sim replay %s --seeds 100",
+			recorded.Outcome, path)
+		return nil
+	}
+	if changed {
+		streams.Talk("\nThe replay differs from the saved run, so the program has changed. The verdict above is that of this program.")
 	}
 	return exit.Ended(r.Verdict.Outcome)
 }

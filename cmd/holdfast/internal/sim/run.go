@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
 // maxVacuous is the share of vacuous runs above which the whole is vacuous.
@@ -28,6 +29,8 @@ type runOptions struct {
 	workers     int
 	keepGoing   bool
 	sharded     bool
+	unsharded   bool
+	counters    bool
 	backups     bool
 	locks       bool
 	keep        bool
@@ -41,6 +44,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 		Use:   "run",
 		Short: "Run seeds until one fails",
 		Long: "Generate a plan from each seed (cluster, settings, network, operations and faults), execute it and check the result.\n" +
+			"Odd seeds get an unsharded cluster and even seeds a sharded one, unless --sharded or --unsharded is set.\n" +
 			"Failed runs are saved below --dir, with an HTML report.",
 		Example: "  holdfast sim run --seeds 1000 --from 1\n  holdfast sim run --from 692 --seeds 1",
 		Args:    exit.Args(0, 0),
@@ -52,6 +56,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			hunt.EaseGC()
+			o.unsharded = o.unsharded || !o.sharded && c.Flags().Changed("sharded")
 			return o.hunt(streams, printJSON(c))
 		},
 	}
@@ -59,6 +64,9 @@ func runCommand(streams *style.Streams) *cobra.Command {
 	c.Flags().Uint64Var(&o.from, "from", 1, "first seed")
 	c.Flags().BoolVar(&o.keepGoing, "keep-going", false, "continue after failures")
 	c.Flags().BoolVar(&o.sharded, "sharded", false, shardedHelp)
+	c.Flags().BoolVar(&o.unsharded, "unsharded", false, "simulate only unsharded clusters, whose members are changed by hand")
+	c.MarkFlagsMutuallyExclusive("sharded", "unsharded")
+	c.Flags().BoolVar(&o.counters, "counters", false, "list all counters of what the runs exercised, instead of a summary")
 	c.Flags().BoolVar(&o.backups, "backups", false, "in every run, take backups and restore one of them into a new cluster")
 	c.Flags().BoolVar(&o.locks, "locks", false, "in every run, let clients take distributed locks")
 	c.MarkFlagsMutuallyExclusive("backups", "locks")
@@ -69,10 +77,23 @@ func runCommand(streams *style.Streams) *cobra.Command {
 	return c
 }
 
-const shardedHelp = "simulate sharded clusters, whose nodes join, drain, leave and die"
+const shardedHelp = "simulate only sharded clusters, whose nodes join, drain, leave and die"
 
 func knownFlag(c *cobra.Command, known *string) {
 	c.Flags().StringVar(known, "known", "", "known violations, which are only counted: a verdict.json, a directory of saved runs, or a list of fingerprints")
+}
+
+// draw returns the plan of a seed.
+func (o *runOptions) draw(seed uint64) *plan.Plan {
+	sharded := o.sharded || !o.unsharded && seed%2 == 0
+	switch {
+	case o.locks:
+		return plan.DrawWith("locks", seed, sharded)
+	case o.backups:
+		return plan.DrawWith("backups", seed, sharded)
+	default:
+		return plan.Swarm(seed, sharded)
+	}
 }
 
 func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
@@ -86,7 +107,7 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 	last := begin
 	keep := func(r *run.Result) { kept = errors.Join(kept, o.write(streams, r, r.Plan.Seed)) }
 	options := hunt.Options{
-		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Sharded: o.sharded, Known: known,
+		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Plan: o.draw, Known: known,
 		Failed: func(r *run.Result) {
 			keep(r)
 			if len(failed) < mostShown {
@@ -100,14 +121,10 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 			}
 		},
 	}
-	if o.keep {
-		options.Sound = keep
-	}
-	if o.locks {
-		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWith("locks", seed, o.sharded) }
-	}
-	if o.backups {
-		options.Plan = func(seed uint64) *plan.Plan { return plan.DrawWith("backups", seed, o.sharded) }
+	options.Sound = func(r *run.Result) {
+		if o.keep || r.Verdict.Outcome == verdict.Unknown {
+			keep(r)
+		}
 	}
 	report := hunt.Run(options)
 	if kept != nil {
@@ -121,7 +138,7 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 	}
 	took := time.Since(begin)
 	if len(failed) == 0 {
-		showEvidence(streams, report)
+		showEvidence(streams, report, o.counters)
 	}
 	streams.Data("%s: %d runs: %s", exit.Outcome(outcome(report)), report.Runs, tally(report))
 	for _, fingerprint := range slices.Sorted(maps.Keys(report.Known)) {
@@ -146,9 +163,13 @@ func tally(r *hunt.Report) string {
 }
 
 // showEvidence prints what the runs exercised, and warns of the faults and steps that they did not.
-func showEvidence(streams *style.Streams, r *hunt.Report) {
-	for _, c := range r.Evidence.Counters() {
-		streams.Talk("  %-45s %d", c.Name, c.Count)
+func showEvidence(streams *style.Streams, r *hunt.Report, allCounters bool) {
+	if allCounters {
+		for _, c := range r.Evidence.Counters() {
+			streams.Talk("  %-45s %d", c.Name, c.Count)
+		}
+	} else {
+		streams.Talk("  %-14s %d sharded, %d unsharded\n%s", "clusters", r.Sharded, r.Runs-r.Sharded, summary.Evidence(&r.Evidence))
 	}
 	for _, name := range r.Idle() {
 		streams.Data("warning: %s never took effect in %d runs", strings.TrimSuffix(name, " took effect"), r.Runs)

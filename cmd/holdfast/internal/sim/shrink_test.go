@@ -56,7 +56,7 @@ func TestShrinkKeepsWhatReplays(t *testing.T) {
 	require.Contains(t, talk, "recorded with other/")
 
 	// Known failures do not fail a hunt. A missing file does.
-	code, out, talk = sim("run", "--from", "52", "--seeds", "1", "--known", kept)
+	code, out, talk = sim("run", "--unsharded", "--from", "52", "--seeds", "1", "--known", kept)
 	require.Equal(t, exit.OK, code, talk)
 	require.Contains(t, out, "pass: 1 runs")
 	code, _, _ = sim("run", "--seeds", "1", "--known", kept+"-not")

@@ -1,0 +1,83 @@
+package summary
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+)
+
+func operations(e *verdict.Evidence) int64 {
+	return e.Count(verdict.CounterAcknowledged) + e.Count("operations failed") + e.Count("operations unknown")
+}
+
+func transactions(e *verdict.Evidence) int64 {
+	return e.Count("transactions acknowledged") + e.Count("transactions failed") + e.Count("transactions unknown")
+}
+
+// faultsOf returns the kinds of faults that took effect, the most frequent first.
+func faultsOf(e *verdict.Evidence) []verdict.Counter {
+	happened, _ := matching(e, "fault ", " took effect")
+	return happened
+}
+
+// matching returns the counters with a prefix and a suffix, without these. The positive ones are
+// sorted by count, descending; the others by name.
+func matching(e *verdict.Evidence, prefix, suffix string) (positive []verdict.Counter, zero []string) {
+	for _, c := range e.Counters() {
+		name, hasPrefix := strings.CutPrefix(c.Name, prefix)
+		name, hasSuffix := strings.CutSuffix(name, suffix)
+		switch {
+		case !hasPrefix || !hasSuffix:
+		case c.Count > 0:
+			positive = append(positive, verdict.Counter{Name: name, Count: c.Count})
+		default:
+			zero = append(zero, name)
+		}
+	}
+	slices.SortStableFunc(positive, func(a, b verdict.Counter) int { return cmp.Compare(b.Count, a.Count) })
+	return positive, zero
+}
+
+func sum(counters []verdict.Counter) (n int64) {
+	for _, c := range counters {
+		n += c.Count
+	}
+	return n
+}
+
+// list joins the first counters, like "12 kill, 3 split, ...".
+func list(counters []verdict.Counter, most int) string {
+	var parts []string
+	for _, c := range counters {
+		parts = append(parts, number(c.Count)+" "+c.Name)
+	}
+	return first(parts, most)
+}
+
+func first(parts []string, most int) string {
+	if len(parts) > most {
+		parts = append(parts[:most:most], "...")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// count returns a number with a noun, like "1 node" or "1,200 operations".
+func count(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%s %s", number(n), noun)
+}
+
+// number formats a number that is not negative, with separators of thousands.
+func number(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}

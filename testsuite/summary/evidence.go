@@ -1,0 +1,79 @@
+package summary
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+)
+
+// shownKinds is how many kinds of faults or limits a line names.
+const shownKinds = 4
+
+// Evidence summarizes the evidence of many runs in about ten lines. Topics of which the runs have
+// no evidence are left out.
+func Evidence(e *verdict.Evidence) string {
+	var lines []string
+	for _, topic := range []struct{ name, text string }{
+		{"operations", outcomes(e, "operations", verdict.CounterAcknowledged)},
+		{"transactions", outcomes(e, "transactions", "transactions acknowledged")},
+		{"features", counters(e, "events of watches", "increments acknowledged", "keys expired", "locks taken", "backups restored")},
+		{"faults", faults(e)},
+		{"raft", counters(e, "leaders elected", "configurations committed", "log compactions", "snapshots installed")},
+		{"placement", counters(e, "nodes that joined", "placements changed", "replicas added", "replicas destroyed")},
+		{"limits", limits(e)},
+		{"specification", steps(e)},
+	} {
+		if topic.text != "" {
+			lines = append(lines, fmt.Sprintf("  %-14s %s", topic.name, topic.text))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func outcomes(e *verdict.Evidence, noun, acknowledged string) string {
+	ok, failed, unknown := e.Count(acknowledged), e.Count(noun+" failed"), e.Count(noun+" unknown")
+	if ok+failed+unknown == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s checked: %s acknowledged, %s failed, %s with an unknown outcome",
+		number(ok+failed+unknown), number(ok), number(failed), number(unknown))
+}
+
+func counters(e *verdict.Evidence, names ...string) string {
+	var positive []verdict.Counter
+	for _, name := range names {
+		if n := e.Count(name); n > 0 {
+			positive = append(positive, verdict.Counter{Name: name, Count: n})
+		}
+	}
+	return list(positive, len(positive))
+}
+
+func faults(e *verdict.Evidence) string {
+	kinds := faultsOf(e)
+	if len(kinds) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s took effect: %s", number(sum(kinds)), count(int64(len(kinds)), "kind"), list(kinds, shownKinds))
+}
+
+func limits(e *verdict.Evidence) string {
+	reached, missed := matching(e, "limit ", " reached")
+	if len(reached)+len(missed) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("%d of %d were reached", len(reached), len(reached)+len(missed))
+	if len(missed) > 0 {
+		text += "; not " + first(missed, shownKinds)
+	}
+	return text
+}
+
+func steps(e *verdict.Evidence) string {
+	taken, _ := matching(e, "specification step ", "")
+	if len(taken) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s of %s checked", count(sum(taken), "step"), count(int64(len(taken)), "kind"))
+}
