@@ -34,6 +34,8 @@ const (
 // out other nodes.
 type Conns struct {
 	log *slog.Logger
+	// started is the origin of all times in this file.
+	started time.Time
 	// maxClients and maxOthers bound the connections of clients and the connections of unknown
 	// kind. The latter may also use the free slots of clients, unless they are silent or
 	// unauthenticated.
@@ -99,7 +101,10 @@ type connAddr struct {
 // the connections of other nodes.
 func NewConns(maximum int, log *slog.Logger) *Conns {
 	others := min(max(1, maximum/4), 1024)
-	return &Conns{log: log, maxClients: max(1, maximum-others), maxOthers: others, clients: make(map[*conn]struct{}), warned: -connWarningEvery}
+	return &Conns{
+		log: log, started: time.Now(), maxClients: max(1, maximum-others), maxOthers: others,
+		clients: make(map[*conn]struct{}), warned: -connWarningEvery,
+	}
 }
 
 // Listen returns l with its connections counted and bounded.
@@ -119,9 +124,6 @@ func (l *connListener) Accept() (net.Conn, error) {
 	dial.SetUserTimeout(raw, dial.DeadAfter) // gRPC only does this for a plain *net.TCPConn
 	return l.conns.add(raw), nil
 }
-
-// started is the origin of all times in this file.
-var started = time.Now()
 
 func (c *Conns) add(raw net.Conn) *conn {
 	n := &conn{Conn: raw, conns: c}
@@ -183,7 +185,7 @@ func (n *conn) handshakeDone(kind connKind) {
 // warn logs that connections are closed or rejected, at a limited rate. The caller holds mu.
 func (c *Conns) warn() {
 	c.dropped++
-	now := time.Since(started)
+	now := time.Since(c.started)
 	if now-c.warned < connWarningEvery {
 		return
 	}
@@ -361,7 +363,7 @@ func (n *conn) use() bool {
 	if n == nil {
 		return true
 	}
-	now := time.Since(started)
+	now := time.Since(n.conns.started)
 	n.used.Store(int64(now))
 	if connKind(n.kind.Load()) >= connClient {
 		return true

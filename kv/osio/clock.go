@@ -16,7 +16,7 @@ var ErrNoSuspensionClock = errors.New("this system has no clock that counts the 
 // Clock is the real clock. Its zero value is ready for use; it stands still while the machine
 // is suspended.
 type Clock struct {
-	// elapsed, if set, is the time since the start of the process, suspension included.
+	// elapsed, if set, replaces the time since the start of the process.
 	elapsed func() time.Duration
 }
 
@@ -35,6 +35,11 @@ func NewSuspensionClock() (Clock, error) {
 		}
 		return now - begin
 	}}, nil
+}
+
+// ClockSince returns a clock that counts from origin, as package time measures it.
+func ClockSince(origin time.Time) Clock {
+	return Clock{elapsed: func() time.Duration { return time.Since(origin) }}
 }
 
 // Now is the monotonic time since the start of the process, or since the clock was made.

@@ -11,6 +11,7 @@
 //	        the timer is due, then calls Turn once, then the functions given to
 //	        AtTurnEnd. An idle loop sleeps.
 //	OSIO-3  A job that panics ends the process, because the state that it left behind is unknown.
+//	        An owner that sets Loop.OnPanic must end the node itself.
 //	OSIO-4  After Close returns, no job runs and no callback is made. Queued work is dropped, as in
 //	        a crash (ENV-4).
 package osio

@@ -25,6 +25,9 @@ type event struct {
 // and a given transport. See the package comment for its contract.
 type Loop struct {
 	Clock
+	// OnPanic, if set before Run, receives a panic of the program or of a job, which then does not
+	// end the process. It is called on the panicking goroutine, which does no more work afterwards.
+	OnPanic   func(value any)
 	transport env.Transport
 	inbox     *mailbox[event]
 	lanes     [env.NumLanes]*lane
@@ -133,9 +136,9 @@ func (l *Loop) Run(program env.Program) {
 
 	var lanes sync.WaitGroup
 	for _, lane := range l.lanes {
-		lanes.Go(func() { labelled(lane.name.String(), lane.run) })
+		lanes.Go(func() { l.labelled(lane.name.String(), lane.run) })
 	}
-	labelled("loop", func() { l.turns(program) })
+	l.labelled("loop", func() { l.turns(program) })
 	l.timer.stop()
 	lanes.Wait()
 	close(l.stopped)
@@ -143,7 +146,14 @@ func (l *Loop) Run(program env.Program) {
 
 // labelled runs fn with the label "work" in CPU profiles, so that profiles can be broken down by
 // goroutine.
-func labelled(work string, fn func()) {
+func (l *Loop) labelled(work string, fn func()) {
+	if l.OnPanic != nil {
+		defer func() {
+			if value := recover(); value != nil {
+				l.OnPanic(value)
+			}
+		}()
+	}
 	pprof.Do(context.Background(), pprof.Labels("work", work), func(context.Context) { fn() })
 }
 

@@ -128,6 +128,9 @@ type Config struct {
 	// Logger gets messages for operators; nil means slog.Default.
 	Logger *slog.Logger
 
+	// Tuning has the settings for which the program has no flags.
+	Tuning Tuning
+
 	// Only tests set these. redisAttemptTimeout is redis.Config.AttemptTimeout, and handOverTimeout
 	// replaces maxHandOver.
 	redisAttemptTimeout, handOverTimeout time.Duration

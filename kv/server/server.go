@@ -148,7 +148,7 @@ func (s *Server) openData() (err error) {
 		FS: s.cfg.FS, Path: s.cfg.Dir, Create: s.cfg.New || s.cfg.Join, Rejoin: s.cfg.Rejoin,
 		Identity: datadir.Identity{
 			Cluster: ClusterID(s.cfg.ClusterName), ClusterName: s.cfg.ClusterName, Node: s.cfg.Node, InitialMembers: initialMembers,
-			Sharded: s.cfg.Partitions > 0, Level: feature.MaxLevel,
+			Sharded: s.cfg.Partitions > 0, Level: cmp.Or(s.cfg.Tuning.MaxLevel, feature.MaxLevel),
 		},
 	})
 	if err != nil {
@@ -161,7 +161,8 @@ func (s *Server) openData() (err error) {
 	s.peers.SetPeers(s.addresses)
 	s.peers.SetInitialMembers(s.dir.InitialMembers())
 	data, err := s.dir.Start(datadir.StartOptions{
-		Log: wal.Options{Store: rand.Uint64() | 1, TailBytes: tailBytes}, OpenEngine: s.openEngine, NewNode: s.newNode,
+		Log:        wal.Options{Store: rand.Uint64() | 1, TailBytes: cmp.Or(s.cfg.Tuning.TailBytes, tailBytes), SegmentBytes: s.cfg.Tuning.SegmentBytes},
+		OpenEngine: s.openEngine, NewNode: s.newNode,
 	})
 	if err != nil {
 		return err
@@ -187,10 +188,12 @@ func (s *Server) newNode(d *datadir.Data) (*node.Node, error) {
 	if load == nil {
 		load = osio.NewMeter(s.randomReads.Load).Load
 	}
-	return node.New(cfg, node.Deps{
+	deps := node.Deps{
 		Host: s.host, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine, Rows: s.newRowCache(), Gate: s.dir, Seed: rand.Uint64(),
 		Load: load,
-	})
+	}
+	s.cfg.Tuning.adjust(&cfg, &deps)
+	return node.New(cfg, deps)
 }
 
 // engineBytes returns the part of the cache that holds blocks of the engine's files. The row cache
@@ -220,6 +223,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 	var engine *storage.Pebble
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
+		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {
@@ -242,12 +246,18 @@ func (s *Server) openLoop() (err error) {
 		Bootstrap: &kvpb.Founding{Partitions: uint32(s.cfg.Partitions), Replicas: uint32(cmp.Or(s.cfg.Replicas, defaultReplicas))},
 		OnPeerRun: func() { s.book.write() }, // not before serve
 		OnRefused: func(id env.NodeID) { s.node.PeerRefused(id) },
+		Queues:    s.cfg.Tuning.PeerQueues,
 	})
 	if err != nil {
 		return err
 	}
 	s.loop = osio.NewLoop(s.peers)
 	s.host = newTimedHost(s.loop, s.registry)
+	s.loop.OnPanic = s.cfg.Tuning.OnPanic
+	if clock := s.cfg.Tuning.Clock; clock != nil {
+		s.loop.Clock = *clock
+		return nil
+	}
 	if s.cfg.LeaseReads {
 		if s.loop.Clock, err = osio.NewSuspensionClock(); err != nil {
 			return fmt.Errorf("lease reads: %w", err)

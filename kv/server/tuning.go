@@ -1,0 +1,40 @@
+package server
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/osio"
+	"github.com/holdfastdb/holdfast/kv/peer"
+)
+
+// Tuning lets a program that embeds a node change what operators cannot. Each zero field keeps the
+// production default.
+type Tuning struct {
+	// SegmentBytes and TailBytes are described in wal.Options.
+	SegmentBytes int64
+	TailBytes    int
+	// MemTableBytes and ReclaimDelay are described in storage.PebbleOptions.
+	MemTableBytes uint64
+	ReclaimDelay  time.Duration
+	// PeerQueues bound the send queues to each peer (peer.Config.Queues).
+	PeerQueues [env.NumChannels]peer.QueueBounds
+	// MaxLevel is the highest feature level that the node supports.
+	MaxLevel uint64
+	// Clock replaces the clock of the event loop. With read leases it must continue while the
+	// machine is suspended.
+	Clock *osio.Clock
+	// Node may change the configuration and the resources of kv/node, after Config was applied.
+	Node func(*node.Config, *node.Deps)
+	// OnPanic is described in osio.Loop. The caller must then kill the server.
+	OnPanic func(value any)
+}
+
+func (t *Tuning) adjust(cfg *node.Config, deps *node.Deps) {
+	cfg.Limits.MaxLevel = cmp.Or(t.MaxLevel, cfg.Limits.MaxLevel)
+	if t.Node != nil {
+		t.Node(cfg, deps)
+	}
+}
