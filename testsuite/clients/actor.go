@@ -164,17 +164,28 @@ func (a *actor) doOn(ctx context.Context, s *rand.Rand, f frontEnd, op client.Op
 	return a.observe(f, &op, func() reply { return f.do(ctx, s, &op) })
 }
 
-// observe calls do, which executes op on f, and counts the outcome.
+// observe calls do, which executes op on f, and records it in the ledger.
 func (a *actor) observe(f frontEnd, op *client.Op, do func() reply) reply {
+	e := a.enter(f.name(), op)
+	got := a.counted(f.name(), func() reply {
+		got := do()
+		if got.outcome == history.Unknown && !writes(op) {
+			got.outcome = history.Failed
+		}
+		return got
+	})
+	e.leave(&got)
+	return got
+}
+
+// counted calls do, which executes an operation on a front end, and counts the outcome.
+func (a *actor) counted(front string, do func() reply) reply {
 	r := a.run
 	underFault := r.cfg.UnderFault != nil && r.cfg.UnderFault()
 	got := do()
-	if got.outcome == history.Unknown && !writes(op) {
-		got.outcome = history.Failed
-	}
-	r.count(fmt.Sprintf("%s calls %s", f.name(), got.outcome), 1)
+	r.count(fmt.Sprintf("%s calls %s", front, got.outcome), 1)
 	if got.outcome != history.OK {
-		got.err = fmt.Errorf("%s: %w", f.name(), got.err)
+		got.err = fmt.Errorf("%s: %w", front, got.err)
 		return got
 	}
 	if underFault && r.cfg.UnderFault() {

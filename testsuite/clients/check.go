@@ -21,8 +21,7 @@ const (
 // Names of the oracles of this package. Violations of a workload's own rules have the name of the
 // workload's oracle in the simulation.
 const (
-	// OracleOutcomes requires that errors and responses have their documented form, and that a
-	// write which was reported as not applied is never visible.
+	// OracleOutcomes requires that errors and responses have their documented form.
 	OracleOutcomes = "outcomes"
 	// OracleScans requires that a scan returns no key twice, and only keys with its prefix.
 	OracleScans = "scans"
@@ -62,6 +61,11 @@ func (r *Run) Check() *Result {
 			d.check()
 		}
 	}
+	violations, checked := r.ledger.Check()
+	for _, v := range violations {
+		r.report(v)
+	}
+	r.count("reads checked against the ledger", checked)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c.Violations = slices.Concat(c.Violations, r.violations)

@@ -3,12 +3,36 @@ package clients
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
+	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
+	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
+	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
+	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
 )
 
 // drivers maps the name of each workload to the constructor of its driver (REAL-1).
 var drivers = map[string]func(*Run) driver{
-	registers.Workload.Name(): newRegisters,
+	registers.Workload.Name():    newRegisters,
+	counters.Workload.Name():     newCounters,
+	leases.Workload.Name():       newLeases,
+	transactions.Workload.Name(): newTransactions,
+	snapshots.Workload.Name():    newSnapshots,
+	watches.Workload.Name():      newWatches,
+	locks.Workload.Name():        newLocks,
+	backups.Workload.Name():      newBackups,
+}
+
+// driverOf returns the driver of another workload, if the plan has that workload.
+func driverOf[T driver](r *Run) (d T, found bool) {
+	for _, other := range r.drivers {
+		if d, found = other.(T); found {
+			break
+		}
+	}
+	return d, found
 }
 
 // driver executes one workload. It may also implement finisher, follower and checker.

@@ -193,6 +193,9 @@ func readItem(it *client.Item, cmd command, reply any, res *client.ItemResult) b
 	case it.Kind == client.KindDelete, it.Kind == client.KindExpire:
 		res.Found, res.Applied = number == 1, number == 1
 		return isNumber && (number == 0 || number == 1)
+	case cmd[0] == "APPEND": // it.Value is the whole value
+		res.Applied = true
+		return number == int64(len(it.Value))
 	case it.Kind == client.KindIncrement:
 		res.Applied, res.Value = true, strconv.AppendInt(nil, number, 10)
 		return isNumber

@@ -89,22 +89,15 @@ func (d *registerDriver) scan(s *rand.Rand, op *plan.Operation) {
 	a := d.actor(op.Client)
 	ctx, cancel := a.context(s)
 	defer cancel()
-	done := d.readAll(op.Client)
-	done(a.scan(ctx, s, client.Op{Kind: client.KindScan, Limit: op.Scan, Follower: op.Follower}))
-}
-
-// readAll records the call of a read of each key. done records their results from a reply's pairs.
-func (d *registerDriver) readAll(number int) (done func(reply)) {
 	var calls []registerCall
 	for _, key := range d.keys {
-		calls = append(calls, d.invoke(number, history.Input{Kind: history.Get, Key: key}))
+		calls = append(calls, d.invoke(op.Client, history.Input{Kind: history.Get, Key: key}))
 	}
-	return func(got reply) {
-		found := resultsByKey(got.Pairs)
-		for _, call := range calls {
-			got.Result = client.Result{ItemResult: found[call.in.Key]}
-			d.complete(call, got)
-		}
+	got := a.scan(ctx, s, client.Op{Kind: client.KindScan, Limit: op.Scan, Follower: op.Follower})
+	found := resultsByKey(got.Pairs)
+	for _, call := range calls {
+		got.Result = client.Result{ItemResult: found[call.in.Key]}
+		d.complete(call, got)
 	}
 }
 

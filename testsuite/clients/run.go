@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -17,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
@@ -40,6 +40,9 @@ type Config struct {
 	Acknowledged func()
 	// UnderFault reports whether a fault is active, for CounterUnderFault. It may be nil.
 	UnderFault func() bool
+	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
+	// may be nil.
+	Restore *Backup
 	// Header is the header of the history. Its Seed is taken from the plan.
 	Header history.Header
 }
@@ -56,8 +59,10 @@ type Run struct {
 	actors   []*actor
 	drivers  []driver
 	recorder *history.SyncRecorder
-	// events orders calls and returns outside the history (REAL-2).
-	events atomic.Int64
+	// ledger has the writes and reads of all workloads.
+	ledger ledger.Ledger
+	// versionBase is the highest version of the backup that was restored, or 0.
+	versionBase uint64
 	// planned counts the goroutines that Wait waits for, and background those that may run until
 	// Close.
 	planned, background sync.WaitGroup
@@ -71,16 +76,23 @@ type Run struct {
 // The workloads stop when ctx ends.
 func Start(ctx context.Context, cfg Config) (*Run, error) {
 	r, err := New(ctx, cfg)
-	if err == nil {
-		r.Begin()
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	if cfg.Restore != nil {
+		if err := r.Restore(ctx, cfg.Restore); err != nil {
+			return nil, errors.Join(err, r.Close())
+		}
+	}
+	r.Begin()
+	return r, nil
 }
 
-// New is like Start, but the workloads do not start until Begin is called.
+// New only connects the clients. Restore and Begin do the rest of Start.
 func New(ctx context.Context, cfg Config) (*Run, error) {
 	cfg.Scale = cmp.Or(cfg.Scale, 1)
 	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder()}
+	r.ledger.Foreign = isLockKey
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	for number := 1; number <= r.plan.AllClients(); number++ {
 		a, err := newActor(r, number)
@@ -93,6 +105,9 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 		if newDriver := drivers[w.Name()]; newDriver != nil && w.In(r.plan) {
 			r.drivers = append(r.drivers, newDriver(r))
 		}
+	}
+	if cfg.DialRedis != nil {
+		r.drivers = append(r.drivers, scriptDriver{r})
 	}
 	return r, nil
 }
@@ -161,8 +176,8 @@ func (r *Run) actor(number int) *actor { return r.actors[number-1] }
 
 func (r *Run) scaled(d time.Duration) time.Duration { return time.Duration(float64(d) * r.cfg.Scale) }
 
-// tick returns the number of a new event.
-func (r *Run) tick() int64 { return r.events.Add(1) }
+// tick returns the number of a new event (REAL-2).
+func (r *Run) tick() int64 { return r.ledger.Now().Event }
 
 // now returns the timestamp of an event in the history, which is only for display.
 func (r *Run) now() int64 { return time.Now().UnixNano() }

@@ -3,21 +3,24 @@ package clients
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 )
 
 // scan reads all keys with op.Prefix on a front end that s chooses. The reply has the pairs of all
 // pages.
 func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
 	var got reply
+	call := a.run.ledger.Now()
 	switch f, isRedis := a.pick(s).(redisFront); {
 	case isRedis && !op.Stale && !bytes.ContainsAny(op.Prefix, `*?[\`):
-		got = a.observe(f, &op, func() reply { return f.scanAll(ctx, &op) })
+		got = a.observe(f, &op, func() reply { return f.scanKeys(ctx, &op) })
 	case s.IntN(4) == 0:
 		got = a.iterate(ctx, op)
 	default:
@@ -30,7 +33,20 @@ func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
 		}
 		seen[string(p.Key)] = true
 	}
+	if got.err == nil {
+		a.run.ledger.Add(ledger.Read{
+			By: fmt.Sprintf("a scan of client %d", a.number), Call: call, Return: a.run.ledger.Now(), States: statesOf(got.Pairs),
+			Stale: op.Stale, Complete: true, Prefix: string(op.Prefix),
+		})
+	}
 	return got
+}
+
+// scanAll reads all keys and their versions with the Go client.
+func (a *actor) scanAll(ctx context.Context, s *rand.Rand) reply {
+	ctx, cancel := context.WithTimeout(ctx, 4*a.config.RequestTimeout)
+	defer cancel()
+	return a.scanPages(ctx, s, client.Op{Kind: client.KindScan})
 }
 
 // iterate scans with Client.Scan.
@@ -70,8 +86,8 @@ func (a *actor) scanPages(ctx context.Context, s *rand.Rand, op client.Op) reply
 	}
 }
 
-// scanAll lists keys with SCAN, and reads their values with MGET.
-func (f redisFront) scanAll(ctx context.Context, op *client.Op) reply {
+// scanKeys lists keys with SCAN, and reads their values with MGET.
+func (f redisFront) scanKeys(ctx context.Context, op *client.Op) reply {
 	conn, err := f.redis.to(ctx, f.node)
 	if err != nil {
 		return failure(history.Failed, err)

@@ -1,0 +1,284 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+)
+
+// lockDriver runs clients that acquire distributed locks until healing, and once more afterwards.
+type lockDriver struct {
+	*Run
+	clients []*lockClient
+
+	holdersMu sync.Mutex
+	// holders has the locks that their clients have not begun to release.
+	holders map[*lockClient]*client.Lock
+	// tokens has the highest token with which each lock was held.
+	tokens map[string]uint64
+}
+
+// lockClient is a dedicated client that acquires one lock repeatedly.
+type lockClient struct {
+	locks.Client
+	*actor
+	driver *lockDriver
+	random *rand.Rand
+}
+
+func newLocks(r *Run) driver {
+	d := &lockDriver{Run: r, holders: map[*lockClient]*client.Lock{}, tokens: map[string]uint64{}}
+	for i, spec := range locks.Workload.Of(r.plan) {
+		spec.TTL = max(spec.TTL, time.Second) // the Go client accepts no shorter TTL
+		d.clients = append(d.clients, &lockClient{spec, r.actor(r.plan.FirstClient(locks.Workload) + i), d, r.stream("locks", i)})
+	}
+	return d
+}
+
+func (d *lockDriver) start() {
+	for i, l := range d.clients {
+		d.planned.Go(func() {
+			ctx, cancel := context.WithDeadline(d.ctx, d.began.Add(d.scaled(d.plan.HealAt)))
+			defer cancel()
+			if !d.until(l.At) {
+				return
+			}
+			if l.Keys > 0 {
+				var keeping sync.WaitGroup
+				keeping.Go(func() { l.keepKeys(ctx, d.stream("leased keys", i)) })
+				defer keeping.Wait()
+			}
+			for ctx.Err() == nil {
+				pause := minLockPause + d.scaled(l.Pause)
+				if l.acquire(ctx, false) != nil {
+					pause += lockFailurePause
+				}
+				sleep(ctx, pause)
+			}
+		})
+	}
+}
+
+// minLockPause precedes every attempt, and lockFailurePause is added after a failed one.
+const (
+	minLockPause     = 30 * time.Millisecond
+	lockFailurePause = 300 * time.Millisecond
+)
+
+// finish makes each client acquire its lock one last time.
+func (d *lockDriver) finish(ctx context.Context) error {
+	return inParallel(d.clients, func(l *lockClient) error {
+		return insist(ctx, fmt.Sprintf("client %d's last acquisition of lock %q", l.number, l.Name), func(int) error {
+			if err := l.acquire(ctx, true); !needsUpgrade(err) {
+				return err
+			}
+			return nil
+		})
+	})
+}
+
+func (l *lockClient) wrong(aspect, format string, args ...any) {
+	l.run.violate(locks.Oracle, aspect, "client %d, lock %q: %s", l.number, l.Name, fmt.Sprintf(format, args...))
+}
+
+// acquire waits for the lock, holds it and releases it.
+func (l *lockClient) acquire(ctx context.Context, final bool) error {
+	waiting, c := ctx, l.client()
+	if l.GiveUp > 0 && !final {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, l.run.scaled(l.GiveUp))
+		defer cancel()
+	}
+	wait, try := c.Lock, l.Try && !final
+	if try {
+		wait = c.TryLock
+	}
+	lock, err := wait(waiting, l.Name, client.LockOptions{
+		TTL: l.TTL, Value: []byte(strconv.Itoa(l.number)), OnRetry: func(error) { l.run.count("lock queues joined again", 1) },
+	})
+	if err != nil {
+		permanent := errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrAccessDenied) || errors.Is(err, client.ErrInvalid)
+		if waiting.Err() == nil && !expired(waiting) && !permanent && !(try && errors.Is(err, client.ErrLocked)) {
+			l.wrong("gave-up", "it stopped waiting before its deadline: %v", err)
+		}
+		return err
+	}
+	l.driver.acquired(l, lock)
+	if !final {
+		l.hold(ctx, lock)
+	}
+	l.release(lock)
+	return nil
+}
+
+// expired reports whether the deadline of ctx has passed, which ctx.Err reports a little later.
+func expired(ctx context.Context) bool {
+	deadline, has := ctx.Deadline()
+	return has && !time.Now().Before(deadline)
+}
+
+// acquired requires that no other client holds the lock, and that the token has grown. A lock that
+// was lost is never held again, so if it is held last, it was held while the others were examined.
+func (d *lockDriver) acquired(l *lockClient, lock *client.Lock) {
+	d.count("locks taken", 1)
+	d.holdersMu.Lock()
+	defer d.holdersMu.Unlock()
+	for other, theirs := range d.holders {
+		if other.Name == l.Name && theirs.Err() == nil && lock.Err() == nil {
+			l.wrong("two-holders", "it got the lock with token %d, and client %d still holds it with token %d", lock.Token(), other.number, theirs.Token())
+		}
+	}
+	last := max(d.tokens[l.Name], d.versionBase)
+	if lock.Token() <= last && lock.Err() == nil {
+		l.wrong("token", "it got the lock with token %d after token %d", lock.Token(), last)
+	}
+	d.holders[l], d.tokens[l.Name] = lock, max(last, lock.Token())
+}
+
+// hold works under the lock until its time is up or the lock is lost.
+func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
+	const minInterval = 40 * time.Millisecond
+	holding, cancel := context.WithTimeout(ctx, l.run.scaled(l.Hold))
+	defer cancel()
+	if until := lock.ValidUntil(); time.Until(until) > l.TTL {
+		l.wrong("kept-too-long", "a lock with a TTL of %v is valid for another %v", l.TTL, time.Until(until))
+	}
+	if value, token, err := l.client().Holder(holding, l.Name); err == nil && lock.Err() == nil {
+		if token != lock.Token() || string(value) != strconv.Itoa(l.number) {
+			l.wrong("holder", "it holds the lock with token %d, but Holder returns %q with token %d", lock.Token(), value, token)
+		}
+	}
+	for {
+		var write <-chan time.Time
+		if l.WriteEvery > 0 {
+			write = time.After(max(l.run.scaled(l.WriteEvery), minInterval))
+		}
+		select {
+		case <-write:
+			l.write(lock)
+		case <-holding.Done():
+			return
+		case <-lock.Lost():
+			l.run.count("locks lost", 1)
+			switch err := lock.Err(); {
+			case err == nil:
+				l.wrong("lost", "Lost is closed, but Err is nil")
+			case errors.Is(err, client.ErrLockKeyLost):
+				l.wrong("lost-early", "its key was gone while it could rely on its lease")
+			}
+			l.write(lock) // the guard decides, whatever the client believes
+			return
+		}
+	}
+}
+
+// release unlocks, after which the guard must fail.
+func (l *lockClient) release(lock *client.Lock) {
+	l.driver.holdersMu.Lock()
+	delete(l.driver.holders, l)
+	l.driver.holdersMu.Unlock()
+	ctx, cancel := l.context(l.random)
+	defer cancel()
+	if lock.Unlock(ctx) == nil && l.WriteEvery > 0 && l.random.IntN(4) == 0 && l.write(lock) {
+		l.wrong("unguarded-write", "a write with the guard of token %d succeeded after Unlock", lock.Token())
+	}
+}
+
+// write replaces the token in the guarded key under the lock's guard, and reports whether that
+// succeeded. The previous token must not be higher.
+func (l *lockClient) write(lock *client.Lock) bool {
+	key, token := []byte("guarded/{"+l.Name+"}"), strconv.AppendUint(nil, lock.Token(), 10)
+	op := client.Op{Kind: client.KindBatch, Items: []client.Item{{Kind: client.KindGet, Key: key}, lock.Guard(), {Kind: client.KindPut, Key: key, Value: token}}}
+	var got reply
+	if l.random.IntN(3) != 0 {
+		got = l.do(l.random, op)
+	} else {
+		got = l.writeInTxn(&op)
+	}
+	switch {
+	case got.ConditionFailed || errors.Is(got.err, client.ErrConditionFailed):
+		l.run.count("guarded writes refused", 1)
+	case got.outcome == history.OK:
+		l.run.count("guarded writes", 1)
+		if previous, _ := strconv.ParseUint(string(got.Value), 10, 64); previous > lock.Token() {
+			l.wrong("unguarded-write", "it wrote with token %d after a write with token %d", lock.Token(), previous)
+		}
+		return true
+	}
+	return false
+}
+
+// writeInTxn executes the batch of write with Client.Txn.
+func (l *lockClient) writeInTxn(op *client.Op) reply {
+	ctx, cancel := l.context(l.random)
+	defer cancel()
+	guard, put := op.Items[1], op.Items[2]
+	written := l.enter("Client.Txn", op)
+	var previous []byte
+	got := l.txn(ctx, func(tx *client.Tx) (err error) {
+		if previous, err = tx.Get(put.Key); err != nil {
+			return err
+		}
+		tx.Put(put.Key, put.Value)
+		return tx.Require(guard)
+	})
+	written.leave(&got)
+	got.Value = previous
+	return got
+}
+
+// keepKeys keeps keys alive with Client.Lease until ctx ends. After a loss it takes a new lease.
+func (l *lockClient) keepKeys(ctx context.Context, s *rand.Rand) {
+	for running := true; running; running = sleep(ctx, lockFailurePause) {
+		lease, err := l.client().Lease(l.TTL)
+		if err != nil {
+			l.wrong("lease", "%v", err)
+			return
+		}
+		l.useLease(ctx, s, lease)
+		closing, cancel := l.context(s)
+		_ = lease.Close(closing) // if it fails, the lease expires
+		cancel()
+	}
+}
+
+// useLease writes keys with a lease, and reads them until the lease is lost.
+func (l *lockClient) useLease(ctx context.Context, s *rand.Rand, lease *client.Lease) {
+	const readsPerTTL = 5
+	var keys [][]byte
+	for range l.Keys {
+		key := fmt.Appendf(nil, "kept/%x", s.Uint64())
+		if _, err := lease.Put(ctx, key, key); err != nil {
+			return
+		}
+		keys = append(keys, key)
+	}
+	for sleep(ctx, l.TTL/readsPerTTL) {
+		key := keys[s.IntN(len(keys))]
+		got := l.do(s, client.Op{Kind: client.KindGet, Key: key})
+		select {
+		case <-lease.Lost():
+			return
+		default:
+		}
+		if got.outcome != history.OK {
+			continue
+		}
+		if l.run.count("keys of held leases read", 1); got.Found {
+			continue
+		}
+		// Lost may be late on a busy machine, but Store looks at the clock itself.
+		if _, err := lease.Store(ctx, client.Item{Kind: client.KindPutIfAbsent, Key: key}); err == nil {
+			l.wrong("key-gone", "key %q is gone, though its lease is held", key)
+		}
+		return
+	}
+}

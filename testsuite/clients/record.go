@@ -1,0 +1,115 @@
+package clients
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// entry is an operation whose call is recorded in the ledger.
+type entry struct {
+	ledger *ledger.Ledger
+	op     *client.Op
+	by     string
+	call   ledger.Moment
+	items  []client.Item
+	// writes has an element for each item, which is nil unless the item writes its key. written
+	// counts the writes of each key.
+	writes  []*ledger.Write
+	written map[string]int
+}
+
+// enter records the call of an operation in the ledger.
+func (a *actor) enter(front string, op *client.Op) *entry {
+	l := &a.run.ledger
+	e := &entry{ledger: l, op: op, by: fmt.Sprintf("client %d (%s)", a.number, front), call: l.Now(), items: itemsOf(op), written: map[string]int{}}
+	e.writes = make([]*ledger.Write, len(e.items))
+	for i := range e.items {
+		it := &e.items[i]
+		w := ledger.Write{Key: string(it.Key), By: e.by, Expires: it.Lease != 0 || it.TTL != 0, KeepsTTL: it.KeepTTL}
+		if it.Lease == 0 {
+			w.Lifetime = a.run.minLifetime(it.TTL)
+		}
+		switch it.Kind {
+		case client.KindPut, client.KindPutIfAbsent, client.KindCASValue, client.KindCASVersion:
+			w.Effect, w.Value = ledger.Put, ledger.ValueOf(it.Value)
+		case client.KindDelete:
+			w.Effect = ledger.Delete
+		case client.KindIncrement:
+			w.Effect = ledger.Compute
+		case client.KindExpire:
+			w.Effect = ledger.Touch
+		default:
+			continue
+		}
+		e.writes[i] = l.Begin(w)
+		e.written[w.Key]++
+	}
+	return e
+}
+
+// minLifetime returns how long a key with a TTL lives at least, if clocks run as fast as the plan
+// or the default of --max-clock-drift allow.
+func (r *Run) minLifetime(ttl time.Duration) time.Duration {
+	ppm := int64(10_000)
+	for i := range r.plan.Faults {
+		if f := &r.plan.Faults[i]; f.Kind == plan.ClockDrift {
+			ppm = max(ppm, f.Param)
+		}
+	}
+	return time.Duration(float64(ttl) / (1 + float64(ppm)/1e6))
+}
+
+// leave records the return of the operation: the fate of its writes, and what it read.
+func (e *entry) leave(got *reply) {
+	atomic := e.op.Kind == client.KindBatch
+	read := ledger.Read{By: fmt.Sprintf("a %s of %s", e.op.Kind, e.by), Call: e.call, Stale: e.op.Stale, Atomic: atomic, States: statesOf(got.Pairs)}
+	for i, w := range e.writes {
+		it, one := &e.items[i], *got
+		if atomic && i < len(got.Items) {
+			one.ItemResult = got.Items[i]
+		} else if len(e.op.Items) > 0 && !atomic {
+			one = got.item(i)
+		}
+		if w != nil {
+			e.ledger.End(w, fateOf(w, &one, e.written[w.Key]), one.Version)
+		}
+		// A get that follows a write in the same batch sees a state that no other client can see.
+		isRead := it.Kind == client.KindGet && e.written[string(it.Key)] == 0 && !one.ConditionFailed
+		if one.outcome == history.OK && (isRead || one.ConditionFailed && one.Found && len(e.op.Items) == 0 && it.Kind != client.KindIncrement) {
+			read.States = append(read.States, ledger.State{Key: string(it.Key), Found: one.Found, Value: ledger.ValueOf(one.Value), Version: one.Version})
+		}
+	}
+	if len(read.States) > 0 {
+		read.Return = e.ledger.Now()
+		e.ledger.Add(read)
+	}
+}
+
+// fateOf returns the fate of one of n writes of a key in an operation.
+func fateOf(w *ledger.Write, got *reply, n int) ledger.Fate {
+	switch {
+	case got.outcome == history.Unknown:
+		return ledger.Unknown
+	case got.outcome == history.Failed || got.ConditionFailed:
+		return ledger.NotApplied
+	case n > 1 || w.Effect == ledger.Delete && !got.Found || w.Effect == ledger.Touch && !got.Applied:
+		return ledger.Executed
+	}
+	return ledger.Applied
+}
+
+func statesOf(pairs []client.Pair) (states []ledger.State) {
+	for _, p := range pairs {
+		states = append(states, ledger.State{Key: string(p.Key), Found: true, Value: ledger.ValueOf(p.Value), Version: p.Version})
+	}
+	return states
+}
+
+// isLockKey reports whether a key is in the queue of a lock, which the Go client writes by itself.
+func isLockKey(key string) bool { return strings.HasPrefix(key, "lock/{") }

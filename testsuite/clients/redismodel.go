@@ -1,0 +1,193 @@
+package clients
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// redisModel executes the commands of drawCommand as Redis does.
+type redisModel map[string]redisValue
+
+type redisValue struct {
+	text string
+	// ttl is in seconds, and 0 if the key does not expire.
+	ttl int64
+}
+
+// step executes a command or a transaction, and returns its printable reply.
+func (m redisModel) step(commands []command) any {
+	if len(commands) == 1 {
+		return m.execute(commands[0])
+	}
+	var replies []any
+	for _, cmd := range commands[1 : len(commands)-1] {
+		replies = append(replies, m.execute(cmd))
+	}
+	return replies
+}
+
+func (m redisModel) get(key string) any {
+	if v, found := m[key]; found {
+		return v.text
+	}
+	return nil
+}
+
+func (m redisModel) count(keys []string) (n int64) {
+	for _, key := range keys {
+		n += boolNumber(m.get(key) != nil)
+	}
+	return n
+}
+
+func boolNumber(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (m redisModel) execute(cmd command) any {
+	if cmd[0] == "PING" {
+		return "PONG"
+	}
+	key := cmd[1]
+	v, found := m[key]
+	switch cmd[0] {
+	case "ECHO":
+		return cmd[1]
+	case "GET":
+		return m.get(key)
+	case "MGET":
+		return []any{m.get(key), m.get(cmd[2])}
+	case "EXISTS":
+		return m.count(cmd[1:])
+	case "STRLEN":
+		return int64(len(v.text))
+	case "TYPE":
+		return []string{"none", "string"}[boolNumber(found)]
+	case "GETRANGE":
+		from, _ := strconv.Atoi(cmd[2])
+		return v.text[min(from, len(v.text)):]
+	case "TTL", "PTTL":
+		switch {
+		case v.ttl == 0:
+			return boolNumber(found) - 2
+		case cmd[0] == "PTTL":
+			return about(1000 * v.ttl)
+		}
+		return about(v.ttl)
+	case "PERSIST", "GETEX", "EXPIRE", "EXPIREAT":
+		return m.expire(cmd)
+	case "APPEND", "SETRANGE", "INCR", "DECR", "INCRBY", "DECRBY":
+		return m.edit(cmd)
+	}
+	return m.replace(cmd)
+}
+
+// replace executes the commands that store or delete whole values.
+func (m redisModel) replace(cmd command) any {
+	key := cmd[1]
+	old := m.get(key)
+	switch cmd[0] {
+	case "SETNX":
+		return boolNumber(m.replace(command{"SET", key, cmd[2], "NX"}) != nil)
+	case "SETEX":
+		return m.replace(command{"SET", key, cmd[3], "EX", cmd[2]})
+	case "GETSET":
+		return m.replace(command{"SET", key, cmd[2], "GET"})
+	case "GETDEL":
+		delete(m, key)
+		return old
+	case "DEL":
+		n := m.count(cmd[1:])
+		delete(m, key)
+		delete(m, cmd[2])
+		return n
+	case "MSETNX":
+		return boolNumber(m.count([]string{key, cmd[3]}) == 0 && m.replace(append(command{"MSET"}, cmd[1:]...)) != nil)
+	case "MSET":
+		m[key], m[cmd[3]] = redisValue{text: cmd[2]}, redisValue{text: cmd[4]}
+		return "OK"
+	}
+	has := func(option string) bool { return slices.Contains(cmd[3:], option) }
+	if has("NX") && old != nil || has("XX") && old == nil {
+		return nil
+	}
+	v := redisValue{text: cmd[2]}
+	switch {
+	case has("KEEPTTL"):
+		v.ttl = m[key].ttl
+	case has("EX"):
+		v.ttl = shortTTL
+	case has("PXAT"):
+		v.ttl = longTTL
+	}
+	if m[key] = v; has("GET") {
+		return old
+	}
+	return "OK"
+}
+
+// edit executes the commands that change a value and keep its TTL.
+func (m redisModel) edit(cmd command) any {
+	v, found := m[cmd[1]]
+	switch cmd[0] {
+	case "APPEND":
+		v.text += cmd[2]
+	case "SETRANGE":
+		at, _ := strconv.Atoi(cmd[2])
+		end := at + len(cmd[3])
+		padded := v.text + strings.Repeat("\x00", max(end-len(v.text), 0))
+		v.text = padded[:at] + cmd[3] + padded[end:]
+	default:
+		n, err := strconv.ParseInt(v.text, 10, 64)
+		if found && (err != nil || strconv.FormatInt(n, 10) != v.text) {
+			return anyError{}
+		}
+		delta := int64(1)
+		if len(cmd) > 2 {
+			delta, _ = strconv.ParseInt(cmd[2], 10, 64)
+		}
+		if strings.HasPrefix(cmd[0], "DECR") {
+			delta = -delta
+		}
+		v.text = strconv.FormatInt(n+delta, 10)
+		m[cmd[1]] = v
+		return n + delta
+	}
+	m[cmd[1]] = v
+	return int64(len(v.text))
+}
+
+// expire executes the commands that change a TTL.
+func (m redisModel) expire(cmd command) any {
+	key, old := cmd[1], m.get(cmd[1])
+	v, applies := m[key]
+	ttl := int64(0)
+	switch option := cmd[len(cmd)-1]; {
+	case cmd[0] == "EXPIREAT":
+		ttl = longTTL
+	case cmd[0] == "GETEX" && option != "PERSIST":
+		ttl = shortTTL
+	case cmd[0] == "EXPIRE":
+		if ttl, _ = strconv.ParseInt(cmd[2], 10, 64); ttl <= 0 {
+			ttl = -1
+		}
+		// GT and LT occur only with a time in the past.
+		applies = applies && option != "GT" && !(option == "NX" && v.ttl != 0) && !(option == "XX" && v.ttl == 0)
+	default:
+		applies = applies && v.ttl != 0
+	}
+	switch {
+	case applies && ttl < 0:
+		delete(m, key)
+	case applies:
+		m[key] = redisValue{v.text, ttl}
+	}
+	if cmd[0] == "GETEX" {
+		return old
+	}
+	return boolNumber(applies)
+}

@@ -1,0 +1,153 @@
+package clients
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// scriptDriver sends random pipelines of Redis commands, including those that no workload needs.
+// Each pipeline has keys of its own, so a sequential model predicts every reply: the commands on a
+// key take effect in their order, and a command that was rejected has no effect.
+type scriptDriver struct{ *Run }
+
+func (d scriptDriver) start() {
+	const scripts = 6
+	s := d.stream("scripts", 0)
+	if s.IntN(2) == 0 {
+		return
+	}
+	offset := plan.Between(s, 0, d.plan.HealAt/scripts)
+	d.schedule(scripts, func(i int) time.Duration { return offset + d.plan.HealAt*time.Duration(i)/scripts }, func(i int) {
+		s := d.stream("scripts", 1+i)
+		d.execute(s, redisFront{d.actor(1 + s.IntN(d.plan.Clients)), 1 + s.IntN(d.plan.Nodes)})
+	})
+}
+
+// execute sends one pipeline, and compares its replies up to the first unknown outcome.
+func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
+	const steps = 14
+	ctx, cancel := f.context(s)
+	defer cancel()
+	conn, err := f.redis.to(ctx, f.node)
+	if err != nil {
+		return
+	}
+	prefix := fmt.Sprintf("script/%x/", s.Uint64())
+	keys := [2]string{prefix + "a", prefix + "b"}
+	var script [][]command // each step is one command, or a transaction
+	var all []command
+	for range steps {
+		step := []command{drawCommand(s, keys)}
+		if s.IntN(5) == 0 {
+			step = inMulti(step[0], drawCommand(s, keys), drawCommand(s, keys))
+		}
+		script, all = append(script, step), append(all, step...)
+	}
+	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
+	replies := conn.send(ctx, append(all, command{"DEL", keys[0], keys[1]})...)
+	model := redisModel{}
+	for _, step := range script {
+		got := replies[len(step)-1]
+		replies = replies[len(step):]
+		switch outcome, _ := replyError(got); outcome {
+		case history.Unknown:
+			return
+		case history.OK:
+			before := maps.Clone(model)
+			if want := model.step(step); !sameReply(printable(got), want) {
+				d.violate(OracleRedis, "script", "node %d replied %v to %q, but the keys were %v, so the reply is %v", f.node, printable(got), step, before, want)
+				return
+			}
+			d.count("Redis replies predicted", 1)
+		default:
+		}
+	}
+}
+
+// The TTLs of scripts do not pass during a run, and are far enough apart for GT and LT.
+const shortTTL, longTTL = 10_000, 1_000_000
+
+// drawCommand returns a random command on the keys.
+func drawCommand(s *rand.Rand, keys [2]string) command {
+	first := s.IntN(2)
+	k, other, v, n := keys[first], keys[1-first], strconv.Itoa(1+s.IntN(999)), strconv.Itoa(s.IntN(4))
+	short, long := strconv.Itoa(shortTTL), strconv.Itoa(longTTL)
+	longAt := time.Now().Add(longTTL * time.Second)
+	return plan.Pick(s, []command{
+		{"GET", k},
+		{"STRLEN", k},
+		{"TYPE", k},
+		{"GETRANGE", k, n, "-1"},
+		{"MGET", k, other},
+		{"EXISTS", k, other, k},
+		{"TTL", k},
+		{"PTTL", k},
+		{"SET", k, v},
+		{"SET", k, "text"},
+		{"SET", k, v, "NX"},
+		{"SET", k, v, "XX"},
+		{"SET", k, v, "XX", "GET"},
+		{"SET", k, v, "GET"},
+		{"SET", k, v, "KEEPTTL"},
+		{"SET", k, v, "EX", short},
+		{"SET", k, v, "XX", "PXAT", strconv.FormatInt(longAt.UnixMilli(), 10)},
+		{"SETNX", k, v},
+		{"SETEX", k, short, v},
+		{"GETSET", k, v},
+		{"GETDEL", k},
+		{"MSET", k, v, other, v},
+		{"MSETNX", k, v, other, v},
+		{"APPEND", k, v},
+		{"SETRANGE", k, n, v},
+		{"INCR", k},
+		{"DECR", k},
+		{"INCRBY", k, v},
+		{"DECRBY", k, v},
+		{"DEL", k, other},
+		{"PERSIST", k},
+		{"GETEX", k, "PERSIST"},
+		{"GETEX", k, "EX", short},
+		{"EXPIRE", k, short},
+		{"EXPIRE", k, short, "NX"},
+		{"EXPIRE", k, long, "XX"},
+		{"EXPIRE", k, "0"},
+		{"EXPIRE", k, "-1", "XX"},
+		{"EXPIRE", k, "0", "GT"},
+		{"EXPIRE", k, "0", "LT"},
+		{"EXPIREAT", k, strconv.FormatInt(longAt.Unix(), 10)},
+		{"PING"},
+		{"ECHO", v},
+	}...)
+}
+
+// Expected replies that match several real ones.
+type (
+	// anyError is any error reply.
+	anyError struct{}
+	// about is a number that is at most a tenth lower or higher.
+	about int64
+)
+
+// sameReply compares a printable reply with the model's.
+func sameReply(got, want any) bool {
+	switch want := want.(type) {
+	case anyError:
+		_, err := replyError(got)
+		return err != nil
+	case about:
+		n, _ := got.(int64)
+		return n >= int64(want-want/10) && n <= int64(want+want/10)
+	case []any:
+		list, _ := got.([]any)
+		return slices.EqualFunc(list, want, sameReply)
+	}
+	return reflect.DeepEqual(got, want)
+}

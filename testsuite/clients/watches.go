@@ -1,0 +1,250 @@
+package clients
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+)
+
+// watchDriver runs watches until the end of the run.
+type watchDriver struct {
+	*Run
+	watchers []*watcher
+	mirrors  []*mirror
+}
+
+func newWatches(r *Run) driver {
+	d := &watchDriver{Run: r}
+	for i, spec := range watches.Workload.Of(r.plan) {
+		w := newWatcher(r, fmt.Sprintf("watch %d", i+1), spec, "")
+		if d.watchers = append(d.watchers, w); spec.State {
+			d.mirrors = append(d.mirrors, &mirror{watcher: w})
+		}
+	}
+	return d
+}
+
+func (d *watchDriver) start() {
+	for _, w := range d.watchers {
+		d.background.Go(w.follow)
+	}
+	for _, m := range d.mirrors {
+		d.background.Go(m.follow)
+	}
+}
+
+// catchUp waits until every watch shows the current state of its keys.
+func (d *watchDriver) catchUp(ctx context.Context) error {
+	s := d.stream("watches/final", 0)
+	for _, w := range d.watchers {
+		w.hurry.Store(true)
+	}
+	return insist(ctx, "catching up", func(int) error {
+		got := d.actor(1).scanAll(ctx, s)
+		if got.err != nil {
+			return got.err
+		}
+		current := map[string]uint64{}
+		for _, p := range got.Pairs {
+			current[string(p.Key)] = p.Version
+		}
+		var errs []error
+		for _, w := range d.watchers {
+			errs = append(errs, w.lagging(current))
+		}
+		for _, m := range d.mirrors {
+			errs = append(errs, m.lagging(current))
+		}
+		err := errors.Join(errs...)
+		if err != nil {
+			sleep(ctx, 4*retryPause) // a scan is expensive
+		}
+		return err
+	})
+}
+
+func (d *watchDriver) check() {
+	for _, w := range d.watchers {
+		violation, changes := w.record.Check()
+		d.report(violation)
+		d.count("watch events checked", changes)
+	}
+}
+
+// watcher is one watch. Each time that it restarts from its token, it may change between the Go
+// client and the gRPC call of any node.
+type watcher struct {
+	watches.Watch
+	*actor
+	name, prefix string
+	random       *rand.Rand
+	record       *ledger.Watch
+	// hurry ends the pauses after healing.
+	hurry atomic.Bool
+	// token is the position after the last batch, and batches counts the batches.
+	token   []byte
+	batches int
+}
+
+// newWatcher returns a watch of spec.Keys or, if there are none, of the keys with a prefix.
+func newWatcher(r *Run, name string, spec watches.Watch, prefix string) *watcher {
+	w := &watcher{Watch: spec, name: name, prefix: prefix, random: r.stream(name, 0)}
+	w.actor = r.actor(1 + w.random.IntN(r.plan.Clients))
+	w.record = r.ledger.NewWatch(name, w.covers)
+	return w
+}
+
+func (w *watcher) covers(key string) bool {
+	return len(w.Keys) == 0 && strings.HasPrefix(key, w.prefix) || slices.Contains(w.Keys, key)
+}
+
+func (w *watcher) spec() client.WatchSpec {
+	spec := client.WatchSpec{Prefix: []byte(w.prefix), State: w.State, Buffer: w.Buffer}
+	for _, key := range w.Keys {
+		spec.Keys = append(spec.Keys, []byte(key))
+	}
+	return spec
+}
+
+func (w *watcher) follow() {
+	r := w.run
+	for running := r.until(w.At); running; running = r.ctx.Err() == nil {
+		var err error
+		if r.cfg.DialGRPC != nil && w.random.IntN(3) == 0 {
+			err = w.overGRPC(1 + w.random.IntN(r.plan.Nodes))
+		} else {
+			err = w.withClient()
+			w.requireDocumented(err)
+		}
+		if err != nil {
+			sleep(r.ctx, retryPause)
+		}
+	}
+}
+
+// requireDocumented checks the error that has ended a watch of the Go client. Failures of nodes and
+// of the network must not end it.
+func (w *watcher) requireDocumented(err error) {
+	if err != nil && w.run.ctx.Err() == nil && !errors.Is(err, client.ErrClosed) && !errors.Is(err, client.ErrAccessDenied) && !errors.Is(err, client.ErrOverloaded) {
+		w.run.violate(watches.Oracle, "ended", "%s ended: %v", w.name, err)
+	}
+}
+
+// withClient watches with the Go client, until the watch is to be restarted.
+func (w *watcher) withClient() error {
+	spec := w.spec()
+	spec.Token, spec.Progress, spec.Wait = w.token, w.random.IntN(2) == 0, plan.Pick(w.random, 0, 0, time.Second)
+	watch := w.client().Watch(w.run.ctx, spec)
+	if w.random.IntN(3) == 0 {
+		b := &budget{}
+		watch = w.client().WatchWithin(w.run.ctx, spec, b)
+		defer func() {
+			if held := b.held.Load(); held != 0 {
+				w.run.violate(watches.Oracle, "budget", "%s has ended, but still holds %d bytes of its budget", w.name, held)
+			}
+		}()
+	}
+	for changes, err := range watch {
+		if err != nil || !w.take(changes) {
+			return err
+		}
+	}
+	return nil
+}
+
+// budget is a client.WatchBudget without a limit.
+type budget struct{ held atomic.Int64 }
+
+func (b *budget) Reserve(bytes int) bool {
+	b.held.Add(int64(bytes))
+	return true
+}
+
+func (b *budget) Release(bytes int) { b.held.Add(-int64(bytes)) }
+
+var eventKinds = map[kvpb.WatchEventKind]client.EventKind{
+	kvpb.WatchEventKind_CHANGED: client.EventPut, kvpb.WatchEventKind_ERASED: client.EventDelete,
+	kvpb.WatchEventKind_RESET: client.EventReset, kvpb.WatchEventKind_SYNCED: client.EventSynced,
+}
+
+// overGRPC watches with KV.Watch. The call has a deadline, because the node may be cut off.
+func (w *watcher) overGRPC(node int) error {
+	const longest = 5 * time.Second
+	ctx, cancel := context.WithTimeout(w.run.ctx, longest)
+	defer cancel()
+	kv, err := w.grpc.to(node)
+	if err != nil {
+		return err
+	}
+	spec := w.spec()
+	stream, err := kv.Watch(ctx, &kvpb.WatchRequest{Keys: spec.Keys, Prefix: spec.Prefix, State: spec.State, Token: w.token})
+	if err != nil {
+		return err
+	}
+	for changes := (&client.Changes{}); ; {
+		resp, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		w.run.count("gRPC watch responses", 1)
+		for _, e := range resp.Events {
+			changes.Events = append(changes.Events, client.Event{Kind: eventKinds[e.Kind], Partition: int(e.Partition), Key: e.Key, Value: e.Value, Version: e.Version})
+		}
+		// A response that repeats the token is part of a larger batch, which a restart would repeat.
+		if bytes.Equal(resp.Token, w.token) && !resp.Synced {
+			continue
+		}
+		if changes.Token, changes.Synced = resp.Token, resp.Synced; !w.take(changes) {
+			return nil
+		}
+		changes = &client.Changes{}
+	}
+}
+
+// take records a batch, and reports whether the watch continues without a restart.
+func (w *watcher) take(changes *client.Changes) bool {
+	w.record.Add(changes.Events, changes.Synced)
+	w.token = changes.Token
+	if len(changes.Events) == 0 {
+		return true
+	}
+	if e := changes.Events[len(changes.Events)-1]; e.Key != nil && w.random.IntN(8) == 0 {
+		w.run.background.Go(func() { w.requireVisible(&e) })
+	}
+	if !w.hurry.Load() {
+		sleep(w.run.ctx, w.run.scaled(w.Pause))
+	}
+	w.batches++
+	return w.RestartEvery == 0 || w.batches%w.RestartEvery != 0
+}
+
+// requireVisible checks that a change is visible to reads by the time its event has arrived.
+func (w *watcher) requireVisible(e *client.Event) {
+	got := w.attempt(w.run.ctx, client.Op{Kind: client.KindGet, Key: e.Key, Follower: e.Version%2 == 0})
+	if got.outcome == history.OK && got.Found && got.Version < e.Version {
+		w.run.violate(watches.Oracle, "not-visible", "%s got version %d of key %q, but a later read found version %d", w.name, e.Version, e.Key, got.Version)
+	}
+}
+
+// lagging returns an error unless the watch agrees with the current version of each key.
+func (w *watcher) lagging(current map[string]uint64) error {
+	for key := range current {
+		if w.State && w.covers(key) && !w.record.Has(key) {
+			return fmt.Errorf("%s began with the state, but lacks key %q", w.name, key)
+		}
+	}
+	return w.record.Lagging(current)
+}
