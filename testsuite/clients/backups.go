@@ -211,7 +211,8 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 	})
 }
 
-// restoreOnce starts or resumes a restore. Some attempts stop halfway, like a command that is killed.
+// restoreOnce starts or resumes a restore. Some attempts stop halfway, like a command that is
+// killed.
 func restoreOnce(ctx context.Context, s *rand.Rand, c *client.Client, b *Backup) error {
 	restore, err := c.Restore(ctx, b.id, max(b.newest, 1))
 	if errors.Is(err, client.ErrRestored) {
@@ -237,7 +238,7 @@ func (r *Run) recordRestored(b *Backup) {
 	for _, p := range b.pairs {
 		key := string(p.Key)
 		w := r.ledger.Begin(ledger.Write{Key: key, Value: ledger.ValueOf(p.Value), Expires: p.TTL != 0, Lifetime: r.minLifetime(p.TTL), By: "the restore"})
-		r.ledger.End(w, ledger.Applied, p.Version)
+		r.ledger.End(w, ledger.Applied, p.Version, nil)
 		if slices.Contains(registers, key) {
 			id := r.recorder.Invoke(1, history.Input{Kind: history.Put, Key: key, Value: string(p.Value)}, r.now())
 			r.recorder.Complete(id, history.OK, history.Result{Version: p.Version}, "", r.now())

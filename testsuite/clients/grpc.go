@@ -90,7 +90,16 @@ func (f grpcFront) do(ctx context.Context, s *rand.Rand, op *client.Op) reply {
 			return got
 		}
 	}
-	resp, err := kv.Do(ctx, requestOf(op))
+	return f.send(ctx, op, requestOf(op))
+}
+
+// send executes an operation by passing its request to Do.
+func (f grpcFront) send(ctx context.Context, op *client.Op, req *kvpb.Request) reply {
+	kv, err := f.grpc.to(f.node)
+	if err != nil {
+		return failure(history.Failed, err)
+	}
+	resp, err := kv.Do(ctx, req)
 	if err != nil {
 		return failure(outcomeOfStatus(err), err)
 	}

@@ -3,26 +3,32 @@ package clients
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
 )
 
-// drivers maps the name of each workload to the constructor of its driver (REAL-1).
-var drivers = map[string]func(*Run) driver{
-	registers.Workload.Name():    newRegisters,
-	counters.Workload.Name():     newCounters,
-	leases.Workload.Name():       newLeases,
-	transactions.Workload.Name(): newTransactions,
-	snapshots.Workload.Name():    newSnapshots,
-	watches.Workload.Name():      newWatches,
-	locks.Workload.Name():        newLocks,
-	backups.Workload.Name():      newBackups,
+// drivers lists each workload with the constructor of its driver (REAL-1).
+var drivers = []struct {
+	workload plan.Workload
+	new      func(*Run) driver
+}{
+	{registers.Workload, newRegisters},
+	{counters.Workload, newCounters},
+	{leases.Workload, newLeases},
+	{transactions.Workload, newTransactions},
+	{snapshots.Workload, newSnapshots},
+	{watches.Workload, newWatches},
+	{locks.Workload, newLocks},
+	{backups.Workload, newBackups},
+	{mixed.Workload, newMixed},
 }
 
 // driverOf returns the driver of another workload, if the plan has that workload.

@@ -41,7 +41,7 @@ func (a *actor) enter(front string, op *client.Op) *entry {
 		case client.KindDelete:
 			w.Effect = ledger.Delete
 		case client.KindIncrement:
-			w.Effect = ledger.Compute
+			w.Effect, w.Delta = ledger.Increment, it.Delta
 		case client.KindExpire:
 			w.Effect = ledger.Touch
 		default:
@@ -65,24 +65,23 @@ func (r *Run) minLifetime(ttl time.Duration) time.Duration {
 	return time.Duration(float64(ttl) / (1 + float64(ppm)/1e6))
 }
 
-// leave records the return of the operation: the fate of its writes, and what it read.
+// leave records the return of the operation: the fate of its writes, and what it read. A batch
+// whose reply has no items is a Client.Txn, which does not return the results of its writes.
 func (e *entry) leave(got *reply) {
 	atomic := e.op.Kind == client.KindBatch
 	read := ledger.Read{By: fmt.Sprintf("a %s of %s", e.op.Kind, e.by), Call: e.call, Stale: e.op.Stale, Atomic: atomic, States: statesOf(got.Pairs)}
 	for i, w := range e.writes {
-		it, one := &e.items[i], *got
-		if atomic && i < len(got.Items) {
+		it, one, hasResult := &e.items[i], *got, !atomic || i < len(got.Items)
+		if atomic && hasResult {
 			one.ItemResult = got.Items[i]
 		} else if len(e.op.Items) > 0 && !atomic {
 			one = got.item(i)
 		}
 		if w != nil {
-			e.ledger.End(w, fateOf(w, &one, e.written[w.Key]), one.Version)
+			e.ledger.End(w, fateOf(it, &one, e.written[string(it.Key)]), one.Version, one.Value)
 		}
-		// A get that follows a write in the same batch sees a state that no other client can see.
-		isRead := it.Kind == client.KindGet && e.written[string(it.Key)] == 0 && !one.ConditionFailed
-		if one.outcome == history.OK && (isRead || one.ConditionFailed && one.Found && len(e.op.Items) == 0 && it.Kind != client.KindIncrement) {
-			read.States = append(read.States, ledger.State{Key: string(it.Key), Found: one.Found, Value: ledger.ValueOf(one.Value), Version: one.Version})
+		if state, shown := e.stateOf(it, &one); shown && hasResult && one.outcome == history.OK {
+			read.States = append(read.States, state)
 		}
 	}
 	if len(read.States) > 0 {
@@ -91,14 +90,35 @@ func (e *entry) leave(got *reply) {
 	}
 }
 
+// stateOf returns the state of an item's key before the operation, if the result shows it.
+func (e *entry) stateOf(it *client.Item, got *reply) (state ledger.State, shown bool) {
+	key := string(it.Key)
+	returned := ledger.State{Key: key, Found: got.Found, Value: ledger.ValueOf(got.Value), Version: got.Version}
+	switch it.Kind {
+	case client.KindGet: // after a write in the same batch, it sees what no other client can see
+		return returned, !got.ConditionFailed && e.written[key] == 0
+	case client.KindPutIfAbsent, client.KindRequireAbsent:
+		state, shown = ledger.State{Key: key}, true
+	case client.KindCASValue, client.KindRequireValue:
+		state, shown = ledger.State{Key: key, Found: true, Value: ledger.ValueOf(it.ExpectValue)}, true
+	case client.KindCASVersion, client.KindRequireVersion:
+	default:
+		return state, false
+	}
+	if got.ConditionFailed { // a batch or a lease may have failed for another reason
+		return returned, len(e.op.Items) == 0 && it.Lease == 0
+	}
+	return state, shown
+}
+
 // fateOf returns the fate of one of n writes of a key in an operation.
-func fateOf(w *ledger.Write, got *reply, n int) ledger.Fate {
+func fateOf(it *client.Item, got *reply, n int) ledger.Fate {
 	switch {
 	case got.outcome == history.Unknown:
 		return ledger.Unknown
 	case got.outcome == history.Failed || got.ConditionFailed:
 		return ledger.NotApplied
-	case n > 1 || w.Effect == ledger.Delete && !got.Found || w.Effect == ledger.Touch && !got.Applied:
+	case n > 1 || it.Kind == client.KindDelete && !got.Found || it.Kind == client.KindExpire && !got.Applied:
 		return ledger.Executed
 	}
 	return ledger.Applied

@@ -256,8 +256,9 @@ func (f redisFront) optimistic(ctx context.Context, keys []string, decide func(v
 	return spread(result, len(commands)), reply{outcome: history.OK}
 }
 
-// compareAndSet implements compare-and-set by value with WATCH. WATCH does not notice that a missing
-// key is created and deleted again, but the expected value was written before the operation began.
+// compareAndSet implements compare-and-set by value with WATCH. WATCH does not notice that a
+// missing key is created and deleted again, but the expected value was written before the operation
+// began.
 func (f redisFront) compareAndSet(ctx context.Context, op *client.Op) reply {
 	var actual client.ItemResult
 	set := setCommand(&itemsOf(op)[0])

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads with package plan
 )
 
 // Config describes a run. Clients and nodes are numbered from 1. Client numbers reach
@@ -101,9 +101,9 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 		}
 		r.actors = append(r.actors, a)
 	}
-	for _, w := range all.Workloads {
-		if newDriver := drivers[w.Name()]; newDriver != nil && w.In(r.plan) {
-			r.drivers = append(r.drivers, newDriver(r))
+	for _, d := range drivers {
+		if d.workload.In(r.plan) {
+			r.drivers = append(r.drivers, d.new(r))
 		}
 	}
 	if cfg.DialRedis != nil {

@@ -29,12 +29,20 @@ type watchDriver struct {
 func newWatches(r *Run) driver {
 	d := &watchDriver{Run: r}
 	for i, spec := range watches.Workload.Of(r.plan) {
-		w := newWatcher(r, fmt.Sprintf("watch %d", i+1), spec, "")
-		if d.watchers = append(d.watchers, w); spec.State {
-			d.mirrors = append(d.mirrors, &mirror{watcher: w})
-		}
+		d.add(fmt.Sprintf("watch %d", i+1), spec, "")
 	}
 	return d
+}
+
+// add adds a watch of spec.Keys or, if there are none, of the keys with a prefix. A watch that
+// starts with the state is also followed with WatchMap.
+func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
+	w := &watcher{Watch: spec, name: name, prefix: prefix, random: d.stream(name, 0)}
+	w.actor = d.actor(1 + w.random.IntN(d.plan.Clients))
+	w.record = d.ledger.NewWatch(name, w.covers)
+	if d.watchers = append(d.watchers, w); spec.State {
+		d.mirrors = append(d.mirrors, &mirror{watcher: w})
+	}
 }
 
 func (d *watchDriver) start() {
@@ -48,6 +56,9 @@ func (d *watchDriver) start() {
 
 // catchUp waits until every watch shows the current state of its keys.
 func (d *watchDriver) catchUp(ctx context.Context) error {
+	if len(d.watchers) == 0 {
+		return nil
+	}
 	s := d.stream("watches/final", 0)
 	for _, w := range d.watchers {
 		w.hurry.Store(true)
@@ -97,14 +108,6 @@ type watcher struct {
 	// token is the position after the last batch, and batches counts the batches.
 	token   []byte
 	batches int
-}
-
-// newWatcher returns a watch of spec.Keys or, if there are none, of the keys with a prefix.
-func newWatcher(r *Run, name string, spec watches.Watch, prefix string) *watcher {
-	w := &watcher{Watch: spec, name: name, prefix: prefix, random: r.stream(name, 0)}
-	w.actor = r.actor(1 + w.random.IntN(r.plan.Clients))
-	w.record = r.ledger.NewWatch(name, w.covers)
-	return w
 }
 
 func (w *watcher) covers(key string) bool {
@@ -203,7 +206,8 @@ func (w *watcher) overGRPC(node int) error {
 		for _, e := range resp.Events {
 			changes.Events = append(changes.Events, client.Event{Kind: eventKinds[e.Kind], Partition: int(e.Partition), Key: e.Key, Value: e.Value, Version: e.Version})
 		}
-		// A response that repeats the token is part of a larger batch, which a restart would repeat.
+		// A response that repeats the token is part of a larger batch, which a restart would
+		// repeat.
 		if bytes.Equal(resp.Token, w.token) && !resp.Synced {
 			continue
 		}

@@ -1,6 +1,9 @@
 package ledger
 
 import (
+	"math"
+	"slices"
+
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
@@ -90,12 +93,12 @@ type span struct {
 
 // spanOf returns the span of a state that a client had seen by a certain moment.
 func spanOf(writes []*Write, s *State, seen Moment) *span {
-	sp := &span{state: s}
+	sp, maySum := &span{state: s}, s.Found && isReachable(writes, s.Value)
 	for _, w := range writes { // in the order of their calls
 		if w.call.Event > seen.Event {
 			break
 		}
-		produces := s.Found && (w.Effect == Compute || w.Effect == Put && w.Value == s.Value)
+		produces := maySum && w.Effect == Increment || s.Found && w.Effect == Put && w.Value == s.Value
 		expired := !s.Found && w.Expires && seen.Time.Sub(w.call.Time) >= w.Lifetime
 		switch {
 		case w.fate == NotApplied:
@@ -115,6 +118,28 @@ func spanOf(writes []*Write, s *State, seen Moment) *span {
 	}
 	return sp
 }
+
+// isReachable reports whether a value can be the result of the increments whose sums are not known.
+// They must cover its distance from 0 or from a value that was put.
+func isReachable(writes []*Write, v Value) bool {
+	var reach uint64
+	increments := false
+	for _, w := range writes {
+		if w.Effect == Increment && w.fate != NotApplied {
+			reach, increments = reach+min(distance(w.Delta, 0), math.MaxUint64-reach), true
+		}
+	}
+	if !increments {
+		return false
+	}
+	sum, isInteger := v.integer()
+	return isInteger && (distance(sum, 0) <= reach || slices.ContainsFunc(writes, func(w *Write) bool {
+		base, isInteger := w.Value.integer()
+		return isInteger && w.fate != NotApplied && distance(sum, base) <= reach
+	}))
+}
+
+func distance(a, b int64) uint64 { return uint64(max(a, b)) - uint64(min(a, b)) }
 
 // precedes reports whether a write was acknowledged, and certainly replaced the state or a later
 // one.
@@ -166,9 +191,9 @@ func (t *versionTable) add(writes []*Write, s *State, by string) *verdict.Violat
 	if len(t.versions[of]) == 1 {
 		return nil
 	}
-	possible := 0
+	possible, maySum := 0, isReachable(writes, s.Value)
 	for _, w := range writes {
-		if w.fate != NotApplied && (w.Effect == Compute || w.Effect == Touch || w.Effect == Put && w.Value == s.Value) {
+		if w.fate != NotApplied && (maySum && w.Effect == Increment || w.Effect == Touch || w.Effect == Put && w.Value == s.Value) {
 			possible++
 		}
 	}

@@ -3,6 +3,7 @@ package ledger
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -33,6 +34,12 @@ func ValueOf(b []byte) Value {
 	return Value{xxhash.Sum64(b), string(b[:min(len(b), shown)])}
 }
 
+// integer returns the value as a decimal integer, if it is one.
+func (v Value) integer() (int64, bool) {
+	n, err := strconv.ParseInt(v.start, 10, 64)
+	return n, err == nil
+}
+
 func (v Value) String() string { return fmt.Sprintf("%q", v.start) }
 
 // Effect is what a write does to its key.
@@ -43,8 +50,8 @@ const (
 	Put Effect = iota
 	// Delete removes the key.
 	Delete
-	// Compute stores a value that depends on the previous one, as an increment does.
-	Compute
+	// Increment adds Write.Delta to an integer.
+	Increment
 	// Touch keeps the value, but gives it a new version and TTL.
 	Touch
 )
@@ -54,6 +61,7 @@ type Write struct {
 	Key    string
 	Effect Effect
 	Value  Value
+	Delta  int64
 	// Lifetime is how long the key lives at least if Expires is set. KeepsTTL is set if the key
 	// keeps an earlier TTL or lease.
 	Expires, KeepsTTL bool
@@ -83,7 +91,7 @@ const (
 )
 
 func (w *Write) String() string {
-	what := [...]string{Put: "put of " + w.Value.String(), Delete: "delete", Compute: "increment", Touch: "change of the TTL"}[w.Effect]
+	what := [...]string{Put: "put of " + w.Value.String(), Delete: "delete", Increment: "increment", Touch: "change of the TTL"}[w.Effect]
 	if w.version != 0 {
 		what += fmt.Sprintf(" (version %d)", w.version)
 	}
@@ -166,15 +174,19 @@ func (l *Ledger) Begin(w Write) *Write {
 	return &w
 }
 
-// End records the return of a write. version is 0 if it is not known.
-func (l *Ledger) End(w *Write, fate Fate, version uint64) {
+// End records the return of a write. version is 0 if it is not known. sum is the result of an
+// increment, or empty.
+func (l *Ledger) End(w *Write, fate Fate, version uint64, sum []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if w.fate = fate; fate != Unknown {
 		w.ret = l.now().Event
 	}
-	if fate == Applied {
-		w.version = version
+	if fate != Applied {
+		return
+	}
+	if w.version = version; w.Effect == Increment && len(sum) > 0 {
+		w.Effect, w.Value = Put, ValueOf(sum)
 	}
 }
 
