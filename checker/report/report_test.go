@@ -77,15 +77,16 @@ func TestReportHasVerdictViolationsAndReplay(t *testing.T) {
 	for _, want := range []string{
 		`<header class="violation">`, "stored something wrong", "log-matching", "entry 4 &lt;differs&gt;", "3.000 s",
 		"the-key", "the-value", "at version 7, by node 2", "not found", "no order explains", `href="key-001.html"`, `data-finding="0"`,
-		"holdfast sim replay runs/seed-2", "key &#34;q&#34;: too long", "the plan has it", "00ff", "50ms",
+		"holdfast sim replay runs/seed-2", "key &#34;q&#34;: too long", "00ff", "50ms",
 	} {
 		require.True(t, strings.Contains(page, want), want)
 	}
 	for _, v := range d.Verdict.Violations {
 		require.True(t, strings.Contains(page, v.Fingerprint), v.Fingerprint)
 	}
+	require.NotContains(t, page, "the plan has it", "a violation is not also reported as a lack of evidence")
 	order := 0
-	for _, part := range []string{`class="verdict"`, `id="violations"`, `id="replay"`, `id="missing"`, `id="timeline"`, `id="evidence"`, `id="settings"`} {
+	for _, part := range []string{`class="verdict"`, `id="violations"`, `id="missing"`, `id="timeline"`, `id="replay"`, `id="evidence"`, `id="settings"`} {
 		at := strings.Index(page, part)
 		require.Greater(t, at, order, part)
 		order = at
