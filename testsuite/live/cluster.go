@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -42,6 +43,9 @@ type ClusterConfig struct {
 	// Proxied puts a proxy in front of each node, at the address that clients and the other nodes
 	// know (Cluster.Net).
 	Proxied bool
+	// PowerLoss tracks the writes and syncs of the nodes, if the machine permits that, so that they
+	// can lose power (Fleet.LosePower).
+	PowerLoss bool
 	// Command is the program of a node of another store, with its arguments; nil is `holdfast
 	// server`.
 	Command func(c *Cluster, id uint64) (binary string, args []string)
@@ -55,6 +59,8 @@ type Cluster struct {
 	net    *proxy.Net
 	course *target.Course
 	open   dial.Func
+	// untracked is the reason why the nodes cannot lose power, or nil.
+	untracked error
 
 	mu sync.Mutex
 }
@@ -67,6 +73,8 @@ type node struct {
 	public  string
 	data    string
 	log     string
+	// disk tracks the data directory; it is nil if the node cannot lose power.
+	disk *disk.Disk
 
 	// The rest is guarded by Cluster.mu. reserved holds the port until the first start.
 	reserved net.Listener
@@ -109,6 +117,9 @@ func NewCluster(cfg ClusterConfig) (*Cluster, error) {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
+	if err := c.trackDisks(); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	return c, nil
 }
 
@@ -140,7 +151,7 @@ func (c *Cluster) pids() map[int]uint64 {
 	out := make(map[int]uint64)
 	for _, n := range c.nodes {
 		if n.proc != nil {
-			out[n.proc.cmd.Process.Pid] = n.id
+			out[n.proc.handle.Pid] = n.id
 		}
 	}
 	return out
@@ -257,7 +268,7 @@ func (c *Cluster) launch(id uint64, flags []string) error {
 		binary, args = c.cfg.Command(c, id)
 	}
 	c.course.Add(events.Event{Kind: events.Up, Node: int(id)})
-	proc, err := startProcess(binary, args, nil, file, file, func(state *os.ProcessState) { c.ended(id, state) })
+	proc, err := n.start(binary, args, file, func(state exitState) { c.ended(id, state) })
 	if err != nil {
 		c.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: err.Error()})
 		return errors.Join(err, conn.Close(), file.Close())
@@ -268,9 +279,9 @@ func (c *Cluster) launch(id uint64, flags []string) error {
 }
 
 // ended notes the end of a node's process.
-func (c *Cluster) ended(id uint64, state *os.ProcessState) {
+func (c *Cluster) ended(id uint64, state exitState) {
 	how := "SIGKILL"
-	if !killed(state) {
+	if !state.killed() {
 		how = "it ended: " + state.String()
 	}
 	c.course.Add(events.Event{Kind: events.Down, Node: int(id), Name: how})
@@ -308,7 +319,7 @@ func (c *Cluster) process(id uint64) *process {
 // Kill9 ends nodes with SIGKILL, all at once, and waits until they are gone.
 func (c *Cluster) Kill9(ctx context.Context, ids ...uint64) error {
 	return c.end(ctx, os.Kill, ids, func(id uint64, p *process) error {
-		if !p.wasKilled() {
+		if !p.state.killed() {
 			return fmt.Errorf("live: node %d was to be killed, but ended by itself: %v", id, p.state)
 		}
 		return nil
@@ -319,7 +330,7 @@ func (c *Cluster) Kill9(ctx context.Context, ids ...uint64) error {
 // error.
 func (c *Cluster) Stop(ctx context.Context, ids ...uint64) error {
 	return c.end(ctx, syscall.SIGTERM, ids, func(id uint64, p *process) error {
-		if !p.state.Success() {
+		if !p.state.success() {
 			return fmt.Errorf("live: node %d did not stop gracefully: %v\n%s", id, p.state, c.Tail(id))
 		}
 		return nil
@@ -367,7 +378,7 @@ func (c *Cluster) kill(id uint64) error {
 	if p == nil {
 		return nil
 	}
-	if err := p.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := p.handle.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("live: killing node %d: %w", id, err)
 	}
 	<-p.done
@@ -389,11 +400,11 @@ func (c *Cluster) freeze(ctx context.Context, id uint64, signal func(*os.Process
 	if p == nil {
 		return fmt.Errorf("live: node %d does not run", id)
 	}
-	if err := signal(p.cmd.Process); err != nil {
+	if err := signal(p.handle); err != nil {
 		return fmt.Errorf("live: pausing or resuming node %d: %w", id, err)
 	}
 	err := await(ctx, fmt.Sprintf("node %d to be paused: %v", id, want), func() (bool, error) {
-		stopped, err := isStopped(p.cmd.Process.Pid)
+		stopped, err := isStopped(p.handle.Pid)
 		return err == nil && (stopped == want || !want), err
 	})
 	if err != nil {
@@ -419,6 +430,9 @@ func (c *Cluster) Close() error {
 		c.mu.Lock()
 		c.free(n)
 		c.mu.Unlock()
+		if n.disk != nil {
+			n.disk.Close()
+		}
 	}
 	return errors.Join(errs...)
 }

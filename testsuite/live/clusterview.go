@@ -148,5 +148,5 @@ func (c *Cluster) resident(id uint64) (int64, error) {
 	if p == nil {
 		return 0, fmt.Errorf("live: node %d does not run", id)
 	}
-	return residentBytes(p.cmd.Process.Pid)
+	return residentBytes(p.handle.Pid)
 }

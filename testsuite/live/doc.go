@@ -16,6 +16,8 @@
 //	        is an ErrHang, which makes a verdict unknown.
 //	PROC-4  Values are unique in a history, and some keys are written once, so that the final
 //	        reads show the loss of any single acknowledged write of those.
+//	PROC-5  A power loss takes exactly what package attack/disk rolls back, and only while the
+//	        node's process is gone. If the tracking failed, no file is changed and that is an error.
 //
 // With -short the tests start no process. HOLDFAST_LONG=1 (make test-long) adds partitions that
 // follow the nodes, and a snapshot of 64 MiB. HOLDFAST_LIVE_SNAPSHOT_MIB=1100 makes it larger (make

@@ -37,7 +37,7 @@ func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
 	l := newLoad(t, c, LoadConfig{Seed: 1, TLSDir: operator})
 	require.NoError(t, l.FirstWrite(ctx))
 	memory := func() int64 {
-		bytes, err := residentBytes(c.process(1).cmd.Process.Pid)
+		bytes, err := residentBytes(c.process(1).handle.Pid)
 		require.NoError(t, err)
 		return bytes
 	}

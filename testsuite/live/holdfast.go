@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -54,6 +55,8 @@ func NewHoldfast(binary, dir string, p *plan.Plan, scale float64) (*Holdfast, er
 		flags = append(flags, "--replicas", fmt.Sprint(p.Sharding.Replicas), "--dead-after", max(times(p.Sharding.DeadAfter), leastDeadAfter).String())
 	}
 	cfg.Flags = flags
+	// Tracking slows down each write to a socket too, so only plans that need it pay for it.
+	cfg.PowerLoss = slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.PowerLoss || f.Kind == plan.Blackout })
 	fleet, err := NewFleet(cfg)
 	if err != nil {
 		return nil, err

@@ -77,7 +77,7 @@ func TestBenchRecordsALinearizableHistoryThroughAFailOver(t *testing.T) {
 		"--rate", "800", "--duration", "1h", "--timeout", "20s", "--record", file, "-o", "json",
 	}, nil, &talk, &talk, nil)
 	require.NoError(t, err)
-	defer func() { _ = bench.cmd.Process.Kill(); <-bench.done }()
+	defer func() { _ = bench.handle.Kill(); <-bench.done }()
 	// works waits until bench has reported two more seconds.
 	works := func() {
 		before := strings.Count(talk.String(), "ops/s")

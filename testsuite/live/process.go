@@ -10,30 +10,65 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 )
 
 // process is one started program.
 type process struct {
-	cmd *exec.Cmd
+	handle *os.Process
 	// done is closed when the process has ended and state says how.
 	done  chan struct{}
-	state *os.ProcessState
+	state exitState
+}
+
+// exitState is how a process ended. If err is not nil, the status is unknown.
+type exitState struct {
+	status syscall.WaitStatus
+	err    error
+}
+
+func (s exitState) success() bool { return s.err == nil && s.status.ExitStatus() == 0 }
+
+// killed reports whether SIGKILL ended the process.
+func (s exitState) killed() bool {
+	return s.err == nil && s.status.Signaled() && s.status.Signal() == syscall.SIGKILL
+}
+
+// String is for error messages.
+func (s exitState) String() string {
+	switch {
+	case s.err != nil:
+		return s.err.Error()
+	case s.status.Signaled():
+		return "signal: " + s.status.Signal().String()
+	}
+	return fmt.Sprintf("exit status %d", s.status.ExitStatus())
+}
+
+// environment returns this process's environment without the HOLDFAST_ variables.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "HOLDFAST_") })
+}
+
+// finish records the end of the process.
+func (p *process) finish(state exitState, ended func(exitState)) {
+	p.state = state
+	if ended != nil {
+		ended(state)
+	}
+	close(p.done)
 }
 
 // startProcess starts a program, without the HOLDFAST_ variables of this process. ended, if not
 // nil, is called with how it ended, before done is closed.
-func startProcess(binary string, args []string, stdin io.Reader, stdout, stderr io.Writer, ended func(*os.ProcessState)) (*process, error) {
+func startProcess(binary string, args []string, stdin io.Reader, stdout, stderr io.Writer, ended func(exitState)) (*process, error) {
 	cmd := exec.Command(binary, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
 	cmd.SysProcAttr = dieWithParent()
-	for _, variable := range os.Environ() {
-		if !strings.HasPrefix(variable, "HOLDFAST_") {
-			cmd.Env = append(cmd.Env, variable)
-		}
-	}
-	p := &process{cmd: cmd, done: make(chan struct{})}
+	cmd.Env = environment()
+	p := &process{done: make(chan struct{})}
 	started := make(chan error)
 	go func() {
 		// The child lives no longer than the thread that starts it, so this one stays until the
@@ -41,16 +76,16 @@ func startProcess(binary string, args []string, stdin io.Reader, stdout, stderr 
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
+		p.handle = cmd.Process
 		started <- err
 		if err != nil {
 			return
 		}
-		_ = cmd.Wait() // state has what matters
-		p.state = cmd.ProcessState
-		if ended != nil {
-			ended(p.state)
+		state := exitState{err: cmd.Wait()}
+		if cmd.ProcessState != nil {
+			state = exitState{status: cmd.ProcessState.Sys().(syscall.WaitStatus)}
 		}
-		close(p.done)
+		p.finish(state, ended)
 	}()
 	if err := <-started; err != nil {
 		return nil, fmt.Errorf("live: starting %s: %w", binary, err)
@@ -70,8 +105,8 @@ func (p *process) ended() bool {
 
 // signal sends a signal; a process that has ended is an error.
 func (p *process) signal(s os.Signal) error {
-	if err := p.cmd.Process.Signal(s); err != nil {
-		return fmt.Errorf("live: signal %v to process %d: %w", s, p.cmd.Process.Pid, err)
+	if err := p.handle.Signal(s); err != nil {
+		return fmt.Errorf("live: signal %v to process %d: %w", s, p.handle.Pid, err)
 	}
 	return nil
 }
@@ -82,18 +117,8 @@ func (p *process) wait(ctx context.Context) error {
 	case <-p.done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("live: process %d has not ended: %w", p.cmd.Process.Pid, ctx.Err())
+		return fmt.Errorf("live: process %d has not ended: %w", p.handle.Pid, ctx.Err())
 	}
-}
-
-// wasKilled reports whether SIGKILL ended the process.
-func (p *process) wasKilled() bool {
-	return killed(p.state)
-}
-
-func killed(state *os.ProcessState) bool {
-	status, ok := state.Sys().(syscall.WaitStatus)
-	return ok && status.Signaled() && status.Signal() == syscall.SIGKILL
 }
 
 // Exit is how a program ended.
@@ -118,11 +143,11 @@ func Exec(ctx context.Context, stdin, binary string, args ...string) (Exit, erro
 	}
 	err = p.wait(ctx)
 	if err != nil {
-		err = errors.Join(err, p.cmd.Process.Kill())
+		err = errors.Join(err, p.handle.Kill())
 		<-p.done
 	}
-	exit := Exit{Code: p.state.ExitCode(), Stdout: stdout.String(), Stderr: stderr.String()}
-	if err != nil {
+	exit := Exit{Code: p.state.status.ExitStatus(), Stdout: stdout.String(), Stderr: stderr.String()}
+	if err = errors.Join(err, p.state.err); err != nil {
 		return exit, fmt.Errorf("%w\n%s %s\n%s", err, binary, strings.Join(args, " "), exit)
 	}
 	return exit, nil

@@ -81,7 +81,7 @@ func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	tr := Translate(p, &still{})
 	require.Len(t, tr.Faults, 3)
 	require.Equal(t, []plan.FaultKind{plan.Kill, plan.PowerLoss, plan.Wipe}, []plan.FaultKind{tr.Faults[0].Kind, tr.Faults[1].Kind, tr.Faults[2].Kind})
-	require.Equal(t, []string{"power-loss: as kill -9: what was written and not synced is not lost"}, tr.Differently)
+	require.Equal(t, []string{"power-loss: as kill -9, which loses no unsynced data: the syncs of this store are not tracked"}, tr.Differently)
 	require.Equal(t, []string{
 		"add-node: 1 faults; it cannot be done to processes of this store", "bit-rot: 2 faults; it cannot be done to processes of this store",
 		"loss and duplication of single messages: TCP hides the one and cannot do the other",
@@ -179,14 +179,20 @@ func TestEachKindNeedsItsEvidence(t *testing.T) {
 // playReal plays a plan to a cluster of real servers.
 func playReal(t *testing.T, binary string, p *plan.Plan) *Result {
 	t.Helper()
-	return AtAnyPace(func(scale float64) *Result {
-		h, err := live.NewHoldfast(binary, t.TempDir(), p, scale)
-		require.NoError(t, err)
-		defer func() { require.NoError(t, h.Close()) }()
-		res, err := (&Run{Store: h, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
-		require.NoError(t, err)
-		return res
-	}, func(res *Result) bool { return res.Verdict.Outcome != verdict.Vacuous })
+	return AtAnyPace(
+		func(scale float64) *Result { return playOnce(t, binary, p, scale) },
+		func(res *Result) bool { return res.Verdict.Outcome != verdict.Vacuous },
+	)
+}
+
+func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64) *Result {
+	t.Helper()
+	h, err := live.NewHoldfast(binary, t.TempDir(), p, scale)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, h.Close()) }()
+	res, err := (&Run{Store: h, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
+	require.NoError(t, err)
+	return res
 }
 
 // Goal: clients notice changes of members and the loss of a leader only by latency, and the run's

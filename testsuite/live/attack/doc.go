@@ -2,10 +2,10 @@
 // saw.
 //
 // The plan's times are scaled (Run.Scale), and its faults translated (Translate): kills, pauses,
-// cut and stalled links, changes of members and lost disks are carried out. Kinds that need a
-// simulated disk, clock or lane are skipped and listed, and so is whatever is done in a weaker
-// form. Half of the network faults stall links, as a partition does; the others reset connections,
-// as a firewall does.
+// power losses, cut and stalled links, changes of members and lost disks are carried out. Kinds
+// that need a simulated disk, clock or lane are skipped and listed, and so is whatever is done in a
+// weaker form. Half of the network faults stall links, as a partition does; the others reset
+// connections, as a firewall does.
 //
 // Invariants:
 //
@@ -20,4 +20,6 @@
 //	          members was begun; a node is removed only while three others remain.
 //	ATTACK-4  A plan of Draw is valid for the simulation as well, so that the same violation can
 //	          be sought there.
+//	ATTACK-5  A power loss takes effect only if it killed a node whose writes were seen by the
+//	          tracking. Where nothing can be tracked it is a kill, and the translation says why.
 package attack

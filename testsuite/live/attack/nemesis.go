@@ -44,10 +44,12 @@ type activeFault struct {
 	number int // in the course
 	hit    uint64
 	killed []uint64
-	links  []proxy.Link
-	cuts   bool
-	before proxy.Effects
-	paused bool
+	// untracked counts the killed nodes whose power loss tested nothing (ATTACK-5).
+	untracked int
+	links     []proxy.Link
+	cuts      bool
+	before    proxy.Effects
+	paused    bool
 }
 
 type event struct {
@@ -125,9 +127,10 @@ func (n *nemesis) begin(ctx context.Context, f plan.Fault, number int) {
 		s.paused = n.has(n.run.Store.Running(), s.hit) && !n.has(n.run.Store.Paused(), s.hit) &&
 			n.try("pausing", n.run.Store.Pause(ctx, s.hit))
 	case f.Kind == plan.Blackout:
-		for _, id := range n.run.Store.Running() {
-			n.kill(ctx, s, id)
-		}
+		n.losePower(ctx, s, n.run.Store.Members())
+		n.restartOneByOne(s)
+	case f.Kind == plan.PowerLoss:
+		n.losePower(ctx, s, []uint64{s.hit})
 	case f.Kind == plan.Wipe:
 		n.wipe(ctx, s)
 	default:
@@ -204,7 +207,7 @@ func (n *nemesis) end(ctx context.Context, s *activeFault) {
 	}
 	n.active = slices.Delete(n.active, i, i+1)
 	n.lasting(-1)
-	effects := uint64(len(s.killed))
+	effects := uint64(len(s.killed) - s.untracked)
 	switch {
 	case s.paused:
 		effects = 1

@@ -15,8 +15,7 @@ import (
 var played = map[plan.FaultKind]string{
 	plan.Kill: "", plan.Pause: "", plan.Isolate: "", plan.OneWay: "", plan.Bridge: "", plan.Ring: "", plan.Clog: "",
 	plan.Split:     "as a cut between nodes: clients reach both sides",
-	plan.PowerLoss: "as kill -9: what was written and not synced is not lost",
-	plan.Blackout:  "as kill -9 of all nodes: what was written and not synced is not lost",
+	plan.PowerLoss: "", plan.Blackout: "",
 }
 
 // Translation is the part of a plan that can be applied to real processes.
@@ -42,6 +41,11 @@ func Translate(p *plan.Plan, store target.Store) *Translation {
 		}
 		if f.At >= p.HealAt {
 			continue
+		}
+		if f.Kind == plan.PowerLoss || f.Kind == plan.Blackout {
+			if _, err := powered(store); err != nil {
+				remark = fmt.Sprintf("as kill -9, which loses no unsynced data: %v", err)
+			}
 		}
 		if remark != "" {
 			note(&t.Differently, fmt.Sprintf("%s: %s", f.Kind, remark))

@@ -1,0 +1,4 @@
+package disk
+
+// legacyCalls is empty, since arm64 has neither open nor creat.
+var legacyCalls []call

@@ -1,0 +1,311 @@
+//go:build amd64 || arm64
+
+package disk
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+	"golang.org/x/sys/unix"
+
+	"github.com/holdfastdb/holdfast/attack/sandbox"
+)
+
+func TestMain(m *testing.M) {
+	if len(os.Args) == 3 && os.Args[1] == "program" {
+		// A synchronous write is only known to have ended at the same thread's next call.
+		runtime.LockOSThread()
+		programs[os.Args[2]]()
+		unix.Exit(0)
+	}
+	goleak.VerifyTestMain(m)
+}
+
+// programs run in a sandbox, with the Disk's directory as their working directory.
+var programs = map[string]func(){
+	"write": func() { write(open("f", unix.O_APPEND), "unsynced") },
+	"sync":  func() { must(unix.Fsync(open("f", 0))) },
+	"hidden": func() {
+		fd := synced("f", "old")
+		write(fd, "new")
+		must(unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0))
+		must(unix.Fsync(fd))
+	},
+	"stalled": func() {
+		fd := open("f", 0)
+		write(fd, "unsynced")
+		must(unix.Fsync(fd))
+		must(os.WriteFile("after", nil, 0o644))
+	},
+	"files": func() {
+		for name, c := range fileCases {
+			c.do(synced(name, "durable"), name)
+		}
+	},
+	"sync all": func() { write(open("f", 0), "kept"); unix.Sync(); write(open("f", unix.O_APPEND), "lost") },
+	"syncfs":   func() { fd := open("f", 0); write(fd, "kept"); must(unix.Syncfs(fd)); write(fd, "lost") },
+	"msync": func() {
+		m := mapped(synced("f", "...."))
+		copy(m, "kept")
+		must(unix.Msync(m, unix.MS_SYNC))
+		copy(m, "lost")
+	},
+	"map fsync": func() {
+		fd := synced("f", "....")
+		m := mapped(fd)
+		copy(m, "kept")
+		must(unix.Fsync(fd))
+		copy(m, "lost")
+	},
+	"no msync": func() { m := mapped(synced("f", "kept")); copy(m, "lost"); must(unix.Msync(m, unix.MS_ASYNC)) },
+	"asynchronous": func() {
+		var params [120]byte
+		_, _, ring := unix.Syscall(unix.SYS_IO_URING_SETUP, 1, uintptr(unsafe.Pointer(&params)), 0)
+		_, _, aio := unix.Syscall(unix.SYS_IO_SETUP, 1, uintptr(unsafe.Pointer(&params)), 0)
+		synced("f", fmt.Sprint(ring == unix.ENOSYS, aio == unix.ENOSYS))
+	},
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func check[T any](v T, err error) T { must(err); return v }
+
+func open(name string, flags int) int {
+	return check(unix.Open(name, unix.O_RDWR|unix.O_CREAT|flags, 0o644))
+}
+
+func write(fd int, text string) { check(unix.Write(fd, []byte(text))) }
+
+// synced creates a file with durable contents. The descriptor is at its end.
+func synced(name, text string) int {
+	fd := open(name, 0)
+	write(fd, text)
+	must(unix.Fsync(fd))
+	return fd
+}
+
+func mapped(fd int) []byte {
+	return check(unix.Mmap(fd, 0, 4, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED))
+}
+
+// optional ignores that a file system lacks a feature; the file then stays as it is.
+func optional(err error) {
+	if err != unix.EOPNOTSUPP {
+		must(err)
+	}
+}
+
+var vectors = [][]byte{[]byte("X"), []byte("YZ")}
+
+// fileCases each start with a synced file that contains "durable", and has the name of the case.
+// want is what a file of that name contains after the power loss.
+var fileCases = map[string]struct {
+	want string
+	do   func(fd int, name string)
+}{
+	"append":    {"durable", func(fd int, _ string) { write(fd, "lost") }},
+	"overwrite": {"durable", func(_ int, name string) { write(open(name, 0), "lost") }},
+	"pwrite":    {"durable", func(fd int, _ string) { check(unix.Pwrite(fd, []byte("lost"), 5)) }},
+	"writev":    {"durable", func(_ int, name string) { check(unix.Writev(open(name, 0), vectors)) }},
+	"pwritev":   {"durable", func(fd int, _ string) { check(unix.Pwritev(fd, vectors, 1)) }},
+	"pwritev2":  {"durable", func(_ int, name string) { check(unix.Pwritev2(open(name, 0), vectors, -1, 0)) }},
+	"sendfile": {"durable", func(_ int, name string) {
+		check(unix.Sendfile(open(name, 0), synced(name+"-source", "lost"), new(int64), 4))
+	}},
+	"copy_file_range": {"durable", func(fd int, name string) {
+		check(unix.CopyFileRange(synced(name+"-source", "lost"), new(int64), fd, new(int64(1)), 4, 0))
+	}},
+	"fsync":           {"durable+", func(fd int, _ string) { write(fd, "+"); must(unix.Fsync(fd)); write(fd, "lost") }},
+	"fdatasync":       {"durable+", func(fd int, _ string) { write(fd, "+"); must(unix.Fdatasync(fd)); write(fd, "lost") }},
+	"sync_file_range": {"durable", func(fd int, _ string) { write(fd, "lost"); must(unix.SyncFileRange(fd, 0, 0, 7)) }},
+	"directory sync":  {"durable", func(fd int, _ string) { write(fd, "lost"); must(check(os.Open(".")).Sync()) }},
+	"O_SYNC":          {"durable+", func(_ int, name string) { write(open(name, unix.O_SYNC|unix.O_APPEND), "+") }},
+	"O_DSYNC": {"Durable", func(fd int, name string) {
+		write(open(name, unix.O_DSYNC), "D")
+		write(fd, "lost")
+	}},
+	"RWF_DSYNC": {"XYZable", func(fd int, _ string) {
+		write(fd, "")
+		check(unix.Pwritev2(fd, vectors, 0, unix.RWF_DSYNC))
+	}},
+	"ftruncate":         {"durable", func(fd int, _ string) { must(unix.Ftruncate(fd, 2)); must(unix.Ftruncate(fd, 20)) }},
+	"truncate":          {"durable", func(_ int, name string) { must(unix.Truncate(check(filepath.Abs(name)), 1)) }},
+	"O_TRUNC":           {"durable", func(_ int, name string) { write(open(name, unix.O_TRUNC), "lost") }},
+	"synced truncation": {"du", func(fd int, _ string) { must(unix.Ftruncate(fd, 2)); must(unix.Fsync(fd)) }},
+	"openat2": {"durable", func(_ int, name string) {
+		check(unix.Openat2(check(unix.Open(".", 0, 0)), name, &unix.OpenHow{Flags: unix.O_RDWR | unix.O_TRUNC}))
+	}},
+	"fallocate": {"durable", func(fd int, _ string) { optional(unix.Fallocate(fd, 0, 0, 10000)) }},
+	"punch": {"durable", func(fd int, _ string) {
+		optional(unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, 1, 3))
+	}},
+	"read-only": {"durable", func(fd int, _ string) { write(fd, "lost"); must(unix.Fchmod(fd, 0o400)) }},
+	"replaced without sync": {"", func(_ int, name string) {
+		write(open(name+".tmp", 0), "lost")
+		must(os.Rename(name+".tmp", name))
+	}},
+	"replaced": {"new", func(old int, name string) {
+		write(old, "lost")
+		write(synced(name+".tmp", "new"), "lost")
+		must(os.Rename(name+".tmp", name))
+	}},
+	"linked": {"durable+", func(fd int, name string) {
+		must(os.Link(name, "../link"))
+		write(fd, "+")
+		outside := open("../link", unix.O_APPEND)
+		must(unix.Fsync(outside))
+		write(fd, "lost")
+	}},
+	"inode reused": {"a new file", func(fd int, name string) {
+		check(unix.Pwrite(fd, []byte("lost"), 0))
+		must(unix.Close(fd))
+		must(os.Remove(name))
+		write(open("../new", 0), "a new file") // unseen, so it is durable
+		must(os.Rename("../new", name))
+	}},
+	"moved out": {"durable+", func(fd int, name string) {
+		write(fd, "+")
+		must(os.Rename(name, "../moved"))
+		must(os.Symlink("../moved", name))
+	}},
+}
+
+func newDisk(t *testing.T) *Disk {
+	t.Helper()
+	if err := sandbox.Check(); err != nil {
+		require.ErrorIs(t, err, sandbox.ErrUnavailable)
+		t.Skip(err)
+	}
+	link := filepath.Join(t.TempDir(), "link")
+	require.NoError(t, os.Symlink(t.TempDir(), link))
+	d, err := New(filepath.Join(link, "data"))
+	require.NoError(t, err)
+	t.Cleanup(d.Close)
+	require.NoError(t, os.Mkdir(d.dir, 0o755))
+	return d
+}
+
+func start(t *testing.T, dir string, h sandbox.Handler, name string) *sandbox.Process {
+	t.Helper()
+	p, err := sandbox.Start(sandbox.Config{Path: check(os.Executable()), Args: []string{"program", name}, Dir: dir, Handler: h, Stderr: os.Stderr})
+	require.NoError(t, err)
+	return p
+}
+
+func run(t *testing.T, d *Disk, name string) {
+	t.Helper()
+	status, err := start(t, d.dir, d, name).Wait()
+	require.NoError(t, err)
+	require.Zero(t, status)
+}
+
+func powerLoss(t *testing.T, d *Disk) Loss {
+	t.Helper()
+	loss, err := d.PowerLoss()
+	require.NoError(t, err)
+	return loss
+}
+
+func read(t *testing.T, d *Disk, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(d.dir, name))
+	require.NoError(t, err)
+	return string(data)
+}
+
+// ROLLBACK-1, ROLLBACK-2, ROLLBACK-3, ROLLBACK-5: each way to change, sync and name a file.
+func TestFilesReturnToTheirLastSync(t *testing.T) {
+	d := newDisk(t)
+	run(t, d, "files")
+	powerLoss(t, d)
+	for name, c := range fileCases {
+		require.Equal(t, c.want, read(t, d, name), name)
+	}
+	require.EqualValues(t, 0o400, check(os.Stat(filepath.Join(d.dir, "read-only"))).Mode())
+}
+
+// ROLLBACK-1, ROLLBACK-2: syncs that name no file, and mappings.
+func TestSyncsOfSeveralFiles(t *testing.T) {
+	for _, name := range []string{"sync all", "syncfs", "msync", "map fsync", "no msync"} {
+		t.Run(name, func(t *testing.T) {
+			if strings.HasPrefix(name, "sync") && os.Getenv("HOLDFAST_LONG") == "" {
+				t.Skip("it flushes the whole machine's dirty data: set HOLDFAST_LONG")
+			}
+			d := newDisk(t)
+			run(t, d, name)
+			require.EqualValues(t, 3, min(3, powerLoss(t, d).Bytes))
+			require.Equal(t, "kept", read(t, d, "f"))
+		})
+	}
+}
+
+// ROLLBACK-4: unsynced data outlives its program, until a later program syncs it or power is lost.
+func TestRestartDoesNotSync(t *testing.T) {
+	d := newDisk(t)
+	require.NoError(t, os.WriteFile(filepath.Join(d.dir, "f"), []byte("initial "), 0o644))
+	run(t, d, "write")
+	run(t, d, "write")
+	require.Equal(t, "initial unsyncedunsynced", read(t, d, "f"))
+	require.Equal(t, Loss{Writes: 2, Bytes: 16, Files: []string{"f"}}, powerLoss(t, d))
+	require.Equal(t, "initial ", read(t, d, "f"))
+	run(t, d, "write")
+	run(t, d, "sync")
+	require.Equal(t, Loss{Writes: 1, Syncs: 1}, powerLoss(t, d))
+	require.Equal(t, "initial unsynced", read(t, d, "f"))
+}
+
+// blockWatcher reports the calls that a Disk blocks.
+type blockWatcher struct {
+	*Disk
+	blocked chan struct{}
+}
+
+func (w blockWatcher) Handle(c *sandbox.Call) sandbox.Action {
+	action := w.Disk.Handle(c)
+	if action == sandbox.Block {
+		w.blocked <- struct{}{}
+	}
+	return action
+}
+
+func TestStalledSyncNeitherReturnsNorSyncs(t *testing.T) {
+	d := newDisk(t)
+	d.Stall()
+	w := blockWatcher{d, make(chan struct{}, 100)}
+	p := start(t, d.dir, w, "stalled")
+	<-w.blocked
+	require.NoError(t, p.Program.Kill())
+	check(p.Wait())
+	require.Equal(t, Loss{Writes: 1, Bytes: 8, Files: []string{"f"}}, powerLoss(t, d))
+	require.NoFileExists(t, filepath.Join(d.dir, "after"))
+	run(t, d, "stalled")
+	require.Zero(t, powerLoss(t, d).Bytes, "the power loss has ended the stall")
+}
+
+// ROLLBACK-6: only root can inspect a program that is not dumpable. Either way, its sync counts.
+func TestHiddenSyncIsNotRolledBack(t *testing.T) {
+	d := newDisk(t)
+	run(t, d, "hidden")
+	if _, err := d.PowerLoss(); os.Geteuid() != 0 {
+		require.ErrorIs(t, err, os.ErrPermission)
+	}
+	require.Equal(t, "oldnew", read(t, d, "f"))
+}
+
+// ROLLBACK-7.
+func TestAsynchronousInterfacesAreRejected(t *testing.T) {
+	d := newDisk(t)
+	run(t, d, "asynchronous")
+	require.Equal(t, "true true", read(t, d, "f"))
+}

@@ -1,0 +1,195 @@
+//go:build amd64 || arm64
+
+package sandbox
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime/debug"
+	"strconv"
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// The names (argv[0]) of the helper processes. The program and its arguments follow.
+const (
+	guardName    = "attack-sandbox-guard"
+	launcherName = "attack-sandbox-launcher"
+)
+
+// self is the running executable, even if its file was deleted or replaced.
+const self = "/proc/self/exe"
+
+// The channels that the helpers inherit. The launcher only has the first.
+const (
+	launcherFD = 3
+	guardFD    = 4
+)
+
+// init takes over the helper processes. Package initialization is locked to the main thread, which
+// both need: a seccomp filter and a parent-death signal belong to a thread.
+func init() {
+	if len(os.Args) < 2 {
+		return
+	}
+	switch os.Args[0] {
+	case guardName:
+		runHelper(guardFD, guard)
+	case launcherName:
+		runHelper(launcherFD, launch)
+	}
+}
+
+func runHelper(fd int, run func(caller channel, argv []string) error) {
+	unix.CloseOnExec(fd)
+	caller := channelAt(fd)
+	if err := run(caller, os.Args[1:]); err != nil {
+		caller.sendError(err)
+		unix.Exit(1)
+	}
+	// Unlike os.Exit, this does not run the exit hooks of the race detector and of coverage.
+	unix.Exit(0)
+}
+
+// guard runs the launcher, waits for the program, and leaves no process behind.
+func guard(caller channel, argv []string) error {
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		return fmt.Errorf("becoming a subreaper: %w", err)
+	}
+	launcher := channelAt(launcherFD)
+	cmd := &exec.Cmd{
+		Path: self, Args: append([]string{launcherName}, argv...), Stdout: os.Stdout, Stderr: os.Stderr,
+		ExtraFiles: []*os.File{launcher.File},
+		// The program has its own process group, so that a signal to that group spares the guard.
+		SysProcAttr: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
+	}
+	if err := cmd.Start(); err != nil {
+		launcher.sendError(err)
+		return err
+	}
+	_ = launcher.Close()
+	go func() {
+		// The caller sends nothing, so this returns when it has died or given up (SANDBOX-3).
+		_, _, _ = caller.receive()
+		_ = cmd.Process.Kill()
+	}()
+	var status syscall.WaitStatus
+	for pid := 0; pid != cmd.Process.Pid; {
+		var err error
+		if pid, err = reap(&status); err != nil {
+			return errors.Join(err, killDescendants())
+		}
+	}
+	if err := killDescendants(); err != nil {
+		return err
+	}
+	return caller.send(message{Status: status})
+}
+
+// reap waits for any child to end.
+func reap(status *syscall.WaitStatus) (pid int, err error) {
+	err = retry(func() error {
+		pid, err = syscall.Wait4(-1, status, syscall.WALL, nil)
+		return err
+	})
+	return pid, err
+}
+
+// killDescendants kills the guard's children until there are none. The children of each killed
+// process become the guard's. A child's ID cannot be reused before the guard reaps it, so no signal
+// reaches an unrelated process.
+func killDescendants() error {
+	for {
+		pid, err := syscall.Wait4(-1, nil, syscall.WALL|syscall.WNOHANG, nil)
+		switch {
+		case errors.Is(err, syscall.ECHILD):
+			return nil
+		case err != nil:
+			return os.NewSyscallError("wait4", err)
+		case pid > 0:
+			continue
+		}
+		pids, err := children()
+		if err != nil {
+			return err
+		}
+		for _, pid := range pids {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+		}
+		if len(pids) > 0 {
+			if _, err := reap(nil); err != nil {
+				return os.NewSyscallError("wait4", err)
+			}
+		}
+	}
+}
+
+// children returns the IDs of this process's children. It scans /proc, because the file that lists
+// them directly depends on the kernel's configuration.
+func children() ([]int, error) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil, err
+	}
+	parent := []byte(fmt.Sprintf("\nPPid:\t%d\n", os.Getpid()))
+	var pids []int
+	for _, e := range entries {
+		pid, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		if status, err := os.ReadFile("/proc/" + e.Name() + "/status"); err == nil && bytes.Contains(status, parent) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids, nil
+}
+
+// launch installs the filter and executes the program.
+func launch(caller channel, argv []string) error {
+	m, _, err := caller.receive()
+	if err != nil {
+		return err
+	}
+	// Until the caller has the listener, an intercepted call would wait forever. The garbage
+	// collector is the only part of the runtime that could make such a call on this thread.
+	debug.SetGCPercent(-1)
+	listener, err := install(m.Filter)
+	if err != nil {
+		return caller.send(message{Error: err.Error(), Unavailable: true})
+	}
+	if err := caller.send(message{Pid: os.Getpid()}, listener); err != nil {
+		return err
+	}
+	_ = unix.Close(listener)
+	if _, _, err := caller.receive(); err != nil || argv[0] == "" {
+		return err
+	}
+	return os.NewSyscallError("exec", syscall.Exec(argv[0], argv, os.Environ()))
+}
+
+// install applies a filter to this thread, and returns its listener.
+func install(filter []unix.SockFilter) (int, error) {
+	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+		return -1, fmt.Errorf("prctl(PR_SET_NO_NEW_PRIVS): %w", err)
+	}
+	// With WAIT_KILLABLE_RECV, only a fatal signal interrupts a call that the caller has received.
+	// Otherwise Go's preemption signals could restart a call again and again.
+	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	fd, _, errno := unix.RawSyscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program)))
+	switch errno {
+	case 0:
+		return int(fd), nil
+	case unix.EINVAL, unix.ENOSYS:
+		return -1, fmt.Errorf("seccomp: %w; Linux 5.19 or later with CONFIG_SECCOMP_FILTER is required", errno)
+	case unix.EBUSY:
+		return -1, fmt.Errorf("seccomp: %w; another supervisor, such as a container runtime, already intercepts this process", errno)
+	}
+	return -1, fmt.Errorf("seccomp: %w; a security policy, such as a container's, may forbid it", errno)
+}

@@ -1,0 +1,113 @@
+package sandbox
+
+import (
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"syscall"
+)
+
+// ErrUnavailable means that this machine cannot run programs in a sandbox. The error that wraps it
+// gives the reason.
+var ErrUnavailable = errors.New("system calls cannot be intercepted on this machine")
+
+// Config describes a program to start.
+type Config struct {
+	// Path is the program; it is looked up in PATH if it has no slash. Args do not include it.
+	Path string
+	Args []string
+	// Env, Dir, Stdout and Stderr have the same meaning as in exec.Cmd.
+	Env            []string
+	Dir            string
+	Stdout, Stderr io.Writer
+	// Handler receives the program's system calls. If it is nil, none is intercepted.
+	Handler Handler
+}
+
+// Handler chooses system calls and decides about them. Its methods are never called concurrently
+// for one Process.
+type Handler interface {
+	// Rules returns the calls to intercept. The first rule that matches a call applies.
+	Rules() []Rule
+	// Handle is called while the calling thread waits. Other threads of the program keep running
+	// until they make an intercepted call, so Handle should return quickly.
+	Handle(*Call) Action
+	// Exited is called once, after the program and all its descendants have ended.
+	Exited()
+}
+
+// Rule selects a system call.
+type Rule struct {
+	// Number is the call's number on this architecture, such as unix.SYS_FSYNC.
+	Number int
+	// If Flags is not 0, the rule only matches if argument Arg (from 0) has one of these bits.
+	Arg   int
+	Flags uint32
+	// If Reject is not 0, the call fails with this error, and the Handler does not see it.
+	Reject syscall.Errno
+}
+
+// Action is a Handler's decision about a call.
+type Action int
+
+const (
+	// Continue lets the kernel execute the call.
+	Continue Action = iota
+	// Block never executes the call: its thread waits until the program is killed.
+	Block
+)
+
+// Call is a system call that has not been executed yet. It is valid until Handle returns.
+type Call struct {
+	// Thread is the ID of the calling thread, under which /proc has its files and its memory.
+	Thread int
+	Number int
+	Args   [6]uint64
+
+	waiting func() bool
+}
+
+// Waiting reports whether the thread still waits for the decision. If it does not, it was killed,
+// the call is never executed, and whatever was read about the thread from /proc is unreliable.
+func (c *Call) Waiting() bool { return c.waiting() }
+
+// Process is a running program.
+type Process struct {
+	// Program is the program's main process, for its ID and for signals. When it ends, all its
+	// descendants are killed. Use Process.Wait instead of its Wait method.
+	Program *os.Process
+
+	done   chan struct{}
+	status syscall.WaitStatus
+	err    error
+}
+
+// Start starts a program, and returns once it has been executed.
+func Start(cfg Config) (*Process, error) {
+	if cfg.Path == "" {
+		return nil, errors.New("sandbox: the path of the program is empty")
+	}
+	return start(cfg)
+}
+
+// Wait waits until the program and all its descendants have ended (SANDBOX-2), and returns the
+// status of the program's main process. An error means that the sandbox itself failed.
+func (p *Process) Wait() (syscall.WaitStatus, error) {
+	<-p.done
+	return p.status, p.err
+}
+
+// Check returns nil if programs can be started on this machine. Otherwise it returns the reason,
+// which wraps ErrUnavailable if the kernel or its policy is the cause. It tries only once.
+func Check() error { return checkOnce() }
+
+var checkOnce = sync.OnceValue(func() error {
+	// Without a path, the launcher exits after it has installed the filter.
+	p, err := start(Config{})
+	if err != nil {
+		return err
+	}
+	_, err = p.Wait()
+	return err
+})

@@ -1,0 +1,98 @@
+package attack
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/live/target"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// Names of the counters of power losses in the evidence.
+const (
+	counterWrites    = "file writes seen before power losses"
+	counterSyncs     = "syncs seen before power losses"
+	counterLostBytes = "unsynced bytes lost by power losses"
+)
+
+// powered returns the store's means to cut the power, or the reason why it has none.
+func powered(store target.Store) (target.Powered, error) {
+	p, ok := store.(target.Powered)
+	if !ok {
+		return nil, errors.New("the syncs of this store are not tracked")
+	}
+	return p, p.CanLosePower()
+}
+
+// losePower cuts the power of members. If that is not possible it kills them, as Translate reports.
+func (n *nemesis) losePower(ctx context.Context, s *activeFault, ids []uint64) {
+	store, err := powered(n.run.Store)
+	if err != nil {
+		for _, id := range ids {
+			n.kill(ctx, s, id)
+		}
+		return
+	}
+	members := n.run.Store.Members()
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return !n.has(members, id) })
+	losses, err := store.LosePower(ctx, ids...)
+	n.try("cutting the power", err)
+	for _, loss := range losses {
+		if loss.Killed {
+			s.killed = append(s.killed, loss.Node)
+			if loss.Writes == 0 {
+				s.untracked++
+			}
+		}
+		if loss.LostBytes > 0 {
+			n.run.Log("          node %d lost %d unsynced bytes of %s", loss.Node, loss.LostBytes, strings.Join(loss.LostFiles, ", "))
+		}
+		n.mu.Lock()
+		n.evidence.Add(counterWrites, loss.Writes)
+		n.evidence.Add(counterSyncs, loss.Syncs)
+		n.evidence.Add(counterLostBytes, loss.LostBytes)
+		n.mu.Unlock()
+	}
+}
+
+// restartOneByOne spreads the restarts after a blackout over its duration, if the plan asks for
+// that. The first majority then has to manage without the data of the other nodes.
+func (n *nemesis) restartOneByOne(s *activeFault) {
+	f := &s.fault
+	if f.Param == 0 {
+		return
+	}
+	for turn, i := range netsim.NewStream(uint64(f.Param), "live/blackout").Perm(len(s.killed)) {
+		n.after(f.At+f.For*time.Duration(turn)/time.Duration(len(s.killed)), func(ctx context.Context) { n.revive(ctx, s.killed[i]) })
+	}
+}
+
+// drawPowerLosses adds blackouts and power losses of single nodes to two of three plans. The other
+// nodes can repair what one node has lost, so each such plan gets at least one blackout. It comes
+// first, and often before all other faults, when writes are certain to be in flight.
+func drawPowerLosses(p *plan.Plan) {
+	s := netsim.NewStream(p.Seed, "live/power")
+	if s.IntN(3) == 0 {
+		return
+	}
+	milliseconds := func(from, to time.Duration) time.Duration {
+		return (from + time.Duration(s.Int64N(int64(to-from)))).Round(time.Millisecond)
+	}
+	latest := pick(s, time.Second, p.HealAt-2*time.Second)
+	for i := range 1 + s.IntN(3) {
+		f := plan.Fault{At: milliseconds(300*time.Millisecond, latest), For: milliseconds(200*time.Millisecond, 1500*time.Millisecond)}
+		if i == 0 || s.IntN(2) == 0 {
+			f.Kind, f.Param = plan.Blackout, pick(s, 0, 1+s.Int64N(1000))
+		} else {
+			f.Kind, f.Leader, f.Targets = plan.PowerLoss, true, []int{1 + s.IntN(p.Nodes)}
+		}
+		p.Faults = append(p.Faults, f)
+		latest = p.HealAt - 2*time.Second
+	}
+	slices.SortStableFunc(p.Faults, func(a, b plan.Fault) int { return cmp.Compare(a.At, b.At) })
+}

@@ -1,0 +1,93 @@
+package attack
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/attack/sandbox"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/live"
+	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
+	"github.com/holdfastdb/holdfast/testsuite/live/target"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// unplugged is a store whose power losses have a given result.
+type unplugged struct {
+	acted
+	unavailable, failure error
+	writes               int64
+}
+
+func (s *unplugged) CanLosePower() error { return s.unavailable }
+
+func (s *unplugged) LosePower(_ context.Context, ids ...uint64) (losses []target.PowerLoss, err error) {
+	for _, id := range ids {
+		losses = append(losses, target.PowerLoss{Node: id, Killed: true, Writes: s.writes})
+	}
+	return losses, s.failure
+}
+
+// ATTACK-5: a power loss counts only if the tracking worked, and is never weakened silently.
+func TestPowerLossNeedsWorkingTracking(t *testing.T) {
+	for name, c := range map[string]struct {
+		store                    unplugged
+		effects, notes, troubles int
+	}{
+		"tracked":       {store: unplugged{writes: 1}, effects: 1},
+		"no write seen": {},
+		"failed":        {store: unplugged{failure: errors.New("permission denied")}, troubles: 1},
+		"unavailable":   {store: unplugged{unavailable: sandbox.ErrUnavailable}, effects: 1, notes: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &c.store
+			s.acted = acted{still: still{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}}, net: proxy.New(nil), course: target.NewCourse()}
+			defer s.net.Close()
+			p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{For: time.Millisecond, Kind: plan.PowerLoss, Targets: []int{2}}}}
+			n := newNemesis(&Run{Store: s, Plan: p, Scale: 1, Log: t.Logf})
+			n.play(t.Context(), p.Faults)
+			require.EqualValues(t, c.effects, n.evidence.Count(plan.PowerLoss.Counter()), name)
+			require.Len(t, Translate(p, s).Differently, c.notes, name)
+			require.Len(t, n.troubles, c.troubles, name)
+		})
+	}
+}
+
+// PROC-5: real servers lose unsynced data in a power loss and a blackout, and no acknowledged write
+// with it. One node is already down when the blackout comes.
+func TestServersSurvivePowerLosses(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	if err := sandbox.Check(); errors.Is(err, sandbox.ErrUnavailable) {
+		t.Skip(err)
+	}
+	const ms = time.Millisecond
+	p := Draw(3, false)
+	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 0, 3*time.Second, plan.Network{FIFO: true}
+	p.ClearSharedClients()
+	drawOperations(netsim.NewStream(3, "test"), p)
+	p.Faults = []plan.Fault{
+		{At: 300 * ms, For: time.Second, Kind: plan.Kill, Targets: []int{3}},
+		{At: 400 * ms, For: 300 * ms, Kind: plan.Blackout, Param: 1},
+		{At: 2500 * ms, For: 100 * ms, Kind: plan.PowerLoss, Leader: true, Targets: []int{1}},
+	}
+	require.NoError(t, p.Validate())
+	binary, err := live.Build(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, func(res *Result) bool {
+		v := res.Verdict
+		return v.Outcome != verdict.Vacuous && (v.Outcome != verdict.Pass || v.Evidence.Count(counterLostBytes) > 0)
+	})
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
+	require.Empty(t, res.Translation.Differently)
+	require.Positive(t, res.Verdict.Evidence.Count(counterSyncs))
+	require.Positive(t, res.Verdict.Evidence.Count(counterLostBytes))
+}

@@ -1,0 +1,27 @@
+package target
+
+import "context"
+
+// Powered is a Store whose nodes can lose power, and with it the data that they have not synced.
+type Powered interface {
+	// CanLosePower returns nil if LosePower works, and otherwise the reason why it does not, such
+	// as a kernel without the required features.
+	CanLosePower() error
+	// LosePower kills those of the nodes that run, all at once. It then rolls the files of all the
+	// nodes back to their last sync, since a node that was killed earlier may have left unsynced
+	// data too. Even with an error, the result lists the nodes that were killed.
+	LosePower(ctx context.Context, ids ...uint64) ([]PowerLoss, error)
+}
+
+// PowerLoss is what a power loss did to one node.
+type PowerLoss struct {
+	Node uint64
+	// Killed is set if the node was running.
+	Killed bool
+	// Writes and Syncs count the calls on the node's files since its previous power loss. Writes is
+	// 0 if nothing shows that the tracking worked.
+	Writes, Syncs int64
+	// LostBytes were rolled back in LostFiles, which are relative to the node's data directory.
+	LostBytes int64
+	LostFiles []string
+}
