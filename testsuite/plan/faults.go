@@ -53,8 +53,9 @@ func bag(s *rand.Rand, kinds []FaultKind, few, most int) (list []FaultKind) {
 	return list
 }
 
-// drawFaults draws a few kinds for each seed.
+// drawFaults draws a few kinds for each seed, and allows overtime for those that miss.
 func (p *Plan) drawFaults(s *rand.Rand) {
+	p.Overtime = p.drawnOvertime()
 	kinds := bag(s, swarm, 5, 4)
 	mean := Pick[time.Duration](s, 50, 150, 400, 1000, 3000) * time.Millisecond
 	p.ScheduleFaults(s, mean, p.HealAt/2, p.HealAt, func(f *Fault) bool {

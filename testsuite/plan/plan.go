@@ -42,6 +42,9 @@ type Plan struct {
 	Faults []Fault `json:"faults"`
 	// HealAt is when all faults end; the cluster must recover then.
 	HealAt time.Duration `json:"heal_at"`
+	// Overtime is how long healing may be postponed while a kind of fault has had no effect. If it
+	// is not 0, such faults are also repeated, before and after HealAt.
+	Overtime time.Duration `json:"overtime,omitempty"`
 	// StayDead are the nodes that are not restarted at HealAt. They must be a minority.
 	StayDead []int `json:"stay_dead,omitempty"`
 }

@@ -31,6 +31,8 @@ func (p *Plan) Validate() error {
 		return fmt.Errorf("plan: %d clients, but the valid range is 1 to %d", p.Clients, MaxClients)
 	case p.HealAt < 0:
 		return fmt.Errorf("plan: heal_at is negative")
+	case p.Overtime < 0:
+		return fmt.Errorf("plan: overtime is negative")
 	}
 	if err := p.Settings.check(); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package play
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
@@ -42,6 +43,9 @@ func record(p *plan.Plan, final bool) *Recording {
 	r.learnFirst()
 	rec := r.recording
 	rec.Length = micros(result.Virtual)
+	if p.Overtime > 0 { // which may postpone healing, or see the run end before it
+		rec.Healed = max(rec.Healed, micros(cmp.Or(result.HealedAt, result.Virtual)))
+	}
 	r.readLog(log)
 	r.readHistory(result.History)
 	var findings []linear.Finding

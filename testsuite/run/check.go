@@ -19,7 +19,7 @@ func (r *runner) check(bounds linear.Options) *Result {
 	h := r.clients.Recorder.History(history.Header{Source: "simulation", Clock: "virtual", Seed: r.plan.Seed})
 	res := &Result{
 		Plan: r.plan, History: h, TraceHash: r.world.TraceHash(),
-		Virtual: time.Duration(r.world.Now()), Events: r.world.Stats().Events,
+		Virtual: time.Duration(r.world.Now()), Events: r.world.Stats().Events, HealedAt: r.nemesis.healedAt,
 	}
 	c := verdict.Case{Violations: r.violations}
 	if len(h.Operations) > 0 {

@@ -17,4 +17,7 @@
 //	       configuration that may be in effect, a majority of the voters keeps its data and comes
 //	       back (the fault atlas). A fault or membership change that would violate this is skipped.
 //	RUN-5  Observing a run (Options) does not change its execution.
+//	RUN-6  If the plan has Overtime, a kind of fault that had no effect is repeated, and healing is
+//	       postponed until it has one, by at most that time. Nothing after healing counts as an
+//	       effect. A plan without Overtime runs exactly the faults that it lists.
 package run

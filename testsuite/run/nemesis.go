@@ -25,9 +25,11 @@ type nemesis struct {
 	failing, damaged, forced, joined map[int]bool
 	atlas                            *atlas
 	operator                         *operator
+	repeater                         *repeater
 	// placing are requests for changes of nodes that are not recorded yet.
-	placing map[*plan.ActiveFault]*nodeRequests
-	healed  bool
+	placing  map[*plan.ActiveFault]*nodeRequests
+	healed   bool
+	healedAt time.Duration
 	// served counts the operations that succeeded while faults of a kind were active.
 	served map[plan.FaultKind]int64
 	// inert kinds do nothing; a run with such a fault must be inconclusive.
@@ -48,6 +50,7 @@ func newNemesis(r *runner) *nemesis {
 		failing: make(map[int]bool), damaged: make(map[int]bool), forced: make(map[int]bool), joined: make(map[int]bool),
 	}
 	n.operator = newOperator(r.world, r.plan, r.cluster, n.atlas)
+	n.repeater = newRepeater(n)
 	return n
 }
 
@@ -59,13 +62,18 @@ func (n *nemesis) schedule() {
 			n.world.At(env.Instant(f.At), func() { n.await(f) })
 		}
 	}
+	n.repeater.watch()
 }
 
-// begin begins a fault and schedules its end. If concerned is not 0, the fault targets that node.
+// begin begins a fault of the plan. If concerned is not 0, the fault targets that node.
 func (n *nemesis) begin(f *plan.Fault, concerned int) {
-	if n.healed {
-		return
+	if !n.healed {
+		n.repeater.began(n.start(f, concerned))
 	}
+}
+
+// start begins a planned or repeated fault, and schedules its end.
+func (n *nemesis) start(f *plan.Fault, concerned int) *plan.ActiveFault {
 	a := &plan.ActiveFault{Fault: f, Nemesis: n, Plan: n.plan, World: n.world}
 	if len(f.Targets) > 0 {
 		a.Target = f.Targets[0]
@@ -76,6 +84,7 @@ func (n *nemesis) begin(f *plan.Fault, concerned int) {
 	if concerned != 0 {
 		a.Target = concerned
 	}
+	a.Target = n.plan.Present(f, a.Target)
 	switch {
 	case f.Kind.Class == plan.ClassClient:
 		a.Process = n.clients.Process(int(f.Param))
@@ -91,6 +100,7 @@ func (n *nemesis) begin(f *plan.Fault, concerned int) {
 	if !f.Kind.Changes() {
 		n.world.After(f.For, func() { n.end(a) })
 	}
+	return a
 }
 
 func (n *nemesis) carryOut(a *plan.ActiveFault) {
@@ -144,7 +154,7 @@ func (n *nemesis) repairDisk(a *plan.ActiveFault, effects uint64) {
 
 // heal ends all faults and restarts the nodes.
 func (n *nemesis) heal() {
-	n.healed = true
+	n.healed, n.healedAt = true, time.Duration(n.world.Now())
 	n.drawn = n.drawnSoFar()
 	n.observer.healed()
 	for len(n.active) > 0 {

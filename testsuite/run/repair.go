@@ -135,7 +135,7 @@ func (p *repairing) inProgress(r *runner) bool {
 		p.progress, p.since = progress, now
 	}
 	bound := recoveryBound(r.plan) + placementBound(r.plan)
-	return now-p.since < bound && now < r.plan.HealAt+maxRepairBounds*bound
+	return now-p.since < bound && now < r.nemesis.healedAt+maxRepairBounds*bound
 }
 
 // placementBound is how long the plan's driver may wait for a silent node, or one that was dead

@@ -128,6 +128,9 @@ func (r *Result) facts() []report.Fact {
 // ReportSettings lists the settings of a plan.
 func ReportSettings(p *plan.Plan) []report.Section {
 	general := []report.Fact{{Name: "all faults end at", Value: p.HealAt.String()}, {Name: "faults planned", Value: fmt.Sprint(len(p.Faults))}}
+	if p.Overtime > 0 {
+		general = append(general, report.Fact{Name: "overtime for faults without effect, at most", Value: p.Overtime.String()})
+	}
 	if len(p.StayDead) > 0 {
 		general = append(general, report.Fact{Name: "nodes that stay dead", Value: fmt.Sprint(p.StayDead)})
 	}

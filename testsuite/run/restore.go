@@ -36,9 +36,22 @@ func (r *Result) then(again *Result) *Result {
 		v.Outcome, v.Reasons = r.Verdict.Outcome, r.Verdict.Reasons
 		again.Undecided, again.Requirements = r.Undecided, r.Requirements
 	}
+	v.Evidence = happened(&v.Evidence)
 	v.Evidence.Merge(&r.Verdict.Evidence)
 	v.Evidence.Add("backups restored", 1)
 	return again
+}
+
+// happened returns the positive counters of a restored cluster. A counter at 0 tells a hunt that
+// its seeds should have raised it. But that cluster may be sharded when the hunt's are not, or the
+// reverse, and then only a handful of runs have its kinds of faults and its specification steps.
+func happened(e *verdict.Evidence) (out verdict.Evidence) {
+	for _, c := range e.Counters() {
+		if c.Count > 0 {
+			out.Add(c.Name, c.Count)
+		}
+	}
+	return out
 }
 
 // export returns the input of the second cluster, which is a backup, or nil.

@@ -62,7 +62,10 @@ type Result struct {
 	TraceHash    uint64
 	// Virtual is how long the run was in virtual time.
 	Virtual time.Duration
-	Events  uint64
+	// HealedAt is when all faults ended: at Plan.HealAt, or later after overtime. It is 0 if the
+	// run ended before that.
+	HealedAt time.Duration
+	Events   uint64
 	// Undecided are the checks that reached their bounds, and Requirements are what the evidence
 	// must
 	// show for the run to be conclusive.
@@ -178,12 +181,12 @@ func (r *runner) phases(o *Options) {
 		}
 		o.Look(at, r.cluster)
 	}
-	if !r.world.RunUntil(env.Instant(r.plan.HealAt)) {
+	if !r.world.RunUntil(env.Instant(r.plan.HealAt)) || !r.nemesis.repeater.overtime() {
 		return
 	}
 	r.nemesis.heal()
 	r.clients.Final()
-	limit := env.Instant(r.plan.HealAt + recoveryBound(r.plan))
+	limit := r.world.Now().Add(recoveryBound(r.plan))
 	for r.clients.Pending() != 0 && r.world.Now() < limit {
 		if !r.world.RunUntil(min(limit, r.world.Now().Add(50*time.Millisecond))) {
 			return
@@ -203,7 +206,7 @@ func (r *runner) phases(o *Options) {
 	}
 	if missing := r.unrepaired(); missing != "" {
 		r.violate(verdict.Violationf(verdict.OracleLiveness, "not-repaired",
-			"%v after everything was healed %s", time.Duration(r.world.Now())-r.plan.HealAt, missing))
+			"%v after everything was healed %s", time.Duration(r.world.Now())-r.nemesis.healedAt, missing))
 	}
 	r.maintain()
 	r.oracle.Finish()

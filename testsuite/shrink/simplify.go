@@ -127,6 +127,7 @@ var quirks = []change{
 	func(p *plan.Plan) { p.Quirks.Refusal = 0 },
 	func(p *plan.Plan) { p.Quirks.FalseRefusal = 0 },
 	func(p *plan.Plan) { p.Upgrade = nil },
+	func(p *plan.Plan) { p.Overtime = 0 },
 }
 
 // settings disables optional features, and sets the others to plain values.

@@ -61,12 +61,11 @@ func narrate(p *plan.Plan) *story {
 		// The violation is in the restored cluster, and the story only about that.
 		*s = story{plan: p.Restored, said: make(map[string]bool), leading: make(map[leadership]uint64)}
 	}})
-	p = s.plan
 	for i := range s.result.History.Operations {
 		s.operation(&s.result.History.Operations[i])
 	}
-	if s.result.Virtual >= p.HealAt && s.result.Virtual > 0 {
-		s.add(p.HealAt, 0, "All faults end. From now on each client must write and read every key.", "healed")
+	if s.result.Virtual >= s.healedAt() && s.result.Virtual > 0 {
+		s.add(s.healedAt(), 0, "All faults end. From now on each client must write and read every key.", "healed")
 	}
 	last := s.violations()
 	slices.SortStableFunc(s.steps, func(a, b step) int { return cmp.Compare(a.at, b.at) })
@@ -207,6 +206,15 @@ func (s *story) stateOf(n int) rune {
 	return stateUp
 }
 
+// healedAt returns when the faults ended. If the run ended first, it is a time that was not
+// reached.
+func (s *story) healedAt() time.Duration {
+	if s.result.HealedAt > 0 {
+		return s.result.HealedAt
+	}
+	return s.plan.HealAt + s.plan.Overtime
+}
+
 // began adds the start of a fault.
 func (s *story) began(f run.FaultBegan) {
 	text := "FAULT: " + f.Fault.Describe(f.Target)
@@ -220,7 +228,7 @@ func (s *story) began(f run.FaultBegan) {
 func (s *story) operation(op *history.Operation) {
 	lane := int(netsim.FirstClient) + int(op.Client)
 	ask, short := asked(&op.Input)
-	healed := time.Duration(op.CallTime) >= s.plan.HealAt
+	healed := time.Duration(op.CallTime) >= s.healedAt()
 	if healed && op.Outcome == history.OK && !s.accused(op.Key) {
 		return // the final operations that went well are many, and say nothing
 	}

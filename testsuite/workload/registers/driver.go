@@ -14,6 +14,7 @@ import (
 type Driver struct {
 	run    *workload.Run
 	finals []*final
+	extra  extraOperations
 }
 
 // Oracles returns no names, because package run checks the history.
