@@ -19,7 +19,7 @@ import (
 // quiet is a plan of a second with a write each 20 ms, small segments and one fault.
 func quiet(f plan.Fault) *plan.Plan {
 	p := plan.Draw(1)
-	p.Upgrade = nil
+	p.Upgrade, p.Overtime = nil, 0
 	p.Nodes, p.Spares, p.Clients, p.HealAt, p.StayDead = 3, 0, 1, time.Second, nil
 	counters.Workload.Set(p, nil)
 	leases.Workload.Set(p, nil)

@@ -97,10 +97,16 @@ func (n *nemesis) start(f *plan.Fault, concerned int) *plan.ActiveFault {
 	n.active = append(n.active, a)
 	n.observer.began(a)
 	n.carryOut(a)
-	if !f.Kind.Changes() {
+	if !n.lasts(a) {
 		n.world.After(f.For, func() { n.end(a) })
 	}
 	return a
+}
+
+// lasts reports whether a fault stays active until healing, unless it is done first. A disk that
+// hangs is not released when its fault ends, so its first effect may come during overtime.
+func (n *nemesis) lasts(a *plan.ActiveFault) bool {
+	return a.Kind.Changes() || a.Kind == plan.HangDisk && n.plan.Overtime > 0 && !a.Idle
 }
 
 func (n *nemesis) carryOut(a *plan.ActiveFault) {

@@ -5,15 +5,11 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Names of the counters that show how much help the faults needed.
-const (
-	counterRepeats  = "faults repeated"
-	counterOvertime = "runs with overtime"
-)
+// counterRepeats counts the faults that were repeated because they had no effect.
+const counterRepeats = "faults repeated"
 
 // maxEarlyRepeats limits the repeats of one goal before Plan.HealAt, so that a kind which cannot
 // have an effect does not dominate the run.
@@ -90,18 +86,18 @@ func (r *repeater) watch() {
 		return
 	}
 	for _, g := range r.goals {
-		active := slices.ContainsFunc(g.attempts, func(a *plan.ActiveFault) bool { return !a.Over })
-		if g.waiting == 0 && !active && g.repeats < maxEarlyRepeats && n.cluster.Leader() != 0 {
+		if g.waiting == 0 && g.repeats < maxEarlyRepeats && n.cluster.Leader() != 0 {
 			r.repeat(g)
 		}
 	}
 	n.world.After(n.plan.Settings.ElectionTimeout, r.watch)
 }
 
-// repeat repeats one of a goal's faults. They take turns.
-func (r *repeater) repeat(g *goal) {
-	if g.changes || len(g.attempts) == 0 {
-		return
+// repeat repeats one of a goal's faults, which take turns, and reports whether it did. It does not
+// while one of them is still active.
+func (r *repeater) repeat(g *goal) bool {
+	if g.changes || len(g.attempts) == 0 || slices.ContainsFunc(g.attempts, func(a *plan.ActiveFault) bool { return !a.Over }) {
+		return false
 	}
 	n, i := r.nemesis, g.repeats%len(g.attempts)
 	missed, hit := g.attempts[i], 0
@@ -115,64 +111,8 @@ func (r *repeater) repeat(g *goal) {
 	}
 	g.repeats++
 	n.evidence.Add(counterRepeats, 1)
-}
-
-// overtime postpones healing, for at most Plan.Overtime, while a goal is unmet. The planned faults
-// end, since they may be what keeps the cluster from working. Pending changes, the conditions of
-// the network and the disks, and a light load continue. It reports whether the run continues.
-func (r *repeater) overtime() bool {
-	if !r.unmet() {
-		return true
-	}
-	n := r.nemesis
-	n.evidence.Add(counterOvertime, 1)
-	for _, a := range slices.Clone(n.active) {
-		if !a.Kind.Changes() {
-			n.end(a)
-		}
-	}
-	// Repeats come in rounds, with a pause in which each node can report to the placement driver.
-	timeout := n.plan.Settings.ElectionTimeout
-	pause := timeout
-	if n.plan.Sharded() {
-		pause += n.plan.Sharding.ReportEvery
-	}
-	limit, lastFault := n.world.Now().Add(n.plan.Overtime), n.world.Now()
-	for n.world.Now() < limit && r.unmet() {
-		if slices.ContainsFunc(n.active, func(a *plan.ActiveFault) bool { return !a.Kind.Changes() }) {
-			lastFault = n.world.Now()
-		} else {
-			r.nextRound(n.world.Now() > lastFault.Add(pause))
-		}
-		if !r.work(timeout / 2) {
-			return false
-		}
-	}
 	return true
 }
 
-// nextRound restarts the nodes that are down. If the pause is over and each group has a leader, it
-// repeats a fault of each goal.
-func (r *repeater) nextRound(pauseOver bool) {
-	n := r.nemesis
-	for number := 1; number <= n.plan.Machines(); number++ {
-		n.Revive(number)
-	}
-	if !pauseOver || slices.ContainsFunc(n.cluster.Groups(), func(g raft.GroupID) bool { return n.cluster.LeaderOf(g) == 0 }) {
-		return
-	}
-	for _, g := range r.goals {
-		r.repeat(g)
-	}
-}
-
-// work lets time pass while the clients write, and reports whether the run continues.
-func (r *repeater) work(d time.Duration) bool {
-	const bursts = 3
-	for range bursts {
-		if r.nemesis.clients.Prolong(); !r.nemesis.pass(d / bursts) {
-			return false
-		}
-	}
-	return true
-}
+// overtime postpones healing while a goal is unmet, and reports whether the run continues.
+func (r *repeater) overtime() bool { return !r.unmet() || newOvertime(r).run() }
