@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
@@ -32,6 +34,7 @@ func (t *sessionTable) runOnce(c *Command, res *Result, runner commandRunner) er
 		return t.loadResult(s, at, res)
 	}
 	if c.Seq-s.acked > t.window() || t.mustAcknowledge(s, at, c) {
+		t.limits.Observer.If(limit.SessionWindow, c.Seq-s.acked > uint64(t.limits.SessionWindow))
 		res.Status = StatusWindowFull
 		return nil
 	}
@@ -94,6 +97,7 @@ func (t *sessionTable) acknowledge(s *session, acked uint64) {
 func (t *sessionTable) window() uint64 {
 	w := uint64(t.limits.SessionWindow)
 	if t.results >= t.limits.MaxSavedResults {
+		t.limits.Observer.Reached(limit.SavedResults)
 		w = max(w/64, 1)
 	}
 	return w
@@ -108,6 +112,9 @@ func (t *sessionTable) saveResult(s *session, at int, seq uint64, res *Result) {
 		t.addLargeBytes(s, size)
 	}
 	if size > maxInlineResult || t.inlineBytes+size > t.limits.MaxSavedBytes {
+		if !t.limits.Observer.If(limit.InlineResultBytes, size > maxInlineResult) {
+			t.limits.Observer.Reached(limit.SavedBytes)
+		}
 		r.separate = true
 		t.writeSeparate(s.id, &r)
 		t.uncommitted = append(t.uncommitted, resultRef{s, seq})

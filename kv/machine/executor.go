@@ -3,13 +3,11 @@ package machine
 import (
 	"bytes"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
-
-// maxRewritten bounds the total size of the values that the Expire operations of one command write
-// again, because a prepared transaction stores them all in one record.
-const maxRewritten = 16 << 20
 
 // executor evaluates operations and applies their effects (see operations.go). It has no replicated
 // state of its own.
@@ -77,6 +75,7 @@ func (x *executor) evaluate(ops []kvop.Op, res *Result) (computed bool, err erro
 	}
 	fits, err := x.resultFits(ops, res)
 	if err == nil && !fits {
+		x.limits.Observer.Reached(limit.ResultBytes)
 		clear(res.Ops)
 		res.Ops, res.Status = nil, StatusInvalid
 	}
@@ -119,7 +118,7 @@ func (x *executor) evaluateEach(ops []kvop.Op, res *Result) (computed bool, err 
 		}
 		if spec.computed {
 			computed = true
-			if rewritten += len(op.Value); rewritten > maxRewritten {
+			if rewritten += len(op.Value); x.limits.Observer.If(limit.ResultBytes, rewritten > x.limits.maxRewritten()) {
 				res.Ops, res.Status = nil, StatusInvalid
 				return false, nil
 			}
@@ -128,10 +127,10 @@ func (x *executor) evaluateEach(ops []kvop.Op, res *Result) (computed bool, err 
 	return computed, nil
 }
 
-// resultFits reports whether the values in a command's result will stay within maxResult. The limit
+// resultFits reports whether the values in a command's result will stay within MaxResult. The limit
 // exists because a result is never split across responses or snapshot chunks.
 func (x *executor) resultFits(ops []kvop.Op, res *Result) (bool, error) {
-	if len(ops)*x.limits.MaxValue <= maxResult {
+	if len(ops)*x.limits.MaxValue <= x.limits.MaxResult {
 		return true, nil
 	}
 	e, size := evaluated{ops, res.Ops}, 0
@@ -152,7 +151,7 @@ func (x *executor) resultFits(ops []kvop.Op, res *Result) (bool, error) {
 		}
 		size += largest
 	}
-	return size <= maxResult, nil
+	return size <= x.limits.MaxResult, nil
 }
 
 // readAfter returns the value that a key will have once the given operations are applied. Version

@@ -23,12 +23,11 @@ const (
 
 // tinyLimits makes every bound reachable in a short test.
 func tinyLimits() machine.Limits {
-	return machine.Limits{
-		MaxKey: 8, MaxValue: 4 << 10, MaxOps: 4,
-		SessionTTL: 100, MaxSessions: 4, SessionWindow: 8,
-		MaxSavedResults: 20, MaxSavedBytes: 200,
-		MaxLevel: feature.MaxLevel,
-	}
+	l := machine.DefaultLimits()
+	l.MaxKey, l.MaxValue, l.MaxOps = 8, 4<<10, 4
+	l.SessionTTL, l.MaxSessions, l.SessionWindow = 100, 4, 8
+	l.MaxSavedResults, l.MaxSavedBytes = 20, 200
+	return l
 }
 
 func openEngine(t require.TestingT, fs vfs.FS, flushEvery int) env.Engine {

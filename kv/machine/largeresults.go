@@ -3,18 +3,14 @@ package machine
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // A small command can have a large result, one above maxInlineResult, which its session saves in
 // the engine until the client acknowledges it. From LevelBounds on, two limits bound these results
-// (MACH-19). Both are multiples of Limits.MaxValue, and like Limits they must never change.
-const (
-	// sessionResultValues is the limit at which a session's commands wait for acknowledgements.
-	sessionResultValues = 64
-	// groupResultValues is the limit for all sessions together, above which sessions are evicted.
-	groupResultValues = 1024
-)
+// (MACH-19): Limits.SessionResultValues and Limits.GroupResultValues.
 
 func (t *sessionTable) addLargeBytes(s *session, bytes int) {
 	s.largeBytes += bytes
@@ -25,15 +21,15 @@ func (t *sessionTable) addLargeBytes(s *session, bytes int) {
 // results. at is the command's position in s.saved. Only results with lower sequence numbers count,
 // because the client cannot acknowledge the others before this command has completed.
 func (t *sessionTable) mustAcknowledge(s *session, at int, c *Command) bool {
-	limit := sessionResultValues * t.limits.MaxValue
-	if s.largeBytes < limit || !c.returnsValues() {
+	allowed := t.limits.SessionResultValues * t.limits.MaxValue
+	if s.largeBytes < allowed || !c.returnsValues() {
 		return false
 	}
 	earlier := 0
 	for i := range s.saved[:at] {
 		earlier += s.saved[i].largeBytes
 	}
-	return earlier >= limit
+	return t.limits.Observer.If(limit.SessionResultValues, earlier >= allowed)
 }
 
 // returnsValues reports whether a command's result may contain stored values: from a read, a failed
@@ -49,7 +45,8 @@ func (c *Command) returnsValues() bool {
 // evictLargeResults evicts the sessions with the most bytes of large results until the group is
 // within its limit. Of two sessions with the same size, the less recently active one goes first.
 func (t *sessionTable) evictLargeResults() {
-	for t.largeBytes > groupResultValues*t.limits.MaxValue {
+	for t.largeBytes > t.limits.GroupResultValues*t.limits.MaxValue {
+		t.limits.Observer.Reached(limit.GroupResultValues)
 		largest := t.oldest
 		for s := largest.newer; s != nil; s = s.newer {
 			if s.largeBytes > largest.largeBytes {

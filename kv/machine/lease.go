@@ -18,7 +18,8 @@ const MaxAdvance = time.Second
 // leaseTable is the component that owns the lease time and the key leases (kindLease, MACH-15). The
 // keys that are attached to a lease belong to expiryTable.
 type leaseTable struct {
-	store *store
+	store  *store
+	limits *Limits
 
 	// clock is the lease time in nanoseconds. It starts at 1.
 	clock int64
@@ -47,8 +48,8 @@ type LeaseState struct {
 	Overdue bool
 }
 
-func newLeaseTable(store *store) *leaseTable {
-	return &leaseTable{store: store, clock: 1, byID: map[uint64]lease{}, byUser: map[string]int{}}
+func newLeaseTable(store *store, limits *Limits) *leaseTable {
+	return &leaseTable{store: store, limits: limits, clock: 1, byID: map[uint64]lease{}, byUser: map[string]int{}}
 }
 
 func (t *leaseTable) load() error {

@@ -1,20 +1,19 @@
 package machine
 
-import "github.com/holdfastdb/holdfast/kv/feature"
-
-// maxLeases bounds the leases of a group, which are all kept in memory. Below LevelBounds the limit
-// is half as large.
-const maxLeases = 1 << 17
+import (
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/limit"
+)
 
 // hasRoomFor reports whether a user may create another lease. That requires the user to hold fewer
 // leases than remain free, so the first user can take half of them and leaves room for the others
 // (MACH-20). Leases without a user are only bounded by the limit of the group.
 func (t *leaseTable) hasRoomFor(user []byte) bool {
-	limit := maxLeases
+	allowed := t.limits.MaxLeases
 	if !t.store.atLeast(feature.LevelBounds) {
-		limit /= 2
+		allowed /= 2
 	}
-	return t.byUser[string(user)] < limit-len(t.byID)
+	return !t.limits.Observer.If(limit.Leases, t.byUser[string(user)] >= allowed-len(t.byID))
 }
 
 // countForUser adds delta to the number of a user's leases.

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Limits bound commands and the machine's memory. They affect the results of commands, so all but
 // MaxLevel must be the same on all replicas of a group: otherwise the state hashes differ and the
-// replica is stopped (MACH-8).
+// replica is stopped (MACH-8). For the same reason the defaults must never change.
 type Limits struct {
 	// MaxKey and MaxValue bound keys and values, in bytes.
 	MaxKey   int
@@ -30,14 +32,41 @@ type Limits struct {
 	// MaxSavedBytes bounds the memory of all saved results. Beyond it, new results are kept only in
 	// the engine.
 	MaxSavedBytes int
+	// MaxResult bounds the total size of the values in one result. A command with a larger result
+	// gets StatusInvalid.
+	MaxResult int
+	// SessionResultValues times MaxValue is the size of a session's large results at which its
+	// commands wait for acknowledgements. GroupResultValues times MaxValue is the limit for all
+	// sessions together, above which sessions are evicted (MACH-19).
+	SessionResultValues, GroupResultValues int
+	// MaxExpiredSessions bounds the sessions that one entry expires, so that a jump of the log time
+	// does not make that entry slow. Later entries expire the rest, which are already rejected.
+	MaxExpiredSessions int
+	// MaxSweep bounds the attachments that one CmdAdvanceLeaseTime processes. Later commands
+	// process the rest.
+	MaxSweep int
+	// MaxLeases bounds the leases of a group, which are all kept in memory. Below LevelBounds the
+	// limit is half as large.
+	MaxLeases int
+	// MaxPrepared bounds the number of prepared transactions, and MaxPreparedBytes the size of
+	// their operations, which are kept in memory. From LevelBounds on, MaxPreparedBytes also bounds
+	// the values that they have read, which are kept in the engine. A CmdPrepare that exceeds these
+	// limits gets StatusBlocked, as it does for a locked key, and its coordinator retries later.
+	MaxPrepared, MaxPreparedBytes int
 	// MaxLevel is the highest supported feature level. It is feature.MaxLevel, except in tests that
 	// simulate older versions of the program.
 	MaxLevel uint64
+	// Observer is notified when a limit is reached. It may be nil.
+	Observer limit.Observer
 }
 
-// maxResult bounds the total size of the values in one result. A command with a larger result gets
-// StatusInvalid. Like Limits, it must never change.
-const maxResult = 32 << 20
+// MaxTxnRead bounds the total size of the values that a transaction reads outside its coordinator
+// partition. They are part of the CmdCommit entry and of its saved result.
+func (l *Limits) MaxTxnRead() int { return l.MaxResult / 2 }
+
+// maxRewritten bounds the total size of the values that the Expire operations of one command write
+// again, because a prepared transaction stores them all in one record.
+func (l *Limits) maxRewritten() int { return l.MaxResult / 2 }
 
 // DefaultLimits returns the default limits of a partition.
 func DefaultLimits() Limits {
@@ -51,6 +80,15 @@ func DefaultLimits() Limits {
 		MaxSavedResults: 1 << 20,
 		MaxSavedBytes:   64 << 20,
 		MaxLevel:        feature.MaxLevel,
+
+		MaxResult:           32 << 20,
+		SessionResultValues: 64,
+		GroupResultValues:   1024,
+		MaxExpiredSessions:  64,
+		MaxSweep:            1000,
+		MaxLeases:           1 << 17,
+		MaxPrepared:         4096,
+		MaxPreparedBytes:    64 << 20,
 	}
 }
 
@@ -68,6 +106,14 @@ func (l *Limits) check() error {
 		{"SessionWindow", int64(l.SessionWindow)},
 		{"MaxSavedResults", int64(l.MaxSavedResults)},
 		{"MaxSavedBytes", int64(l.MaxSavedBytes)},
+		{"MaxResult", int64(l.MaxResult)},
+		{"SessionResultValues", int64(l.SessionResultValues)},
+		{"GroupResultValues", int64(l.GroupResultValues)},
+		{"MaxExpiredSessions", int64(l.MaxExpiredSessions)},
+		{"MaxSweep", int64(l.MaxSweep)},
+		{"MaxLeases", int64(l.MaxLeases)},
+		{"MaxPrepared", int64(l.MaxPrepared)},
+		{"MaxPreparedBytes", int64(l.MaxPreparedBytes)},
 		{"MaxLevel", int64(l.MaxLevel)},
 	} {
 		if f.v <= 0 {

@@ -7,16 +7,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/feature"
-)
+	"github.com/holdfastdb/holdfast/kv/limit"
 
-// maxPrepared bounds the number of prepared transactions in a partition, and maxPreparedBytes the
-// size of their operations, which are kept in memory. From LevelBounds on, maxPreparedBytes also
-// bounds the values that they have read, which are kept in the engine. A CmdPrepare that exceeds
-// these limits gets StatusBlocked, as it does for a locked key, and its coordinator retries later.
-const (
-	maxPrepared      = 4096
-	maxPreparedBytes = 64 << 20
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
 // participant is the component that plays the participant's role in two-phase commit. It owns the
@@ -24,6 +17,7 @@ const (
 // them.
 type participant struct {
 	store    *store
+	limits   *Limits
 	versions *versionState
 	executor *executor
 
@@ -54,9 +48,9 @@ type prepared struct {
 	released  bool
 }
 
-func newParticipant(store *store, versions *versionState, locks keyLocks, executor *executor) *participant {
+func newParticipant(store *store, limits *Limits, versions *versionState, locks keyLocks, executor *executor) *participant {
 	return &participant{
-		store: store, versions: versions, executor: executor, locks: locks,
+		store: store, limits: limits, versions: versions, executor: executor, locks: locks,
 		byIndex: map[uint64]*prepared{}, byID: map[TxnID]*prepared{},
 	}
 }
@@ -123,10 +117,13 @@ func (p *participant) prepare(c *Command, res *Result) (err error) {
 
 // hasRoomFor reports whether the limits allow another transaction to be prepared.
 func (p *participant) hasRoomFor(c *Command) bool {
-	if len(p.byIndex) >= maxPrepared || p.bytes > 0 && p.bytes+c.size() > maxPreparedBytes {
+	l := p.limits
+	if l.Observer.If(limit.Prepared, len(p.byIndex) >= l.MaxPrepared) {
 		return false
 	}
-	return !p.store.atLeast(feature.LevelBounds) || p.readBytes < maxPreparedBytes || !c.returnsValues()
+	full := p.bytes > 0 && p.bytes+c.size() > l.MaxPreparedBytes ||
+		p.store.atLeast(feature.LevelBounds) && p.readBytes >= l.MaxPreparedBytes && c.returnsValues()
+	return !l.Observer.If(limit.PreparedBytes, full)
 }
 
 // commitPrepared executes CmdCommitPrepared, which is sent once the coordinator partition has

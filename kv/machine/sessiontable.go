@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
@@ -66,6 +68,7 @@ func (t *sessionTable) load() error {
 // open executes CmdOpenSession.
 func (t *sessionTable) open(res *Result) {
 	for len(t.byID) >= t.limits.MaxSessions {
+		t.limits.Observer.Reached(limit.Sessions)
 		t.drop(t.oldest)
 	}
 	s := &session{id: t.newID(res.Index), lastActive: t.store.meta.logTime, lastIndex: res.Index}
@@ -116,19 +119,16 @@ func (t *sessionTable) touch(id, index uint64) *session {
 	return s
 }
 
-// maxExpiredSessions bounds the sessions that one entry expires, so that a jump of the log time
-// does not make that entry slow. Later entries expire the rest, which touch already rejects.
-const maxExpiredSessions = 64
-
 // expireInactive deletes sessions that have been inactive for more than SessionTTL of log time.
 func (t *sessionTable) expireInactive() {
-	for range maxExpiredSessions {
+	for range t.limits.MaxExpiredSessions {
 		s := t.oldest
 		if s == nil || !t.expired(s) {
 			return
 		}
 		t.drop(s)
 	}
+	t.limits.Observer.Reached(limit.ExpiredSessions)
 }
 
 // expired reports whether a session has expired. It uses only the log time, because the clocks of

@@ -34,12 +34,12 @@ func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 	}
 	s := state{limits: limits, store: store}
 	s.sessions = newSessionTable(store, limits, versions)
-	s.leases = newLeaseTable(store)
+	s.leases = newLeaseTable(store, limits)
 	s.expiries = newExpiryTable(store, s.leases, locks, versions)
 	s.executor = &executor{
 		store: store, limits: limits, versions: versions, locks: locks, leases: s.leases, expiries: s.expiries,
 	}
-	s.participant = newParticipant(store, versions, locks, s.executor)
+	s.participant = newParticipant(store, limits, versions, locks, s.executor)
 	s.coordinator = newCoordinator(store, s.sessions, s.executor)
 	s.restorer = &restorer{
 		store: store, versions: versions, expiries: s.expiries,

@@ -3,11 +3,9 @@ package machine
 import (
 	"fmt"
 	"slices"
-)
 
-// maxSweep bounds the attachments that one CmdAdvanceLeaseTime processes. Later commands process
-// the rest.
-const maxSweep = 1000
+	"github.com/holdfastdb/holdfast/kv/limit"
+)
 
 // sweep is the progress of one CmdAdvanceLeaseTime in deleting expired keys.
 type sweep struct {
@@ -24,11 +22,12 @@ type sweep struct {
 // expired leases and keys.
 func (t *expiryTable) advance(c *Command, res *Result) error {
 	t.leases.advanceClock(c.Seq)
-	s := sweep{index: res.Index, budget: maxSweep}
+	s := sweep{index: res.Index, budget: t.leases.limits.MaxSweep}
 	err := t.sweepLeases(&s)
 	if err == nil && s.budget > 0 {
 		err = t.sweepDeadlines(&s)
 	}
+	t.leases.limits.Observer.If(limit.Sweep, s.budget == 0)
 	t.leases.overdue = s.budget == 0 || s.skipped
 	if len(s.deleted) > 0 {
 		deleted := s.deleted

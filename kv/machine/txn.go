@@ -51,10 +51,6 @@ type TxnPart struct {
 	Results []OpResult
 }
 
-// MaxTxnRead bounds the total size of the values that a transaction reads outside its coordinator
-// partition. They are part of the CmdCommit entry and of its saved result.
-const MaxTxnRead = 16 << 20
-
 // TxnState counts the unfinished transactions of a partition.
 type TxnState struct {
 	// Prepared counts the transactions that are prepared here, and Decisions the commit decisions

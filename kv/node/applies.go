@@ -3,6 +3,8 @@ package node
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/replica"
 )
@@ -14,6 +16,7 @@ import (
 type applyLanes struct {
 	host   env.Executor
 	groups *groups
+	tuning *Tuning
 	// gathering is set while the groups take their turn, and jobs holds their apply jobs.
 	gathering bool
 	jobs      []*replicaJob
@@ -21,11 +24,8 @@ type applyLanes struct {
 	busy []int
 }
 
-// laneOperations is the number of operations for which another lane pays off.
-const laneOperations = 8
-
-func newApplyLanes(host env.Executor, groups *groups, lanes int) applyLanes {
-	return applyLanes{host: host, groups: groups, busy: make([]int, lanes)}
+func newApplyLanes(host env.Executor, groups *groups, lanes int, tuning *Tuning) applyLanes {
+	return applyLanes{host: host, groups: groups, tuning: tuning, busy: make([]int, lanes)}
 }
 
 // Submit implements replica.Node.
@@ -57,12 +57,13 @@ func (a *applyLanes) submit() {
 			idle++
 		}
 	}
-	for batches := max(1, min(idle, total/laneOperations)); len(jobs) > 0; batches-- {
+	for batches := max(1, min(idle, total/a.tuning.LaneOperations)); len(jobs) > 0; batches-- {
 		n, size := 0, 0
 		for n < len(jobs) && (n == 0 || batches <= 1 || size < total/batches) {
 			size += jobs[n].replica.Applying()
 			n++
 		}
+		a.tuning.Observer.If(limit.LaneOperations, n < len(jobs))
 		lane := slices.Index(a.busy, slices.Min(a.busy))
 		a.busy[lane]++
 		a.host.Submit(env.ApplyLane(lane), &applyBatch{jobs: slices.Clone(jobs[:n]), lanes: a, lane: lane})
@@ -81,14 +82,10 @@ type applyBatch struct {
 	ran int
 }
 
-// maxBatchBytes limits the results that one Run produces, since they stay in memory until Done. The
-// remaining jobs wait for the next Run.
-const maxBatchBytes = 8 << 20
-
 // Run implements env.Job.
 func (b *applyBatch) Run() {
 	b.ran = 0
-	for produced := 0; b.ran < len(b.jobs) && produced < maxBatchBytes; b.ran++ {
+	for produced := 0; b.ran < len(b.jobs) && produced < b.lanes.tuning.LaneResultBytes; b.ran++ {
 		b.jobs[b.ran].Run()
 		produced += b.jobs[b.ran].replica.Produced()
 	}
@@ -100,6 +97,7 @@ func (b *applyBatch) Done() {
 		j.Done()
 	}
 	if b.jobs = b.jobs[b.ran:]; len(b.jobs) > 0 {
+		b.lanes.tuning.Observer.Reached(limit.LaneResultBytes)
 		b.lanes.host.Submit(env.ApplyLane(b.lane), b)
 		return
 	}

@@ -13,9 +13,9 @@ import (
 // Goal: NODE-18, groups apply in parallel if that pays off, each on one lane. Method:
 // writes to six partitions on three lanes, which finish in reverse order while more writes arrive.
 func TestGroupsApplyOnSeveralLanes(t *testing.T) {
-	const partitions, each = 6, laneOperations
+	const partitions, each = 6, 8
 	r := formed(t, partitions)
-	r.n.applies = newApplyLanes(r, &r.n.groups, 3)
+	r.n.applies = newApplyLanes(r, &r.n.groups, 3, &r.n.cfg.Tuning)
 	var calls []*call
 	write := func(n int) {
 		for p := uint64(1); p <= partitions; p++ {

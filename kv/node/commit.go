@@ -25,10 +25,15 @@ type groupCommit struct {
 	err                 error
 }
 
-func newGroupCommit(deps *Deps, run *runState, groups *groups) groupCommit {
+func newGroupCommit(tuning *Tuning, deps *Deps, run *runState, groups *groups) groupCommit {
+	newBatch := func() commitBatch {
+		b := wal.NewBatch()
+		b.SectionBytes, b.Observer = tuning.LogSectionBytes, tuning.Observer
+		return commitBatch{wal: b}
+	}
 	return groupCommit{
 		host: deps.Host, log: deps.Log, run: run, groups: groups, observer: deps.Observer,
-		gathering: commitBatch{wal: wal.NewBatch()}, inFlight: commitBatch{wal: wal.NewBatch()},
+		gathering: newBatch(), inFlight: newBatch(),
 	}
 }
 

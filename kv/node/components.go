@@ -54,8 +54,8 @@ func (n *Node) assemble(deps Deps) (err error) {
 	cfg, host, run, groups := &n.cfg, deps.Host, &n.run, &n.groups
 	n.run = runState{id: cfg.ID, stop: n.Stop}
 	n.groups = newGroups(cfg.onlyGroup())
-	n.commit = newGroupCommit(&deps, run, groups)
-	n.applies = newApplyLanes(host, groups, cfg.ApplyLanes)
+	n.commit = newGroupCommit(&cfg.Tuning, &deps, run, groups)
+	n.applies = newApplyLanes(host, groups, cfg.ApplyLanes, &cfg.Tuning)
 	n.flush = newSharedFlush(cfg, &deps, groups)
 	n.liveness = newLiveness(cfg, &deps, groups)
 	n.checks = leaderChecks{cfg: cfg, host: host, groups: groups, peers: map[env.NodeID]*checkPeer{}}
@@ -67,7 +67,7 @@ func (n *Node) assemble(deps Deps) (err error) {
 		return err
 	}
 	dir := n.control.Directory
-	n.sender = sender{host: host, run: run, isRemoved: dir.IsRemoved}
+	n.sender = sender{tuning: &cfg.Tuning, host: host, run: run, isRemoved: dir.IsRemoved}
 	n.life = lifecycle{
 		cfg: cfg, deps: deps, run: run, groups: groups, commit: &n.commit, isUnknown: dir.IsUnknown,
 		services: &replicaServices{&n.sender, &n.commit, &n.applies, run, dir},
@@ -84,7 +84,10 @@ func (n *Node) assemble(deps Deps) (err error) {
 	if deps.Observer != nil {
 		frontDeps.Observer = deps.Observer.Transactions()
 	}
-	n.front = front.New(front.Config{ID: cfg.ID, OnlyGroup: cfg.onlyGroup(), Limits: cfg.Limits, Large: cfg.Large, Seed: deps.Seed}, frontDeps)
+	n.front = front.New(front.Config{
+		ID: cfg.ID, OnlyGroup: cfg.onlyGroup(), Limits: cfg.Limits, Large: cfg.Large, Seed: deps.Seed,
+		Requests: cfg.Tuning.Requests, Txn: cfg.Tuning.Txn,
+	}, frontDeps)
 
 	n.components = n.listComponents()
 	for _, c := range n.components {

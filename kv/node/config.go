@@ -95,6 +95,7 @@ type Config struct {
 	OnViolation func(what string)
 
 	Limits machine.Limits
+	Tuning Tuning
 }
 
 func (c *Config) sharded() bool { return c.Sharding.Partitions > 0 }
@@ -136,6 +137,7 @@ func DefaultConfig() Config {
 		CompactBytes:        64 << 20,
 		Snapshots:           snapshotLimits(),
 		Limits:              machine.DefaultLimits(),
+		Tuning:              defaultTuning(),
 	}
 }
 
@@ -184,7 +186,7 @@ func (c *Config) validate() error {
 	if c.MaxApplyBytes <= 0 || c.MaxWaitingReads <= 0 {
 		return fmt.Errorf("MaxApplyBytes (%d) and MaxWaitingReads (%d) must be positive", c.MaxApplyBytes, c.MaxWaitingReads)
 	}
-	return nil
+	return c.validateTuning()
 }
 
 func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) replica.Config {
@@ -215,6 +217,8 @@ func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) r
 		CompactBytes:    c.CompactBytes,
 		SharedFlush:     c.sharded(),
 		Snapshots:       c.Snapshots,
+		Limits:          c.Tuning.Replica,
+		Watch:           c.Tuning.Watch,
 	}
 }
 
@@ -222,7 +226,7 @@ func (c *Config) controlConfig(deps *Deps) control.Config {
 	return control.Config{
 		ID: c.ID, ClusterName: c.ClusterName, Members: c.Members, Address: c.Address, Start: c.Start, Join: c.Join,
 		Sharding: c.Sharding, HeartbeatInterval: c.HeartbeatInterval, ElectionTimeout: c.ElectionTimeout,
-		MaxLevel: c.Limits.MaxLevel, Store: deps.Recovery.Store, Seed: deps.Seed,
+		MaxLevel: c.Limits.MaxLevel, Store: deps.Recovery.Store, Seed: deps.Seed, Limits: c.Tuning.Control,
 	}
 }
 

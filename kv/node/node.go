@@ -43,6 +43,7 @@ func New(cfg Config, deps Deps) (*Node, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	cfg.shareObserver()
 	n := &Node{cfg: cfg, host: deps.Host, store: deps.Recovery.Store, started: deps.Host.Now(), armed: env.Never}
 	if err := n.assemble(deps); err != nil {
 		return nil, err

@@ -3,6 +3,8 @@ package node
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -14,20 +16,19 @@ const (
 	// lateBytes is the size from which a message is encoded off the event loop, if the host
 	// supports that.
 	lateBytes = 32 << 10
-	// bulkBytes is the size from which an append can delay the following messages on a slow
-	// network.
-	bulkBytes = 128 << 10
-	// afterBulk is how long acknowledgements avoid the log channel after such an append.
+	// afterBulk is how long acknowledgements avoid the log channel after an append of at
+	// least Tuning.BulkAppendBytes.
 	afterBulk = time.Second
 )
 
 // sender sends the messages of the node's replicas. A stopped node sends nothing (NODE-2), and a
 // removed node gets no data (NODE-30).
 type sender struct {
+	tuning    *Tuning
 	host      env.Host
 	run       *runState
 	isRemoved func(env.NodeID) bool
-	// lastBulk is when the last append of at least bulkBytes was sent, or 0.
+	// lastBulk is when the last append of at least Tuning.BulkAppendBytes was sent, or 0.
 	lastBulk env.Instant
 }
 
@@ -57,7 +58,7 @@ func (s *sender) Send(m *raft.Message) {
 func (s *sender) channel(m *raft.Message, size int) env.Channel {
 	switch m.Type {
 	case raft.MsgAppend:
-		if size >= bulkBytes {
+		if s.tuning.Observer.If(limit.BulkAppendBytes, size >= s.tuning.BulkAppendBytes) {
 			s.lastBulk = s.host.Now()
 		}
 		return env.ChannelLog

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -38,10 +40,6 @@ type applyJob struct {
 // entries can have large results, which stay in memory until the run is done (REP-22).
 const producedPerApplied = 4
 
-// maxReadBytes is how much the readers of one job may read before the remaining readers wait for
-// the next job. Their results stay in memory until they are sent.
-const maxReadBytes = 4 << 20
-
 // Run implements env.Job.
 func (j *applyJob) Run() {
 	m := j.replica.machine
@@ -60,7 +58,7 @@ func (j *applyJob) Run() {
 			return
 		}
 	}
-	for found := 0; j.served < len(j.readers) && found < maxReadBytes; j.served++ {
+	for found := 0; j.served < len(j.readers) && found < j.replica.limits.ReadJobBytes; j.served++ {
 		if size := j.readers[j.served].Read(m); size != Blocked {
 			found += size
 			j.produced += size
@@ -92,9 +90,11 @@ func (j *applyJob) Done() {
 		return
 	}
 	if len(j.results) < len(j.entries) {
+		r.limits.Observer.Reached(limit.ApplyResultBytes)
 		j.resume()
 		return
 	}
+	r.limits.Observer.If(limit.ReadJobBytes, j.served < len(readers))
 	// The readers that were not served have reached their read index, so they need no new grant.
 	r.reads.stale = append(r.reads.stale, readers[j.served:]...)
 	r.reads.waiting += len(readers) - j.served
@@ -128,7 +128,7 @@ func (j *applyJob) Done() {
 	clear(j.entries)
 	clear(j.readers)
 	j.entries, j.readers = j.entries[:0], j.readers[:0]
-	if r.applied%HashEvery == 0 && len(j.results) > 0 {
+	if r.applied%r.hashes.every() == 0 && len(j.results) > 0 {
 		r.hashes.reached(r.applied, r.hash)
 	}
 }
@@ -273,10 +273,10 @@ func (r *Replica) nothingToApply() bool {
 }
 
 // takeEntries appends the next entries to apply, or starts to read them from the log. It stops at
-// each multiple of HashEvery, so that all replicas compare the same states.
+// each multiple of Limits.HashEvery, so that all replicas compare the same states.
 func (r *Replica) takeEntries(into []raft.Entry) []raft.Entry {
 	lo, hi := r.applied+1, r.raft.Applicable()
-	if stop := (r.applied/HashEvery + 1) * HashEvery; hi > stop {
+	if stop := (r.applied/r.hashes.every() + 1) * r.hashes.every(); hi > stop {
 		hi = stop
 	}
 	if lo > hi || r.fetching {

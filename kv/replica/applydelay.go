@@ -3,14 +3,10 @@ package replica
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
-)
-
-// A follower stops delaying committed entries when they reach either of these sizes.
-const (
-	applyBatchEntries = 128
-	applyBatchBytes   = 256 << 10
 )
 
 // applyDelay lets a follower apply committed entries in larger batches (REP-17). Every engine batch
@@ -47,9 +43,9 @@ func (d *applyDelay) holds(now env.Instant, applied uint64, readsPending bool) b
 // batchFull reports whether enough entries are waiting, or some of them are no longer in memory.
 func (d *applyDelay) batchFull(applied, committed uint64) bool {
 	waiting := committed - applied
-	if waiting >= applyBatchEntries || d.delay <= 0 {
+	if d.delay <= 0 || d.limits.Observer.If(limit.ApplyBatchEntries, waiting >= uint64(d.limits.BatchEntries)) {
 		return true
 	}
-	entries, ok := d.raft.Slice(applied+1, committed, applyBatchBytes)
-	return !ok || uint64(len(entries)) < waiting
+	entries, ok := d.raft.Slice(applied+1, committed, d.limits.BatchBytes)
+	return !ok || d.limits.Observer.If(limit.ApplyBatchBytes, uint64(len(entries)) < waiting)
 }

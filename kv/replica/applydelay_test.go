@@ -46,14 +46,14 @@ func TestFollowerDelaysApplying(t *testing.T) {
 func TestApplyDelayEndsEarly(t *testing.T) {
 	for name, do := range map[string]func(l, f *testNode) *read{
 		"many entries": func(l, _ *testNode) *read {
-			for range applyBatchEntries {
+			for range DefaultLimits().BatchEntries {
 				l.put("k", "v")
 			}
 			return nil
 		},
 		"large entries": func(l, _ *testNode) *read {
-			l.put("k", string(make([]byte, applyBatchBytes/2)))
-			l.put("k", string(make([]byte, applyBatchBytes/2)))
+			l.put("k", string(make([]byte, DefaultLimits().BatchBytes/2)))
+			l.put("k", string(make([]byte, DefaultLimits().BatchBytes/2)))
 			return nil
 		},
 		"a stale read": func(l, f *testNode) *read {

@@ -3,6 +3,8 @@ package replica
 import (
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -37,10 +39,6 @@ type flusher interface{ Flush() error }
 type logPinner interface {
 	pin() (index uint64, ok bool)
 }
-
-// maxPinnedIntervals times Config.CompactBytes is the largest log that a leader keeps for active
-// followers that lag (REP-11). Followers that lag further need a Raft snapshot.
-const maxPinnedIntervals = 8
 
 // logUsage tracks the size of the applied entries in the log, and where the engine was flushed.
 type logUsage struct {
@@ -182,8 +180,10 @@ func (c *Compactor) compactTo(index uint64) {
 	if c.stopped || index > c.flushed {
 		return
 	}
-	if pin, ok := c.followerPin(); ok && c.retained() < maxPinnedIntervals*c.interval {
+	if pin, ok := c.followerPin(); ok && c.retained() < c.limits.PinnedIntervals*c.interval {
 		index = min(index, pin)
+	} else {
+		c.limits.Observer.If(limit.PinnedIntervals, ok && pin < index)
 	}
 	c.raft.Compact(min(index, c.raft.Applied()))
 	c.compacted(c.raft.FirstIndex() - 1)

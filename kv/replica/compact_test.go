@@ -145,12 +145,12 @@ func TestLeaderKeepsTheLogForActiveFollowersWithinBounds(t *testing.T) {
 		}
 		slow.now = slow.now.Add(1)
 		longest = max(longest, l.logBytes())
-		if l.logBytes() < (maxPinnedIntervals-1)*size && l.mark.Index > behind {
-			require.Greater(t, longest, (maxPinnedIntervals-1)*size, "the log was compacted before it reached the bound")
+		if l.logBytes() < (DefaultLimits().PinnedIntervals-1)*size && l.mark.Index > behind {
+			require.Greater(t, longest, (DefaultLimits().PinnedIntervals-1)*size, "the log was compacted before it reached the bound")
 		}
 	}
 	require.Greater(t, l.mark.Index, behind, "the log is not kept forever")
-	require.Less(t, longest, (maxPinnedIntervals+3)*size)
+	require.Less(t, longest, (DefaultLimits().PinnedIntervals+3)*size)
 
 	silent := newGroup(t, 3, compacting(size))
 	l = silent.elect(1)

@@ -19,6 +19,7 @@ type core struct {
 	group           raft.GroupID
 	id              raft.ReplicaID
 	electionTimeout time.Duration
+	limits          Limits
 }
 
 // advance moves the time forward. An earlier time is ignored.

@@ -46,7 +46,7 @@
 //	       SNAP-19). It holds at most about two to three times CompactBytes of applied entries,
 //	       unless REP-11 requires more.
 //	REP-11 A leader keeps the log for followers that are active but lag, or that are receiving a
-//	       Raft snapshot, up to maxPinnedIntervals times CompactBytes.
+//	       Raft snapshot, up to Limits.PinnedIntervals times CompactBytes.
 //	REP-12 Every snapshot transfer that the Raft core requests ends: either the core is notified, or
 //	       the core has cancelled it. Its export is closed, at the latest when the job that uses it
 //	       ends (mutant LIVE-04).
@@ -75,8 +75,8 @@
 //	       current leadership, and never counts an interval twice.
 //	REP-21 A write that is blocked by a key lock is proposed again when a prepared transaction ends,
 //	       as long as this replica leads. A blocked linearizable read is retried then too, on any
-//	       replica. Each wait lasts at most lockWaitTimeouts election timeouts, and a write that
-//	       times out has had no effect.
+//	       replica. Each wait lasts at most Limits.LockWaitTimeouts election timeouts, and a write
+//	       that times out has had no effect.
 //	REP-22 One run of the apply job holds a bounded amount of results, however small its entries
 //	       are. If a run stops early, its reads wait until all entries of the job are applied.
 package replica

@@ -8,6 +8,9 @@ type fifo[T any] struct {
 
 func (q *fifo[T]) len() int { return len(q.items) - q.head }
 
+// all returns the items, oldest first. The slice is valid until the queue changes.
+func (q *fifo[T]) all() []T { return q.items[q.head:] }
+
 func (q *fifo[T]) push(v T) {
 	if q.head > 0 && q.head*2 >= len(q.items) && len(q.items) == cap(q.items) {
 		n := copy(q.items, q.items[q.head:])

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/transfer"
 	"github.com/holdfastdb/holdfast/kv/wal"
+	"github.com/holdfastdb/holdfast/kv/watch"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
@@ -111,6 +112,7 @@ func (g *group) config(id raft.ReplicaID) Config {
 			MaxUncommittedBytes: 1 << 20, MaxCacheBytes: 1 << 20, MaxPendingReads: 100,
 		},
 		MaxApplyBytes: 1 << 12, MaxWaitingReads: 100, Snapshots: transfer.DefaultLimits(),
+		Limits: DefaultLimits(), Watch: watch.DefaultLimits(),
 	}
 	cfg.Snapshots.ChunkBytes = 64
 	if g.tune != nil {

@@ -3,14 +3,16 @@ package replica
 import (
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// HashEvery is the number of log entries between two comparisons of state hashes.
+// HashEvery is the default of Limits.HashEvery.
 const HashEvery = 1024
 
-// HashChecker detects replicas whose states have diverged. At every multiple of HashEvery, called a
-// hash point, it exchanges the state hash with the other members (REP-7).
+// HashChecker detects replicas whose states have diverged. At every multiple of Limits.HashEvery,
+// called a hash point, it exchanges the state hash with the other members (REP-7).
 type HashChecker struct {
 	*core
 	host   hashHost
@@ -45,8 +47,8 @@ type peerHash struct {
 
 // point returns the slot for an index, and clears it if it held an older index. It returns nil if
 // the slot already holds a newer index.
-func (w *hashWindow) point(index uint64) *hashPoint {
-	p := &w[index/HashEvery%hashPoints]
+func (w *hashWindow) point(index, every uint64) *hashPoint {
+	p := &w[index/every%hashPoints]
 	switch {
 	case p.index > index:
 		return nil
@@ -56,9 +58,13 @@ func (w *hashWindow) point(index uint64) *hashPoint {
 	return p
 }
 
+// every returns the distance between hash points.
+func (h *HashChecker) every() uint64 { return uint64(h.limits.HashEvery) }
+
 // reached checks this replica's state hash at a hash point, and sends it to the other members.
 func (h *HashChecker) reached(index, hash uint64) {
-	if p := h.window.point(index); p != nil {
+	h.limits.Observer.Reached(limit.HashEvery)
+	if p := h.window.point(index, h.every()); p != nil {
 		p.own, p.reached = hash, true
 		h.check(p)
 	}
@@ -73,10 +79,10 @@ func (h *HashChecker) reached(index, hash uint64) {
 // Receive handles a peer's state hash at index.
 func (h *HashChecker) Receive(from raft.ReplicaID, index, hash uint64) {
 	_, isMember := h.raft.Configuration().Member(uint64(from))
-	if index == 0 || index%HashEvery != 0 || h.stopped || from == h.id || !isMember {
+	if index == 0 || index%h.every() != 0 || h.stopped || from == h.id || !isMember {
 		return
 	}
-	p := h.window.point(index)
+	p := h.window.point(index, h.every())
 	if p == nil {
 		return
 	}

@@ -1,6 +1,10 @@
 package replica
 
 import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -28,16 +32,12 @@ type blockedRead struct {
 	reader Reader
 }
 
-// lockWaitTimeouts is how many election timeouts a request waits for a key lock. Transactions take
-// milliseconds, unless a partition has no leader.
-const lockWaitTimeouts = 10
-
 // any reports whether a request is waiting.
 func (l *lockWaiters) any() bool { return l.writes.len()+l.reads.len() > 0 }
 
 // waitUntil returns when a request times out that begins to wait now.
 func (l *lockWaiters) waitUntil() env.Instant {
-	return l.now.Add(lockWaitTimeouts * l.electionTimeout)
+	return l.now.Add(time.Duration(l.limits.LockWaitTimeouts) * l.electionTimeout)
 }
 
 // addWrite keeps a command that a key lock kept from executing. Its sequence number is still
@@ -87,6 +87,7 @@ func (l *lockWaiters) dropWrites(until env.Instant, why Drop) {
 	for l.writes.len() > 0 && l.writes.front().until <= until {
 		w := l.writes.pop()
 		l.writeQueue.pendingBytes -= len(w.command)
+		l.limits.Observer.If(limit.LockWaitTimeouts, why == Locked)
 		w.writer.WriteDropped(why)
 	}
 }
@@ -95,6 +96,7 @@ func (l *lockWaiters) dropWrites(until env.Instant, why Drop) {
 func (l *lockWaiters) dropReads(until env.Instant, why Drop) {
 	for l.reads.len() > 0 && l.reads.front().until <= until {
 		l.readState.waiting--
+		l.limits.Observer.If(limit.LockWaitTimeouts, why == Locked)
 		l.reads.pop().reader.ReadDropped(why)
 	}
 }

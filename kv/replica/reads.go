@@ -3,6 +3,8 @@ package replica
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -105,6 +107,7 @@ func (r *Replica) admit(rd Reader) bool {
 	case r.stopped:
 		rd.ReadDropped(Stopped)
 	case r.reads.waiting >= r.cfg.MaxWaitingReads:
+		r.limits.Observer.Reached(limit.WaitingReads)
 		rd.ReadDropped(Overloaded)
 	default:
 		r.reads.waiting++

@@ -32,6 +32,8 @@ type Config struct {
 	SharedFlush bool
 	// Snapshots limits the transfers of Raft snapshots.
 	Snapshots transfer.Limits
+	Limits    Limits
+	Watch     watch.Limits
 	// Pace is shared by all replicas of a node. If it is nil, the replica gets its own.
 	Pace *watch.Pacer
 }
@@ -99,7 +101,7 @@ func New(cfg Config, restored raft.Restored, m *machine.Machine, log LogReader, 
 		}
 	}
 	r := &Replica{
-		core: core{raft: rf, now: now, group: cfg.Raft.Group, id: cfg.Raft.ID, electionTimeout: cfg.Raft.ElectionTimeout},
+		core: core{raft: rf, now: now, group: cfg.Raft.Group, id: cfg.Raft.ID, electionTimeout: cfg.Raft.ElectionTimeout, limits: cfg.Limits},
 		cfg:  cfg, node: node, log: log, machine: m, machineState: stateOf(m),
 	}
 	r.job.replica = r
@@ -134,7 +136,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 		logUsage: newLogUsage(r.raft.FirstIndex()-1, r.applied, tail, cfg.CompactBytes),
 	}
 	source := &watchSource{core: c, state: state, log: r.log, host: host}
-	r.watches = watch.NewHub(source, source, cmp.Or(cfg.Pace, new(watch.Pacer)))
+	r.watches = watch.NewHub(source, source, cmp.Or(cfg.Pace, new(watch.Pacer)), cfg.Watch)
 }
 
 // ID returns the replica's id.

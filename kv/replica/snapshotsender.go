@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/transfer"
@@ -28,9 +30,6 @@ type senderHost interface {
 	jobHost
 	SendChunk(c *transfer.Chunk)
 }
-
-// maxOutgoing bounds the Raft snapshots that a replica sends concurrently. Further requests wait.
-const maxOutgoing = 2
 
 // outgoingSnapshot is the transfer of a Raft snapshot to one follower.
 type outgoingSnapshot struct {
@@ -155,7 +154,7 @@ func (s *SnapshotSender) deadline() env.Instant {
 // job must pass it to start or abandonExport.
 func (s *SnapshotSender) nextExport() *outgoingSnapshot {
 	for i, o := range s.outgoing {
-		if i < maxOutgoing && !o.exportRequested && !o.ended {
+		if !o.exportRequested && !o.ended && !s.core.limits.Observer.If(limit.OutgoingSnapshots, i >= s.core.limits.OutgoingSnapshots) {
 			o.exportRequested = true
 			return o
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -31,6 +33,7 @@ func (q *writeQueue) submit(command []byte, w Writer) {
 	case q.raft.Role() != raft.Leader:
 		w.WriteDropped(NotLeader)
 	case q.pendingBytes > 0 && q.pendingBytes+len(command) > q.maxBytes:
+		q.limits.Observer.Reached(limit.PendingWriteBytes)
 		w.WriteDropped(Overloaded)
 	default:
 		q.pushBack(command, w)
@@ -115,6 +118,7 @@ func (r *Replica) appendQueued(now env.Instant) {
 	case raft.ErrNotLeader:
 		q.dropAll(NotLeader)
 	case raft.ErrOverloaded, raft.ErrTransferring:
+		r.limits.Observer.If(limit.UncommittedBytes, err == raft.ErrOverloaded)
 		q.dropAll(Overloaded)
 	default:
 		panic(fmt.Sprintf("replica: partition %d: a command cannot be proposed: %v", r.group, err))

@@ -4,18 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 )
 
 const (
-	// maxRunning bounds the transactions that a node coordinates at a time.
-	maxRunning = 1 << 14
-	// maxWaiters bounds the client requests that wait for the same transaction.
-	maxWaiters = 4
-	// timeout is how long a coordinator keeps retrying a transaction.
-	timeout = 10 * time.Second
 	// resendAfter is how long a coordinator waits for a vote before it first resends the request.
 	resendAfter = 200 * time.Millisecond
 	// minBackoff and maxBackoff bound the scale of the random delay between two attempts.
@@ -80,17 +76,19 @@ func (m *Manager) Begin(t Txn, w replica.Writer) {
 	case term == 0:
 		w.WriteDropped(replica.NotLeader)
 		return
-	case c != nil && c.term == term && len(c.waiters) < maxWaiters: // the client has retried
+	case c != nil && c.term == term && len(c.waiters) < m.limits.Waiters: // the client has retried
 		c.waiters = append(c.waiters, w)
 		return
-	case c != nil || len(m.running) >= maxRunning:
+	case c != nil || len(m.running) >= m.limits.Running:
+		m.limits.Observer.If(limit.TxnRunning, c == nil)
+		m.limits.Observer.If(limit.TxnWaiters, c != nil && c.term == term)
 		w.WriteDropped(replica.Overloaded)
 		return
 	}
 	now := node.Now()
 	c := &coordination{
 		manager: m, Txn: t, id: id, term: term, phase: checking, votes: make([]vote, len(t.Parts)-1),
-		deadline: now.Add(timeout), next: now.Add(timeout), waiters: []replica.Writer{w},
+		deadline: now.Add(m.limits.Timeout), next: now.Add(m.limits.Timeout), waiters: []replica.Writer{w},
 	}
 	m.running[id] = c
 	m.order = append(m.order, c)
@@ -167,7 +165,7 @@ func (m *Manager) receiveVote(msg *message) bool {
 	if err != nil {
 		return false
 	}
-	if len(msg.body) >= largeResult {
+	if m.limits.Observer.If(limit.TxnHeavyBytes, len(msg.body) >= m.limits.HeavyBytes) {
 		m.memory.noteHeavy(msg.id)
 	}
 	c := m.running[msg.id]
@@ -183,7 +181,8 @@ func (m *Manager) receiveVote(msg *message) bool {
 		c.votes[i] = vote{prepared: true, ref: machine.PreparedRef{Group: msg.participant, Index: msg.index}, results: res.Ops}
 		m.memory.hold(&c.usage, res.Ops)
 		switch {
-		case c.usage.held > machine.MaxTxnRead:
+		case c.usage.held > m.limits.ReadBytes:
+			m.limits.Observer.Reached(limit.TxnReadBytes)
 			c.decide(machine.StatusInvalid, nil)
 		case !slices.ContainsFunc(c.votes, func(v vote) bool { return !v.prepared }):
 			c.decide(machine.StatusOK, nil)
@@ -296,6 +295,7 @@ func (c *coordination) retry() {
 // giveUp ends the coordination without a result. It aborts the prepared parts at once, unless the
 // decision is in the log and may still be applied (TPC-5).
 func (c *coordination) giveUp(why replica.Drop) {
+	c.manager.limits.Observer.If(limit.TxnTimeout, why == replica.Locked)
 	if why != replica.Unknown {
 		c.sendAborts()
 	}

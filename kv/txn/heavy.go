@@ -3,6 +3,8 @@ package txn
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
@@ -10,20 +12,13 @@ import (
 // begun. A heavy transaction that exceeds the memory limit of its coordinator or of a participant
 // aborts its attempt and retries. If all heavy transactions retried at once, they would keep taking
 // memory from each other and none would complete, so only a few are admitted at a time (TPC-8).
-const (
-	// largeResult is the size of a participant's result that makes a transaction heavy.
-	largeResult = 32 << 10
-	// maxHeld bounds the values that transactions hold while they wait for further votes. Above
-	// this limit, a heavy transaction that was not admitted retries.
-	maxHeld = 4 * machine.MaxTxnRead
-	// maxAdmitted bounds the admitted transactions. The others try again after heavyBackoff.
-	maxAdmitted  = 4
-	heavyBackoff = 20 * time.Millisecond
-)
+// The others try again after heavyBackoff.
+const heavyBackoff = 20 * time.Millisecond
 
 // readMemory accounts for the values that participants have read and that the coordinators of a
 // node hold in memory, and admits heavy transactions.
 type readMemory struct {
+	limits *Limits
 	// heavy contains the undecided heavy transactions. An entry outlives its coordination, because
 	// the client may retry the request.
 	heavy map[machine.TxnID]bool
@@ -40,7 +35,7 @@ type readUsage struct {
 
 // noteHeavy records that a transaction is heavy.
 func (r *readMemory) noteHeavy(id machine.TxnID) {
-	if len(r.heavy) >= maxRunning { // most of these were abandoned by their clients
+	if len(r.heavy) >= r.limits.Running { // most of these were abandoned by their clients
 		clear(r.heavy)
 	}
 	r.heavy[id] = true
@@ -51,9 +46,10 @@ func (r *readMemory) admit(id machine.TxnID, u *readUsage) bool {
 	if !r.heavy[id] {
 		return true
 	}
-	if u.admitted = r.admitted < maxAdmitted; u.admitted {
+	if u.admitted = r.admitted < r.limits.Admitted; u.admitted {
 		r.admitted++
 	}
+	r.limits.Observer.If(limit.TxnAdmitted, !u.admitted)
 	return u.admitted
 }
 
@@ -67,7 +63,7 @@ func (r *readMemory) leave(u *readUsage) {
 
 // mustYield reports whether a transaction has to abort its attempt to free memory for others.
 func (r *readMemory) mustYield(id machine.TxnID, u *readUsage) bool {
-	return r.held > maxHeld && r.heavy[id] && !u.admitted
+	return r.limits.Observer.If(limit.TxnHeldBytes, r.held > r.limits.HeldBytes && r.heavy[id] && !u.admitted)
 }
 
 // hold accounts for the values in a vote.

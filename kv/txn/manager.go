@@ -3,6 +3,8 @@ package txn
 import (
 	"math/rand/v2"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -43,12 +45,10 @@ type Txn struct {
 	Parts               []Part
 }
 
-// maxHops is the number of times that nodes forward a request in search of the leader.
-const maxHops = 3
-
 // Manager plays all roles of one node in two-phase commit: it coordinates transactions, and serves
 // the requests of other coordinators in the partitions that the node leads.
 type Manager struct {
+	limits   Limits
 	outbox   outbox
 	resolver resolver
 	rng      *rand.Rand
@@ -68,15 +68,16 @@ type Manager struct {
 }
 
 // New returns the manager of a node.
-func New(node Node, self env.NodeID, seed uint64) *Manager {
+func New(node Node, self env.NodeID, seed uint64, limits Limits) *Manager {
 	m := &Manager{
+		limits:  limits,
 		outbox:  outbox{node: node, self: self, proposed: map[proposalKey]bool{}},
 		rng:     rand.New(rand.NewPCG(seed, 0x74786e)),
 		running: map[machine.TxnID]*coordination{},
-		memory:  readMemory{heavy: map[machine.TxnID]bool{}},
 		next:    env.Never,
 	}
-	m.resolver = resolver{outbox: &m.outbox, groups: map[raft.GroupID]*pendingGroup{}, next: env.Never}
+	m.memory = readMemory{limits: &m.limits, heavy: map[machine.TxnID]bool{}}
+	m.resolver = resolver{limits: &m.limits, outbox: &m.outbox, groups: map[raft.GroupID]*pendingGroup{}, next: env.Never}
 	return m
 }
 
@@ -102,7 +103,7 @@ func (m *Manager) Receive(payload []byte) bool {
 		return true
 	}
 	if m.outbox.node.Leads(msg.group) == 0 {
-		if msg.hops++; msg.hops <= maxHops {
+		if msg.hops++; !m.limits.Observer.If(limit.TxnHops, int(msg.hops) > m.limits.Hops) {
 			m.outbox.node.Send(msg.group, 0, msg.append(nil))
 		}
 		return true

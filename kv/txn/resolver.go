@@ -6,21 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-const (
-	// scanEvery is how often a leader scans its partition for pending transactions.
-	scanEvery = 250 * time.Millisecond
-	// queryAfter is how long a participant holds a prepared part before it queries the decision.
-	queryAfter = time.Second
-	// Acknowledged commits are collected for forgetAfter, or until there are maxForget of them, and
-	// are then removed from their decisions by a single log entry.
-	forgetAfter = 10 * time.Millisecond
-	maxForget   = 256
-)
+// Acknowledged commits are collected for forgetAfter, or until there are Limits.Forget of them, and
+// are then removed from their decisions by a single log entry.
+const forgetAfter = 10 * time.Millisecond
 
 // resolver completes the pending transactions of the partitions that the node leads, including
 // those that earlier leaders left behind. A transaction is pending in a partition that has its
@@ -28,6 +23,7 @@ const (
 // commit requests until all participants have acknowledged them. For a prepared part, it queries
 // the decision.
 type resolver struct {
+	limits *Limits
 	outbox *outbox
 	groups map[raft.GroupID]*pendingGroup
 	// next is the earliest deadline of the groups.
@@ -68,7 +64,7 @@ func (r *resolver) notePending(id raft.GroupID) {
 	case g.term != term: // a new leader resumes the work of its predecessor immediately
 		*g = pendingGroup{id: id, term: term, scanAt: now, forgetAt: env.Never}
 	case g.scanAt == env.Never && !g.scanning:
-		g.scanAt = now.Add(scanEvery)
+		g.scanAt = now.Add(r.limits.ScanEvery)
 	default:
 		return
 	}
@@ -112,7 +108,7 @@ func (r *resolver) scan(g *pendingGroup) {
 			r.resolve(g, prepared, decided)
 		}
 		if len(prepared)+len(decided) > 0 || !ok {
-			g.scanAt = r.outbox.node.Now().Add(scanEvery)
+			g.scanAt = r.outbox.node.Now().Add(r.limits.ScanEvery)
 			r.next = min(r.next, g.scanAt)
 		}
 	})
@@ -131,13 +127,15 @@ func (r *resolver) resolve(g *pendingGroup, prepared []machine.PreparedTxn, deci
 		return now.Sub(at)
 	}
 	for _, ref := range decided {
-		if age := ageOf(ref); firstScan || age >= scanEvery {
-			r.outbox.sendCommit(g.id, ref, int(age/scanEvery))
+		if age := ageOf(ref); firstScan || age >= r.limits.ScanEvery {
+			r.limits.Observer.If(limit.TxnScanEvery, !firstScan)
+			r.outbox.sendCommit(g.id, ref, int(age/r.limits.ScanEvery))
 		}
 	}
 	for _, p := range prepared {
-		if age := ageOf(machine.PreparedRef{Group: g.id, Index: p.Index}); age >= queryAfter {
-			r.outbox.send(int((age-queryAfter)/scanEvery), &message{
+		if age := ageOf(machine.PreparedRef{Group: g.id, Index: p.Index}); age >= r.limits.QueryAfter {
+			r.limits.Observer.Reached(limit.TxnQueryAfter)
+			r.outbox.send(int((age-r.limits.QueryAfter)/r.limits.ScanEvery), &message{
 				kind: msgQuery, group: p.ID.Coordinator, id: p.ID, attempt: p.Attempt, participant: g.id, index: p.Index,
 			})
 		}
@@ -157,7 +155,7 @@ func (r *resolver) receiveCommitAck(msg *message) {
 		return
 	}
 	g.acked = append(g.acked, machine.PreparedRef{Group: msg.participant, Index: msg.index, Decision: msg.decision})
-	if len(g.acked) >= maxForget {
+	if r.limits.Observer.If(limit.TxnForget, len(g.acked) >= r.limits.Forget) {
 		g.forgetAt = now
 	}
 	g.forgetAt = min(g.forgetAt, now.Add(forgetAfter))

@@ -85,7 +85,7 @@ func newWorld(t require.TestingT, seed uint64) *world {
 	})
 	for i := range numNodes {
 		n := &node{world: w, id: i}
-		n.manager = txn.New(n, env.NodeID(i+1), seed+uint64(i))
+		n.manager = txn.New(n, env.NodeID(i+1), seed+uint64(i), txn.DefaultLimits())
 		n.manager.Observe(w.checker)
 		w.nodes = append(w.nodes, n)
 	}

@@ -46,7 +46,7 @@ func TestLargeBatchGetsItsOwnSegment(t *testing.T) {
 	o := testOptions(newDisk())
 	l, _ := mustOpen(t, o)
 	m := model{}
-	for i, size := range []int{10, 3 * maxSection, 10, 5000} {
+	for i, size := range []int{10, 3 * DefaultSectionBytes, 10, 5000} {
 		p := persist(1, 0, 0, entries(uint64(i)*20+1, 20, 1, size/20))
 		commit(t, l, 1, p)
 		m = m.with(1, p)

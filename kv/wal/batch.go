@@ -4,16 +4,23 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// maxSection is the approximate size limit of a section of a frame, unless a single entry is
-// larger. Reading an entry requires reading its whole section.
-const maxSection = 256 << 10
+// DefaultSectionBytes is the approximate size limit of a section of a frame, unless a single entry
+// is larger. Reading an entry requires reading its whole section.
+const DefaultSectionBytes = 256 << 10
 
 // Batch collects what one Commit makes durable. It is encoded as it is filled, so the caller's
 // slices may be reused after each Add.
 type Batch struct {
+	// SectionBytes is the size at which the entries of one Add continue in another section. It may
+	// be changed at any time. Observer is notified when that happens, and may be nil.
+	SectionBytes int
+	Observer     limit.Observer
+
 	buf      []byte // room for the frame header, then the payload
 	sections []section
 	runs     []raft.TermRun // backing storage for the sections' runs
@@ -21,7 +28,7 @@ type Batch struct {
 
 // NewBatch returns an empty batch.
 func NewBatch() *Batch {
-	b := &Batch{}
+	b := &Batch{SectionBytes: DefaultSectionBytes}
 	b.Reset()
 	return b
 }
@@ -98,12 +105,13 @@ func (b *Batch) addSection(s section, entries []raft.Entry) int {
 		s.mark.Config = b.buf[len(b.buf)-len(s.mark.Config):] // the caller may reuse its slice
 	}
 	n := 0
-	for n < len(entries) && (n == 0 || len(b.buf)-start+len(entries[n].Data) < maxSection) {
+	for n < len(entries) && (n == 0 || len(b.buf)-start+len(entries[n].Data) < b.SectionBytes) {
 		e := &entries[n]
 		b.buf = appendEntry(b.buf, e)
 		b.runs = addRun(b.runs, n == 0, e.Index, e.Term)
 		n++
 	}
+	b.Observer.If(limit.LogSectionBytes, n < len(entries))
 	s.count, s.offset, s.length = uint32(n), uint32(start), uint32(len(b.buf)-start)
 	if n > 0 {
 		s.first = entries[0].Index

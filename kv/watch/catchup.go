@@ -4,16 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// maxDiskWatches bounds the watches that one job serves from disk, and so the memory for their
-// changes.
-const maxDiskWatches = 64
-
 // catchUpJob finds the changes for lagging watches in the entries lo to hi, off the event loop. It
-// reads at most maxReadBytes, so a watch may need many jobs.
+// reads at most Limits.ReadBytes, so a watch may need many jobs.
 type catchUpJob struct {
 	hub     *Hub
 	watches []*Watch
@@ -49,7 +47,8 @@ func (h *Hub) startCatchUp() {
 	}
 	j := &catchUpJob{hub: h, lo: h.live.next, hi: h.live.next - 1, bases: h.log.VersionBases()}
 	if h.readDisk = len(onDisk) > 0 && (len(inMemory) == 0 || !h.readDisk); h.readDisk {
-		n := min(len(onDisk), maxDiskWatches)
+		n := min(len(onDisk), h.limits.DiskWatches)
+		h.limits.Observer.If(limit.DiskWatches, n < len(onDisk))
 		j.watches, h.lagging = onDisk[:n:n], append(onDisk[n:], inMemory...)
 	} else {
 		j.watches, h.lagging = inMemory, onDisk
@@ -60,14 +59,14 @@ func (h *Hub) startCatchUp() {
 		j.lo = min(j.lo, w.After+1)
 	}
 	j.effects = slices.Clone(h.history.between(j.lo, j.hi))
-	j.entries, _ = h.log.Cached(j.lo, j.hi, maxReadBytes)
+	j.entries, _ = h.log.Cached(j.lo, j.hi, h.limits.ReadBytes)
 	h.host.Submit(j)
 }
 
 // Run implements env.Job.
 func (j *catchUpJob) Run() {
 	if j.entries == nil {
-		j.entries, j.err = j.hub.log.Read(j.lo, j.hi, maxReadBytes)
+		j.entries, j.err = j.hub.log.Read(j.lo, j.hi, j.hub.limits.ReadBytes)
 	}
 	if j.err == nil && (len(j.entries) == 0 || j.entries[0].Index != j.lo) {
 		j.err = fmt.Errorf("the log has no entry %d", j.lo)
@@ -93,6 +92,7 @@ func (j *catchUpJob) Done() {
 		return // its watches were dropped
 	}
 	h.catchUp = nil
+	h.limits.Observer.If(limit.WatchReadBytes, j.err == nil && j.last < j.hi)
 	for _, w := range j.watches {
 		switch {
 		case j.err != nil, !j.known && w.After < j.hi:

@@ -4,15 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
-)
-
-// maxEffects bounds the entries in a history, and maxEffectBytes the size of their changes. The
-// second bound is needed because a command that deletes a missing key may also put large values.
-const (
-	maxEffects     = 1 << 16
-	maxEffectBytes = 4 << 20
 )
 
 // history stores the actual effect of the few entries whose effect differs from their command, such
@@ -50,14 +45,14 @@ func (h *history) restart(index uint64) { *h = history{since: index + 1} }
 
 // add records the result of the next entry. When a bound is exceeded, it forgets the older half of
 // the history (HUB-5).
-func (h *history) add(res *machine.Result) {
+func (h *history) add(res *machine.Result, l *Limits) {
 	if res.Changes == nil {
 		return
 	}
 	effect := actualEffect{res.Index, *res.Changes}
 	h.effects = append(h.effects, effect)
 	h.bytes += effect.size()
-	for len(h.effects) > maxEffects || h.bytes > maxEffectBytes {
+	for l.Observer.If(limit.WatchHistoryEntries, len(h.effects) > l.HistoryEntries) || l.Observer.If(limit.WatchHistoryBytes, h.bytes > l.HistoryBytes) {
 		old := h.effects[:(len(h.effects)+1)/2]
 		for _, e := range old {
 			h.bytes -= e.size()

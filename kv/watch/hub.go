@@ -3,6 +3,8 @@ package watch
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
@@ -34,18 +36,15 @@ type Host interface {
 	Submit(job env.Job)
 }
 
-const (
-	// maxReadBytes bounds the entries that are decoded at once.
-	maxReadBytes = 256 << 10
-	// expiryResolution is the resolution of Watch.Until.
-	expiryResolution = 250 * time.Millisecond
-)
+// expiryResolution is the resolution of Watch.Until.
+const expiryResolution = 250 * time.Millisecond
 
 // Hub holds the watches of one replica. Its methods must be called on the event loop.
 type Hub struct {
 	log     Log
 	host    Host
 	pacer   *Pacer
+	limits  Limits
 	history history
 	stopped bool
 	// jobs counts the catch-up jobs in progress, including those whose watches were dropped.
@@ -76,8 +75,8 @@ type liveWatches struct {
 
 // NewHub returns a Hub whose history begins after the log's applied index. The replicas of a node
 // share one pacer.
-func NewHub(log Log, host Host, pacer *Pacer) *Hub {
-	h := &Hub{log: log, host: host, pacer: pacer, registered: registered{expireAt: env.Never}}
+func NewHub(log Log, host Host, pacer *Pacer, limits Limits) *Hub {
+	h := &Hub{log: log, host: host, pacer: pacer, limits: limits, registered: registered{expireAt: env.Never}}
 	h.history.restart(log.Applied())
 	return h
 }
@@ -114,7 +113,7 @@ func (h *Hub) Add(w *Watch) {
 // cachedFrom reports whether the applied entries from index on are in memory and fit in one read.
 func (h *Hub) cachedFrom(index uint64) bool {
 	applied := h.log.Applied()
-	entries, cached := h.log.Cached(index, applied, maxReadBytes)
+	entries, cached := h.log.Cached(index, applied, h.limits.ReadBytes)
 	return cached && entries[len(entries)-1].Index == applied
 }
 
@@ -129,7 +128,7 @@ func (h *Hub) place(w *Watch) {
 
 // Record must be called with the result of every applied entry, in log order, whether or not there
 // are watches.
-func (h *Hub) Record(res *machine.Result) { h.history.add(res) }
+func (h *Hub) Record(res *machine.Result) { h.history.add(res, &h.limits) }
 
 // ForgetThrough discards the history up to and including index. It must be called when the log no
 // longer explains the state there: after a Raft snapshot was installed, or a backup was restored.
@@ -171,7 +170,7 @@ func (h *Hub) Turn(now env.Instant) {
 func (h *Hub) deliverApplied(now env.Instant) {
 	l, applied := &h.live, h.log.Applied()
 	for len(l.all) > 0 && l.next <= applied {
-		entries, known := h.log.Cached(l.next, applied, maxReadBytes)
+		entries, known := h.log.Cached(l.next, applied, h.limits.ReadBytes)
 		var changes []machine.Change
 		if known = known && l.next >= h.history.since; known {
 			changes, known = changesIn(entries, h.history.between(l.next, applied), h.log.VersionBases())
@@ -186,8 +185,9 @@ func (h *Hub) deliverApplied(now env.Instant) {
 			return
 		}
 		l.next = entries[len(entries)-1].Index + 1
+		h.limits.Observer.If(limit.WatchReadBytes, l.next <= applied)
 		if notified := l.notify(changes); notified > 0 {
-			h.deliverAt = h.pacer.record(now, notified)
+			h.deliverAt = h.pacer.record(now, notified, &h.limits)
 		}
 	}
 }

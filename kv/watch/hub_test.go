@@ -35,7 +35,7 @@ type fakeLog struct {
 // newFakeLog returns a log with one entry, which changes nothing.
 func newFakeLog(t *testing.T) *fakeLog {
 	l := &fakeLog{t: t, entries: []raft.Entry{{Index: 1, Kind: raft.EntryNoOp}}}
-	l.hub = NewHub(l, l, new(Pacer))
+	l.hub = NewHub(l, l, new(Pacer), DefaultLimits())
 	return l
 }
 
@@ -241,7 +241,7 @@ func TestWatchesLearnThatTheHistoryIsGone(t *testing.T) {
 func TestLaggingWatchesDelayNoOthers(t *testing.T) {
 	l := newFakeLog(t)
 	for range 9 {
-		l.put("large", string(make([]byte, maxReadBytes/2)))
+		l.put("large", string(make([]byte, DefaultLimits().ReadBytes/2)))
 	}
 	l.evicted = l.Applied()
 	l.put("k", "1")
@@ -326,11 +326,12 @@ func TestAllWatchesAreDroppedOnce(t *testing.T) {
 // window, but not after that.
 func TestPacerBatchesOnlyWhileTheNodeIsBusy(t *testing.T) {
 	var p Pacer
+	limits := DefaultLimits()
 	at := func(window env.Instant) env.Instant { return window*batchWindow + 1 }
-	require.Equal(t, at(10), p.record(at(10), maxUnbatched))
-	require.Equal(t, 11*batchWindow, p.record(at(10), 1))
-	require.Equal(t, 12*batchWindow, p.record(at(11), 1))
-	require.Equal(t, at(12), p.record(at(12), 1))
-	require.Equal(t, 13*batchWindow, p.record(at(12), maxUnbatched))
-	require.Equal(t, at(14), p.record(at(14), 1), "a quiet window lies between")
+	require.Equal(t, at(10), p.record(at(10), limits.Unbatched, &limits))
+	require.Equal(t, 11*batchWindow, p.record(at(10), 1, &limits))
+	require.Equal(t, 12*batchWindow, p.record(at(11), 1, &limits))
+	require.Equal(t, at(12), p.record(at(12), 1, &limits))
+	require.Equal(t, 13*batchWindow, p.record(at(12), limits.Unbatched, &limits))
+	require.Equal(t, at(14), p.record(at(14), 1, &limits), "a quiet window lies between")
 }

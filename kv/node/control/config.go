@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/raft"
@@ -60,6 +62,20 @@ type Sharding struct {
 	QuiesceAfter time.Duration
 }
 
+// Limits bound the work of the placement driver. All must be positive.
+type Limits struct {
+	// PendingChanges bounds the requested changes of records that wait to be written, and Conflicts
+	// how often one of them is retried because the records had changed.
+	PendingChanges, Conflicts int
+	// PageBytes is the approximate size of one page when the records are read.
+	PageBytes int
+	// Observer is notified when a limit is reached. It may be nil.
+	Observer limit.Observer
+}
+
+// DefaultLimits returns the limits of production.
+func DefaultLimits() Limits { return Limits{PendingChanges: 256, Conflicts: 16, PageBytes: 1 << 20} }
+
 // Config configures a Plane. Fields without a comment are described in node.Config.
 type Config struct {
 	ID          env.NodeID
@@ -69,6 +85,7 @@ type Config struct {
 	Start       Start
 	Join        bool
 	Sharding    Sharding
+	Limits      Limits
 
 	HeartbeatInterval time.Duration
 	ElectionTimeout   time.Duration

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -63,12 +65,6 @@ func (c *pendingChange) finish(err error) {
 		c.done(err)
 	}
 }
-
-// Limits of pending changes.
-const (
-	maxPending   = 256
-	maxConflicts = 16
-)
 
 var (
 	errNotDriver = errors.New("this node no longer leads the metadata group: try again")
@@ -173,7 +169,8 @@ func (d *Driver) enqueue(c pendingChange) {
 	switch {
 	case !d.active():
 		c.finish(errNotDriver)
-	case len(d.pending) >= maxPending:
+	case len(d.pending) >= d.cfg.Limits.PendingChanges:
+		d.cfg.Limits.Observer.Reached(limit.PendingChanges)
 		c.finish(errBusy)
 	default:
 		d.pending = append(d.pending, c)
@@ -188,7 +185,8 @@ func (d *Driver) writeNext(now env.Instant, meta *replica.Replica) bool {
 		if err == nil && !txn.Empty() {
 			// The change stays pending. After a successful write, its next decision is empty.
 			d.write(meta, &txn, func() {
-				if d.pending[0].conflicts++; d.pending[0].conflicts >= maxConflicts {
+				if d.pending[0].conflicts++; d.pending[0].conflicts >= d.cfg.Limits.Conflicts {
+					d.cfg.Limits.Observer.Reached(limit.ChangeConflicts)
 					d.finishFirst(errConflicts)
 				}
 			})

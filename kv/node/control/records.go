@@ -1,6 +1,7 @@
 package control
 
 import (
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
@@ -14,17 +15,16 @@ type recordsRead struct {
 	err    error
 }
 
-// pageBytes is the approximate size of one page of records.
-const pageBytes = 1 << 20
-
 // Read implements replica.Reader.
 func (q *recordsRead) Read(m *machine.Machine) (size int) {
 	var after []byte
+	limits := &q.driver.cfg.Limits
 	for more := true; more; {
 		var page []machine.Pair
-		if page, more, q.err = m.Scan(nil, after, 1024, pageBytes); q.err != nil {
+		if page, more, q.err = m.Scan(nil, after, 1024, limits.PageBytes); q.err != nil {
 			return size
 		}
+		limits.Observer.If(limit.RecordPageBytes, more)
 		for _, p := range page {
 			size += len(p.Key) + len(p.Value)
 			q.pairs = append(q.pairs, placement.Pair{Key: p.Key, Value: p.Value, Version: p.Version})

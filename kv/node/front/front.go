@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/txn"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -16,6 +17,8 @@ type Config struct {
 	OnlyGroup raft.GroupID
 	Limits    machine.Limits
 	Large     Large
+	Requests  Limits
+	Txn       txn.Limits
 	// Seed starts the random stream of the transaction coordinator.
 	Seed uint64
 }

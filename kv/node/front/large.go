@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
@@ -60,11 +62,13 @@ func (l *largeWrites) handle(q *request) bool {
 		l.aloneAt = l.Host.Now().Add(AloneAfter)
 		return false
 	}
+	l.cfg.Requests.Observer.Reached(limit.LargeWriteBytes)
 	switch {
 	case q.replica.Raft().Role() != raft.Leader:
 		q.rejectNotLeader()
 	case l.replaceEarlierAttempt(q):
 	case l.waitingBytes > 0 && l.waitingBytes+q.size > limits.Waiting:
+		l.cfg.Requests.Observer.Reached(limit.LargeWaitingBytes)
 		q.rejectOverloaded()
 	default:
 		l.waiting, l.waitingBytes = append(l.waiting, q), l.waitingBytes+q.size
@@ -91,14 +95,15 @@ func (l *largeWrites) admit(now env.Instant) {
 	if l.admittedBytes == 0 && l.due(now) > now {
 		return
 	}
-	limit := l.cfg.Large.Shared
+	allowed := l.cfg.Large.Shared
 	if now >= l.aloneAt {
-		limit = l.cfg.Large.Alone
+		allowed = l.cfg.Large.Alone
 	}
 	n := 0
 	for _, q := range l.waiting {
 		leads := q.replica.Raft().Role() == raft.Leader
-		if leads && l.admittedBytes > 0 && l.admittedBytes+q.size > limit {
+		if leads && l.admittedBytes > 0 && l.admittedBytes+q.size > allowed {
+			l.cfg.Requests.Observer.Reached(limit.LargeAdmittedBytes)
 			break
 		}
 		n++

@@ -34,7 +34,7 @@ type leaseList struct {
 
 // Read implements replica.Reader. It runs off the event loop.
 func (l *leaseList) Read(m *machine.Machine) (size int) {
-	l.leases, l.more, l.err = m.ListLeases(l.req.LeaseAfter, pageLimit(l.req))
+	l.leases, l.more, l.err = m.ListLeases(l.req.LeaseAfter, l.pageLimit())
 	for i := range l.leases {
 		size += len(l.leases[i].Key) + len(l.leases[i].User)
 	}

@@ -6,15 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
-)
-
-// Limits of one page of a scan. The last pair of a page may take it beyond maxPageBytes.
-const (
-	maxPage      = 1000
-	maxPageBytes = 1 << 20
 )
 
 // read handles READ and SCAN.
@@ -37,7 +33,8 @@ func (q *request) Read(m *machine.Machine) (size int) {
 	q.observeRead(m)
 	q.lastDeleted = max(m.LastDelete(), 1) // Clients take 0 for a node that does not report it.
 	if q.req.Kind == kvpb.RequestKind_SCAN {
-		q.pairs, q.more, q.err = m.Scan(q.req.ScanPrefix, q.req.ScanAfter, pageLimit(q.req), maxPageBytes)
+		q.pairs, q.more, q.err = m.Scan(q.req.ScanPrefix, q.req.ScanAfter, q.pageLimit(), q.cfg.Requests.PageBytes)
+		q.notePage()
 		for i := range q.pairs {
 			size += len(q.pairs[i].Key) + len(q.pairs[i].Value)
 		}
@@ -110,11 +107,18 @@ func (q *request) readFailed() bool {
 }
 
 // pageLimit returns the maximum number of items in the response to a scan.
-func pageLimit(req *kvpb.Request) int {
-	if n := int(req.ScanLimit); n > 0 {
-		return min(n, maxPage)
+func (q *request) pageLimit() int {
+	if n := int(q.req.ScanLimit); n > 0 {
+		return min(n, q.cfg.Requests.PagePairs)
 	}
-	return maxPage
+	return q.cfg.Requests.PagePairs
+}
+
+// notePage reports the limit of the node that has ended a page of pairs, if there is one.
+func (q *request) notePage() {
+	l := &q.cfg.Requests
+	l.Observer.If(limit.PagePairs, q.more && len(q.pairs) == l.PagePairs)
+	l.Observer.If(limit.PageBytes, q.more && len(q.pairs) < q.pageLimit())
 }
 
 func wirePairs(pairs []machine.Pair) (out []*kvpb.Pair) {

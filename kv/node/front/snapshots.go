@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -15,7 +17,7 @@ import (
 // A cluster snapshot keeps the engine from deleting the data that it shows, so a node limits their
 // number and their lifetime (NODE-20).
 const (
-	// MaxSnapshots is the number of cluster snapshots that a node keeps.
+	// MaxSnapshots is the default of Limits.Snapshots.
 	MaxSnapshots = 8
 	// SnapshotIdleTimeout is how long a node keeps a cluster snapshot that nobody reads.
 	SnapshotIdleTimeout = time.Minute
@@ -156,9 +158,10 @@ type scanJob struct {
 func (j *scanJob) Run() {
 	q, req := j.request, j.request.req
 	q.pairs, q.more, q.err = j.view.view.Scan(&machine.Page{
-		Prefix: req.ScanPrefix, From: req.ScanAfter, Backward: req.ScanBackward, Since: req.ScanSince, Limit: pageLimit(req), Bytes: maxPageBytes,
-		TTLs: req.ScanTtl,
+		Prefix: req.ScanPrefix, From: req.ScanAfter, Backward: req.ScanBackward, Since: req.ScanSince, Limit: q.pageLimit(),
+		Bytes: q.cfg.Requests.PageBytes, TTLs: req.ScanTtl,
 	})
+	q.notePage()
 }
 
 // Done implements env.Job.
@@ -208,9 +211,10 @@ func (s *snapshots) makeRoom(id uint64) bool {
 			lastUsed[v.snapshot] = env.Never
 		}
 	}
-	if _, known := lastUsed[id]; known || len(lastUsed) < MaxSnapshots {
+	if _, known := lastUsed[id]; known || len(lastUsed) < s.cfg.Requests.Snapshots {
 		return true
 	}
+	s.cfg.Requests.Observer.Reached(limit.ClusterSnapshots)
 	oldest := s.views[0].snapshot
 	for _, v := range s.views {
 		if lastUsed[v.snapshot] < lastUsed[oldest] {

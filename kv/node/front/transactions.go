@@ -15,7 +15,7 @@ type Transactions struct{ manager *txn.Manager }
 
 func newTransactions(b *backend) *Transactions {
 	node := &txnNode{backend: b, Clock: b.Host}
-	manager := txn.New(node, b.cfg.ID, b.cfg.Seed)
+	manager := txn.New(node, b.cfg.ID, b.cfg.Seed, b.cfg.Txn)
 	node.deliverLocally = manager.Receive
 	if b.Observer != nil {
 		manager.Observe(b.Observer)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -14,16 +16,12 @@ import (
 const (
 	// MaxWatchKeys limits the keys of one watch request.
 	MaxWatchKeys = 1024
-	// maxWatches limits the watch requests that a node keeps.
-	maxWatches = 1 << 17
 	// maxWatchWait limits how long a request waits for changes. It is also the time after which the
 	// node forgets a client that has gone away.
 	maxWatchWait = 30 * time.Second
 	// longWatchMs is the wait from which a watch ends on a full second, so that the responses to
 	// many watches, and the requests that follow them, travel together.
 	longWatchMs = 4000
-	// maxWatchCredit limits the bytes of changes that one request can receive.
-	maxWatchCredit = 1 << 20
 )
 
 func checkWatch(req *kvpb.Request, limits *machine.Limits) error {
@@ -46,7 +44,8 @@ type watches struct{ count int }
 
 // watch handles WATCH (NODE-22).
 func (f *Front) watch(q *request) {
-	if f.watches.count >= maxWatches {
+	if f.watches.count >= f.cfg.Requests.Watches {
+		f.cfg.Requests.Observer.Reached(limit.Watches)
 		q.rejectOverloaded()
 		return
 	}
@@ -67,8 +66,9 @@ func (f *Front) watch(q *request) {
 	w := &watcher{request: *q, watches: &f.watches, after: q.req.WatchAfter}
 	w.watch = watch.Watch{
 		Keys: q.req.WatchKeys, Prefix: q.req.ScanPrefix, After: q.req.WatchAfter, Until: until,
-		Credit: int(min(q.req.WatchCredit, maxWatchCredit)), Watcher: w,
+		Credit: int(min(uint64(q.req.WatchCredit), uint64(f.cfg.Requests.WatchCredit))), Watcher: w,
 	}
+	f.cfg.Requests.Observer.If(limit.WatchCredit, uint64(w.watch.Credit) < uint64(q.req.WatchCredit))
 	w.req = nil // A node keeps many watches for a long time, so the message must not be retained.
 	if w.watch.After > q.replica.Raft().LastIndex() {
 		q.use().Read(unknownPosition{w})

@@ -1,0 +1,29 @@
+package front
+
+import (
+	"github.com/holdfastdb/holdfast/kv/limit"
+	"github.com/holdfastdb/holdfast/kv/txn"
+)
+
+// Limits bound what a node returns to clients and keeps for them. All must be positive.
+type Limits struct {
+	// PagePairs and PageBytes limit one page of a scan. The last pair of a page may take it beyond
+	// PageBytes.
+	PagePairs, PageBytes int
+	// Watches limits the watch requests that a node keeps.
+	Watches int
+	// WatchCredit limits the bytes of changes that one watch request can receive.
+	WatchCredit int
+	// Snapshots is the number of cluster snapshots that a node keeps.
+	Snapshots int
+	// Observer is notified when a limit is reached. It may be nil.
+	Observer limit.Observer
+}
+
+// DefaultLimits returns the limits of production.
+func DefaultLimits() Limits {
+	return Limits{PagePairs: 1000, PageBytes: 1 << 20, Watches: 1 << 17, WatchCredit: 1 << 20, Snapshots: MaxSnapshots}
+}
+
+// Usage measures what the node's coordinators hold (see txn.Manager.Usage).
+func (t *Transactions) Usage() (txn.Usage, error) { return t.manager.Usage() }
