@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -51,7 +53,9 @@ type TrafficWatcher interface {
 
 // Cluster is the nodes of one world.
 type Cluster struct {
-	World   *netsim.World
+	World *netsim.World
+	// OnLimit is called whenever a node reaches a limit. It may be nil.
+	OnLimit limit.Observer
 	plan    *plan.Plan
 	watcher Watcher
 	// traffic is the watcher if it is a TrafficWatcher, and otherwise nil.

@@ -20,7 +20,7 @@ func (c *Cluster) Machine(group raft.GroupID) (*machine.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return machine.Open(group, 1, engine, limits(&c.plan.Settings))
+	return machine.Open(group, 1, engine, NodeLimits(c.plan).Limits)
 }
 
 // Image is what a node would have after a power loss at the time the image was taken.
@@ -84,7 +84,7 @@ func (c *Cluster) DurableImage(number int, group raft.GroupID) (*Image, error) {
 		if err != nil {
 			return nil, err
 		}
-		return machine.Open(group, img.replica, engine, limits(&c.plan.Settings))
+		return machine.Open(group, img.replica, engine, NodeLimits(c.plan).Limits)
 	})
 	return img, nil
 }

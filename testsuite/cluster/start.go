@@ -6,9 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
@@ -87,7 +88,8 @@ func (c *Cluster) openDir(number int, disk *netsim.Disk) (*datadir.Dir, error) {
 // config returns the configuration of a node.
 func (c *Cluster) config(number int, start node.Start) node.Config {
 	s := &c.plan.Settings
-	cfg := node.DefaultConfig()
+	cfg := NodeLimits(c.plan)
+	cfg.Tuning.Observer = c.noteLimit
 	cfg.ID, cfg.Cluster, cfg.ClusterName = env.NodeID(number), clusterID, clusterName
 	cfg.Address, cfg.Start = Address(number), start
 	for i := 1; i <= len(c.procs); i++ {
@@ -102,16 +104,12 @@ func (c *Cluster) config(number int, start node.Start) node.Config {
 	}
 	cfg.HeartbeatInterval, cfg.ElectionTimeout = s.Heartbeat, s.ElectionTimeout
 	cfg.PreVote, cfg.CheckQuorum = !s.NoPreVote, !s.NoCheckQuorum
-	cfg.MaxAppendBytes, cfg.MaxInflightAppends = s.MaxAppendBytes, s.MaxInflightAppends
-	cfg.MaxUncommittedBytes, cfg.MaxCacheBytes = s.MaxUncommittedBytes, s.MaxCacheBytes
-	cfg.MaxApplyBytes, cfg.ApplyDelay = s.MaxApplyBytes, s.ApplyDelay
-	cfg.CompactBytes = int(s.CompactBytes)
+	cfg.ApplyDelay = s.ApplyDelay
 	cfg.LeaseReads, cfg.MaxClockDrift = s.LeaseReads, s.MaxClockDrift
 	cfg.Snapshots = node.SnapshotLimits(s.ElectionTimeout)
 	if s.SnapshotChunkBytes > 0 {
 		cfg.Snapshots.ChunkBytes, cfg.Snapshots.Window = s.SnapshotChunkBytes, s.SnapshotWindow
 	}
-	cfg.Limits = limits(s)
 	if c.plan.Sharded() {
 		c.shard(&cfg, number)
 	}
@@ -164,10 +162,22 @@ func (c *Cluster) load(number int) func() int {
 // Address is where a node serves.
 func Address(number int) string { return fmt.Sprintf("node-%d:1", number) }
 
-func limits(s *plan.Settings) machine.Limits {
-	l := machine.DefaultLimits()
-	l.SessionTTL, l.SessionWindow, l.MaxSessions = s.SessionTTL, s.SessionWindow, s.MaxSessions
-	return l
+// NodeLimits returns the default configuration of a node, with the bounds and batch sizes of a
+// plan.
+func NodeLimits(p *plan.Plan) node.Config {
+	cfg, s := node.DefaultConfig(), &p.Settings
+	cfg.MaxAppendBytes, cfg.MaxInflightAppends = s.MaxAppendBytes, s.MaxInflightAppends
+	cfg.MaxUncommittedBytes, cfg.MaxCacheBytes = s.MaxUncommittedBytes, s.MaxCacheBytes
+	cfg.MaxApplyBytes, cfg.CompactBytes = s.MaxApplyBytes, int(s.CompactBytes)
+	cfg.Limits.SessionTTL, cfg.Limits.SessionWindow, cfg.Limits.MaxSessions = s.SessionTTL, s.SessionWindow, s.MaxSessions
+	p.Limits.ApplyToNode(&cfg)
+	return cfg
+}
+
+func (c *Cluster) noteLimit(name limit.Name) {
+	if c.OnLimit != nil {
+		c.OnLimit(name)
+	}
 }
 
 // Wipe loses a node's whole disk: its process crashes, and it rejoins from its next start on.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 )
 
 // part is a part of a plan with its own random stream (PLAN-1).
@@ -33,6 +34,7 @@ var (
 		{"plan/leadership", (*Plan).drawLeadership},
 		{"plan/quirks", (*Plan).drawQuirks},
 		{"plan/refusals", (*Plan).drawRefusals},
+		{"plan/limits", func(p *Plan, s *rand.Rand) { p.Limits = limits.Draw(s, p.Sharded()) }},
 	}
 	unshardedParts = []part{
 		{"plan/faults", (*Plan).drawFaults},

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 )
 
 // Version is the version of the plan format. Version 1 had no spare nodes, membership changes, disk
@@ -27,6 +28,8 @@ type Plan struct {
 	Network  Network  `json:"network"`
 	Disk     Disk     `json:"disk"`
 	Quirks   Quirks   `json:"quirks,omitzero"`
+	// Limits are the bounds and batch sizes that differ from those of production.
+	Limits limits.Set `json:"limits,omitempty"`
 	// Sharding is nil for an unsharded cluster.
 	Sharding *Sharding `json:"sharding,omitempty"`
 	// Upgrade is nil if all nodes run the current program.

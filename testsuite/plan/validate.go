@@ -40,6 +40,9 @@ func (p *Plan) Validate() error {
 	if err := p.Quirks.check(); err != nil {
 		return err
 	}
+	if err := p.Limits.Validate(); err != nil {
+		return fmt.Errorf("plan: %w", err)
+	}
 	if p.Sharded() {
 		if err := p.Sharding.check(); err != nil {
 			return err

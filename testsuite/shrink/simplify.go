@@ -94,7 +94,12 @@ func each(name string, changes []change) pass {
 
 // quieten returns the passes that remove delays of messages and disks, and simplify settings.
 func quieten() []pass {
-	return []pass{each("simplify the network", network), each("simplify the disks", disks), each("no quirks", quirks), each("plain settings", settings)}
+	return []pass{
+		each("simplify the network", network), each("simplify the disks", disks), each("no quirks", quirks), each("plain settings", settings),
+		{"default limits", func(p *plan.Plan) int { return len(p.Limits) }, func(p *plan.Plan, from, to int) {
+			p.Limits = p.Limits.Without(p.Limits.Names()[from:to]...)
+		}},
+	}
 }
 
 const (

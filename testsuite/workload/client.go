@@ -35,7 +35,7 @@ type Call interface {
 
 func newClient(r *Run, number int, h env.Host) (*Client, error) {
 	c := &Client{run: r, Number: number, Seen: make(map[string]history.Result)}
-	return c, c.Boot(r, number, h)
+	return c, c.boot(r, number, h, r.Plan.Limits)
 }
 
 // Begin registers a call as pending.
@@ -44,6 +44,7 @@ func (c *Client) Begin(call Call) { c.calls = append(c.calls, call) }
 // Submit submits an operation of a pending call.
 func (c *Client) Submit(call Call, op core.Op) {
 	op.Tag = call
+	c.countLimits(&op)
 	c.Core.Submit(c.Host.Now(), op)
 }
 
@@ -76,11 +77,17 @@ func (c *Client) Turn() {
 	out := c.Core.Output()
 	c.Send(out.Sends)
 	for i := range out.Done {
-		if call := out.Done[i].Tag.(Call); call.Complete(c, &out.Done[i]) {
-			c.end(call)
+		if d := &out.Done[i]; !c.deferOverloaded(d) {
+			c.complete(d)
 		}
 	}
 	c.Arm(c.Core.Deadline())
+}
+
+func (c *Client) complete(d *core.Completion) {
+	if call := d.Tag.(Call); call.Complete(c, d) {
+		c.end(call)
+	}
 }
 
 var outcomes = map[core.Outcome]history.Outcome{

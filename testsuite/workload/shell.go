@@ -5,6 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 )
 
 // Shell carries the messages and timers of a client's core, as kv/client does in production. A
@@ -22,7 +23,9 @@ type Shell struct {
 const incarnationShift = 48
 
 // Boot starts a new incarnation of the client with the given number.
-func (s *Shell) Boot(r *Run, number int, h env.Host) error {
+func (s *Shell) Boot(r *Run, number int, h env.Host) error { return s.boot(r, number, h, nil) }
+
+func (s *Shell) boot(r *Run, number int, h env.Host, small limits.Set) error {
 	t := &r.Plan.Settings
 	cfg := core.Config{
 		Endpoints: r.Plan.Machines(), Seed: netsim.Derive(r.Plan.Seed, "client", uint64(number)),
@@ -31,6 +34,7 @@ func (s *Shell) Boot(r *Run, number int, h env.Host) error {
 	if r.Plan.Sharded() {
 		cfg.Sharded, cfg.Addresses = true, r.Addresses()
 	}
+	small.ApplyToClient(&cfg)
 	err := s.Connect(cfg, h)
 	s.incarnation = r.Process(number).Incarnation() - 1
 	return err

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/limit"
+
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
@@ -63,6 +65,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	target := plan.SwarmWithout(netsim.Derive(p.Seed, "plan/restored")>>11, s.IntN(2) == 0, w.Name())
 	// A new cluster stays at the first feature level until all its initial members are up.
 	target.Upgrade, target.StayDead = nil, nil
+	target.Limits = target.Limits.Without(limit.ValueBytes) // the values of the backup must fit
 	for other := range plan.Workloads[plan.Prefixer] {
 		other.Prefix(target, restoredPrefix)
 	}
