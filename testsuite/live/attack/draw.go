@@ -49,6 +49,7 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	drawOperations(netsim.NewStream(seed, "live/operations"), p)
 	registers.DrawMultiKey(p, netsim.NewStream(seed, "live/several"))
 	drawFaults(netsim.NewStream(seed, "live/faults"), p)
+	drawPowerLosses(p)
 	if err := p.Validate(); err != nil {
 		panic(fmt.Sprintf("ATTACK-4: the plan of seed %d is not valid: %v", seed, err))
 	}

@@ -3,6 +3,7 @@ package attack
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -57,6 +58,17 @@ func TestPowerLossNeedsWorkingTracking(t *testing.T) {
 			require.Len(t, n.troubles, c.troubles, name)
 		})
 	}
+}
+
+func TestMostDrawnPlansHaveABlackout(t *testing.T) {
+	with := 0
+	for seed := range uint64(30) {
+		if slices.ContainsFunc(Draw(seed, false).Faults, func(f plan.Fault) bool { return f.Kind == plan.Blackout }) {
+			with++
+		}
+	}
+	require.Greater(t, with, 15)
+	require.Less(t, with, 30, "some plans run without the overhead of tracking")
 }
 
 // PROC-5: real servers lose unsynced data in a power loss and a blackout, and no acknowledged write
