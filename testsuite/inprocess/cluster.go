@@ -1,0 +1,158 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// ClusterName is the name of a run's first cluster.
+const ClusterName = "in-process"
+
+// The ports of a node.
+const (
+	grpcPort  = 7001
+	redisPort = 6379
+	httpPort  = 9090
+)
+
+// The third byte of an IP address says what kind of machine it is. No packet leaves the process,
+// and the addresses are loopback addresses all the same.
+const (
+	clientSubnet = 200
+	// firstNodeSubnet is the subnet of a run's first cluster.
+	firstNodeSubnet = 1
+)
+
+func ipAddress(subnet, number int) netip.Addr {
+	return netip.AddrFrom4([4]byte{127, 77, byte(subnet), byte(number)})
+}
+
+// Cluster is a set of machines for the nodes of one cluster.
+type Cluster struct {
+	// Name is the name of the cluster, and Plan has its size and settings.
+	Name string
+	Plan *plan.Plan
+	// Nodes has node i at index i-1, including the spare nodes.
+	Nodes []*Node
+	// Configure holds functions that change the configuration of a node before each start. Append
+	// to it before the nodes start.
+	Configure []func(*Node, *server.Config)
+	// PKI has the certificates. It is nil if the cluster is insecure.
+	PKI *PKI
+
+	run *Run
+}
+
+// NewCluster adds the machines of a cluster to the run, with empty disks. No node is started. Only
+// the links of the first cluster have faults. The run stops all nodes at its end.
+func (r *Run) NewCluster(name string, p *plan.Plan) *Cluster {
+	c := &Cluster{Name: name, Plan: p, run: r}
+	if r.Variant.TLS {
+		c.PKI = newPKI(r, name)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	subnet := firstNodeSubnet + len(r.clusters)
+	r.clusters = append(r.clusters, c)
+	for number := 1; number <= p.Machines(); number++ {
+		n := &Node{
+			Number: number, Disk: memfs.NewDisk(netsim.Derive(r.Plan.Seed, "inprocess/disk", uint64(subnet), uint64(number))),
+			cluster: c, ip: ipAddress(subnet, number), clock: clock{since: r.began},
+		}
+		n.Disk.AddHook(syncLatency(&p.Disk))
+		r.Net.Start(n.ip).Kill() // the machine is on, and refuses connections
+		c.Nodes = append(c.Nodes, n)
+	}
+	return c
+}
+
+// Node returns the node with a number, from 1.
+func (c *Cluster) Node(number int) *Node { return c.Nodes[number-1] }
+
+// Endpoints returns the addresses of the initial members.
+func (c *Cluster) Endpoints() (addresses []string) {
+	for _, n := range c.Nodes[:c.Plan.Nodes] {
+		addresses = append(addresses, n.Address())
+	}
+	return addresses
+}
+
+// Each calls do for all nodes at once, and waits for the calls.
+func (c *Cluster) Each(do func(*Node)) {
+	var wg sync.WaitGroup
+	for _, n := range c.Nodes {
+		wg.Go(func() { do(n) })
+	}
+	wg.Wait()
+}
+
+// Statuses returns the status of each node that responds, without using the network.
+func (c *Cluster) Statuses() (all []*kvpb.NodeStatus) {
+	for _, n := range c.Nodes {
+		if st := n.Status(); st != nil {
+			all = append(all, st)
+		}
+	}
+	return all
+}
+
+// Leader returns the node that leads a group in the highest term, or nil.
+func (c *Cluster) Leader(group uint64) *Node {
+	if st, _ := leaderOf(c.Statuses(), group); st != nil {
+		return c.Node(int(st.Node))
+	}
+	return nil
+}
+
+// Groups returns the Raft groups of the cluster. The first one takes the requests of operators.
+func (c *Cluster) Groups() []uint64 { return groupsOf(c.Plan) }
+
+// leaderOf returns the status of a group's leader, and of its replica.
+func leaderOf(statuses []*kvpb.NodeStatus, group uint64) (node *kvpb.NodeStatus, replica *kvpb.GroupStatus) {
+	for _, st := range statuses {
+		if g := replicaOf(st, group); g.GetRole() == raft.Leader.String() && g.Term > replica.GetTerm() && st.Failure == "" {
+			node, replica = st, g
+		}
+	}
+	return node, replica
+}
+
+// replicaOf returns the status of a node's replica of a group, or nil.
+func replicaOf(st *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {
+	for _, g := range st.Groups {
+		if g.Group == group && g.Replica != 0 {
+			return g
+		}
+	}
+	return nil
+}
+
+// Sleep waits for d of virtual time, and reports whether ctx is still active.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d > 0 {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
+func (n *Node) String() string {
+	if n.cluster.Name != ClusterName {
+		return fmt.Sprintf("node %d of %s", n.Number, n.cluster.Name)
+	}
+	return fmt.Sprintf("node %d", n.Number)
+}

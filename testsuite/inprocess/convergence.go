@@ -1,0 +1,137 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// convergence compares the statuses that nodes report. At the end it requires that every running
+// member has a replica that has caught up.
+type convergence struct {
+	run *Run
+
+	mu sync.Mutex
+	// hashes has the state hash by applied index, and leaders has the leader by term.
+	hashes, leaders map[position]uint64
+	// roles has the last role by node.
+	roles map[position]string
+}
+
+// position is an index, a term or a node in a group.
+type position struct{ group, at uint64 }
+
+func newConvergence(r *Run) *Activity {
+	c := &convergence{run: r, hashes: map[position]uint64{}, leaders: map[position]uint64{}, roles: map[position]string{}}
+	return &Activity{
+		Monitor: func(ctx context.Context) {
+			for Sleep(ctx, r.Plan.Settings.ElectionTimeout) {
+				c.look()
+			}
+		},
+		Finish: c.finish,
+	}
+}
+
+// look checks the current statuses against all earlier ones, and returns them.
+func (c *convergence) look() []*kvpb.NodeStatus {
+	statuses := c.run.Cluster.Statuses()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, st := range statuses {
+		for _, g := range st.Groups {
+			if g.Replica != 0 && st.Failure == "" {
+				c.note(st.Node, g)
+			}
+		}
+	}
+	return statuses
+}
+
+func (c *convergence) note(node uint64, g *kvpb.GroupStatus) {
+	r := c.run
+	if at := (position{g.Group, node}); c.roles[at] != g.Role {
+		c.roles[at] = g.Role
+		r.event(events.Event{Kind: events.Role, Node: int(node), Group: g.Group, Term: g.Term, Name: g.Role})
+	}
+	if term := (position{g.Group, g.Term}); g.Role == raft.Leader.String() {
+		if other, known := c.leaders[term]; !known {
+			c.leaders[term] = g.Replica
+			r.Count("leaders seen", 1)
+		} else if other != g.Replica {
+			r.Report(verdict.Violationf(OracleElectionSafety, "two-leaders", "term %d has the leaders %d and %d", g.Term, other, g.Replica).On(g.Group, node))
+		}
+	}
+	index := position{g.Group, g.Applied}
+	if other, known := c.hashes[index]; !known {
+		c.hashes[index] = g.Hash
+	} else if other != g.Hash {
+		r.Report(verdict.Violationf(OracleStateHash, "differs", "the state at index %d has the hashes %x and %x", g.Applied, other, g.Hash).On(g.Group, node))
+	}
+}
+
+// finish waits until nothing lags. A node with a hung disk may lag forever.
+func (c *convergence) finish(ctx context.Context) error {
+	if slices.ContainsFunc(c.run.Plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.HangDisk }) {
+		return nil
+	}
+	committed := map[uint64]uint64{}
+	for {
+		err := c.lagging(committed)
+		if err == nil || !Sleep(ctx, c.run.Plan.Settings.Heartbeat) {
+			return err
+		}
+	}
+}
+
+// lagging returns an error for a group without a leader, or for a running member that has not
+// applied the entries up to committed. It sets committed when it first sees a leader.
+func (c *convergence) lagging(committed map[uint64]uint64) error {
+	statuses := c.look()
+	for _, group := range c.run.Cluster.Groups() {
+		_, leader := leaderOf(statuses, group)
+		if leader == nil {
+			return fmt.Errorf("group %d has no leader", group)
+		}
+		if committed[group] == 0 {
+			committed[group] = leader.Commit
+		}
+		for _, st := range statuses {
+			i := slices.IndexFunc(leader.Configuration, func(m *kvpb.GroupMember) bool { return m.Node == st.Node })
+			switch g := replicaOf(st, group); {
+			case i < 0:
+			case g.GetReplica() != leader.Configuration[i].Replica:
+				return fmt.Errorf("node %d is a member of group %d, but lacks its replica", st.Node, group)
+			case g.Applied < committed[group]:
+				return fmt.Errorf("node %d has applied entry %d of group %d, but entry %d was committed long ago", st.Node, g.Applied, group, committed[group])
+			}
+		}
+	}
+	return nil
+}
+
+// describe returns the state of each node and replica, to explain a violation of liveness.
+func describe(c *Cluster) string {
+	var b strings.Builder
+	for _, n := range c.Nodes {
+		st := n.Status()
+		if st == nil {
+			fmt.Fprintf(&b, "%v is down, or does not respond\n", n)
+			continue
+		}
+		fmt.Fprintf(&b, "%v: level %d, table %d, %v %s %s %s\n", n, st.Level, st.TableVersion, st.Health, st.HealthReason, st.Refused, st.Failure)
+		for _, g := range st.Groups {
+			fmt.Fprintf(&b, "  group %d: %s in term %d, leader %d, voters %v, last %d, commit %d, applied %d\n",
+				g.Group, g.Role, g.Term, g.LeaderNode, g.Voters, g.Last, g.Commit, g.Applied)
+		}
+	}
+	return b.String()
+}

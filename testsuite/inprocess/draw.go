@@ -1,0 +1,83 @@
+package inprocess
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/peer"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads that plans draw
+)
+
+// Draw returns a seed's plan. It is a plan of the simulation, for a sharded cluster in three of five
+// seeds, with the faults that Execute can inject and more power losses.
+func Draw(seed uint64) *plan.Plan {
+	s := netsim.NewStream(seed, "inprocess/plan")
+	p := plan.Swarm(seed, s.IntN(5) < 3)
+	p.Quirks = plan.Quirks{}
+	// One late packet delays everything after it, and a lost one costs a connection.
+	n := &p.Network
+	n.Tail, n.Loss, n.Duplicate, n.FIFO = n.Tail/10, n.Loss/20, 0, true
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !supported(f.Kind) })
+	// Only the loss of power on a majority shows that a node acknowledges what it has not synced.
+	for range plan.Pick(s, 0, 1, 1, 2) {
+		p.Faults = append(p.Faults, plan.Fault{
+			At: p.HealAt - plan.Between(s, time.Millisecond, p.HealAt), For: plan.Between(s, time.Millisecond, time.Second),
+			Kind: plan.Blackout, Param: s.Int64N(1000),
+		})
+	}
+	for range plan.Pick(s, 0, 0, 2, 6) {
+		p.Faults = append(p.Faults, plan.Fault{
+			At: time.Duration(s.Int64N(int64(p.HealAt))).Truncate(time.Microsecond), For: plan.Between(s, time.Millisecond, time.Second),
+			Kind: plan.Pick(s, plan.Kill, plan.Kill, plan.PowerLoss), Leader: s.IntN(2) == 0, Targets: []int{1 + s.IntN(p.Nodes)},
+		})
+	}
+	p.SortFaults()
+	if err := p.Validate(); err != nil {
+		panic(fmt.Sprintf("inprocess: the plan of seed %d is not valid: %v", seed, err))
+	}
+	return p
+}
+
+// Variant has the settings of a run that plans do not describe, because the simulation has nothing
+// like them.
+type Variant struct {
+	// TLS makes the cluster secure.
+	TLS bool
+	// GracefulStops is the fraction of the faults of kind kill that stop the node gracefully.
+	GracefulStops float64
+	// ClientBreaks is the probability that a write between a client and a node breaks the
+	// connection, until healing.
+	ClientBreaks float64
+	// Fragment is the probability that a write arrives in two parts.
+	Fragment float64
+	// Network has the buffer size and the timeout of connections.
+	Network memnet.Options
+	// CacheBytes, MemTableBytes and PeerQueues are described in server.Config and server.Tuning.
+	CacheBytes    int64
+	MemTableBytes uint64
+	PeerQueues    [env.NumChannels]peer.QueueBounds
+}
+
+// DrawVariant returns the variant of a seed.
+func DrawVariant(seed uint64) Variant {
+	s := netsim.NewStream(seed, "inprocess/variant")
+	v := Variant{
+		TLS: s.IntN(4) == 0, GracefulStops: plan.Pick(s, 0, 0.5, 0.5, 1),
+		ClientBreaks: plan.Pick(s, 0, 0.005, 0.02, 0.06), Fragment: plan.Pick(s, 0, 0.02, 0.3),
+		Network: memnet.Options{
+			Seed: seed, BufferBytes: plan.Pick(s, 8<<10, 256<<10, 256<<10), UserTimeout: plan.Pick(s, 3*time.Second, 3*time.Second, 20*time.Second),
+		},
+		CacheBytes: plan.Pick[int64](s, 16<<10, 64<<10, 1<<20), MemTableBytes: plan.Pick[uint64](s, 16<<10, 64<<10, 1<<20),
+	}
+	if s.IntN(3) == 0 {
+		for i := range v.PeerQueues {
+			v.PeerQueues[i].Messages = plan.Pick(s, 16, 64)
+		}
+	}
+	return v
+}

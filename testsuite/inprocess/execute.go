@@ -1,0 +1,264 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/txn"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// Options configure a run.
+type Options struct {
+	// Variant replaces DrawVariant of the plan's seed, if it is not nil.
+	Variant *Variant
+	// Activity returns one more activity for this run. It may be nil.
+	Activity func(*Run) *Activity
+	// Echo receives each line of Result.Log at once, for runs that hang or crash. It may be nil.
+	Echo func(line string)
+}
+
+// Result is a finished run.
+type Result struct {
+	Plan    *plan.Plan
+	Variant Variant
+	Verdict verdict.Verdict
+	// History and Linear are nil if the clients could not be created. Transactions is nil if the run
+	// had none.
+	History      *history.History
+	Linear       *linear.Result
+	Transactions *txn.Result
+	// Virtual is how long the run took in virtual time, without the shutdown.
+	Virtual time.Duration
+	// Skipped describes the parts of the plan that were not executed.
+	Skipped []string
+	// Course has the states of the nodes and the faults, for a report.
+	Course *events.Log
+	// Log has the logs of all nodes, the faults and the violations, in the order of virtual time.
+	Log string
+}
+
+// Execute runs a plan and checks it. It does not fail the test if it finds a violation. It must not
+// be called inside a bubble of testing/synctest.
+func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
+	e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o}
+	if o.Variant != nil {
+		e.Variant = *o.Variant
+	}
+	stuck := inBubble(t, e.execute)
+	for _, dir := range e.tempDirs {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Log(err)
+		}
+	}
+	if stuck != nil && len(e.found.Violations) == 0 {
+		e.found.Violations = append(e.found.Violations, *verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
+	}
+	return e.result()
+}
+
+// inBubble runs f in virtual time. If goroutines remain blocked forever, synctest panics with an
+// error, which inBubble returns.
+func inBubble(t *testing.T, f func()) (stuck any) {
+	defer func() { stuck = recover() }()
+	synctest.Test(t, func(*testing.T) { f() })
+	return nil
+}
+
+// execution has the parts of a run that activities do not see.
+type execution struct {
+	*Run
+	options    Options
+	activities []namedActivity
+	workloads  *clients.Run
+	virtual    time.Duration
+	// leftovers has the stacks of the goroutines that remained after the shutdown.
+	leftovers string
+}
+
+type namedActivity struct {
+	name string
+	*Activity
+}
+
+func (e *execution) execute() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	e.prepare(cancel)
+	n := newNemesis(e.Run)
+	var err error
+	if e.workloads, err = clients.Start(ctx, e.clientsConfig(n)); err != nil {
+		e.Undecided("%v", err)
+	} else {
+		e.play(ctx, n)
+	}
+	e.virtual = e.Now()
+	e.shutDown(n)
+	for _, a := range e.activities {
+		if a.Check != nil {
+			a.Check()
+		}
+	}
+}
+
+// prepare creates the machines and the activities.
+func (e *execution) prepare(abort context.CancelFunc) {
+	e.began, e.abort, e.Net = time.Now(), abort, memnet.New(e.Variant.Network)
+	e.journal.began, e.journal.echo = e.began, e.options.Echo
+	e.Cluster = e.NewCluster(ClusterName, e.Plan)
+	for number := 1; number <= e.Plan.AllClients(); number++ {
+		e.Clients = append(e.Clients, e.Cluster.NewClient(secure.User, ClientName(number)))
+	}
+	e.Operator = e.Cluster.NewClient(secure.Operator, "operator")
+	add := func(name string, newActivity func(*Run) *Activity) {
+		if a := newActivity(e.Run); a != nil {
+			e.activities = append(e.activities, namedActivity{name, a})
+		}
+	}
+	for _, a := range activities {
+		add(a.name, a.new)
+	}
+	if e.options.Activity != nil {
+		add("activity", e.options.Activity)
+	}
+}
+
+func (e *execution) clientsConfig(n *nemesis) clients.Config {
+	return clients.Config{
+		Plan: e.Plan, UnderFault: n.underFault, Header: history.Header{Source: "in-process", Clock: "virtual"},
+		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
+		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
+			return e.Clients[client-1].Dial(ctx, e.Cluster.Node(node).RedisAddress())
+		},
+		DialGRPC: func(client, node int) (*grpc.ClientConn, error) {
+			return e.Clients[client-1].DialGRPC(e.Cluster.Node(node))
+		},
+	}
+}
+
+// play attacks and heals the cluster, and lets the clients and the activities finish.
+func (e *execution) play(ctx context.Context, n *nemesis) {
+	attack, heal := context.WithDeadline(ctx, e.began.Add(e.Plan.HealAt))
+	defer heal()
+	monitoring, endMonitoring := context.WithCancel(ctx)
+	var attackers, monitors sync.WaitGroup
+	for _, a := range e.activities {
+		if a.Attack != nil {
+			attackers.Go(func() { a.Attack(attack) })
+		}
+		if a.Monitor != nil {
+			monitors.Go(func() { a.Monitor(monitoring) })
+		}
+	}
+	n.attack(attack, e.workloads)
+	attackers.Wait()
+	n.heal()
+	monitors.Go(func() { n.supervise(monitoring) })
+	e.bounded(ctx, "clients", e.workloads.Finish)
+	for _, a := range e.activities {
+		e.bounded(ctx, a.name, a.Finish)
+	}
+	endMonitoring()
+	monitors.Wait()
+	e.await("the clients", func() {
+		if err := e.workloads.Close(); err != nil {
+			e.Logf("closing the clients: %v", err)
+		}
+	})
+	for _, a := range e.activities {
+		e.bounded(ctx, a.name, a.Finale)
+	}
+}
+
+// bounded runs a step that must succeed in a healed cluster, unless the run was aborted.
+func (e *execution) bounded(run context.Context, name string, step func(context.Context) error) {
+	if step == nil || run.Err() != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(run, e.RecoveryBound())
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- step(ctx) }()
+	var err error
+	select {
+	case err = <-done:
+	case <-time.After(e.RecoveryBound() + stopTimeout):
+		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubbleStacks())
+	}
+	if err != nil && run.Err() == nil {
+		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, describe(e.Cluster)))
+	}
+}
+
+// await calls a function that closes something, and reports a violation if it does not return.
+func (e *execution) await(what string, closeIt func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		closeIt()
+	}()
+	select {
+	case <-done:
+	case <-time.After(stopTimeout):
+		e.Report(verdict.Violationf(OracleShutdown, "hangs", "closing %s took more than %v:\n%s", what, stopTimeout, bubbleStacks()))
+	}
+}
+
+// shutDown stops all nodes gracefully, and waits for their goroutines (INP-4).
+func (e *execution) shutDown(n *nemesis) {
+	n.close()
+	for _, c := range e.clusters {
+		c.Each(func(node *Node) {
+			if node.brakes.applied() {
+				node.Kill()
+			}
+			node.Stop()
+			e.Count("disk syncs", node.Disk.Stats().Syncs)
+			e.Count("unsynced sectors and names lost", node.Disk.Stats().Lost)
+		})
+	}
+	stats := e.Net.Stats()
+	e.Count("connections opened", stats.Connections)
+	e.Count("connections broken at a random byte", stats.Broken)
+	e.Count("connections timed out", stats.TimedOut)
+	// Time stops when the bubble's first goroutine returns, so goroutines that end with a timeout
+	// need their time now. Without running nodes that costs nothing.
+	time.Sleep(2 * stopTimeout)
+	if left := e.processes.Load(); left > 0 {
+		e.Report(verdict.Violationf(OracleShutdown, "hangs", "%d servers never finished stopping:\n%s", left, bubbleStacks()))
+	}
+	e.leftovers = bubbleStacks()
+}
+
+func (e *execution) result() *Result {
+	res := &Result{Plan: e.Plan, Variant: e.Variant, Virtual: e.virtual, Course: e.course, Log: e.journal.String(), Skipped: e.skipped}
+	slices.Sort(res.Skipped)
+	all := e.found
+	if e.workloads != nil {
+		checked := e.workloads.Check()
+		res.History, res.Linear, res.Transactions = checked.History, checked.Linear, checked.Transactions
+		all.Violations = append(all.Violations, checked.Case.Violations...)
+		all.Undecided = append(all.Undecided, checked.Case.Undecided...)
+		all.Requirements = append(all.Requirements, checked.Case.Requirements...)
+		all.Evidence.Merge(&checked.Case.Evidence)
+	}
+	res.Verdict = verdict.Judge(all)
+	return res
+}

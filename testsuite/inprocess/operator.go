@@ -1,0 +1,194 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// changes are the operator's requests. Each is repeated until it is done, or until healing.
+var changes = map[plan.FaultKind]func(*fault){
+	plan.AddNode: changeMembers, plan.RemoveNode: changeMembers, plan.Promote: changeMembers, plan.Demote: changeMembers,
+	plan.Replace: changeMembers, plan.TransferLeader: changeMembers,
+	plan.Join: join,
+	plan.Drain: func(f *fault) {
+		if f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN}); f.Param == 1 {
+			f.wait()
+			f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_UNDRAIN})
+		}
+	},
+	plan.Retire: func(f *fault) {
+		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN, Force: f.Param != 0})
+		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_RETIRE})
+	},
+	plan.Reweight: func(f *fault) {
+		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_SET_WEIGHT, Weight: uint32(f.Param)})
+	},
+	plan.Rezone: func(f *fault) {
+		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_SET_ZONE, Zone: fmt.Sprintf("z%d", f.Param)})
+	},
+}
+
+// operator calls the Cluster service from the run's operator machine.
+type operator struct {
+	run *Run
+
+	mu    sync.Mutex
+	conns map[*Node]*grpc.ClientConn
+	// voter has an entry for each member of an unsharded cluster, according to the finished changes.
+	voter map[int]bool
+}
+
+func newOperator(r *Run) *operator {
+	o := &operator{run: r, conns: map[*Node]*grpc.ClientConn{}, voter: map[int]bool{}}
+	for number := 1; number <= r.Plan.Nodes; number++ {
+		o.voter[number] = true
+	}
+	return o
+}
+
+// insist calls try for the current leader until it returns true or ctx ends, and reports which
+// happened.
+func (o *operator) insist(ctx context.Context, try func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool) bool {
+	c, timeout := o.run.Cluster, o.run.Plan.Settings.ElectionTimeout
+	for ok := ctx.Err() == nil; ok; ok = Sleep(ctx, timeout/4) {
+		leader := c.Leader(c.Groups()[0])
+		if leader == nil {
+			continue
+		}
+		conn, err := o.connect(leader)
+		if err != nil {
+			o.run.Undecided("the operator cannot connect to %v: %v", leader, err)
+			return false
+		}
+		attempt, cancel := context.WithTimeout(ctx, 200*time.Millisecond+2*timeout)
+		done := try(attempt, leader, kvpb.NewClusterClient(conn))
+		cancel()
+		if done {
+			return true
+		}
+	}
+	return false
+}
+
+func (o *operator) connect(n *Node) (conn *grpc.ClientConn, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if conn = o.conns[n]; conn == nil {
+		if conn, err = o.run.Operator.DialGRPC(n); err == nil {
+			o.conns[n] = conn
+		}
+	}
+	return conn, err
+}
+
+// close must not be called while a request is in progress.
+func (o *operator) close() {
+	for _, conn := range o.conns {
+		_ = conn.Close() // it fails only if it is closed already
+	}
+}
+
+func (o *operator) members() plan.Members {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return plan.Members{Machines: o.run.Plan.Machines(), Voter: maps.Clone(o.voter)}
+}
+
+func (o *operator) finished(s plan.Step, voter bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.voter[s.Node] = voter; s.Do == plan.Remove {
+		delete(o.voter, s.Node)
+	}
+}
+
+// changeMembers executes the steps of a change of an unsharded cluster.
+func changeMembers(f *fault) {
+	for _, step := range f.Kind.Steps(f.operator.members(), f.Fault, f.target()) {
+		if !Sleep(f.attack, step.After) || !f.step(step) {
+			return
+		}
+		f.hit(true)
+	}
+}
+
+func (f *fault) step(s plan.Step) bool {
+	if s.Do == plan.Transfer {
+		return f.transfer(s.Node)
+	}
+	voter := s.Do == plan.Promotion || s.Do == plan.Add && !s.Learner
+	begun := false
+	done := f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+		req := f.request(s)
+		if begun = begun || req != nil && f.atlas.begin(s.Node, voter); !begun || req == nil {
+			return false
+		}
+		resp, err := c.ChangeMembers(ctx, req)
+		return err == nil && resp.Code == kvpb.Code_OK && resp.Done
+	})
+	if done {
+		f.atlas.finish(s.Node, voter)
+		f.operator.finished(s, voter)
+	}
+	return done
+}
+
+// request returns the request for a step, or nil while the node to add is down.
+func (f *fault) request(s plan.Step) *kvpb.ChangeMembersRequest {
+	req, id := new(kvpb.ChangeMembersRequest), uint64(s.Node)
+	switch s.Do {
+	case plan.Add:
+		n := f.Cluster.Node(s.Node)
+		st := n.Status()
+		if st == nil {
+			return nil
+		}
+		req.Change = &kvpb.ChangeMembersRequest_Add{Add: &kvpb.AddMember{Node: id, Address: n.Address(), AsLearner: s.Learner, Store: st.Store}}
+	case plan.Remove:
+		req.Change = &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: id}}
+	case plan.Promotion:
+		req.Change = &kvpb.ChangeMembersRequest_Promote{Promote: &kvpb.PromoteMember{Node: id}}
+	default:
+		req.Change = &kvpb.ChangeMembersRequest_Demote{Demote: &kvpb.DemoteMember{Node: id}}
+	}
+	return req
+}
+
+func (f *fault) transfer(to int) bool {
+	return f.operator.insist(f.attack, func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool {
+		req := new(kvpb.TransferLeaderRequest)
+		if to != leader.Number && f.operator.members().Voter[to] {
+			req.ToNode = uint64(to)
+		}
+		resp, err := c.TransferLeader(ctx, req)
+		return err == nil && resp.Code == kvpb.Code_OK && resp.LeaderNode != uint64(leader.Number)
+	})
+}
+
+// manage requests a change of the target in a sharded cluster.
+func (f *fault) manage(req *kvpb.ManageNodeRequest) {
+	req.Node = uint64(f.target())
+	f.hit(f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+		resp, err := c.ManageNode(ctx, req)
+		return err == nil && resp.Code == kvpb.Code_OK
+	}))
+}
+
+// join starts a spare node, and waits until it is in the table.
+func join(f *fault) {
+	f.joined.Store(f.node, true)
+	f.revive(f.node)
+	f.hit(f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+		resp, err := c.Placement(ctx, &kvpb.PlacementRequest{})
+		return err == nil && slices.ContainsFunc(resp.Nodes, func(n *kvpb.PlacedNode) bool { return n.Node == uint64(f.target()) })
+	}))
+}

@@ -1,0 +1,148 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// The oracles of this package. Those that the simulation has too have the same names there.
+const (
+	// OracleCrash and OracleNodeFailure require that nodes do not panic, stop without cause, or
+	// fail to start.
+	OracleCrash       = "crash"
+	OracleNodeFailure = "node-failure"
+	// OracleShutdown requires that nodes and clients stop in time, and release everything.
+	OracleShutdown = "shutdown"
+	// OracleStateHash and OracleElectionSafety check the statuses that nodes report.
+	OracleStateHash      = "state-hash"
+	OracleElectionSafety = "election-safety"
+)
+
+// Run is a run in progress. Activities use it to reach the cluster and to report what they find.
+// Its methods may be called from any goroutine of the run.
+type Run struct {
+	Plan    *plan.Plan
+	Variant Variant
+	Net     *memnet.Network
+	// Cluster is the cluster of the plan.
+	Cluster *Cluster
+	// Clients are the machines of the plan's clients, with client i at index i-1. Their
+	// certificates have the role user and the names of ClientName.
+	Clients []*Client
+	// Operator is a machine without network faults, with an operator's certificate.
+	Operator *Client
+
+	began   time.Time
+	journal journal
+	// abort ends the run early, after a violation.
+	abort context.CancelFunc
+	// processes counts the servers whose goroutines have not ended.
+	processes, clientMachines atomic.Int64
+
+	mu       sync.Mutex
+	clusters []*Cluster
+	found    verdict.Case
+	course   *events.Log
+	skipped  []string
+	tempDirs []string
+}
+
+// ClientName returns the name in the certificate of one of the plan's clients.
+func ClientName(number int) string { return fmt.Sprintf("client-%d", number) }
+
+// Now returns the virtual time since the run began, which is the time of the plan.
+func (r *Run) Now() time.Duration { return time.Since(r.began) }
+
+// Stream returns a random stream that depends only on the seed and the name.
+func (r *Run) Stream(name string) *rand.Rand { return netsim.NewStream(r.Plan.Seed, "inprocess/"+name) }
+
+// Logf adds a line to Result.Log.
+func (r *Run) Logf(format string, args ...any) { r.journal.add(fmt.Sprintf(format, args...)) }
+
+// Report records a violation, unless its fingerprint is known, and ends the run soon.
+func (r *Run) Report(v *verdict.Violation) {
+	v.At = int64(r.Now())
+	r.Logf("VIOLATION %v", v)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.ContainsFunc(r.found.Violations, func(known verdict.Violation) bool { return known.Fingerprint == v.Fingerprint }) {
+		r.found.Violations = append(r.found.Violations, *v)
+	}
+	r.abort()
+}
+
+// Undecided records that a check could not be made, which makes the verdict unknown.
+func (r *Run) Undecided(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.found.Undecided = append(r.found.Undecided, fmt.Sprintf(format, args...))
+}
+
+// Count adds to a counter of the evidence.
+func (r *Run) Count(name string, n int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.found.Evidence.Add(name, n)
+}
+
+// Require makes the run inconclusive unless a counter is positive at the end.
+func (r *Run) Require(counter, because string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.found.Requirements = append(r.found.Requirements, verdict.Requirement{Counter: counter, AtLeast: 1, Because: because})
+}
+
+// Skip lists a part of the plan that the run does not execute (INP-3).
+func (r *Run) Skip(what string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.skipped, what) {
+		r.skipped = append(r.skipped, what)
+	}
+}
+
+// TempDir returns a new directory on the real disk, which is removed after the run.
+func (r *Run) TempDir() string {
+	dir, err := os.MkdirTemp("", "holdfast-inprocess-")
+	if err != nil {
+		panic(fmt.Sprintf("inprocess: %v", err))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tempDirs = append(r.tempDirs, dir)
+	return dir
+}
+
+// RecoveryBound returns the virtual time within which a healed cluster must serve its clients. It
+// is the simulation's bound, plus the time in which dead connections are noticed.
+func (r *Run) RecoveryBound() time.Duration {
+	p := r.Plan
+	bound := 30*time.Second + 40*p.Settings.ElectionTimeout + 4*p.Settings.OperationTimeout
+	if p.Sharded() {
+		bound += 2 * p.Sharding.ExpectFor
+	}
+	for w := range plan.Workloads[plan.RecoveryExtender] {
+		bound += w.RecoveryTime(p)
+	}
+	return bound
+}
+
+// event records an event, with a timestamp like those of the history.
+func (r *Run) event(e events.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e.At = time.Now().UnixNano()
+	r.course.Add(e)
+}

@@ -1,0 +1,60 @@
+package inprocess
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// newUpgrade returns the plan's rolling upgrade. The old program is the current one, limited to the
+// first feature level.
+func newUpgrade(r *Run) *Activity {
+	u := r.Plan.Upgrade
+	if u == nil {
+		return nil
+	}
+	for _, n := range r.Cluster.Nodes {
+		n.install(r.Plan.Upgraded(n.Number) > 0)
+	}
+	restart := func(n *Node, old bool) {
+		if n.install(old) && n.Stop() {
+			_ = n.Start() // Start reports an error that no fault explains
+		}
+	}
+	return &Activity{
+		Attack: func(ctx context.Context) {
+			var wg sync.WaitGroup
+			if u.Back > 0 && u.Back <= r.Plan.Nodes {
+				wg.Go(func() {
+					if Sleep(ctx, u.BackAt) {
+						restart(r.Cluster.Node(u.Back), true)
+					}
+				})
+			}
+			r.Cluster.Each(func(n *Node) {
+				Sleep(ctx, r.Plan.Upgraded(n.Number))
+				restart(n, false)
+			})
+			wg.Wait()
+			<-ctx.Done()
+			r.Cluster.Each(func(n *Node) { restart(n, false) })
+		},
+		Monitor: func(ctx context.Context) {
+			o := newOperator(r)
+			defer o.close()
+			// The request is repeated even after it has succeeded, for groups that are created later.
+			for ok := Sleep(ctx, u.RaiseAt); ok; ok = Sleep(ctx, 300*time.Millisecond) {
+				o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+					resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: feature.MaxLevel})
+					if err == nil && resp.Done {
+						r.Count("upgrades confirmed", 1)
+					}
+					return true
+				})
+			}
+		},
+	}
+}
