@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 )
 
@@ -32,13 +33,15 @@ type lockClient struct {
 	*actor
 	driver *lockDriver
 	random *rand.Rand
+	// acquisitions counts how often the client got the lock.
+	acquisitions int
 }
 
 func newLocks(r *Run) driver {
 	d := &lockDriver{Run: r, holders: map[*lockClient]*client.Lock{}, tokens: map[string]uint64{}}
 	for i, spec := range locks.Workload.Of(r.plan) {
 		spec.TTL = max(spec.TTL, time.Second) // the Go client accepts no shorter TTL
-		d.clients = append(d.clients, &lockClient{spec, r.actor(r.plan.FirstClient(locks.Workload) + i), d, r.stream("locks", i)})
+		d.clients = append(d.clients, &lockClient{Client: spec, actor: r.actor(r.plan.FirstClient(locks.Workload) + i), driver: d, random: r.stream("locks", i)})
 	}
 	return d
 }
@@ -156,6 +159,11 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 			l.wrong("holder", "it holds the lock with token %d, but Holder returns %q with token %d", lock.Token(), value, token)
 		}
 	}
+	l.acquisitions++
+	evicted := l.EvictEvery > 0 && l.acquisitions%l.EvictEvery == 0 && sleep(holding, plan.Between(l.random, 0, l.run.scaled(l.Hold)))
+	if evicted {
+		l.evict(lock)
+	}
 	for {
 		var write <-chan time.Time
 		if l.WriteEvery > 0 {
@@ -171,7 +179,7 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 			switch err := lock.Err(); {
 			case err == nil:
 				l.wrong("lost", "Lost is closed, but Err is nil")
-			case errors.Is(err, client.ErrLockKeyLost):
+			case errors.Is(err, client.ErrLockKeyLost) && !evicted:
 				l.wrong("lost-early", "its key was gone while it could rely on its lease")
 			}
 			l.write(lock) // the guard decides, whatever the client believes
@@ -180,11 +188,31 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 	}
 }
 
+// evict deletes or overwrites the holder's key as an operator would. The next holder may then
+// overlap with this one, but the guard must fail.
+func (l *lockClient) evict(lock *client.Lock) {
+	guard := lock.Guard()
+	key := l.attempt(l.run.ctx, client.Op{Kind: client.KindGet, Key: guard.Key})
+	if !key.Found {
+		return
+	}
+	l.driver.released(l)
+	if got := l.attempt(l.run.ctx, locks.Eviction(l.random, guard, key.Value)); got.outcome == history.OK {
+		if l.run.count("holders evicted", 1); l.write(lock) {
+			l.wrong("unguarded-write", "a write with the guard of token %d succeeded after its key had changed", lock.Token())
+		}
+	}
+}
+
+func (d *lockDriver) released(l *lockClient) {
+	d.holdersMu.Lock()
+	defer d.holdersMu.Unlock()
+	delete(d.holders, l)
+}
+
 // release unlocks, after which the guard must fail.
 func (l *lockClient) release(lock *client.Lock) {
-	l.driver.holdersMu.Lock()
-	delete(l.driver.holders, l)
-	l.driver.holdersMu.Unlock()
+	l.driver.released(l)
 	ctx, cancel := l.context(l.random)
 	defer cancel()
 	if lock.Unlock(ctx) == nil && l.WriteEvery > 0 && l.random.IntN(4) == 0 && l.write(lock) {

@@ -2,9 +2,7 @@ id: BACKUP-04
 title: an incremental backup misses that a lease was renewed
 origin: own
 source: "BAK-6: a renewal changes the TTL of a key, but not its version"
-directed:
-  package: ./kv/backup
-  run: TestChainsYieldTheLastTTLs
+oracles: [snapshot/backup]
 edits:
   - package: kv/backup
     func: Changes

@@ -2,9 +2,7 @@ id: LOCK-09
 title: a holder whose key was overwritten keeps the lock
 origin: own
 source: "Holdfast: an import into the same cluster gave a lock to two clients"
-directed:
-  package: ./kv/client/core
-  run: TestHoldersNoticeThatTheirKeyIsGone
+oracles: [locks/kept-without-key]
 edits:
   - package: kv/client/core
     func: lockWatch.update

@@ -2,9 +2,8 @@ id: LOCK-10
 title: a waiter gives up when its lease ends during an outage
 origin: own
 source: "Holdfast: no standby took over after a restart of the cluster"
-directed:
-  package: ./kv/client/core
-  run: TestWaitersRequeueUnlessTheFailureIsPermanent
+quick: true
+oracles: [locks/gave-up]
 edits:
   - package: kv/client/core
     func: CanRequeue

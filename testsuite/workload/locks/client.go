@@ -33,8 +33,8 @@ type lockClient struct {
 	leased *leasedKeys
 	// final is set when the client must acquire the lock one last time, and done when it has.
 	final, done bool
-	// renewals counts the renewals of the lock's lease.
-	renewals int
+	// renewals counts the renewals of the lock's lease, and acquisitions how often it got the lock.
+	renewals, acquisitions int
 	// submitted is set if an operation was submitted in this turn and may have to be sent.
 	submitted bool
 	// lastFailure describes why the previous attempt did not get the lock.
@@ -44,7 +44,12 @@ type lockClient struct {
 // wantedLock is a lock that a client waits for, or holds.
 type wantedLock struct {
 	lock *core.Lock
-	held bool
+	// evicted is set once an operator may have deleted or overwritten the holder's key.
+	held, evicted bool
+	// value is the value of the client's key in the queue.
+	value []byte
+	// failures counts the lock's operations that have failed.
+	failures int
 	// ops are the lock's operations, which are canceled when the client leaves.
 	ops []core.OpID
 	// renewed and trueRenewed are when the last acknowledged renewal was sent, by the client's
@@ -55,10 +60,16 @@ type wantedLock struct {
 // lockCall is the tag of an operation of a lock client.
 type lockCall struct {
 	// of is nil if the operation asks for the layout.
-	of  *wantedLock
-	tag any
-	// renews is set for a renewal of the lease, and guarded for a guarded write.
-	renews, guarded bool
+	of   *wantedLock
+	tag  any
+	kind core.Kind
+	// renews is set for a renewal of the lease, guarded for a guarded write, and evicts for the
+	// operation of an operator.
+	renews, guarded, evicts bool
+	// checks is set if the lock was held when it asked for the operation. failures is the value of
+	// wantedLock.failures at that time.
+	checks   bool
+	failures int
 	// sent and trueSent are when the operation was submitted, by the client's clock and in true
 	// time.
 	sent, trueSent env.Instant
@@ -109,7 +120,11 @@ func (l *lockClient) Turn() {
 		if w := l.wanted; w != nil {
 			for _, op := range w.lock.Ops(l.Host.Now()) {
 				renews := op.Kind == core.KeepLease || op.Kind == core.Batch && op.Items[0].Kind == core.BeginLease
-				w.ops = append(w.ops, l.call(op, &lockCall{of: w, tag: op.Tag, renews: renews}))
+				if renews && len(op.Items) > 1 {
+					w.value = op.Items[1].Value
+				}
+				c := &lockCall{of: w, tag: op.Tag, kind: op.Kind, renews: renews, checks: w.held, failures: w.failures}
+				w.ops = append(w.ops, l.call(op, c))
 				if renews {
 					l.maybePause()
 				}
@@ -172,12 +187,14 @@ func (l *lockClient) complete(d *core.Completion) {
 		l.layout = &r.Watched.Layout
 		l.want()
 		l.leaseKeys()
+	case c.evicts:
 	case c.guarded:
 		if r != nil {
 			l.countGuardedWrite(r.ConditionFailed)
 		}
 	case c.of == l.wanted:
 		c.of.lock.Done(now, c.tag, r, d.Err)
+		l.checkNotified(c, r)
 		if c.renews && r != nil && !r.ConditionFailed {
 			l.renewed(c, now)
 		}
@@ -228,8 +245,9 @@ func (l *lockClient) leaseSpec(id uint64) core.LeaseSpec {
 }
 
 // holds reports whether the client would act as the holder of the lock if it ran now.
+// After an eviction, the next holder may overlap with it.
 func (l *lockClient) holds() bool {
-	return l.proc.Alive() && l.wanted != nil && l.wanted.held && l.wanted.lock.Held(l.Host.Now())
+	return l.proc.Alive() && l.wanted != nil && l.wanted.held && !l.wanted.evicted && l.wanted.lock.Held(l.Host.Now())
 }
 
 // observe detects that the client has acquired or lost the lock, and checks that.
@@ -241,11 +259,14 @@ func (l *lockClient) observe() {
 	since := now.Sub(w.renewed)
 	switch {
 	case w.lock.Ended(now):
+		if !w.held {
+			l.report(gaveUp(w.lock.Err()))
+		}
 		if err := w.lock.Err(); !errors.Is(err, core.ErrLeaseLost) && !errors.Is(err, core.ErrLockKeyLost) {
 			if l.lastFailure = "it failed: " + err.Error(); l.final && needsUpgrade(err) {
 				l.end() // this cluster does not support locks
 			}
-		} else if l.lastFailure = "its lease expired"; w.renewed != 0 {
+		} else if l.lastFailure = "its lease expired"; w.renewed != 0 && !w.evicted {
 			l.run.Oracle.Count("locks lost", 1)
 			l.report(l.driver.checker.lost(l.index, since, l.run.World.Now().Sub(w.trueRenewed)))
 		}
@@ -272,6 +293,7 @@ func (l *lockClient) observe() {
 		return
 	}
 	l.after(l.Hold, l.leave)
+	l.maybeEvict()
 	l.write()
 }
 

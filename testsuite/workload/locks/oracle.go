@@ -11,7 +11,8 @@ import (
 )
 
 // Oracle requires that only one client at a time holds a lock, that fencing tokens increase, that
-// only the holder writes the guarded key, and that leases last for their TTL.
+// only the holder writes the guarded key, that leases last for their TTL, that a holder notices the
+// loss of its key, and that a waiter outlasts outages.
 const Oracle = "locks"
 
 func (definition) Oracles() []string { return []string{Oracle} }

@@ -32,6 +32,9 @@ type Client struct {
 	// StopEvery is the number of renewals after which the client pauses for about one TTL, before
 	// it receives the response. 0 means never.
 	StopEvery int `json:"stop_every,omitempty"`
+	// EvictEvery is the number of acquisitions after which an operator deletes or overwrites the
+	// client's key while it holds the lock. 0 means never.
+	EvictEvery int `json:"evict_every,omitempty"`
 	// Keys is the number of keys that the client keeps alive with a second lease.
 	Keys int `json:"keys,omitempty"`
 	// Drift is how much the client's clock runs fast, in parts per million.
@@ -92,11 +95,12 @@ func safeTTL(ttl time.Duration, drift int64) time.Duration {
 }
 
 // RecoveryTime implements plan.RecoveryExtender. A client may have to wait for others that are
-// gone, until their leases expire or turn out to be missing in a restored cluster.
+// gone, until their leases expire or turn out to be missing. A key that an operator has
+// overwritten outlasts its lease.
 func (w definition) RecoveryTime(p *plan.Plan) time.Duration {
 	longest := time.Duration(0)
 	for _, c := range w.Of(p) {
-		longest = max(longest, c.TTL)
+		longest = max(longest, c.TTL*time.Duration(1+min(c.EvictEvery, 1)))
 	}
 	return 4 * longest
 }
@@ -119,6 +123,8 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	ms := time.Millisecond
 	drift := max(maxDrift(p), plan.Pick[int64](s, 0, 0, int64(p.Settings.MaxClockDrift)))
 	ttl := plan.Between(s, time.Second, 4*time.Second).Round(ms) // kv/client accepts no shorter TTL
+	evictions := netsim.NewStream(p.Seed, "plan/evictions")
+	evictEvery := plan.Pick(evictions, 0, 1, 2)
 	// Each client needs a session.
 	for range min(2+s.IntN(4), max(p.Settings.MaxSessions-p.Clients, 2)) {
 		l := Client{
@@ -130,6 +136,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 			l.At = plan.Between(s, 0, p.HealAt)
 		}
 		l.Try = l.GiveUp > ttl*2/3 // a third of the clients that give up
+		l.EvictEvery = plan.Pick(evictions, 0, evictEvery, evictEvery)
 		w.Add(p, l)
 	}
 	p.ScheduleFaults(s, plan.Pick(s, 300*ms, time.Second, 3*time.Second), p.HealAt/4, p.HealAt, func(f *plan.Fault) bool {
@@ -152,8 +159,8 @@ func (w definition) Validate(p *plan.Plan) error {
 		switch {
 		case c.Name == "" || c.At < 0 || c.Hold < 0 || c.Pause < 0 || c.GiveUp < 0 || c.WriteEvery < 0:
 			return w.Errorf(i, "the lock must have a name, and times must not be negative")
-		case c.StopEvery < 0:
-			return w.Errorf(i, "stop_every must not be negative")
+		case c.StopEvery < 0 || c.EvictEvery < 0:
+			return w.Errorf(i, "stop_every and evict_every must not be negative")
 		case c.Keys < 0 || c.Keys > maxLeasedKeys:
 			return w.Errorf(i, "keys must be between 0 and %d, got %d", maxLeasedKeys, c.Keys)
 		case c.TTL < time.Millisecond || c.TTL > maxTTL:
@@ -182,7 +189,7 @@ func (w definition) Simplifications() []plan.Edit {
 	return []plan.Edit{{Name: "plain lock clients", Items: w.Len, Apply: func(p *plan.Plan, from, to int) {
 		for i := from; i < to; i++ {
 			c := &w.Of(p)[i]
-			c.At, c.Pause, c.GiveUp, c.WriteEvery, c.StopEvery, c.Keys, c.Drift = 0, 0, 0, 0, 0, 0, 0
+			c.At, c.Pause, c.GiveUp, c.WriteEvery, c.StopEvery, c.EvictEvery, c.Keys, c.Drift = 0, 0, 0, 0, 0, 0, 0, 0
 		}
 	}}}
 }
