@@ -1,0 +1,81 @@
+package testsuite_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/summary"
+)
+
+// inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
+func inProcessSeeds(t *testing.T) (first, last uint64) {
+	text := os.Getenv("HOLDFAST_IN_PROCESS")
+	switch {
+	case text != "":
+	case testing.Short():
+		return 1, 4
+	case os.Getenv("HOLDFAST_LONG") != "":
+		return 1, 500
+	default:
+		return 1, 24
+	}
+	from, to, isRange := strings.Cut(text, "-")
+	if !isRange {
+		to = from
+	}
+	first, errFirst := strconv.ParseUint(from, 10, 32)
+	last, errLast := strconv.ParseUint(to, 10, 32)
+	require.True(t, errFirst == nil && errLast == nil && first <= last, "HOLDFAST_IN_PROCESS is %q, but must be like 7 or 1-500", text)
+	return first, last
+}
+
+// Goal: real servers and clients, with gRPC, Redis and Pebble, keep their guarantees under random
+// faults. Method: a range of seeds, each in a bubble of virtual time.
+func TestChaosInProcess(t *testing.T) {
+	t.Parallel()
+	var (
+		mu       sync.Mutex
+		evidence verdict.Evidence
+		outcomes = map[verdict.Outcome]int{}
+	)
+	t.Cleanup(func() { // after the subtests
+		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
+		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
+			t.Error("most runs tested less than they were meant to")
+		}
+	})
+	for seed, last := inProcessSeeds(t); seed <= last; seed++ {
+		t.Run(fmt.Sprintf("seed-%d", seed), func(t *testing.T) {
+			t.Parallel()
+			r := inprocess.Execute(t, inprocess.Draw(seed), inprocess.Options{})
+			if o := r.Verdict.Outcome; o == verdict.Pass || o == verdict.Vacuous {
+				fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Virtual))
+			} else {
+				explainInProcess(t, r)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			evidence.Merge(&r.Verdict.Evidence)
+			outcomes[r.Verdict.Outcome]++
+		})
+	}
+}
+
+// explainInProcess saves a failed run, and prints what is needed to look at it.
+func explainInProcess(t *testing.T, r *inprocess.Result) {
+	dir := filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", r.Plan.Seed))
+	repeat := fmt.Sprintf("HOLDFAST_IN_PROCESS=%d go test ./testsuite -run TestChaosInProcess -count 20 -failfast", r.Plan.Seed)
+	t.Errorf("%s\n%s\nrepeat it: %s\nreport: %s\nlogs: %s", summary.Run(r.Plan, &r.Verdict, r.Virtual), strings.Join(r.Verdict.Reasons, "\n"),
+		repeat, filepath.Join(dir, run.ReportFile), filepath.Join(dir, "nodes.log"))
+	require.NoError(t, r.Save(dir, repeat))
+}
