@@ -27,9 +27,11 @@ type Mutant struct {
 	Source string `yaml:"source"`
 	// Oracles are the fingerprints, or prefixes of them, that count as finding it.
 	Oracles []string `yaml:"oracles"`
+	// Testbed is the kind of randomized run that finds the mutant.
+	Testbed Testbed `yaml:"testbed"`
 	// Quick mutants are found within a few seeds, so they are always hunted and have no kept plan.
 	Quick bool `yaml:"quick"`
-	// Seeds is the maximum number of seeds; 0 means DefaultSeeds.
+	// Seeds is the maximum number of seeds; 0 means the default of the testbed.
 	Seeds uint64 `yaml:"seeds"`
 	// Sharded mutants are hunted in clusters with partitions.
 	Sharded bool `yaml:"sharded"`
@@ -57,7 +59,7 @@ type Directed struct {
 	Run     string `yaml:"run"`
 }
 
-// DefaultSeeds is the budget of a mutant that names none.
+// DefaultSeeds is the budget of a mutant in the simulation that names none.
 const DefaultSeeds = 2000
 
 // All returns the catalogue, sorted by file name.
@@ -97,10 +99,14 @@ func parse(name string, text []byte) (Mutant, error) {
 		return m, fmt.Errorf("origin must be %s (the source is a bug report of another system) or %s", External, Own)
 	case (len(m.Oracles) == 0) != m.IsDirected():
 		return m, errors.New("either oracles or a directed test find it")
+	case m.Testbed != Simulation && m.Testbed != InProcess && m.Testbed != Live:
+		return m, fmt.Errorf("testbed must be %s or %s, or be left out for the simulation", InProcess, Live)
+	case m.Testbed != Simulation && m.IsDirected():
+		return m, errors.New("a directed test has no testbed")
 	case m.Sharded && m.IsDirected() && !m.Specification.IsSafetyBug():
 		return m, errors.New("a directed test has no seeds, with partitions or without")
 	}
-	m.Seeds = cmp.Or(m.Seeds, DefaultSeeds)
+	m.Seeds = cmp.Or(m.Seeds, defaultSeeds[m.Testbed])
 	return m, m.Specification.validate()
 }
 
@@ -123,6 +129,17 @@ func pick(all []Mutant, ids []string) ([]*Mutant, error) {
 
 // IsDirected reports whether a test finds the mutant, rather than seeds.
 func (m *Mutant) IsDirected() bool { return m.Directed.Run != "" }
+
+// Simulated reports whether seeds of the deterministic simulation find the mutant.
+func (m *Mutant) Simulated() bool { return !m.IsDirected() && m.Testbed == Simulation }
+
+// FoundBy names what finds the mutant, for messages.
+func (m *Mutant) FoundBy() string {
+	if m.IsDirected() {
+		return fmt.Sprintf("the test %s in %s", m.Directed.Run, m.Directed.Package)
+	}
+	return cmp.Or(string(m.Testbed), "simulated") + " runs"
+}
 
 // named reports whether an id is the mutant's. Ids with DISK had WAL before.
 func (m *Mutant) named(id string) bool {

@@ -64,10 +64,14 @@ func (s *Score) takes() (needs, outside string) {
 }
 
 func mark(m *Mutant) string {
-	if m.Sharded {
+	switch {
+	case m.Testbed != Simulation:
+		return " (" + string(m.Testbed) + ")"
+	case m.Sharded:
 		return " (sharded)"
+	default:
+		return ""
 	}
-	return ""
 }
 
 // Fired lists the fingerprints that were seen, each once, or the directed test.

@@ -47,17 +47,25 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 		return nil, err
 	}
 	t := replay(p, replaySeeds, m.oracleSet())
-	t.Wanted = m.Oracles
+	t.Testbed, t.Wanted = m.Testbed, m.Oracles
+	if m.Testbed != Simulation {
+		t.Seeds = shellReplays
+	}
 	r, err := b.hunt(ctx, m, t)
 	if err != nil || !r.finds(m) {
 		return nil, err
 	}
-	_, err = b.control(ctx, m, r.Found.Plan)
+	if m.Testbed == Simulation { // the other runs are slow, and their plans were checked when they were kept
+		_, err = b.control(ctx, m, r.Found.Plan)
+	}
 	return r, err
 }
 
-// record shrinks a plan that exposes a mutant, and keeps the result.
+// record keeps a plan that exposes a mutant. A plan of the simulation is shrunk first.
 func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) error {
+	if m.Testbed != Simulation {
+		return b.keep(m, p)
+	}
 	p, err := b.shrunk(ctx, m, p, m.oracleSet())
 	if err != nil {
 		return err

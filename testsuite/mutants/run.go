@@ -178,7 +178,7 @@ func (o *Options) huntRanges(ctx context.Context, b *Builder, s *Score) error {
 			break
 		}
 		t := s.Mutant.search(rangeStart(i), cmp.Or(o.Strategy, explore.All))
-		if i == 0 {
+		if i == 0 && s.Mutant.Simulated() {
 			t.Ablate = o.Ablate
 		}
 		r, err := b.hunt(ctx, s.Mutant, t)

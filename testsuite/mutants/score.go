@@ -104,15 +104,20 @@ func (s *Score) Virtual() (median, worst time.Duration) {
 	return time.Duration(m), time.Duration(w)
 }
 
-// Summary says how many mutants were found, separately for each origin.
+// Summary says how many mutants were found, separately for each origin, and how many of them by
+// randomized runs.
 func Summary(scores []*Score) string {
 	found, all := make(map[Origin]int), make(map[Origin]int)
+	randomized := 0
 	for _, s := range scores {
 		all[s.Mutant.Origin]++
-		if s.Found() {
-			found[s.Mutant.Origin]++
+		if !s.Found() {
+			continue
+		}
+		if found[s.Mutant.Origin]++; !s.Mutant.IsDirected() {
+			randomized++
 		}
 	}
-	return fmt.Sprintf("found %d of %d bugs that were reported in other systems, and %d of %d of Holdfast's own",
-		found[External], all[External], found[Own], all[Own])
+	return fmt.Sprintf("found %d of %d bugs that were reported in other systems, and %d of %d of Holdfast's own; randomized runs found %d (%d %%)",
+		found[External], all[External], found[Own], all[Own], randomized, 100*randomized/max(len(scores), 1))
 }

@@ -63,7 +63,7 @@ func ShrinkAll(ctx context.Context, o ShrinkOptions) ([]*Shrinking, error) {
 	defer b.Close()
 	var list []*Shrinking
 	for _, m := range picked {
-		if len(o.Only) == 0 && m.IsDirected() {
+		if len(o.Only) == 0 && !m.Simulated() {
 			continue
 		}
 		s := &Shrinking{Mutant: m, Dir: filepath.Join(o.Dir, m.ID)}
@@ -85,8 +85,8 @@ func ShrinkAll(ctx context.Context, o ShrinkOptions) ([]*Shrinking, error) {
 
 func (s *Shrinking) shrink(ctx context.Context, b *Builder, o *ShrinkOptions) (err error) {
 	m := s.Mutant
-	if m.IsDirected() {
-		return fmt.Errorf("it is found by a test (%s in %s), not by seeds: there is no plan to shrink", m.Directed.Run, m.Directed.Package)
+	if !m.Simulated() {
+		return fmt.Errorf("it is found by %s, and only plans of the simulation can be shrunk", m.FoundBy())
 	}
 	// The result explains the bug, and the earliest violation makes the shortest explanation.
 	t := m.search(o.From, explore.Swarm)

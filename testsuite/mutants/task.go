@@ -18,6 +18,9 @@ import (
 
 // Task is the input of a hunter.
 type Task struct {
+	// Testbed selects the hunter. Server is the program that the nodes of live runs execute.
+	Testbed Testbed `json:"testbed,omitempty"`
+	Server  string  `json:"server,omitempty"`
 	// The hunter runs up to Seeds seeds, beginning with From, until one fails.
 	From  uint64 `json:"from"`
 	Seeds uint64 `json:"seeds"`
@@ -72,7 +75,7 @@ type Report struct {
 
 // search returns the task of hunting the mutant in the range of seeds that begins with from.
 func (m *Mutant) search(from uint64, strategy explore.Strategy) Task {
-	return Task{From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet(), Wanted: m.Oracles}
+	return Task{Testbed: m.Testbed, From: from, Seeds: m.Seeds, Strategy: strategy, Sharded: m.Sharded, Oracles: m.oracleSet(), Wanted: m.Oracles}
 }
 
 // replay returns the task of running a plan with its own seed, and then with the following ones.
@@ -85,6 +88,9 @@ func (r *Report) finds(m *Mutant) bool { return r.Found != nil && m.Names(r.Foun
 
 // hunt carries out a task with a mutant switched on, or with none if m is nil.
 func (b *Builder) hunt(ctx context.Context, m *Mutant, t Task) (*Report, error) {
+	if t.Testbed != Simulation {
+		return b.huntInShells(ctx, m, t)
+	}
 	program, err := b.hunter(ctx)
 	if err != nil {
 		return nil, err
@@ -117,6 +123,9 @@ func runHunter(ctx context.Context, program string, m *Mutant, t Task) (*Report,
 // the report of the clean program. A plan that fails these checks is saved, because finding it
 // again may take minutes.
 func (b *Builder) control(ctx context.Context, m *Mutant, p *plan.Plan) (*Report, error) {
+	if m.Testbed != Simulation {
+		return b.controlInShells(ctx, m, p)
+	}
 	program, err := b.cleanHunter(ctx)
 	if err != nil {
 		return nil, err

@@ -34,8 +34,8 @@ func find(id string) (*mutants.Mutant, error) {
 	}
 	for i := range all {
 		if m := &all[i]; strings.EqualFold(m.ID, id) {
-			if m.IsDirected() {
-				return nil, exit.Usagef("use another one, such as ELEC-01", "a search takes too long to find %s; only its directed test %s finds it", m.ID, m.Directed.Run)
+			if !m.Simulated() {
+				return nil, exit.Usagef("use another one, such as ELEC-01", "%s is found by %s, not by the simulation", m.ID, m.FoundBy())
 			}
 			return m, nil
 		}
