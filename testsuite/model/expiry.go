@@ -1,0 +1,97 @@
+package model
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/machine"
+)
+
+// expiry is the deletion of a key whose term was over.
+type expiry struct {
+	key   string
+	index uint64
+	term  term
+}
+
+// advance advances the lease time, and deletes the keys that have expired (MODEL-5). Keys that a
+// prepared transaction has locked must stay.
+func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
+	if p.restore.inProgress {
+		return nil
+	}
+	now := p.leaseTime.now() + step
+	p.leaseTime.set(e.Index, now)
+	for _, k := range p.keys {
+		s := k.states.now()
+		if !s.found {
+			continue
+		}
+		t := s.termAt(e.Index)
+		over := s.expires() && t.over(now)
+		due := over && !p.lockedKey(k.name, true, nil)
+		deleted := due
+		if e.Report != nil {
+			deleted = !e.Report.has(k.name)
+		}
+		switch {
+		case deleted && !s.expires():
+			return violationf("expiry/permanent", "entry %d deleted key %q (%v), which does not expire", e.Index, k.name, s)
+		case deleted && !over:
+			return violationf("expiry/early", "entry %d deleted key %q (%v), which had %v left", e.Index, k.name, s, t.left(now))
+		case deleted && !due:
+			return violationf("expiry/locked", "entry %d deleted key %q, which a prepared transaction has locked", e.Index, k.name)
+		case due && !deleted && p.expirable < p.model.cfg.SweepBudget:
+			return violationf("expiry/late", "entry %d did not delete key %q (%v), which has expired", e.Index, k.name, s)
+		case deleted:
+			k.states.set(e.Index, state{version: e.Index + p.base})
+			p.expiries = append(p.expiries, expiry{k.name, e.Index, t})
+			p.model.counts.Expiries++
+		}
+	}
+	p.forgetLeases(e.Report != nil)
+	return nil
+}
+
+// forgetLeases frees the IDs of the leases that have ended and have no keys left. A locked key
+// delays that even if it has been overwritten, which needs no prediction if the store reports its
+// choices.
+func (p *partition) forgetLeases(reported bool) {
+	for id, l := range p.leases {
+		if !l.terms.now().over(p.leaseTime.now()) {
+			continue
+		}
+		maps.DeleteFunc(l.keys, func(k *key, _ bool) bool {
+			s := k.states.now()
+			return (!s.found || s.lease != l) && (reported || !p.lockedKey(k.name, true, nil))
+		})
+		if len(l.keys) == 0 {
+			delete(p.leases, id)
+		}
+	}
+}
+
+func (r *Report) has(key string) bool {
+	_, found := slices.BinarySearchFunc(r.State, key, func(p machine.Pair, key string) int { return strings.Compare(string(p.Key), key) })
+	return found
+}
+
+// checkExpiries requires that each key lasted its TTL in real time, counted from the call that
+// wrote it or renewed its lease. That holds only if the lease time does not run too fast.
+func (m *Model) checkExpiries() *verdict.Violation {
+	for _, p := range m.sortedPartitions() {
+		for _, e := range p.expiries {
+			if e.term.revoked || e.term.by == nil || e.term.by.call == nil {
+				continue
+			}
+			call, least := e.term.by.call, time.Duration(float64(e.term.ttl)/(1+float64(m.cfg.MaxClockDrift)/1e6))
+			if gone := p.commits[e.index].to; gone-call.Begin < least {
+				return violationf("expiry/early", "key %q was deleted by %v, although %v gave it a TTL of %v", e.key, gone, call, e.term.ttl).On(p.id, 0)
+			}
+		}
+	}
+	return nil
+}

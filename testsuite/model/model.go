@@ -1,0 +1,164 @@
+package model
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/raft"
+)
+
+// Oracle is the name under which the model reports violations.
+const Oracle = "model"
+
+// Config configures a Model.
+type Config struct {
+	// Keys are the keys whose writes are all recorded. The model also executes the commands for
+	// other keys, but does not ask which call they came from.
+	Keys []string
+	// ExactTimes says that Entry.At is the time of the commit, and not merely some later time.
+	ExactTimes bool
+	// MaxClockDrift is how much faster than the model's clock any node's clock runs at most, in
+	// parts per million.
+	MaxClockDrift int64
+	// SweepBudget is the number of TTLs and leases that the store can expire in one entry. While a
+	// partition has never had that many, a Report must show every expired key as deleted at once.
+	SweepBudget int
+}
+
+// Entry is a committed log entry.
+type Entry struct {
+	raft.Entry
+	// Partition is 0 or 1 in an unsharded cluster.
+	Partition uint64
+	// At is when the entry was first known to be committed.
+	At time.Duration
+	// Report may be nil.
+	Report *Report
+}
+
+// Report is what the store made of an entry.
+type Report struct {
+	Result machine.Result
+	// State has all keys after the entry, in ascending order, and their TTLs if HasTTLs is set.
+	State   []machine.Pair
+	HasTTLs bool
+}
+
+// Model is the model of one cluster.
+type Model struct {
+	cfg        Config
+	partitions map[uint64]*partition
+	// keys has every key that a command has named.
+	keys map[string]*key
+	// decisions maps each prepared transaction to the decision that committed it.
+	decisions map[position]*execution
+	// violation is the first violation in the logs. The model stops at that entry.
+	violation *verdict.Violation
+
+	calls   []*call
+	txns    []Txn
+	scans   []Scan
+	watches []*Watch
+	counts  Counts
+}
+
+// Counts says how much a Model has checked.
+type Counts struct {
+	Commands, Responses, Events, Expiries int64
+}
+
+// position identifies a log entry.
+type position struct{ partition, index uint64 }
+
+// New returns the model of an empty cluster.
+func New(cfg Config) *Model {
+	return &Model{cfg: cfg, partitions: map[uint64]*partition{}, keys: map[string]*key{}, decisions: map[position]*execution{}}
+}
+
+// Apply executes the next committed entry of a partition. Entries without a command may be left
+// out, unless they are the last ones. It returns a violation if the entry's Report contradicts the
+// model. The model retains the entry's data.
+func (m *Model) Apply(e *Entry) *verdict.Violation {
+	if m.violation != nil {
+		return nil
+	}
+	p := m.partition(e.Partition)
+	p.noteCommit(e.Index, e.At)
+	if e.Kind != raft.EntryNormal {
+		return nil
+	}
+	c, err := machine.DecodeCommand(e.Data)
+	if err != nil {
+		return nil // Such a command has no effect.
+	}
+	m.counts.Commands++
+	if m.violation = p.apply(e, &c); m.violation == nil && e.Report != nil {
+		m.violation = p.compareState(e)
+	}
+	if m.violation != nil {
+		m.violation.On(p.id, 0)
+	}
+	return m.violation
+}
+
+// Check returns the first violation, or nil. Call it once, after everything has been recorded.
+func (m *Model) Check() *verdict.Violation {
+	if m.violation != nil {
+		return m.violation
+	}
+	m.narrowTimes()
+	for _, check := range []func() *verdict.Violation{
+		m.checkAtomicity, m.checkCalls, m.checkTxns, m.checkUnclaimed, m.checkScans, m.checkExpiries, m.checkWatches,
+	} {
+		if v := check(); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// Stopped reports whether Apply has returned a violation.
+func (m *Model) Stopped() bool { return m.violation != nil }
+
+// Counts returns how much the model has checked so far.
+func (m *Model) Counts() Counts { return m.counts }
+
+func (m *Model) partition(id uint64) *partition {
+	id = max(id, 1)
+	if m.partitions[id] == nil {
+		m.partitions[id] = newPartition(m, id)
+	}
+	return m.partitions[id]
+}
+
+// sortedPartitions returns the partitions in a fixed order, so that verdicts are repeatable.
+func (m *Model) sortedPartitions() []*partition {
+	return slices.SortedFunc(maps.Values(m.partitions), func(a, b *partition) int { return cmp.Compare(a.id, b.id) })
+}
+
+// keysWithPrefix returns the known keys that begin with prefix, in ascending order.
+func (m *Model) keysWithPrefix(prefix string) (keys []*key) {
+	for name, k := range m.keys {
+		if len(name) >= len(prefix) && name[:len(prefix)] == prefix {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, func(a, b *key) int { return cmp.Compare(a.name, b.name) })
+	return keys
+}
+
+// key returns a key, which has no partition and no changes if no command has named it.
+func (m *Model) key(name string) *key {
+	if k := m.keys[name]; k != nil {
+		return k
+	}
+	return newKey(name, nil)
+}
+
+func violationf(aspect, format string, args ...any) *verdict.Violation {
+	return verdict.Violationf(Oracle, aspect, format, args...)
+}

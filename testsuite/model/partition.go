@@ -1,0 +1,208 @@
+package model
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/machine"
+)
+
+// partition is the model of one partition.
+type partition struct {
+	model *Model
+	id    uint64
+	// commits has the time of each entry, by index.
+	commits []interval
+	level   uint64
+	// base is added to a log index to get a version.
+	base    uint64
+	restore restore
+
+	// keys are in the order of their first use.
+	keys      []*key
+	leases    map[uint64]*lease
+	leaseTime timeline[time.Duration]
+	// expirable counts the TTLs that were ever set on keys and leases. expiries are the keys that
+	// have expired.
+	expirable int
+	expiries  []expiry
+
+	sessions map[uint64]*session
+	// executions are in log order. prepared are those that hold key locks.
+	executions []*execution
+	prepared   []*execution
+}
+
+// session is a client's session. Its ID is opaque, so the model learns of it when it is first used.
+type session struct {
+	acked uint64
+	used  map[uint64]bool
+	gone  bool
+}
+
+// restore is the state of the partition's last restore.
+type restore struct {
+	id         uint64
+	inProgress bool
+}
+
+func newPartition(m *Model, id uint64) *partition {
+	return &partition{
+		model: m, id: id, commits: []interval{{}}, level: 1, leases: map[uint64]*lease{},
+		leaseTime: timeline[time.Duration]{{}}, sessions: map[uint64]*session{},
+	}
+}
+
+func (p *partition) key(name string) *key {
+	k := p.model.keys[name]
+	if k == nil {
+		k = newKey(name, p)
+		p.model.keys[name], p.keys = k, append(p.keys, k)
+	}
+	return k
+}
+
+func (p *partition) session(id uint64) *session {
+	if p.sessions[id] == nil {
+		p.sessions[id] = &session{used: map[uint64]bool{}}
+	}
+	return p.sessions[id]
+}
+
+// apply executes a command.
+func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
+	for i := range c.Ops {
+		if k := p.key(string(c.Ops[i].Key)); k.partition != p {
+			return violationf("two-partitions", "entry %d has key %q, which belongs to partition %d", e.Index, k.name, k.partition.id)
+		}
+	}
+	if level := levelOf(c); level > p.level {
+		return p.mustReject(e, "level", "it requires a higher feature level")
+	}
+	switch c.Kind {
+	case machine.CmdApply, machine.CmdCommit:
+		return p.write(e, c)
+	case machine.CmdPrepare:
+		return p.prepare(e, c)
+	case machine.CmdCommitPrepared, machine.CmdAbortPrepared:
+		p.endPrepared(e.Index, c)
+	case machine.CmdQueryDecision:
+		// The transaction is either decided already, or aborted now.
+		p.session(c.Session).used[c.Seq] = true
+	case machine.CmdCloseSession:
+		p.session(c.Session).gone = e.Report == nil || e.Report.Result.Status == machine.StatusOK
+	case machine.CmdKeepAlive:
+		s := p.session(c.Session)
+		s.acked = max(s.acked, c.Acked)
+	case machine.CmdRaiseLevel:
+		p.level = max(p.level, c.Seq)
+	case machine.CmdAdvanceLeaseTime:
+		return p.advance(e, time.Duration(min(c.Seq, uint64(maxAdvance))))
+	case machine.CmdBeginRestore, machine.CmdRestore, machine.CmdEndRestore, machine.CmdRaiseVersions:
+		if e.Report == nil || e.Report.Result.Status == machine.StatusOK {
+			p.applyRestore(e.Index, c)
+		}
+	}
+	return nil
+}
+
+// The feature levels of commands and operations, from docs/formats.md. The default is 1.
+var (
+	commandLevels = map[machine.CommandKind]uint64{
+		machine.CmdBeginRestore: 3, machine.CmdRestore: 3, machine.CmdEndRestore: 3, machine.CmdAdvanceLeaseTime: 4,
+		machine.CmdPrepare: 5, machine.CmdCommitPrepared: 5, machine.CmdAbortPrepared: 5, machine.CmdCommit: 5,
+		machine.CmdQueryDecision: 5, machine.CmdForget: 5, machine.CmdRaiseVersions: 7,
+	}
+	operationLevels = map[kvop.Kind]uint64{
+		kvop.Increment: 4, kvop.LeasedPut: 4, kvop.GrantLease: 4, kvop.RenewLease: 4, kvop.RevokeLease: 4, kvop.Expire: 6,
+	}
+)
+
+func levelOf(c *machine.Command) uint64 {
+	level := commandLevels[c.Kind]
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		level = max(level, operationLevels[op.Kind])
+		switch {
+		case len(op.User) > 0, op.Kind == kvop.Restore && op.TTL != 0:
+			level = max(level, 7)
+		case op.Expiry:
+			level = max(level, 6)
+		}
+	}
+	return level
+}
+
+// write executes a write, or the decision of a transaction, at most once for each sequence number.
+func (p *partition) write(e *Entry, c *machine.Command) *verdict.Violation {
+	s := &session{used: map[uint64]bool{}}
+	if c.Session != 0 {
+		s = p.session(c.Session)
+	}
+	tooOld := c.Session != 0 && c.Seq <= s.acked
+	s.acked = max(s.acked, c.Acked)
+	aborts := c.Kind == machine.CmdCommit && c.Txn.Status != machine.StatusOK
+	switch {
+	case p.restore.inProgress:
+		return p.mustReject(e, "restoring", "the partition is being restored")
+	case c.Kind == machine.CmdCommit && c.Txn.Attempt.Term != e.Term:
+		return p.mustReject(e, "superseded", "its attempt belongs to another term")
+	case s.gone:
+		return p.mustReject(e, "session", "its session has ended")
+	case s.used[c.Seq]:
+		return p.mustReject(e, "duplicate", "its sequence number was used before")
+	case !aborts && p.locked(c.Ops, nil):
+		return p.mustReject(e, "locked", "a prepared transaction has locked one of its keys")
+	case e.Report == nil && tooOld:
+		return nil
+	case e.Report != nil && mayReject(e.Report.Result.Status, tooOld):
+		s.gone = e.Report.Result.Status == machine.StatusSessionUnknown
+		return nil
+	}
+	s.used[c.Seq] = true
+	x := p.evaluate(e.Index, c)
+	if aborts {
+		x.failed, x.aborted = c.Txn.Status == machine.StatusConditionFailed, c.Txn.Status != machine.StatusConditionFailed
+	}
+	if v := p.record(e, x); v != nil || !x.succeeded() {
+		return v
+	}
+	p.install(e.Index, x)
+	if c.Kind == machine.CmdCommit {
+		for _, ref := range c.Txn.Refs {
+			p.model.decisions[position{uint64(ref.Group), ref.Index}] = x
+		}
+	}
+	return nil
+}
+
+// applyRestore executes the commands that restore keys and raise versions.
+func (p *partition) applyRestore(index uint64, c *machine.Command) {
+	current := p.restore.inProgress && p.restore.id == c.Session
+	switch {
+	case c.Kind == machine.CmdRaiseVersions:
+		p.base = max(p.base, c.Seq)
+	case c.Kind == machine.CmdBeginRestore && c.Seq != 0 && !p.restore.inProgress && p.restore.id != c.Session && p.empty():
+		p.restore, p.base = restore{c.Session, true}, max(p.base, c.Seq)
+	case c.Kind == machine.CmdRestore && current:
+		for i := range c.Ops {
+			op := &c.Ops[i]
+			p.key(string(op.Key)).states.set(index, state{found: true, value: string(op.Value), version: op.Version, term: p.newTerm(nil, op.TTL)})
+			p.expirable++
+		}
+	case c.Kind == machine.CmdEndRestore && current:
+		if p.restore.inProgress = false; p.level >= 7 {
+			p.base = max(p.base, c.Seq)
+		}
+	}
+}
+
+func (p *partition) empty() bool {
+	for _, k := range p.keys {
+		if k.states.now().found {
+			return false
+		}
+	}
+	return len(p.prepared) == 0
+}

@@ -1,0 +1,143 @@
+package model
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// Span says who made a call, and when it began and returned. End is ignored if the outcome is not
+// OK.
+type Span struct {
+	Client     int
+	Begin, End time.Duration
+}
+
+// String describes the call.
+func (s Span) String() string {
+	return fmt.Sprintf("the call of client %d from %v to %v", s.Client, s.Begin, s.End)
+}
+
+func (s Span) interval() interval { return interval{s.Begin, s.End} }
+
+// interval is a range of times, which includes both ends.
+type interval struct{ from, to time.Duration }
+
+func (a interval) intersect(b interval) interval {
+	return interval{max(a.from, b.from), min(a.to, b.to)}
+}
+
+func (a interval) empty() bool { return a.from > a.to }
+
+// noteCommit records when the entries up to index were known to be committed.
+func (p *partition) noteCommit(index uint64, at time.Duration) {
+	for uint64(len(p.commits)) <= index {
+		commit := interval{to: at}
+		if p.model.cfg.ExactTimes && uint64(len(p.commits)) == index {
+			commit.from = at
+		}
+		p.commits = append(p.commits, commit)
+	}
+}
+
+// committed reports whether the model has the entry at index.
+func (p *partition) committed(index uint64) bool { return index < uint64(len(p.commits)) }
+
+// narrowTimes derives bounds on the commit times from the calls, unless the times are exact. An
+// entry is committed after its call began, before any response mentions it, and in log order.
+func (m *Model) narrowTimes() {
+	if m.cfg.ExactTimes {
+		return
+	}
+	for _, c := range m.calls {
+		if p := m.partition(c.at.partition); c.ok() && c.at.index != 0 && p.committed(c.at.index) {
+			commit := &p.commits[c.at.index]
+			if commit.to = min(commit.to, c.End); !c.reads() {
+				commit.from = max(commit.from, c.Begin)
+			}
+		}
+	}
+	for _, p := range m.partitions {
+		for i, n := 1, len(p.commits); i < n; i++ {
+			p.commits[i].from = max(p.commits[i].from, p.commits[i-1].from)
+			p.commits[n-1-i].to = min(p.commits[n-1-i].to, p.commits[n-i].to)
+		}
+	}
+}
+
+// commitTime returns when the entry at a position was committed.
+func (m *Model) commitTime(at position) interval { return m.partitions[at.partition].commits[at.index] }
+
+// changeTime returns when a key got its state number i.
+func (m *Model) changeTime(k *key, i int) interval {
+	switch {
+	case i == 0:
+		return interval{}
+	case i == len(k.states):
+		return interval{math.MaxInt64, math.MaxInt64}
+	}
+	if x := k.states[i].value.writer; x != nil && m.decisions[x.position] != nil {
+		return m.commitTime(m.decisions[x.position].position)
+	}
+	return k.partition.commits[k.states[i].index]
+}
+
+// lifetime returns the times at which state number i of a key may have been current.
+func (m *Model) lifetime(k *key, i int) interval {
+	life := interval{m.changeTime(k, i).from, m.changeTime(k, i+1).to}
+	if i == len(k.states)-1 && k.partition != nil {
+		// A transaction replaces the state once it is decided, even if the log ends before its
+		// commit.
+		for _, x := range k.partition.prepared {
+			if next, writes := x.writes[k.name]; writes && m.decisions[x.position] != nil && (next.found || k.states[i].value.found) {
+				life.to = m.commitTime(m.decisions[x.position].position).to
+			}
+		}
+	}
+	return life
+}
+
+// observation is a client's claim about the state of a key.
+type observation struct {
+	key     *key
+	matches func(state) bool
+}
+
+// possible returns the parts of within in which an observation may have been true.
+func (m *Model) possible(o observation, within interval) (times []interval) {
+	for i := range o.key.states {
+		if t := m.lifetime(o.key, i).intersect(within); !t.empty() && o.matches(o.key.states[i].value) {
+			times = append(times, t)
+		}
+	}
+	return times
+}
+
+// together reports whether all observations may have been true at one point in within.
+func (m *Model) together(observations []observation, within interval) bool {
+	common := []interval{within}
+	for _, o := range observations {
+		var next []interval
+		for _, a := range m.possible(o, within) {
+			for _, b := range common {
+				if t := a.intersect(b); !t.empty() && !slices.Contains(next, t) {
+					next = append(next, t)
+				}
+			}
+		}
+		common = next
+	}
+	return len(common) > 0
+}
+
+// statesDuring describes the states that a key may have had in an interval.
+func (m *Model) statesDuring(k *key, within interval) string {
+	var states []string
+	for i := range k.states {
+		if life := m.lifetime(k, i); !life.intersect(within).empty() {
+			states = append(states, fmt.Sprintf("%v since %v", k.states[i].value, life.from))
+		}
+	}
+	return fmt.Sprintf("%q was %v", k.name, states)
+}
