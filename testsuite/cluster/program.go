@@ -14,12 +14,12 @@ func (c *Cluster) Old(number int) bool { return c.old[number] }
 // maxLevel is the highest feature level that the program of a node supports.
 func (c *Cluster) maxLevel(number int) uint64 {
 	if c.old[number] {
-		return feature.LevelFirst
+		return c.plan.OldLevel()
 	}
 	return feature.MaxLevel
 }
 
-// Upgrade hands an operator's request to a node that runs, as one of its inputs.
-func (c *Cluster) Upgrade(number int, reply func(*kvpb.UpgradeResponse)) {
-	c.inject(number, func(m *Member) { m.Node.Upgrade(&kvpb.UpgradeRequest{Level: feature.MaxLevel}, reply) })
+// Upgrade hands an operator's request for a level to a node that runs, as one of its inputs.
+func (c *Cluster) Upgrade(number int, level uint64, reply func(*kvpb.UpgradeResponse)) {
+	c.inject(number, func(m *Member) { m.Node.Upgrade(&kvpb.UpgradeRequest{Level: uint32(level)}, reply) })
 }

@@ -3,10 +3,15 @@ package plan
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// Upgrade is a rolling upgrade from a program without feature levels to the current one.
+// Upgrade is a rolling upgrade from a program with a lower feature level to the current one.
 type Upgrade struct {
+	// From is the highest feature level of the old program, which an operator requests until
+	// RaiseAt. 0 stands for a program without feature levels.
+	From uint64 `json:"from,omitempty"`
 	// At has the time at which node i is restarted with the current program at i-1; 0, or no entry,
 	// is from the start. Spare nodes always have it.
 	At []time.Duration `json:"at"`
@@ -35,7 +40,28 @@ func (p *Plan) drawUpgrade(s *rand.Rand) {
 		u.Back = 1 + s.IntN(p.Nodes)
 		u.BackAt = Between(s, u.At[u.Back-1], p.HealAt)
 	}
+	if s.IntN(3) != 0 {
+		u.drawFrom(s, p.HealAt)
+	}
 	p.Upgrade = u
+}
+
+// drawFrom starts the upgrade at an intermediate level. Half of these upgrades come late, so that
+// the new level meets data that the old level has written.
+func (u *Upgrade) drawFrom(s *rand.Rand, healAt time.Duration) {
+	u.From = Pick[uint64](s, feature.LevelClusterID, feature.LevelRestore, feature.LevelLeases, feature.LevelLeases,
+		feature.LevelTxn, feature.LevelTxn, feature.LevelExpiry, feature.MaxLevel-1)
+	if s.IntN(2) == 0 {
+		u.RaiseAt = healAt/4 + u.RaiseAt/2
+	}
+}
+
+// OldLevel returns the highest feature level of the old program.
+func (p *Plan) OldLevel() uint64 {
+	if p.Upgrade == nil {
+		return feature.LevelFirst
+	}
+	return min(max(p.Upgrade.From, feature.LevelFirst), feature.MaxLevel)
 }
 
 // Upgraded is when a node gets the current program, 0 if it has it from the start.

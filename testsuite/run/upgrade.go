@@ -34,7 +34,10 @@ func (n *nemesis) scheduleUpgrade() {
 	if u.Back > 0 && u.Back <= n.plan.Nodes {
 		install(u.BackAt, u.Back, true)
 	}
-	n.world.At(env.Instant(u.RaiseAt), n.askLevel)
+	n.world.At(env.Instant(u.RaiseAt), func() { n.askLevel(feature.MaxLevel, env.Never) })
+	if old := n.plan.OldLevel(); old > feature.LevelFirst {
+		n.askLevel(old, env.Instant(u.RaiseAt))
+	}
 }
 
 // install restarts a node with another program, or has it start with that one if it is down.
@@ -45,12 +48,15 @@ func (n *nemesis) install(number int, old bool) {
 	}
 }
 
-// askLevel requests the new level, repeatedly until the run ends, since requests are idempotent.
-func (n *nemesis) askLevel() {
-	if leader := n.cluster.Leader(); leader != 0 {
-		n.cluster.Upgrade(leader, func(*kvpb.UpgradeResponse) {})
+// askLevel requests a level repeatedly until a given time, since requests are idempotent.
+func (n *nemesis) askLevel(level uint64, until env.Instant) {
+	if n.world.Now() >= until {
+		return
 	}
-	n.world.After(upgradeInterval, n.askLevel)
+	if leader := n.cluster.Leader(); leader != 0 {
+		n.cluster.Upgrade(leader, level, func(*kvpb.UpgradeResponse) {})
+	}
+	n.world.After(upgradeInterval, func() { n.askLevel(level, until) })
 }
 
 // behindLevel returns a group that did not get to the highest feature level after an upgrade,
