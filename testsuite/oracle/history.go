@@ -30,6 +30,16 @@ type History struct {
 	// states are in log order. The first state is empty.
 	states  []State
 	changes map[string][]Change
+	// last is the newest committed entry.
+	last CommittedEntry
+}
+
+// CommittedEntry is a committed entry of a partition, with its result and the state after it.
+type CommittedEntry struct {
+	Group  uint64
+	Entry  raft.Entry
+	Result machine.Result
+	State  *State
 }
 
 // position identifies an entry of a group.
@@ -63,6 +73,16 @@ func (o *Oracle) KeepHistory() {
 // OnCommit registers a function that is called after each committed entry with the two newest
 // states of its partition. It implies KeepHistory.
 func (o *Oracle) OnCommit(fn func(group uint64, before, after []machine.Pair)) {
+	o.OnEntry(func(e *CommittedEntry) {
+		if states := o.History(e.Group).states; len(states) > 1 {
+			fn(e.Group, states[len(states)-2].Pairs, states[len(states)-1].Pairs)
+		}
+	})
+}
+
+// OnEntry registers a function that is called when an entry of a partition is first known to be
+// committed. The function must not retain its argument. OnEntry implies KeepHistory.
+func (o *Oracle) OnEntry(fn func(*CommittedEntry)) {
 	o.KeepHistory()
 	o.onCommit = append(o.onCommit, fn)
 }
@@ -95,12 +115,10 @@ func (o *Oracle) newHistory(group raft.GroupID) *History {
 	return h
 }
 
-// notifyCommit calls the functions of OnCommit.
+// notifyCommit calls the functions of OnEntry.
 func (o *groupWatch) notifyCommit() {
-	if states := o.history.states; len(states) > 1 {
-		for _, fn := range o.onCommit {
-			fn(o.id, states[len(states)-2].Pairs, states[len(states)-1].Pairs)
-		}
+	for _, fn := range o.onCommit {
+		fn(&o.history.last)
 	}
 }
 
@@ -169,13 +187,15 @@ func (h *History) committed(index, term uint64, now env.Instant) {
 	if !ok {
 		panic(fmt.Sprintf("oracle: entry %d of term %d was committed, but never appended", index, term))
 	}
-	if _, err := h.machine.Apply([]raft.Entry{e}, nil); err != nil {
+	results, err := h.machine.Apply([]raft.Entry{e}, nil)
+	if err != nil {
 		panic(fmt.Sprintf("oracle: executing entry %d: %v", index, err))
 	}
 	h.Committed = index
 	if e.Kind == raft.EntryNormal {
 		h.keep(index, now, &e)
 	}
+	h.last = CommittedEntry{h.Group, e, results[0], &h.states[len(h.states)-1]}
 	maps.DeleteFunc(h.entries, func(at position, _ raft.Entry) bool { return at.index <= index })
 }
 

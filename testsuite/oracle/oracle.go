@@ -6,7 +6,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/invariant"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -54,7 +53,7 @@ type Oracle struct {
 	Evidence verdict.Evidence
 	// keepHistory is set if each partition has a History.
 	keepHistory bool
-	onCommit    []func(group uint64, before, after []machine.Pair)
+	onCommit    []func(*CommittedEntry)
 	// specification is nil if that oracle is muted.
 	specification *specification
 	// leases: leaders may have leases.

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
+	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
@@ -24,6 +25,7 @@ var Workloads = []workload.Workload{
 	watches.Workload,
 	locks.Workload,
 	backups.Workload,
+	mixed.Workload,
 }
 
 func init() {

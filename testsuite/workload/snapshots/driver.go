@@ -39,8 +39,12 @@ type Driver struct {
 	// NewSink is called for each snapshot that is marked as a backup, once it has been taken.
 	// Package backups sets it if the plan has such snapshots.
 	NewSink func(table *kvpb.RoutingTable, parts []core.SnapshotPart) Sink
+	// OnRead, if set, is called for each snapshot whose keys and values have all been read.
+	OnRead func(*Contents)
 
 	run *workload.Run
+	// planned are the snapshots of the plan, and those that other workloads have added.
+	planned []Snapshot
 	// caller is nil if the plan has no snapshots.
 	caller       *workload.Caller
 	transactions *transactions.Driver
@@ -49,6 +53,15 @@ type Driver struct {
 	newest map[uint64]uint64
 	// final is the snapshot that must succeed after healing. It is nil until then.
 	final *attempt
+}
+
+// Contents are the contents of a snapshot.
+type Contents struct {
+	// The snapshot's point in time lies between Began and Taken.
+	Began, Taken env.Instant
+	Parts        []core.SnapshotPart
+	// Pairs has the pairs of each part, in key order.
+	Pairs [][]*kvpb.Pair
 }
 
 // attempt is a snapshot that is being taken or read.
@@ -65,18 +78,27 @@ type attempt struct {
 	sink Sink
 	ok   bool
 	// failure describes why the last attempt failed.
-	failure string
-	reads   *transactions.SnapshotRead
+	failure  string
+	reads    *transactions.SnapshotRead
+	contents Contents
 }
 
 func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	d := &Driver{run: r}
-	if w.In(r.Plan) {
+	for _, s := range w.Of(r.Plan) {
+		d.Add(s)
+	}
+	return d
+}
+
+// Add adds a snapshot before the run starts.
+func (d *Driver) Add(s Snapshot) {
+	if r := d.run; d.caller == nil {
 		r.Oracle.KeepHistory()
 		d.caller, d.transactions = r.NewCaller(processSlot, callTimeout), workload.DriverOf[*transactions.Driver](r)
 		d.random, d.newest = netsim.NewStream(r.Plan.Seed, "client-snapshots"), map[uint64]uint64{}
 	}
-	return d
+	d.planned = append(d.planned, s)
 }
 
 // Start implements workload.Driver.
@@ -85,7 +107,7 @@ func (d *Driver) Start() {
 		return
 	}
 	d.caller.Start()
-	for _, s := range Workload.Of(d.run.Plan) {
+	for _, s := range d.planned {
 		d.caller.After(s.At, (&attempt{Snapshot: s, driver: d}).take)
 	}
 }
@@ -162,6 +184,7 @@ func (s *attempt) failed(why string) {
 func (s *attempt) taken(parts []core.SnapshotPart) {
 	d := s.driver
 	d.checkTaken(s.began, parts)
+	s.contents = Contents{Began: s.began, Taken: d.run.World.Now(), Parts: parts}
 	s.parts, s.since = parts, map[uint64]uint64{}
 	for i := range parts {
 		p := &parts[i]
@@ -189,6 +212,9 @@ func (s *attempt) taken(parts []core.SnapshotPart) {
 func (s *attempt) read(part int, read []*kvpb.Pair) {
 	if part == len(s.parts) {
 		s.reads.End(true)
+		if s.driver.OnRead != nil && !s.Changes && !s.Backup {
+			s.driver.OnRead(&s.contents)
+		}
 		s.close(s.sink == nil || s.sink.Finish())
 		return
 	}
@@ -221,6 +247,7 @@ func (s *attempt) read(part int, read []*kvpb.Pair) {
 				s.sink.Add(p, read)
 			}
 			s.reads.Add(read)
+			s.contents.Pairs = append(s.contents.Pairs, read)
 			s.read(part+1, nil)
 		})
 	})

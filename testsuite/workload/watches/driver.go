@@ -9,7 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
-type driver struct {
+// Driver runs the clients that watch.
+type Driver struct {
 	run     *workload.Run
 	clients []*client
 }
@@ -28,6 +29,8 @@ type client struct {
 	paused  bool
 	// progress is nil until the first batch.
 	progress *progress
+	// observe may be nil.
+	observe func(events []core.Event, synced bool)
 }
 
 // pollTimeout is how long a node waits for changes. It is shorter than in production, so that a
@@ -35,17 +38,25 @@ type client struct {
 const pollTimeout = 300 * time.Millisecond
 
 func (def definition) NewDriver(r *workload.Run) workload.Driver {
-	d := &driver{run: r}
-	for i, spec := range def.Of(r.Plan) {
-		r.Oracle.KeepHistory()
-		w := &client{Watch: spec, run: r, number: i}
-		w.proc = r.AddProcess(r.NextSlot(), func(h env.Host) (env.Program, error) { return w, w.boot(h) })
-		d.clients = append(d.clients, w)
+	d := &Driver{run: r}
+	for _, spec := range def.Of(r.Plan) {
+		d.Add(spec, nil)
 	}
 	return d
 }
 
-func (d *driver) Start() {
+// Add adds a watch before the run starts. observe, which may be nil, gets each batch of events, and
+// whether the watch has started in all partitions.
+func (d *Driver) Add(spec Watch, observe func(events []core.Event, synced bool)) {
+	r := d.run
+	r.Oracle.KeepHistory()
+	w := &client{Watch: spec, run: r, number: len(d.clients), observe: observe}
+	w.proc = r.AddProcess(r.NextSlot(), func(h env.Host) (env.Program, error) { return w, w.boot(h) })
+	d.clients = append(d.clients, w)
+}
+
+// Start implements workload.Driver.
+func (d *Driver) Start() {
 	for _, w := range d.clients {
 		d.run.World.After(w.At, func() {
 			workload.MustStart(w.proc)
@@ -65,7 +76,7 @@ func (w *client) boot(h env.Host) error {
 
 // begin starts the watch, or resumes it from a token.
 func (w *client) begin(token []byte) {
-	spec := core.WatchSpec{State: w.State, Token: token, Wait: pollTimeout, Buffer: w.Buffer}
+	spec := core.WatchSpec{Prefix: []byte(w.Prefix), State: w.State, Token: token, Wait: pollTimeout, Buffer: w.Buffer}
 	for _, key := range w.Keys {
 		spec.Keys = append(spec.Keys, []byte(key))
 	}
@@ -123,6 +134,9 @@ func (w *client) take() {
 	events, token := w.watcher.Take()
 	if token == nil {
 		return
+	}
+	if w.observe != nil {
+		w.observe(events, w.watcher.Synced())
 	}
 	w.check(events)
 	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery {

@@ -86,7 +86,7 @@ func (w *progress) see(h *oracle.History, e *core.Event) string {
 }
 
 // Lagging implements workload.Follower. It names a key whose last change has not reached a watch.
-func (d *driver) Lagging() string {
+func (d *Driver) Lagging() string {
 	for _, w := range d.clients {
 		if w.progress == nil {
 			continue

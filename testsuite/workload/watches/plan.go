@@ -10,8 +10,10 @@ import (
 
 // Watch is a dedicated client that watches keys until the end of the run.
 type Watch struct {
-	// Keys are the keys to watch. If there are none, the client watches all keys.
-	Keys []string `json:"keys,omitempty"`
+	// Keys are the keys to watch. If there are none, the client watches all keys that begin with
+	// Prefix.
+	Keys   []string `json:"keys,omitempty"`
+	Prefix string   `json:"prefix,omitempty"`
 	// At is when the watch starts. If State is set, it starts with the current state.
 	At    time.Duration `json:"at"`
 	State bool          `json:"state,omitempty"`

@@ -1,0 +1,244 @@
+package mixed
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
+	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
+	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
+)
+
+func (definition) Oracles() []string { return []string{model.Oracle} }
+
+// sweepBudget is the number of TTLs and leases that a partition expires in one entry.
+const sweepBudget = 1000
+
+type driver struct {
+	run *workload.Run
+	// model is nil if the plan does not contain the workload.
+	model     *model.Model
+	memory    Memory
+	snapshots *snapshots.Driver
+	requests  *requester
+	watches   []*model.Watch
+	// unrecorded has a function for each call that has begun, which records it as far as it got. A
+	// run may end at any time, and the model must know every write.
+	unrecorded []func()
+}
+
+func (w definition) NewDriver(r *workload.Run) workload.Driver {
+	d := &driver{run: r}
+	calls := w.Of(r.Plan)
+	if len(calls) == 0 {
+		return d
+	}
+	d.model = model.New(model.Config{Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: sweepBudget})
+	r.Oracle.OnEntry(d.committed)
+	d.snapshots, d.requests = workload.DriverOf[*snapshots.Driver](r), newRequester(d)
+	d.snapshots.OnRead = d.snapshotRead
+	for i := range calls {
+		switch c := &calls[i]; c.Op {
+		case Snapshot:
+			d.snapshots.Add(snapshots.Snapshot{At: c.At, Page: max(c.Page, 1)})
+		case Watch:
+			d.addWatch(c)
+		}
+	}
+	return d
+}
+
+// fastestClock returns by how many parts per million a node's clock runs fast at most.
+func fastestClock(p *plan.Plan) (ppm int64) {
+	for i := range p.Faults {
+		if f := &p.Faults[i]; f.Kind == plan.ClockDrift {
+			ppm = max(ppm, f.Param)
+		}
+	}
+	return ppm
+}
+
+func (d *driver) now() time.Duration { return time.Duration(d.run.World.Now()) }
+
+func (d *driver) committed(e *oracle.CommittedEntry) {
+	d.run.Oracle.Check(d.model.Apply(&model.Entry{
+		Entry: e.Entry, Partition: e.Group, At: d.now(),
+		Report: &model.Report{Result: e.Result, State: e.State.Pairs, HasTTLs: e.State.HasTTLs},
+	}))
+}
+
+func (d *driver) addWatch(c *Call) {
+	spec := watches.Watch{At: c.At, State: c.State, RestartEvery: c.ResumeEvery, Prefix: c.Prefix}
+	for _, s := range c.Steps {
+		spec.Keys = append(spec.Keys, s.Key)
+	}
+	w := d.model.Watch(c.WatchSpec(), c.At)
+	d.watches = append(d.watches, w)
+	workload.DriverOf[*watches.Driver](d.run).Add(spec, func(events []core.Event, synced bool) { w.Record(d.now(), events, synced) })
+}
+
+func (d *driver) snapshotRead(s *snapshots.Contents) {
+	scan := model.Scan{Span: model.Span{Begin: time.Duration(s.Began), End: time.Duration(s.Taken)}, Snapshot: true, Complete: true}
+	for i, part := range s.Parts {
+		scan.Pages = append(scan.Pages, model.Page{Partition: part.Partition, Index: part.Index, Pairs: pairsOf(s.Pairs[i])})
+	}
+	d.model.RecordScan(scan)
+}
+
+func pairsOf(wire []*kvpb.Pair) []core.Pair {
+	pairs := make([]core.Pair, len(wire))
+	for i, p := range wire {
+		pairs[i] = core.Pair{Key: p.Key, Value: p.Value, Version: p.Version, TTL: time.Duration(p.TtlMs) * time.Millisecond, Leased: p.Leased}
+	}
+	return pairs
+}
+
+func (d *driver) Start() {
+	if d.model == nil {
+		return
+	}
+	d.requests.caller.Start()
+	calls := Workload.Of(d.run.Plan)
+	for i := range calls {
+		switch c := &calls[i]; {
+		case c.Op == Snapshot || c.Op == Watch:
+		case c.Op == Request:
+			d.run.World.At(env.Instant(c.At), func() { d.run.WhenUnpaused(func() { d.requests.send(c) }) })
+		case c.Op == Scan:
+			d.run.InjectAt(c.At, c.Client, (&scan{driver: d, spec: c}).begin)
+		case c.Op == Txn:
+			d.run.InjectAt(c.At, c.Client, newTxn(d, c, i).begin)
+		case c.Lock != "":
+			d.run.InjectAt(c.At, c.Client, (&guarded{driver: d, spec: c, number: i}).begin)
+		default:
+			d.run.InjectAt(c.At, c.Client, func(client *workload.Client) { d.submit(client, d.memory.Op(c)) })
+		}
+	}
+}
+
+// Final implements workload.Finisher. It reads all keys at once, which has to wait for every key
+// lock.
+func (d *driver) Final() {
+	if d.model == nil {
+		return
+	}
+	read := Call{Op: MultiGet}
+	for _, key := range Keys(Workload.Of(d.run.Plan)) {
+		read.Steps = append(read.Steps, Step{Op: Get, Key: key})
+	}
+	if len(read.Steps) > 0 {
+		d.run.Inject(1, func(c *workload.Client) { d.submit(c, d.memory.Op(&read)) })
+	}
+}
+
+// Lagging implements workload.Follower.
+func (d *driver) Lagging() string {
+	for _, w := range d.watches {
+		if text := w.Lagging(); text != "" {
+			return text
+		}
+	}
+	return ""
+}
+
+// Check implements workload.Checker.
+func (d *driver) Check(evidence *verdict.Evidence) *verdict.Violation {
+	if d.model == nil {
+		return nil
+	}
+	for _, record := range d.unrecorded {
+		record()
+	}
+	var violation *verdict.Violation
+	if !d.model.Stopped() { // Otherwise the violation was reported at its entry.
+		violation = d.model.Check()
+	}
+	counts := d.model.Counts()
+	evidence.Add("model commands executed", counts.Commands)
+	evidence.Add("model responses checked", counts.Responses)
+	evidence.Add("model watch events checked", counts.Events)
+	evidence.Add("model keys expired", counts.Expiries)
+	return violation
+}
+
+// operation is a call that consists of one operation of the client.
+type operation struct {
+	driver *driver
+	span   model.Span
+	op     core.Op
+	done   core.Completion
+}
+
+// track returns an operation that begins now. Its outcome is unknown until it completes.
+func (d *driver) track(c *workload.Client, op core.Op) *operation {
+	op.Deadline = c.Deadline()
+	o := &operation{driver: d, span: model.Span{Client: c.Number, Begin: d.now()}, op: op, done: core.Completion{Outcome: core.Unknown}}
+	d.unrecorded = append(d.unrecorded, func() { d.model.Record(o.span, &o.op, o.done.Outcome, &o.done.Result) })
+	return o
+}
+
+func (d *driver) submit(c *workload.Client, op core.Op) {
+	o := d.track(c, op)
+	c.Begin(o)
+	c.Submit(o, o.op)
+}
+
+// Complete implements workload.Call.
+func (o *operation) Complete(_ *workload.Client, done *core.Completion) bool {
+	o.done, o.span.End = *done, o.driver.now()
+	if done.Outcome == core.OK {
+		o.driver.memory.Observe(&o.op, &done.Result)
+		o.driver.requests.learn(&o.op, &done.Result)
+	}
+	return true
+}
+
+// Abandon implements workload.Call.
+func (*operation) Abandon(*workload.Client) {}
+
+// scan reads the pages of a prefix one after another.
+type scan struct {
+	driver *driver
+	spec   *Call
+	seen   model.Scan
+	// began is when the current page was requested.
+	began time.Duration
+}
+
+func (s *scan) begin(c *workload.Client) {
+	d := s.driver
+	s.seen = model.Scan{Span: model.Span{Client: c.Number, Begin: d.now()}, Prefix: s.spec.Prefix, Stale: s.spec.Read == Stale}
+	d.unrecorded = append(d.unrecorded, func() { d.model.RecordScan(s.seen) })
+	c.Begin(s)
+	s.next(c, nil)
+}
+
+func (s *scan) next(c *workload.Client, cursor []byte) {
+	op := s.driver.memory.Op(s.spec)
+	op.Cursor, op.Deadline, s.began = cursor, c.Deadline(), s.driver.now()
+	c.Submit(s, op)
+}
+
+// Complete implements workload.Call.
+func (s *scan) Complete(c *workload.Client, done *core.Completion) bool {
+	if done.Outcome != core.OK {
+		return true
+	}
+	r := &done.Result
+	s.seen.End, s.seen.Complete = s.driver.now(), r.Cursor == nil
+	span := model.Span{Client: c.Number, Begin: s.began, End: s.seen.End}
+	s.seen.Pages = append(s.seen.Pages, model.Page{Span: span, Partition: r.Partition, Index: r.Index, Pairs: r.Pairs})
+	if !s.seen.Complete {
+		s.next(c, r.Cursor)
+	}
+	return s.seen.Complete
+}
+
+// Abandon implements workload.Call.
+func (*scan) Abandon(*workload.Client) {}

@@ -1,0 +1,53 @@
+package mixed
+
+import (
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/workload"
+)
+
+// requester sends the calls of the kind Request, like a program that uses the gRPC API. It sends
+// each to the node that last executed a write of the key, and does not retry.
+type requester struct {
+	driver *driver
+	caller *workload.Caller
+	routes map[string]route
+}
+
+type route struct{ partition, node uint64 }
+
+func newRequester(d *driver) *requester {
+	return &requester{driver: d, caller: d.run.NewCaller(d.run.NextSlot(), d.run.Plan.Settings.OperationTimeout), routes: map[string]route{}}
+}
+
+// learn remembers where an operation of the Go client was served.
+func (r *requester) learn(op *core.Op, result *core.Result) {
+	if op.Stale || op.Follower {
+		return
+	}
+	if op.Key != nil {
+		r.routes[string(op.Key)] = route{result.Partition, result.Node}
+	}
+	for i, it := range result.Items {
+		if it.Node != 0 {
+			r.routes[string(op.Items[i].Key)] = route{it.Partition, it.Node}
+		}
+	}
+}
+
+func (r *requester) send(c *Call) {
+	d := r.driver
+	r.caller.After(0, func() {
+		to, known := r.routes[c.Steps[0].Key]
+		if !known {
+			return
+		}
+		span, req := model.Span{Client: c.Client, Begin: d.now()}, d.memory.Request(c)
+		req.Partition = to.partition
+		var response *kvpb.Response
+		d.unrecorded = append(d.unrecorded, func() { d.model.RecordRequest(span, req, response) })
+		r.caller.Call(cluster.Address(int(to.node)), req, func(resp *kvpb.Response) { response, span.End = resp, d.now() })
+	})
+}
