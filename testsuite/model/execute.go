@@ -66,7 +66,34 @@ func (p *partition) evaluate(index uint64, c *machine.Command) *execution {
 		s.failed = !p.run(x, s)
 		x.failed = s.failed
 	}
+	if !x.failed && p.level < 6 {
+		x.expireWithAny()
+	}
 	return x
+}
+
+// expireWithAny applies the rule of feature levels below 6: a key that a command writes several
+// times expires with the TTL or lease of any of these writes. After an upgrade, clients see the
+// shortest TTL, or else the lease with the lowest ID.
+func (x *execution) expireWithAny() {
+	order := func(s state) uint64 {
+		if s.lease != nil {
+			return s.lease.id
+		}
+		return uint64(s.term.ttl)
+	}
+	for i := range x.steps {
+		s := &x.steps[i]
+		if s.op.Kind != kvop.LeasedPut {
+			continue
+		}
+		last := x.writes[string(s.op.Key)]
+		last.also = append(last.also, s.result, state{lease: last.lease, term: last.term})
+		if !last.expires() || order(s.result) < order(last) {
+			last.lease, last.term = s.result.lease, s.result.term
+		}
+		x.writes[string(s.op.Key)] = last
+	}
 }
 
 // holds reports whether the condition of an operation holds for a state.
@@ -181,7 +208,7 @@ func (p *partition) runOnLease(x *execution, op *kvop.Op) bool {
 		if change.lease == nil && p.leases[op.Lease] != nil {
 			return false
 		}
-		change.lease = cmp.Or(change.lease, x.leases[op.Lease].lease, &lease{terms: timeline[term]{{}}, keys: map[*key]bool{}})
+		change.lease = cmp.Or(change.lease, x.leases[op.Lease].lease, &lease{id: op.Lease, terms: timeline[term]{{}}, keys: map[*key]bool{}})
 		change.term = p.newTerm(x, op.TTL)
 	case change.lease == nil:
 		return op.Kind == kvop.RevokeLease

@@ -31,6 +31,11 @@ func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
 			continue
 		}
 		t := s.termAt(e.Index)
+		for _, other := range s.also {
+			if other.expires() && other.termAt(e.Index).over(now) {
+				t = other.termAt(e.Index)
+			}
+		}
 		over := s.expires() && t.over(now)
 		due := over && !p.lockedKey(k.name, true, nil)
 		deleted := due

@@ -33,6 +33,8 @@ type state struct {
 	// lease is set if the key expires with a lease, and term if it has a TTL of its own.
 	lease *lease
 	term  term
+	// also has further leases and TTLs that end the key. See expireWithAny.
+	also []state
 	// writer is the command that wrote the state. It is nil for a state that no client wrote.
 	writer *execution
 }
@@ -97,6 +99,7 @@ func (t term) left(leaseTime time.Duration) time.Duration {
 // lease is a key lease. Its ID can be granted again, as a new lease, only after it has ended and
 // its keys are deleted.
 type lease struct {
+	id    uint64
 	terms timeline[term]
 	// keys are the keys that were written with the lease, and that no sweep has visited since its
 	// end.

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/model"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -16,9 +17,6 @@ import (
 )
 
 func (definition) Oracles() []string { return []string{model.Oracle} }
-
-// sweepBudget is the number of TTLs and leases that a partition expires in one entry.
-const sweepBudget = 1000
 
 type driver struct {
 	run *workload.Run
@@ -39,7 +37,9 @@ func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	if len(calls) == 0 {
 		return d
 	}
-	d.model = model.New(model.Config{Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: sweepBudget})
+	d.model = model.New(model.Config{
+		Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: cluster.NodeLimits(r.Plan).Limits.MaxSweep,
+	})
 	r.Oracle.OnEntry(d.committed)
 	d.snapshots, d.requests = workload.DriverOf[*snapshots.Driver](r), newRequester(d)
 	d.snapshots.OnRead = d.snapshotRead
