@@ -233,6 +233,9 @@ func (p *partition) install(index uint64, x *execution) {
 		p.expirable++
 	}
 	for name, s := range x.writes {
+		if s.term.by == x { // The TTLs of a prepared transaction begin when it commits.
+			s.term.start = p.leaseTime.now()
+		}
 		if k := p.key(name); s.found || k.states.now().found {
 			k.states.set(index, s)
 		}
