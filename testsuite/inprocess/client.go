@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
@@ -48,7 +49,10 @@ func (c *Cluster) NewClient(role secure.Role, name string) *Client {
 // Config returns the configuration of a Go client on this machine.
 func (c *Client) Config() client.Config {
 	s := &c.cluster.Plan.Settings
+	var bounds core.Config
+	c.cluster.Plan.Limits.ApplyToClient(&bounds)
 	return client.Config{
+		MaxValue: bounds.MaxValue, MaxBatch: bounds.MaxBatch, MaxOutstanding: bounds.MaxOutstanding, MaxQueued: bounds.MaxQueued,
 		Endpoints: c.cluster.Endpoints(), Dialer: c.Net.Dial, TLSDir: c.TLSDir,
 		AttemptTimeout: s.AttemptTimeout, RequestTimeout: s.OperationTimeout,
 		SessionWindow: s.SessionWindow, KeepAlive: s.SessionTTL / 4, MaxClockDrift: c.cluster.clientDrift(),

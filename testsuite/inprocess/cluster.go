@@ -67,7 +67,7 @@ func (r *Run) NewCluster(name string, p *plan.Plan) *Cluster {
 	for number := 1; number <= p.Machines(); number++ {
 		n := &Node{
 			Number: number, Disk: memfs.NewDisk(netsim.Derive(r.Plan.Seed, "inprocess/disk", uint64(subnet), uint64(number))),
-			cluster: c, ip: ipAddress(subnet, number), clock: clock{since: r.began},
+			cluster: c, ip: ipAddress(subnet, number), clock: clock{since: time.Now()},
 		}
 		n.Disk.AddHook(syncLatency(&p.Disk))
 		r.Net.Start(n.ip).Kill() // the machine is on, and refuses connections

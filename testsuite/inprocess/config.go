@@ -6,12 +6,14 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -86,6 +88,8 @@ func (p *process) tune(cfg *node.Config, deps *node.Deps) {
 		d.ReportEvery, d.FlapDamping, d.ExpectFor = h.ReportEvery, h.FlapDamping, h.ExpectFor
 		d.MaxMoves, d.MaxMovesPerNode, d.GatherAfter = h.MaxMoves, h.MaxMoves, cmp.Or(h.GatherAfter, d.GatherAfter)
 	}
+	pl.Limits.ApplyToNode(cfg)
+	cfg.Tuning.Observer = func(name limit.Name) { p.node.cluster.run.Count(limits.Counter(name), 1) }
 	deps.Host = &host{Host: deps.Host, process: p}
 }
 
@@ -94,7 +98,7 @@ func (p *process) tune(cfg *node.Config, deps *node.Deps) {
 func (n *Node) load() int {
 	const idle, busy, reports = 5, 100, 8
 	p, now := n.cluster.Plan, n.cluster.run.Now()
-	if h := p.Sharding; h != nil && now < p.HealAt {
+	if h := p.Sharding; h != nil && now >= 0 && now < p.HealAt {
 		if netsim.NewStream(p.Seed, "load", uint64(n.Number), uint64(now/(reports*h.ReportEvery))).Float64() < h.Busy {
 			return busy
 		}

@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -17,30 +18,60 @@ import (
 // seeds, with the faults that Execute can inject and more power losses.
 func Draw(seed uint64) *plan.Plan {
 	s := netsim.NewStream(seed, "inprocess/plan")
-	p := plan.Swarm(seed, s.IntN(5) < 3)
+	// Most of a run's CPU time goes into opening connections, of which each pair of nodes has six.
+	sharded, machines := s.IntN(5) < 3, plan.Pick(s, 3, 3, 4, 4, 4, 5, 5, 6)
+	if DrawVariant(seed).TLS {
+		machines = min(machines, 4)
+	}
+	p := plan.Swarm(seed, sharded)
+	for p.Machines() > machines || p.Restored != nil && p.Restored.Machines() > machines {
+		p = plan.Swarm(s.Uint64(), sharded)
+	}
+	p.Seed = seed
+	adapt(p, s)
+	if p.Restored != nil {
+		adapt(p.Restored, s)
+	}
+	if err := p.Validate(); err != nil {
+		panic(fmt.Sprintf("inprocess: the plan of seed %d is not valid: %v", seed, err))
+	}
+	return p
+}
+
+// A plan keeps at most this many faults of each kind, and of each kind that restarts nodes. Real
+// nodes need time to reconnect, and under denser faults they would hardly serve.
+const maxFaultsOfAKind, maxRestartsOfAKind = 6, 3
+
+// adapt turns a plan for the simulation into one for real servers.
+func adapt(p *plan.Plan, s *rand.Rand) {
 	p.Quirks = plan.Quirks{}
 	// One late packet delays everything after it, and a lost one costs a connection.
 	n := &p.Network
-	n.Tail, n.Loss, n.Duplicate, n.FIFO = n.Tail/10, n.Loss/20, 0, true
-	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !supported(f.Kind) })
+	n.Tail, n.Loss, n.Duplicate, n.FIFO = n.Tail/10, n.Loss/50, 0, true
+	s.Shuffle(len(p.Faults), func(i, j int) { p.Faults[i], p.Faults[j] = p.Faults[j], p.Faults[i] })
+	kept := map[plan.FaultKind]int{}
+	p.Faults = slices.DeleteFunc(p.Faults, func(f plan.Fault) bool {
+		most := maxFaultsOfAKind
+		if f.Kind.Class == plan.ClassProcess || f.Kind.Class == plan.ClassDisk {
+			most = maxRestartsOfAKind
+		}
+		kept[f.Kind]++
+		return !supported(f.Kind) || kept[f.Kind] > most
+	})
 	// Only the loss of power on a majority shows that a node acknowledges what it has not synced.
-	for range plan.Pick(s, 0, 1, 1, 2) {
+	if kept[plan.Blackout] == 0 && s.IntN(3) > 0 {
 		p.Faults = append(p.Faults, plan.Fault{
 			At: p.HealAt - plan.Between(s, time.Millisecond, p.HealAt), For: plan.Between(s, time.Millisecond, time.Second),
 			Kind: plan.Blackout, Param: s.Int64N(1000),
 		})
 	}
-	for range plan.Pick(s, 0, 0, 2, 6) {
+	for range plan.Pick(s, 0, 1, 2, 4) {
 		p.Faults = append(p.Faults, plan.Fault{
 			At: time.Duration(s.Int64N(int64(p.HealAt))).Truncate(time.Microsecond), For: plan.Between(s, time.Millisecond, time.Second),
 			Kind: plan.Pick(s, plan.Kill, plan.Kill, plan.PowerLoss), Leader: s.IntN(2) == 0, Targets: []int{1 + s.IntN(p.Nodes)},
 		})
 	}
 	p.SortFaults()
-	if err := p.Validate(); err != nil {
-		panic(fmt.Sprintf("inprocess: the plan of seed %d is not valid: %v", seed, err))
-	}
-	return p
 }
 
 // Variant has the settings of a run that plans do not describe, because the simulation has nothing
@@ -48,6 +79,9 @@ func Draw(seed uint64) *plan.Plan {
 type Variant struct {
 	// TLS makes the cluster secure.
 	TLS bool
+	// WarmUp starts the nodes some election timeouts before time 0, so that the faults do not hit
+	// the bootstrap.
+	WarmUp bool
 	// GracefulStops is the fraction of the faults of kind kill that stop the node gracefully.
 	GracefulStops float64
 	// ClientBreaks is the probability that a write between a client and a node breaks the
@@ -67,7 +101,7 @@ type Variant struct {
 func DrawVariant(seed uint64) Variant {
 	s := netsim.NewStream(seed, "inprocess/variant")
 	v := Variant{
-		TLS: s.IntN(4) == 0, GracefulStops: plan.Pick(s, 0, 0.5, 0.5, 1),
+		TLS: s.IntN(4) == 0, WarmUp: s.IntN(4) > 0, GracefulStops: plan.Pick(s, 0, 0.5, 0.5, 1),
 		ClientBreaks: plan.Pick(s, 0, 0.005, 0.02, 0.06), Fragment: plan.Pick(s, 0, 0.02, 0.3),
 		Network: memnet.Options{
 			Seed: seed, BufferBytes: plan.Pick(s, 8<<10, 256<<10, 256<<10), UserTimeout: plan.Pick(s, 3*time.Second, 3*time.Second, 20*time.Second),

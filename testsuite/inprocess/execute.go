@@ -2,6 +2,7 @@ package inprocess
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -37,9 +38,12 @@ type Options struct {
 
 // Result is a finished run.
 type Result struct {
-	Plan    *plan.Plan
-	Variant Variant
-	Verdict verdict.Verdict
+	Plan *plan.Plan
+	// Restored is the plan of the cluster that a backup was restored into, or nil. If it is set, the
+	// history, the course and the log belong to that cluster.
+	Restored *plan.Plan
+	Variant  Variant
+	Verdict  verdict.Verdict
 	// History and Linear are nil if the clients could not be created. Transactions is nil if the run
 	// had none.
 	History      *history.History
@@ -58,7 +62,33 @@ type Result struct {
 // Execute runs a plan and checks it. It does not fail the test if it finds a violation. It must not
 // be called inside a bubble of testing/synctest.
 func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
-	e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o}
+	first, backup := executeOne(t, p, o, nil)
+	if p.Restored == nil || backup == nil || !sound(&first.Verdict) {
+		return first
+	}
+	o.Variant = &first.Variant
+	res, _ := executeOne(t, p.Restored, o, backup)
+	res.Plan, res.Restored, res.Virtual = p, p.Restored, first.Virtual+res.Virtual
+	res.Skipped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(first.Skipped, res.Skipped))))
+	v := &res.Verdict
+	if sound(v) { // the second run may be inconclusive, since the first one has the faults of the seed
+		v.Outcome, v.Reasons = first.Verdict.Outcome, first.Verdict.Reasons
+	}
+	for _, c := range v.Evidence.Counters() {
+		if c.Count > 0 {
+			first.Verdict.Evidence.Add(c.Name, c.Count)
+		}
+	}
+	v.Evidence = first.Verdict.Evidence
+	return res
+}
+
+func sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
+
+// executeOne runs one cluster, and returns one of its backups or nil. If restore is not nil, it is
+// restored before the workloads start.
+func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) (*Result, *clients.Backup) {
+	e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o, restore: restore}
 	if o.Variant != nil {
 		e.Variant = *o.Variant
 	}
@@ -71,7 +101,7 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 	if stuck != nil && len(e.found.Violations) == 0 {
 		e.found.Violations = append(e.found.Violations, *verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
 	}
-	return e.result()
+	return e.result(), e.backup
 }
 
 // inBubble runs f in virtual time. If goroutines remain blocked forever, synctest panics with an
@@ -88,7 +118,9 @@ type execution struct {
 	options    Options
 	activities []namedActivity
 	workloads  *clients.Run
-	virtual    time.Duration
+	// restore is the backup to restore at the beginning, and backup is one that the run has taken.
+	restore, backup *clients.Backup
+	virtual         time.Duration
 	// leftovers has the stacks of the goroutines that remained after the shutdown.
 	leftovers string
 }
@@ -104,7 +136,7 @@ func (e *execution) execute() {
 	e.prepare(cancel)
 	n := newNemesis(e.Run)
 	var err error
-	if e.workloads, err = clients.Start(ctx, e.clientsConfig(n)); err != nil {
+	if e.workloads, err = clients.New(ctx, e.clientsConfig(n)); err != nil {
 		e.Undecided("%v", err)
 	} else {
 		e.play(ctx, n)
@@ -121,6 +153,12 @@ func (e *execution) execute() {
 // prepare creates the machines and the activities.
 func (e *execution) prepare(abort context.CancelFunc) {
 	e.began, e.abort, e.Net = time.Now(), abort, memnet.New(e.Variant.Network)
+	if e.Variant.WarmUp {
+		e.began = e.began.Add(4 * e.Plan.Settings.ElectionTimeout)
+		if h := e.Plan.Sharding; h != nil {
+			e.began = e.began.Add(3 * h.ReportEvery)
+		}
+	}
 	e.journal.began, e.journal.echo = e.began, e.options.Echo
 	e.Cluster = e.NewCluster(ClusterName, e.Plan)
 	for number := 1; number <= e.Plan.AllClients(); number++ {
@@ -153,8 +191,35 @@ func (e *execution) clientsConfig(n *nemesis) clients.Config {
 	}
 }
 
+// begin starts the workloads at time 0, or when the restore is done. The returned function waits
+// for that.
+func (e *execution) begin(ctx context.Context) (wait func(context.Context) error) {
+	var err error
+	begun := make(chan struct{})
+	go func() {
+		defer close(begun)
+		if e.restore != nil {
+			err = e.workloads.Restore(ctx, e.restore)
+		}
+		if err == nil && Sleep(ctx, -e.Now()) {
+			e.workloads.Begin()
+		}
+	}()
+	return func(ctx context.Context) error {
+		select {
+		case <-begun:
+			return err
+		case <-ctx.Done():
+			return errors.New("the backup was not restored")
+		}
+	}
+}
+
 // play attacks and heals the cluster, and lets the clients and the activities finish.
 func (e *execution) play(ctx context.Context, n *nemesis) {
+	go e.Cluster.Each(n.revive)
+	begun := e.begin(ctx)
+	Sleep(ctx, -e.Now())
 	attack, heal := context.WithDeadline(ctx, e.began.Add(e.Plan.HealAt))
 	defer heal()
 	monitoring, endMonitoring := context.WithCancel(ctx)
@@ -167,10 +232,11 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 			monitors.Go(func() { a.Monitor(monitoring) })
 		}
 	}
-	n.attack(attack, e.workloads)
+	n.attack(ctx, attack, e.workloads)
 	attackers.Wait()
 	n.heal()
 	monitors.Go(func() { n.supervise(monitoring) })
+	e.bounded(ctx, "restore", begun)
 	e.bounded(ctx, "clients", e.workloads.Finish)
 	for _, a := range e.activities {
 		e.bounded(ctx, a.name, a.Finish)
@@ -181,6 +247,7 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 		if err := e.workloads.Close(); err != nil {
 			e.Logf("closing the clients: %v", err)
 		}
+		e.backup = e.workloads.Export()
 	})
 	for _, a := range e.activities {
 		e.bounded(ctx, a.name, a.Finale)

@@ -35,11 +35,13 @@ type nemesis struct {
 	operator  *operator
 	atlas     *atlas
 	workloads *clients.Run
-	// begun and active count faults.
-	begun, active atomic.Int64
-	healed        atomic.Bool
+	// begun and active count faults, and changed counts the effects of changes.
+	begun, active, changed atomic.Int64
+	healed                 atomic.Bool
 	// joined has the spare nodes of a sharded cluster that were started.
 	joined sync.Map
+	// repeating has the counters for which a fault is repeated if necessary.
+	repeating sync.Map
 }
 
 func newNemesis(r *Run) *nemesis {
@@ -65,37 +67,69 @@ func (f *fault) hit(tookEffect bool) {
 	if tookEffect {
 		f.effects.Add(1)
 	}
+	if tookEffect && f.Kind.Changes() {
+		f.changed.Add(1)
+	}
 }
 
-// attack starts the nodes and injects the faults, until ctx ends.
-func (n *nemesis) attack(ctx context.Context, workloads *clients.Run) {
+// attack injects the faults until the context attack ends. If no change of members or nodes has
+// taken effect by then, the changes get the plan's overtime.
+func (n *nemesis) attack(run, attack context.Context, workloads *clients.Run) {
 	n.workloads = workloads
+	overtime, endOvertime := context.WithCancel(run)
 	var wg sync.WaitGroup
-	wg.Go(func() { n.Cluster.Each(n.revive) })
 	var injected []plan.Fault
+	changes := false
 	for i := range n.Plan.Faults {
 		switch f := &n.Plan.Faults[i]; {
 		case !supported(f.Kind):
 			n.Skip(fmt.Sprintf("faults of kind %s", f.Kind))
-		case f.At < n.Plan.HealAt:
+		case f.At >= n.Plan.HealAt:
+		case f.Kind.Changes():
+			injected, changes = append(injected, *f), true
+			wg.Go(func() { n.inject(overtime, f) })
+		default:
 			injected = append(injected, *f)
-			wg.Go(func() { n.inject(ctx, f) })
+			wg.Go(func() { n.injectUntilEffect(attack, f) })
 		}
 	}
 	n.mu.Lock()
 	n.found.Requirements = append(n.found.Requirements, plan.Requirements(injected, &n.found.Evidence)...)
 	n.mu.Unlock()
-	<-ctx.Done()
+	<-attack.Done()
+	for changes && n.changed.Load() == 0 && n.active.Load() > 0 && n.Now() < n.Plan.HealAt+n.Plan.Overtime {
+		if !Sleep(run, n.Plan.Settings.ElectionTimeout) {
+			break
+		}
+	}
+	endOvertime()
 	wg.Wait()
 }
 
-func (n *nemesis) inject(ctx context.Context, planned *plan.Fault) {
-	if !Sleep(ctx, planned.At-n.Now()) {
+// injectUntilEffect injects a fault, and repeats it while no fault of its kind has taken effect.
+func (n *nemesis) injectUntilEffect(ctx context.Context, f *plan.Fault) {
+	hit := n.inject(ctx, f)
+	counter := f.Kind.RequiredCounter()
+	if _, other := n.repeating.LoadOrStore(counter, true); other || n.Plan.Overtime == 0 || f.Kind == plan.HangDisk {
 		return
+	}
+	for earlier := 0; n.counted(counter) == 0 && Sleep(ctx, n.Plan.Settings.Heartbeat); earlier++ {
+		var wg sync.WaitGroup
+		for _, again := range n.Plan.Repeat(f, hit, earlier, n.Now()) {
+			wg.Go(func() { n.inject(ctx, &again) })
+		}
+		wg.Wait()
+	}
+}
+
+// inject injects one fault when its time has come, and returns the number of its target, or 0.
+func (n *nemesis) inject(ctx context.Context, planned *plan.Fault) (hit int) {
+	if !Sleep(ctx, planned.At-n.Now()) {
+		return 0
 	}
 	f := &fault{Fault: planned, nemesis: n, node: n.aim(ctx, planned), attack: ctx}
 	if ctx.Err() != nil || f.Kind.Loses && !n.atlas.lose(f.node.Number) {
-		return
+		return 0
 	}
 	var cancel context.CancelFunc
 	f.lasts, cancel = context.WithTimeout(ctx, f.For)
@@ -121,6 +155,7 @@ func (n *nemesis) inject(ctx context.Context, planned *plan.Fault) {
 	case f.Kind.Loses && f.Kind != plan.HangDisk:
 		n.atlas.spare(f.node.Number)
 	}
+	return f.target()
 }
 
 // target returns the number of the target, or 0.
@@ -157,7 +192,7 @@ func (n *nemesis) aim(ctx context.Context, f *plan.Fault) *Node {
 			return leader
 		}
 	}
-	return n.Cluster.Node(f.Targets[0])
+	return n.Cluster.Node(n.Plan.Present(f, f.Targets[0]))
 }
 
 // triggered returns the node that a trigger is about if any group is in that state, and 0 otherwise.

@@ -62,7 +62,7 @@ type Run struct {
 // ClientName returns the name in the certificate of one of the plan's clients.
 func ClientName(number int) string { return fmt.Sprintf("client-%d", number) }
 
-// Now returns the virtual time since the run began, which is the time of the plan.
+// Now returns the current time of the plan. It is negative during the warm-up.
 func (r *Run) Now() time.Duration { return time.Since(r.began) }
 
 // Stream returns a random stream that depends only on the seed and the name.
@@ -73,7 +73,7 @@ func (r *Run) Logf(format string, args ...any) { r.journal.add(fmt.Sprintf(forma
 
 // Report records a violation, unless its fingerprint is known, and ends the run soon.
 func (r *Run) Report(v *verdict.Violation) {
-	v.At = int64(r.Now())
+	v.At = int64(max(r.Now(), 0))
 	r.Logf("VIOLATION %v", v)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,6 +95,12 @@ func (r *Run) Count(name string, n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.found.Evidence.Add(name, n)
+}
+
+func (r *Run) counted(name string) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.found.Evidence.Count(name)
 }
 
 // Require makes the run inconclusive unless a counter is positive at the end.
