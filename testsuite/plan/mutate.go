@@ -75,12 +75,15 @@ func (p *Plan) addFault(s *rand.Rand) {
 	if len(p.Faults) > 0 && s.IntN(2) == 0 {
 		f.At = Pick(s, p.Faults...).At + Between(s, 0, 2*p.Settings.ElectionTimeout)
 	}
-	f.At = min(f.At, p.HealAt-1).Round(time.Microsecond)
+	f.At = p.beforeHealing(f.At.Round(time.Microsecond))
 	f.For = Between(s, 10*time.Millisecond, 3*time.Second)
 	if p.aim(s, &f) {
 		p.Faults = append(p.Faults, f)
 	}
 }
+
+// beforeHealing wraps a time around HealAt, because a fault that is planned later never begins.
+func (p *Plan) beforeHealing(at time.Duration) time.Duration { return at % max(p.HealAt, 1) }
 
 // changeFault moves, resizes or redirects a fault.
 func (p *Plan) changeFault(s *rand.Rand) {
@@ -90,7 +93,7 @@ func (p *Plan) changeFault(s *rand.Rand) {
 	f := &p.Faults[s.IntN(len(p.Faults))]
 	switch s.IntN(4) {
 	case 0:
-		f.At = max(0, f.At+Between(s, 0, 4*p.Settings.ElectionTimeout)-2*p.Settings.ElectionTimeout)
+		f.At = p.beforeHealing(max(0, f.At+Between(s, 0, 4*p.Settings.ElectionTimeout)-2*p.Settings.ElectionTimeout))
 	case 1:
 		f.For = max(time.Millisecond, f.For*Pick[time.Duration](s, 1, 1, 4, 8)/2)
 	case 2:
@@ -113,6 +116,7 @@ func (p *Plan) takeFaults(s *rand.Rand, other *Plan) {
 	many := min(1+s.IntN(6), len(other.Faults)-first)
 	for _, f := range other.Clone().Faults[first : first+many] {
 		if !f.Kind.Changes() {
+			f.At = p.beforeHealing(f.At)
 			p.Faults = append(p.Faults, f)
 		}
 	}

@@ -36,6 +36,21 @@ func TestRepeatsKeepAPlanFair(t *testing.T) {
 	}
 }
 
+// Goal: a mutation plans no fault for a time at which it would never begin. Method: mutations with
+// pieces of other plans, which may be longer.
+func TestMutatedFaultsBeginBeforeHealing(t *testing.T) {
+	parent, other := Swarm(1, false), Swarm(2, false)
+	if parent.HealAt > other.HealAt {
+		parent, other = other, parent
+	}
+	for seed := range uint64(60) {
+		p := Mutate(seed, parent, other)
+		for _, f := range p.Faults {
+			require.Less(t, f.At, p.HealAt, "seed %d", seed)
+		}
+	}
+}
+
 // Goal: a fault that may destroy a node's data never hits a second node. Method: the repeat of one
 // that was aimed at the leader, and hit node 3.
 func TestARepeatThatLosesDataKeepsItsTarget(t *testing.T) {
