@@ -189,12 +189,17 @@ func (n *nemesis) heal() {
 		}
 		n.Revive(number)
 	}
+	n.upgradeAll()
+	n.world.After(2*n.plan.Settings.ElectionTimeout, n.reviveLate)
+}
+
+// upgradeAll restarts the nodes that run the old program with the current one.
+func (n *nemesis) upgradeAll() {
 	for number := 1; number <= n.plan.Nodes; number++ {
 		if n.cluster.Old(number) {
 			n.install(number, false)
 		}
 	}
-	n.world.After(2*n.plan.Settings.ElectionTimeout, n.reviveLate)
 }
 
 // reviveLate restarts nodes that learn only after healing that their disk failed

@@ -97,6 +97,7 @@ func (o *overtime) nextRound() {
 	for number := 1; number <= n.plan.Machines(); number++ {
 		n.Revive(number)
 	}
+	o.finishUpgrade()
 	if !o.calm() || slices.ContainsFunc(n.cluster.Groups(), func(g raft.GroupID) bool { return n.cluster.LeaderOf(g) == 0 }) {
 		return
 	}
@@ -104,6 +105,15 @@ func (o *overtime) nextRound() {
 		if o.repeater.repeat(g) {
 			o.lastFault = n.world.Now()
 		}
+	}
+}
+
+// finishUpgrade gives all nodes the current program if a change is still pending after a quarter of
+// the overtime. A forced drain needs a feature level, which a node that was rolled back blocks.
+func (o *overtime) finishUpgrade() {
+	n := o.nemesis
+	if o.awaitsChanges() && n.world.Now() >= env.Instant(n.plan.HealAt+n.plan.Overtime/4) {
+		n.upgradeAll()
 	}
 }
 

@@ -77,6 +77,20 @@ func TestAChangeInOvertimeIsInterrupted(t *testing.T) {
 	require.Greater(t, began[len(began)-1].At, p.HealAt)
 }
 
+// Goal: overtime prepares what a change needs. Method: a forced drain, which needs a feature level,
+// while one node was rolled back to the old program.
+func TestOvertimeFinishesAnUpgradeForAChange(t *testing.T) {
+	ms := time.Millisecond
+	p := suited(plan.Retire)
+	p.Upgrade = &plan.Upgrade{At: []time.Duration{ms, ms, ms}, RaiseAt: time.Second, Back: 2, BackAt: 2 * ms}
+	r, _ := executeRecorded(t, p)
+	require.Equal(t, verdict.Vacuous, r.Verdict.Outcome)
+
+	p.Overtime = 8 * time.Second
+	r, _ = executeRecorded(t, p)
+	require.Equal(t, verdict.Pass, r.Verdict.Outcome, "%v", r.Verdict.Reasons)
+}
+
 // Goal: a change of nodes is applied to a node that the cluster knows. Method: a new weight for a
 // spare node that never joins.
 func TestAChangeOfNodesAvoidsSparesThatNeverJoin(t *testing.T) {

@@ -40,7 +40,7 @@ func suited(kind plan.FaultKind) *plan.Plan {
 	case plan.Misdirect:
 		fault.Param = -512
 	case plan.Throttle:
-		fault.Param = 10_000
+		fault.Param = 1000 // so that messages queue even if there are few
 	case plan.SlowProcess:
 		fault.Param = 1000
 	case plan.SlowSnapshot, plan.StallSnapshot:
