@@ -76,7 +76,7 @@ func (definition) Prefix(p *plan.Plan, prefix string) {
 // operation into the log, and all of them have to be applied.
 func (definition) RecoveryTime(p *plan.Plan) time.Duration {
 	const copies = 4
-	return copies * time.Duration(len(p.Operations)) * p.Disk.ApplyJitter
+	return copies*time.Duration(len(p.Operations))*p.Disk.ApplyJitter + timeForLimits(p)
 }
 
 func drawOperations(p *plan.Plan, s *rand.Rand) {
