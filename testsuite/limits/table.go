@@ -172,11 +172,11 @@ var Table = []Limit{
 		node: func(c *node.Config, v int) { c.Tuning.Txn.Timeout = millis(v) },
 	},
 	{
-		Name: limit.TxnScanEvery, Values: []int{15, 50}, Min: 5, Sharded: true,
+		Name: limit.TxnScanEvery, Values: []int{5, 15, 50}, Min: 5, Sharded: true,
 		node: func(c *node.Config, v int) { c.Tuning.Txn.ScanEvery = millis(v) },
 	},
 	{
-		Name: limit.TxnQueryAfter, Values: []int{1, 50}, Sharded: true,
+		Name: limit.TxnQueryAfter, Values: []int{1, 1, 50}, Sharded: true,
 		node: func(c *node.Config, v int) { c.Tuning.Txn.QueryAfter = millis(v) },
 	},
 	{
