@@ -2,9 +2,7 @@ id: SIZE-01
 title: an apply job is bounded by its entries, not by their results
 origin: own
 source: "Holdfast ec1f492; REP-22"
-directed:
-  package: ./kv/node
-  run: TestLargeResultsAreAppliedAFewAtATime
+oracles: [memory/apply-results]
 edits:
   - package: kv/machine
     func: Machine.ApplyUpTo

@@ -2,9 +2,7 @@ id: SIZE-02
 title: a session waits for results with later numbers, which its client cannot acknowledge
 origin: own
 source: "MACH-19"
-directed:
-  package: ./kv/machine
-  run: TestLargeResultsWaitForAcknowledgements
+oracles: [memory/lowest-request-delayed]
 edits:
   - package: kv/machine
     func: sessionTable.mustAcknowledge

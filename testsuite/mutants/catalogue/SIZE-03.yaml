@@ -2,9 +2,7 @@ id: SIZE-03
 title: a reused sequence number gets the results of another request
 origin: own
 source: "Holdfast ec1f492"
-directed:
-  package: ./kv/node
-  run: TestAReusedSequenceNumberIsRejected
+oracles: [memory/results-of-another-request, bulk/reused-sequence-number]
 specification:
   class: other-layer
 edits:

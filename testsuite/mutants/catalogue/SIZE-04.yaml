@@ -2,9 +2,7 @@ id: SIZE-04
 title: the leases of a user are not counted after a restart
 origin: own
 source: "MACH-20"
-directed:
-  package: ./kv/machine
-  run: TestNoUserTakesAllLeases
+oracles: [memory/accounting/state-machine, memory/leases-of-user]
 edits:
   - package: kv/machine
     func: leaseTable.load

@@ -3,13 +3,10 @@ title: the coordinator partition does not record an abort if the window of the s
 origin: own
 source: "package machine, CmdQueryDecision"
 sharded: true
-directed:
-  package: ./kv/machine
-  run: TestTheCoordinatorDecidesOnce
+oracles: [specification/RejectQuery/decided]
 specification:
   class: covered
   rule: RejectQuery/decided
-  test: {package: ./spec/commitcheck, run: TestAQueryAbortsATransactionBeyondTheWindow}
 edits:
   - package: kv/machine
     func: sessionTable.consume

@@ -3,13 +3,10 @@ title: a query misses a commit decision if the session of its transaction has en
 origin: own
 source: "package machine, CmdQueryDecision"
 sharded: true
-directed:
-  package: ./kv/machine
-  run: TestTheCoordinatorDecidesOnce
+oracles: [specification/RejectQuery/not-recorded]
 specification:
   class: covered
   rule: RejectQuery/not-recorded
-  test: {package: ./spec/commitcheck, run: TestAQueryFindsACommitAfterTheSessionHasEnded}
 edits:
   - package: kv/machine
     func: coordinator.queryDecision
