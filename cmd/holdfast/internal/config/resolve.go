@@ -35,6 +35,9 @@ const SettingsOf = "holdfast-settings-of"
 // argument marks flags that are not settings.
 const argument = "holdfast-argument"
 
+// resolved marks flags that were set from the environment or the file.
+const resolved = "holdfast-resolved"
+
 // Setting is a flag's value with its origin.
 type Setting struct {
 	Name   string `json:"name"`
@@ -63,6 +66,14 @@ func Argument(flags *pflag.FlagSet, names ...string) {
 func IsSetting(f *pflag.Flag) bool {
 	_, local := f.Annotations[argument]
 	return !local && !f.Hidden && f.Name != "help" && f.Name != FileFlag
+}
+
+// Given reports whether a setting has a value from any source other than its default. pflag's
+// Changed only covers the command line.
+func Given(flags *pflag.FlagSet, name string) bool {
+	f := flags.Lookup(name)
+	_, set := f.Annotations[resolved]
+	return set || f.Changed
 }
 
 // Names returns the names of the flags that are settings.
@@ -123,6 +134,10 @@ func resolve(flag *pflag.Flag, e entry, where string, inFile bool, lookup func(s
 		if err := flag.Value.Set(written(flag, value)); err != nil {
 			return s, exit.Usagef("correct it, or set --"+flag.Name, "invalid value %q of %s in %s: %w", value, flag.Name, s.Where, err)
 		}
+		if flag.Annotations == nil {
+			flag.Annotations = map[string][]string{}
+		}
+		flag.Annotations[resolved] = nil
 	}
 	s.Value = flag.Value.String()
 	return s, nil

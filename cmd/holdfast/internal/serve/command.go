@@ -109,12 +109,17 @@ func Command(streams *style.Streams) *cobra.Command {
 			return err
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
-			o.settingsGiven = c.Flags().Changed("partitions") || c.Flags().Changed("replicas")
+			o.noteGiven(c.Flags())
 			return run(c.Context(), streams, o)
 		},
 	}
 	o.addTo(c.Flags())
 	return c
+}
+
+// noteGiven records whether the operator chose the settings of a new cluster.
+func (o *options) noteGiven(f *pflag.FlagSet) {
+	o.settingsGiven = config.Given(f, "partitions") || config.Given(f, "replicas")
 }
 
 // addTo adds the settings of a node to a command.
