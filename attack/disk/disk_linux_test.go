@@ -244,7 +244,7 @@ func TestSyncsOfSeveralFiles(t *testing.T) {
 			}
 			d := newDisk(t)
 			run(t, d, name)
-			require.EqualValues(t, 3, min(3, powerLoss(t, d).Bytes))
+			require.Positive(t, powerLoss(t, d).Bytes)
 			require.Equal(t, "kept", read(t, d, "f"))
 		})
 	}

@@ -230,11 +230,26 @@ func (c *Cluster) StartAll(ctx context.Context, ids ...uint64) error {
 		}
 	}
 	for _, id := range ids {
-		if err := c.answers(ctx, id); err != nil {
+		err := c.answers(ctx, id)
+		if err != nil && c.cameTooLate(id) {
+			if err = c.kill(id); err == nil {
+				err = c.Start(ctx, id, "--new")
+			}
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// cameTooLate reports whether an initial member of a sharded cluster has ended without creating its
+// data directory. If it starts while the others are bootstrapping, it cannot rule out that it lost
+// its data, and tells the operator to use --new.
+func (c *Cluster) cameTooLate(id uint64) bool {
+	_, err := os.Stat(c.Data(id))
+	p := c.process(id)
+	return c.cfg.Partitions > 0 && p != nil && p.ended() && errors.Is(err, os.ErrNotExist)
 }
 
 // first returns what a node needs for its first start. Without partitions, an initial member that

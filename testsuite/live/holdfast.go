@@ -226,6 +226,12 @@ func (h *Holdfast) expel(ctx context.Context, id uint64) error {
 
 // Wipe implements target.Changer.
 func (h *Holdfast) Wipe(ctx context.Context, id uint64) error {
+	// The node may have just restarted, and must report the replica that it is about to lose.
+	starting, cancel := context.WithTimeout(ctx, operatorTime)
+	defer cancel()
+	if err := h.answers(starting, id); err != nil {
+		return err
+	}
 	h.acts.Lock()
 	defer h.acts.Unlock()
 	h.bury()
