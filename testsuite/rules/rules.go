@@ -53,7 +53,8 @@ type ResponseHook interface {
 	Responding(m *cluster.Member, client env.NodeID, req *kvpb.Request, resp *kvpb.Response)
 }
 
-// RaftHook is called for each step of a Raft core. It must not call the core.
+// RaftHook is called for each step of a Raft core. The core is in the middle of an input, so the
+// hook may only read its state.
 type RaftHook interface {
 	RaftEvent(group raft.GroupID, id raft.ReplicaID, e raft.Event)
 }
