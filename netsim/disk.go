@@ -49,6 +49,8 @@ type Disk struct {
 	misdirects []*Misdirection
 	lastSync   uint64 // number of file syncs so far that wrote data
 
+	beforeChange func(op Op, name string) // see BeforeChange; may be nil
+
 	spare [][]byte // buffers released by synced files, reused for later unsynced writes
 }
 
@@ -279,6 +281,9 @@ func (d *Disk) opAt(op Op, name string, at span) error {
 		if d.armed && d.strikes(op, name) {
 			d.blow()
 			return ErrCrashed
+		}
+		if d.beforeChange != nil && op != OpWrite {
+			d.beforeChange(op, name)
 		}
 		d.ops++
 		d.stats.DiskOps++

@@ -17,6 +17,11 @@ type FileState struct {
 	UnsyncedSize int64 // bytes written and not synced
 }
 
+// BeforeChange makes the disk call fn before each mutating operation other than a write, so that an
+// audit can see every state that a power loss is certain to keep. fn must not use the disk, except
+// through the functions for audits such as DurableView.
+func (d *Disk) BeforeChange(fn func(op Op, name string)) { d.beforeChange = fn }
+
 // Files lists all visible files, sorted by path.
 func (d *Disk) Files() []FileState {
 	var files []FileState

@@ -3,6 +3,7 @@ package cluster
 import (
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node/envelope"
@@ -134,6 +135,12 @@ func (c *Cluster) inject(number int, fn func(*Member)) {
 		}
 	})
 }
+
+// Data is what the incarnation found in its data directory when it started.
+func (m *Member) Data() *datadir.Data { return m.data }
+
+// DataDir is the path of the data directory on the node's disk.
+func (m *Member) DataDir() string { return dataDir }
 
 // Log is the incarnation's log.
 func (m *Member) Log() replica.LogReader { return m.data.Log }
