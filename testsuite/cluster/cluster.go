@@ -69,6 +69,8 @@ type Cluster struct {
 	old map[int]bool
 	// quirked counts the quirks that happened.
 	quirked map[Quirk]int64
+	// echoes are the messages that the quirk Echo may repeat. They outlive their senders.
+	echoes echoes
 }
 
 // Member is one incarnation of a node. It is the program that netsim drives.

@@ -22,6 +22,10 @@ const (
 	// Refusal and FalseRefusal are reports that a node refuses connections.
 	Refusal      Quirk = "refused connection"
 	FalseRefusal Quirk = "false report of a refused connection"
+	// Echo and Straggler are messages that arrive long after they were sent.
+	Echo      Quirk = "echo of an old message"
+	Straggler Quirk = "straggling message"
+	SlowFetch Quirk = "slow read of the log"
 )
 
 // Counter is the name of the counter of how often the quirk happened.
@@ -29,8 +33,12 @@ func (q Quirk) Counter() string { return "quirk " + string(q) + " took effect" }
 
 // AllQuirks lists the quirks in a fixed order.
 func AllQuirks() []Quirk {
-	return []Quirk{SpareTick, LateTick, LateDone, FullQueue, Crowd, Refusal, FalseRefusal}
+	return []Quirk{SpareTick, LateTick, LateDone, FullQueue, Crowd, Refusal, FalseRefusal, Echo, Straggler, SlowFetch}
 }
+
+// slowTimeouts is how many election timeouts a straggling message or a slow read of the log takes
+// at most. That is long enough for the leadership to change twice.
+const slowTimeouts = 8
 
 // quirks stand between an incarnation of a node and its host. Everything they do is within the
 // contract of kv/env.
@@ -186,14 +194,24 @@ func (h *host) Send(to env.NodeID, channel env.Channel, payload []byte) {
 	if to < netsim.FirstClient {
 		h.quirks.refused(FalseRefusal, h.quirks.FalseRefusal, to)
 	}
-	if h.quirks.FullQueue == 0 || !h.quirks.refuses(h.Now(), to, channel) {
-		h.Host.Send(to, channel, payload)
+	if h.quirks.FullQueue > 0 && h.quirks.refuses(h.Now(), to, channel) {
+		return
 	}
+	if h.quirks.Echo > 0 || h.quirks.Straggler > 0 {
+		h.sendOutOfTime(to, channel, payload)
+		return
+	}
+	h.Host.Send(to, channel, payload)
 }
 
 func (h *host) Arm(at env.Instant) { h.Host.Arm(h.quirks.arm(at)) }
 
 func (h *host) Submit(lane env.Lane, job env.Job) {
+	if lane == env.LaneFetch {
+		if stall, so := h.quirks.happens(SlowFetch, h.quirks.SlowFetch, slowTimeouts*h.quirks.timeout()); so {
+			h.member.Process.StallLane(lane, stall)
+		}
+	}
 	if h.quirks.LateDone > 0 {
 		job = &lateJob{job, h.quirks, lane}
 	}

@@ -27,6 +27,16 @@ type Quirks struct {
 	// nodes.
 	Refusal      float64 `json:"refusal,omitempty"`
 	FalseRefusal float64 `json:"false_refusal,omitempty"`
+	// Echo is the chance that a message of Raft or of a Raft snapshot is followed by a copy of an
+	// old one on the same link, which may be from an earlier term or an earlier run of the sender.
+	Echo float64 `json:"echo,omitempty"`
+	// Straggler is the chance that, for a while, all Raft messages of one type on one link are
+	// delayed by two to eight election timeouts. Appends, heartbeats and their responses are
+	// exempt.
+	Straggler float64 `json:"straggler,omitempty"`
+	// SlowFetch is the chance that a read of old entries from the log waits for up to eight
+	// election timeouts.
+	SlowFetch float64 `json:"slow_fetch,omitempty"`
 }
 
 const (
@@ -43,6 +53,8 @@ func (p *Plan) drawQuirks(s *rand.Rand) {
 	}
 	if s.IntN(2) == 0 {
 		p.Quirks = q
+		p.Quirks.Echo, p.Quirks.Straggler = Pick(s, 0, 0, 0.005, 0.05), Pick(s, 0, 0, 0.1, 0.3)
+		p.Quirks.SlowFetch = Pick(s, 0, 0, 0.005, 0.05)
 	}
 }
 
@@ -53,7 +65,7 @@ func (p *Plan) drawRefusals(s *rand.Rand) {
 }
 
 func (q *Quirks) check() error {
-	for _, chance := range []float64{q.SpareTick, q.LateTick, q.LateDone, q.FullQueue, q.Refusal, q.FalseRefusal} {
+	for _, chance := range []float64{q.SpareTick, q.LateTick, q.LateDone, q.FullQueue, q.Refusal, q.FalseRefusal, q.Echo, q.Straggler, q.SlowFetch} {
 		if !(chance >= 0 && chance <= 1) {
 			return fmt.Errorf("plan: quirks: %v is no probability", chance)
 		}

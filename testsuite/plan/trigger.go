@@ -21,19 +21,28 @@ const (
 	DuringChange Trigger = "change"
 	// DuringSnapshot: a follower needs a Raft snapshot, or is receiving one.
 	DuringSnapshot Trigger = "snapshot"
+	// DuringReception: a follower has staged a part of a Raft snapshot.
+	DuringReception Trigger = "reception"
 )
 
 // Triggers lists all triggers.
-var Triggers = []Trigger{DuringElection, DuringTransfer, DuringChange, DuringSnapshot}
+var Triggers = []Trigger{DuringElection, DuringTransfer, DuringChange, DuringSnapshot, DuringReception}
 
 func (m Trigger) valid() bool { return m == "" || slices.Contains(Triggers, m) }
 
-// drawTriggers gives some faults a trigger, in every other plan. The choice depends only on the
-// fault itself, so adding faults does not change the triggers of the others.
+// drawTriggers gives some faults a trigger in every other plan, and adds the faults that lead to
+// the rarest states.
 func (p *Plan) drawTriggers(s *rand.Rand) {
-	if s.IntN(2) == 0 {
-		return
+	if s.IntN(2) != 0 {
+		p.addTriggers()
 	}
+	p.drawLaggards(netsim.NewStream(p.Seed, "plan/laggards"))
+	p.addFailedTransfers()
+}
+
+// addTriggers gives a third of the faults a trigger. The choice depends only on the fault itself,
+// so adding faults does not change the triggers of the others.
+func (p *Plan) addTriggers() {
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		if n := netsim.Derive(p.Seed, "plan/moment", uint64(f.At)); n%3 == 0 && f.Kind.Steps == nil && f.Kind.Class != ClassClient {

@@ -39,6 +39,9 @@ func (n *nemesis) triggered(m plan.Trigger) int {
 			continue
 		}
 		for rep := range member.Replicas() {
+			if m == plan.DuringReception && rep.SnapshotReceiver().StagedBytes() > 0 {
+				return number
+			}
 			if id := concerned(rep.Raft(), m); id != 0 {
 				return int(id.Node())
 			}
@@ -72,7 +75,7 @@ func concerned(core *raft.Raft, m plan.Trigger) raft.ReplicaID {
 				return p.ID
 			}
 		}
-	case plan.DuringElection:
+	case plan.DuringElection, plan.DuringReception:
 	}
 	return 0
 }
