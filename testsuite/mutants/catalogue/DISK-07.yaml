@@ -2,9 +2,8 @@ id: DISK-07
 title: segments are deleted before the record that makes them obsolete is durable
 origin: external
 source: "baidu/braft PR#119, 10cd9e3"
-directed:
-  package: ./kv/wal
-  run: TestPowerLossAtEveryOperation
+quick: true
+oracles: [rules/segment-deletion]
 specification:
   class: outside
   reason: The log cannot be opened after a crash, and a replica that does not start takes no step.

@@ -2,9 +2,8 @@ id: DISK-11c
 title: the vote of an idle group is lost when its old segments are purged
 origin: external
 source: "tikv/raft-engine 2c76690 (#314), 3353011 (#288), 2bac95b (#142, effect in tikv PR#11885)"
-directed:
-  package: ./kv/wal
-  run: TestTheStateOfIdleGroupsSurvivesPruning
+quick: true
+oracles: [rules/checkpoint]
 specification:
   class: covered
   reason: It needs a restart after all of an idle group's records were pruned; no run lost a vote that way.

@@ -2,9 +2,8 @@ id: DISK-12
 title: a batch is written as independent records
 origin: external
 source: "tikv/raft-engine 3353011; cockroachdb/cockroach PR#20939"
-directed:
-  package: ./kv/wal
-  run: TestCrashesLoseNothingAcknowledged
+quick: true
+oracles: [rules/partial-commit]
 specification:
   class: not-safety
   reason: Each record is complete and they are written in order, as if they were separate batches.

@@ -2,9 +2,8 @@ id: ELEC-02
 title: term and vote are written separately, and a repeated request is granted without a check
 origin: external
 source: "hashicorp/raft#661"
-directed:
-  package: ./kv/wal
-  run: TestCrashesLoseNothingAcknowledged
+quick: true
+oracles: [rules/partial-commit]
 specification:
   class: covered
   reason: It needs a crash between the two writes, and then a request from the old candidate with an outdated log; no run had both.

@@ -2,9 +2,7 @@ id: ELEC-17
 title: a replica that does not know yet that it was promoted refuses to vote
 origin: external
 source: etcd-io/raft abb533c
-directed:
-  package: ./raft
-  run: TestVoteOfAnUnawareVoterIsGranted
+oracles: [rules/vote-refused]
 specification:
   class: not-safety
 edits:

@@ -2,9 +2,7 @@ id: ELEC-21
 title: a replica without a vote campaigns after TimeoutNow
 origin: external
 source: "etcd-io/raft 816fc51 (cockroachdb/cockroach#8535)"
-directed:
-  package: ./raft
-  run: TestTimeoutNowIsIgnoredByWhoMayNotLead
+oracles: [rules/timeout-now-obeyed]
 specification:
   class: not-safety
   reason: The candidate still needs the votes of a quorum of voters, which makes any replica a safe leader.

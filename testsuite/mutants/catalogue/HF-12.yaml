@@ -2,9 +2,7 @@ id: HF-12
 title: an initial member that lost its log and rejoined without replicas bootstraps again after its next restart
 origin: own
 source: Holdfast, found by the simulation of a sharded cluster
-directed:
-  package: ./kv/datadir
-  run: TestSetAsideUntilRejoined
+oracles: [rules/may-bootstrap-again]
 edits:
   - package: kv/datadir
     func: Dir.startNode

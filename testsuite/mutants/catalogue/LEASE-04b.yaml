@@ -2,9 +2,8 @@ id: LEASE-04b
 title: a candidate uses the permission of a transfer in later elections
 origin: external
 source: "tikv/raft-rs#234; etcd-io/raft#99"
-directed:
-  package: ./raft
-  run: TestTargetCampaignsAtOnce
+quick: true
+oracles: [rules/transfer-flag]
 specification:
   class: outside
   reason: The specification has no time, so it notices an invalid lease only if a read uses it after the next election.

@@ -2,9 +2,7 @@ id: LIVE-04
 title: the sender of a Raft snapshot keeps its offset although the receiver lost its data
 origin: external
 source: "logcabin b883ea1 (#174); eBay/NuRaft 6ae69b0 (#657); willemt/raft PR#118.3"
-directed:
-  package: ./kv/transfer
-  run: TestSenderRewindsWhenTheReceiverLosesItsStage
+oracles: [rules/snapshot-gap]
 edits:
   - package: kv/transfer
     func: Sender.jump

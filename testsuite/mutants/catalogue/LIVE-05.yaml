@@ -2,9 +2,8 @@ id: LIVE-05
 title: the same candidate is not granted its vote again after the response was lost
 origin: external
 source: "ktoso/akka-raft#29; vesoft-inc/nebula#2419"
-directed:
-  package: ./raft
-  run: TestGrantWaitsForDiskAndIsRepeated
+quick: true
+oracles: [rules/vote-refused]
 specification:
   class: not-safety
 edits:

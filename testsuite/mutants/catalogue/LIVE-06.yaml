@@ -2,9 +2,7 @@ id: LIVE-06
 title: a replica whose disk hangs campaigns repeatedly
 origin: external
 source: "hashicorp/raft#614"
-directed:
-  package: ./raft
-  run: TestReplicaWithHangingDiskDoesNotCampaign
+oracles: [rules/campaign-with-hanging-disk]
 specification:
   class: not-safety
 edits:

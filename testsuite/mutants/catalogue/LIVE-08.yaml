@@ -2,9 +2,7 @@ id: LIVE-08
 title: the commit index is not recomputed when the quorum shrinks
 origin: own
 source: no system in particular (config change side effect)
-directed:
-  package: ./raft
-  run: TestCommitIsLookedAtAgainWhenTheQuorumShrinks
+oracles: [rules/commit-lags]
 specification:
   class: not-safety
 edits:

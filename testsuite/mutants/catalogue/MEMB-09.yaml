@@ -2,9 +2,8 @@ id: MEMB-09
 title: a leader that is removed steps down before its removal is committed
 origin: external
 source: "canonical/raft 7b500ab; databendlabs/openraft 0023cff1; microsoft/CCF#5919/#5973"
-directed:
-  package: ./raft
-  run: TestRemovedLeaderLeadsOnWithoutCountingItself
+quick: true
+oracles: [rules/needless-step-down]
 specification:
   class: not-safety
 edits:

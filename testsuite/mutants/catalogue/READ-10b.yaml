@@ -2,9 +2,8 @@ id: READ-10b
 title: a follower accepts a read index from a leader other than the one it asked
 origin: external
 source: "scylladb/scylladb PR#29216"
-directed:
-  package: ./raft
-  run: TestForeignReadAnswersAreIgnored
+quick: true
+oracles: [rules/read-request-reused]
 specification:
   class: covered
   rule: AcceptReadIndex/was-granted

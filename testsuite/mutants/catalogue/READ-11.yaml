@@ -2,9 +2,8 @@ id: READ-11
 title: the old state is removed before the snapshot takes its place
 origin: external
 source: "RedisLabs/redisraft#18, #30"
-directed:
-  package: ./kv/machine
-  run: TestACrashWithinInstallLeavesOneWholeState|TestReadsSeeTheOldOrTheNewState
+quick: true
+oracles: [rules/state-behind-log, rules/state-goes-back]
 edits:
   - package: kv/machine
     func: Machine.swapImages

@@ -2,9 +2,8 @@ id: REPL-09
 title: a leader accepts responses from an earlier term in which it was leader
 origin: external
 source: MIT 6.824 student guide (term confusion); databendlabs/openraft a80579ef, cecb5de8
-directed:
-  package: ./raft
-  run: TestAnswersOfOldTermsDoNotCount
+quick: true
+oracles: [rules/old-term]
 specification:
   class: covered
   rule: AdvanceCommitIndex/acknowledgements-sent

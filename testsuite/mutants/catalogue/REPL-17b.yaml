@@ -2,9 +2,7 @@ id: REPL-17b
 title: a completed write of entries that a snapshot replaced marks the new log as durable
 origin: external
 source: "etcd-io/etcd#1690"
-directed:
-  package: ./raft
-  run: TestRestoreReplacesTheLog
+oracles: [rules/durable-index]
 specification:
   class: covered
   rule: Acknowledge/entries-durable

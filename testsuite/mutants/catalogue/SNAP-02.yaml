@@ -2,9 +2,7 @@ id: SNAP-02
 title: conflicting entries stay in the log after a snapshot
 origin: external
 source: databendlabs/openraft 674e78aa
-directed:
-  package: ./raft
-  run: TestRestoreReplacesTheLog
+oracles: [rules/log-end]
 specification:
   class: covered
   rule: State/log

@@ -2,9 +2,7 @@ id: SNAP-04
 title: the leader sends an append instead of a snapshot when the follower needs just the last compacted entry
 origin: external
 source: "willemt/raft PR#118.2 (SandTable, 22 min of model checking)"
-directed:
-  package: ./raft
-  run: TestFollowerBehindTheLogNeedsASnapshot
+oracles: [rules/snapshot-withheld]
 specification:
   class: not-safety
 edits:

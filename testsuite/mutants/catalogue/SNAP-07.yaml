@@ -2,9 +2,7 @@ id: SNAP-07
 title: a snapshot reads the engine while it changes, not a frozen view
 origin: external
 source: "vesoft-inc/nebula#3710"
-directed:
-  package: ./kv/machine
-  run: TestAnInstalledSnapshotIsTheStateItWasTakenOf
+oracles: [rules/snapshot-invalid]
 edits:
   - package: kv/machine
     func: Machine.Export

@@ -2,9 +2,8 @@ id: SNAP-08
 title: a snapshot carries the configuration of the log's start, not the one at its index
 origin: external
 source: "matrixorigin/matrixone PR#23281 (dragonboat: latest change not in snapshot)"
-directed:
-  package: ./raft
-  run: TestMarkCarriesTheConfigurationAtItsIndex
+quick: true
+oracles: [rules/mark]
 specification:
   class: covered
   rule: State/configuration

@@ -2,9 +2,7 @@ id: SNAP-17
 title: the log moves to the snapshot although installing it failed
 origin: external
 source: "NodeDB-Lab/nodedb#162 (in epic #165)"
-directed:
-  package: ./kv/machine
-  run: TestAFailedInstallIsFatalAndAdvancesNothing
+oracles: [rules/snapshot-not-durable]
 edits:
   - package: kv/machine
     func: Machine.Install

@@ -2,9 +2,7 @@ id: SNAP-18
 title: the response to a Raft snapshot goes to the first leader that sent it, not to the current leader
 origin: external
 source: "canonical/raft 2a38d3d, #356; tikv/raft-rs 7e7322b (#417)"
-directed:
-  package: ./kv/transfer
-  run: TestDoneGoesToTheCurrentLeader
+oracles: [rules/snapshot-probe-unanswered]
 edits:
   - package: kv/transfer
     func: reception.recordSender

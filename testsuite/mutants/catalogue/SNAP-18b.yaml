@@ -2,9 +2,8 @@ id: SNAP-18b
 title: a snapshot is acknowledged before its index is durable in the log
 origin: external
 source: "canonical/raft 2a38d3d, #356; tikv/raft-rs 7e7322b (#417)"
-directed:
-  package: ./raft
-  run: TestRestoreReplacesTheLog
+quick: true
+oracles: [rules/durable-index]
 specification:
   class: covered
   rule: Acknowledge/entries-durable

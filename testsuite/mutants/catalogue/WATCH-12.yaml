@@ -2,9 +2,9 @@ id: WATCH-12
 title: the followers of a quiescent leader look unreachable while a client watches
 origin: own
 source: Holdfast
-directed:
-  package: ./kv/node
-  run: TestRequestsToAQuiescentGroupMakeNoFollowerSilent
+quick: true
+sharded: true
+oracles: [rules/silence-while-quiescent]
 specification:
   class: not-safety
 edits:
