@@ -29,5 +29,6 @@ var activities = []struct {
 	new  func(*Run) *Activity
 }{
 	{"upgrade", newUpgrade},
+	{"logs", newLogCheck},
 	{"convergence", newConvergence},
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -51,6 +52,8 @@ type Cluster struct {
 	PKI *PKI
 
 	run *Run
+	// observe returns the observer of a process. It may be nil.
+	observe func(*process) node.Observer
 }
 
 // NewCluster adds the machines of a cluster to the run, with empty disks. No node is started. Only

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -54,7 +53,7 @@ func (p *process) config() server.Config {
 	n.mu.Lock()
 	cfg.New, cfg.Rejoin = !n.hasRun && !n.wiped, n.wiped
 	if n.old {
-		cfg.Tuning.MaxLevel = feature.LevelFirst
+		cfg.Tuning.MaxLevel = c.Plan.OldLevel()
 	}
 	n.mu.Unlock()
 	for _, configure := range c.Configure {
@@ -90,6 +89,9 @@ func (p *process) tune(cfg *node.Config, deps *node.Deps) {
 	}
 	pl.Limits.ApplyToNode(cfg)
 	cfg.Tuning.Observer = func(name limit.Name) { p.node.cluster.run.Count(limits.Counter(name), 1) }
+	if observe := p.node.cluster.observe; observe != nil {
+		deps.Observer = observe(p)
+	}
 	deps.Host = &host{Host: deps.Host, process: p}
 }
 

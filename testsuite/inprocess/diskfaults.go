@@ -170,3 +170,9 @@ func fuseFile(f *fault) {
 		return op&changed != 0 && (before > f.Param/4 || f.Now() >= late)
 	}, 1)
 }
+
+func (n *Node) isDamaged() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.damaged
+}

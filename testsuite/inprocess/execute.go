@@ -2,7 +2,6 @@ package inprocess
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -194,6 +193,7 @@ func (e *execution) clientsConfig(n *nemesis) clients.Config {
 // begin starts the workloads at time 0, or when the restore is done. The returned function waits
 // for that.
 func (e *execution) begin(ctx context.Context) (wait func(context.Context) error) {
+	ctx, cancel := context.WithCancel(ctx)
 	var err error
 	begun := make(chan struct{})
 	go func() {
@@ -206,12 +206,10 @@ func (e *execution) begin(ctx context.Context) (wait func(context.Context) error
 		}
 	}()
 	return func(ctx context.Context) error {
-		select {
-		case <-begun:
-			return err
-		case <-ctx.Done():
-			return errors.New("the backup was not restored")
-		}
+		defer cancel()
+		defer context.AfterFunc(ctx, cancel)()
+		<-begun
+		return err
 	}
 }
 

@@ -28,6 +28,10 @@ const (
 	// OracleStateHash and OracleElectionSafety check the statuses that nodes report.
 	OracleStateHash      = "state-hash"
 	OracleElectionSafety = "election-safety"
+	// OracleLogMatching and OracleRecovery check what nodes write to their logs, and what they find
+	// there after a restart.
+	OracleLogMatching = "log-matching"
+	OracleRecovery    = "recovery"
 )
 
 // Run is a run in progress. Activities use it to reach the cluster and to report what they find.

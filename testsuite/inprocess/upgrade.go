@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// newUpgrade returns the plan's rolling upgrade. The old program is the current one, limited to the
-// first feature level.
+// newUpgrade returns the plan's rolling upgrade. The old program is the current one, limited to a
+// lower feature level.
 func newUpgrade(r *Run) *Activity {
 	u := r.Plan.Upgrade
 	if u == nil {
@@ -45,12 +45,17 @@ func newUpgrade(r *Run) *Activity {
 		Monitor: func(ctx context.Context) {
 			o := newOperator(r)
 			defer o.close()
-			// The request is repeated even after it has succeeded, for groups that are created later.
-			for ok := Sleep(ctx, u.RaiseAt); ok; ok = Sleep(ctx, 300*time.Millisecond) {
+			// A request is repeated even after it has succeeded, for groups that are created later.
+			for ok := true; ok; ok = Sleep(ctx, 300*time.Millisecond) {
 				o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
-					resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: feature.MaxLevel})
-					if err == nil && resp.Done {
-						r.Count("upgrades confirmed", 1)
+					level := uint64(feature.MaxLevel)
+					if r.Now() < u.RaiseAt {
+						level = r.Plan.OldLevel()
+					}
+					if level > feature.LevelFirst {
+						if resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: uint32(level)}); err == nil && resp.Done {
+							r.Count("upgrades confirmed", 1)
+						}
 					}
 					return true
 				})

@@ -100,23 +100,6 @@ func (p *Process) SetPaused(paused bool) {
 	p.net.wakeAll()
 }
 
-// Open returns the number of listeners and connections that the process has not closed.
-func (p *Process) Open() (open int) {
-	p.net.mu.Lock()
-	defer p.net.mu.Unlock()
-	for _, l := range p.machine.listeners {
-		if l.owner == p {
-			open++
-		}
-	}
-	for c := range p.net.conns {
-		if c.owner == p {
-			open++
-		}
-	}
-	return open
-}
-
 // Listen is like net.Listen. The address must be the machine's IP address with a port.
 func (p *Process) Listen(network, address string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(address)

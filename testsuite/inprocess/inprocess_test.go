@@ -1,0 +1,195 @@
+package inprocess
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// smallPlan returns a plan with three nodes and a client that writes for two seconds.
+func smallPlan(faults ...plan.Fault) *plan.Plan {
+	p := &plan.Plan{Version: plan.Version, Seed: 1, Nodes: 3, Clients: 1, Settings: plan.ServerSettings(), HealAt: 2 * time.Second, Faults: faults}
+	for at := time.Duration(0); at < p.HealAt; at += 50 * time.Millisecond {
+		p.Operations = append(p.Operations, plan.Operation{At: at, Client: 1, Kind: history.Put, Key: "k", Value: fmt.Sprint("v", at)})
+	}
+	return p
+}
+
+// executeWith runs a plan on a calm network. prepare may be nil.
+func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Result {
+	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, MemTableBytes: 64 << 10}, Activity: prepare})
+}
+
+func configure(change func(*Node, *server.Config)) func(*Run) *Activity {
+	return func(r *Run) *Activity {
+		r.Cluster.Configure = append(r.Cluster.Configure, change)
+		return nil
+	}
+}
+
+func requireOutcome(t *testing.T, want verdict.Outcome, res *Result) {
+	t.Helper()
+	require.Equal(t, want, res.Verdict.Outcome, "%v\n%s", res.Verdict.Reasons, res.Log)
+}
+
+func requireViolation(t *testing.T, oracle string, res *Result) {
+	t.Helper()
+	require.NotEmpty(t, res.Verdict.Violations, res.Log)
+	require.Equal(t, oracle, res.Verdict.Violations[0].Oracle, res.Verdict.Violations[0].Message)
+}
+
+// INP-3: each kind of fault has an effect, and the cluster survives it. Without HOLDFAST_LONG the
+// test takes every third kind.
+func TestEachFaultTakesEffect(t *testing.T) {
+	for i, kind := range plan.Kinds() {
+		if !supported(kind) || i%3 != 0 && os.Getenv("HOLDFAST_LONG") == "" {
+			continue
+		}
+		t.Run(kind.Name, func(t *testing.T) {
+			p := smallPlan(plan.Fault{At: 300 * time.Millisecond, For: time.Second, Kind: kind, Targets: []int{2}, Leader: true, Param: 1})
+			p.Overtime, p.Settings.CompactBytes, p.Settings.SegmentBytes = 20*time.Second, 500, 4<<10
+			switch f := &p.Faults[0]; kind {
+			case plan.Ring, plan.Bridge, plan.RankLinks: // followers talk to each other only in an election
+				p.Nodes = 4
+				p.Faults = append(p.Faults, plan.Fault{At: 2 * f.At, For: f.For, Kind: plan.Kill, Targets: []int{2}, Leader: true})
+			case plan.AddNode, plan.Replace, plan.Join:
+				p.Spares, f.Targets, f.Leader = 1, []int{4, 4}, false
+			case plan.Throttle:
+				f.Param = 10_000
+			}
+			if kind.Sharded {
+				p.Sharding = &plan.Sharding{Partitions: 1, Replicas: 3, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1, ExpectFor: time.Second}
+			}
+			res := executeWith(t, p, nil)
+			requireOutcome(t, verdict.Pass, res)
+			require.Positive(t, res.Verdict.Evidence.Count(kind.Counter()))
+		})
+	}
+}
+
+// INP-3: the spare node of a sharded cluster does not run, so it cannot be killed.
+func TestFaultsWithoutEffectAreNoticed(t *testing.T) {
+	p := smallPlan(plan.Fault{Kind: plan.Kill, For: time.Second, Targets: []int{2}}, plan.Fault{Kind: plan.SwapDisks, Targets: []int{1}})
+	p.Nodes, p.Spares = 1, 1
+	p.Sharding = &plan.Sharding{Partitions: 1, Replicas: 1, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1}
+	res := executeWith(t, p, nil)
+	requireOutcome(t, verdict.Vacuous, res)
+	require.Equal(t, []string{"faults of kind swap-disks"}, res.Skipped)
+}
+
+// unsyncedFS is a file system whose files ignore SyncData, with which the log commits.
+type unsyncedFS struct{ env.FS }
+
+type unsyncedFile struct{ env.File }
+
+func (unsyncedFile) SyncData() error { return nil }
+
+func (f unsyncedFS) Create(name string) (env.File, error) { return unsynced(name)(f.FS.Create(name)) }
+
+func (f unsyncedFS) OpenReadWrite(name string) (env.File, error) {
+	return unsynced(name)(f.FS.OpenReadWrite(name))
+}
+
+func unsynced(name string) func(env.File, error) (env.File, error) {
+	return func(f env.File, err error) (env.File, error) {
+		if err == nil && inLog(name) {
+			f = unsyncedFile{f}
+		}
+		return f, err
+	}
+}
+
+// INP-1: a server that does not sync its log survives a kill, but not a power loss. Nothing that
+// the crashed server does while it shuts down may save its data.
+func TestALogThatIsNotSyncedIsFoundByAPowerLoss(t *testing.T) {
+	neverSync := configure(func(_ *Node, cfg *server.Config) { cfg.FS = unsyncedFS{cfg.FS} })
+	crash := plan.Fault{At: time.Second, For: 100 * time.Millisecond, Kind: plan.Kill, Targets: []int{1}}
+	requireOutcome(t, verdict.Pass, executeWith(t, smallPlan(crash), neverSync))
+	crash.Kind = plan.Blackout
+	requireOutcome(t, verdict.Violated, executeWith(t, smallPlan(crash), neverSync))
+}
+
+// panickingHost panics when the node sends its first message.
+type panickingHost struct{ env.Host }
+
+func (panickingHost) Send(env.NodeID, env.Channel, []byte) { panic("planted") }
+
+// INP-4
+func TestMisbehavingNodesAreViolations(t *testing.T) {
+	for name, c := range map[string]struct {
+		oracle  string
+		prepare func(*Run) *Activity
+	}{
+		"panic": {OracleCrash, configure(func(_ *Node, cfg *server.Config) {
+			cfg.Tuning.Node = func(_ *node.Config, deps *node.Deps) { deps.Host = panickingHost{deps.Host} }
+		})},
+		"no start":  {OracleNodeFailure, configure(func(_ *Node, cfg *server.Config) { cfg.New = false })},
+		"open file": {OracleShutdown, configure(func(_ *Node, cfg *server.Config) { _, _ = cfg.FS.Create("forgotten") })},
+		"goroutine": {OracleShutdown, configure(func(*Node, *server.Config) { go func() { select {} }() })},
+		"failure": {OracleNodeFailure, func(r *Run) *Activity {
+			return &Activity{Attack: func(context.Context) {
+				r.Cluster.Node(1).Disk.AddHook(func(op memfs.Op, name string) error {
+					if op == memfs.OpSync && inLog(name) {
+						return os.ErrInvalid
+					}
+					return nil
+				})
+			}}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) { requireViolation(t, c.oracle, executeWith(t, smallPlan(), c.prepare)) })
+	}
+}
+
+// INP-5: the bound is one of virtual time.
+func TestAClusterThatDoesNotRecoverViolatesLiveness(t *testing.T) {
+	p := smallPlan()
+	p.Nodes, p.StayDead = 1, []int{1}
+	res := executeWith(t, p, nil)
+	requireOutcome(t, verdict.Stalled, res)
+	require.Greater(t, res.Virtual, 30*time.Second)
+}
+
+// INP-2
+func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
+	a := newAtlas(&plan.Plan{Nodes: 3, Spares: 1})
+	require.True(t, a.lose(1))
+	require.True(t, a.lose(1), "the same node")
+	require.False(t, a.lose(2))
+	require.False(t, a.begin(2, false), "one of two voters would be lost")
+	require.True(t, a.begin(4, true))
+	require.False(t, a.begin(2, false), "node 4 may never become a voter")
+	a.finish(4, true)
+	require.True(t, a.begin(1, false))
+	require.False(t, a.lose(2), "node 1 may remain a voter")
+	a.finish(1, false)
+	require.True(t, a.lose(2))
+}
+
+func TestDrawnPlansAreFairAndFullySupported(t *testing.T) {
+	sharded := 0
+	for seed := range uint64(50) {
+		p := Draw(seed)
+		require.Equal(t, seed, p.Seed)
+		require.NoError(t, p.Fair())
+		for _, f := range p.Faults {
+			require.True(t, supported(f.Kind), f.Kind)
+		}
+		if p.Sharded() {
+			sharded++
+		}
+	}
+	require.InDelta(t, 30, sharded, 12)
+}
