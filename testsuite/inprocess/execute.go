@@ -161,7 +161,11 @@ func (e *execution) prepare(abort context.CancelFunc) {
 	e.journal.began, e.journal.echo = e.began, e.options.Echo
 	e.Cluster = e.NewCluster(ClusterName, e.Plan)
 	for number := 1; number <= e.Plan.AllClients(); number++ {
-		e.Clients = append(e.Clients, e.Cluster.NewClient(secure.User, ClientName(number)))
+		role := secure.User
+		if number == 1 && e.restore != nil {
+			role = secure.Operator
+		}
+		e.Clients = append(e.Clients, e.Cluster.NewClient(role, ClientName(number)))
 	}
 	e.Operator = e.Cluster.NewClient(secure.Operator, "operator")
 	add := func(name string, newActivity func(*Run) *Activity) {

@@ -43,7 +43,8 @@ type Run struct {
 	// Cluster is the cluster of the plan.
 	Cluster *Cluster
 	// Clients are the machines of the plan's clients, with client i at index i-1. Their
-	// certificates have the role user and the names of ClientName.
+	// certificates have the role user and the names of ClientName. If the run restores a backup,
+	// client 1 has the role operator.
 	Clients []*Client
 	// Operator is a machine without network faults, with an operator's certificate.
 	Operator *Client
