@@ -10,12 +10,13 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/rules"
+	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
 // oracles are the names of all oracles.
 var oracles = slices.Concat(outside, []string{
-	oracle.Specification, rules.Oracle,
+	oracle.Specification, rules.Oracle, memory.Oracle,
 	oracle.CoreInvariant, oracle.Leadership, oracle.NodeFailure, oracle.Placement, oracle.ReadIndex,
 }, workloadOracles(), []string{
 	invariant.OracleElectionSafety, invariant.OracleLeaderAppendOnly, invariant.OracleLogMatching, invariant.OracleLeaderCompleteness,

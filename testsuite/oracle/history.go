@@ -246,6 +246,9 @@ func (h *History) noteChanges(before, after []machine.Pair, version uint64) (cha
 			changed = true
 		}
 		if order == 0 {
+			if bytes.Equal(before[0].Value, after[0].Value) {
+				after[0].Value = before[0].Value // the states share a value, which may be large
+			}
 			before = before[1:]
 		}
 		after = after[1:]

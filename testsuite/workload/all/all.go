@@ -4,6 +4,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
@@ -26,6 +27,7 @@ var Workloads = []workload.Workload{
 	locks.Workload,
 	backups.Workload,
 	mixed.Workload,
+	bulk.Workload,
 }
 
 func init() {
