@@ -29,9 +29,10 @@ func TestChaosRealProcesses(t *testing.T) {
 }
 
 func livePlan(t *testing.T) *plan.Plan {
-	p := attack.Draw(1, false)
+	p := attack.DrawRegisters(1, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 1, 9*time.Second, plan.Network{FIFO: true, DelayBase: time.Millisecond}
 	p.Operations = p.Operations[:400]
+	attack.AddWorkloads(p)
 	at := func(ms, lasting int, k plan.FaultKind, target int) plan.Fault {
 		return plan.Fault{
 			At: time.Duration(ms) * time.Millisecond, For: time.Duration(lasting) * time.Millisecond, Kind: k, Leader: k != plan.Wipe, Targets: []int{target},

@@ -43,6 +43,8 @@ type ClusterConfig struct {
 	// Proxied puts a proxy in front of each node, at the address that clients and the other nodes
 	// know (Cluster.Net).
 	Proxied bool
+	// Redis gives each node a port for Redis clients, without a proxy.
+	Redis bool
 	// PowerLoss tracks the writes and syncs of the nodes, if the machine permits that, so that they
 	// can lose power (Fleet.LosePower).
 	PowerLoss bool
@@ -71,8 +73,10 @@ type node struct {
 	// address is where it listens, public where others find it: at its proxy, if it has one.
 	address string
 	public  string
-	data    string
-	log     string
+	// redis is where it serves Redis clients, or "".
+	redis string
+	data  string
+	log   string
 	// disk tracks the data directory; it is nil if the node cannot lose power.
 	disk *disk.Disk
 
@@ -113,7 +117,7 @@ func NewCluster(cfg ClusterConfig) (*Cluster, error) {
 			data: filepath.Join(cfg.Dir, fmt.Sprintf("node%d", id+1)),
 			log:  filepath.Join(cfg.Dir, fmt.Sprintf("node%d.log", id+1)),
 		})
-		if err := c.front(c.nodes[id]); err != nil {
+		if err := errors.Join(c.front(c.nodes[id]), c.chooseRedisPort(c.nodes[id])); err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
@@ -136,6 +140,19 @@ func (c *Cluster) front(n *node) error {
 	n.public = l.Addr().String()
 	c.net.Front(n.id, l, n.address)
 	return nil
+}
+
+// chooseRedisPort finds a free port for a node's Redis clients, if it is to have one.
+func (c *Cluster) chooseRedisPort(n *node) error {
+	if !c.cfg.Redis {
+		return nil
+	}
+	l, err := reservePort()
+	if err != nil {
+		return err
+	}
+	n.redis = l.Addr().String()
+	return l.Close()
 }
 
 // Net is the network between the nodes, if they are proxied.
@@ -199,6 +216,9 @@ func (c *Cluster) Args(id uint64, flags ...string) []string {
 	if id > uint64(c.cfg.InitialMembers) || c.cfg.Proxied {
 		args = append(args, "--listen", n.address)
 	}
+	if n.redis != "" {
+		args = append(args, "--redis-listen", n.redis)
+	}
 	if n.wiped {
 		args = append(args, "--rejoin")
 		if id > uint64(c.cfg.InitialMembers) {
@@ -254,9 +274,9 @@ func (c *Cluster) cameTooLate(id uint64) bool {
 
 // first returns what a node needs for its first start. Without partitions, an initial member that
 // starts much later than the others, as on a busy machine, could not be told from one that lost its
-// data.
+// data. The same can happen with partitions when a plan's cluster starts slowly.
 func (c *Cluster) first(id uint64) []string {
-	if _, err := os.Stat(c.Data(id)); c.cfg.Partitions == 0 && errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(c.Data(id)); (c.cfg.Partitions == 0 || c.cfg.Proxied) && errors.Is(err, os.ErrNotExist) {
 		return []string{"--new"}
 	}
 	return nil

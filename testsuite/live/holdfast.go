@@ -49,7 +49,7 @@ func NewHoldfast(binary, dir string, p *plan.Plan, scale float64) (*Holdfast, er
 	if s.CompactBytes > 0 {
 		flags = append(flags, "--compact-size", fmt.Sprint(max(s.CompactBytes, leastCompact)))
 	}
-	cfg := ClusterConfig{Binary: binary, Dir: dir, Name: "attacked", Nodes: p.Machines(), InitialMembers: p.Nodes}
+	cfg := ClusterConfig{Binary: binary, Dir: dir, Name: "attacked", Nodes: p.Machines(), InitialMembers: p.Nodes, Redis: true}
 	if p.Sharded() {
 		cfg.Partitions = p.Sharding.Partitions
 		flags = append(flags, "--replicas", fmt.Sprint(p.Sharding.Replicas), "--dead-after", max(times(p.Sharding.DeadAfter), leastDeadAfter).String())

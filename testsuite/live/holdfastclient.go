@@ -4,11 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"os"
+	"path/filepath"
 	"slices"
+
+	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // holdfastClient is the client library as a target.Client.
@@ -28,15 +36,51 @@ var kinds = map[history.Kind]client.Op{
 	history.PutIfAbsent: {Kind: client.KindPutIfAbsent},
 }
 
+func rotated(endpoints []string, by int) []string {
+	first := by % len(endpoints)
+	return slices.Concat(endpoints[first:], endpoints[:first])
+}
+
 // connect returns a client of the library. Each number begins with another endpoint.
 func connect(ctx context.Context, endpoints []string, number int, cfg client.Config) (*client.Client, error) {
-	first := number % len(endpoints)
-	cfg.Endpoints = append(slices.Clone(endpoints[first:]), endpoints[:first]...)
+	cfg.Endpoints = rotated(endpoints, number)
 	c, err := client.Dial(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("live: connecting client %d: %w", number, err)
 	}
 	return c, nil
+}
+
+// Clients implements attack.Native. Like the Go client, gRPC calls pass through the node's proxy.
+func (h *Holdfast) Clients(timeouts target.Patience) clients.Config {
+	addresses := h.Addresses()
+	members := addresses[:len(h.initialMembers)]
+	return clients.Config{
+		Connect: func(number int) client.Config {
+			return client.Config{
+				Endpoints: rotated(members, number-1), Seed: uint64(number), RequestTimeout: timeouts.Operation, AttemptTimeout: timeouts.Attempt,
+			}
+		},
+		DialGRPC: func(_, node int) (*grpc.ClientConn, error) { return dial.Node(addresses[node-1], nil) },
+		DialRedis: func(ctx context.Context, _, node int) (net.Conn, error) {
+			if h.process(uint64(node)) == nil { // another program may have taken the port
+				return nil, fmt.Errorf("live: node %d is not running", node)
+			}
+			return dial.TCP(ctx, h.node(uint64(node)).redis)
+		},
+	}
+}
+
+// RestoredDir is the subdirectory with the data and the logs of the cluster that Another returns.
+const RestoredDir = "restored"
+
+// Another implements attack.Native.
+func (h *Holdfast) Another(p *plan.Plan, scale float64) (target.Store, error) {
+	dir := filepath.Join(h.cfg.Dir, RestoredDir)
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return nil, err
+	}
+	return NewHoldfast(h.cfg.Binary, dir, p, scale)
 }
 
 // Do implements target.Client.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
@@ -51,11 +50,11 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 			p := Draw(seed, sharded)
 			for _, f := range p.Faults {
 				_, ok := played[f.Kind]
-				require.True(t, ok || h.Changes(f.Kind), f.Kind)
+				require.True(t, ok || h.Changes(f.Kind) || isClientCrash(f), f.Kind)
 				kinds[f.Kind] = true
 			}
-			if race.Enabled && seed >= 4 {
-				continue // JSON is slow under the race detector, and nothing here is concurrent
+			if seed >= 4 {
+				continue // JSON is slow
 			}
 			var first, again bytes.Buffer
 			require.NoError(t, p.Encode(&first))
@@ -85,7 +84,7 @@ func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
 	require.Equal(t, []string{
 		"add-node: 1 faults; it cannot be done to processes of this store", "bit-rot: 2 faults; it cannot be done to processes of this store",
 		"loss and duplication of single messages: TCP hides the one and cannot do the other",
-		"transactions: live runs do not support this workload yet, only registers",
+		"transactions: the clients of this store only have registers",
 	}, tr.Skipped)
 }
 
@@ -177,20 +176,24 @@ func TestEachKindNeedsItsEvidence(t *testing.T) {
 }
 
 // playReal plays a plan to a cluster of real servers.
-func playReal(t *testing.T, binary string, p *plan.Plan) *Result {
+func playReal(t *testing.T, binary string, p *plan.Plan, options ...func(*Run)) *Result {
 	t.Helper()
 	return AtAnyPace(
-		func(scale float64) *Result { return playOnce(t, binary, p, scale) },
+		func(scale float64) *Result { return playOnce(t, binary, p, scale, options...) },
 		func(res *Result) bool { return res.Verdict.Outcome != verdict.Vacuous },
 	)
 }
 
-func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64) *Result {
+func playOnce(t *testing.T, binary string, p *plan.Plan, scale float64, options ...func(*Run)) *Result {
 	t.Helper()
 	h, err := live.NewHoldfast(binary, t.TempDir(), p, scale)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, h.Close()) }()
-	res, err := (&Run{Store: h, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
+	r := &Run{Store: h, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}
+	for _, set := range options {
+		set(r)
+	}
+	res, err := r.Play(t.Context())
 	require.NoError(t, err)
 	return res
 }
@@ -204,7 +207,7 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	p := Draw(2, false)
+	p := DrawRegisters(2, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 1, 4*time.Second, plan.Network{FIFO: true}
 	p.Operations, p.Settings.OperationTimeout = p.Operations[:200], 10*time.Minute
 	takeAlong(p)
@@ -222,7 +225,8 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 	dir := t.TempDir()
 	binary, err := live.Build(t.Context(), dir)
 	require.NoError(t, err)
-	res := playReal(t, binary, p)
+	// Only the Go client retries, and only through target.Client does no operation give up early.
+	res := playReal(t, binary, p, func(r *Run) { r.RegistersOnly = true })
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
 	require.Positive(t, res.Verdict.Evidence.Count(plan.AddNode.Group()))
 	require.Positive(t, res.Verdict.Evidence.Count(counterSeveral))

@@ -2,24 +2,26 @@ package attack
 
 import (
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // Names of counters in the evidence.
 const (
-	counterFinal  = "keys read and written by each client at the end"
-	counterUnder  = "acknowledged while a fault was on"
+	counterFinal  = realclients.CounterFinal
+	counterUnder  = realclients.CounterUnderFault
 	counterPlayed = "faults of the plan that can be played"
 )
 
+func (r *Run) header() history.Header {
+	return history.Header{Source: "live " + r.Store.Name(), Clock: "wall", Seed: r.Plan.Seed}
+}
+
 // check makes the verdict; rested is what was found at rest.
-func (r *Run) check(res *Result, n *nemesis, c *clients, rested *verdict.Case) {
-	res.History = c.recorder.History(history.Header{Source: "live " + r.Store.Name(), Clock: "wall", Seed: r.Plan.Seed})
-	res.Linear = linear.Check(res.History, linear.Options{})
-	all := res.Linear.Case()
+func (r *Run) check(res *Result, n *nemesis, c traffic, rested *verdict.Case) {
+	all := c.check(res)
 	all.Violations = append(all.Violations, rested.Violations...)
 	all.Evidence.Merge(&rested.Evidence)
 	if o, ok := r.Store.(target.Observer); ok {
@@ -35,9 +37,6 @@ func (r *Run) check(res *Result, n *nemesis, c *clients, rested *verdict.Case) {
 	defer n.mu.Unlock()
 	all.Undecided = append(all.Undecided, n.troubles...)
 	all.Evidence.Merge(&n.evidence)
-	all.Evidence.Add(counterUnder, c.under)
-	all.Evidence.Add(counterSeveral, c.many)
-	all.Evidence.Add(counterScans, c.scans)
 	all.Evidence.Add(counterPlayed, int64(len(res.Translation.Faults)))
 	effects := r.Store.Net().Effects()
 	all.Evidence.Add("bytes held by stalled links", effects.Held)

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// clients perform the plan's operations, each at its time.
+// clients perform the plan's operations on registers, each at its time, with any store.
 type clients struct {
 	run      *Run
 	recorder *history.SyncRecorder
@@ -40,11 +42,8 @@ type actor struct {
 
 func (r *Run) connect(ctx context.Context) (*clients, error) {
 	c := &clients{run: r, recorder: history.NewSyncRecorder(), keys: r.Plan.Keys()}
-	timeouts := target.Patience{
-		Operation: max(r.scaled(r.Plan.Settings.OperationTimeout), leastOperation), Attempt: max(r.scaled(r.Plan.Settings.AttemptTimeout), leastAttempt),
-	}
 	for number := range r.Plan.Clients {
-		client, err := r.Store.Client(ctx, number, timeouts)
+		client, err := r.Store.Client(ctx, number, r.timeouts())
 		if err != nil {
 			return nil, errors.Join(err, c.close())
 		}
@@ -58,6 +57,27 @@ const (
 	leastOperation = 2 * time.Second
 	leastAttempt   = 200 * time.Millisecond
 )
+
+func (r *Run) timeouts() target.Patience {
+	s := &r.Plan.Settings
+	return target.Patience{Operation: max(r.scaled(s.OperationTimeout), leastOperation), Attempt: max(r.scaled(s.AttemptTimeout), leastAttempt)}
+}
+
+func (c *clients) translate() *Translation {
+	t := Translate(c.run.Plan, c.run.Store)
+	t.operations(c.run.Plan, c.all[0].client)
+	return t
+}
+
+func (c *clients) check(res *Result) verdict.Case {
+	res.History = c.recorder.History(c.run.header())
+	res.Linear = linear.Check(res.History, linear.Options{})
+	found := res.Linear.Case()
+	found.Evidence.Add(counterUnder, c.under)
+	found.Evidence.Add(counterSeveral, c.many)
+	found.Evidence.Add(counterScans, c.scans)
+	return found
+}
 
 func (c *clients) close() error {
 	var errs []error

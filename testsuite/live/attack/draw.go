@@ -10,6 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 )
 
@@ -26,6 +28,62 @@ var (
 // Draw returns a seed's plan for real processes. It is like the simulation's, but has longer times,
 // more operations, and only faults that can be applied to processes.
 func Draw(seed uint64, sharded bool) *plan.Plan {
+	p := DrawRegisters(seed, sharded)
+	drawWorkloads(p, "")
+	if p.Restored != nil {
+		p.Restored = DrawRegisters(p.Restored.Seed, p.Restored.Sharded())
+		drawWorkloads(p.Restored, backups.Workload.Name())
+		for w := range plan.Workloads[plan.Prefixer] {
+			w.Prefix(p.Restored, "again-")
+		}
+	}
+	return mustBeValid(p)
+}
+
+// AddWorkloads adds all workloads to a plan from DrawRegisters, but no faults and no second
+// cluster.
+func AddWorkloads(p *plan.Plan) {
+	faults := p.Faults
+	p.Faults = nil
+	s := netsim.NewStream(p.Seed, "live/all")
+	for _, w := range all.Workloads {
+		ensure(p, s, w, 100)
+	}
+	p.Faults, p.Restored = faults, nil
+}
+
+// ensure draws a workload with other seeds until the plan has it, because the seed decides that.
+func ensure(p *plan.Plan, s *rand.Rand, w plan.Workload, attempts int) {
+	seed := p.Seed
+	for i := 0; i < attempts && !w.In(p); i++ {
+		p.Seed = s.Uint64() >> 11
+		w.Draw(p)
+	}
+	p.Seed = seed
+}
+
+// drawWorkloads adds each workload but one to two of three plans. That is more often than in the
+// simulation, because live runs are few. Of the workloads' faults it keeps the crashes of clients.
+func drawWorkloads(p *plan.Plan, except string) {
+	const attempts = 8
+	faults, s := p.Faults, netsim.NewStream(p.Seed, "live/workloads")
+	p.Faults = slices.Clone(faults)
+	for _, w := range all.Workloads {
+		if s.IntN(3) != 0 && w.Name() != except {
+			ensure(p, s, w, attempts)
+		}
+	}
+	p.Faults = append(faults, slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !isClientCrash(f) })...)
+	for range pick(s, 0, 0, 1, 3) {
+		at := time.Duration(s.Int64N(int64(p.HealAt))).Round(time.Millisecond)
+		p.Faults = append(p.Faults, plan.Fault{At: at, Kind: plan.CrashClient, Param: 1 + s.Int64N(int64(p.Clients))})
+	}
+	p.SortFaults()
+}
+
+// DrawRegisters is like Draw, but the plan only has operations on registers, which every store can
+// execute.
+func DrawRegisters(seed uint64, sharded bool) *plan.Plan {
 	p := plan.Swarm(seed, sharded)
 	if sharded {
 		h := p.Sharding
@@ -42,7 +100,8 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	st.NoPreVote, st.NoCheckQuorum, st.Priorities, st.ApplyDelay = false, false, nil, 0
 	st.AttemptTimeout, st.OperationTimeout = pick[time.Duration](s, 1, 2)*st.ElectionTimeout, pick[time.Duration](s, 3, 10)*time.Second
 	st.MaxClockDrift = 10_000
-	p.Disk, p.Upgrade = plan.Disk{}, nil
+	p.Disk, p.Upgrade, p.Restored = plan.Disk{}, nil, nil
+	p.ClearSections()
 	p.Network = plan.Network{
 		DelayBase: pick[time.Duration](s, 0, 0, 1, 5) * time.Millisecond, DelayJitter: pick[time.Duration](s, 0, 1, 10) * time.Millisecond, FIFO: true,
 	}
@@ -50,8 +109,12 @@ func Draw(seed uint64, sharded bool) *plan.Plan {
 	registers.DrawMultiKey(p, netsim.NewStream(seed, "live/several"))
 	drawFaults(netsim.NewStream(seed, "live/faults"), p)
 	drawPowerLosses(p)
+	return mustBeValid(p)
+}
+
+func mustBeValid(p *plan.Plan) *plan.Plan {
 	if err := p.Validate(); err != nil {
-		panic(fmt.Sprintf("ATTACK-4: the plan of seed %d is not valid: %v", seed, err))
+		panic(fmt.Sprintf("ATTACK-4: the plan of seed %d is not valid: %v", p.Seed, err))
 	}
 	return p
 }

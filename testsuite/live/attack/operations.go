@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // Names of counters in the evidence.
 const (
-	counterSeveral = "operations of several keys at once"
-	counterScans   = "operations that scan all keys"
+	counterSeveral = realclients.CounterMultiKey
+	counterScans   = realclients.CounterScans
 )
 
 // play performs an operation of the plan and returns how many operations of the history it

@@ -82,7 +82,7 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 		t.Skip(err)
 	}
 	const ms = time.Millisecond
-	p := Draw(3, false)
+	p := DrawRegisters(3, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 0, 3*time.Second, plan.Network{FIFO: true}
 	p.ClearSharedClients()
 	drawOperations(netsim.NewStream(3, "test"), p)

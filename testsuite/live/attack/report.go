@@ -13,9 +13,12 @@ import (
 
 // report writes the page that shows the run.
 func (r *Result) report(w io.Writer, dir string, pictures []string) error {
-	p := r.Plan
+	p, title := r.Plan, fmt.Sprintf("live run of %s, seed %d", r.Store, r.Plan.Seed)
+	if r.Restored != nil {
+		p, title = r.Restored, title+", restored from a backup"
+	}
 	d := &report.Data{
-		Title: fmt.Sprintf("live run of %s, seed %d", r.Store, p.Seed), Verdict: r.Verdict, History: r.History, Findings: r.Linear.Findings,
+		Title: title, Verdict: r.Verdict, History: r.History, Findings: r.Linear.Findings,
 		Events: r.Course, Nodes: p.Machines(), Groups: run.ReportGroups(p), Settings: run.ReportSettings(p),
 		Facts: append(
 			run.ReportFacts(p),
@@ -23,6 +26,9 @@ func (r *Result) report(w io.Writer, dir string, pictures []string) error {
 			report.Fact{Name: "took", Value: r.Took.Round(time.Millisecond).String()},
 			report.Fact{Name: "times of the plan", Value: fmt.Sprintf("× %.3g", r.Scale)},
 		),
+	}
+	if r.Transactions != nil {
+		d.Anomalies = r.Transactions.Findings
 	}
 	if s := r.Translation.section(); len(s.Facts) > 0 {
 		d.Settings = append([]report.Section{s}, d.Settings...)

@@ -69,7 +69,7 @@ func TestPartitionsAreWhereTheyAreToBe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	p := Draw(12, true)
+	p := DrawRegisters(12, true)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 1, 3*time.Second, plan.Network{FIFO: true}
 	p.Operations = p.Operations[:100]
 	p.Faults = []plan.Fault{

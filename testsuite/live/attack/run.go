@@ -10,7 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -25,6 +27,12 @@ type Run struct {
 	Patience time.Duration
 	// Log is called with what happens; it may be nil.
 	Log func(format string, args ...any)
+	// RegistersOnly treats a Native store like any other: only the operations on registers are
+	// executed, through target.Client.
+	RegistersOnly bool
+
+	// restore is the backup with which the cluster starts, or nil.
+	restore *realclients.Backup
 }
 
 // Result is how a run ended.
@@ -39,6 +47,14 @@ type Result struct {
 	Linear      *linear.Result
 	// Course has the states of nodes.
 	Course *events.Log
+	// Transactions is nil if the run had none.
+	Transactions *txn.Result
+	// Restored is set if the run failed in the cluster that a backup was restored into. It is that
+	// cluster's plan, and History, Linear, Transactions and Course belong to that cluster.
+	Restored *plan.Plan
+
+	// backup is one of the run's backups, or nil.
+	backup *realclients.Backup
 }
 
 // safeElectionTimeout is an election timeout that a busy machine does not exceed by itself.
@@ -66,13 +82,21 @@ func (r *Run) Play(ctx context.Context) (*Result, error) {
 	if r.Log == nil {
 		r.Log = func(string, ...any) {}
 	}
+	res, err := r.playCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return res, r.playRestored(ctx, res)
+}
+
+// playCluster carries out the plan of one cluster.
+func (r *Run) playCluster(ctx context.Context) (*Result, error) {
 	c, err := r.begin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
-	res := &Result{Plan: r.Plan, Store: r.Store.Name(), Scale: r.Scale, Translation: Translate(r.Plan, r.Store)}
-	res.Translation.operations(r.Plan, c.all[0].client)
+	res := &Result{Plan: r.Plan, Store: r.Store.Name(), Scale: r.Scale, Translation: c.translate()}
 	begun := time.Now()
 	n := newNemesis(r)
 	working := make(chan struct{})
@@ -123,17 +147,21 @@ func (r *Run) rest(ctx context.Context, n *nemesis) verdict.Case {
 }
 
 // begin starts the store and waits until the clients succeed.
-func (r *Run) begin(ctx context.Context) (*clients, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.Patience)
+func (r *Run) begin(ctx context.Context) (c traffic, err error) {
+	starting, cancel := context.WithTimeout(ctx, r.Patience)
 	defer cancel()
-	if err := r.Store.Begin(ctx); err != nil {
+	if err := r.Store.Begin(starting); err != nil {
 		return nil, fmt.Errorf("attack: starting %s: %w", r.Store.Name(), err)
 	}
-	c, err := r.connect(ctx)
+	if native, ok := r.Store.(Native); ok && !r.RegistersOnly {
+		c, err = r.connectNative(ctx, native)
+	} else {
+		c, err = r.connect(starting)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("attack: %w", err)
 	}
-	if err := c.ready(ctx); err != nil {
+	if err := c.ready(starting); err != nil {
 		return nil, errors.Join(fmt.Errorf("attack: %s does not serve: %w", r.Store.Name(), err), c.close())
 	}
 	return c, nil

@@ -70,11 +70,11 @@ func Translate(p *plan.Plan, store target.Store) *Translation {
 	return t
 }
 
-// skipWorkloads lists the workloads of a plan that live clients cannot run yet.
+// skipWorkloads lists the workloads of a plan that target.Client cannot run.
 func (t *Translation) skipWorkloads(p *plan.Plan) {
 	for _, w := range all.Workloads {
 		if w.In(p) && w.Name() != registers.Workload.Name() {
-			note(&t.Skipped, w.Name()+": live runs do not support this workload yet, only registers")
+			note(&t.Skipped, w.Name()+": the clients of this store only have registers")
 		}
 	}
 }

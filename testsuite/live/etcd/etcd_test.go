@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 // Goal: a correct store passes, so the attack does not depend on Holdfast (ETCD-1). Method: kills,
 // pauses and faults of the network, mostly of the leader.
 func TestEtcdSurvivesAPlan(t *testing.T) {
-	p := attack.Draw(1, false)
+	p := attack.DrawRegisters(1, false)
 	p.Nodes, p.Spares, p.HealAt, p.Network = 3, 0, 20*time.Second, plan.Network{FIFO: true, DelayBase: time.Millisecond}
 	for i := range p.Operations { // spread over the longer time that etcd's election timeout asks for
 		p.Operations[i].At = p.HealAt * time.Duration(i) / time.Duration(len(p.Operations))

@@ -151,6 +151,9 @@ func (o *runOptions) play(ctx context.Context, streams *style.Streams, p *plan.P
 		return nil, exit.With(exit.Failure, fmt.Errorf("cannot execute the plan of seed %d: %w", p.Seed, err), "the logs of the nodes are in "+nodes)
 	}
 	if res.Verdict.Outcome == verdict.Pass {
+		if err := os.RemoveAll(filepath.Join(nodes, live.RestoredDir)); err != nil {
+			return nil, err
+		}
 		for id := range p.Machines() {
 			if err := os.RemoveAll(filepath.Join(nodes, fmt.Sprintf("node%d", id+1))); err != nil {
 				return nil, err

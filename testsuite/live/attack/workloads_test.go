@@ -1,0 +1,42 @@
+package attack
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/testsuite/live"
+	"github.com/holdfastdb/holdfast/testsuite/workload/all"
+)
+
+var _ Native = (*live.Holdfast)(nil)
+
+func TestDrawnPlansHaveEveryWorkload(t *testing.T) {
+	const plans = 20
+	with, restored := map[string]int{}, 0
+	for seed := range uint64(plans) {
+		p := Draw(seed, seed%2 == 0)
+		for _, w := range all.Workloads {
+			if w.In(p) {
+				with[w.Name()]++
+			}
+		}
+		if p.Restored != nil {
+			restored++
+		}
+	}
+	for _, w := range all.Workloads {
+		require.GreaterOrEqual(t, with[w.Name()], plans/10, w.Name())
+	}
+	require.Positive(t, restored)
+}
+
+func TestOnlyNativeStoresRunAllWorkloads(t *testing.T) {
+	p := DrawRegisters(1, false)
+	p.Faults = nil
+	AddWorkloads(p)
+	r := &Run{Plan: p, Store: &still{}}
+	require.Empty(t, (&workloads{run: r}).translate().Skipped)
+	generic := &clients{run: r, all: []*actor{{client: &many{}}}}
+	require.Len(t, generic.translate().Skipped, len(all.Workloads)-1, "all but the registers are listed")
+}
