@@ -131,6 +131,9 @@ var quirks = []change{
 	func(p *plan.Plan) { p.Quirks.FullQueue = 0 },
 	func(p *plan.Plan) { p.Quirks.Refusal = 0 },
 	func(p *plan.Plan) { p.Quirks.FalseRefusal = 0 },
+	func(p *plan.Plan) { p.Quirks.Echo = 0 },
+	func(p *plan.Plan) { p.Quirks.Straggler = 0 },
+	func(p *plan.Plan) { p.Quirks.SlowFetch = 0 },
 	func(p *plan.Plan) { p.Upgrade = nil },
 	func(p *plan.Plan) { p.Overtime = 0 },
 }
