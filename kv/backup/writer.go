@@ -83,10 +83,17 @@ func (t *Totals) Size() uint64 { return t.Bytes + recordHead + endPayload + reco
 // Write writes a backup of entries, which are either all keys or the changes for an incremental
 // backup. It stops at the first error that entries yields.
 func Write(out io.Writer, h *Header, entries iter.Seq2[Entry, error]) (Totals, error) {
+	return WriteBlocks(out, h, entries, blockSize)
+}
+
+// WriteBlocks is like Write, but ends a block of the file when its keys and values would exceed
+// blockBytes, instead of 256 KiB.
+func WriteBlocks(out io.Writer, h *Header, entries iter.Seq2[Entry, error], blockBytes int) (Totals, error) {
 	w, err := newWriter(out, h)
 	if err != nil {
 		return Totals{}, err
 	}
+	w.blockBytes = blockBytes
 	for e, err := range entries {
 		if err == nil && e.TTL != 0 && !h.TTLs {
 			err = errors.New("a key has a TTL, but the header says that the backup has none")
@@ -107,6 +114,8 @@ type writer struct {
 	crc    uint32
 	sum    *xxhash.Digest
 	totals Totals
+	// blockBytes is the size at which a block ends.
+	blockBytes int
 	// block holds the pairs of partition that are not written yet.
 	block     []byte
 	partition uint64
@@ -114,7 +123,7 @@ type writer struct {
 }
 
 func newWriter(w io.Writer, h *Header) (*writer, error) {
-	b := &writer{w: w, sum: xxhash.New()}
+	b := &writer{w: w, sum: xxhash.New(), blockBytes: blockSize}
 	start := binary.LittleEndian.AppendUint32([]byte(magic), version)
 	b.crc = crc32.Checksum(start, castagnoli)
 	if err := b.write(start); err != nil {
@@ -155,7 +164,7 @@ func (b *writer) record(kind byte, parts ...[]byte) error {
 
 // add appends a key. Keys must be added in ascending order of partition and key.
 func (b *writer) add(e *Entry) error {
-	if b.pairs > 0 && (b.partition != e.Partition || len(b.block)+len(e.Key)+len(e.Value) > blockSize) {
+	if b.pairs > 0 && (b.partition != e.Partition || len(b.block)+len(e.Key)+len(e.Value) > b.blockBytes) {
 		if err := b.flush(); err != nil {
 			return err
 		}

@@ -13,6 +13,10 @@ import (
 // Core, it is single-threaded and deterministic. The shell sends its requests, several at a time,
 // and retries each until it gets a definite response.
 type Restorer struct {
+	// BatchPairs limits the pairs of one request. NewRestorer sets it to 128, the most that nodes
+	// accept, and it may be lowered.
+	BatchPairs int
+
 	id    uint64
 	table *kvpb.RoutingTable
 	// nodes are the addresses to try when a leader is unknown.
@@ -42,7 +46,7 @@ const (
 // NewRestorer starts or resumes the restore with this id. addresses are the addresses of one or
 // more nodes.
 func NewRestorer(id uint64, addresses []string) *Restorer {
-	return &Restorer{id: id, nodes: slices.Clone(addresses), table: &kvpb.RoutingTable{}}
+	return &Restorer{BatchPairs: restorePairs, id: id, nodes: slices.Clone(addresses), table: &kvpb.RoutingTable{}}
 }
 
 // RestoreRequest is one idempotent request of a restore, together with its retry state.
@@ -125,7 +129,7 @@ func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 	for more := true; more; { // alternate between partitions, which work in parallel
 		more = false
 		for i, ops := range waiting {
-			if n := restoreBatch(ops); n > 0 {
+			if n := min(restoreBatch(ops), max(r.BatchPairs, 1)); n > 0 {
 				all = append(all, r.request(r.parts[i], &kvpb.Request{Kind: kvpb.RequestKind_RESTORE_PUT, Ops: ops[:n]}))
 				waiting[i], more = ops[n:], true
 			}

@@ -28,6 +28,14 @@ type WatchSpec struct {
 	// watch has started, and about once per Wait if writes to other keys have advanced its
 	// position. A watch that is resumed from a recent position is less likely to need a reset.
 	Progress bool
+	// StateKeys is the number of Keys that one request reads when the watch fetches a state. The
+	// default is 100, and it must not exceed Config.MaxBatch.
+	StateKeys int
+	// StateBytes is the size of buffered events above which an incomplete state is delivered. The
+	// default is 4 MiB.
+	StateBytes int
+	// StateReads bounds the partitions whose state is being fetched at a time. The default is 16.
+	StateReads int
 }
 
 // EventKind is the type of an Event.
@@ -146,12 +154,8 @@ const (
 	defaultBuffer = 64 << 10
 	// firstWait caps the wait of a new watch.
 	firstWait = time.Second
-	// watchBatch is the number of keys that are read at once.
-	watchBatch = 100
-	// maxState is the size of buffered events above which an incomplete state is delivered.
-	maxState = 4 << 20
-	// maxStateReads bounds the partitions whose state is being fetched at a time.
-	maxStateReads = 16
+	// These are the defaults of WatchSpec.StateKeys, StateBytes and StateReads.
+	defaultStateKeys, defaultStateBytes, defaultStateReads = 100, 4 << 20, 16
 )
 
 // NewWatcher starts a watch. It copies the slices in spec.
@@ -163,6 +167,9 @@ func NewWatcher(spec WatchSpec) *Watcher {
 	}
 	slices.SortFunc(keys, bytes.Compare)
 	spec.Keys, spec.Wait, spec.Buffer = slices.CompactFunc(keys, bytes.Equal), cmp.Or(spec.Wait, defaultWait), cmp.Or(spec.Buffer, defaultBuffer)
+	spec.StateKeys = cmp.Or(max(spec.StateKeys, 0), defaultStateKeys)
+	spec.StateBytes = cmp.Or(max(spec.StateBytes, 0), defaultStateBytes)
+	spec.StateReads = cmp.Or(max(spec.StateReads, 0), defaultStateReads)
 	return &Watcher{spec: spec, sum: sumKeys(&spec)}
 }
 
@@ -177,7 +184,7 @@ func (w *Watcher) Ops() (ops []Op) {
 		return nil
 	}
 	for _, p := range w.parts {
-		if !p.busy && !w.due(p) && (!p.reading || w.reads < maxStateReads) {
+		if !p.busy && !w.due(p) && (!p.reading || w.reads < w.spec.StateReads) {
 			if p.reading {
 				w.reads++
 			}
@@ -197,7 +204,7 @@ func (p *watchedPart) next() Op {
 	switch {
 	case p.reading && len(p.keys) > 0:
 		op := Op{Kind: Batch}
-		for _, key := range p.rest[:min(len(p.rest), watchBatch)] {
+		for _, key := range p.rest[:min(len(p.rest), spec.StateKeys)] {
 			op.Items = append(op.Items, Item{Kind: Get, Key: key})
 		}
 		return op
@@ -220,7 +227,7 @@ func (w *Watcher) Buffered() int { return w.size }
 // due reports whether a partition's events are ready to be taken. A small state is delivered only
 // once it is complete.
 func (w *Watcher) due(p *watchedPart) bool {
-	return len(p.events) > 0 && (!p.reading || w.size > maxState)
+	return len(p.events) > 0 && (!p.reading || w.size > w.spec.StateBytes)
 }
 
 // Done consumes a result of a successful operation. It returns an error if the watch cannot
