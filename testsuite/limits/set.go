@@ -113,5 +113,14 @@ func (s Set) ApplyToClient(c *core.Config) {
 	}
 }
 
+// ApplyToWatch sets the limits in the specification of a client's watch.
+func (s Set) ApplyToWatch(w *core.WatchSpec) {
+	for i := range Table {
+		if v, ok := s[Table[i].Name]; ok && Table[i].watch != nil {
+			Table[i].watch(w, v)
+		}
+	}
+}
+
 // Counter returns the name of the evidence counter for how often a limit was reached.
 func Counter(name limit.Name) string { return "limit " + string(name) + " reached" }

@@ -17,9 +17,11 @@ type Limit struct {
 	Min int
 	// Sharded is set if the limit only matters in a sharded cluster.
 	Sharded bool
-	// node and client apply a value. One of them may be nil.
+	// node, client and watch apply a value. They may be nil. If all are, the workload that the
+	// limit concerns applies it.
 	node   func(c *node.Config, v int)
 	client func(c *core.Config, v int)
+	watch  func(w *core.WatchSpec, v int)
 }
 
 // The limits of a client. The limits of a node are named in package limit.
@@ -28,6 +30,11 @@ const (
 	ClientQueued      limit.Name = "client_queued"
 	ClientBatchItems  limit.Name = "client_batch_items"
 	ClientLargeBytes  limit.Name = "client_large_bytes"
+	WatchStateKeys    limit.Name = "watch_state_keys"
+	WatchStateBytes   limit.Name = "watch_state_bytes"
+	WatchStateReads   limit.Name = "watch_state_reads"
+	BackupBlockBytes  limit.Name = "backup_block_bytes"
+	RestorePairs      limit.Name = "restore_pairs"
 )
 
 func millis(v int) time.Duration { return time.Duration(v) * time.Millisecond }
@@ -255,4 +262,18 @@ var Table = []Limit{
 		Name: ClientLargeBytes, Values: []int{10, 1 << 10},
 		client: func(c *core.Config, v int) { c.LargeBytes = v },
 	},
+	{
+		Name: WatchStateKeys, Values: []int{1, 2},
+		watch: func(w *core.WatchSpec, v int) { w.StateKeys = v },
+	},
+	{
+		Name: WatchStateBytes, Values: []int{1, 100},
+		watch: func(w *core.WatchSpec, v int) { w.StateBytes = v },
+	},
+	{
+		Name: WatchStateReads, Values: []int{1, 2}, Sharded: true,
+		watch: func(w *core.WatchSpec, v int) { w.StateReads = v },
+	},
+	{Name: BackupBlockBytes, Values: []int{1, 100}},
+	{Name: RestorePairs, Values: []int{1, 3, 10}},
 }

@@ -9,19 +9,32 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 )
 
-// countLimits counts the limits of the plan that an operation reaches in the client's core.
-func (c *Client) countLimits(op *core.Op) {
-	if len(c.run.Plan.Limits) == 0 {
-		return
+// CountLimit counts a limit as reached if the plan sets it, and amount is at least its value. It is
+// for the limits of clients, since nodes report their own.
+func (r *Run) CountLimit(name limit.Name, amount int) {
+	if bound, ok := r.Plan.Limits[name]; ok && amount >= bound {
+		r.Oracle.Count(limits.Counter(name), 1)
 	}
-	count := func(name limit.Name, amount int) {
-		if bound, ok := c.run.Plan.Limits[name]; ok && amount >= bound {
-			c.run.Oracle.Count(limits.Counter(name), 1)
+}
+
+// countLimits counts the limits that an operation reaches in the client's core.
+func (c *Client) countLimits(op *core.Op) {
+	c.run.CountLimit(limits.ClientOutstanding, c.Core.Pending())
+	c.run.CountLimit(limits.ClientBatchItems, len(op.Items))
+	c.run.CountLimit(limits.ClientLargeBytes, len(op.Value))
+}
+
+// CountWatchLimits counts the limits that a watcher has reached with the operations that it has
+// just returned.
+func (r *Run) CountWatchLimits(ops []core.Op) {
+	reads := 0
+	for i := range ops {
+		if ops[i].Kind != core.Watch {
+			reads++
+			r.CountLimit(limits.WatchStateKeys, len(ops[i].Items))
 		}
 	}
-	count(limits.ClientOutstanding, c.Core.Pending())
-	count(limits.ClientBatchItems, len(op.Items))
-	count(limits.ClientLargeBytes, len(op.Value))
+	r.CountLimit(limits.WatchStateReads, reads)
 }
 
 // overloadPause is how long a client pauses after its own queue has rejected an operation.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
@@ -88,6 +89,10 @@ type restoreCommand struct {
 func (r *restoreClient) begin() {
 	r.commands++
 	c := &restoreCommand{restoreClient: r, core: core.NewRestorer(r.backup.id, r.run.Addresses())}
+	if pairs, ok := r.run.Plan.Limits[limits.RestorePairs]; ok {
+		c.core.BatchPairs = pairs
+		r.run.CountLimit(limits.RestorePairs, len(r.backup.pairs))
+	}
 	c.each([]*core.RestoreRequest{c.core.Table()}, func() {
 		c.each(c.core.Begin(0), func() {
 			c.each(c.core.Begin(r.backup.base), func() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 )
@@ -124,6 +126,17 @@ func (p *pendingBackup) Finish() bool {
 	return err == nil
 }
 
+// write writes the backup's file, in small blocks if the plan asks for that.
+func (p *pendingBackup) write(out io.Writer, entries iter.Seq2[backup.Entry, error]) (backup.Totals, error) {
+	size, small := p.run.Plan.Limits[limits.BackupBlockBytes]
+	if !small {
+		return backup.Write(out, p.header, entries)
+	}
+	totals, err := backup.WriteBlocks(out, p.header, entries, size)
+	p.run.CountLimit(limits.BackupBlockBytes, int(totals.Bytes))
+	return totals, err
+}
+
 func (p *pendingBackup) save() (path string, err error) {
 	f, err := backup.Create(p.disk, p.disk.PathJoin(backupDir, backup.Unfinished))
 	if err != nil {
@@ -137,13 +150,13 @@ func (p *pendingBackup) save() (path string, err error) {
 		}
 	}
 	if p.chain == nil {
-		_, err = backup.Write(f, p.header, entries)
+		_, err = p.write(f, entries)
 	} else {
 		old, broken := backup.Open(p.disk, p.chain)
 		if broken != nil {
 			return "", broken
 		}
-		_, err = backup.Write(f, p.header, backup.Changes(old, p.header, entries))
+		_, err = p.write(f, backup.Changes(old, p.header, entries))
 		err = errors.Join(err, old.Close())
 	}
 	if err == nil {

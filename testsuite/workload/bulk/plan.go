@@ -122,7 +122,7 @@ func (w definition) Prefix(p *plan.Plan, prefix string) {
 }
 
 // One plan in oneIn has the workload, and one of those in hugeOneIn has huge values if it is short.
-const oneIn, hugeOneIn = 5, 6
+const oneIn, hugeOneIn = 8, 5
 
 // drawing is the state of drawing the workload for one plan.
 type drawing struct {
