@@ -9,21 +9,21 @@
 //
 // # Invariants
 //
-//	ROLLBACK-1  A power loss never takes data that was written before a sync of its file began. Syncs
-//	        are fsync, fdatasync, sync, syncfs, msync with MS_SYNC, and writes with O_SYNC,
-//	        O_DSYNC, RWF_SYNC or RWF_DSYNC. sync_file_range is not a sync: it flushes neither
-//	        metadata nor the drive's cache.
+//	ROLLBACK-1  A power loss never takes data that was written before a sync of its file began.
+//	            Syncs are fsync, fdatasync, sync, syncfs, msync with MS_SYNC, and writes with
+//	            O_SYNC, O_DSYNC, RWF_SYNC or RWF_DSYNC. sync_file_range is not a sync: it flushes
+//	            neither metadata nor the drive's cache.
 //	ROLLBACK-2  A power loss undoes all other writes, truncations and allocations, except in the
-//	        cases of doubt below.
+//	            cases of doubt below.
 //	ROLLBACK-3  The record belongs to the inode. It follows a file through renames and hard links,
-//	        and is never applied to a later file with the same name or inode number.
-//	ROLLBACK-4  The end of a program syncs nothing. A power loss also takes what earlier programs on
-//	        the same Disk left unsynced.
+//	            and is never applied to a later file with the same name or inode number.
+//	ROLLBACK-4  The end of a program syncs nothing. A power loss also takes what earlier programs
+//	            on the same Disk left unsynced.
 //	ROLLBACK-5  Only regular files below the directory are changed.
 //	ROLLBACK-6  If a call could not be inspected, it may have been a sync. PowerLoss then changes
-//	        nothing and returns an error.
-//	ROLLBACK-7  io_uring and Linux AIO, whose syncs no filter can see, fail with ENOSYS as on a kernel
-//	        without them, so that programs fall back to ordinary calls.
+//	            nothing and returns an error.
+//	ROLLBACK-7  io_uring and Linux AIO, whose syncs no filter can see, fail with ENOSYS as on a
+//	            kernel without them, so that programs fall back to ordinary calls.
 //
 // # Doubt
 //
