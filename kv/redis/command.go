@@ -127,16 +127,17 @@ func (c *conn) handle(in resp.Command) bool {
 	cmd, errText := check(in.Args)
 	switch {
 	case errText != "":
-		c.txn.aborted = true
+		c.rejected(in.Args[0])
 		r.fail(errText)
 	case cmd == commands["quit"]:
 		r.ok()
 		c.answer(r, size)
 		return false
 	case !c.authenticated.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
+		c.rejected(in.Args[0])
 		r.fail(errNoAuth)
 	case c.server.stopping.Load() && (cmd.plan != nil || cmd == commands["exec"]):
-		c.txn.aborted = true
+		c.rejected(in.Args[0])
 		r.fail(unavailable + "this node is stopping: use another one")
 	case cmd == commands["exec"] && c.txn.open:
 		c.exec(size)

@@ -58,6 +58,16 @@ func (c *conn) control(cmd *command, r *reply) {
 	}
 }
 
+// rejected aborts the transaction, because a command was rejected before it was queued or executed.
+// A rejected EXEC also ends the transaction, as in Redis: clients send no DISCARD after an EXEC.
+func (c *conn) rejected(name []byte) {
+	if find(name) == commands["exec"] {
+		c.resetTxn()
+		return
+	}
+	c.txn.aborted = true
+}
+
 // resetTxn forgets the queued commands and watched keys, and releases their memory.
 func (c *conn) resetTxn() {
 	c.hold(-c.txn.held)
