@@ -37,6 +37,8 @@ type KVConfig struct {
 	// yet written to one connection. At the limit no more requests are read from the client. 0
 	// means 16 MiB.
 	MaxBuffered int
+	// MaxBatchBytes is the maximum size of a batch of several responses; 0 means 1 MiB.
+	MaxBatchBytes int
 	// Conns are the connections that carry the calls; nil means that they are not bounded.
 	Conns *Conns
 	// MaxHeld bounds the bytes held for all clients together. Above it large requests are rejected.
@@ -64,6 +66,7 @@ func NewKV(cfg KVConfig) *KV {
 	cfg.RouteTimeout = cmp.Or(cfg.RouteTimeout, 5*time.Second)
 	cfg.MaxOutstanding = cmp.Or(cfg.MaxOutstanding, 16384)
 	cfg.MaxBuffered = cmp.Or(cfg.MaxBuffered, 16<<20)
+	cfg.MaxBatchBytes = cmp.Or(cfg.MaxBatchBytes, maxBatchBytes)
 	cfg.MaxHeld = cmp.Or(cfg.MaxHeld, 256<<20)
 	k := &KV{cfg: cfg, forward: newForwarder(cfg.Secure.Open(cfg.Dial, 0, dial.DeadAfter)), held: &held{}, stopping: make(chan struct{})}
 	if cfg.Conns != nil {

@@ -14,7 +14,7 @@ import (
 // stream is not read.
 const maxBatchesWaiting = 4
 
-// maxBatchBytes is the maximum size of a batch of several responses.
+// maxBatchBytes is the default of KVConfig.MaxBatchBytes.
 const maxBatchBytes = 1 << 20
 
 // clientStream is one Stream call. It has three goroutines: the reader posts batches of requests,
@@ -339,7 +339,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 		n, size, content := 0, 0, 0
 		for n < len(batch) {
 			more := responseBytes(batch[n])
-			if n > 0 && size+more > maxBatchBytes {
+			if n > 0 && size+more > s.kv.cfg.MaxBatchBytes {
 				break
 			}
 			size += more

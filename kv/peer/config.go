@@ -46,6 +46,9 @@ type Config struct {
 
 	// Queues bound the send queue of each channel to one peer; 0 means the value in DefaultQueues.
 	Queues [env.NumChannels]QueueBounds
+	// FrameBytes is the maximum size of a frame with several messages; 0 means 1 MiB, and 256 KiB
+	// for Raft snapshots.
+	FrameBytes int
 	// RejectedPause is the pause before a rejected stream is retried; 0 means 5 s.
 	RejectedPause time.Duration
 	// TemporaryFor is how long an unknown node remains a temporary peer after its last stream has

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -31,6 +32,7 @@ func sendFrames(ctx context.Context, local *localNode, r *remote, l *link, strea
 	if l.channel == env.ChannelSnapshot {
 		limit = snapshotFrameBytes
 	}
+	limit = cmp.Or(local.cfg.FrameBytes, limit)
 	for {
 		if l.channel == env.ChannelSnapshot && !r.links[env.ChannelLog].queue.awaitEmpty(ctx, snapshotYield) {
 			return ctx.Err()

@@ -246,7 +246,7 @@ func (s *Server) openLoop() (err error) {
 		Bootstrap: &kvpb.Founding{Partitions: uint32(s.cfg.Partitions), Replicas: uint32(cmp.Or(s.cfg.Replicas, defaultReplicas))},
 		OnPeerRun: func() { s.book.write() }, // not before serve
 		OnRefused: func(id env.NodeID) { s.node.PeerRefused(id) },
-		Queues:    s.cfg.Tuning.PeerQueues,
+		Queues:    s.cfg.Tuning.PeerQueues, FrameBytes: s.cfg.Tuning.FrameBytes,
 	})
 	if err != nil {
 		return err
@@ -275,6 +275,8 @@ func (s *Server) serve() {
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
 		Watch: s.watches.serve,
+
+		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
 	})
 	s.registerNode()
 	s.health = grpcio.NewHealth()

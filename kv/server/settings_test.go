@@ -260,6 +260,22 @@ var settingRows = map[string]func(*settingTest){
 		t.Tuning.PeerQueues[env.ChannelLog].Messages = 7
 		t.expect(reaches{"peers.cfg.Queues": t.Tuning.PeerQueues})
 	},
+	"Tuning.FrameBytes": func(t *settingTest) {
+		t.Tuning.FrameBytes = 77
+		t.expect(reaches{"peers.cfg.FrameBytes": 77})
+	},
+	"Tuning.MaxOutstanding": func(t *settingTest) {
+		t.Tuning.MaxOutstanding = 77
+		t.expect(reaches{"kv.cfg.MaxOutstanding": 77})
+	},
+	"Tuning.MaxBuffered": func(t *settingTest) {
+		t.Tuning.MaxBuffered = 77
+		t.expect(reaches{"kv.cfg.MaxBuffered": 77})
+	},
+	"Tuning.MaxBatchBytes": func(t *settingTest) {
+		t.Tuning.MaxBatchBytes = 77
+		t.expect(reaches{"kv.cfg.MaxBatchBytes": 77})
+	},
 	"Tuning.MaxLevel": func(t *settingTest) {
 		t.Tuning.MaxLevel = 3
 		t.expect(reaches{"node.cfg.Limits.MaxLevel": 3})

@@ -21,6 +21,10 @@ type Tuning struct {
 	ReclaimDelay  time.Duration
 	// PeerQueues bound the send queues to each peer (peer.Config.Queues).
 	PeerQueues [env.NumChannels]peer.QueueBounds
+	// FrameBytes is described in peer.Config.
+	FrameBytes int
+	// MaxOutstanding, MaxBuffered and MaxBatchBytes bound the streams of clients (grpcio.KVConfig).
+	MaxOutstanding, MaxBuffered, MaxBatchBytes int
 	// MaxLevel is the highest feature level that the node supports.
 	MaxLevel uint64
 	// Clock replaces the clock of the event loop. With read leases it must continue while the

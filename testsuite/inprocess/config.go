@@ -28,12 +28,11 @@ func (p *process) config() server.Config {
 		Dir: DataDir, FS: storage.Files(p.mount), MaxFiles: 1 << 14, CacheBytes: v.CacheBytes, CompactBytes: int(s.CompactBytes),
 		HeartbeatInterval: s.Heartbeat, ElectionTimeout: s.ElectionTimeout, LeaseReads: s.LeaseReads, MaxClockDrift: s.MaxClockDrift,
 		Load: n.load, Logger: c.run.journal.logger(p.alive),
-		Tuning: server.Tuning{
-			SegmentBytes: s.SegmentBytes, TailBytes: min(s.MaxCacheBytes, 64<<10), MemTableBytes: v.MemTableBytes,
-			ReclaimDelay: s.ElectionTimeout, PeerQueues: v.PeerQueues, Clock: new(osio.ClockSince(time.Now())),
-			Node: p.tune, OnPanic: p.panicked,
-		},
+		Tuning: v.Tuning,
 	}
+	t := &cfg.Tuning
+	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
+	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
 	for i, address := range c.Endpoints() {
 		cfg.Members[env.NodeID(i+1)] = address
 	}

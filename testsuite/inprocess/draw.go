@@ -6,8 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/peer"
+	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -91,10 +90,11 @@ type Variant struct {
 	Fragment float64
 	// Network has the buffer size and the timeout of connections.
 	Network memnet.Options
-	// CacheBytes, MemTableBytes and PeerQueues are described in server.Config and server.Tuning.
-	CacheBytes    int64
-	MemTableBytes uint64
-	PeerQueues    [env.NumChannels]peer.QueueBounds
+	// CacheBytes is described in server.Config.
+	CacheBytes int64
+	// Tuning has the size of the memtables, and the bounds of the transport and of clients' streams.
+	// The run sets its other fields.
+	Tuning server.Tuning
 }
 
 // DrawVariant returns the variant of a seed.
@@ -106,12 +106,18 @@ func DrawVariant(seed uint64) Variant {
 		Network: memnet.Options{
 			Seed: seed, BufferBytes: plan.Pick(s, 8<<10, 256<<10, 256<<10), UserTimeout: plan.Pick(s, 3*time.Second, 3*time.Second, 20*time.Second),
 		},
-		CacheBytes: plan.Pick[int64](s, 16<<10, 64<<10, 1<<20), MemTableBytes: plan.Pick[uint64](s, 16<<10, 64<<10, 1<<20),
+		CacheBytes: plan.Pick[int64](s, 16<<10, 64<<10, 1<<20),
 	}
+	t := &v.Tuning
+	t.MemTableBytes = plan.Pick[uint64](s, 16<<10, 64<<10, 1<<20)
 	if s.IntN(3) == 0 {
-		for i := range v.PeerQueues {
-			v.PeerQueues[i].Messages = plan.Pick(s, 16, 64)
+		for i := range t.PeerQueues {
+			t.PeerQueues[i].Messages = plan.Pick(s, 16, 64)
 		}
+	}
+	if s.IntN(2) == 0 {
+		t.FrameBytes, t.MaxBatchBytes = plan.Pick(s, 0, 1, 200), plan.Pick(s, 0, 1, 200)
+		t.MaxOutstanding, t.MaxBuffered = plan.Pick(s, 0, 2, 8), plan.Pick(s, 0, 4<<10, 64<<10)
 	}
 	return v
 }

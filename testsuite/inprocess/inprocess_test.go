@@ -29,7 +29,7 @@ func smallPlan(faults ...plan.Fault) *plan.Plan {
 
 // executeWith runs a plan on a calm network. prepare may be nil.
 func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Result {
-	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, MemTableBytes: 64 << 10}, Activity: prepare})
+	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare})
 }
 
 func configure(change func(*Node, *server.Config)) func(*Run) *Activity {
