@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,23 +65,16 @@ type grpcFront struct {
 
 func (grpcFront) name() string { return "gRPC" }
 
-// supports excludes batches that may span partitions, because they need a session.
-func (f grpcFront) supports(op *client.Op) bool {
-	switch op.Kind {
-	case client.KindMultiGet, client.KindMultiPut, client.KindScan:
-		return false
-	case client.KindBatch:
-		for i := range op.Items {
-			if f.run.plan.Sharded() && string(op.Items[i].Key) != string(op.Items[0].Key) {
-				return false
-			}
-		}
-	default:
-	}
-	return true
+func (grpcFront) supports(op *client.Op) bool {
+	return op.Kind != client.KindMultiGet && op.Kind != client.KindMultiPut && op.Kind != client.KindScan
 }
 
+// do uses a session for some writes, and for batches that may span partitions.
 func (f grpcFront) do(ctx context.Context, s *rand.Rand, op *client.Op) reply {
+	otherKey := func(it client.Item) bool { return string(it.Key) != string(op.Items[0].Key) }
+	if f.run.plan.Sharded() && slices.ContainsFunc(op.Items, otherKey) || writes(op) && !op.NoSession && s.IntN(6) == 0 {
+		return f.inSession(ctx, s, op)
+	}
 	kv, err := f.grpc.to(f.node)
 	if err != nil {
 		return failure(history.Failed, err)

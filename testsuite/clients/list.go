@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
+	"github.com/holdfastdb/holdfast/testsuite/workload/bulk"
 	"github.com/holdfastdb/holdfast/testsuite/workload/counters"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
@@ -29,6 +30,7 @@ var drivers = []struct {
 	{locks.Workload, newLocks},
 	{backups.Workload, newBackups},
 	{mixed.Workload, newMixed},
+	{bulk.Workload, newBulk},
 }
 
 // driverOf returns the driver of another workload, if the plan has that workload.
