@@ -136,7 +136,9 @@ func (f goFront) replyOf(op *client.Op) func(client.Result, error) reply {
 			return reply{Result: res, outcome: history.OK}
 		}
 		got := failure(f.outcomeOf(err), err)
-		if got.outcome == history.Unknown && !writes(op) {
+		// A condition goes through the log like a write, so only gets and scans count as reads.
+		notGet := func(it client.Item) bool { return it.Kind != client.KindGet }
+		if got.outcome == history.Unknown && !slices.ContainsFunc(itemsOf(op), notGet) {
 			f.run.violate(OracleOutcomes, "unknown-read", "client %d: the outcome of a read is unknown: %v", f.number, err)
 		}
 		if op.Kind != client.KindMultiGet && op.Kind != client.KindMultiPut {

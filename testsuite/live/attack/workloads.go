@@ -106,7 +106,7 @@ func (w *workloads) check(res *Result) verdict.Case {
 func (w *workloads) close() error { return w.clients.Close() }
 
 // playRestored restores a backup of a run that has passed into a second cluster, and plays
-// Plan.Restored there. Unless that passes too, res gets its verdict, history and course.
+// Plan.Restored there. If that fails, res gets its verdict, history and course.
 func (r *Run) playRestored(ctx context.Context, res *Result) error {
 	native, ok := r.Store.(Native)
 	if !ok || r.Plan.Restored == nil || res.backup == nil || res.Verdict.Outcome != verdict.Pass {
@@ -130,9 +130,12 @@ func (r *Run) playRestored(ctx context.Context, res *Result) error {
 	for _, text := range second.Translation.Skipped {
 		note(&res.Translation.Skipped, text)
 	}
-	second.Verdict.Evidence.Merge(&res.Verdict.Evidence)
-	if res.Verdict = second.Verdict; res.Verdict.Outcome != verdict.Pass {
-		res.Restored, res.History, res.Linear, res.Transactions, res.Course = p, second.History, second.Linear, second.Transactions, second.Course
+	res.Verdict.Evidence.Merge(&second.Verdict.Evidence)
+	// The second run may be inconclusive, because the first one has the faults of the seed.
+	if outcome := second.Verdict.Outcome; outcome != verdict.Pass && outcome != verdict.Vacuous {
+		second.Verdict.Evidence = res.Verdict.Evidence
+		res.Verdict, res.Restored = second.Verdict, p
+		res.History, res.Linear, res.Transactions, res.Course = second.History, second.Linear, second.Transactions, second.Course
 	}
 	return nil
 }
