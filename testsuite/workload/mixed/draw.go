@@ -34,7 +34,9 @@ func (w definition) Ensure(p *plan.Plan) {
 // drawer draws the calls of one plan.
 type drawer struct {
 	*rand.Rand
-	keys []string
+	plan  *plan.Plan
+	drawn []Call
+	keys  []string
 	// calls and steps list the names to draw from. A name occurs once for each unit of its weight.
 	calls, steps []string
 	// conditional is the probability that a put has a condition, and noSession that a call has no
@@ -49,33 +51,125 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	if p.HealAt <= 0 {
 		return
 	}
-	d := newDrawer(s)
-	var calls []Call
-	add := func(at time.Duration, c Call) {
-		c.At, c.Client = min(at.Round(time.Microsecond), p.HealAt), 1+s.IntN(p.Clients)
-		calls = append(calls, c)
-	}
+	d := newDrawer(p, s)
 	for range plan.Pick(s, 0, 1, 1, 2) {
-		add(plan.Between(s, 0, p.HealAt/2), d.watch())
+		d.add(plan.Between(s, 0, p.HealAt/2), d.client(), d.watch())
 	}
 	roundTrip := 2*(p.Network.DelayBase+p.Network.DelayJitter) + p.Disk.FsyncBase + p.Disk.FsyncJitter
-	for n := plan.Pick(s, 30, 60, 120); len(calls) < n; {
-		at, gap := time.Duration(s.Int64N(int64(p.HealAt))), plan.Pick[time.Duration](s, 1, 4, 16)*roundTrip
-		if len(p.Faults) > 0 && s.IntN(3) == 0 {
+	if s.IntN(2) == 0 {
+		d.loseSessions(d.calmInstant(), roundTrip)
+	}
+	if p.Sharded() && s.IntN(2) == 0 {
+		d.relay(d.calmInstant(), roundTrip)
+	}
+	for n := len(d.drawn) + plan.Pick(s, 30, 60, 120); len(d.drawn) < n; {
+		at, gap := plan.Pick(s, d.instant(), d.calmInstant(), d.calmInstant()), plan.Pick[time.Duration](s, 1, 4, 16)*roundTrip
+		if len(p.Faults) > 0 && s.IntN(4) == 0 {
 			at = max(0, plan.Pick(s, p.Faults...).At-plan.Between(s, 0, 4*gap))
 		}
 		for range 1 + s.IntN(12) {
-			add(at, d.call())
+			d.add(at, d.client(), d.call())
 			at += plan.Between(s, 0, gap)
 		}
 	}
-	w.Add(p, calls...)
+	w.Add(p, d.drawn...)
+}
+
+func (d *drawer) instant() time.Duration { return time.Duration(d.Int64N(int64(d.plan.HealAt))) }
+
+// calmInstant returns a time at which the cluster is likely to serve requests: it has had time to
+// bootstrap, and few faults are near. At a random time, most calls of a sharded cluster just fail.
+func (d *drawer) calmInstant() (best time.Duration) {
+	p, fewest := d.plan, math.MaxInt
+	recovery := 4 * p.Settings.ElectionTimeout
+	for range 8 {
+		at, near := d.instant(), 0
+		if at < 3*recovery || p.Upgrade != nil && at < p.Upgrade.RaiseAt {
+			near += 2
+		}
+		for i := range p.Faults {
+			if f := &p.Faults[i]; f.Kind.Class != plan.ClassClock && f.At < at+recovery && at < f.At+f.For+recovery {
+				near++
+			}
+		}
+		if near < fewest {
+			best, fewest = at, near
+		}
+	}
+	return best
+}
+
+func (d *drawer) client() int { return 1 + d.IntN(d.plan.Clients) }
+
+// beforeHealing rounds a time, and limits it to the time of healing.
+func (d *drawer) beforeHealing(at time.Duration) time.Duration {
+	return min(at.Round(time.Microsecond), d.plan.HealAt)
+}
+
+func (d *drawer) add(at time.Duration, client int, c Call) {
+	c.At, c.Client = d.beforeHealing(at), client
+	d.drawn = append(d.drawn, c)
+}
+
+// loseSessions adds a burst whose responses are lost, and lets all sessions expire before the
+// client retries. Random faults rarely end a session while the outcome of a write is in doubt.
+func (d *drawer) loseSessions(at, roundTrip time.Duration) {
+	p, client := d.plan, d.client()
+	writeAll := func() Call {
+		c := Call{Op: MultiPut}
+		for _, key := range d.keys {
+			c.Steps = append(c.Steps, Step{Op: Put, Key: key, Value: d.value()})
+		}
+		return c
+	}
+	jump := at + 10*roundTrip
+	if jump >= p.HealAt {
+		return
+	}
+	for _, before := range []time.Duration{4, 2} { // These calls open the sessions and find the leaders.
+		d.add(max(0, at-before*p.Settings.ElectionTimeout-8*roundTrip), client, writeAll())
+	}
+	for range 1 + d.IntN(2) {
+		c := writeAll()
+		c.Op = Batch
+		d.add(at+plan.Between(d.Rand, 0, 2*roundTrip), client, plan.Pick(d.Rand, c, c, d.call()))
+	}
+	p.Faults = append(p.Faults, plan.Fault{At: d.beforeHealing(at), For: jump - at, Kind: plan.DeafClient, Param: int64(client)})
+	for node := 1; node <= p.Nodes; node++ {
+		p.Faults = append(p.Faults, plan.Fault{
+			At: d.beforeHealing(jump), Kind: plan.ClockJump, Targets: []int{node}, Param: 2 * p.Settings.SessionTTL.Milliseconds(),
+		})
+	}
+	p.SortFaults()
+}
+
+// relay adds a burst in which batches pass one value around among some keys, and other batches read
+// those keys. A read that is not atomic finds the value twice, or not at all.
+func (d *drawer) relay(at, roundTrip time.Duration) {
+	keys := d.keys[:min(len(d.keys), plan.Pick(d.Rand, 2, 2, 3))]
+	// A TTL makes the partition of its key the coordinator, so that the partitions take turns.
+	ttl := plan.Pick(d.Rand, 0, time.Minute, time.Minute, time.Minute)
+	// At the slow pace, a read whose request is lost and retried overlaps several moves.
+	pace := plan.Pick(d.Rand, 2*roundTrip, d.plan.Settings.AttemptTimeout/2)
+	for i := 0; i < 16 && at < d.plan.HealAt; i++ {
+		move := Call{Op: Batch}
+		for j, key := range keys {
+			if move.Steps = append(move.Steps, Step{Op: Delete, Key: key}); j == i%len(keys) {
+				move.Steps[j] = Step{Op: Put, Key: key, Value: d.value(), TTL: ttl}
+			}
+		}
+		d.add(at, d.client(), move)
+		for range 2 {
+			d.add(at+plan.Between(d.Rand, 0, pace), d.client(), Call{Op: Batch, Steps: d.gets(keys), Read: d.pick("", Follower)})
+		}
+		at += plan.Between(d.Rand, pace/2, 2*pace)
+	}
 }
 
 // newDrawer draws the keys and the mixture of operations. Each plan favors other operations,
 // because a delete in every burst would keep TTLs from ever running out.
-func newDrawer(s *rand.Rand) *drawer {
-	d := &drawer{Rand: s, conditional: plan.Pick(s, 0, 0.2, 0.5), noSession: plan.Pick(s, 0, 0, 0.2)}
+func newDrawer(p *plan.Plan, s *rand.Rand) *drawer {
+	d := &drawer{Rand: s, plan: p, conditional: plan.Pick(s, 0, 0.2, 0.5), noSession: plan.Pick(s, 0, 0, 0.2)}
 	for i := range 2 + s.IntN(4) {
 		d.keys = append(d.keys, fmt.Sprintf("%s%c", plan.Pick(s, KeyPrefix, KeyPrefix, taggedPrefix), 'a'+i))
 	}
