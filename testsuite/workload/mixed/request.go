@@ -1,10 +1,14 @@
 package mixed
 
 import (
+	"slices"
+
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/model"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
@@ -37,11 +41,18 @@ func (r *requester) learn(op *core.Op, result *core.Result) {
 	}
 }
 
+// ignoresLocks reports whether a call may meet a documented gap: at feature levels 5 and 6, the
+// condition of a lease operation does not wait for transactions, which the specification forbids.
+func ignoresLocks(p *plan.Plan, c *Call) bool {
+	return p.OldLevel() >= feature.LevelTxn && p.OldLevel() < feature.LevelBounds &&
+		slices.ContainsFunc(c.Steps, func(s Step) bool { return s.If != "" && s.Lease != 0 && s.Op != Put })
+}
+
 func (r *requester) send(c *Call) {
 	d := r.driver
 	r.caller.After(0, func() {
 		to, known := r.routes[c.Steps[0].Key]
-		if !known {
+		if !known || ignoresLocks(d.run.Plan, c) {
 			return
 		}
 		span, req := model.Span{Client: c.Client, Begin: d.now()}, d.memory.Request(c)
