@@ -223,10 +223,6 @@ var Table = []Limit{
 		node: func(c *node.Config, v int) { c.Tuning.Control.PendingChanges = v },
 	},
 	{
-		Name: limit.ChangeConflicts, Values: []int{1}, Sharded: true,
-		node: func(c *node.Config, v int) { c.Tuning.Control.Conflicts = v },
-	},
-	{
 		Name: limit.RecordPageBytes, Values: []int{1, 200}, Sharded: true,
 		node: func(c *node.Config, v int) { c.Tuning.Control.PageBytes = v },
 	},
