@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
@@ -80,6 +81,7 @@ func (w *client) begin(token []byte) {
 	for _, key := range w.Keys {
 		spec.Keys = append(spec.Keys, []byte(key))
 	}
+	w.run.Plan.Limits.ApplyToWatch(&spec)
 	w.watcher, w.batches = core.NewWatcher(spec), 0
 }
 
@@ -100,7 +102,9 @@ func (w *client) Turn() {
 // ended.
 func (w *client) submit() bool {
 	if !w.paused {
-		for _, op := range w.watcher.Ops() {
+		ops := w.watcher.Ops()
+		w.run.CountWatchLimits(ops)
+		for _, op := range ops {
 			op.Tag = &tagged{w.watcher, op.Tag}
 			w.Core.Submit(w.Host.Now(), op)
 		}
@@ -131,6 +135,7 @@ func (w *client) take() {
 	if w.paused {
 		return
 	}
+	w.run.CountLimit(limits.WatchStateBytes, w.watcher.Buffered())
 	events, token := w.watcher.Take()
 	if token == nil {
 		return
@@ -139,7 +144,9 @@ func (w *client) take() {
 		w.observe(events, w.watcher.Synced())
 	}
 	w.check(events)
-	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery {
+	// A watch that restarts in the middle of a state reads it again. After healing it must finish.
+	mustFinish := len(w.progress.states) > 0 && w.run.World.Now() >= env.Instant(w.run.Plan.HealAt)
+	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery && !mustFinish {
 		w.begin(token)
 	}
 	if w.Pause > 0 {
