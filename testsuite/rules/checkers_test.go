@@ -120,5 +120,5 @@ func TestTheAuditsOfStorageCompareTheDiskWithTheReportedRecords(t *testing.T) {
 	got, _ = elections(t, func(e *rules.Env) rules.Checker {
 		return falsified{hooks: storage.New(e).(hooks), persist: forgetVote}
 	})
-	require.Equal(t, "rules/checkpoint", got)
+	require.Equal(t, "rules/commit-not-durable", got)
 }

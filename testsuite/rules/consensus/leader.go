@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/raft"
@@ -84,7 +85,8 @@ func (r *replica) endLeadership(term uint64) {
 	now, config := r.now(), r.core.Configuration()
 	removed := !config.IsVoter(uint64(r.cfg.ID)) && r.core.ConfigIndex() <= r.core.Commit()
 	supported := majority(config, func(id raft.ReplicaID) bool {
-		return id == r.cfg.ID || now-l.follower(id).heard < r.cfg.ElectionTimeout
+		heard := l.follower(id).heard
+		return id == r.cfg.ID || heard != 0 && now-heard < r.cfg.ElectionTimeout
 	})
 	if !removed && (supported || !r.cfg.CheckQuorum) && !r.disk.mayHang(now, r.cfg.ElectionTimeout) {
 		r.broken("needless-step-down", "ends its leadership of term %d, although it has a quorum, its disk works, "+
@@ -169,16 +171,21 @@ func (r *replica) checkStall(f *follower, in *input, match uint64) {
 	if r.core.Deadline() == now+r.cfg.HeartbeatInterval {
 		return // A newer round may have begun in this turn.
 	}
-	if s.count, s.at = s.count+1, now; s.count <= maxStalls {
-		return
+	if s.count > 0 && !r.awaitsAppends(f.id, min(in.LogIndex, match)) {
+		s.count = 0
 	}
-	for _, p := range r.core.Status().Peers {
-		if p.ID == f.id && p.State == progress.Replicate && !p.Fetching {
-			r.broken("stalled-follower", "has sent no append to replica %d, which has reported index %d of %d for %d election timeouts",
-				f.id, in.LogIndex, r.log.Last, s.count-1)
-		}
+	if s.count, s.at = s.count+1, now; s.count > maxStalls {
+		r.broken("stalled-follower", "has sent no append to replica %d, which has reported index %d of %d for %d election timeouts",
+			f.id, in.LogIndex, r.log.Last, s.count-1)
 	}
-	s.count = 0
+}
+
+// awaitsAppends reports whether the leader has sent a follower more than an index, in a pipeline of
+// appends. In the other states the leader is waiting for something else.
+func (r *replica) awaitsAppends(id raft.ReplicaID, index uint64) bool {
+	return slices.ContainsFunc(r.core.Status().Peers, func(p raft.PeerStatus) bool {
+		return p.ID == id && p.State == progress.Replicate && index+1 < p.Next
+	})
 }
 
 // checkLeader checks a leader after its turn.

@@ -19,7 +19,7 @@ type checker struct {
 	// nodes has the newest incarnation of each node, by number.
 	nodes []*node
 	// The audits of each kind of occasion are sampled separately.
-	commits, checkpoints, deletions, flushes, installs, restores sampler
+	reports, commits, checkpoints, deletions, flushes, installs, restores sampler
 }
 
 // node is the checker's record of one incarnation of a node.

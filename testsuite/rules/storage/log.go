@@ -132,7 +132,8 @@ func (n *node) auditCommit() {
 	}
 }
 
-// endLogJob is called after each turn, and so between any two jobs of the log.
+// endLogJob is called after each turn, and so between any two jobs of the log. It checks that a
+// commit that has ended is durable (WAL-1).
 func (n *node) endLogJob() {
 	r := &n.log
 	if r.syncs = 0; !r.committed {
@@ -142,6 +143,10 @@ func (n *node) endLogJob() {
 		n.compare("partial-commit", "has made a commit durable in parts: a crash in between would have left a log", groups, nil, false)
 	}
 	r.committed, r.midway = false, nil
+	if n.auditable(n.member.Number) != nil && n.reports.due(2) {
+		found, err := wal.Verify(n.durable(""), n.logDir)
+		n.compare("commit-not-durable", "has reported a commit, but after a power loss it would recover a log", found.Groups, err, false)
+	}
 }
 
 // compare reports a broken rule unless the recovered groups equal the record.

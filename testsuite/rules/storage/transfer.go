@@ -68,6 +68,9 @@ func (c *checker) Received(m *cluster.Member, _ env.NodeID, payload []byte) {
 
 // Sending implements rules.SendHook.
 func (c *checker) Sending(m *cluster.Member, _ env.NodeID, _ env.Channel, payload []byte) {
+	if kind := envelope.KindOf(payload); m.Node != nil && m.Failed() != nil && (kind == envelope.KindRaft || kind == envelope.KindTransfer) {
+		c.nodes[m.Number].broken("message-after-failure", 0, "sends a message of a replica after it has failed (NODE-2): %v", m.Failed())
+	}
 	switch msg := decodeTransfer(payload); {
 	case msg == nil:
 	case msg.IsAck:
