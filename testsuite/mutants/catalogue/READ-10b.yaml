@@ -2,7 +2,6 @@ id: READ-10b
 title: a follower accepts a read index from a leader other than the one it asked
 origin: external
 source: "scylladb/scylladb PR#29216"
-quick: true
 oracles: [rules/read-request-reused]
 specification:
   class: covered

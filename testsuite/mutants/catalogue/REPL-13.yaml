@@ -2,7 +2,6 @@ id: REPL-13
 title: a leader ignores the last index in heartbeat responses
 origin: external
 source: "baidu/braft#292; databendlabs/openraft 54ffb00d"
-quick: true
 oracles: [rules/stalled-follower]
 specification:
   class: not-safety
