@@ -15,8 +15,8 @@
 // The documents leave the store two choices: it may reject a command because a session has expired
 // or a limit is reached, and it may spread the deletion of expired keys over several entries. An
 // entry may therefore carry a [Report] of what the store did. The model checks that the choice was
-// allowed, and follows it. Without reports, it assumes that no session expires and that no limit is
-// reached.
+// allowed, and follows it. Without reports, it assumes that no session expires and that no other
+// limit than the default window of a session is reached.
 //
 // # Time
 //

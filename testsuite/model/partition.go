@@ -34,6 +34,9 @@ type partition struct {
 	prepared   []*execution
 }
 
+// sessionWindow is how many sequence numbers a session may have in flight by default.
+const sessionWindow = 1024
+
 // session is a client's session. Its ID is opaque, so the model learns of it when it is first used.
 type session struct {
 	acked uint64
@@ -154,7 +157,7 @@ func (p *partition) write(e *Entry, c *machine.Command) *verdict.Violation {
 		return p.mustReject(e, "duplicate", "its sequence number was used before")
 	case !aborts && p.locked(c.Ops, nil):
 		return p.mustReject(e, "locked", "a prepared transaction has locked one of its keys")
-	case e.Report == nil && tooOld:
+	case e.Report == nil && (tooOld || c.Seq > s.acked+sessionWindow):
 		return nil
 	case e.Report != nil && mayReject(e.Report.Result.Status, tooOld):
 		s.gone = e.Report.Result.Status == machine.StatusSessionUnknown

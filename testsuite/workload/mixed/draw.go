@@ -59,7 +59,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	if s.IntN(2) == 0 {
 		d.loseSessions(d.calmInstant(), roundTrip)
 	}
-	if p.Sharded() && s.IntN(2) == 0 {
+	if p.Sharded() && s.IntN(4) == 0 {
 		d.relay(d.calmInstant(), roundTrip)
 	}
 	for n := len(d.drawn) + plan.Pick(s, 30, 60, 120); len(d.drawn) < n; {
