@@ -2,9 +2,8 @@ id: TTL-04
 title: a key that was overwritten expires with its old lease
 origin: own
 source: Holdfast, the versions of attachments
-directed:
-  package: ./kv/machine
-  run: TestKeysExpireWithTheirLease
+oracles: [model/expiry]
+quick: true
 edits:
   - package: kv/machine
     func: expiryTable.sweepRange

@@ -3,9 +3,7 @@ title: a transaction whose outcome is unknown is retried with another sequence n
 origin: external
 source: "jetcd 0.8.2, MongoDB 4.2.6"
 sharded: true
-directed:
-  package: ./kv/client/core
-  run: TestDoubtfulTransactionEndsWithItsSession
+oracles: [model/applied-twice, model/failed-but-applied, serializability]
 specification:
   class: outside
   reason: The specification does not include the client's retries and its validation of reads.

@@ -3,9 +3,8 @@ title: after a conflict, a client retries its writes without reading again
 origin: external
 source: "TiDB 2.1.7, by Jepsen"
 sharded: true
-directed:
-  package: ./kv/client
-  run: TestTransfersKeepTheSum
+oracles: [serializability, model]
+quick: true
 specification:
   class: outside
   reason: The specification does not include the client's retries and its validation of reads.

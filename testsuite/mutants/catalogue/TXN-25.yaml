@@ -3,9 +3,7 @@ title: the condition of an operation on a lease is checked against a value that 
 origin: own
 source: "package machine, MACH-17; a bug of Holdfast, which only clients of the gRPC API could meet"
 sharded: true
-directed:
-  package: ./kv/machine
-  run: TestConditionsOfLeaseOperationsWaitForLocks
+oracles: [model/executed/locked]
 specification:
   class: covered
   rule: ReadKey/not-write-locked

@@ -2,9 +2,7 @@ id: WATCH-11
 title: a watch gets the deletion of a key that only existed inside a batch
 origin: own
 source: Holdfast
-directed:
-  package: ./kv/machine
-  run: TestChangesAreTheNetEffectOfAnEntry
+oracles: [watch, model/watch]
 edits:
   - package: kv/machine
     func: transientKeys
