@@ -18,8 +18,8 @@ const Placement = "placement"
 
 // tables is what is known of partition tables.
 type tables struct {
-	// hashes are the tables' hashes by version, newest is the newest table.
-	hashes map[uint64]uint64
+	// hashes are the hashes of the tables, and newest is the newest table.
+	hashes map[tableID]uint64
 	newest *placement.State
 	// draining is set while newest has nodes that are being drained.
 	draining bool
@@ -29,6 +29,12 @@ type tables struct {
 	// never in a committed configuration may be used again in another log.
 	dead   map[deadReplica]bool
 	drains drains
+}
+
+// tableID identifies a table, either whole or without its users.
+type tableID struct {
+	version   uint64
+	withUsers bool
 }
 
 // seenTable is the version of the table that an incarnation of a node has.
@@ -44,7 +50,21 @@ type deadReplica struct {
 }
 
 func newTables() tables {
-	return tables{hashes: map[uint64]uint64{}, dead: map[deadReplica]bool{}}
+	return tables{hashes: map[tableID]uint64{}, dead: map[deadReplica]bool{}}
+}
+
+// agree records a table, and reports whether it equals the others of its version. A removed node
+// gets the table without the secrets of users (NODE-30), so only the rest of such a table counts.
+func (ts *tables) agree(t *placement.State) bool {
+	same := func(id tableID, t *placement.State) bool {
+		hash := xxhash.Sum64(placement.AppendTable(nil, t))
+		known, ok := ts.hashes[id]
+		ts.hashes[id] = hash
+		return !ok || known == hash
+	}
+	rest := *t
+	rest.Users = nil
+	return same(tableID{t.Version, false}, &rest) && (t.Users.Withheld() || same(tableID{t.Version, true}, t))
 }
 
 // observeTable checks a node's table after a turn: it only gets newer, all nodes have the same one
@@ -63,12 +83,10 @@ func (o *Oracle) observeTable(m *cluster.Member) {
 		return
 	}
 	seen.version = t.Version
-	hash := xxhash.Sum64(placement.AppendTable(nil, t))
-	if known, ok := o.tables.hashes[t.Version]; ok && known != hash {
+	if !o.tables.agree(t) {
 		o.Check(verdict.Violationf(Placement, "two-tables", "nodes have different tables of version %d", t.Version).On(placement.MetaGroup, uint64(m.Number)))
 		return
 	}
-	o.tables.hashes[t.Version] = hash
 	if n := o.tables.newest; n == nil || t.Version > n.Version {
 		o.compare(n, t)
 		if n != nil {
