@@ -31,6 +31,12 @@ type Nemesis interface {
 	// OrderDestruction orders the target repeatedly to destroy its replicas, in the name of a node
 	// that must not. Each order that it receives is an effect.
 	OrderDestruction(a *ActiveFault)
+	// Intrude repeatedly passes the target the messages of nodes that do not belong to the cluster.
+	// Each delivery is an effect.
+	Intrude(a *ActiveFault)
+	// AwaitsReplica reports whether a node has stored a table that gives it a replica of a group of
+	// which its log has no record yet.
+	AwaitsReplica(node int) bool
 }
 
 // ActiveFault is an active fault of a simulated run.
@@ -55,6 +61,8 @@ type ActiveFault struct {
 	// the messages of other links, which is an effect too.
 	Links []Link
 	Late  map[Link]time.Duration
+	// Tamper, if not nil, is called for each message when it is sent, and may drop or delay it.
+	Tamper func(*netsim.Message)
 	// cuts: Links are cut, and not only clogged.
 	cuts bool
 	// Idle: it does nothing. Over: it has ended.

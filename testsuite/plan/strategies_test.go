@@ -98,7 +98,9 @@ func TestKindsOfTheNetwork(t *testing.T) {
 			network = append(network, k)
 		}
 	}
-	require.ElementsMatch(t, []FaultKind{Isolate, Split, OneWay, Bridge, Ring, Clog, Swizzle, Throttle, RankLinks, ForgedOrder}, network)
+	require.ElementsMatch(t, []FaultKind{
+		Isolate, Split, OneWay, Bridge, Ring, Clog, Swizzle, Throttle, RankLinks, ForgedOrder, LoseMessages, DelayMessages, ReplayMessages, Outsider,
+	}, network)
 }
 
 // Goal: each kind has a class, and Without removes just that class. Method: plans with all kinds.

@@ -20,6 +20,9 @@ func effectsOf(a *plan.ActiveFault) uint64 {
 func (n *nemesis) sent(m *netsim.Message) {
 	at := plan.Link{From: m.From, To: m.To}
 	for _, a := range n.active {
+		if a.Tamper != nil {
+			a.Tamper(m)
+		}
 		late := a.Late[at]
 		if m.Delay += late; late > 0 || slices.Contains(a.Links, at) && n.world.IsBlocked(m.From, m.To) {
 			a.Seen++

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -55,8 +56,14 @@ func suited(kind plan.FaultKind) *plan.Plan {
 		fault.Leader, fault.Targets, fault.Param = false, []int{3}, 0
 	case plan.Replace:
 		p.HealAt, p.Spares, fault.Leader, fault.Targets, fault.Param = 3*time.Second, 1, false, []int{3, 4}, 0
-	case plan.Join, plan.Drain, plan.Retire, plan.Reweight, plan.Rezone, plan.ForgedOrder:
+	case plan.Join, plan.Drain, plan.Retire, plan.Reweight, plan.Rezone, plan.ForgedOrder, plan.Outsider, plan.CrashOnTable:
 		return placing(p)
+	case plan.LoseMessages, plan.DelayMessages, plan.ReplayMessages:
+		p = placing(p)
+		p.Faults[0].Param = plan.MessageKinds(envelope.KindReport)
+		if kind.Aim == plan.AtNobody {
+			p.Faults[0].Targets = nil
+		}
 	case plan.StrayClient:
 		p = placing(p)
 		p.Faults[0].Targets, p.Faults[0].Param = nil, 1
