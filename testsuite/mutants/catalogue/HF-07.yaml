@@ -2,9 +2,8 @@ id: HF-07
 title: replicas are created when a table arrives, but not when a node starts with it
 origin: own
 source: Holdfast, seed 5699 with partitions
-directed:
-  package: ./kv/node
-  run: TestReplicasThatTheTableNamesBeginAfterARestart
+oracles: [rules/initial-replica-missing]
+sharded: true
 specification:
   class: other-layer
 edits:

@@ -2,9 +2,8 @@ id: HF-08
 title: a node trusts its own replica of the metadata group, which was removed long ago
 origin: own
 source: Holdfast, seed 133 with partitions
-directed:
-  package: ./kv/node
-  run: TestReportsGoToOthersIfTheKnownLeaderIsSilent
+oracles: [rules/reports-to-silent-node]
+sharded: true
 specification:
   class: other-layer
 edits:

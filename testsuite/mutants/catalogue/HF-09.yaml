@@ -2,9 +2,8 @@ id: HF-09
 title: a group shrinks to its live nodes although they are too few
 origin: own
 source: Holdfast, found by the simulation of a sharded cluster
-directed:
-  package: ./kv/placement
-  run: TestDeadVotersAreKeptUntilThereAreEnoughCopies
+oracles: [rules/too-few-copies]
+sharded: true
 edits:
   - package: kv/placement
     func: observation.keepDead

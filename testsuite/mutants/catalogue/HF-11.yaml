@@ -2,9 +2,9 @@ id: HF-11
 title: the table is not synced, although it has new nodes
 origin: own
 source: Holdfast, seed 5421 with partitions
-directed:
-  package: ./kv/node
-  run: TestTheTableSurvivesARestart
+oracles: [rules/table-not-durable]
+quick: true
+sharded: true
 specification:
   class: other-layer
 edits:

@@ -2,9 +2,9 @@ id: HF-16b
 title: a node that is not in the table can have a replica replaced by a new one
 origin: own
 source: Holdfast, found by review
-directed:
-  package: ./kv/node
-  run: TestUnknownNodesReplaceNoReplicas
+oracles: [rules/unauthorized-replica-change]
+quick: true
+sharded: true
 specification:
   class: other-layer
 edits:

@@ -2,9 +2,9 @@ id: HF-16c
 title: the driver concludes from the report of an unknown node which replicas are gone
 origin: own
 source: Holdfast, found by review
-directed:
-  package: ./kv/node
-  run: TestUnknownNodesLeadNoPartitions
+oracles: [rules/outsider-leads]
+quick: true
+sharded: true
 specification:
   class: other-layer
 edits:

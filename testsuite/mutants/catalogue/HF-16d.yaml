@@ -2,9 +2,9 @@ id: HF-16d
 title: a node that is left over from a cluster of the same name spreads its table
 origin: own
 source: Holdfast, found by review
-directed:
-  package: ./kv/node
-  run: TestTablesOfAnotherClusterAreIgnored
+oracles: [rules/table-of-another-cluster]
+quick: true
+sharded: true
 specification:
   class: other-layer
 edits:

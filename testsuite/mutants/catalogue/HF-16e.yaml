@@ -2,9 +2,8 @@ id: HF-16e
 title: a removed node gets the table with the hashes of passwords
 origin: own
 source: Holdfast, found by review
-directed:
-  package: ./kv/node
-  run: TestOnlyMembersGetTheUsers
+oracles: [rules/secrets-for-outsider]
+sharded: true
 specification:
   class: other-layer
 edits:

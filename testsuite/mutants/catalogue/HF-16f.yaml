@@ -2,9 +2,8 @@ id: HF-16f
 title: the messages of a removed node are accepted
 origin: own
 source: Holdfast, found by review
-directed:
-  package: ./kv/node
-  run: TestMessagesOfRemovedNodesAreDropped
+oracles: [rules/removed-node-has-effect]
+sharded: true
 specification:
   class: other-layer
 edits:

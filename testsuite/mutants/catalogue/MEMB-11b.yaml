@@ -2,9 +2,8 @@ id: MEMB-11b
 title: an initial member whose log is lost counts as the target replica
 origin: external
 source: "databendlabs/openraft PR#2002; RedisLabs/redisraft#2"
-directed:
-  package: ./kv/replica
-  run: TestReplicaOnALostStoreIsReplaced
+oracles: [rules/target-ignored]
+sharded: true
 specification:
   class: not-safety
 edits:

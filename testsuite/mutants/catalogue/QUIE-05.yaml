@@ -2,9 +2,8 @@ id: QUIE-05
 title: a node that restarted within an election timeout counts as quiescent
 origin: own
 source: no system in particular
-directed:
-  package: ./kv/node
-  run: TestGroupsAreQuiescentOnlyWhileTheirNodesAreAlive
+oracles: [rules/quiescent-despite-restart]
+sharded: true
 specification:
   class: not-safety
 edits:

@@ -2,10 +2,9 @@ id: READ-22
 title: the response to a leadership check also confirms the groups that it leaves out
 origin: own
 source: "package node, NODE-24"
+oracles: [rules/unconfirmed-round]
+quick: true
 sharded: true
-directed:
-  package: ./kv/node
-  run: TestResponsesConfirmOnlyTheGroupsThatTheyName
 specification:
   class: covered
   rule: GrantReadIndex/confirmations-sent

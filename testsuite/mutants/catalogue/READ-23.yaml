@@ -2,10 +2,9 @@ id: READ-23
 title: a node confirms a leadership check for a replica that it has lost or destroyed
 origin: own
 source: "package node, NODE-24"
+oracles: [rules/confirms-without-replica]
+quick: true
 sharded: true
-directed:
-  package: ./kv/node
-  run: TestRoundsAreConfirmedByReplicasWithoutANewerTerm
 specification:
   class: covered
   rule: ConfirmLeader/no-newer-term

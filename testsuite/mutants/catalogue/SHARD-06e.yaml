@@ -2,9 +2,8 @@ id: SHARD-06e
 title: the leader of a group follows an older table than the group did before
 origin: external
 source: "tikv/tikv#6460"
-directed:
-  package: ./kv/replica
-  run: TestGroupConvergesOnItsTarget
+oracles: [rules/follows-older-table]
+sharded: true
 specification:
   class: other-layer
 edits:

@@ -2,9 +2,9 @@ id: SHARD-10d
 title: a driver's transactions do not check the records that they depend on
 origin: external
 source: "scylladb/scylladb PR#29446"
-directed:
-  package: ./kv/placement
-  run: TestOnlyOneDecisionOnAStateTakesEffect
+oracles: [rules/unconditional-records]
+quick: true
+sharded: true
 edits:
   - package: kv/placement
     func: Txn.MachineOps

@@ -2,9 +2,8 @@ id: SHARD-10e
 title: a client keeps using an old table although it knows of a newer one
 origin: external
 source: "scylladb/scylladb PR#29446"
-directed:
-  package: ./kv/client/core
-  run: TestHigherVersionIsAskedForOnce
+oracles: [rules/client-keeps-old-table]
+sharded: true
 edits:
   - package: kv/client/core
     func: routes.refreshAt

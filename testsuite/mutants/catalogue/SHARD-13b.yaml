@@ -2,9 +2,9 @@ id: SHARD-13b
 title: a new version maps keys to other partitions
 origin: external
 source: "bootjp/elastickv a2022834 (#930)"
-directed:
-  package: ./hashing
-  run: TestKeysStayInTheirPartitionsForEver
+oracles: [rules/key-in-wrong-partition]
+quick: true
+sharded: true
 edits:
   - package: hashing
     func: partitionOf

@@ -2,10 +2,8 @@ id: TXN-14
 title: a new attempt reuses the prepared transaction of an earlier one, which a late message aborts
 origin: own
 source: "package txn, TPC-4"
+oracles: [specification/ReceiveVote/same-attempt]
 sharded: true
-directed:
-  package: ./kv/machine
-  run: TestOnlyTheNewestAttemptCounts
 specification:
   class: covered
   rule: ReceiveVote/same-attempt

@@ -2,10 +2,8 @@ id: TXN-17
 title: a coordinator prepares again without checking whether the transaction was committed
 origin: own
 source: "package txn, TPC-3"
+oracles: [specification/StartAttempt/not-committed]
 sharded: true
-directed:
-  package: ./kv/txn
-  run: TestTransactionsAreAtomicInABadNetwork
 specification:
   class: covered
   rule: StartAttempt/not-committed

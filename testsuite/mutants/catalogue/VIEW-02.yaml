@@ -2,9 +2,9 @@ id: VIEW-02
 title: a leader confirms its view for a cluster snapshot without a majority
 origin: external
 source: "stale reads of leaders, such as consul#54, in cluster snapshots"
-directed:
-  package: ./kv/replica
-  run: TestDeposedLeaderCannotConfirmItsView
+oracles: [rules/view-without-majority]
+quick: true
+sharded: true
 specification:
   class: other-layer
 edits:
