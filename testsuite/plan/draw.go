@@ -57,6 +57,11 @@ var (
 		{"plan/upgrade", (*Plan).drawUpgrade},
 		{"plan/moments", (*Plan).drawTriggers},
 		{"sharded/forged-orders", (*Plan).drawForgedOrders},
+		{"sharded/control-faults", (*Plan).drawControlFaults},
+		{"sharded/stuck-moves", (*Plan).drawStuckMoves},
+		{"sharded/lost-disks", (*Plan).drawLostDisks},
+		{"sharded/outsiders", (*Plan).drawOutsiders},
+		{"sharded/table-crashes", (*Plan).drawTableCrashes},
 	}
 )
 

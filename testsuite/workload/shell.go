@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
+	"github.com/holdfastdb/holdfast/testsuite/rules/control"
 )
 
 // Shell carries the messages and timers of a client's core, as kv/client does in production. A
@@ -17,6 +18,8 @@ type Shell struct {
 	// incarnations share the simulated links, so request ids include the incarnation.
 	incarnation uint64
 	armed       env.Instant
+	// rules checks the core of a client that was started with Boot, and is otherwise nil.
+	rules *control.Client
 }
 
 // incarnationShift is the position of the incarnation in a request id.
@@ -37,6 +40,7 @@ func (s *Shell) boot(r *Run, number int, h env.Host, small limits.Set) error {
 	small.ApplyToClient(&cfg)
 	err := s.Connect(cfg, h)
 	s.incarnation = r.Process(number).Incarnation() - 1
+	s.rules = control.NewClient(s.Core, &cfg, r.Oracle.Check)
 	return err
 }
 
@@ -65,6 +69,7 @@ func (s *Shell) deliver(from env.NodeID, resp *kvpb.Response) {
 	if resp.Id>>incarnationShift == s.incarnation {
 		resp.Id &= 1<<incarnationShift - 1
 		s.Core.Response(s.Host.Now(), int(from)-1, resp)
+		s.rules.Received(s.Host.Now(), resp)
 	}
 }
 
@@ -84,6 +89,7 @@ func (s *Shell) Arm(at env.Instant) {
 
 // Send sends one batch to each endpoint, in the order of the endpoints' first requests.
 func (s *Shell) Send(sends []core.Send) {
+	s.rules.Sending(s.Host.Now(), sends)
 	batches := make(map[int][]*kvpb.Request, 1)
 	var order []int
 	for _, x := range sends {
