@@ -14,8 +14,9 @@ type Activity struct {
 	// Finish runs after healing, once the clients have finished. Its context ends after
 	// Run.RecoveryBound, or after a violation. An error is a violation of liveness.
 	Finish func(ctx context.Context) error
-	// Finale is like Finish, but runs after every Finish, when the clients are closed. It may change
-	// the data, or destroy the cluster, so each Finale must check in what state it finds the nodes.
+	// Finale is like Finish, but runs after every Finish, when the clients are closed. It may
+	// change the data, or destroy the cluster, so each Finale must check in what state it finds the
+	// nodes.
 	Finale func(ctx context.Context) error
 	// Check runs at the very end, when all nodes are stopped, even after a violation.
 	Check func()

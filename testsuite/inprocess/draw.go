@@ -13,8 +13,8 @@ import (
 	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads that plans draw
 )
 
-// Draw returns a seed's plan. It is a plan of the simulation, for a sharded cluster in three of five
-// seeds, with the faults that Execute can inject and more power losses.
+// Draw returns a seed's plan. It is a plan of the simulation, for a sharded cluster in three of
+// five seeds, with the faults that Execute can inject and more power losses.
 func Draw(seed uint64) *plan.Plan {
 	s := netsim.NewStream(seed, "inprocess/plan")
 	// Most of a run's CPU time goes into opening connections, of which each pair of nodes has six.
@@ -92,8 +92,8 @@ type Variant struct {
 	Network memnet.Options
 	// CacheBytes is described in server.Config.
 	CacheBytes int64
-	// Tuning has the size of the memtables, and the bounds of the transport and of clients' streams.
-	// The run sets its other fields.
+	// Tuning has the size of the memtables, and the bounds of the transport and of clients'
+	// streams. The run sets its other fields.
 	Tuning server.Tuning
 }
 

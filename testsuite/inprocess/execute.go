@@ -38,13 +38,13 @@ type Options struct {
 // Result is a finished run.
 type Result struct {
 	Plan *plan.Plan
-	// Restored is the plan of the cluster that a backup was restored into, or nil. If it is set, the
-	// history, the course and the log belong to that cluster.
+	// Restored is the plan of the cluster that a backup was restored into, or nil. If it is set,
+	// the history, the course and the log belong to that cluster.
 	Restored *plan.Plan
 	Variant  Variant
 	Verdict  verdict.Verdict
-	// History and Linear are nil if the clients could not be created. Transactions is nil if the run
-	// had none.
+	// History and Linear are nil if the clients could not be created. Transactions is nil if the
+	// run had none.
 	History      *history.History
 	Linear       *linear.Result
 	Transactions *txn.Result

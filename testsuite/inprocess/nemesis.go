@@ -195,7 +195,8 @@ func (n *nemesis) aim(ctx context.Context, f *plan.Fault) *Node {
 	return n.Cluster.Node(n.Plan.Present(f, f.Targets[0]))
 }
 
-// triggered returns the node that a trigger is about if any group is in that state, and 0 otherwise.
+// triggered returns the node that a trigger is about if any group is in that state, and 0
+// otherwise.
 func triggered(statuses []*kvpb.NodeStatus, trigger plan.Trigger) uint64 {
 	for _, st := range statuses {
 		for _, g := range st.Groups {

@@ -43,7 +43,8 @@ type operator struct {
 
 	mu    sync.Mutex
 	conns map[*Node]*grpc.ClientConn
-	// voter has an entry for each member of an unsharded cluster, according to the finished changes.
+	// voter has an entry for each member of an unsharded cluster, according to the finished
+	// changes.
 	voter map[int]bool
 }
 
