@@ -262,6 +262,11 @@ func (r *runner) orphan(t *placement.State, number int) string {
 	if m == nil {
 		return ""
 	}
+	if t.Users != nil && t.Node(uint64(number)) == nil {
+		// A table with users goes only to nodes that it lists (NODE-30), and without it this node
+		// cannot tell who may order it to destroy a replica (NODE-19). It cleans up when it joins.
+		return ""
+	}
 	for rep := range m.Replicas() {
 		p := t.Partition(uint64(rep.Group()))
 		if p == nil || !slices.Contains(p.Replicas, uint64(number)) && r.completes(t, p) && !r.undecided(t, rep) {
