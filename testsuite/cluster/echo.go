@@ -72,9 +72,13 @@ func (q *quirks) straggles(to env.NodeID, kind raft.MessageType) (time.Duration,
 	if q.Straggler == 0 || kind == 0 || kind >= raft.MsgAppend && kind <= raft.MsgHeartbeatResp {
 		return 0, false
 	}
-	most := slowTimeouts * q.timeout()
+	chance, most := q.Straggler, slowTimeouts*q.timeout()
+	if kind == raft.MsgTimeoutNow {
+		// It is the rarest type, and its delay costs little: the leader stays.
+		chance *= 3
+	}
 	period := uint64(q.member.cluster.World.Now()) / uint64(most)
-	if draw := netsim.Derive(q.key, "straggler", uint64(to), uint64(kind), period); float64(draw>>11)/(1<<53) >= q.Straggler {
+	if draw := netsim.Derive(q.key, "straggler", uint64(to), uint64(kind), period); float64(draw>>11)/(1<<53) >= chance {
 		return 0, false
 	}
 	late, so := q.happens(Straggler, 1, most*3/4)

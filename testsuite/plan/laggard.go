@@ -70,8 +70,9 @@ func (p *Plan) addFailedTransfers() {
 	if p.Quirks.Straggler == 0 {
 		return
 	}
-	for _, f := range p.Faults {
-		if (f.Kind == Demote || f.Kind == RemoveNode) && !f.Leader && netsim.Derive(p.Seed, "plan/failed-transfer", uint64(f.At))%4 != 0 {
+	for i, f := range p.Faults {
+		if (f.Kind == Demote || f.Kind == RemoveNode) && netsim.Derive(p.Seed, "plan/failed-transfer", uint64(f.At))%4 != 0 {
+			p.Faults[i].Leader = false
 			p.Faults = append(p.Faults, Fault{At: max(0, f.At-time.Millisecond), For: f.For, Kind: TransferLeader, Targets: slices.Clone(f.Targets)})
 		}
 	}

@@ -33,6 +33,7 @@ type Quirks struct {
 	// Straggler is the chance that, for a while, all Raft messages of one type on one link are
 	// delayed by two to eight election timeouts. Appends, heartbeats and their responses are
 	// exempt.
+	// The chance is three times as high for MsgTimeoutNow.
 	Straggler float64 `json:"straggler,omitempty"`
 	// SlowFetch is the chance that a read of old entries from the log waits for up to eight
 	// election timeouts.

@@ -2,6 +2,7 @@ id: ELEC-21
 title: a replica without a vote campaigns after TimeoutNow
 origin: external
 source: "etcd-io/raft 816fc51 (cockroachdb/cockroach#8535)"
+seeds: 8000
 oracles: [rules/timeout-now-obeyed]
 specification:
   class: not-safety
