@@ -1,0 +1,157 @@
+package access
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// The roles of clients. A client without a role has not authenticated.
+const (
+	User     = "user"
+	Viewer   = "viewer"
+	Operator = "operator"
+)
+
+// Permission is a set of things that a client may do.
+type Permission uint8
+
+const (
+	// Read and Write apply to a key, or to all keys with a prefix.
+	Read Permission = 1 << iota
+	Write
+	// Sessions allows opening sessions, which any client that may use keys can do.
+	Sessions
+	// View allows seeing the nodes and partitions, and Operate allows changing the cluster.
+	View
+	Operate
+	// LogIn only requires a valid token or password.
+	LogIn
+
+	ReadWrite = Read | Write
+)
+
+func (p Permission) String() string {
+	var names []string
+	for i, name := range []string{"read", "write", "sessions", "view", "operate", "login"} {
+		if p&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, "+")
+}
+
+// Need is a permission that a call requires. The zero Need is met by every client that has access.
+type Need struct {
+	Permission Permission
+	// Key is a key or a prefix.
+	Key string
+}
+
+// Name identifies a client.
+type Name struct{ Role, Name string }
+
+// Principal is a client with its credential.
+type Principal struct {
+	Name
+	// Secret is its token or password, or "" if it presents a certificate.
+	Secret string
+}
+
+// Entry is what a list says about one name.
+type Entry struct {
+	Revoked  bool
+	Grants   map[string]Permission
+	Tokens   []string
+	Password string
+}
+
+// List is the users of a cluster. It is immutable, and the zero List is that of a new cluster.
+type List struct {
+	// Restricted is set from the first grant on.
+	Restricted bool
+	Entries    map[Name]Entry
+}
+
+// Action is the kind of a change.
+type Action int
+
+const (
+	// Grant sets the permissions for a prefix, and removes its grant if there are none.
+	Grant Action = iota
+	AddToken
+	// OnlyToken adds a token, and invalidates all earlier tokens.
+	OnlyToken
+	SetPassword
+	Revoke
+)
+
+// Change is an operator's command.
+type Change struct {
+	Action Action
+	Role   string
+	Names  []string
+	// Need is the argument of Grant. Secret is the new token or password.
+	Need   Need
+	Secret string
+}
+
+// validTokens is how many of the newest tokens of a name are valid.
+const validTokens = 2
+
+// Apply returns the list after a change. It returns false if the change concerns a user that does
+// not exist or a name that was revoked, which only a new grant may do.
+func (l List) Apply(c Change) (List, bool) {
+	grants := c.Action == Grant && c.Need.Permission != 0
+	next := List{Restricted: l.Restricted || grants, Entries: map[Name]Entry{}}
+	maps.Copy(next.Entries, l.Entries)
+	for _, n := range c.Names {
+		name := Name{c.Role, n}
+		e, known := l.Entries[name]
+		if !grants && c.Action != Revoke && (e.Revoked || !known && c.Role == User) {
+			return l, false
+		}
+		switch c.Action {
+		case Grant:
+			old := e.Grants
+			e.Revoked, e.Grants = false, map[string]Permission{}
+			maps.Copy(e.Grants, old)
+			if e.Grants[c.Need.Key] = c.Need.Permission; !grants {
+				delete(e.Grants, c.Need.Key)
+			}
+		case AddToken:
+			e.Tokens = append(slices.Clone(e.Tokens), c.Secret)
+			e.Tokens = e.Tokens[max(0, len(e.Tokens)-validTokens):]
+		case OnlyToken:
+			e.Tokens = []string{c.Secret}
+		case SetPassword:
+			e.Password = c.Secret
+		case Revoke:
+			e = Entry{Revoked: true}
+		}
+		next.Entries[name] = e
+	}
+	return next, true
+}
+
+// Allows reports whether the list meets a need of a client.
+func (l List) Allows(who Principal, n Need) bool {
+	e := l.Entries[who.Name]
+	switch {
+	case who.Role == "", e.Revoked, who.Secret != "" && who.Secret != e.Password && !slices.Contains(e.Tokens, who.Secret):
+		return false
+	case who.Role == Operator, n.Permission == LogIn:
+		return true
+	case who.Role == Viewer:
+		return n.Permission&^View == 0
+	case !l.Restricted:
+		return n.Permission&(View|Operate) == 0
+	}
+	has := Sessions
+	for prefix, p := range e.Grants {
+		if strings.HasPrefix(n.Key, prefix) {
+			has |= p
+		}
+	}
+	return len(e.Grants) > 0 && n.Permission&^has == 0
+}

@@ -1,0 +1,296 @@
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// OraclePermissions requires that each call is allowed or denied as package access predicts, and
+// that a denied write is never visible.
+const OraclePermissions = "permissions"
+
+const (
+	// guardedKeys begins the keys that visitors write, and guardedLock is their lock.
+	guardedKeys = "guarded/"
+	guardedLock = "guarded"
+	// visitorsAtOnce clients each make about callsPerVisitor calls until healing.
+	visitorsAtOnce, callsPerVisitor = 6, 60
+)
+
+// guardedZones are the prefixes of those keys. They nest, and one extends another without a slash.
+var guardedZones = []string{guardedKeys + "a/", guardedKeys + "a/x/", guardedKeys + "ab", guardedKeys + "b/"}
+
+// permissions lets visitors call a secure cluster while an administrator changes their permissions.
+// An unsharded cluster has no list of users, so only the roles are tested there.
+type permissions struct {
+	run   *Run
+	admin *administrator
+	// removals is set if the plan removes nodes. A removed node denies all users.
+	removals bool
+	// keys numbers the keys, and passwordLogins counts down the logins that may still be tried.
+	keys, passwordLogins atomic.Int64
+
+	mu   sync.Mutex
+	line *access.Timeline
+	// writes has the only call that tried to write each key.
+	writes map[string]*guardedCall
+	// secrets has all tokens and passwords that were issued.
+	secrets []access.Principal
+	// session is the last session that a visitor has opened.
+	session openedSession
+}
+
+// guardedCall is one call of a visitor.
+type guardedCall struct {
+	what  string
+	who   access.Principal
+	node  int
+	needs []access.Need
+	began access.Mark
+	// connected is when the client was created, if it may remember that it was locked out.
+	connected *access.Mark
+	denied    bool
+}
+
+func (c *guardedCall) String() string {
+	credential, node := "certificate", "any node"
+	if c.who.Secret != "" {
+		credential = fmt.Sprintf("secret %q", c.who.Secret)
+	}
+	if c.node != access.AnyNode {
+		node = fmt.Sprintf("node %d", c.node)
+	}
+	return fmt.Sprintf("%s by %v with %s on %s, which needs %v,", c.what, c.who.Name, credential, node, c.needs)
+}
+
+// admission is what the response to a call says about permissions.
+type admission int
+
+const (
+	// undetermined is any failure other than a denial.
+	undetermined admission = iota
+	admitted
+	denied
+	// deniedRetry is a denial of a write whose earlier attempt may have been applied.
+	deniedRetry
+)
+
+func newPermissions(r *Run) *Activity {
+	if r.Cluster.PKI == nil {
+		return nil
+	}
+	p := &permissions{run: r, line: access.NewTimeline(len(r.Cluster.Nodes)), writes: map[string]*guardedCall{}, removals: planHas(r.Plan, plan.Retire)}
+	p.admin = newAdministrator(p)
+	p.passwordLogins.Store(maxPasswordLogins)
+	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, _ *server.Config) {
+		p.locked(func() { p.line.Started(n.Number) })
+	})
+	return &Activity{Attack: p.attack, Finish: p.finish, Finale: p.restart}
+}
+
+func planHas(p *plan.Plan, kind plan.FaultKind) bool {
+	return slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == kind })
+}
+
+func (p *permissions) locked(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f()
+}
+
+func (p *permissions) violate(aspect, format string, args ...any) {
+	p.run.Report(verdict.Violationf(OraclePermissions, aspect, format, args...))
+}
+
+func (p *permissions) attack(ctx context.Context) {
+	var wg sync.WaitGroup
+	pause := p.run.Plan.HealAt / callsPerVisitor
+	if p.run.Plan.Sharded() {
+		wg.Go(func() { p.admin.work(ctx, 3*pause) })
+	} else {
+		pause *= 4
+	}
+	for i := range visitorsAtOnce {
+		wg.Go(func() {
+			for s := p.run.Stream(fmt.Sprint("visitor/", i)); Sleep(ctx, pause); {
+				p.visit(ctx, s, frontEnds[i%len(frontEnds)], plan.Pick(s, p.run.Cluster.Nodes...), 5+s.IntN(25), pause)
+			}
+		})
+	}
+	for Sleep(ctx, p.run.Plan.HealAt/callsPerVisitor) && p.run.Plan.Sharded() {
+		p.observe()
+	}
+	wg.Wait()
+}
+
+// observe records which list each node has, and returns the members that lack the newest list.
+func (p *permissions) observe() (lagging []*Node) {
+	for _, n := range p.run.Cluster.Nodes {
+		var starts int
+		p.locked(func() { starts = p.line.Starts(n.Number) })
+		stopped, st := n.current() == nil, n.Status()
+		p.locked(func() {
+			switch {
+			case starts != p.line.Starts(n.Number):
+			case stopped:
+				p.line.Stopped(n.Number)
+			case st != nil && !p.line.Reported(n.Number, st.TableVersion) && st.Refused == "":
+				lagging = append(lagging, n)
+			}
+		})
+	}
+	return lagging
+}
+
+// judge checks the response to a call.
+func (p *permissions) judge(c *guardedCall, got admission) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	lists := p.line.Since(c.began, c.node)
+	mayAllow, mayDeny := lists.MayAllow(c.who, c.needs...), lists.MayDeny(c.who, c.needs...)
+	lockedOut := c.connected != nil && p.line.Since(*c.connected, c.node).MayDeny(c.who, access.Need{})
+	switch c.denied = got == denied; {
+	case got == undetermined:
+	case got == admitted && !mayAllow:
+		p.violate("allowed", "%v was allowed; the possible lists are %v", c, lists.Of(c.who))
+	case got != admitted && !mayDeny && !lockedOut && !p.removals:
+		p.violate("denied", "%v was denied; the possible lists are %v", c, lists.Of(c.who))
+	case mayAllow && mayDeny:
+		p.run.Count("calls while permissions changed", 1)
+	case got == admitted:
+		p.run.Count("calls rightly allowed", 1)
+	default:
+		p.run.Count("calls rightly denied", 1)
+	}
+}
+
+// received checks that the client of a scan or a watch may read a key. A node cannot have sent the
+// key before it was written, however long ago the call began.
+func (p *permissions) received(c *guardedCall, key []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	need := access.Need{Permission: access.Read, Key: string(key)}
+	w := p.writes[need.Key]
+	if !p.line.Since(c.began, c.node).MayAllow(c.who, need) || w != nil && !p.line.Since(w.began, c.node).MayAllow(c.who, need) {
+		p.violate("leak", "%v returned the key %q, which the client may not read", c, key)
+	}
+	p.run.Count("keys checked for read permission", 1)
+}
+
+// finish waits until the newest list is in effect everywhere, and looks for denied writes.
+func (p *permissions) finish(ctx context.Context) error {
+	if planHas(p.run.Plan, plan.HangDisk) {
+		return nil
+	}
+	if p.run.Plan.Upgrade == nil { // the feature level may be too low otherwise
+		if !p.admin.complete(ctx) {
+			return errors.New("the last change of permissions was not confirmed")
+		}
+		for lagging := p.observe(); len(lagging) > 0 && !p.removals; lagging = p.observe() {
+			if !Sleep(ctx, p.run.Plan.Settings.ElectionTimeout) {
+				return fmt.Errorf("%v lacks the newest list of users", lagging[0])
+			}
+		}
+	}
+	s := p.run.Stream("visitor/healed")
+	for _, n := range p.run.Cluster.Nodes {
+		p.visit(ctx, s, plan.Pick(s, frontEnds...), n, 6, 0)
+	}
+	pairs, err := scanAll(ctx, p.run.Operator, guardedKeys)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for key := range pairs {
+		if w := p.writes[key]; w != nil && (w.denied || !p.line.Since(w.began, w.node).MayAllow(w.who, w.needs...)) {
+			p.violate("visible", "%v was denied or had to be, but it has written the key %q", w, key)
+		}
+	}
+	return err
+}
+
+// restart cuts the power of all nodes, and checks that a node which starts alone has its list.
+func (p *permissions) restart(ctx context.Context) error {
+	r, s := p.run, p.run.Stream("permissions/restart")
+	n := plan.Pick(s, r.Cluster.Nodes...)
+	before := n.Status()
+	if p.admin.version == 0 || before.GetTableVersion() < p.admin.version || n.everDamaged() || planHas(r.Plan, plan.HangDisk) || losesMajority(r) {
+		return nil
+	}
+	// The node stores the list in the background, which takes a few syncs.
+	d := &r.Plan.Disk
+	Sleep(ctx, time.Second+20*(d.FsyncBase+d.FsyncJitter+d.ApplyJitter)+3*d.StallMax)
+	var running []*Node
+	for _, other := range r.Cluster.Nodes {
+		if other.PowerLoss() && other != n {
+			running = append(running, other)
+		}
+	}
+	if n.Start() != nil {
+		return nil // Start has reported it
+	}
+	if st := n.Status(); st != nil && st.TableVersion < p.admin.version {
+		p.violate("forgotten", "%v had the users of table %d, but has table %d after a restart", n, p.admin.version, st.TableVersion)
+	}
+	p.observe()
+	p.visit(ctx, s, connectGRPC, n, 8, 0)
+	r.Count("lists of users checked after a restart", 1)
+	for _, other := range running {
+		_ = other.Start() // Start reports an error that no fault explains
+	}
+	return nil
+}
+
+func (n *Node) everDamaged() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.damaged
+}
+
+// dialUnlimited returns a Go client that has the default limits, whatever the plan has drawn.
+func dialUnlimited(ctx context.Context, from *Client, tokenFile string) (*client.Client, error) {
+	cfg := from.Config()
+	cfg.MaxOutstanding, cfg.MaxQueued, cfg.TokenFile = 0, 0, tokenFile
+	return client.Dial(ctx, cfg)
+}
+
+// scanAll returns all keys with a prefix. It retries until ctx ends.
+func scanAll(ctx context.Context, from *Client, prefix string) (map[string]client.Pair, error) {
+	c, err := dialUnlimited(ctx, from, "")
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	pairs := map[string]client.Pair{}
+	err = persist(ctx, func(ctx context.Context) error {
+		for pair, err := range c.Scan(ctx, []byte(prefix)) {
+			if err != nil {
+				return fmt.Errorf("scanning %s: %w", prefix, err)
+			}
+			pairs[string(pair.Key)] = pair
+		}
+		return nil
+	})
+	return pairs, err
+}
+
+// persist repeats a step until it succeeds or ctx ends, and returns its last error.
+func persist(ctx context.Context, step func(context.Context) error) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
+		err := step(attempt)
+		if cancel(); err == nil || !Sleep(ctx, 50*time.Millisecond+rand.N(100*time.Millisecond)) {
+			return err
+		}
+	}
+}
