@@ -32,4 +32,6 @@ var activities = []struct {
 	{"upgrade", newUpgrade},
 	{"logs", newLogCheck},
 	{"convergence", newConvergence},
+	{"permissions", newPermissions},
+	{"recovery", newLostMajority},
 }

@@ -2,9 +2,8 @@ id: RESTORE-05
 title: a saved result gets another version when versions are raised
 origin: own
 source: "MACH-4: a retry gets the first result"
-directed:
-  package: ./kv/machine
-  run: TestRaisesLeaveEarlierResultsTheirVersions
+testbed: in-process
+oracles: [recovery/retry]
 edits:
   - package: kv/machine
     func: sessionTable.oldestIndex
