@@ -79,6 +79,7 @@ func (a *administrator) work(ctx context.Context, pause time.Duration) {
 
 // otherUsers returns the names of all users with a certificate, except the visitors.
 func (a *administrator) otherUsers() (names []string) {
+	names = []string{"nobody"} // a change needs a name, and the run may have no other user
 	pki := a.run.Cluster.PKI
 	pki.mu.Lock()
 	defer pki.mu.Unlock()

@@ -51,6 +51,8 @@ type lostMajority struct {
 type doomedWrite struct {
 	// impossible is set if the write belongs to a transaction whose condition cannot hold.
 	impossible bool
+	// inTxn is set for a confirmed write of a transaction.
+	inTxn bool
 	// The key was known to have version at index in group. They are 0 if that was never confirmed.
 	group, index, version uint64
 }
@@ -190,15 +192,15 @@ func (l *lostMajority) record(key string, w doomedWrite) {
 }
 
 // confirm records the result of a write, or of a read that found the key.
-func (l *lostMajority) confirm(key string, res *client.Result) {
+func (l *lostMajority) confirm(key string, res *client.Result, inTxn bool) {
 	l.confirmed.Add(1)
-	l.record(key, doomedWrite{group: max(res.Partition, 1), index: res.Index, version: res.Version})
+	l.record(key, doomedWrite{inTxn: inTxn, group: max(res.Partition, 1), index: res.Index, version: res.Version})
 }
 
 func (l *lostMajority) put(ctx context.Context, key string) {
 	l.record(key, doomedWrite{})
 	if res, err := l.client.Put(ctx, []byte(key), []byte(key)); err == nil {
-		l.confirm(key, &res)
+		l.confirm(key, &res, false)
 	}
 }
 
@@ -219,7 +221,7 @@ func (l *lostMajority) transact(ctx context.Context, name string) {
 	}
 	for _, key := range keys {
 		if res, err := l.client.Get(ctx, []byte(key)); err == nil && res.Found {
-			l.confirm(key, &res)
+			l.confirm(key, &res, true)
 		}
 	}
 }

@@ -140,7 +140,8 @@ func (c *recovered) checkOldClient(run context.Context) error {
 
 // mustSurvive reports whether a write is among those that the recovery may not lose.
 func (c *recovered) mustSurvive(w *doomedWrite) bool {
-	if w.version == 0 {
+	// An earlier attempt of a transaction would lock the keys against the attempt that committed.
+	if w.version == 0 || w.inTxn && len(c.Plan.Limits) > 0 && c.mayApplyEarlier(w) {
 		return false
 	}
 	g := &c.recipe.Groups[w.group-1]
