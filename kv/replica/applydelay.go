@@ -40,6 +40,16 @@ func (d *applyDelay) holds(now env.Instant, applied uint64, readsPending bool) b
 	return false
 }
 
+// deadline returns when the delay needs a tick. It needs none while an apply job runs, which may be
+// the installation of a Raft snapshot: a tick could not start another job, and the end of the job
+// brings a turn anyway.
+func (d *applyDelay) deadline(applying bool) env.Instant {
+	if applying {
+		return env.Never
+	}
+	return d.until
+}
+
 // batchFull reports whether enough entries are waiting, or some of them are no longer in memory.
 func (d *applyDelay) batchFull(applied, committed uint64) bool {
 	waiting := committed - applied

@@ -95,3 +95,26 @@ func TestDelayedEntriesWaitOnlyOnce(t *testing.T) {
 	g.settle()
 	require.Equal(t, l.r.applied, f.r.applied)
 }
+
+// Goal: a follower that was delaying entries does not ask for ticks that can do nothing while it
+// installs a Raft snapshot (mutant HF-19). Method: let the delay pass during the installation.
+func TestApplyDelayDoesNotSpinDuringAnInstallation(t *testing.T) {
+	g := newGroup(t, 3, func(c *Config) { c.CompactBytes, c.ApplyDelay = 1000, time.Hour })
+	l, f := g.elect(1), g.nodes[2]
+	// The follower gets an entry, but learns that it is committed only when it needs the snapshot.
+	g.fill(l, 1)
+	g.isolated[3] = true
+	g.pass(l, 200*time.Millisecond)
+	for l.mark.Index <= f.r.Raft().LastIndex() {
+		g.fill(l, 5)
+	}
+	delete(g.isolated, 3)
+	g.until(l, "installing", func() bool { return f.r.applying && f.r.job.install != nil })
+	require.NotEqual(t, env.Never, f.r.applyDelay.until, "the follower is still delaying entries")
+
+	g.now = f.r.applyDelay.until
+	f.r.Tick(g.now)
+	f.turn()
+	require.Greater(t, f.r.Deadline(), g.now)
+	g.until(l, "caught up", func() bool { return g.caughtUp(l) })
+}

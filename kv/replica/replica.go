@@ -190,7 +190,7 @@ func (r *Replica) Deadline() env.Instant {
 	if r.stopped {
 		return env.Never
 	}
-	return min(env.Instant(r.raft.Deadline()), r.applyDelay.until, r.sender.deadline(), r.receiver.deadline(),
+	return min(env.Instant(r.raft.Deadline()), r.applyDelay.deadline(r.applying), r.sender.deadline(), r.receiver.deadline(),
 		r.grantDeadline(), r.barrier.until, r.watches.Deadline(), r.leaseClock.deadline(r.barrier.active()), r.lockWait.deadline())
 }
 

@@ -1,0 +1,54 @@
+package timers
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/rules"
+)
+
+// maxTicks is how many ticks the same deadline may survive. A tick may hand its work to the next
+// turn, so one is not enough.
+const maxTicks = 8
+
+type checker struct {
+	env *rules.Env
+	// overdue has the replicas whose deadline had passed at their last tick, and was still set after
+	// the turn.
+	overdue map[*replica.Replica]overdue
+}
+
+type overdue struct {
+	deadline env.Instant
+	ticks    int
+}
+
+// New returns the checker for a run.
+func New(e *rules.Env) rules.Checker {
+	return &checker{env: e, overdue: map[*replica.Replica]overdue{}}
+}
+
+// AfterTurn implements rules.TurnHook.
+func (c *checker) AfterTurn(m *cluster.Member) {
+	tick, ticked := m.Ticked()
+	if !ticked || m.Failed() != nil {
+		return
+	}
+	for group := range m.Turned() {
+		rep := m.Replica(group)
+		if rep == nil || rep.Deadline() > tick {
+			continue
+		}
+		o := c.overdue[rep]
+		if o.deadline != rep.Deadline() {
+			o = overdue{deadline: rep.Deadline()}
+		}
+		o.ticks++
+		if c.overdue[rep] = o; o.ticks > maxTicks {
+			c.env.Broken("busy-loop", group, m.Number, "the deadline of replica %d passed %v ago, and %d ticks have not moved it",
+				rep.ID(), time.Duration(tick-o.deadline), o.ticks)
+		}
+	}
+}
