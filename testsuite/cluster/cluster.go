@@ -85,6 +85,9 @@ type Member struct {
 	data        *datadir.Data
 	quirks      *quirks
 	outbox      []clientReplies
+	// ticked is set if the current turn had a tick, at tickedAt by the node's clock.
+	ticked   bool
+	tickedAt env.Instant
 }
 
 // New adds the plan's nodes to a world, spare ones last. They are down.

@@ -83,7 +83,17 @@ func (m *Member) Turn() {
 	clear(m.outbox)
 	m.outbox = m.outbox[:0]
 	m.cluster.watcher.AfterTurn(m)
+	m.ticked = false
 }
+
+// Tick hands a tick to the node.
+func (m *Member) Tick() {
+	m.ticked, m.tickedAt = true, m.Process.Host().Now()
+	m.Node.Tick()
+}
+
+// Ticked reports whether the current turn had a tick, and when by the node's clock.
+func (m *Member) Ticked() (at env.Instant, ticked bool) { return m.tickedAt, m.ticked }
 
 // ChangeMembers hands an operator's request to a node that runs, as one of its inputs.
 func (c *Cluster) ChangeMembers(number int, req *kvpb.ChangeMembersRequest, reply func(*kvpb.ChangeMembersResponse)) {

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/rules/control"
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 	"github.com/holdfastdb/holdfast/testsuite/rules/storage"
+	"github.com/holdfastdb/holdfast/testsuite/rules/timers"
 )
 
 // addRules adds the checkers of package rules. They cost nothing while their oracle is muted.
@@ -18,6 +19,7 @@ func (r *runner) addRules(w *rules.Watcher) {
 	}
 	w.Add(consensus.New(e))
 	w.Add(storage.New(e))
+	w.Add(timers.New(e))
 	w.Add(control.New(e))
 	w.Add(commit.New(e))
 }
