@@ -1,7 +1,7 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long check nightly lint race fuzz fmt generate tidy sim prove mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot upgrade week
+.PHONY: help build test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -42,6 +42,9 @@ tidy: ## tidy go.mod and tools.mod
 
 sim: ## simulate SIM_SEEDS (200) seeds
 	.ci/run sim
+
+coverage: ## measure how much of raft, hashing and kv the randomized tests execute
+	.ci/coverage
 
 prove: ## prove the specifications with z3 and cvc5; PROVE_FLAGS (such as -quick) are passed on
 	go run ./spec/prove $(PROVE_FLAGS)

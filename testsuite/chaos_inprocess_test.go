@@ -33,8 +33,8 @@ func inProcessSeeds(t *testing.T) (first, last uint64) {
 	if !isRange {
 		to = from
 	}
-	first, errFirst := strconv.ParseUint(from, 10, 32)
-	last, errLast := strconv.ParseUint(to, 10, 32)
+	first, errFirst := strconv.ParseUint(from, 10, 63)
+	last, errLast := strconv.ParseUint(to, 10, 63)
 	require.True(t, errFirst == nil && errLast == nil && first <= last, "HOLDFAST_IN_PROCESS is %q, but must be like 7 or 1-500", text)
 	return first, last
 }

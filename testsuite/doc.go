@@ -1,9 +1,9 @@
-// Package testsuite holds the tests that attack whole clusters: the production nodes of kv/node in
-// the simulated world of netsim, with clients and faults, checked by checker. Its sub-packages are
-// the parts: plan (a run as data), cluster, workload, oracle, run (execution and verdict), hunt
-// (many seeds), mutants (planted bugs), play (a cluster for people to disturb), bench (the
-// simulation's own speed) and live (real processes).
+// Package testsuite holds the tests that attack whole clusters with random faults, and check what
+// their clients saw: in the simulation (run), with real servers in one process (inprocess), and
+// with real processes (live). ARCHITECTURE.md has a map of the subpackages, and docs/testing.md
+// describes the runs.
 //
-// `go test ./testsuite` runs a bounded number of seeds. When one fails it prints the seed, what was
-// violated, and the one command that replays it.
+// `go test -v ./testsuite -run TestChaos` runs a bounded number of seeds, and prints a line for
+// each. When one fails, it prints what was violated, the command that repeats it, and where its
+// report is.
 package testsuite

@@ -12,11 +12,11 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Goal: docs/testing.md has every kind of fault, and the tests that it names for them exist.
+// Goal: docs/faults.md has every kind of fault, and the tests that it names for them exist.
 // Method: search its section "Faults" for the kinds, and the test files of the simulation for the
 // tests.
 func TestEveryFaultIsDocumentedWithItsTest(t *testing.T) {
-	page, err := os.ReadFile("../docs/testing.md")
+	page, err := os.ReadFile("../docs/faults.md")
 	require.NoError(t, err)
 	_, text, _ := strings.Cut(string(page), "\n## Faults\n")
 	text, _, _ = strings.Cut(text, "\n## ")
@@ -38,6 +38,6 @@ func TestEveryFaultIsDocumentedWithItsTest(t *testing.T) {
 	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(text, -1)
 	require.NotEmpty(t, named)
 	for _, name := range named {
-		require.True(t, there[name[1]], "docs/testing.md names %s, which is nowhere", name[1])
+		require.True(t, there[name[1]], "docs/faults.md names %s, which is nowhere", name[1])
 	}
 }

@@ -8,9 +8,10 @@ import (
 )
 
 // Version is the version of the plan format. Version 1 had no spare nodes, membership changes, disk
-// damage and snapshots, version 2 no partitions; such plans mean the same in version 3.
+// damage and snapshots, and version 2 no partitions. Version 3 had no limits and no overtime, and
+// wrote durations and operations as numbers. All such plans mean the same in version 4.
 const (
-	Version       = 3
+	Version       = 4
 	oldestVersion = 1
 )
 

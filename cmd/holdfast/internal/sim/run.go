@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
@@ -56,7 +57,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
 			hunt.EaseGC()
-			o.unsharded = o.unsharded || !o.sharded && c.Flags().Changed("sharded")
+			o.unsharded = o.unsharded || !o.sharded && config.Given(c.Flags(), "sharded")
 			return o.hunt(streams, printJSON(c))
 		},
 	}
