@@ -1,0 +1,16 @@
+# If a transaction's first operation on a key in a participant is a read or a condition and a later
+# one writes it, readers see the old value after the commit was acknowledged.
+id: TXN-29
+title: a key that a transaction reads and then writes keeps a shared lock
+origin: external
+source: "facebook/rocksdb#2122"
+sharded: true
+oracles: [specification, model]
+specification:
+  class: covered
+  rule: State/locks
+edits:
+  - package: kv/machine
+    func: keyLocks.update
+    old: 'e.lastWrite(key) >= 0'
+    new: 'e.writes(i)'
