@@ -91,7 +91,7 @@ func (d *watchDriver) check() {
 	for _, w := range d.watchers {
 		violation, changes := w.record.Check()
 		d.report(violation)
-		d.count("watch events checked", changes)
+		d.count("events of watches", changes)
 	}
 }
 

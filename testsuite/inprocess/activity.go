@@ -9,6 +9,9 @@ type Activity struct {
 	// Attack runs in a goroutine of its own from time 0. Its context ends at the time of healing,
 	// and healing waits for it.
 	Attack func(ctx context.Context)
+	// DuringRestore starts Attack at time 0 even if a backup is being restored. Otherwise it waits
+	// for the restore.
+	DuringRestore bool
 	// Monitor runs in a goroutine of its own from time 0. Its context ends before the first Finale.
 	Monitor func(ctx context.Context)
 	// Finish runs after healing, once the clients have finished. Its context ends after

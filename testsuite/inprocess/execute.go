@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -129,6 +130,18 @@ type namedActivity struct {
 	*Activity
 }
 
+// attackAfter calls Attack when the backup is restored and checked, since that check expects no
+// other keys, or when ctx has ended.
+func (a namedActivity) attackAfter(ctx context.Context, restored <-chan struct{}) {
+	if !a.DuringRestore {
+		select {
+		case <-restored:
+		case <-ctx.Done():
+		}
+	}
+	a.Attack(ctx)
+}
+
 func (e *execution) execute() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -168,6 +181,9 @@ func (e *execution) prepare(abort context.CancelFunc) {
 		e.Clients = append(e.Clients, e.Cluster.NewClient(role, ClientName(number)))
 	}
 	e.Operator = e.Cluster.NewClient(secure.Operator, "operator")
+	for _, name := range e.Plan.Limits.Names() {
+		e.Count(limits.Counter(name), 0)
+	}
 	add := func(name string, newActivity func(*Run) *Activity) {
 		if a := newActivity(e.Run); a != nil {
 			e.activities = append(e.activities, namedActivity{name, a})
@@ -194,12 +210,11 @@ func (e *execution) clientsConfig(n *nemesis) clients.Config {
 	}
 }
 
-// begin starts the workloads at time 0, or when the restore is done. The returned function waits
-// for that.
-func (e *execution) begin(ctx context.Context) (wait func(context.Context) error) {
+// begin starts the workloads at time 0, or when the restore is done. It then closes begun, and the
+// returned function waits for that.
+func (e *execution) begin(ctx context.Context, begun chan struct{}) (wait func(context.Context) error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var err error
-	begun := make(chan struct{})
 	go func() {
 		defer close(begun)
 		if e.restore != nil {
@@ -220,7 +235,8 @@ func (e *execution) begin(ctx context.Context) (wait func(context.Context) error
 // play attacks and heals the cluster, and lets the clients and the activities finish.
 func (e *execution) play(ctx context.Context, n *nemesis) {
 	go e.Cluster.Each(n.revive)
-	begun := e.begin(ctx)
+	restored := make(chan struct{})
+	begun := e.begin(ctx, restored)
 	Sleep(ctx, -e.Now())
 	attack, heal := context.WithDeadline(ctx, e.began.Add(e.Plan.HealAt))
 	defer heal()
@@ -228,7 +244,7 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 	var attackers, monitors sync.WaitGroup
 	for _, a := range e.activities {
 		if a.Attack != nil {
-			attackers.Go(func() { a.Attack(attack) })
+			attackers.Go(func() { a.attackAfter(attack, restored) })
 		}
 		if a.Monitor != nil {
 			monitors.Go(func() { a.Monitor(monitoring) })

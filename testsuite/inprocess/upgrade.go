@@ -25,6 +25,7 @@ func newUpgrade(r *Run) *Activity {
 		}
 	}
 	return &Activity{
+		DuringRestore: true,
 		Attack: func(ctx context.Context) {
 			var wg sync.WaitGroup
 			if u.Back > 0 && u.Back <= r.Plan.Nodes {

@@ -10,12 +10,25 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
 
-func operations(e *verdict.Evidence) int64 {
-	return e.Count(verdict.CounterAcknowledged) + e.Count("operations failed") + e.Count("operations unknown")
+// outcomes are the numbers of operations or of transactions.
+type outcomes struct{ acknowledged, failed, unknown int64 }
+
+// outcomesOf reads the counters of a noun. The checkers separate their names by a period, and the
+// simulation by a space.
+func outcomesOf(e *verdict.Evidence, noun string) outcomes {
+	of := func(outcome string) int64 { return e.Count(noun+"."+outcome) + e.Count(noun+" "+outcome) }
+	return outcomes{of("acknowledged"), of("failed"), of("unknown")}
 }
 
-func transactions(e *verdict.Evidence) int64 {
-	return e.Count("transactions acknowledged") + e.Count("transactions failed") + e.Count("transactions unknown")
+func (o outcomes) total() int64 { return o.acknowledged + o.failed + o.unknown }
+
+// String returns "" if there are none.
+func (o outcomes) String() string {
+	if o.total() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s checked: %s acknowledged, %s failed, %s with an unknown outcome",
+		number(o.total()), number(o.acknowledged), number(o.failed), number(o.unknown))
 }
 
 // faultsOf returns the kinds of faults that took effect, the most frequent first.

@@ -15,8 +15,8 @@ const shownKinds = 4
 func Evidence(e *verdict.Evidence) string {
 	var lines []string
 	for _, topic := range []struct{ name, text string }{
-		{"operations", outcomes(e, "operations", verdict.CounterAcknowledged)},
-		{"transactions", outcomes(e, "transactions", "transactions acknowledged")},
+		{"operations", outcomesOf(e, "operations").String()},
+		{"transactions", outcomesOf(e, "transactions").String()},
 		{"features", counters(e, "events of watches", "increments acknowledged", "keys expired", "locks taken", "backups restored")},
 		{"faults", faults(e)},
 		{"raft", counters(e, "leaders elected", "configurations committed", "log compactions", "snapshots installed")},
@@ -29,15 +29,6 @@ func Evidence(e *verdict.Evidence) string {
 		}
 	}
 	return strings.Join(lines, "\n")
-}
-
-func outcomes(e *verdict.Evidence, noun, acknowledged string) string {
-	ok, failed, unknown := e.Count(acknowledged), e.Count(noun+" failed"), e.Count(noun+" unknown")
-	if ok+failed+unknown == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s checked: %s acknowledged, %s failed, %s with an unknown outcome",
-		number(ok+failed+unknown), number(ok), number(failed), number(unknown))
 }
 
 func counters(e *verdict.Evidence, names ...string) string {

@@ -21,8 +21,8 @@ func Run(p *plan.Plan, v *verdict.Verdict, elapsed time.Duration) string {
 	if kinds := faultsOf(&v.Evidence); len(kinds) > 0 {
 		faults = list(kinds, len(kinds))
 	}
-	checked := count(operations(&v.Evidence), "operation")
-	if n := transactions(&v.Evidence); n > 0 {
+	checked := count(outcomesOf(&v.Evidence, "operations").total(), "operation")
+	if n := outcomesOf(&v.Evidence, "transactions").total(); n > 0 {
 		checked += " and " + count(n, "transaction")
 	}
 	return fmt.Sprintf("seed %d: %s; %s in %v: %s; %s; %s",

@@ -13,7 +13,7 @@ import (
 
 func evidence() (e verdict.Evidence) {
 	for name, n := range map[string]int64{
-		verdict.CounterAcknowledged: 1200, "operations failed": 30, "operations unknown": 4,
+		verdict.CounterAcknowledged: 1200, "operations failed": 30, "operations.unknown": 4,
 		"fault kill took effect": 2, "fault split took effect": 7, "fault wipe took effect": 0, "disk faults took effect": 9,
 		"limit batch reached": 3, "limit history reached": 0, "leaders elected": 5, "specification step GrantVote": 1,
 	} {
