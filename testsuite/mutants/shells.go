@@ -36,8 +36,8 @@ const (
 
 // huntInShells carries out a task with in-process or live runs.
 //
-// A panic in a goroutine of an in-process server ends the hunter. The hunter therefore prints, before
-// each run, the report that applies if it dies, and the last report counts.
+// A panic in a goroutine of an in-process server ends the hunter. The hunter therefore prints,
+// before each run, the report that applies if it dies, and the last report counts.
 func (b *Builder) huntInShells(ctx context.Context, m *Mutant, t Task) (*Report, error) {
 	program, err := b.planted(ctx, shellHunterPackage)
 	if err == nil && t.Testbed == Live {
