@@ -12,11 +12,11 @@
 // Unknown if it has not returned. All times are readings of one clock. A Model is not safe for
 // concurrent use.
 //
-// The documents leave the store two choices: it may reject a command because a session has expired
-// or a limit is reached, and it may spread the deletion of expired keys over several entries. An
-// entry may therefore carry a [Report] of what the store did. The model checks that the choice was
-// allowed, and follows it. Without reports, it assumes that no session expires and that no other
-// limit than the default window of a session is reached.
+// The documents leave the store two choices: it may reject a command or evict a session because a
+// limit on sizes is reached, and it may spread the deletion of expired keys over several entries.
+// An entry may therefore carry a [Report] of what the store did. The model checks that the choice
+// was allowed, and follows it. Without reports, it assumes that no session expires and that no
+// other limit than the default window of a session is reached.
 //
 // # Time
 //
@@ -38,4 +38,6 @@
 //	MODEL-5  A key expires only when its TTL has passed or its lease has ended.
 //	MODEL-6  A watch receives each change of a key once and in order. After a reset it continues
 //	         from a state that the key had, and never goes back.
+//	MODEL-7  A session ends exactly when it is closed, has been inactive for its TTL, or is the
+//	         least recently used one of a full table. Only large results may end it sooner.
 package model

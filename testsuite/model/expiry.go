@@ -25,6 +25,7 @@ func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
 	}
 	now := p.leaseTime.now() + step
 	p.leaseTime.set(e.Index, now)
+	unfinished := false
 	for _, k := range p.keys {
 		s := k.states.now()
 		if !s.found {
@@ -51,11 +52,16 @@ func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
 			return violationf("expiry/locked", "entry %d deleted key %q, which a prepared transaction has locked", e.Index, k.name)
 		case due && !deleted && p.expirable < p.model.cfg.SweepBudget:
 			return violationf("expiry/late", "entry %d did not delete key %q (%v), which has expired", e.Index, k.name, s)
+		case due && !deleted:
+			unfinished = true
 		case deleted:
 			k.states.set(e.Index, state{version: e.Index + p.base})
 			p.expiries = append(p.expiries, expiry{k.name, e.Index, t})
 			p.model.counts.Expiries++
 		}
+	}
+	if unfinished && len(p.prepared) == 0 { // The sweep must have used its whole budget.
+		p.expirable -= p.model.cfg.SweepBudget
 	}
 	p.forgetLeases(e.Report != nil)
 	return nil

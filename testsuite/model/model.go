@@ -24,9 +24,12 @@ type Config struct {
 	// MaxClockDrift is how much faster than the model's clock any node's clock runs at most, in
 	// parts per million.
 	MaxClockDrift int64
-	// SweepBudget is the number of TTLs and leases that the store can expire in one entry. While a
-	// partition has never had that many, a Report must show every expired key as deleted at once.
+	// SweepBudget is the number of TTLs and leases that the store can expire in one entry. A Report
+	// may show an expired key as not yet deleted only if the partition may have that many.
 	SweepBudget int
+	// Sessions, if set, lets the model predict when sessions end and when their windows are full.
+	// Every entry must then have a Report.
+	Sessions SessionLimits
 }
 
 // Entry is a committed log entry.

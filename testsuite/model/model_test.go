@@ -224,6 +224,7 @@ func TestWrongReadsAreRejected(t *testing.T) {
 		{"never together", "model/not-atomic", func(s *scenario) {
 			s.calls["both"].Begin, s.calls["both"].result.Items[0] = 0, found("1", 2)
 		}},
+		{"half of a transaction", "model/not-atomic", func(s *scenario) { s.calls["both"].result.Items[0] = found("3", 3) }},
 		{"snapshot without a key", "model/snapshot/pairs", func(s *scenario) { s.scan.Pages[1].Pairs = nil }},
 		{"snapshot without a TTL", "model/snapshot/ttl", func(s *scenario) { s.scan.Pages[0].Pairs[0].TTL = 0 }},
 		{"snapshot of two times", "model/snapshot/not-atomic", func(s *scenario) {
@@ -245,6 +246,15 @@ func TestWrongTransactionsAreRejected(t *testing.T) {
 		}},
 		{"outdated read", "model/txn/stale-read", func(s *scenario) { s.txn.Reads[0].Value = []byte("1") }},
 		{"lost write", "model/txn/not-executed", func(s *scenario) { s.txn.Writes[1].Value = []byte("z") }},
+		{"overwritten writes", "", func(s *scenario) {
+			s.txn.Writes = append([]core.Item{{Kind: core.Put, Key: b, TTL: time.Hour}, {Kind: core.Increment, Key: b}}, s.txn.Writes...)
+		}},
+		{"buffered TTL lost", "model/txn/not-executed", func(s *scenario) {
+			s.txn.Writes = append([]core.Item{{Kind: core.Put, Key: a, TTL: time.Hour}}, s.txn.Writes...)
+		}},
+		{"own write not read back", "model/txn/own-write", func(s *scenario) {
+			s.txn.ReadBacks = []ReadBack{{Value: []byte("3"), ValueKnown: true}}
+		}},
 		{"reported as failed", "model/failed-but-applied", func(s *scenario) { s.txn.Outcome = core.Failed }},
 		{"aborted on inconsistent reads", "model/txn/not-atomic", func(s *scenario) {
 			s.txn = Txn{Span: Span{2, 0, time.Second}, Aborted: true, Reads: []Read{{Key: "a", Value: []byte("1")}, {Key: "b", Value: []byte("y")}}}
@@ -259,6 +269,10 @@ func TestWrongExpiriesAreRejected(t *testing.T) {
 		{"early in lease time", "model/expiry/early", func(s *scenario) { s.entry(1, 7).Report = &Report{} }},
 		{"early in real time", "model/expiry/early", func(s *scenario) { s.entry(1, 7).At, s.entry(1, 8).At = 100*ms, 900*ms }},
 		{"late", "model/expiry/late", func(s *scenario) { s.entry(1, 8).Report = kept }},
+		{"later than the budget explains", "model/expiry/late", func(s *scenario) {
+			s.commit(1, 9, time.Minute, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: 1})
+			s.cfg.SweepBudget, s.entry(1, 8).Report, s.entry(1, 9).Report = 2, kept, kept
+		}},
 		{"permanent", "model/expiry/permanent", func(s *scenario) {
 			s.commit(2, 4, time.Minute, machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: 1})
 			s.entry(2, 4).Report = &Report{}

@@ -23,25 +23,15 @@ type partition struct {
 	keys      []*key
 	leases    map[uint64]*lease
 	leaseTime timeline[time.Duration]
-	// expirable counts the TTLs that were ever set on keys and leases. expiries are the keys that
-	// have expired.
+	// expirable is the most TTLs and leases that sweeps may still have to process. expiries are the
+	// keys that have expired.
 	expirable int
 	expiries  []expiry
 
-	sessions map[uint64]*session
+	sessions sessionTable
 	// executions are in log order. prepared are those that hold key locks.
 	executions []*execution
 	prepared   []*execution
-}
-
-// sessionWindow is how many sequence numbers a session may have in flight by default.
-const sessionWindow = 1024
-
-// session is a client's session. Its ID is opaque, so the model learns of it when it is first used.
-type session struct {
-	acked uint64
-	used  map[uint64]bool
-	gone  bool
 }
 
 // restore is the state of the partition's last restore.
@@ -53,7 +43,7 @@ type restore struct {
 func newPartition(m *Model, id uint64) *partition {
 	return &partition{
 		model: m, id: id, commits: []interval{{}}, level: 1, leases: map[uint64]*lease{},
-		leaseTime: timeline[time.Duration]{{}}, sessions: map[uint64]*session{},
+		leaseTime: timeline[time.Duration]{{}}, sessions: sessionTable{limits: m.cfg.Sessions, byID: map[uint64]*session{}},
 	}
 }
 
@@ -66,13 +56,6 @@ func (p *partition) key(name string) *key {
 	return k
 }
 
-func (p *partition) session(id uint64) *session {
-	if p.sessions[id] == nil {
-		p.sessions[id] = &session{used: map[uint64]bool{}}
-	}
-	return p.sessions[id]
-}
-
 // apply executes a command.
 func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 	for i := range c.Ops {
@@ -83,6 +66,12 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 	if level := levelOf(c); level > p.level {
 		return p.mustReject(e, "level", "it requires a higher feature level")
 	}
+	if c.Kind != machine.CmdAdvanceLeaseTime {
+		p.sessions.advance(c.Time)
+	}
+	if e.Report != nil {
+		p.sessions.noteResult(&e.Report.Result)
+	}
 	switch c.Kind {
 	case machine.CmdApply, machine.CmdCommit:
 		return p.write(e, c)
@@ -92,12 +81,9 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 		p.endPrepared(e.Index, c)
 	case machine.CmdQueryDecision:
 		// The transaction is either decided already, or aborted now.
-		p.session(c.Session).used[c.Seq] = true
-	case machine.CmdCloseSession:
-		p.session(c.Session).gone = e.Report == nil || e.Report.Result.Status == machine.StatusOK
-	case machine.CmdKeepAlive:
-		s := p.session(c.Session)
-		s.acked = max(s.acked, c.Acked)
+		p.sessions.get(c.Session).used[c.Seq] = true
+	case machine.CmdOpenSession, machine.CmdCloseSession, machine.CmdKeepAlive:
+		return p.applySession(e, c)
 	case machine.CmdRaiseLevel:
 		p.level = max(p.level, c.Seq)
 	case machine.CmdAdvanceLeaseTime:
@@ -106,6 +92,23 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 		if e.Report == nil || e.Report.Result.Status == machine.StatusOK {
 			p.applyRestore(e.Index, c)
 		}
+	}
+	return nil
+}
+
+// applySession executes the commands that open, close and refresh a session.
+func (p *partition) applySession(e *Entry, c *machine.Command) *verdict.Violation {
+	switch {
+	case p.restore.inProgress:
+		return p.mustReject(e, "restoring", "the partition is being restored")
+	case c.Kind != machine.CmdOpenSession:
+		s, v := p.sessions.use(e, c)
+		if c.Kind == machine.CmdCloseSession {
+			p.sessions.end(s)
+		}
+		return v
+	case p.sessions.predicts():
+		p.sessions.begin(e.Report.Result.Session)
 	}
 	return nil
 }
@@ -139,28 +142,33 @@ func levelOf(c *machine.Command) uint64 {
 
 // write executes a write, or the decision of a transaction, at most once for each sequence number.
 func (p *partition) write(e *Entry, c *machine.Command) *verdict.Violation {
-	s := &session{used: map[uint64]bool{}}
-	if c.Session != 0 {
-		s = p.session(c.Session)
-	}
-	tooOld := c.Session != 0 && c.Seq <= s.acked
-	s.acked = max(s.acked, c.Acked)
-	aborts := c.Kind == machine.CmdCommit && c.Txn.Status != machine.StatusOK
 	switch {
 	case p.restore.inProgress:
 		return p.mustReject(e, "restoring", "the partition is being restored")
 	case c.Kind == machine.CmdCommit && c.Txn.Attempt.Term != e.Term:
 		return p.mustReject(e, "superseded", "its attempt belongs to another term")
-	case s.gone:
-		return p.mustReject(e, "session", "its session has ended")
-	case s.used[c.Seq]:
+	}
+	s := &session{used: map[uint64]bool{}}
+	if c.Session != 0 {
+		var v *verdict.Violation
+		if s, v = p.sessions.use(e, c); v != nil || s.gone {
+			return v
+		}
+	}
+	tooOld := c.Session != 0 && c.Seq <= s.acked
+	aborts := c.Kind == machine.CmdCommit && c.Txn.Status != machine.StatusOK
+	if s.used[c.Seq] {
 		return p.mustReject(e, "duplicate", "its sequence number was used before")
+	}
+	if v := p.sessions.checkWindow(e, s, c.Seq); v != nil {
+		return v
+	}
+	switch {
+	case tooOld:
+		return p.mustReject(e, "acknowledged", "its sequence number was acknowledged before")
 	case !aborts && p.locked(c.Ops, nil):
 		return p.mustReject(e, "locked", "a prepared transaction has locked one of its keys")
-	case e.Report == nil && (tooOld || c.Seq > s.acked+sessionWindow):
-		return nil
-	case e.Report != nil && mayReject(e.Report.Result.Status, tooOld):
-		s.gone = e.Report.Result.Status == machine.StatusSessionUnknown
+	case e.Report == nil && c.Seq > s.acked+defaultWindow, e.Report != nil && mayReject(e.Report.Result.Status):
 		return nil
 	}
 	s.used[c.Seq] = true

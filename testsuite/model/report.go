@@ -12,9 +12,8 @@ import (
 
 // mayReject reports whether the store may give a command a status without executing it, although
 // the model could execute it.
-func mayReject(status machine.Status, acknowledged bool) bool {
-	return status == machine.StatusSessionUnknown || status == machine.StatusWindowFull || status == machine.StatusInvalid ||
-		status == machine.StatusSeqTooOld && acknowledged
+func mayReject(status machine.Status) bool {
+	return status == machine.StatusWindowFull || status == machine.StatusInvalid
 }
 
 // mustReject returns a violation if the store has executed an entry.

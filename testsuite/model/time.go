@@ -69,31 +69,66 @@ func (m *Model) narrowTimes() {
 // commitTime returns when the entry at a position was committed.
 func (m *Model) commitTime(at position) interval { return m.partitions[at.partition].commits[at.index] }
 
-// changeTime returns when a key got its state number i.
-func (m *Model) changeTime(k *key, i int) interval {
+// changedBy returns the entry whose commit gave a key its state number i. For a prepared
+// transaction that is the decision. It returns the zero position if there is no such entry.
+func (m *Model) changedBy(k *key, i int) position {
 	switch {
 	case i == 0:
-		return interval{}
-	case i == len(k.states):
-		return interval{math.MaxInt64, math.MaxInt64}
+		return position{}
+	case i < len(k.states):
+		if x := k.states[i].value.writer; x != nil && m.decisions[x.position] != nil {
+			return m.decisions[x.position].position
+		}
+		return position{k.partition.id, k.states[i].index}
+	case k.partition == nil:
+		return position{}
 	}
-	if x := k.states[i].value.writer; x != nil && m.decisions[x.position] != nil {
-		return m.commitTime(m.decisions[x.position].position)
+	// A transaction replaces the last state once it is decided, even if the log ends before its
+	// commit.
+	for _, x := range k.partition.prepared {
+		if next, writes := x.writes[k.name]; writes && m.decisions[x.position] != nil && (next.found || k.states.now().found) {
+			return m.decisions[x.position].position
+		}
 	}
-	return k.partition.commits[k.states[i].index]
+	return position{}
 }
 
-// lifetime returns the times at which state number i of a key may have been current.
-func (m *Model) lifetime(k *key, i int) interval {
-	life := interval{m.changeTime(k, i).from, m.changeTime(k, i+1).to}
-	if i == len(k.states)-1 && k.partition != nil {
-		// A transaction replaces the state once it is decided, even if the log ends before its
-		// commit.
-		for _, x := range k.partition.prepared {
-			if next, writes := x.writes[k.name]; writes && m.decisions[x.position] != nil && (next.found || k.states[i].value.found) {
-				life.to = m.commitTime(m.decisions[x.position].position).to
-			}
-		}
+// changeTime returns when a key got its state number i.
+func (m *Model) changeTime(k *key, i int) interval {
+	if i == 0 {
+		return interval{}
+	}
+	return m.commitTime(m.changedBy(k, i))
+}
+
+// period has the times at which some states may have been current together.
+type period struct {
+	interval
+	// first is the entry that began one of the states, and last the entry that ended one. Either
+	// may be zero.
+	first, last position
+}
+
+// overlap returns the period in which the states of both periods may have been current. Times
+// include both ends, but a state that an entry ends is never current together with a state that the
+// same entry begins.
+func (a period) overlap(b period) (both period, ok bool) {
+	both = period{a.intersect(b.interval), a.first, a.last}
+	if b.first != (position{}) && (b.from > a.from || a.first == (position{})) {
+		both.first = b.first
+	}
+	if b.last != (position{}) && (b.to < a.to || a.last == (position{})) {
+		both.last = b.last
+	}
+	straddles := func(x, y period) bool { return x.last == y.first && x.last != (position{}) }
+	return both, !both.empty() && !straddles(a, b) && !straddles(b, a)
+}
+
+// lifetime returns when state number i of a key may have been current.
+func (m *Model) lifetime(k *key, i int) period {
+	life := period{interval{m.changeTime(k, i).from, math.MaxInt64}, m.changedBy(k, i), m.changedBy(k, i+1)}
+	if life.last != (position{}) {
+		life.to = m.commitTime(life.last).to
 	}
 	return life
 }
@@ -105,24 +140,24 @@ type observation struct {
 }
 
 // possible returns the parts of within in which an observation may have been true.
-func (m *Model) possible(o observation, within interval) (times []interval) {
+func (m *Model) possible(o observation, within interval) (periods []period) {
 	for i := range o.key.states {
-		if t := m.lifetime(o.key, i).intersect(within); !t.empty() && o.matches(o.key.states[i].value) {
-			times = append(times, t)
+		if life, ok := m.lifetime(o.key, i).overlap(period{interval: within}); ok && o.matches(o.key.states[i].value) {
+			periods = append(periods, life)
 		}
 	}
-	return times
+	return periods
 }
 
 // together reports whether all observations may have been true at one point in within.
 func (m *Model) together(observations []observation, within interval) bool {
-	common := []interval{within}
+	common := []period{{interval: within}}
 	for _, o := range observations {
-		var next []interval
+		var next []period
 		for _, a := range m.possible(o, within) {
 			for _, b := range common {
-				if t := a.intersect(b); !t.empty() && !slices.Contains(next, t) {
-					next = append(next, t)
+				if both, ok := a.overlap(b); ok && !slices.Contains(next, both) {
+					next = append(next, both)
 				}
 			}
 		}

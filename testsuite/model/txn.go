@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -14,11 +15,13 @@ import (
 type Txn struct {
 	Span
 	// Reads, Requires and Writes are what the last attempt read from the cluster, required and
-	// wrote. Writes has each key at most once. Every attempt must have the same Writes, and one of
-	// them must be unique, because the application does not learn the log index.
+	// wrote. Every attempt must have the same Writes, and one that is not overwritten must be
+	// unique, because the application does not learn the log index.
 	Reads            []Read
 	Requires, Writes []core.Item
-	Outcome          core.Outcome
+	// ReadBacks may have an element for each of Writes.
+	ReadBacks []ReadBack
+	Outcome   core.Outcome
 	// Aborted is set if the transaction returned the function's own error, and ConditionFailed if
 	// it reported that one of Requires does not hold. Its reads must be consistent in both cases.
 	Aborted, ConditionFailed bool
@@ -33,19 +36,66 @@ type Read struct {
 	Expires *bool
 }
 
+// ReadBack is what a transaction reports for a key just after it has written the key.
+type ReadBack struct {
+	// Value is nil if the key is absent.
+	Value                []byte
+	TTL                  time.Duration
+	ValueKnown, TTLKnown bool
+}
+
 // RecordTxn records an interactive transaction.
 func (m *Model) RecordTxn(t Txn) { m.txns = append(m.txns, t) }
 
+// writes returns the operations that commit the transaction.
 func (t *Txn) writes() (ops []kvop.Op) {
 	for i := range t.Writes {
-		ops = append(ops, opOf(&t.Writes[i]))
+		ops = buffer(ops, &t.Writes[i])
 	}
 	return ops
+}
+
+// buffer appends a write to the buffered writes of a transaction. A put or a delete replaces the
+// earlier writes of its key. If the put preserves the TTL, it gets the TTL that those writes left.
+func buffer(ops []kvop.Op, write *core.Item) []kvop.Op {
+	op := opOf(write)
+	if op.Kind == kvop.Increment {
+		return append(ops, op)
+	}
+	sameKey := func(earlier kvop.Op) bool { return string(earlier.Key) == string(op.Key) }
+	for _, earlier := range ops {
+		if write.KeepTTL && sameKey(earlier) {
+			op = opOf(&core.Item{Kind: core.Put, Key: write.Key, Value: write.Value, TTL: earlier.TTL, KeepTTL: earlier.Expiry})
+		}
+	}
+	return append(slices.DeleteFunc(ops, sameKey), op)
+}
+
+// checkReadBacks requires that a transaction sees its own writes. It cannot see a sum, and it knows
+// a preserved TTL only if it has read that TTL.
+func (t *Txn) checkReadBacks() *verdict.Violation {
+	var ops []kvop.Op
+	for i, r := range t.ReadBacks {
+		ops = buffer(ops, &t.Writes[i])
+		op := &ops[len(ops)-1]
+		valueOK := !r.ValueKnown
+		if op.Kind != kvop.Increment {
+			valueOK = r.ValueKnown && (r.Value == nil) == (op.Kind == kvop.Delete) && string(r.Value) == string(op.Value)
+		}
+		if !valueOK || !op.Expiry && (!r.TTLKnown || r.TTL != op.TTL) {
+			return violationf("txn/own-write", "the transaction of %v read back %q (known: %t) with a TTL of %v (known: %t), but its writes amount to %s",
+				t.Span, r.Value, r.ValueKnown, r.TTL, r.TTLKnown, effectOf(op))
+		}
+	}
+	return nil
 }
 
 func (m *Model) checkTxns() *verdict.Violation {
 	for i := range m.txns {
 		t := &m.txns[i]
+		if v := t.checkReadBacks(); v != nil {
+			return v
+		}
 		if t.Outcome != core.OK && !t.Aborted && !t.ConditionFailed {
 			continue
 		}

@@ -19,7 +19,7 @@ const KeyPrefix = "m/"
 const taggedPrefix = KeyPrefix + "{t}"
 
 func (w definition) Draw(p *plan.Plan) {
-	if s := netsim.NewStream(p.Seed, "plan/mixed"); s.IntN(2) == 0 {
+	if s := netsim.NewStream(p.Seed, "plan/mixed"); s.IntN(2) == 0 || upgradesTTLs(p) {
 		w.draw(p, s)
 	}
 }
@@ -52,9 +52,6 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 		return
 	}
 	d := newDrawer(p, s)
-	for range plan.Pick(s, 0, 1, 1, 2) {
-		d.add(plan.Between(s, 0, p.HealAt/2), d.client(), d.watch())
-	}
 	roundTrip := 2*(p.Network.DelayBase+p.Network.DelayJitter) + p.Disk.FsyncBase + p.Disk.FsyncJitter
 	if s.IntN(2) == 0 {
 		d.loseSessions(d.calmInstant(), roundTrip)
@@ -62,7 +59,17 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	if p.Sharded() && s.IntN(4) == 0 {
 		d.relay(d.calmInstant(), roundTrip)
 	}
-	for n := len(d.drawn) + plan.Pick(s, 30, 60, 120); len(d.drawn) < n; {
+	n := len(d.drawn) + plan.Pick(s, 30, 60, 120)
+	if p.Sharded() && p.Sharding.Partitions > 1 && s.IntN(2) == 0 {
+		d.expireUnderLocks(roundTrip)
+	}
+	if upgradesTTLs(p) {
+		d.writeBeforeUpgrade(roundTrip)
+	}
+	if s.IntN(2) == 0 {
+		d.useLease(d.calmInstant(), roundTrip)
+	}
+	for len(d.drawn) < n {
 		at, gap := plan.Pick(s, d.instant(), d.calmInstant(), d.calmInstant()), plan.Pick[time.Duration](s, 1, 4, 16)*roundTrip
 		if len(p.Faults) > 0 && s.IntN(4) == 0 {
 			at = max(0, plan.Pick(s, p.Faults...).At-plan.Between(s, 0, 4*gap))
@@ -72,23 +79,45 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 			at += plan.Between(s, 0, gap)
 		}
 	}
+	d.addWatches(plan.Pick(s, 0, 1, 1, 2), roundTrip)
 	w.Add(p, d.drawn...)
+}
+
+// addWatches adds n watches. Some begin during a burst, so that keys change while the watch reads
+// their state.
+func (d *drawer) addWatches(n int, roundTrip time.Duration) {
+	for range n {
+		early, duringBurst := plan.Between(d.Rand, 0, d.plan.HealAt/2), plan.Pick(d.Rand, d.drawn...).At
+		c := d.watch()
+		c.Pause = plan.Pick(d.Rand, 0, 4*roundTrip, 16*roundTrip, 500*time.Millisecond).Round(time.Microsecond)
+		d.add(plan.Pick(d.Rand, early, duringBurst), d.client(), c)
+	}
+	if n > 0 {
+		d.shrinkWatchLimits()
+	}
 }
 
 func (d *drawer) instant() time.Duration { return time.Duration(d.Int64N(int64(d.plan.HealAt))) }
 
 // calmInstant returns a time at which the cluster is likely to serve requests: it has had time to
 // bootstrap, and few faults are near. At a random time, most calls of a sharded cluster just fail.
-func (d *drawer) calmInstant() (best time.Duration) {
+func (d *drawer) calmInstant() time.Duration { return d.calmPeriod(0, d.plan.HealAt) }
+
+// calmPeriod is calmInstant for a period of some length that should be over by the time end. It
+// returns the start of the period.
+func (d *drawer) calmPeriod(length, end time.Duration) (best time.Duration) {
 	p, fewest := d.plan, math.MaxInt
 	recovery := 4 * p.Settings.ElectionTimeout
 	for range 8 {
-		at, near := d.instant(), 0
-		if at < 3*recovery || p.Upgrade != nil && at < p.Upgrade.RaiseAt {
+		at, near := time.Duration(d.Int64N(int64(max(end-length, end/2, 1)))), 0
+		if at < 3*recovery {
+			near += 2
+		}
+		if p.Upgrade != nil && at < p.Upgrade.RaiseAt {
 			near += 2
 		}
 		for i := range p.Faults {
-			if f := &p.Faults[i]; f.Kind.Class != plan.ClassClock && f.At < at+recovery && at < f.At+f.For+recovery {
+			if f := &p.Faults[i]; f.Kind.Class != plan.ClassClock && f.At < at+length+recovery && at < f.At+f.For+recovery {
 				near++
 			}
 		}
@@ -109,61 +138,6 @@ func (d *drawer) beforeHealing(at time.Duration) time.Duration {
 func (d *drawer) add(at time.Duration, client int, c Call) {
 	c.At, c.Client = d.beforeHealing(at), client
 	d.drawn = append(d.drawn, c)
-}
-
-// loseSessions adds a burst whose responses are lost, and lets all sessions expire before the
-// client retries. Random faults rarely end a session while the outcome of a write is in doubt.
-func (d *drawer) loseSessions(at, roundTrip time.Duration) {
-	p, client := d.plan, d.client()
-	writeAll := func() Call {
-		c := Call{Op: MultiPut}
-		for _, key := range d.keys {
-			c.Steps = append(c.Steps, Step{Op: Put, Key: key, Value: d.value()})
-		}
-		return c
-	}
-	jump := at + 10*roundTrip
-	if jump >= p.HealAt {
-		return
-	}
-	for _, before := range []time.Duration{4, 2} { // These calls open the sessions and find the leaders.
-		d.add(max(0, at-before*p.Settings.ElectionTimeout-8*roundTrip), client, writeAll())
-	}
-	for range 1 + d.IntN(2) {
-		c := writeAll()
-		c.Op = Batch
-		d.add(at+plan.Between(d.Rand, 0, 2*roundTrip), client, plan.Pick(d.Rand, c, c, d.call()))
-	}
-	p.Faults = append(p.Faults, plan.Fault{At: d.beforeHealing(at), For: jump - at, Kind: plan.DeafClient, Param: int64(client)})
-	for node := 1; node <= p.Nodes; node++ {
-		p.Faults = append(p.Faults, plan.Fault{
-			At: d.beforeHealing(jump), Kind: plan.ClockJump, Targets: []int{node}, Param: 2 * p.Settings.SessionTTL.Milliseconds(),
-		})
-	}
-	p.SortFaults()
-}
-
-// relay adds a burst in which batches pass one value around among some keys, and other batches read
-// those keys. A read that is not atomic finds the value twice, or not at all.
-func (d *drawer) relay(at, roundTrip time.Duration) {
-	keys := d.keys[:min(len(d.keys), plan.Pick(d.Rand, 2, 2, 3))]
-	// A TTL makes the partition of its key the coordinator, so that the partitions take turns.
-	ttl := plan.Pick(d.Rand, 0, time.Minute, time.Minute, time.Minute)
-	// At the slow pace, a read whose request is lost and retried overlaps several moves.
-	pace := plan.Pick(d.Rand, 2*roundTrip, d.plan.Settings.AttemptTimeout/2)
-	for i := 0; i < 16 && at < d.plan.HealAt; i++ {
-		move := Call{Op: Batch}
-		for j, key := range keys {
-			if move.Steps = append(move.Steps, Step{Op: Delete, Key: key}); j == i%len(keys) {
-				move.Steps[j] = Step{Op: Put, Key: key, Value: d.value(), TTL: ttl}
-			}
-		}
-		d.add(at, d.client(), move)
-		for range 2 {
-			d.add(at+plan.Between(d.Rand, 0, pace), d.client(), Call{Op: Batch, Steps: d.gets(keys), Read: d.pick("", Follower)})
-		}
-		at += plan.Between(d.Rand, pace/2, 2*pace)
-	}
 }
 
 // newDrawer draws the keys and the mixture of operations. Each plan favors other operations,
@@ -188,12 +162,14 @@ func (d *drawer) pick(names ...string) string { return plan.Pick(d.Rand, names..
 
 func (d *drawer) key() string { return d.pick(d.keys...) }
 
-// someKeys returns one to four different keys.
-func (d *drawer) someKeys() []string {
+func (d *drawer) shuffledKeys() []string {
 	keys := slices.Clone(d.keys)
 	d.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-	return keys[:1+d.IntN(min(4, len(keys)))]
+	return keys
 }
+
+// someKeys returns one to four different keys.
+func (d *drawer) someKeys() []string { return d.shuffledKeys()[:1+d.IntN(min(4, len(d.keys)))] }
 
 func (d *drawer) watch() Call {
 	c := Call{Op: Watch, State: d.IntN(2) == 0, ResumeEvery: plan.Pick(d.Rand, 0, 0, 1, 5)}
@@ -228,7 +204,7 @@ func (d *drawer) call() Call {
 		c.Page = 100
 		return c
 	case Scan:
-		c.Page = plan.Pick(d.Rand, 1, 2, 100)
+		c.Page, c.Pause = plan.Pick(d.Rand, 1, 2, 100), plan.Pick(d.Rand, 0, d.plan.Settings.ElectionTimeout/10)
 		c.Prefix = d.pick(KeyPrefix, KeyPrefix, taggedPrefix)
 	}
 	switch {
@@ -260,11 +236,14 @@ func (d *drawer) batch(c *Call) {
 		lease := d.lease()
 		c.Steps = []Step{{Op: GrantLease, Key: key, Lease: lease, TTL: d.ttl()}, {Op: Put, Key: key, Value: d.value(), Lease: lease}}
 	case 3, 4: // The steps see each other's effects.
-		for range 2 + d.IntN(3) {
-			c.Steps = append(c.Steps, d.step(key))
+		for range 2 + d.IntN(4) {
+			basic := d.stepOf(d.pick(Get, GetTTL, Put, Delete, Increment), key)
+			c.Steps = append(c.Steps, plan.Pick(d.Rand, d.step(key), basic, basic))
 		}
-		if d.IntN(2) == 0 {
-			c.Steps = append(c.Steps, d.step(d.key()))
+		// A TTL makes the partition of another key the coordinator, so that these steps are
+		// prepared.
+		if other := (Step{Op: Put, Key: d.key(), Value: d.value(), TTL: d.ttl()}); d.IntN(4) != 0 {
+			c.Steps = append(c.Steps, plan.Pick(d.Rand, other, other, d.step(other.Key)))
 		}
 	default:
 		for _, key := range d.someKeys() {
@@ -285,19 +264,30 @@ func (d *drawer) txn(c *Call) {
 		return
 	}
 	for i, key := range d.someKeys() {
-		s := d.step(key)
-		if s.If, s.Lease = "", 0; i == 0 && s.Op != Put || s.Reads() || !s.inTxn() {
-			s = Step{Op: Put, Key: key, Value: d.value()}
+		// Later writes of a key build on the earlier ones, which are still in the client's buffer.
+		for range plan.Pick(d.Rand, 1, 1, 2, 3) {
+			c.Steps = append(c.Steps, d.txnWrite(key))
 		}
-		if i == 0 && s.Value == "" {
-			s.Value = d.value()
+		if last := &c.Steps[len(c.Steps)-1]; i == 0 && (last.Op != Put || last.Value == "") {
+			*last = Step{Op: Put, Key: key, Value: d.value(), KeepTTL: d.IntN(2) == 0}
 		}
-		c.Steps = append(c.Steps, s)
 	}
 }
 
-func (d *drawer) step(key string) Step {
-	s := Step{Op: d.pick(d.steps...), Key: key}
+// txnWrite returns a write that core.Tx has a method for.
+func (d *drawer) txnWrite(key string) Step {
+	s := d.step(key)
+	if s.If, s.Lease = "", 0; s.Reads() || !s.inTxn() {
+		s = d.stepOf(Put, key)
+		s.If, s.Lease = "", 0
+	}
+	return s
+}
+
+func (d *drawer) step(key string) Step { return d.stepOf(d.pick(d.steps...), key) }
+
+func (d *drawer) stepOf(op, key string) Step {
+	s := Step{Op: op, Key: key}
 	switch s.Op {
 	case Get:
 		if d.Float64() < d.conditional/2 {

@@ -37,8 +37,10 @@ func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	if len(calls) == 0 {
 		return d
 	}
+	limits := cluster.NodeLimits(r.Plan).Limits
 	d.model = model.New(model.Config{
-		Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: cluster.NodeLimits(r.Plan).Limits.MaxSweep,
+		Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: limits.MaxSweep,
+		Sessions: model.SessionLimits{TTL: limits.SessionTTL, Count: limits.MaxSessions, Window: limits.SessionWindow, Results: limits.MaxSavedResults},
 	})
 	r.Oracle.OnEntry(d.committed)
 	d.snapshots, d.requests = workload.DriverOf[*snapshots.Driver](r), newRequester(d)
@@ -66,6 +68,15 @@ func fastestClock(p *plan.Plan) (ppm int64) {
 
 func (d *driver) now() time.Duration { return time.Duration(d.run.World.Now()) }
 
+// injectAfter starts a call of a client after a delay, and keeps the run from ending meanwhile.
+func (d *driver) injectAfter(delay time.Duration, client int, start func(*workload.Client)) {
+	d.run.AddWork()
+	d.run.World.After(delay, func() {
+		d.run.DoneWork()
+		d.run.Inject(client, start)
+	})
+}
+
 func (d *driver) committed(e *oracle.CommittedEntry) {
 	d.run.Oracle.Check(d.model.Apply(&model.Entry{
 		Entry: e.Entry, Partition: e.Group, At: d.now(),
@@ -74,7 +85,7 @@ func (d *driver) committed(e *oracle.CommittedEntry) {
 }
 
 func (d *driver) addWatch(c *Call) {
-	spec := watches.Watch{At: c.At, State: c.State, RestartEvery: c.ResumeEvery, Prefix: c.Prefix}
+	spec := watches.Watch{At: c.At, State: c.State, RestartEvery: c.ResumeEvery, Prefix: c.Prefix, Pause: c.Pause}
 	for _, s := range c.Steps {
 		spec.Keys = append(spec.Keys, s.Key)
 	}
@@ -234,10 +245,19 @@ func (s *scan) Complete(c *workload.Client, done *core.Completion) bool {
 	s.seen.End, s.seen.Complete = s.driver.now(), r.Cursor == nil
 	span := model.Span{Client: c.Number, Begin: s.began, End: s.seen.End}
 	s.seen.Pages = append(s.seen.Pages, model.Page{Span: span, Partition: r.Partition, Index: r.Index, Pairs: r.Pairs})
-	if !s.seen.Complete {
-		s.next(c, r.Cursor)
+	if s.seen.Complete {
+		return true
 	}
-	return s.seen.Complete
+	if s.spec.Pause == 0 {
+		s.next(c, r.Cursor)
+		return false
+	}
+	cursor := r.Cursor
+	s.driver.injectAfter(s.spec.Pause, s.spec.Client, func(c *workload.Client) {
+		c.Begin(s)
+		s.next(c, cursor)
+	})
+	return true
 }
 
 // Abandon implements workload.Call.

@@ -31,6 +31,8 @@ type Call struct {
 	Prefix string `json:"prefix,omitempty"`
 	// Page is the number of keys in a page of a Scan or a Snapshot.
 	Page int `json:"page,omitempty"`
+	// Pause is the delay after each page of a Scan, and after each response of a Watch.
+	Pause time.Duration `json:"pause,omitempty"`
 	// State makes a Watch start with the current state. ResumeEvery is the number of responses
 	// after which it restarts from its token, or 0 for never.
 	State       bool `json:"state,omitempty"`
@@ -46,8 +48,8 @@ const (
 	// MultiGet and MultiPut execute their steps independently.
 	MultiGet = "multi-get"
 	MultiPut = "multi-put"
-	// Txn is an interactive transaction. Its reads come first, it writes each key at most once, and
-	// its first write is a put whose value is unique in the plan.
+	// Txn is an interactive transaction. Its reads come first. The last write of the first key
+	// that it writes is a put whose value is unique in the plan.
 	Txn = "txn"
 	// Request is a write of the gRPC API, without a session, whose steps all have the same key. It
 	// allows a condition on any step, which the Go client does not.
@@ -159,8 +161,8 @@ func (w definition) Validate(p *plan.Plan) error {
 		if err := c.validate(); err != nil {
 			return w.Errorf(i, "%w", err)
 		}
-		if first := c.firstWrite(); c.Op == Txn && first != nil && (first.Op != Put || puts[first.Value] > 1) {
-			return w.Errorf(i, "the first write of a transaction must be a put of a unique value")
+		if mark := c.mark(); c.Op == Txn && mark != nil && (mark.Op != Put || puts[mark.Value] > 1) {
+			return w.Errorf(i, "the first key that a transaction writes must end with a put of a unique value")
 		}
 		if c.Op == Watch {
 			if watches++; watches > maxWatches {
@@ -179,6 +181,18 @@ func (c *Call) firstWrite() *Step {
 		}
 	}
 	return nil
+}
+
+// mark returns the last write of the first key that the call writes, or nil if it writes none. The
+// model recognizes a transaction in the log by that step.
+func (c *Call) mark() *Step {
+	mark := c.firstWrite()
+	for i := range c.Steps {
+		if mark != nil && c.Steps[i].Key == mark.Key && !c.Steps[i].Reads() {
+			mark = &c.Steps[i]
+		}
+	}
+	return mark
 }
 
 func (c *Call) validate() error {
@@ -201,8 +215,8 @@ func (c *Call) validate() error {
 		return fmt.Errorf("read must be %q or %q, got %q", Follower, Stale, c.Read)
 	case c.Read == Stale && c.Op == Txn:
 		return errors.New("a transaction cannot use stale reads")
-	case c.Page < 0 || c.Page > plan.MaxScanPage || c.ResumeEvery < 0:
-		return fmt.Errorf("page must be between 0 and %d, and resume_every must not be negative", plan.MaxScanPage)
+	case c.Page < 0 || c.Page > plan.MaxScanPage || c.ResumeEvery < 0 || c.Pause < 0:
+		return fmt.Errorf("page must be between 0 and %d, and resume_every and pause must not be negative", plan.MaxScanPage)
 	case c.Lock != "" && c.Op != Batch:
 		return errors.New("only a batch can be guarded by a lock")
 	}
@@ -219,7 +233,7 @@ func (c *Call) validateStep(i int) error {
 	_, knownOp := stepKinds[s.Op]
 	_, knownIf := conditions[s.If]
 	_, knownExpireIf := expireConditions[s.ExpireIf]
-	writtenBefore := slices.ContainsFunc(c.Steps[:i], func(x Step) bool { return !x.Reads() && (s.Reads() || x.Key == s.Key) })
+	readsAfterWrite := s.Reads() && slices.ContainsFunc(c.Steps[:i], func(x Step) bool { return !x.Reads() })
 	switch {
 	case !knownOp || !knownIf || !knownExpireIf:
 		return fmt.Errorf("unknown op %q, if %q or expire_if %q", s.Op, s.If, s.ExpireIf)
@@ -231,8 +245,8 @@ func (c *Call) validateStep(i int) error {
 		return errors.New("the steps of a request must have the same key")
 	case c.Op != Request && s.If != "" && s.Op != Put && s.Op != Get:
 		return fmt.Errorf("only a request can have a condition on %s", s.Op)
-	case c.Op == Txn && (writtenBefore || !s.inTxn()):
-		return errors.New("a transaction reads first, and then puts, deletes or increments each key at most once, without leases")
+	case c.Op == Txn && (readsAfterWrite || !s.inTxn()):
+		return errors.New("a transaction reads first, and then puts, deletes or increments keys, without leases")
 	}
 	return nil
 }
@@ -267,7 +281,7 @@ func (w definition) Simplifications() []plan.Edit {
 	}
 	return []plan.Edit{
 		edit("plain mixed calls", func(c *Call) {
-			c.Read, c.NoSession, c.Abort, c.Lock, c.UnlockEarly, c.ResumeEvery = "", false, false, "", false, 0
+			c.Read, c.NoSession, c.Abort, c.Lock, c.UnlockEarly, c.ResumeEvery, c.Pause = "", false, false, "", false, 0, 0
 		}),
 		edit("drop the last step of mixed calls", func(c *Call) {
 			if n := len(c.Steps); n > 1 {

@@ -58,6 +58,7 @@ func (t *txn) execute() core.TxnStep {
 		case !s.Reads():
 			t.seen.Writes = append(t.seen.Writes, it)
 			write(tx, &it)
+			t.seen.ReadBacks = append(t.seen.ReadBacks, readBack(tx, it.Key))
 		case s.If != "":
 			t.seen.Requires = append(t.seen.Requires, it)
 			_ = tx.Require(it) // It fails only for an item without a condition.
@@ -96,6 +97,13 @@ func write(tx *core.Tx, it *core.Item) {
 	}
 }
 
+// readBack returns what a transaction reports for a key that it has just written.
+func readBack(tx *core.Tx, key []byte) (r model.ReadBack) {
+	r.Value, r.ValueKnown, _ = tx.Get(key) // It fails if the value is not known.
+	r.TTL, r.TTLKnown = tx.TTL(key)
+	return r
+}
+
 // proceed carries out a step, and reports whether the attempt has ended.
 func (t *txn) proceed(c *workload.Client, step core.TxnStep) bool {
 	for step.Action == core.TxnExecute || step.Action == core.TxnResume {
@@ -122,12 +130,7 @@ func (t *txn) retry(c *workload.Client, step core.TxnStep) {
 	if t.seen.Outcome = core.Failed; t.run.Result().Attempts == maxAttempts {
 		return
 	}
-	run := t.driver.run
-	run.AddWork()
-	run.World.After(step.Until.Sub(c.Host.Now()), func() {
-		run.DoneWork()
-		run.Inject(t.spec.Client, t.attempt)
-	})
+	t.driver.injectAfter(step.Until.Sub(c.Host.Now()), t.spec.Client, t.attempt)
 }
 
 // Complete implements workload.Call.

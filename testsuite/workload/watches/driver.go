@@ -145,11 +145,12 @@ func (w *client) take() {
 	}
 	w.check(events)
 	// A watch that restarts in the middle of a state reads it again. After healing it must finish.
-	mustFinish := len(w.progress.states) > 0 && w.run.World.Now() >= env.Instant(w.run.Plan.HealAt)
+	healed := w.run.World.Now() >= env.Instant(w.run.Plan.HealAt)
+	mustFinish := len(w.progress.states) > 0 && healed
 	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery && !mustFinish {
 		w.begin(token)
 	}
-	if w.Pause > 0 {
+	if w.Pause > 0 && !healed {
 		w.paused = true
 		w.run.World.After(w.Pause, func() { w.proc.Inject(func(env.Program) { w.paused = false }) })
 	}

@@ -20,7 +20,7 @@ type Watch struct {
 	// RestartEvery is the number of batches of events after which the watch restarts from its
 	// token.
 	RestartEvery int `json:"restart_every,omitempty"`
-	// Pause is the delay after each batch.
+	// Pause is the delay after each batch, until the cluster is healed.
 	Pause time.Duration `json:"pause,omitempty"`
 	// Buffer is how many bytes of events may arrive before they are taken. 0 selects the default.
 	Buffer int `json:"buffer,omitempty"`
