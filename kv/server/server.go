@@ -223,7 +223,7 @@ func (s *Server) openEngine(dir string) (env.Engine, error) {
 	var engine *storage.Pebble
 	engine, err := storage.OpenPebble(dir, s.cfg.FS, storage.PebbleOptions{
 		CacheBytes: engineBytes(s.cfg.cacheBytes()), MaxOpenFiles: s.cfg.files().engine, RandomReads: &s.randomReads,
-		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay,
+		MemTableBytes: s.cfg.Tuning.MemTableBytes, ReclaimDelay: s.cfg.Tuning.ReclaimDelay, NoWriteStalls: s.cfg.Tuning.NoWriteStalls,
 		OnFailure: func(err error) { s.loop.Post(func() { s.engineFailed(engine, err) }) },
 	})
 	if err != nil {
@@ -277,6 +277,7 @@ func (s *Server) serve() {
 		Watch: s.watches.serve,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
+		MaxHeld: s.cfg.Tuning.MaxHeld,
 	})
 	s.registerNode()
 	s.health = grpcio.NewHealth()

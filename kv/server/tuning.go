@@ -16,15 +16,20 @@ type Tuning struct {
 	// SegmentBytes and TailBytes are described in wal.Options.
 	SegmentBytes int64
 	TailBytes    int
-	// MemTableBytes and ReclaimDelay are described in storage.PebbleOptions.
+	// MemTableBytes, ReclaimDelay and NoWriteStalls are described in storage.PebbleOptions.
 	MemTableBytes uint64
 	ReclaimDelay  time.Duration
+	NoWriteStalls bool
 	// PeerQueues bound the send queues to each peer (peer.Config.Queues).
 	PeerQueues [env.NumChannels]peer.QueueBounds
 	// FrameBytes is described in peer.Config.
 	FrameBytes int
 	// MaxOutstanding, MaxBuffered and MaxBatchBytes bound the streams of clients (grpcio.KVConfig).
 	MaxOutstanding, MaxBuffered, MaxBatchBytes int
+	// MaxHeld bounds the memory for all clients together (grpcio.KVConfig).
+	MaxHeld int
+	// WatchResponseBytes is the size at which a response of KV.Watch takes no further events.
+	WatchResponseBytes int
 	// MaxLevel is the highest feature level that the node supports.
 	MaxLevel uint64
 	// Clock replaces the clock of the event loop. With read leases it must continue while the

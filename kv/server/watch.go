@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -83,7 +84,7 @@ func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream 
 		if err != nil {
 			return watchStatus(context.Cause(ctx), err)
 		}
-		for _, resp := range watchResponses(changes, token) {
+		for _, resp := range watchResponses(changes, token, cmp.Or(w.cfg.Tuning.WatchResponseBytes, maxWatchResponse)) {
 			if err := stream.Send(resp); err != nil {
 				return err
 			}
@@ -99,11 +100,11 @@ const maxWatchResponse = 1 << 20
 
 // watchResponses converts changes into one or more responses. All but the last one repeat the
 // previous token, since the new token also covers the events that are still to come.
-func watchResponses(changes *client.Changes, previous []byte) []*kvpb.WatchResponse {
+func watchResponses(changes *client.Changes, previous []byte, maxBytes int) []*kvpb.WatchResponse {
 	resp, size := &kvpb.WatchResponse{Token: previous}, 0
 	all := []*kvpb.WatchResponse{resp}
 	for i := range changes.Events {
-		if size >= maxWatchResponse {
+		if size >= maxBytes {
 			resp, size = &kvpb.WatchResponse{Token: previous}, 0
 			all = append(all, resp)
 		}

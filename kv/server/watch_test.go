@@ -208,7 +208,7 @@ func TestLargeWatchResponsesAreSplit(t *testing.T) {
 	for range 20 {
 		changes.Events = append(changes.Events, client.Event{Kind: client.EventPut, Value: make([]byte, 600<<10)})
 	}
-	responses, events := watchResponses(changes, []byte("old")), 0
+	responses, events := watchResponses(changes, []byte("old"), maxWatchResponse), 0
 	for i, resp := range responses {
 		last := i == len(responses)-1
 		require.Less(t, proto.Size(resp), 4<<20)

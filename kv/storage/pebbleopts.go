@@ -20,6 +20,11 @@ type PebbleOptions struct {
 	// MemTableBytes is how much is written before Pebble flushes by itself, by default
 	// 32 MiB. Up to 4 such tables exist when the disk is slow; then Apply waits.
 	MemTableBytes uint64
+	// NoWriteStalls lets memtables and flushed files pile up without a bound. It is for virtual
+	// time (testing/synctest): Pebble holds a mutex while writes are stalled, and time stands still
+	// while another goroutine waits for that mutex, so the flush that would end the stall never
+	// finishes.
+	NoWriteStalls bool
 	// MaxOpenFiles bounds open table files, by default 1000.
 	MaxOpenFiles int
 	// ReclaimDelay is how long Reclaim collects deleted ranges, by default 5 seconds.
@@ -110,6 +115,10 @@ func (p *Pebble) options(fs vfs.FS) *pebble.Options {
 				p.fail(fmt.Errorf("file %s is damaged: %w", info.Path, info.Details))
 			},
 		},
+	}
+	if p.opts.NoWriteStalls {
+		const unreachable = 1 << 20
+		o.MemTableStopWritesThreshold, o.L0StopWritesThreshold = unreachable, unreachable
 	}
 	o.Experimental.SpanPolicyFunc = p.huge.fileEnd
 	for i := range o.Levels {
