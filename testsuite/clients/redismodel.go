@@ -6,6 +6,35 @@ import (
 	"strings"
 )
 
+// redisSession adds WATCH to a redisModel. It takes a watched key for changed if its value differs.
+type redisSession struct {
+	keys redisModel
+	// watched is the watched key or "", and value is its value at the time of WATCH.
+	watched string
+	value   any
+}
+
+// step is like redisModel.step.
+func (s *redisSession) step(commands []command) any {
+	if cmd := commands[0]; cmd[0] == "WATCH" {
+		s.watched, s.value = cmd[1], s.keys.get(cmd[1])
+		return "OK"
+	}
+	if key := s.watched; len(commands) > 1 && key != "" {
+		if s.watched = ""; s.keys.get(key) != s.value {
+			return nil
+		}
+	}
+	return s.keys.step(commands)
+}
+
+// reject records that a step was not applied. Even a rejected EXEC ends the watch.
+func (s *redisSession) reject(commands []command) {
+	if len(commands) > 1 {
+		s.watched = ""
+	}
+}
+
 // redisModel executes the commands of drawCommand as Redis does.
 type redisModel map[string]redisValue
 

@@ -43,17 +43,13 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 	prefix := fmt.Sprintf("script/%x/", s.Uint64())
 	keys := [2]string{prefix + "a", prefix + "b"}
 	var script [][]command // each step is one command, or a transaction
-	var all []command
 	for range steps {
-		step := []command{drawCommand(s, keys)}
-		if s.IntN(5) == 0 {
-			step = inMulti(step[0], drawCommand(s, keys), drawCommand(s, keys))
-		}
-		script, all = append(script, step), append(all, step...)
+		script = append(script, drawSteps(s, keys)...)
 	}
+	all := slices.Concat(script...)
 	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
 	replies := conn.send(ctx, append(all, command{"DEL", keys[0], keys[1]})...)
-	model := redisModel{}
+	model := &redisSession{keys: redisModel{}}
 	for _, step := range script {
 		got := replies[len(step)-1]
 		replies = replies[len(step):]
@@ -61,15 +57,34 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 		case history.Unknown:
 			return
 		case history.OK:
-			before := maps.Clone(model)
+			before := maps.Clone(model.keys)
 			if want := model.step(step); !sameReply(printable(got), want) {
 				d.violate(OracleRedis, "script", "node %d replied %v to %q, but the keys were %v, so the reply is %v", f.node, printable(got), step, before, want)
 				return
 			}
 			d.count("Redis replies predicted", 1)
 		default:
+			model.reject(step)
 		}
 	}
+}
+
+// drawSteps returns a command, a transaction, or a transaction after WATCH and another command.
+func drawSteps(s *rand.Rand, keys [2]string) [][]command {
+	step := []command{drawCommand(s, keys)}
+	if s.IntN(3) > 0 {
+		return [][]command{step}
+	}
+	step = inMulti(step[0], drawCommand(s, keys), drawCommand(s, keys))
+	if s.IntN(2) == 0 {
+		return [][]command{step}
+	}
+	// These commands change the value whenever they write, as redisSession requires.
+	k, unique := plan.Pick(s, keys[:]...), fmt.Sprintf("%x", s.Uint64())
+	between := plan.Pick(s, []command{
+		{"GET", k}, {"SET", k, unique}, {"SETNX", k, unique}, {"APPEND", k, "0"}, {"GETDEL", k}, {"DEL", keys[0], keys[1]}, {"EXPIRE", k, "0"},
+	}...)
+	return [][]command{{{"WATCH", plan.Pick(s, k, keys[0])}}, {between}, step}
 }
 
 // The TTLs of scripts do not pass during a run, and are far enough apart for GT and LT.

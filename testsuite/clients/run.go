@@ -109,6 +109,9 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 	if cfg.DialRedis != nil {
 		r.drivers = append(r.drivers, scriptDriver{r})
 	}
+	if d := newChurn(r); d != nil {
+		r.drivers = append(r.drivers, d)
+	}
 	return r, nil
 }
 
