@@ -33,6 +33,7 @@ var activities = []struct {
 	new  func(*Run) *Activity
 }{
 	{"upgrade", newUpgrade},
+	{"settings", newSettingsCheck},
 	{"logs", newLogCheck},
 	{"convergence", newConvergence},
 	{"permissions", newPermissions},

@@ -30,9 +30,13 @@ func (p *process) config() server.Config {
 		Load: n.load, Logger: c.run.journal.logger(p.alive),
 		Tuning: v.Tuning,
 	}
+	if v.ShortRedisTimeout {
+		cfg.RedisTimeout = s.ElectionTimeout
+	}
 	t := &cfg.Tuning
 	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
 	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
+	t.NoWriteStalls = true
 	for i, address := range c.Endpoints() {
 		cfg.Members[env.NodeID(i+1)] = address
 	}

@@ -92,6 +92,9 @@ type Variant struct {
 	Network memnet.Options
 	// CacheBytes is described in server.Config.
 	CacheBytes int64
+	// ShortRedisTimeout lets Redis commands time out after one election timeout, so that many do
+	// while they are still in flight.
+	ShortRedisTimeout bool
 	// Tuning has the size of the memtables, and the bounds of the transport and of clients'
 	// streams. The run sets its other fields.
 	Tuning server.Tuning
@@ -119,5 +122,7 @@ func DrawVariant(seed uint64) Variant {
 		t.FrameBytes, t.MaxBatchBytes = plan.Pick(s, 0, 1, 200), plan.Pick(s, 0, 1, 200)
 		t.MaxOutstanding, t.MaxBuffered = plan.Pick(s, 0, 2, 8), plan.Pick(s, 0, 4<<10, 64<<10)
 	}
+	t.MaxHeld, t.WatchResponseBytes = plan.Pick(s, 0, 0, 0, 16<<10), plan.Pick(s, 0, 1, 1<<10)
+	v.ShortRedisTimeout = s.IntN(3) == 0
 	return v
 }
