@@ -45,6 +45,8 @@ type administrator struct {
 	pending *kvpb.AccessRequest
 	// version is the table version of the last confirmed list.
 	version uint64
+	// withdrawn has the changes that undo the last withdrawal.
+	withdrawn []access.Change
 }
 
 func newAdministrator(p *permissions) *administrator {
@@ -69,6 +71,9 @@ func (a *administrator) work(ctx context.Context, pause time.Duration) {
 			c = first[i]
 		}
 		if a.request(c) && !a.send(ctx, o) {
+			return
+		}
+		if i >= len(first) && !a.withdraw(ctx, o) {
 			return
 		}
 		if i >= len(first) && a.random.IntN(8) == 0 && a.requestRestore(ctx, o) && !a.send(ctx, o) {

@@ -50,6 +50,8 @@ type permissions struct {
 	secrets []access.Principal
 	// session is the last session that a visitor has opened.
 	session openedSession
+	// reliance is what the administrator is asked to withdraw next, or nil.
+	reliance *reliance
 }
 
 // guardedCall is one call of a visitor.
@@ -62,6 +64,8 @@ type guardedCall struct {
 	// connected is when the client was created, if it may remember that it was locked out.
 	connected *access.Mark
 	denied    bool
+	// isWatch is set for a call whose permissions are checked again for each change.
+	isWatch bool
 }
 
 func (c *guardedCall) String() string {
@@ -176,14 +180,15 @@ func (p *permissions) judge(c *guardedCall, got admission) {
 	}
 }
 
-// received checks that the client of a scan or a watch may read a key. A node cannot have sent the
-// key before it was written, however long ago the call began.
+// received checks that the client of a scan or a watch may read a key. A watch cannot have sent the
+// key before it was written, however long ago it began. A scan is authorized only when it arrives,
+// and may then wait for a leader while the permission is withdrawn and the key is written.
 func (p *permissions) received(c *guardedCall, key []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	need := access.Need{Permission: access.Read, Key: string(key)}
 	w := p.writes[need.Key]
-	if !p.line.Since(c.began, c.node).MayAllow(c.who, need) || w != nil && !p.line.Since(w.began, c.node).MayAllow(c.who, need) {
+	if !p.line.Since(c.began, c.node).MayAllow(c.who, need) || c.isWatch && w != nil && !p.line.Since(w.began, c.node).MayAllow(c.who, need) {
 		p.violate("leak", "%v returned the key %q, which the client may not read", c, key)
 	}
 	p.run.Count("keys checked for read permission", 1)

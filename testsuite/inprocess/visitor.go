@@ -155,7 +155,11 @@ func (v *visitor) watch(what string, run func(c *guardedCall, keys [][]byte, pre
 		keys = [][]byte{[]byte(needs[0].Key), []byte(needs[1].Key)}
 	}
 	c := v.begin(what, needs...)
+	c.isWatch = true
 	v.background.Go(func() { run(c, keys, []byte(prefix)) })
+	if v.awaitWithdrawal(needs[0]) { // other visitors write keys meanwhile
+		Sleep(v.lasts, v.run.Plan.HealAt/20)
+	}
 }
 
 func mayRead(key string) access.Need   { return access.Need{Permission: access.Read, Key: key} }

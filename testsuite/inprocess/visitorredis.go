@@ -178,7 +178,7 @@ func (r *redisVisitor) transaction() {
 	}
 	queued := []guardedCommand{r.command("SET W 1"), r.command(plan.Pick(r.random, "GET R", "SET W 1", "DEL W", "INCR U", "APPEND U 1"))}
 	r.send(queued...)
-	Sleep(r.lasts, plan.Pick(r.random, 0, r.run.Plan.HealAt/20))
+	r.awaitWithdrawal(plan.Pick(r.random, queued...).needs[0])
 	c := r.begin("EXEC", append(append(needs, queued[0].needs...), queued[1].needs...)...)
 	r.judge(c, redisAdmission(r.send(r.command("EXEC"))[0]))
 }
