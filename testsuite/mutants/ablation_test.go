@@ -1,6 +1,7 @@
 package mutants
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -69,7 +70,7 @@ func TestAllOraclesAreListed(t *testing.T) {
 	for _, m := range all {
 		for _, fingerprint := range m.Oracles {
 			name, _, _ := strings.Cut(fingerprint, "/")
-			require.Contains(t, oracles, name, m.ID)
+			require.Contains(t, slices.Concat(oracles, ShellOracles), name, m.ID)
 		}
 	}
 }

@@ -24,6 +24,10 @@ var oracles = slices.Concat(outside, []string{
 	invariant.OracleRecovery, invariant.OracleConfiguration,
 })
 
+// ShellOracles are the oracles that only in-process and live runs have. They are spelled out here,
+// because the simulation's hunter must not link their packages.
+var ShellOracles = []string{"ledger", "outcomes", "permissions", "redis", "scans", "settings", "shutdown"}
+
 // workloadOracles returns the oracles of the workloads that are not listed in outside.
 func workloadOracles() (names []string) {
 	for _, w := range all.Workloads {

@@ -1,0 +1,19 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/mutants"
+)
+
+func TestShellOraclesHaveTheirRealNames(t *testing.T) {
+	require.ElementsMatch(t, []string{
+		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans,
+		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
+	}, mutants.ShellOracles)
+}
