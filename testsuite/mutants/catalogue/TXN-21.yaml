@@ -3,9 +3,8 @@ title: an absent key counts as unchanged, although it was written and deleted be
 origin: own
 source: "package core, CORE-26"
 sharded: true
-directed:
-  package: ./kv/client/core
-  run: TestBatchOfGetsEndsWhenNothingChanged
+oracles: [model]
+seeds: 4000
 specification:
   class: outside
   reason: The specification does not include the client's retries and its validation of reads.

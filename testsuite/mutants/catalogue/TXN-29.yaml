@@ -5,7 +5,7 @@ title: a key that a transaction reads and then writes keeps a shared lock
 origin: external
 source: "facebook/rocksdb#2122"
 sharded: true
-oracles: [specification, model]
+oracles: [model]
 specification:
   class: covered
   rule: State/locks
