@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	_ "github.com/holdfastdb/holdfast/testsuite/workload/all" // registers the workloads that plans draw
+	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 )
 
 // Draw returns a seed's plan. It is a plan of the simulation, for a sharded cluster in three of
@@ -22,9 +23,16 @@ func Draw(seed uint64) *plan.Plan {
 	if DrawVariant(seed).TLS {
 		machines = min(machines, 4)
 	}
-	p := plan.Swarm(seed, sharded)
+	swarm := func(from uint64) *plan.Plan {
+		p := plan.Swarm(from, sharded)
+		if seed%restoreEvery == 0 {
+			backups.Workload.Ensure(p)
+		}
+		return p
+	}
+	p := swarm(seed)
 	for p.Machines() > machines || p.Restored != nil && p.Restored.Machines() > machines {
-		p = plan.Swarm(s.Uint64(), sharded)
+		p = swarm(s.Uint64())
 	}
 	p.Seed = seed
 	adapt(p, s)
@@ -36,6 +44,10 @@ func Draw(seed uint64) *plan.Plan {
 	}
 	return p
 }
+
+// Every restoreEvery-th seed restores a backup. Hardly any would by chance, because both of its
+// clusters must be small.
+const restoreEvery = 12
 
 // A plan keeps at most this many faults of each kind, and of each kind that restarts nodes. Real
 // nodes need time to reconnect, and under denser faults they would hardly serve.
