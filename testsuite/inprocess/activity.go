@@ -36,6 +36,13 @@ var activities = []struct {
 	{"settings", newSettingsCheck},
 	{"logs", newLogCheck},
 	{"convergence", newConvergence},
+	{"monitoring", newMonitoring},
+	{"mistakes", newMistakes},
+	{"redis-dialog", newRedisDialog},
+	{"revocation", newRevocation},
+	{"rotation", newRotation},
+	{"offline-check", newOfflineCheck},
+	{"archive", newArchive},
 	{"permissions", newPermissions},
 	{"recovery", newLostMajority},
 }

@@ -1,0 +1,302 @@
+package inprocess
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
+
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// OracleMonitoring requires that metrics, probes and the operators' read-only calls describe the
+// cluster as docs/operations.md says.
+const OracleMonitoring = "monitoring"
+
+// monitoring does what Prometheus, a service manager and the console do to a cluster. One goroutine
+// at a time uses it.
+type monitoring struct {
+	run    *Run
+	random *rand.Rand
+	http   *http.Client
+	// counters has the last value of each counter, and ready the processes that were ready.
+	counters map[*process]map[string]float64
+	ready    map[*process]bool
+	// tables describes each version of the routing table.
+	tables map[uint64]string
+}
+
+func newMonitoring(r *Run) *Activity {
+	s := r.Stream("monitoring")
+	if s.IntN(2) == 0 {
+		return nil
+	}
+	transport := &http.Transport{
+		DisableKeepAlives: true, DisableCompression: true,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return r.Operator.Net.Dial(ctx, address)
+		},
+	}
+	m := &monitoring{
+		run: r, random: s, http: &http.Client{Transport: transport, Timeout: 3 * time.Second},
+		counters: map[*process]map[string]float64{}, ready: map[*process]bool{}, tables: map[uint64]string{},
+	}
+	return &Activity{Attack: m.attack, Finish: m.finish}
+}
+
+func (m *monitoring) violate(n *Node, aspect, format string, args ...any) {
+	n.violate(OracleMonitoring, aspect, format, args...)
+}
+
+// attack looks at two nodes, so that it sees the same process several times.
+func (m *monitoring) attack(ctx context.Context) {
+	const rounds = 8
+	r := m.run
+	o := newOperator(r)
+	defer o.close()
+	nodes := []*Node{plan.Pick(m.random, r.Cluster.Nodes[:r.Plan.Nodes]...), plan.Pick(m.random, r.Cluster.Nodes...)}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { m.watchHealth(ctx, o, nodes[0]) })
+	for Sleep(ctx, plan.Between(m.random, 0, 2*r.Plan.HealAt/rounds)) {
+		n := plan.Pick(m.random, nodes...)
+		_ = m.probe(ctx, n) // a node under attack may be unreachable, or not ready
+		m.scrape(ctx, n)
+		m.ask(ctx, o, n)
+	}
+}
+
+// finish requires that the members become ready, unless the plan may have left one without a role.
+func (m *monitoring) finish(ctx context.Context) error {
+	r := m.run
+	if slices.ContainsFunc(r.Plan.Faults, func(f plan.Fault) bool { return changes[f.Kind] != nil || f.Kind == plan.HangDisk }) {
+		return nil
+	}
+	o := newOperator(r)
+	defer o.close()
+	for _, n := range r.Cluster.Nodes[:r.Plan.Nodes] {
+		for n.Server() != nil {
+			err := m.probe(ctx, n)
+			if err == nil {
+				r.Count("nodes that were ready after healing", 1)
+				break
+			}
+			if !Sleep(ctx, 50*time.Millisecond) {
+				return fmt.Errorf("%v: %w", n, err)
+			}
+		}
+	}
+	if leader := r.Cluster.Leader(r.Cluster.Groups()[0]); leader != nil {
+		m.scrape(ctx, leader)
+		m.ask(ctx, o, leader)
+		m.listServices(ctx, o, leader)
+	}
+	return nil
+}
+
+// get returns the response to an HTTP request, and the process that has sent it.
+func (m *monitoring) get(ctx context.Context, n *Node, path string) (p *process, status int, body string, err error) {
+	p = n.current()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddress()+path, nil)
+	if err != nil {
+		return nil, 0, "", err
+	}
+	resp, err := m.http.Do(req)
+	if err != nil {
+		return nil, 0, "", err
+	}
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	if err == nil && (p == nil || p != n.current()) {
+		err = errors.New("the node has restarted")
+	}
+	return p, resp.StatusCode, string(data), err
+}
+
+// probe returns nil if the node is alive and ready. A ready node must stay ready until it stops.
+func (m *monitoring) probe(ctx context.Context, n *Node) error {
+	for _, path := range []string{"/readyz", "/livez"} {
+		p, status, body, err := m.get(ctx, n, path)
+		switch {
+		case err != nil:
+			return err
+		case status == http.StatusOK:
+			m.ready[p] = true
+			continue
+		case status != http.StatusServiceUnavailable || strings.TrimSpace(body) == "":
+			m.violate(n, "probe", "responded to %s with %d %q", path, status, body)
+		case path == "/readyz" && m.ready[p] && p.stopping.Err() == nil && !p.mayFail():
+			m.violate(n, "ready", "was ready and still runs, but responded with %q", body)
+		}
+		return fmt.Errorf("%s: %s", path, body)
+	}
+	return nil
+}
+
+// scrape checks the node's metrics against each other, and against the previous scrape.
+func (m *monitoring) scrape(ctx context.Context, n *Node) {
+	p, status, body, err := m.get(ctx, n, "/metrics")
+	if err != nil {
+		return
+	}
+	counters, gauges, err := parseMetrics(body)
+	if status != http.StatusOK || err != nil {
+		m.violate(n, "metrics", "responded to /metrics with %d (%v): %.300s", status, err, body)
+		return
+	}
+	for series, before := range m.counters[p] {
+		// The series of a peer last only as long as the node knows that peer.
+		if now, found := counters[series]; (!found || now < before) && !strings.HasPrefix(series, "holdfast_peer_") {
+			m.violate(n, "counter", "reported %s as %v, and later as %v", series, before, now)
+		}
+	}
+	m.counters[p] = counters
+	for _, pair := range [][2]string{
+		{"holdfast_groups_led", "holdfast_groups_held"},
+		{"holdfast_groups_leaderless", "holdfast_groups_held"},
+		{"holdfast_groups_restoring", "holdfast_groups_led"},
+	} {
+		if gauges[pair[0]] > gauges[pair[1]] {
+			m.violate(n, "gauge", "reported %s as %v, but %s as %v", pair[0], gauges[pair[0]], pair[1], gauges[pair[1]])
+		}
+	}
+	partitions := 0.0
+	for series, value := range gauges {
+		if strings.HasPrefix(series, "holdfast_partitions{") {
+			partitions += value
+		}
+	}
+	if groups := len(m.run.Cluster.Groups()); partitions > float64(groups) || gauges["holdfast_groups_held"] > float64(groups) {
+		m.violate(n, "gauge", "reported %v partitions and holds %v, but the cluster has %d", partitions, gauges["holdfast_groups_held"], groups)
+	}
+	m.run.Count("metrics checked", int64(len(counters)+len(gauges)))
+}
+
+// parseMetrics returns the series of Holdfast in Prometheus's text format. The series of a
+// histogram are counters.
+func parseMetrics(text string) (counters, gauges map[string]float64, err error) {
+	counters, gauges = map[string]float64{}, map[string]float64{}
+	into := gauges
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		switch {
+		case strings.HasPrefix(line, "# TYPE "):
+			if into = counters; strings.HasSuffix(line, " gauge") {
+				into = gauges
+			}
+		case strings.HasPrefix(line, "holdfast_"):
+			at := strings.LastIndexByte(line, ' ')
+			value, err := strconv.ParseFloat(line[at+1:], 64)
+			if at < 0 || err != nil || !(value >= 0) {
+				return nil, nil, fmt.Errorf("the line %q has no valid value", line)
+			}
+			into[line[:at]] = value
+		}
+	}
+	return counters, gauges, nil
+}
+
+// ask makes the calls of `cluster status` and of the console.
+func (m *monitoring) ask(ctx context.Context, o *operator, n *Node) {
+	conn, err := o.connect(n)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.run.Plan.Settings.ElectionTimeout)
+	defer cancel()
+	c := kvpb.NewClusterClient(conn)
+	st, err := c.Status(ctx, &kvpb.StatusRequest{})
+	if err != nil {
+		return
+	}
+	if st.Node != uint64(n.Number) || st.ClusterName != ClusterName || st.Sharded != m.run.Plan.Sharded() || st.GetSecurity().GetTls() != m.run.Variant.TLS {
+		m.violate(n, "status", "describes itself as %v", st)
+	}
+	if recent, err := c.Recent(ctx, &kvpb.RecentRequest{}); err == nil {
+		ordered := slices.IsSortedFunc(recent.Samples, func(a, b *kvpb.Sample) int { return int(b.AgeMs) - int(a.AgeMs) })
+		if recent.Node != st.Node || !ordered || !slices.IsSorted(recent.LatencyBounds) || !slices.IsSorted(recent.CommitBounds) {
+			m.violate(n, "recent", "has the recent measurements %v", recent)
+		}
+	}
+	if resp, err := c.Placement(ctx, &kvpb.PlacementRequest{}); err == nil && resp.Code == kvpb.Code_OK {
+		m.checkPlacement(n, resp)
+	}
+	m.run.Count("statuses checked", 1)
+}
+
+// checkPlacement requires that all nodes describe a version of the table in the same way.
+func (m *monitoring) checkPlacement(n *Node, resp *kvpb.PlacementResponse) {
+	var table strings.Builder
+	wanted := map[uint64]uint32{}
+	for _, g := range resp.Groups {
+		fmt.Fprintf(&table, "group %d in epoch %d on %v; ", g.Group, g.Epoch, g.Wanted)
+		for _, node := range g.Wanted {
+			if !g.Metadata {
+				wanted[node]++
+			}
+		}
+	}
+	for _, x := range resp.Nodes {
+		fmt.Fprintf(&table, "node %d is %s with weight %d in zone %q; ", x.Node, x.State, x.Weight, x.Zone)
+		if x.Wanted != wanted[x.Node] || x.Alive && x.Dead {
+			m.violate(n, "placement", "describes a node as %v, with the partitions %v", x, resp.Groups)
+		}
+	}
+	if other, known := m.tables[resp.TableVersion]; known && other != table.String() {
+		m.run.Report(verdict.Violationf(OracleMonitoring, "table", "table %d is %q on %v, but was %q before", resp.TableVersion, &table, n, other))
+	}
+	m.tables[resp.TableVersion] = table.String()
+}
+
+// watchHealth keeps a watch of the health service open, which must not hold up a graceful stop. A
+// process must not serve again once it has stopped serving.
+func (m *monitoring) watchHealth(ctx context.Context, o *operator, n *Node) {
+	conn, err := o.connect(n)
+	for ; err == nil && ctx.Err() == nil; Sleep(ctx, m.run.Plan.Settings.ElectionTimeout) {
+		stream, err := healthpb.NewHealthClient(conn).Watch(ctx, &healthpb.HealthCheckRequest{})
+		for served, ended := false, false; err == nil; {
+			var resp *healthpb.HealthCheckResponse
+			if resp, err = stream.Recv(); err != nil {
+				break
+			}
+			serving := resp.Status == healthpb.HealthCheckResponse_SERVING
+			if serving && ended {
+				m.violate(n, "health", "reported that it serves after it had stopped serving")
+			}
+			served, ended = served || serving, served && !serving
+			m.run.Count("changes of health seen", 1)
+		}
+	}
+}
+
+// listServices requires that tools such as grpcurl find the services by reflection.
+func (m *monitoring) listServices(ctx context.Context, o *operator, n *Node) {
+	ctx, cancel := context.WithTimeout(ctx, m.run.Plan.Settings.ElectionTimeout)
+	defer cancel()
+	conn, err := o.connect(n)
+	if err != nil {
+		return
+	}
+	stream, err := reflectionpb.NewServerReflectionClient(conn).ServerReflectionInfo(ctx)
+	if err != nil || stream.Send(&reflectionpb.ServerReflectionRequest{MessageRequest: &reflectionpb.ServerReflectionRequest_ListServices{}}) != nil {
+		return
+	}
+	resp, err := stream.Recv()
+	isKV := func(s *reflectionpb.ServiceResponse) bool { return s.Name == kvpb.KV_ServiceDesc.ServiceName }
+	if err == nil && !slices.ContainsFunc(resp.GetListServicesResponse().GetService(), isKV) {
+		m.violate(n, "reflection", "lists the services %v", resp)
+	}
+}
