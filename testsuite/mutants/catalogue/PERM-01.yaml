@@ -1,0 +1,13 @@
+# A Go client that only watches still gets keys and values after its read permission was revoked,
+# until it sends its next request on that stream.
+id: PERM-01
+title: an open watch keeps receiving changes after its permission was revoked
+origin: external
+source: "redis/redis#11992"
+testbed: in-process
+oracles: [permissions/leak]
+edits:
+  - package: kv/auth
+    func: Call.Amend
+    old: '_ = c.Refresh()'
+    new: ''

@@ -1,0 +1,13 @@
+# A KV.Watch call that breaks in the middle of more than 1 MiB of events, and is resumed from its
+# last token, misses the remaining events without a reset.
+id: SHELL-03
+title: the first part of a split watch response has a token that covers the later parts
+origin: external
+source: "kragniz/python-etcd3#729"
+testbed: in-process
+oracles: [watch, liveness/clients]
+edits:
+  - package: kv/server
+    func: watchResponses
+    old: 'resp, size := &kvpb.WatchResponse{Token: previous}, 0'
+    new: 'resp, size := &kvpb.WatchResponse{Token: changes.Token}, 0'
