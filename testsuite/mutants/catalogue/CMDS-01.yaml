@@ -4,9 +4,8 @@ id: CMDS-01
 title: pipelined commands whose batch has an unknown outcome are executed again one by one
 origin: external
 source: "scylladb/gocql#1075"
-directed:
-  package: ./kv/redis
-  run: TestBatchedWritesWithoutAResponseAreUnknown
+testbed: in-process
+oracles: [ledger, linearizability, redis]
 edits:
   - package: kv/redis
     func: schedule.runAsBatch
