@@ -73,13 +73,20 @@ func (v *revocation) play(ctx context.Context, newest uint64) error {
 		return err
 	}
 	v.run.Count("leases revoked by the operator", 1)
-	return persist(ctx, func(ctx context.Context) error {
+	err = persist(ctx, func(ctx context.Context) error {
 		res, err := v.client.Get(ctx, v.key)
 		if res.Found {
 			return errors.New("the key of a revoked lease still exists")
 		}
 		return err
 	})
+	if err != nil {
+		return err
+	}
+	if _, err := lease.Put(ctx, v.key, nil); err == nil {
+		v.violate("revoked", "key %q was written with a lease that had been revoked", v.key)
+	}
+	return nil
 }
 
 // find pages through the leases of all partitions, and returns the lease of the key, or nil.

@@ -25,7 +25,9 @@ func (c *Core) route(now env.Instant, o *op) {
 		}
 		o.group, invalid = c.router.watchGroup(now, o.spec.Watch.Partition)
 	case Batch:
-		o.group, invalid = c.router.batchGroup(now, o)
+		if o.group, invalid = c.router.batchGroup(now, o); o.group != nil {
+			o.spec.keepExistingPart(o.group.id, c.routes.sharded())
+		}
 	default:
 		o.group = c.router.groupOf(now, o.spec.Key)
 	}

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -50,6 +51,8 @@ type leaseCall struct {
 	// part is nil for an operation from Store, which may create a part with key.
 	part *leasePart
 	key  []byte
+	// partitions had a part when Store was called.
+	partitions []uint64
 }
 
 const (
@@ -100,7 +103,22 @@ func (l *Lease) Deadline() env.Instant {
 func (l *Lease) Store(now env.Instant, item Item) Op {
 	item.Lease = l.spec.ID
 	begin := Item{Kind: BeginLease, Key: item.Key, Lease: l.spec.ID, TTL: l.spec.TTL}
-	return Op{Kind: Batch, Items: []Item{begin, item}, Tag: &leaseCall{sent: now, key: item.Key}}
+	call := &leaseCall{sent: now, key: item.Key}
+	for _, p := range l.parts {
+		call.partitions = append(call.partitions, p.partition)
+	}
+	return Op{Kind: Batch, Items: []Item{begin, item}, Tag: call, store: call}
+}
+
+// keepExistingPart makes an operation from Store only renew its lease if that already has a part in
+// the key's partition, which only the Core knows. To begin the lease again would hide from its
+// holder that it was revoked, and that its other keys are gone.
+func (op *Op) keepExistingPart(partition uint64, sharded bool) {
+	if op.store == nil || len(op.store.partitions) == 0 || sharded && !slices.Contains(op.store.partitions, partition) {
+		return
+	}
+	op.Items = slices.Clone(op.Items)
+	op.Items[0].Kind, op.Items[0].TTL = KeepLease, 0
 }
 
 // Ops returns the renewals to submit now. Pass the Tag of each to Done along with its result.

@@ -79,3 +79,16 @@ func TestLeasesAllowForClocksThatDiffer(t *testing.T) {
 		require.False(t, heldLease(t, drift).Ended(env.Instant(ends*(1-rate)*0.99)))
 	}
 }
+
+// CORE-23: a write must not begin a part again, which an operator may have revoked.
+func TestStoreOnlyRenewsAnExistingPart(t *testing.T) {
+	kindIn := func(l *Lease, partition uint64, sharded bool) Kind {
+		op := l.Store(2, Item{Kind: Put, Key: []byte("other")})
+		op.keepExistingPart(partition, sharded)
+		return op.Items[0].Kind
+	}
+	require.Equal(t, KeepLease, kindIn(heldLease(t, 0), 1, true))
+	require.Equal(t, KeepLease, kindIn(heldLease(t, 0), 0, false))
+	require.Equal(t, BeginLease, kindIn(heldLease(t, 0), 2, true))
+	require.Equal(t, BeginLease, kindIn(NewLease(LeaseSpec{ID: testLease, TTL: testTTL}), 0, false))
+}

@@ -96,6 +96,9 @@ type Op struct {
 	Deadline env.Instant
 	// Tag is returned unchanged in the Completion.
 	Tag any
+
+	// store is set in an operation from Lease.Store.
+	store *leaseCall
 }
 
 // isRead reports whether the operation is served as a read, without a log entry.
