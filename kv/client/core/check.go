@@ -137,7 +137,7 @@ func (r *router) check(o *op) error {
 		return nil
 	case o.group == nil:
 		return fmt.Errorf("CORE-11: operation %d in state %d has no group", o.id, o.state)
-	case o.internal() || o.spec.Kind == Scan:
+	case o.internal() || o.spec.Kind == Scan || o.spec.Kind == Watch:
 		return nil
 	case o.spec.Kind != Batch:
 		if err := r.checkKey(o, o.spec.Key); err != nil {

@@ -32,7 +32,13 @@ type Client struct {
 	owed uint64
 	// acked is the highest acknowledged sequence number of each session.
 	acked map[session]uint64
+	// turns counts the calls of Sending.
+	turns int
 }
+
+// invariantsEvery is the number of turns between two checks of the core's own invariants, which
+// take time linear in its open operations.
+const invariantsEvery = 16
 
 type session struct{ partition, id uint64 }
 
@@ -75,6 +81,11 @@ func (c *Client) Received(now env.Instant, resp *kvpb.Response) {
 func (c *Client) Sending(now env.Instant, sends []core.Send) {
 	if c == nil {
 		return
+	}
+	if c.turns++; c.turns%invariantsEvery == 0 {
+		if err := c.core.CheckInvariants(); err != nil {
+			c.broken("client-invariant", "violates an invariant of its core: %v", err)
+		}
 	}
 	for _, s := range sends {
 		req := s.Request
