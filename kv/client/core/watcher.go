@@ -117,6 +117,8 @@ type watchedPart struct {
 	cursor  []byte
 	rest    [][]byte
 	covered []coveredKeys
+	// stalled is set if the last response did not advance the position.
+	stalled bool
 	// busy is set while an operation is in progress.
 	busy bool
 	// events wait to be taken, and size is the size of their keys and values.
@@ -154,6 +156,10 @@ const (
 	defaultBuffer = 64 << 10
 	// firstWait caps the wait of a new watch.
 	firstWait = time.Second
+	// stalledWait is the wait of a watch that has to catch up, but whose last request brought it no
+	// further, because the leader is pacing its deliveries or is still applying entries. Without it
+	// the client would repeat that request as fast as the network allows.
+	stalledWait = 10 * time.Millisecond
 	// These are the defaults of WatchSpec.StateKeys, StateBytes and StateReads.
 	defaultStateKeys, defaultStateBytes, defaultStateReads = 100, 4 << 20, 16
 )
@@ -216,7 +222,10 @@ func (p *watchedPart) next() Op {
 		op.Prefix = spec.Prefix
 	}
 	if len(p.covered) > 0 {
-		op.Wait = 0 // the watch cannot be resumed until it has caught up with the state that it read
+		// The watch cannot be resumed until it has caught up with the state that it read.
+		if op.Wait = 0; p.stalled {
+			op.Wait = stalledWait
+		}
 	}
 	return Op{Kind: Watch, Watch: &op}
 }
@@ -306,7 +315,7 @@ func (w *Watcher) begin(layout *table) error {
 // reset starts reading the partition's state. The watch then continues with the changes after
 // index.
 func (p *watchedPart) reset(index uint64) {
-	p.after, p.reading, p.covered = index, true, nil
+	p.after, p.reading, p.covered, p.stalled = index, true, nil, false
 	p.rest = p.keys
 	at := position{partition: uint64(p.number), partitions: uint64(p.watcher.layout.partitions), seed: p.watcher.layout.seed, prefix: p.watcher.spec.Prefix}
 	p.cursor = at.cursor()
@@ -393,6 +402,7 @@ func (p *watchedPart) follow(r *Result) {
 		p.wait = min(2*p.wait, p.watcher.spec.Wait)
 		p.watcher.renewals++
 	}
+	p.stalled = r.Index <= p.after
 	p.after = max(p.after, r.Index)
 	p.uncover()
 }

@@ -56,6 +56,26 @@ func TestWatcherGoesFromStateToChanges(t *testing.T) {
 	require.ErrorIs(t, err, errToken)
 }
 
+// Goal: a watch that is behind the state that it read asks without waiting only as long as that
+// advances it (mutant HF-18). Method: the leader responds with the same position.
+func TestWatchThatCannotCatchUpWaits(t *testing.T) {
+	w, err := started(t, WatchSpec{State: true, Keys: [][]byte{[]byte("a")}}, 7)
+	require.NoError(t, err)
+	respond := func(r Result) *WatchOp {
+		w.Take()
+		ops := w.Ops()
+		require.Len(t, ops, 1)
+		require.NoError(t, w.Done(ops[0].Tag, &r))
+		return ops[0].Watch
+	}
+	respond(Result{Index: 10, Watched: &Watched{}})
+	respond(Result{Index: 13, Items: make([]ItemResult, 1)})
+	require.Zero(t, respond(Result{Index: 10, Watched: &Watched{}}).Wait)
+	require.Equal(t, stalledWait, respond(Result{Index: 11, Watched: &Watched{}}).Wait)
+	require.Zero(t, respond(Result{Index: 13, Watched: &Watched{}}).Wait)
+	require.GreaterOrEqual(t, respond(Result{Index: 13, Watched: &Watched{}}).Wait, firstWait, "it has caught up")
+}
+
 func kindsOf(events []Event) (kinds []EventKind) {
 	for i := range events {
 		kinds = append(kinds, events[i].Kind)
