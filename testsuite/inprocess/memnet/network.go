@@ -99,7 +99,7 @@ func New(o Options) *Network {
 
 // SetLinks replaces the description of all links. The network calls links at any later time, so it
 // must always return the same link for a route, and must not call the network. The link from a
-// machine to itself is always perfect.
+// machine to itself never fails.
 func (n *Network) SetLinks(links func(Route) Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -151,7 +151,7 @@ func (n *Network) Stats(routes ...Route) (sum Stats) {
 func (n *Network) route(r Route) *route {
 	state := n.routes[r]
 	if state == nil {
-		state = new(route)
+		state = &route{Link: loopback}
 		if r.From != r.To {
 			state.Link = n.links(r)
 		}
@@ -168,6 +168,10 @@ func (n *Network) wakeAll() {
 		c.wake()
 	}
 }
+
+// loopback is the link from a machine to itself. It takes some time, so that a loop of requests
+// cannot keep virtual time from advancing.
+var loopback = Link{Delay: 50 * time.Microsecond}
 
 func (n *Network) chance(p float64) bool { return p > 0 && n.random.Float64() < p }
 
