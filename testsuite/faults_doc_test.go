@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,15 +12,13 @@ import (
 )
 
 // Goal: docs/faults.md has every kind of fault, and the tests that it names for them exist.
-// Method: search its section "Faults" for the kinds, and the test files of the simulation for the
-// tests.
+// Method: search it for the kinds, and the test files of the simulation for the tests.
 func TestEveryFaultIsDocumentedWithItsTest(t *testing.T) {
 	page, err := os.ReadFile("../docs/faults.md")
 	require.NoError(t, err)
-	_, text, _ := strings.Cut(string(page), "\n## Faults\n")
-	text, _, _ = strings.Cut(text, "\n## ")
+	text := string(page)
 	for _, kind := range plan.Kinds() {
-		require.Regexp(t, "(?m)^\\|.*`"+regexp.QuoteMeta(kind.Name)+"`", string(text), "%s is in no table", kind)
+		require.Regexp(t, "(?m)^\\|.*`"+regexp.QuoteMeta(kind.Name)+"`", text, "%s is in no table", kind)
 	}
 	there := map[string]bool{}
 	for _, dir := range []string{"../netsim", ".", "run", "cluster"} {

@@ -31,7 +31,8 @@ func has(key, value string, version uint64) State {
 	return State{key, true, ValueOf([]byte(value)), version}
 }
 
-// LEDG-1 to LEDG-4: each case is a history that is wrong, next to a similar one that is not.
+// LEDG-1, LEDG-2, LEDG-3 and LEDG-4: each case is a history that is wrong, next to a similar one
+// that is not.
 func TestReadsAreComparedWithWrites(t *testing.T) {
 	expiring := Write{Key: "a", Value: ValueOf([]byte("x")), Expires: true, Lifetime: time.Second}
 	for name, c := range map[string]struct {
