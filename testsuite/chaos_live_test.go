@@ -1,6 +1,9 @@
 package testsuite_test
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -10,6 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/attack"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
 
 // Goal: a plan can be carried out on real servers, over gRPC, with signals and connections, and
@@ -57,8 +62,11 @@ func playLive(t *testing.T, binary string, p *plan.Plan, scale float64) *attack.
 	defer func() { require.NoError(t, store.Close()) }()
 	res, err := (&attack.Run{Store: store, Plan: p, Scale: scale, Patience: 5 * time.Minute, Log: t.Logf}).Play(t.Context())
 	require.NoError(t, err)
-	for _, c := range res.Verdict.Evidence.Counters() {
-		t.Logf("%8d  %s", c.Count, c.Name)
+	fmt.Fprintf(t.Output(), "%s\n%s\n", summary.Run(p, &res.Verdict, res.Took), summary.Evidence(&res.Verdict.Evidence))
+	if o := res.Verdict.Outcome; o != verdict.Pass && o != verdict.Vacuous {
+		dir := filepath.Join(os.TempDir(), "holdfast-runs", "live")
+		require.NoError(t, res.Write(dir))
+		t.Logf("repeat it: go run ./cmd/holdfast live run --plan %s\nreport: %s", filepath.Join(dir, "plan.json"), filepath.Join(dir, run.ReportFile))
 	}
 	return res
 }
