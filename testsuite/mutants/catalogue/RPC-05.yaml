@@ -1,6 +1,6 @@
 # A node that is started with --join and --zone has no zone in the table. Replicas are not spread
 # over the zones, so the loss of one zone can take a partition's majority.
-id: SHELL-05
+id: RPC-05
 title: the zone of a node that joins does not reach the placement driver
 origin: external
 source: "etcd-io/etcd#16399 (a setting that one path of the configuration ignores)"

@@ -1,6 +1,6 @@
 # On a node whose memory for clients is used up, a write with a large result is applied but gets
 # OVERLOADED. The client reports it as failed, or applies it again if it has no session.
-id: SHELL-02
+id: RPC-02
 title: an applied write whose result is dropped for lack of memory is reported as not applied
 origin: external
 source: "cockroachdb/cockroach#103817"

@@ -1,6 +1,6 @@
 # A key that arrived as an ordinary event, and whose deletion the watch missed because of a reset,
 # stays in the map permanently.
-id: SHELL-04
+id: RPC-04
 title: WatchMap keeps a key that was created after it started and deleted before a reset
 origin: external
 source: "kubernetes/kubernetes#115620"

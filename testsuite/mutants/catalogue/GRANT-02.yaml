@@ -1,6 +1,6 @@
 # A Redis client that queued commands before its grant for their prefix was revoked still reads and
 # writes those keys with EXEC.
-id: PERM-02
+id: GRANT-02
 title: EXEC does not check the permissions for the keys of its commands again
 origin: external
 source: "redis/redis#15673"

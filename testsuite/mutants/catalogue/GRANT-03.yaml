@@ -1,6 +1,6 @@
 # A user who may only write a key reads its value from the failed condition of a batch with several
 # operations.
-id: PERM-03
+id: GRANT-03
 title: a condition in a batch requires no read permission
 origin: external
 source: "etcd-io/etcd#21688"

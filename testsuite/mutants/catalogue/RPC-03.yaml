@@ -1,6 +1,6 @@
 # A KV.Watch call that breaks in the middle of more than 1 MiB of events, and is resumed from its
 # last token, misses the remaining events without a reset.
-id: SHELL-03
+id: RPC-03
 title: the first part of a split watch response has a token that covers the later parts
 origin: external
 source: "kragniz/python-etcd3#729"

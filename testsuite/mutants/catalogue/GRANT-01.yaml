@@ -1,6 +1,6 @@
 # A Go client that only watches still gets keys and values after its read permission was revoked,
 # until it sends its next request on that stream.
-id: PERM-01
+id: GRANT-01
 title: an open watch keeps receiving changes after its permission was revoked
 origin: external
 source: "redis/redis#11992"

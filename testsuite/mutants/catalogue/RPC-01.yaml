@@ -1,7 +1,7 @@
 # If the connection between two nodes breaks after a unary write was forwarded, the node forwards
 # the write again. A write without a session is applied twice, or is reported as not applied
 # although it was.
-id: SHELL-01
+id: RPC-01
 title: a forwarded write counts as not sent if its connection breaks with UNAVAILABLE
 origin: external
 source: "Azure/azure-sdk-for-java#15304"
