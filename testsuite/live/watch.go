@@ -27,6 +27,8 @@ type Watch struct {
 	lives    map[invariant.Replica]life
 	teller   teller
 	tables   tables
+	// durable is nil unless the cluster can lose power. Other tests damage logs on purpose.
+	durable durableEntries
 
 	mu         sync.Mutex
 	last       map[uint64]word
@@ -47,6 +49,9 @@ func NewWatch(c *Cluster) *Watch {
 		cluster: c, done: make(chan struct{}), lives: make(map[invariant.Replica]life), leaders: make(map[uint64]uint64),
 		election: invariant.NewElectionSafety(), progress: invariant.NewProgress(), hashes: invariant.NewStateHash(),
 		teller: newTeller(c.Course()), tables: newTables(), last: make(map[uint64]word),
+	}
+	if c.cfg.PowerLoss {
+		w.durable = durableEntries{}
 	}
 	var ctx context.Context
 	ctx, w.stop = context.WithCancel(context.Background())
@@ -105,6 +110,7 @@ func (w *Watch) observe(id uint64, start int, s *kvpb.NodeStatus) {
 			w.progress.ObserveRestart(r, at)
 		}
 		w.lives[r] = now
+		w.report(w.durable.observe(id, g))
 		if g.Applied > 0 {
 			w.report(w.hashes.ObserveStateHash(r, g.Applied, g.Hash))
 		}

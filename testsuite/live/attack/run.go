@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -108,6 +109,7 @@ func (r *Run) playCluster(ctx context.Context) (*Result, error) {
 	<-working
 	final, cancel := context.WithTimeout(ctx, r.Patience)
 	defer cancel()
+	go r.cancelOnViolation(final, cancel)
 	keys, err := c.finish(final)
 	if n.try("after healing", r.withLast(err)) {
 		n.evidence.Add(counterFinal, keys)
@@ -117,6 +119,19 @@ func (r *Run) playCluster(ctx context.Context) (*Result, error) {
 	r.check(res, n, c, &rested)
 	res.Course = r.Store.Course().End()
 	return res, nil
+}
+
+// cancelOnViolation calls cancel once the store's observer has found a violation, since the clients
+// may then wait in vain. It returns when ctx ends.
+func (r *Run) cancelOnViolation(ctx context.Context, cancel context.CancelFunc) {
+	// The clients get a few seconds anyway, because what they see explains the violation best.
+	const every = 3 * time.Second
+	o, ok := r.Store.(target.Observer)
+	for ok && proxy.SleepUntil(ctx, time.Now().Add(every)) {
+		if len(o.Observed().Violations) > 0 {
+			cancel()
+		}
+	}
 }
 
 // withLast adds the last words of the nodes to an error, for people.

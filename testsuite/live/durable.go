@@ -1,0 +1,30 @@
+package live
+
+import (
+	"github.com/holdfastdb/holdfast/checker/invariant"
+	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// durableEntries checks that a power loss takes no entry that a replica had reported as durable
+// and committed. Nodes that have lost such entries reject each other, so the clients alone would
+// only see a cluster that does not recover, and the verdict would be unknown.
+//
+// It has the highest such index of each replica.
+type durableEntries map[replicaOfGroup]uint64
+
+type replicaOfGroup struct{ group, replica uint64 }
+
+// observe checks the status of a replica. It does nothing if d is nil.
+func (d durableEntries) observe(node uint64, g *kvpb.GroupStatus) *verdict.Violation {
+	if d == nil || g.Replica == 0 {
+		return nil
+	}
+	r := replicaOfGroup{g.Group, g.Replica}
+	if g.Last < d[r] {
+		return verdict.Violationf(invariant.OracleRecovery, "entries-lost",
+			"node %d had reported the committed entries up to %d as durable, but its log now ends at %d", node, d[r], g.Last).On(g.Group, node)
+	}
+	d[r] = max(d[r], min(g.Durable, g.Commit))
+	return nil
+}
