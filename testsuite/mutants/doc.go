@@ -16,8 +16,8 @@
 //	       that it does not name is "found otherwise" and fails the scoreboard.
 //	MUT-3  The plan or test that finds a mutant passes without it.
 //	MUT-4  With all switches off, that plan has the same trace hash as in the clean program.
-//	MUT-5  The oracle `specification` is off while a mutant is hunted, unless the mutant names it.
-//	       It is on when a plan runs without the mutant.
+//	MUT-5  The oracles `specification` and `rules` are off while a mutant is hunted, unless the
+//	       mutant names them. They are on when a plan runs without the mutant.
 //	MUT-6  A mutant counts as rejected by the specification only if the rule that its file names
 //	       fired, with all other oracles off. A panic is not a rejection.
 package mutants

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
+	"github.com/holdfastdb/holdfast/testsuite/rules"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
@@ -166,7 +167,7 @@ func TestOnlyNamedOraclesCount(t *testing.T) {
 func TestShardedMutantsAreHuntedInShardedClusters(t *testing.T) {
 	for _, sharded := range []bool{false, true} {
 		m := &Mutant{ID: "X-1", Title: "t", Source: "s", Seeds: 5, Sharded: sharded}
-		require.Equal(t, Task{From: 7, Seeds: 5, Strategy: explore.All, Sharded: sharded, Oracles: WithoutSpecification}, m.search(7, explore.All))
+		require.Equal(t, Task{From: 7, Seeds: 5, Strategy: explore.All, Sharded: sharded, Oracles: OnlyHarm}, m.search(7, explore.All))
 		var b strings.Builder
 		require.NoError(t, WriteMarkdown(&b, []*Score{{Mutant: m}}))
 		require.Equal(t, sharded, strings.Contains(b.String(), "| X-1 (sharded) | t (s) |"))
@@ -182,6 +183,9 @@ func TestTheSpecificationIsOffUnlessItIsNamed(t *testing.T) {
 		on := m.search(1, explore.All).Oracles
 		require.Equal(t, muted, on.Mutes(oracle.Specification), named)
 		require.False(t, on.Mutes(run.OracleCrash), named)
+	}
+	for named, muted := range map[string]bool{"liveness": true, "rules": false, "rules/timer": false} {
+		require.Equal(t, muted, (&Mutant{Oracles: []string{named}}).search(1, explore.All).Oracles.Mutes(rules.Oracle), named)
 	}
 	for _, name := range oracles {
 		require.False(t, AllOracles.Mutes(name), name)

@@ -5,8 +5,6 @@ source: Holdfast, found by an in-process run
 directed:
   package: ./kv/redis
   run: TestARejectedExecEndsTheTransaction
-specification:
-  class: other-layer
 edits:
   - package: kv/redis
     func: conn.rejected

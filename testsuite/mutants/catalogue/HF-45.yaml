@@ -5,8 +5,6 @@ source: Holdfast, found by the test of all settings
 directed:
   package: ./cmd/holdfast/internal/serve
   run: TestEverySettingReachesTheServer
-specification:
-  class: other-layer
 edits:
   - package: cmd/holdfast/internal/config
     func: Given

@@ -5,8 +5,6 @@ source: Holdfast, found by an in-process run
 directed:
   package: ./kv/client/core
   run: TestStoreOnlyRenewsAnExistingPart
-specification:
-  class: other-layer
 edits:
   - package: kv/client/core
     func: Op.keepExistingPart

@@ -7,9 +7,6 @@ source: "dapr/components-contrib#3482 (a key is written without its TTL)"
 sharded: true
 oracles: [model]
 quick: true
-specification:
-  class: outside
-  reason: The specification of two-phase commit does not include the expiry of keys.
 edits:
   - package: kv/machine
     func: executor.applyPredicted

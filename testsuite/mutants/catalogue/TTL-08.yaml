@@ -7,9 +7,6 @@ source: "etcd-io/etcd#10686"
 sharded: true
 oracles: [model]
 quick: true
-specification:
-  class: outside
-  reason: The specification of two-phase commit does not include the expiry of keys.
 edits:
   - package: kv/machine
     func: expiryTable.sweepLeases

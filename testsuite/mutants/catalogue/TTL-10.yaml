@@ -6,9 +6,6 @@ origin: external
 source: "redis/redis#3397 (the symptom: SET EX and INCR in one transaction leave no TTL)"
 oracles: [model]
 quick: true
-specification:
-  class: outside
-  reason: The specification does not include the client's buffer of writes.
 edits:
   - package: kv/client/core
     func: Tx.PutKeepTTL

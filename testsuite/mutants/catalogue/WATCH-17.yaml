@@ -6,8 +6,6 @@ origin: external
 source: "cockroachdb/cockroach#117612"
 sharded: true
 oracles: [watch, model, liveness]
-specification:
-  class: other-layer
 edits:
   - package: kv/machine
     func: participant.commitPrepared
