@@ -35,9 +35,10 @@ func TestAPlantedBugIsShrunk(t *testing.T) {
 
 // Goal: mutants that seeds do not find, and unknown ones, are refused. Method: one of each.
 func TestWhatCannotBeShrunkIsSaid(t *testing.T) {
-	list, err := ShrinkAll(t.Context(), ShrinkOptions{Root: "../..", Only: []string{"ELEC-02"}, Dir: t.TempDir()})
+	list, err := ShrinkAll(t.Context(), ShrinkOptions{Root: "../..", Only: []string{"EXPL-01", "POWER-01"}, Dir: t.TempDir()})
 	require.NoError(t, err)
-	require.ErrorContains(t, list[0].Err, "no plan to shrink")
+	require.ErrorContains(t, list[0].Err, "found by the test")
+	require.ErrorContains(t, list[1].Err, "found by live runs")
 	_, err = ShrinkAll(t.Context(), ShrinkOptions{Only: []string{"NONE-01"}})
 	require.ErrorContains(t, err, "no mutant")
 }

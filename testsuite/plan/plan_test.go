@@ -134,7 +134,7 @@ func TestVersionsOfPlans(t *testing.T) {
 		{"at": 1, "for": 2, "kind": "blackout"}]}`
 	_, err := Decode(strings.NewReader(strings.Replace(fmt.Sprintf(file, Version), "blackout", "flood", 1)))
 	require.ErrorContains(t, err, `"flood" is not known`)
-	for version, ok := range map[int]bool{0: false, 1: true, 2: true, 3: true, 4: false} {
+	for version, ok := range map[int]bool{0: false, 1: true, 2: true, 3: true, 4: true, 5: false} {
 		p, err := Decode(strings.NewReader(fmt.Sprintf(file, version)))
 		if !ok {
 			require.ErrorContains(t, err, "format version")
