@@ -2,7 +2,6 @@ id: COMM-07
 title: a single-voter group acknowledges a write before it is durable
 origin: external
 source: "etcd-io/etcd#14370, etcd-io/raft 437bcb8"
-quick: true
 oracles: [core-invariant, election-safety, leadership, leader-append-only, log-matching, leader-completeness, state-machine-safety, state-hash, durability, recovery, monotone-progress, configuration, read-index, linearizability]
 specification:
   class: covered

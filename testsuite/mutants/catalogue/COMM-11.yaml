@@ -2,7 +2,6 @@ id: COMM-11
 title: writes that were appended when leadership was lost are reported as certainly not applied
 origin: external
 source: Jepsen Redis-Raft 1b3fbf6
-quick: true
 oracles: [linearizability, read-index]
 specification:
   class: outside

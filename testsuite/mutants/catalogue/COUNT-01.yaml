@@ -3,7 +3,6 @@ title: a retried increment is applied again
 origin: own
 source: Holdfast, sessions
 oracles: [counters, liveness]
-quick: true
 edits:
   - package: kv/machine
     func: sessionTable.runOnce

@@ -2,7 +2,6 @@ id: DISK-13
 title: a leader whose disk hangs keeps sending heartbeats, so that nothing commits and there is no election
 origin: own
 source: a class of bugs known from etcd; also found in Holdfast by the simulation
-quick: true
 oracles: [liveness]
 specification:
   class: not-safety

@@ -6,7 +6,6 @@ origin: external
 source: "pingcap/tispark#2089"
 sharded: true
 oracles: [specification, model]
-quick: true
 specification:
   class: covered
   rule: ReadKey/not-write-locked

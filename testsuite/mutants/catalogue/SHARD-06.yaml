@@ -3,7 +3,6 @@ title: a request to destroy a replica names only its group, so that a late one d
 origin: external
 source: "tikv/tikv#6460"
 sharded: true
-quick: true
 oracles: [placement/member-destroyed, liveness]
 specification:
   class: other-layer

@@ -3,7 +3,6 @@ title: a condition is checked against a value that a committed transaction is ab
 origin: own
 source: "package machine: locks come before conditions"
 sharded: true
-quick: true
 oracles: [serializability]
 specification:
   class: covered
