@@ -276,6 +276,18 @@ var settingRows = map[string]func(*settingTest){
 		t.Tuning.MaxBatchBytes = 77
 		t.expect(reaches{"kv.cfg.MaxBatchBytes": 77})
 	},
+	"Tuning.MaxHeld": func(t *settingTest) {
+		t.Tuning.MaxHeld = 7 << 20
+		t.expect(reaches{"kv.cfg.MaxHeld": 7 << 20})
+	},
+	"Tuning.NoWriteStalls": func(t *settingTest) {
+		t.Tuning.NoWriteStalls = true
+		t.expect(reaches{"engine.opts.NoWriteStalls": true})
+	},
+	"Tuning.WatchResponseBytes": func(t *settingTest) {
+		t.Tuning.WatchResponseBytes = 77
+		t.expect(reaches{"watches.cfg.Tuning.WatchResponseBytes": 77})
+	},
 	"Tuning.MaxLevel": func(t *settingTest) {
 		t.Tuning.MaxLevel = 3
 		t.expect(reaches{"node.cfg.Limits.MaxLevel": 3})

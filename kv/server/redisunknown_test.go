@@ -1,4 +1,4 @@
-package redis
+package server
 
 import (
 	"bufio"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/redis"
 )
 
 // silentNode opens sessions, but never responds to a write.
@@ -53,14 +54,16 @@ func TestBatchedWritesWithoutAResponseAreUnknown(t *testing.T) {
 	kvpb.RegisterKVServer(rpc, node)
 	go func() { _ = rpc.Serve(nodeListener) }()
 	t.Cleanup(rpc.Stop)
-	s, err := Start(Config{
+	s, err := redis.Start(redis.Config{
 		Listener: listen(), Timeout: 200 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Client: client.Config{Endpoints: []string{nodeListener.Addr().String()}},
 	})
 	require.NoError(t, err)
 	t.Cleanup(s.Stop)
 
-	conn := connect(t, s)
+	conn, err := net.Dial("tcp", s.Addr())
+	require.NoError(t, err)
+	defer conn.Close()
 	in := bufio.NewReader(conn)
 	for range 100 { // on a busy machine the commands may time out before they are sent
 		_, err := conn.Write([]byte(strings.Repeat("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n", 2)))
