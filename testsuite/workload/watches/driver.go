@@ -98,8 +98,8 @@ func (w *client) Turn() {
 	w.Arm(w.Core.Deadline())
 }
 
-// submit submits and sends the operations that are due, and reports whether any operation has
-// ended.
+// submit submits and sends the operations that are due, and reports whether more may be due: an
+// operation has ended, or a partition has been relieved of its events.
 func (w *client) submit() bool {
 	if !w.paused {
 		ops := w.watcher.Ops()
@@ -126,19 +126,18 @@ func (w *client) submit() bool {
 			}
 		}
 	}
-	w.take()
-	return len(out.Done) > 0
+	return w.take() || len(out.Done) > 0
 }
 
-// take takes the next batch of events and checks it.
-func (w *client) take() {
+// take takes the next batch of events and checks it. It reports whether there were any.
+func (w *client) take() bool {
 	if w.paused {
-		return
+		return false
 	}
 	w.run.CountLimit(limits.WatchStateBytes, w.watcher.Buffered())
 	events, token := w.watcher.Take()
 	if token == nil {
-		return
+		return false
 	}
 	if w.observe != nil {
 		w.observe(events, w.watcher.Synced())
@@ -154,4 +153,5 @@ func (w *client) take() {
 		w.paused = true
 		w.run.World.After(w.Pause, func() { w.proc.Inject(func(env.Program) { w.paused = false }) })
 	}
+	return len(events) > 0
 }
