@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
 func TestRunSimulatesBothKindsOfClustersAndSummarizes(t *testing.T) {
@@ -23,6 +26,15 @@ func TestRunSimulatesBothKindsOfClustersAndSummarizes(t *testing.T) {
 	}
 	_, _, talk := sim("run", "--seeds", "1", "--counters", "--dir", t.TempDir())
 	require.Contains(t, talk, "world Events")
+}
+
+func TestAnInterruptedRunStopsAndDoesNotPass(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	c := Command(&style.Streams{Out: io.Discard, Err: io.Discard})
+	c.SetArgs([]string{"run", "--seeds", "1000000"})
+	c.SilenceErrors, c.SilenceUsage = true, true
+	require.ErrorContains(t, c.ExecuteContext(ctx), "interrupted after 0 of 1000000 seeds")
 }
 
 // SIMCMD-1: the replay of a saved failure says whether it is gone. Method: the "fix" replaces the

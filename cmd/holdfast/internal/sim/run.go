@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -58,7 +59,7 @@ func runCommand(streams *style.Streams) *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			hunt.EaseGC()
 			o.unsharded = o.unsharded || !o.sharded && config.Given(c.Flags(), "sharded")
-			return o.hunt(streams, printJSON(c))
+			return o.hunt(c.Context(), streams, printJSON(c))
 		},
 	}
 	c.Flags().Uint64Var(&o.seeds, "seeds", 200, "number of seeds")
@@ -97,7 +98,7 @@ func (o *runOptions) draw(seed uint64) *plan.Plan {
 	}
 }
 
-func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
+func (o *runOptions) hunt(ctx context.Context, streams *style.Streams, asJSON bool) error {
 	var kept error
 	var failed []*run.Result
 	known, err := o.readKnown()
@@ -108,7 +109,7 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 	last := begin
 	keep := func(r *run.Result) { kept = errors.Join(kept, o.write(streams, r, r.Plan.Seed)) }
 	options := hunt.Options{
-		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Plan: o.draw, Known: known,
+		From: o.from, Seeds: o.seeds, Workers: o.workers, KeepGoing: o.keepGoing, Plan: o.draw, Known: known, Stop: ctx.Done(),
 		Failed: func(r *run.Result) {
 			keep(r)
 			if len(failed) < mostShown {
@@ -130,6 +131,9 @@ func (o *runOptions) hunt(streams *style.Streams, asJSON bool) error {
 	report := hunt.Run(options)
 	if kept != nil {
 		return fmt.Errorf("saving a run: %w", kept)
+	}
+	if ctx.Err() != nil && report.Found == nil {
+		return fmt.Errorf("interrupted after %d of %d seeds: %s", report.Runs, o.seeds, tally(report))
 	}
 	if asJSON {
 		if err := encode(streams, report); err != nil {
