@@ -2,7 +2,6 @@ id: WATCH-01
 title: a lagging watch skips to the newest changes
 origin: external
 source: "etcd#18089: events around a compaction were lost"
-quick: true
 oracles: [watch, liveness]
 specification:
   class: other-layer

@@ -2,7 +2,6 @@ id: WATCH-04
 title: a restarted node claims to know what older entries changed
 origin: own
 source: "REP-19: what entries changed is only kept in memory"
-quick: true
 oracles: [watch]
 specification:
   class: other-layer
