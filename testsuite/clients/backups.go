@@ -47,7 +47,8 @@ func newBackups(r *Run) driver {
 func (*backupDriver) start() {}
 
 // Export returns one of the run's backups, for the Config.Restore of a run of Plan.Restored. It
-// returns nil if the run has no backup.
+// returns nil if the run has no backup. The result has only the keys of the workloads: whoever
+// wrote the others would write them again in the restored cluster, without its ledger knowing.
 func (r *Run) Export() *Backup {
 	d, ok := driverOf[*backupDriver](r)
 	if !ok {
@@ -55,7 +56,12 @@ func (r *Run) Export() *Backup {
 	}
 	d.turn <- struct{}{}
 	defer func() { <-d.turn }()
-	return d.chosen
+	if d.chosen == nil {
+		return nil
+	}
+	b := *d.chosen
+	b.pairs = slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return !r.ledger.Knows(string(p.Key)) })
+	return &b
 }
 
 // write writes a snapshot whose pairs are parts. An error means that it could not be read again.

@@ -190,6 +190,13 @@ func (l *Ledger) End(w *Write, fate Fate, version uint64, sum []byte) {
 	}
 }
 
+// Knows reports whether a write of a key was recorded, or the key is Foreign.
+func (l *Ledger) Knows(key string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.writes[key] != nil || l.Foreign != nil && l.Foreign(key)
+}
+
 // Add records a read.
 func (l *Ledger) Add(r Read) {
 	l.mu.Lock()
