@@ -66,7 +66,7 @@ type Entry struct {
 	Password string
 }
 
-// List is the users of a cluster. It is immutable, and the zero List is that of a new cluster.
+// List holds the users of a cluster. It is immutable, and a new cluster has the zero List.
 type List struct {
 	// Restricted is set from the first grant on.
 	Restricted bool

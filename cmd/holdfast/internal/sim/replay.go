@@ -131,7 +131,7 @@ func replay(streams *style.Streams, path, dir string, trace, asJSON bool) error 
 		return nil
 	}
 	if changed {
-		streams.Talk("\nThe replay differs from the saved run, so the program has changed. The verdict above is that of this program.")
+		streams.Talk("\nThe replay differs from the saved run, so the program has changed. The verdict above comes from this program.")
 	}
 	return exit.Ended(r.Verdict.Outcome)
 }
