@@ -108,13 +108,31 @@ func (o *overtime) nextRound() {
 	}
 }
 
-// finishUpgrade gives all nodes the current program if a change is still pending after a quarter of
-// the overtime. A forced drain needs a feature level, which a node that was rolled back blocks.
+// finishUpgrade gives all nodes the current program if the old one keeps an initial member out of
+// the cluster, or if a change is still pending after a quarter of the overtime. A forced drain
+// needs a feature level, which a node that was rolled back blocks.
 func (o *overtime) finishUpgrade() {
 	n := o.nemesis
-	if o.awaitsChanges() && n.world.Now() >= env.Instant(n.plan.HealAt+n.plan.Overtime/4) {
+	if o.lockedOut() || o.awaitsChanges() && n.world.Now() >= env.Instant(n.plan.HealAt+n.plan.Overtime/4) {
 		n.upgradeAll()
 	}
+}
+
+// lockedOut reports whether the cluster was bootstrapped without an initial member that runs the
+// old program. If that lasted, the placement driver would create the partitions on the other nodes
+// alone, and the loss of one node, which the plan may include, would cost them their majority.
+func (o *overtime) lockedOut() bool {
+	n := o.nemesis
+	if !n.plan.Sharded() {
+		return false
+	}
+	table := n.table()
+	for number := 1; table != nil && number <= n.plan.Nodes; number++ {
+		if n.cluster.Old(number) && table.Node(uint64(number)) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // work starts an operation, lets time pass, and reports whether the run continues. The time is
