@@ -50,6 +50,8 @@ type conn struct {
 	// failure is the error of all further reads and writes.
 	failure             error
 	closed, writeClosed bool
+	// resetSeen is set once a write has reported the peer's reset (MNET-6).
+	resetSeen bool
 }
 
 func newConn(owner *Process, address netip.AddrPort, in *route) *conn {
@@ -110,7 +112,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		switch c.in.settle(now); {
 		case len(p) == 0:
 			return 0, nil
-		case c.owner.paused:
+		case c.owner.paused && !c.resetSeen:
 		case c.in.arrived > 0:
 			return c.take(p)
 		case len(c.in.segments) > 0 && !c.in.route.Blocked:
@@ -151,7 +153,8 @@ func (c *conn) Write(p []byte) (written int, err error) {
 		timeout := c.checkTimeout(now)
 		reset := c.checkReset(now)
 		if err = c.usable(&c.writing, now); err == nil && (c.writeClosed || reset.Equal(now)) {
-			err = errBrokenPipe
+			err, c.resetSeen = errBrokenPipe, reset.Equal(now)
+			c.reading.changed.Broadcast()
 		}
 		if err != nil {
 			return written, c.opError("write", err)

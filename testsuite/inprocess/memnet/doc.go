@@ -15,4 +15,6 @@
 //	       out.
 //	MNET-5 Errors are those of package net: a *net.OpError around a syscall.Errno, net.ErrClosed or
 //	       os.ErrDeadlineExceeded.
+//	MNET-6 Once a write has reported a reset, reads do not block, even in a paused process. gRPC
+//	       relies on that: it retries calls without a pause until its reader sees the error too.
 package memnet

@@ -232,3 +232,18 @@ func TestAPausedProcessReadsNothing(t *testing.T) {
 		requireRead(t, p.served, "waits", nil)
 	})
 }
+
+// MNET-6: a paused process that learns of a reset by writing can also read it.
+func TestReadsDoNotBlockAfterAWriteReportedAReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := connect(t, Options{})
+		write(t, p.dialed, "unread")
+		write(t, p.served, "last words")
+		p.client.SetPaused(true)
+		require.NoError(t, p.served.Close())
+		_, err := io.WriteString(p.dialed, "anybody?")
+		require.ErrorIs(t, err, syscall.EPIPE)
+		requireRead(t, p.dialed, "last words", nil)
+		requireRead(t, p.dialed, "", syscall.ECONNRESET)
+	})
+}
