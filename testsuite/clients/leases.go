@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -72,7 +73,7 @@ func (k *expiringKey) follow() bool {
 	if k.extend(k.create(key, value)).outcome == history.Failed {
 		return true
 	}
-	for renewals := k.Renewals; sleep(k.run.ctx, max(k.TTL/stepsPerTTL, minStep)); {
+	for renewals := k.Renewals; sleep.For(k.run.ctx, max(k.TTL/stepsPerTTL, minStep)); {
 		switch step := k.random.IntN(4); {
 		case step < 2 && renewals > 0 && !k.run.healed():
 			renewals--

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
@@ -64,7 +65,7 @@ func (d *lockDriver) start() {
 				if l.acquire(ctx, false) != nil {
 					pause += lockFailurePause
 				}
-				sleep(ctx, pause)
+				sleep.For(ctx, pause)
 			}
 		})
 	}
@@ -161,7 +162,7 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 		}
 	}
 	l.acquisitions++
-	evicted := l.EvictEvery > 0 && l.acquisitions%l.EvictEvery == 0 && sleep(holding, plan.Between(l.random, 0, l.run.scaled(l.Hold)))
+	evicted := l.EvictEvery > 0 && l.acquisitions%l.EvictEvery == 0 && sleep.For(holding, plan.Between(l.random, 0, l.run.scaled(l.Hold)))
 	if evicted {
 		l.evict(lock)
 	}
@@ -266,7 +267,7 @@ func (l *lockClient) writeInTxn(op *client.Op) reply {
 
 // keepKeys keeps keys alive with Client.Lease until ctx ends. After a loss it takes a new lease.
 func (l *lockClient) keepKeys(ctx context.Context, s *rand.Rand) {
-	for running := true; running; running = sleep(ctx, lockFailurePause) {
+	for running := true; running; running = sleep.For(ctx, lockFailurePause) {
 		lease, err := l.client().Lease(l.TTL)
 		if err != nil {
 			l.wrong("lease", "%v", err)
@@ -290,7 +291,7 @@ func (l *lockClient) useLease(ctx context.Context, s *rand.Rand, lease *client.L
 		}
 		keys = append(keys, key)
 	}
-	for sleep(ctx, l.TTL/readsPerTTL) {
+	for sleep.For(ctx, l.TTL/readsPerTTL) {
 		key := keys[s.IntN(len(keys))]
 		got := l.do(s, client.Op{Kind: client.KindGet, Key: key})
 		select {

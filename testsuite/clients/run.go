@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
@@ -192,7 +193,7 @@ func (r *Run) stream(name string, item int) *rand.Rand {
 
 // until waits for a time of the plan, and reports whether the run is still active.
 func (r *Run) until(at time.Duration) bool {
-	return sleep(r.ctx, time.Until(r.began.Add(r.scaled(at))))
+	return sleep.For(r.ctx, time.Until(r.began.Add(r.scaled(at))))
 }
 
 // healed reports whether the plan's time for healing has come.
@@ -234,19 +235,6 @@ func (r *Run) report(v *verdict.Violation) {
 	r.violations = append(r.violations, *v)
 }
 
-// sleep waits for d, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil
-}
-
 // retryPause is the time between two attempts of an operation that must succeed.
 const retryPause = 50 * time.Millisecond
 
@@ -257,7 +245,7 @@ func insist(ctx context.Context, what string, try func(attempt int) error) error
 		if err == nil {
 			return nil
 		}
-		if !sleep(ctx, retryPause) {
+		if !sleep.For(ctx, retryPause) {
 			return fmt.Errorf("%s did not succeed in time (attempts: %d): %w", what, attempt, err)
 		}
 	}

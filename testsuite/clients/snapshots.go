@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
@@ -122,7 +123,7 @@ func (r *snapshotReader) parts(ctx context.Context, since map[uint64]uint64) (pa
 		for more := true; more; pages++ {
 			if page.Limit = 0; pages < maxPages {
 				page.Limit = r.spec.Page
-				sleep(ctx, r.spec.Pause)
+				sleep.For(ctx, r.spec.Pause)
 			}
 			var pairs []client.Pair
 			if pairs, more, err = r.snapshot.Page(ctx, page); err != nil {

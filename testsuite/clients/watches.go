@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
@@ -81,7 +82,7 @@ func (d *watchDriver) catchUp(ctx context.Context) error {
 		}
 		err := errors.Join(errs...)
 		if err != nil {
-			sleep(ctx, 4*retryPause) // a scan is expensive
+			sleep.For(ctx, 4*retryPause) // a scan is expensive
 		}
 		return err
 	})
@@ -133,7 +134,7 @@ func (w *watcher) follow() {
 			w.requireDocumented(err)
 		}
 		if err != nil {
-			sleep(r.ctx, retryPause)
+			sleep.For(r.ctx, retryPause)
 		}
 	}
 }
@@ -229,7 +230,7 @@ func (w *watcher) take(changes *client.Changes) bool {
 		w.run.background.Go(func() { w.requireVisible(&e) })
 	}
 	if !w.hurry.Load() {
-		sleep(w.run.ctx, w.run.scaled(w.Pause))
+		sleep.For(w.run.ctx, w.run.scaled(w.Pause))
 	}
 	w.batches++
 	return w.RestartEvery == 0 || w.batches%w.RestartEvery != 0

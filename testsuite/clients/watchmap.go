@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sync/atomic"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
@@ -19,7 +20,7 @@ type mirror struct {
 
 func (m *mirror) follow() {
 	r := m.run
-	for running := r.until(m.At); running; running = sleep(r.ctx, retryPause) {
+	for running := r.until(m.At); running; running = sleep.For(r.ctx, retryPause) {
 		var previous map[string]uint64
 		for watched, err := range m.client().WatchMap(r.ctx, m.spec()) {
 			if err != nil {
@@ -29,7 +30,7 @@ func (m *mirror) follow() {
 			versions := m.compare(previous, watched)
 			m.versions.Store(&versions)
 			if previous = versions; !m.hurry.Load() {
-				sleep(r.ctx, r.scaled(m.Pause))
+				sleep.For(r.ctx, r.scaled(m.Pause))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
@@ -65,7 +66,7 @@ func (a *administrator) work(ctx context.Context, pause time.Duration) {
 			access.Change{Role: access.User, Names: []string{name}, Need: access.Need{Permission: a.drawPermission(), Key: guardedKeys}},
 			access.Change{Action: access.AddToken, Role: access.User, Names: []string{name}, Secret: secure.NewToken(ClusterName)})
 	}
-	for i := 0; Sleep(ctx, time.Duration(a.random.Int64N(int64(min(time.Duration(i+1)*pause/6, 2*pause))))); i++ {
+	for i := 0; sleep.For(ctx, time.Duration(a.random.Int64N(int64(min(time.Duration(i+1)*pause/6, 2*pause))))); i++ {
 		c := a.draw()
 		if i < len(first) {
 			c = first[i]

@@ -1,7 +1,6 @@
 package inprocess
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"sync"
@@ -138,19 +137,6 @@ func replicaOf(st *kvpb.NodeStatus, group uint64) *kvpb.GroupStatus {
 		}
 	}
 	return nil
-}
-
-// Sleep waits for d of virtual time, and reports whether ctx is still active.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	if d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-	}
-	return ctx.Err() == nil
 }
 
 func (n *Node) String() string {

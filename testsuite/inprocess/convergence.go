@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -33,7 +34,7 @@ func newConvergence(r *Run) *Activity {
 	c := &convergence{run: r, hashes: map[position]uint64{}, leaders: map[position]uint64{}, roles: map[position]string{}}
 	return &Activity{
 		Monitor: func(ctx context.Context) {
-			for Sleep(ctx, r.Plan.Settings.ElectionTimeout) {
+			for sleep.For(ctx, r.Plan.Settings.ElectionTimeout) {
 				c.look()
 			}
 		},
@@ -86,7 +87,7 @@ func (c *convergence) finish(ctx context.Context) error {
 	committed := map[uint64]uint64{}
 	for {
 		err := c.lagging(committed)
-		if err == nil || !Sleep(ctx, c.run.Plan.Settings.Heartbeat) {
+		if err == nil || !sleep.For(ctx, c.run.Plan.Settings.Heartbeat) {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
@@ -220,7 +221,7 @@ func (e *execution) begin(ctx context.Context, begun chan struct{}) (wait func(c
 		if e.restore != nil {
 			err = e.workloads.Restore(ctx, e.restore)
 		}
-		if err == nil && Sleep(ctx, -e.Now()) {
+		if err == nil && sleep.For(ctx, -e.Now()) {
 			e.workloads.Begin()
 		}
 	}()
@@ -237,7 +238,7 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 	go e.Cluster.Each(n.revive)
 	restored := make(chan struct{})
 	begun := e.begin(ctx, restored)
-	Sleep(ctx, -e.Now())
+	sleep.For(ctx, -e.Now())
 	attack, heal := context.WithDeadline(ctx, e.began.Add(e.Plan.HealAt))
 	defer heal()
 	monitoring, endMonitoring := context.WithCancel(ctx)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
@@ -61,7 +62,7 @@ type slowJob struct {
 func (j *slowJob) Run() {
 	p := j.process
 	if j.lane != env.LaneWAL && rand.IntN(2) == 0 {
-		Sleep(p.alive, upTo(p.node.cluster.Plan.Disk.ApplyJitter))
+		sleep.For(p.alive, upTo(p.node.cluster.Plan.Disk.ApplyJitter))
 	}
 	p.node.brakes.pass(p.alive, j.lane)
 	j.Job.Run()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -130,7 +131,7 @@ func (l *lostMajority) lose(run context.Context, survivors []*Node) {
 	pace := r.Plan.Settings.ElectionTimeout / 4
 	for i, step := range []func(context.Context, string){l.put, l.put, l.transact, l.lock} {
 		wg.Go(func() {
-			for n := 0; Sleep(ctx, upTo(2*pace)); n++ {
+			for n := 0; sleep.For(ctx, upTo(2*pace)); n++ {
 				attempt, cancel := context.WithTimeout(ctx, 25*pace)
 				step(attempt, fmt.Sprintf("%s%d-%d", doomedKeys, i, n))
 				cancel()
@@ -142,15 +143,15 @@ func (l *lostMajority) lose(run context.Context, survivors []*Node) {
 		delay := plan.Between(l.random, pace, 10*pace)
 		wg.Go(func() { l.drain(ctx, witness, delay) })
 	}
-	Sleep(ctx, 5*pace)
+	sleep.For(ctx, 5*pace)
 	for _, n := range survivors {
-		Sleep(ctx, plan.Between(l.random, pace, 4*pace))
+		sleep.For(ctx, plan.Between(l.random, pace, 4*pace))
 		l.stop(n)
 	}
 	if l.random.IntN(4) > 0 { // the other nodes acknowledge writes that will be lost
 		wg.Go(func() { l.openSessions(ctx) })
 		until, enough := r.Now()+60*pace, l.confirmed.Load()+10+l.random.Int64N(40)
-		for l.confirmed.Load() < enough && r.Now() < until && Sleep(ctx, pace) {
+		for l.confirmed.Load() < enough && r.Now() < until && sleep.For(ctx, pace) {
 		}
 	}
 	for _, n := range r.Cluster.Nodes {
@@ -178,7 +179,7 @@ func (l *lostMajority) stop(n *Node) {
 func (l *lostMajority) drain(ctx context.Context, n *Node, delay time.Duration) {
 	o := newOperator(l.run)
 	defer o.close()
-	Sleep(ctx, delay)
+	sleep.For(ctx, delay)
 	o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		_, err := c.ManageNode(ctx, &kvpb.ManageNodeRequest{Node: uint64(n.Number), Action: kvpb.NodeAction_DRAIN})
 		return err == nil
@@ -243,7 +244,7 @@ const sessionsPerCluster = 12
 func (l *lostMajority) openSessions(ctx context.Context) {
 	c := l.run.Cluster
 	leader := c.Leader(1)
-	for leader == nil && Sleep(ctx, c.Plan.Settings.Heartbeat) {
+	for leader == nil && sleep.For(ctx, c.Plan.Settings.Heartbeat) {
 		leader = c.Leader(1)
 	}
 	if leader == nil {

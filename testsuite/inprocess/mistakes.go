@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -40,7 +41,7 @@ func (m *mistakes) attack(ctx context.Context) {
 	r := m.run
 	o := newOperator(r)
 	defer o.close()
-	for Sleep(ctx, plan.Between(m.random, 0, 20*r.Plan.HealAt/requests)) {
+	for sleep.For(ctx, plan.Between(m.random, 0, 20*r.Plan.HealAt/requests)) {
 		n := r.Cluster.Leader(r.Cluster.Groups()[0])
 		if n == nil || m.random.IntN(3) == 0 {
 			n = plan.Pick(m.random, r.Cluster.Nodes...)

@@ -18,6 +18,7 @@ import (
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -71,7 +72,7 @@ func (m *monitoring) attack(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { m.watchHealth(ctx, o, nodes[0]) })
-	for Sleep(ctx, plan.Between(m.random, 0, 2*r.Plan.HealAt/rounds)) {
+	for sleep.For(ctx, plan.Between(m.random, 0, 2*r.Plan.HealAt/rounds)) {
 		n := plan.Pick(m.random, nodes...)
 		_ = m.probe(ctx, n) // a node under attack may be unreachable, or not ready
 		m.scrape(ctx, n)
@@ -94,7 +95,7 @@ func (m *monitoring) finish(ctx context.Context) error {
 				r.Count("nodes that were ready after healing", 1)
 				break
 			}
-			if !Sleep(ctx, 50*time.Millisecond) {
+			if !sleep.For(ctx, 50*time.Millisecond) {
 				return fmt.Errorf("%v: %w", n, err)
 			}
 		}
@@ -265,7 +266,7 @@ func (m *monitoring) checkPlacement(n *Node, resp *kvpb.PlacementResponse) {
 // process must not serve again once it has stopped serving.
 func (m *monitoring) watchHealth(ctx context.Context, o *operator, n *Node) {
 	conn, err := o.connect(n)
-	for ; err == nil && ctx.Err() == nil; Sleep(ctx, m.run.Plan.Settings.ElectionTimeout) {
+	for ; err == nil && ctx.Err() == nil; sleep.For(ctx, m.run.Plan.Settings.ElectionTimeout) {
 		stream, err := healthpb.NewHealthClient(conn).Watch(ctx, &healthpb.HealthCheckRequest{})
 		for served, ended := false, false; err == nil; {
 			var resp *healthpb.HealthCheckResponse

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
@@ -98,7 +99,7 @@ func (n *nemesis) attack(run, attack context.Context, workloads *clients.Run) {
 	n.mu.Unlock()
 	<-attack.Done()
 	for changes && n.changed.Load() == 0 && n.active.Load() > 0 && n.Now() < n.Plan.HealAt+n.Plan.Overtime {
-		if !Sleep(run, n.Plan.Settings.ElectionTimeout) {
+		if !sleep.For(run, n.Plan.Settings.ElectionTimeout) {
 			break
 		}
 	}
@@ -113,7 +114,7 @@ func (n *nemesis) injectUntilEffect(ctx context.Context, f *plan.Fault) {
 	if _, other := n.repeating.LoadOrStore(counter, true); other || n.Plan.Overtime == 0 || f.Kind == plan.HangDisk {
 		return
 	}
-	for earlier := 0; n.counted(counter) == 0 && Sleep(ctx, n.Plan.Settings.Heartbeat); earlier++ {
+	for earlier := 0; n.counted(counter) == 0 && sleep.For(ctx, n.Plan.Settings.Heartbeat); earlier++ {
 		var wg sync.WaitGroup
 		for _, again := range n.Plan.Repeat(f, hit, earlier, n.Now()) {
 			wg.Go(func() { n.inject(ctx, &again) })
@@ -124,7 +125,7 @@ func (n *nemesis) injectUntilEffect(ctx context.Context, f *plan.Fault) {
 
 // inject injects one fault when its time has come, and returns the number of its target, or 0.
 func (n *nemesis) inject(ctx context.Context, planned *plan.Fault) (hit int) {
-	if !Sleep(ctx, planned.At-n.Now()) {
+	if !sleep.For(ctx, planned.At-n.Now()) {
 		return 0
 	}
 	f := &fault{Fault: planned, nemesis: n, node: n.aim(ctx, planned), attack: ctx}
@@ -180,7 +181,7 @@ func (n *nemesis) aim(ctx context.Context, f *plan.Fault) *Node {
 			}
 			break
 		}
-		if !Sleep(ctx, timeout/10) {
+		if !sleep.For(ctx, timeout/10) {
 			break
 		}
 	}
@@ -237,7 +238,7 @@ func (n *nemesis) heal() {
 
 // supervise restarts nodes until ctx ends. A node may find damage long after the fault.
 func (n *nemesis) supervise(ctx context.Context) {
-	for ok := ctx.Err() == nil; ok; ok = Sleep(ctx, time.Second) {
+	for ok := ctx.Err() == nil; ok; ok = sleep.For(ctx, time.Second) {
 		n.Cluster.Each(n.revive)
 	}
 }

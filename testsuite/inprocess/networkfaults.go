@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
@@ -139,8 +140,8 @@ func swizzle(f *fault) {
 			routes = append(routes, memnet.Route{From: r.To, To: r.From})
 		}
 		wg.Go(func() {
-			if Sleep(f.lasts, step*time.Duration(out[i])) {
-				f.block(routes, false, func() { Sleep(f.lasts, step*time.Duration(count-out[i]+back[i]+1)) })
+			if sleep.For(f.lasts, step*time.Duration(out[i])) {
+				f.block(routes, false, func() { sleep.For(f.lasts, step*time.Duration(count-out[i]+back[i]+1)) })
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -148,7 +149,7 @@ func (n *Node) Stop() bool {
 }
 
 func (p *process) awaitStop() {
-	if n := p.node; Sleep(p.alive, stopTimeout) {
+	if n := p.node; sleep.For(p.alive, stopTimeout) {
 		if !n.brakes.applied() {
 			n.violate(OracleShutdown, "hangs", "did not stop within %v", stopTimeout)
 		}

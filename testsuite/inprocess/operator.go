@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -60,7 +61,7 @@ func newOperator(r *Run) *operator {
 // happened.
 func (o *operator) insist(ctx context.Context, try func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool) bool {
 	c, timeout := o.run.Cluster, o.run.Plan.Settings.ElectionTimeout
-	for ok := ctx.Err() == nil; ok; ok = Sleep(ctx, timeout/4) {
+	for ok := ctx.Err() == nil; ok; ok = sleep.For(ctx, timeout/4) {
 		leader := c.Leader(c.Groups()[0])
 		if leader == nil {
 			continue
@@ -115,7 +116,7 @@ func (o *operator) finished(s plan.Step, voter bool) {
 // changeMembers executes the steps of a change of an unsharded cluster.
 func changeMembers(f *fault) {
 	for _, step := range f.Kind.Steps(f.operator.members(), f.Fault, f.target()) {
-		if !Sleep(f.attack, step.After) || !f.step(step) {
+		if !sleep.For(f.attack, step.After) || !f.step(step) {
 			return
 		}
 		f.hit(true)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
@@ -128,12 +129,12 @@ func (p *permissions) attack(ctx context.Context) {
 	}
 	for i := range visitorsAtOnce {
 		wg.Go(func() {
-			for s := p.run.Stream(fmt.Sprint("visitor/", i)); Sleep(ctx, pause); {
+			for s := p.run.Stream(fmt.Sprint("visitor/", i)); sleep.For(ctx, pause); {
 				p.visit(ctx, s, frontEnds[i%len(frontEnds)], plan.Pick(s, p.run.Cluster.Nodes...), 5+s.IntN(25), pause)
 			}
 		})
 	}
-	for Sleep(ctx, p.run.Plan.HealAt/callsPerVisitor) && p.run.Plan.Sharded() {
+	for sleep.For(ctx, p.run.Plan.HealAt/callsPerVisitor) && p.run.Plan.Sharded() {
 		p.observe()
 	}
 	wg.Wait()
@@ -204,7 +205,7 @@ func (p *permissions) finish(ctx context.Context) error {
 			return errors.New("the last change of permissions was not confirmed")
 		}
 		for lagging := p.observe(); len(lagging) > 0 && !p.removals; lagging = p.observe() {
-			if !Sleep(ctx, p.run.Plan.Settings.ElectionTimeout) {
+			if !sleep.For(ctx, p.run.Plan.Settings.ElectionTimeout) {
 				return fmt.Errorf("%v lacks the newest list of users", lagging[0])
 			}
 		}
@@ -234,7 +235,7 @@ func (p *permissions) restart(ctx context.Context) error {
 	}
 	// The node stores the list in the background, which takes a few syncs.
 	d := &r.Plan.Disk
-	Sleep(ctx, time.Second+20*(d.FsyncBase+d.FsyncJitter+d.ApplyJitter)+3*d.StallMax)
+	sleep.For(ctx, time.Second+20*(d.FsyncBase+d.FsyncJitter+d.ApplyJitter)+3*d.StallMax)
 	var running []*Node
 	for _, other := range r.Cluster.Nodes {
 		if other.PowerLoss() && other != n {
@@ -294,7 +295,7 @@ func persist(ctx context.Context, step func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
 		err := step(attempt)
-		if cancel(); err == nil || !Sleep(ctx, 50*time.Millisecond+rand.N(100*time.Millisecond)) {
+		if cancel(); err == nil || !sleep.For(ctx, 50*time.Millisecond+rand.N(100*time.Millisecond)) {
 			return err
 		}
 	}

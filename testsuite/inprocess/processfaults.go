@@ -3,6 +3,7 @@ package inprocess
 import (
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -73,7 +74,7 @@ func blackout(f *fault) {
 		if f.Param != 0 {
 			downtime = f.For * time.Duration(order[n.Number-1]) / time.Duration(len(order))
 		}
-		Sleep(f.lasts, downtime)
+		sleep.For(f.lasts, downtime)
 		f.revive(n)
 	})
 }
@@ -88,7 +89,7 @@ func pause(f *fault) {
 	release := f.node.brakes.apply(anyWork, 0)
 	p.net.SetPaused(true)
 	f.hit(true)
-	Sleep(p.alive, min(f.For, f.Plan.HealAt-f.Now()))
+	sleep.For(p.alive, min(f.For, f.Plan.HealAt-f.Now()))
 	p.net.SetPaused(false)
 	release()
 }
@@ -124,9 +125,9 @@ func strobe(f *fault) {
 	const period = 10 * time.Millisecond
 	for f.lasts.Err() == nil {
 		f.jump(1)
-		Sleep(f.lasts, period)
+		sleep.For(f.lasts, period)
 		f.jump(-1)
-		Sleep(f.lasts, period)
+		sleep.For(f.lasts, period)
 	}
 }
 

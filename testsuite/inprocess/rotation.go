@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -127,7 +128,7 @@ func (o *rotation) write(dir, name string, content []byte) {
 func (o *rotation) await(ctx context.Context, otherwise string, holds func(*Node) bool) {
 	deadline := time.Now().Add(reloadBound)
 	for _, n := range o.nodes {
-		for n.Status() != nil && !holds(n) && Sleep(ctx, time.Second) {
+		for n.Status() != nil && !holds(n) && sleep.For(ctx, time.Second) {
 			if time.Now().After(deadline) && !holds(n) {
 				n.violate(OracleCertificates, "reload", "%s after %v", otherwise, reloadBound)
 			}

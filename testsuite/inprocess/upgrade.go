@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -30,13 +31,13 @@ func newUpgrade(r *Run) *Activity {
 			var wg sync.WaitGroup
 			if u.Back > 0 && u.Back <= r.Plan.Nodes {
 				wg.Go(func() {
-					if Sleep(ctx, u.BackAt) {
+					if sleep.For(ctx, u.BackAt) {
 						restart(r.Cluster.Node(u.Back), true)
 					}
 				})
 			}
 			r.Cluster.Each(func(n *Node) {
-				Sleep(ctx, r.Plan.Upgraded(n.Number))
+				sleep.For(ctx, r.Plan.Upgraded(n.Number))
 				restart(n, false)
 			})
 			wg.Wait()
@@ -47,7 +48,7 @@ func newUpgrade(r *Run) *Activity {
 			o := newOperator(r)
 			defer o.close()
 			// A request is repeated even after it has succeeded, for groups that are created later.
-			for ok := true; ok; ok = Sleep(ctx, 300*time.Millisecond) {
+			for ok := true; ok; ok = sleep.For(ctx, 300*time.Millisecond) {
 				o.insist(ctx, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 					level := uint64(feature.MaxLevel)
 					if r.Now() < u.RaiseAt {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/limit"
@@ -61,7 +62,7 @@ func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd,
 	defer v.background.Wait()
 	defer v.leave()
 	call, err := connect(v)
-	for ; err == nil && calls > 0 && Sleep(v.lasts, time.Duration(s.Int64N(int64(2*pause)+1))); calls-- {
+	for ; err == nil && calls > 0 && sleep.For(v.lasts, time.Duration(s.Int64N(int64(2*pause)+1))); calls-- {
 		attempt, cancel := context.WithTimeout(v.lasts, 100*time.Millisecond+p.run.Plan.Settings.ElectionTimeout)
 		call(attempt)
 		cancel()
@@ -158,7 +159,7 @@ func (v *visitor) watch(what string, run func(c *guardedCall, keys [][]byte, pre
 	c.isWatch = true
 	v.background.Go(func() { run(c, keys, []byte(prefix)) })
 	if v.awaitWithdrawal(needs[0]) { // other visitors write keys meanwhile
-		Sleep(v.lasts, v.run.Plan.HealAt/20)
+		sleep.For(v.lasts, v.run.Plan.HealAt/20)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -24,7 +25,7 @@ func (v *visitor) awaitWithdrawal(need access.Need) (gone bool) {
 	p, node, asked := v.run.Plan, access.AnyNode, false
 	pause := p.HealAt / callsPerVisitor
 	// The first pause lets the visitor's last request arrive.
-	if !p.Sharded() || v.run.Now() >= p.HealAt || v.who.Role != access.User || v.random.IntN(4) == 0 || !Sleep(v.lasts, pause) {
+	if !p.Sharded() || v.run.Now() >= p.HealAt || v.who.Role != access.User || v.random.IntN(4) == 0 || !sleep.For(v.lasts, pause) {
 		return false
 	}
 	if v.node != nil {
@@ -35,7 +36,7 @@ func (v *visitor) awaitWithdrawal(need access.Need) (gone bool) {
 			v.reliance, asked = &reliance{v.who, need}, true
 		}
 	})
-	for n := 0; asked && !gone && n < maxPauses && Sleep(v.lasts, pause); n++ {
+	for n := 0; asked && !gone && n < maxPauses && sleep.For(v.lasts, pause); n++ {
 		v.locked(func() { gone = !v.line.Since(v.line.Mark(), node).MayAllow(v.who, need) })
 	}
 	return gone

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/disk"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
-	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 )
 
@@ -70,7 +70,7 @@ func (f *Fleet) LosePower(ctx context.Context, ids ...uint64) ([]target.PowerLos
 		f.node(id).disk.Stall()
 	}
 	if len(running) > 0 {
-		proxy.SleepUntil(ctx, time.Now().Add(stallTime))
+		sleep.For(ctx, stallTime)
 	}
 	f.bury()
 	// A stalled node must not survive, even if another node has ended by itself or ctx has ended.

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
-	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -91,7 +91,7 @@ func (c *clients) close() error {
 func (c *clients) work(ctx context.Context, begun time.Time, underFault func() bool) {
 	for i := range c.run.Plan.Operations {
 		op := &c.run.Plan.Operations[i]
-		if !proxy.SleepUntil(ctx, begun.Add(c.run.scaled(op.At))) {
+		if !sleep.Until(ctx, begun.Add(c.run.scaled(op.At))) {
 			break
 		}
 		a := c.all[op.Client-1]
@@ -185,7 +185,7 @@ func (c *clients) insist(ctx context.Context, a *actor, in history.Input) (histo
 			return result, nil
 		}
 		why = err
-		proxy.SleepUntil(ctx, time.Now().Add(pause))
+		sleep.For(ctx, pause)
 	}
 	return history.Result{}, fmt.Errorf("client %d did not get through with a %s of %q within the bound (attempts: %d), at last: %w",
 		a.number, in.Kind, in.Key, attempt-1, why)

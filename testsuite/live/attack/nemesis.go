@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -79,7 +80,7 @@ func (n *nemesis) play(ctx context.Context, faults []plan.Fault) {
 		if !heal {
 			at = n.pending[0].at
 		}
-		if !proxy.SleepUntil(ctx, n.begun.Add(n.run.scaled(at))) || heal {
+		if !sleep.Until(ctx, n.begun.Add(n.run.scaled(at))) || heal {
 			break
 		}
 		next := n.pending[0]

@@ -12,8 +12,8 @@ import (
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
-	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -127,7 +127,7 @@ func (r *Run) cancelOnViolation(ctx context.Context, cancel context.CancelFunc) 
 	// The clients get a few seconds anyway, because what they see explains the violation best.
 	const every = 3 * time.Second
 	o, ok := r.Store.(target.Observer)
-	for ok && proxy.SleepUntil(ctx, time.Now().Add(every)) {
+	for ok && sleep.For(ctx, every) {
 		if len(o.Observed().Violations) > 0 {
 			cancel()
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
-	"github.com/holdfastdb/holdfast/testsuite/live/proxy"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -81,7 +81,7 @@ func (w *workloads) work(ctx context.Context, begun time.Time, underFault func()
 	w.underFault = underFault
 	w.clients.Begin()
 	for _, f := range w.run.Plan.Faults {
-		if isClientCrash(f) && f.At < w.run.Plan.HealAt && proxy.SleepUntil(ctx, begun.Add(w.run.scaled(f.At))) {
+		if isClientCrash(f) && f.At < w.run.Plan.HealAt && sleep.Until(ctx, begun.Add(w.run.scaled(f.At))) {
 			w.crashErr = errors.Join(w.crashErr, w.clients.CrashClient(int(f.Param)))
 			w.crashes++
 		}

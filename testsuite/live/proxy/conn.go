@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/sleep"
 )
 
 const (
@@ -140,7 +142,7 @@ func (n *Net) detain(ctx context.Context, link Link, hold Hold, c *chunk, last *
 	rule, _ := n.rule(link)
 	if due := rule.due(c, *last); due.After(c.read) {
 		n.note(link, Effects{Late: int64(len(c.data))})
-		if !SleepUntil(ctx, due) {
+		if !sleep.Until(ctx, due) {
 			return false
 		}
 		*last = due
@@ -181,16 +183,4 @@ func (r *Rule) due(c *chunk, last time.Time) time.Time {
 		}
 	}
 	return due
-}
-
-// SleepUntil reports whether ctx is still alive then.
-func SleepUntil(ctx context.Context, t time.Time) bool {
-	timer := time.NewTimer(time.Until(t))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

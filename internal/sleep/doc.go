@@ -1,0 +1,2 @@
+// Package sleep has sleeps that a context can interrupt.
+package sleep
