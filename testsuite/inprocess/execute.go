@@ -25,6 +25,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Options configure a run.
@@ -64,27 +65,16 @@ type Result struct {
 // be called inside a bubble of testing/synctest.
 func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 	first, backup := executeOne(t, p, o, nil)
-	if p.Restored == nil || backup == nil || !sound(&first.Verdict) {
+	if p.Restored == nil || backup == nil || !run.Sound(&first.Verdict) {
 		return first
 	}
 	o.Variant = &first.Variant
 	res, _ := executeOne(t, p.Restored, o, backup)
 	res.Plan, res.Restored, res.Virtual = p, p.Restored, first.Virtual+res.Virtual
 	res.Skipped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(first.Skipped, res.Skipped))))
-	v := &res.Verdict
-	if sound(v) { // the second run may be inconclusive, since the first one has the faults of the seed
-		v.Outcome, v.Reasons = first.Verdict.Outcome, first.Verdict.Reasons
-	}
-	for _, c := range v.Evidence.Counters() {
-		if c.Count > 0 {
-			first.Verdict.Evidence.Add(c.Name, c.Count)
-		}
-	}
-	v.Evidence = first.Verdict.Evidence
+	res.Verdict = run.WithRestored(&first.Verdict, &res.Verdict)
 	return res
 }
-
-func sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
 
 // executeOne runs one cluster, and returns one of its backups or nil. If restore is not nil, it is
 // restored before the workloads start.
@@ -274,11 +264,11 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 }
 
 // bounded runs a step that must succeed in a healed cluster, unless the run was aborted.
-func (e *execution) bounded(run context.Context, name string, step func(context.Context) error) {
-	if step == nil || run.Err() != nil {
+func (e *execution) bounded(whole context.Context, name string, step func(context.Context) error) {
+	if step == nil || whole.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(run, e.RecoveryBound())
+	ctx, cancel := context.WithTimeout(whole, e.RecoveryBound())
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- step(ctx) }()
@@ -288,7 +278,7 @@ func (e *execution) bounded(run context.Context, name string, step func(context.
 	case <-time.After(e.RecoveryBound() + stopTimeout):
 		err = fmt.Errorf("a call did not return when its context ended:\n%s", bubbleStacks())
 	}
-	if err != nil && run.Err() == nil {
+	if err != nil && whole.Err() == nil {
 		e.Report(verdict.Violationf(verdict.OracleLiveness, name, "%v after healing: %v\n%s", e.RecoveryBound(), err, describe(e.Cluster)))
 	}
 }

@@ -3,7 +3,6 @@ package inprocess
 import (
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -14,22 +13,15 @@ import (
 // Save writes the run to a directory, which it creates: plan.json, verdict.json, history.jsonl,
 // events.jsonl, nodes.log and report.html. repeat is the command that executes the plan again.
 func (r *Result) Save(dir, repeat string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
 	d := r.reportData(repeat)
-	return run.WriteFiles(
-		dir,
-		run.File{Name: "plan.json", Write: r.Plan.Encode},
-		run.File{Name: "verdict.json", Write: r.Verdict.Encode},
-		run.File{Name: "history.jsonl", Write: func(w io.Writer) error { return history.Write(w, d.History) }},
-		run.File{Name: "events.jsonl", Write: r.Course.Write},
+	return run.WriteFiles(dir, append(
+		run.CommonFiles(r.Plan, d.History, &r.Verdict, r.Course),
 		run.File{Name: "nodes.log", Write: func(w io.Writer) error {
 			_, err := io.WriteString(w, r.Log)
 			return err
 		}},
 		run.File{Name: run.ReportFile, Write: func(w io.Writer) error { return report.Write(w, d) }},
-	)
+	)...)
 }
 
 func (r *Result) reportData(repeat string) *report.Data {

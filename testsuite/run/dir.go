@@ -56,19 +56,12 @@ func (r *Result) Summarize() Summary {
 // linearizable, REPLAY.txt, and report.html.
 func (r *Result) Write(dir string) error {
 	log := events.NewLog(events.DefaultLimit)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
 	files := []File{
 		{"run.json", JSON(r.Summarize())},
-		{"plan.json", r.Plan.Encode},
-		{"history.jsonl", func(w io.Writer) error { return history.Write(w, r.History) }},
-		{"verdict.json", r.Verdict.Encode},
-		{"trace.txt", func(w io.Writer) error { return r.writeTrace(w, log) }},
-		{"events.jsonl", log.Write},
+		{"trace.txt", func(w io.Writer) error { return r.writeTrace(w, log) }}, // fills log
 		{"REPLAY.txt", func(w io.Writer) error { return r.writeReplay(w, dir) }},
 	}
-	if err := WriteFiles(dir, files...); err != nil {
+	if err := WriteFiles(dir, append(files, CommonFiles(r.Plan, r.History, &r.Verdict, log)...)...); err != nil {
 		return err
 	}
 	var pictures []string
@@ -87,6 +80,16 @@ type File struct {
 	Write func(io.Writer) error
 }
 
+// CommonFiles returns the files that simulated, in-process and live runs all have.
+func CommonFiles(p *plan.Plan, h *history.History, v *verdict.Verdict, log *events.Log) []File {
+	return []File{
+		{"plan.json", p.Encode},
+		{"history.jsonl", func(w io.Writer) error { return history.Write(w, h) }},
+		{"verdict.json", v.Encode},
+		{"events.jsonl", log.Write},
+	}
+}
+
 // JSON writes an indented value.
 func JSON(v any) func(io.Writer) error {
 	return func(w io.Writer) error {
@@ -96,8 +99,12 @@ func JSON(v any) func(io.Writer) error {
 	}
 }
 
-// WriteFiles writes files into a directory, up to the first error, which names the file.
+// WriteFiles writes files into a directory, which it creates if necessary. It stops at the first
+// error, which names the file.
 func WriteFiles(dir string, files ...File) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
 	for _, f := range files {
 		if err := writeFile(filepath.Join(dir, f.Name), f.Write); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 // is restored into. The second run starts at time 0 again.
 func executeBoth(p *plan.Plan, o Options) *Result {
 	first := execute(p, o, sabotage{}, nil)
-	if p.Restored == nil || first.exported == nil || !sound(&first.Verdict) {
+	if p.Restored == nil || first.exported == nil || !Sound(&first.Verdict) {
 		return first
 	}
 	if o.Restores != nil {
@@ -22,7 +22,21 @@ func executeBoth(p *plan.Plan, o Options) *Result {
 	return first.then(execute(p.Restored, o, sabotage{}, first.exported))
 }
 
-func sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
+// Sound reports whether all checks of a run were made, and none of them found a violation.
+func Sound(v *verdict.Verdict) bool { return v.Outcome == verdict.Pass || v.Outcome == verdict.Vacuous }
+
+// WithRestored combines the verdict of a sound run with the verdict of the cluster that its backup
+// was restored into. The second run may be inconclusive, since the first one has the faults of the
+// seed.
+func WithRestored(first, restored *verdict.Verdict) verdict.Verdict {
+	v := *restored
+	if Sound(restored) {
+		v.Outcome, v.Reasons = first.Outcome, first.Reasons
+	}
+	v.Evidence = happened(&restored.Evidence)
+	v.Evidence.Merge(&first.Evidence)
+	return v
+}
 
 // then combines the results of both runs. The history and the events come from the second run.
 func (r *Result) then(again *Result) *Result {
@@ -31,14 +45,11 @@ func (r *Result) then(again *Result) *Result {
 	again.TraceHash = netsim.Derive(r.TraceHash, "restored", again.TraceHash)
 	again.Virtual += r.Virtual
 	again.Events += r.Events
-	v := &again.Verdict
-	if sound(v) { // the second run may be inconclusive: the first one has the faults of the seed
-		v.Outcome, v.Reasons = r.Verdict.Outcome, r.Verdict.Reasons
+	if Sound(&again.Verdict) {
 		again.Undecided, again.Requirements = r.Undecided, r.Requirements
 	}
-	v.Evidence = happened(&v.Evidence)
-	v.Evidence.Merge(&r.Verdict.Evidence)
-	v.Evidence.Add("backups restored", 1)
+	again.Verdict = WithRestored(&r.Verdict, &again.Verdict)
+	again.Verdict.Evidence.Add("backups restored", 1)
 	return again
 }
 

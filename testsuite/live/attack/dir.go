@@ -3,11 +3,9 @@ package attack
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
@@ -27,21 +25,14 @@ type Summary struct {
 // verdict.json, events.jsonl, a picture of each key that is not linearizable, REPLAY.txt, and
 // report.html, which shows all of it. The logs of the nodes are where the store has them.
 func (r *Result) Write(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	err := run.WriteFiles(
-		dir,
+	err := run.WriteFiles(dir, append(
+		run.CommonFiles(r.Plan, r.History, &r.Verdict, r.Course),
 		run.File{Name: run.LiveFile, Write: run.JSON(Summary{
 			Format: run.LiveFormat, Version: 1, Store: r.Store, Seed: r.Plan.Seed, Outcome: string(r.Verdict.Outcome),
 			Scale: r.Scale, Took: r.Took, Translation: r.Translation,
 		})},
-		run.File{Name: "plan.json", Write: r.Plan.Encode},
-		run.File{Name: "history.jsonl", Write: func(w io.Writer) error { return history.Write(w, r.History) }},
-		run.File{Name: "verdict.json", Write: r.Verdict.Encode},
-		run.File{Name: "events.jsonl", Write: r.Course.Write},
 		run.File{Name: "REPLAY.txt", Write: func(w io.Writer) error { return r.replay(w, dir) }},
-	)
+	)...)
 	if err != nil {
 		return fmt.Errorf("attack: %w", err)
 	}

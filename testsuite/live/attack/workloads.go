@@ -12,6 +12,7 @@ import (
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
 // Native is a store that serves the clients of Holdfast, and can therefore run all workloads. Other
@@ -130,11 +131,9 @@ func (r *Run) playRestored(ctx context.Context, res *Result) error {
 	for _, text := range second.Translation.Skipped {
 		note(&res.Translation.Skipped, text)
 	}
-	res.Verdict.Evidence.Merge(&second.Verdict.Evidence)
-	// The second run may be inconclusive, because the first one has the faults of the seed.
-	if outcome := second.Verdict.Outcome; outcome != verdict.Pass && outcome != verdict.Vacuous {
-		second.Verdict.Evidence = res.Verdict.Evidence
-		res.Verdict, res.Restored = second.Verdict, p
+	res.Verdict = run.WithRestored(&res.Verdict, &second.Verdict)
+	if !run.Sound(&second.Verdict) {
+		res.Restored = p
 		res.History, res.Linear, res.Transactions, res.Course = second.History, second.Linear, second.Transactions, second.Course
 	}
 	return nil
