@@ -35,6 +35,10 @@ type Loop struct {
 
 	// turnEnd is owned by the loop's goroutine.
 	turnEnd, turnEndSpare []func()
+	// pendingJobs counts the jobs whose Done has not been called, and drained has the channels of
+	// the callers of Drain. Both are owned by the loop's goroutine.
+	pendingJobs int
+	drained     []chan struct{}
 
 	mu      sync.Mutex
 	started bool
@@ -79,11 +83,12 @@ func (l *Loop) SendLate(to env.NodeID, channel env.Channel, size int, encode fun
 // called on the loop.
 func (l *Loop) Arm(at env.Instant) { l.timer.arm(at) }
 
-// Submit queues a job on its lane.
+// Submit queues a job on its lane. It must be called on the loop.
 func (l *Loop) Submit(lane env.Lane, job env.Job) {
 	if lane < 0 || lane >= env.NumLanes {
 		panic(fmt.Sprintf("osio: no lane %d", lane))
 	}
+	l.pendingJobs++
 	l.lanes[lane].submit(job)
 }
 
@@ -100,6 +105,11 @@ func (l *Loop) Call(ctx context.Context, fn func()) error {
 	if !l.Post(func() { fn(); close(done) }) {
 		return ErrLoopClosed
 	}
+	return l.await(ctx, done)
+}
+
+// await waits until the loop closes the channel done.
+func (l *Loop) await(ctx context.Context, done <-chan struct{}) error {
 	select {
 	case <-done:
 		return nil
@@ -180,6 +190,7 @@ func (l *Loop) turns(program env.Program) {
 		}
 		program.Turn()
 		l.endTurn()
+		l.notifyDrained()
 	}
 }
 
@@ -191,6 +202,7 @@ func (l *Loop) handle(events []event) bool {
 			return false
 		}
 		if e.job != nil {
+			l.pendingJobs--
 			e.job.Done()
 		} else {
 			e.fn()
@@ -217,6 +229,26 @@ func (l *Loop) sleep() {
 	case <-l.inbox.wake:
 	case <-l.timer.wait(l.Now()):
 		l.timer.fired()
+	}
+}
+
+// Drain waits until a turn ends without any pending job, so that jobs which hold resources have
+// released them. The program must have stopped taking new work. Drain must not be called on the
+// loop, and has the same errors as Call.
+func (l *Loop) Drain(ctx context.Context) error {
+	drained := make(chan struct{})
+	if !l.Post(func() { l.drained = append(l.drained, drained) }) {
+		return ErrLoopClosed
+	}
+	return l.await(ctx, drained)
+}
+
+func (l *Loop) notifyDrained() {
+	if l.pendingJobs == 0 {
+		for _, drained := range l.drained {
+			close(drained)
+		}
+		l.drained = nil
 	}
 }
 

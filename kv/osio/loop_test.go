@@ -203,6 +203,28 @@ func TestCloseStopsEverything(t *testing.T) {
 	loop.Close()
 }
 
+// Drain waits for queued jobs, and for the jobs that they submit when they are done.
+func TestDrainWaitsForAllJobs(t *testing.T) {
+	loop := NewLoop(nil)
+	start(t, loop, &program{})
+	release := make(chan struct{})
+	var last atomic.Bool
+	loop.Post(func() {
+		loop.Submit(env.LaneWAL, &job{
+			run:  func() { <-release },
+			done: func() { loop.Submit(env.LaneSnapshot, &job{done: func() { last.Store(true) }}) },
+		})
+	})
+	brief, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	require.ErrorIs(t, loop.Drain(brief), context.DeadlineExceeded)
+	close(release)
+	require.NoError(t, loop.Drain(t.Context()))
+	require.True(t, last.Load())
+	loop.Close()
+	require.ErrorIs(t, loop.Drain(t.Context()), ErrLoopClosed)
+}
+
 // Call ends with its context although the loop is busy, and with ErrLoopClosed when the loop closes
 // before its turn.
 func TestCallEndsWithoutTheLoop(t *testing.T) {

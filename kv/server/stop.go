@@ -25,9 +25,9 @@ type leadershipHolder interface {
 
 // Stop stops the node gracefully. It transfers its leaderships, so that the other nodes need not
 // wait for an election timeout. It then rejects new requests, completes the pending ones with their
-// true outcome, flushes the engine and closes everything. If ctx ends first, Stop returns its error
-// and the shutdown continues in the background. After an earlier Stop or Kill, it waits for that
-// call to finish.
+// true outcome, waits for its jobs, flushes the engine and closes everything. If ctx ends first,
+// Stop returns its error and the shutdown continues in the background. After an earlier Stop or
+// Kill, it waits for that call to finish.
 func (s *Server) Stop(ctx context.Context) error {
 	go s.ending.Do(func() {
 		s.endErr = s.shutDown(ctx)
@@ -71,6 +71,9 @@ func (s *Server) shutDown(ctx context.Context) error {
 	s.conns.EndSilent()
 	s.peers.Close()
 	s.stopGRPC(ctx)
+	if failure == nil {
+		_ = s.loop.Drain(ctx) // jobs hold snapshots of the engine, which must be closed before it is
+	}
 	s.loop.Close()
 	if failure != nil {
 		err := s.dir.Failed(failure)

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -50,4 +51,34 @@ func TestStopWaitsForTheHandOver(t *testing.T) {
 	loop.Close()
 	<-ended
 	handOver(t.Context(), loop, n, hang)
+}
+
+// snapshotHolder is a chain of jobs that holds a snapshot of the engine, as the transfer of a Raft
+// snapshot does.
+type snapshotHolder struct {
+	server   *Server
+	snapshot env.Snapshot
+	left     int
+}
+
+func (*snapshotHolder) Run() { time.Sleep(time.Millisecond) }
+
+func (h *snapshotHolder) Done() {
+	if h.left--; h.left > 0 {
+		h.server.loop.Submit(env.LaneSnapshot, h)
+	} else {
+		_ = h.snapshot.Close() // if it stays open, Stop fails
+	}
+}
+
+// Stop lets jobs finish. Otherwise the engine would report their snapshots as leaked, and a node
+// that gets SIGTERM while it sends a Raft snapshot would exit with an error.
+func TestStopWaitsForJobsThatHoldSnapshots(t *testing.T) {
+	c := newCluster(t, 1)
+	s := c.start(1, true)
+	snapshot, err := s.engine.Snapshot()
+	require.NoError(t, err)
+	h := &snapshotHolder{server: s, snapshot: snapshot, left: 200}
+	require.NoError(t, s.loop.Call(t.Context(), h.Done))
+	c.stop(1)
 }
