@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -55,7 +56,9 @@ func newRedisDialog(r *Run) *Activity {
 			plan.Pick(s, d.connection, d.connection, d.invalid, d.invalid, d.invalid, d.transaction)()
 		}
 		d.expect(d.value, "GET", dialogKey)
-		d.expect("-1", "TTL", dialogKey)
+		if uint64(n.Status().GetLevel()) >= feature.LevelExpiry { // a dead initial member keeps it lower
+			d.expect("-1", "TTL", dialogKey)
+		}
 		d.scan()
 		d.expect("1", "UNLINK", dialogKey)
 		d.leave()
