@@ -49,6 +49,17 @@ func TestManyScansAreBounded(t *testing.T) {
 	eventually(t, func() bool { return s.kv.held.bytes.Load() == 0 })
 }
 
+// GRPC-10: a client for which nothing waits gets a response of any size, since no retry would help.
+func TestOneUnaryResponseMayExceedTheBuffer(t *testing.T) {
+	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 4*largeBytes)}}
+	s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
+		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
+	}}, KVConfig{MaxBuffered: largeBytes})
+	resp, err := s.client.Do(t.Context(), scans(1).Requests[0])
+	require.NoError(t, err)
+	require.Equal(t, kvpb.Code_OK, resp.Code)
+}
+
 // GRPC-10: reads whose answers are larger than expected are dropped above twice the limit. Later
 // answers are expected to be as large.
 func TestUnexpectedlyLargeAnswersAreGivenUp(t *testing.T) {

@@ -196,10 +196,11 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	if content < largeBytes {
 		return resp
 	}
-	if isReadOnly(req) && (k.held.full() || from.waiting()+content > 2*k.cfg.MaxBuffered) {
+	waiting := from.waiting()
+	if isReadOnly(req) && (k.held.full() || waiting > 0 && waiting+content > 2*k.cfg.MaxBuffered) {
 		return overloaded(req.Id)
 	}
-	if k.lacksRoomFor(resp, classOf(req), from.waiting()) {
+	if k.lacksRoomFor(resp, classOf(req), waiting) {
 		return dropped(resp, classOf(req))
 	}
 	from.addUnsent(content)
