@@ -81,9 +81,15 @@ func (r *Run) NewCluster(name string, p *plan.Plan) *Cluster {
 // Node returns the node with a number, from 1.
 func (c *Cluster) Node(number int) *Node { return c.Nodes[number-1] }
 
-// Endpoints returns the addresses of the initial members.
+// Endpoints returns the addresses that clients are given. A client of a sharded cluster learns of
+// later members from the routing table. In an unsharded cluster it needs the spare nodes too, which
+// may replace all initial members.
 func (c *Cluster) Endpoints() (addresses []string) {
-	for _, n := range c.Nodes[:c.Plan.Nodes] {
+	nodes := c.Nodes
+	if c.Plan.Sharded() {
+		nodes = nodes[:c.Plan.Nodes]
+	}
+	for _, n := range nodes {
 		addresses = append(addresses, n.Address())
 	}
 	return addresses

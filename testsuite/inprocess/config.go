@@ -37,8 +37,8 @@ func (p *process) config() server.Config {
 	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
 	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
 	t.NoWriteStalls = true
-	for i, address := range c.Endpoints() {
-		cfg.Members[env.NodeID(i+1)] = address
+	for _, member := range c.Nodes[:c.Plan.Nodes] {
+		cfg.Members[env.NodeID(member.Number)] = member.Address()
 	}
 	if h := c.Plan.Sharding; h != nil {
 		cfg.Partitions, cfg.Replicas, cfg.KeyTags, cfg.SettingsGiven = h.Partitions, h.Replicas, h.KeyTags, true
