@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -38,7 +39,11 @@ func pretended(kind plan.FaultKind) Probe {
 // with a kind.
 func failing(t *testing.T) map[*plan.Plan]plan.FaultKind {
 	found := make(map[*plan.Plan]plan.FaultKind)
-	for seed := uint64(1); len(found) < 6; seed++ {
+	wanted := 6
+	if race.Enabled { // which looks at the workers, and those do the same for every plan
+		wanted = 2
+	}
+	for seed := uint64(1); len(found) < wanted; seed++ {
 		p := plan.Draw(seed)
 		if seed%2 == 0 {
 			p = plan.DrawSharded(seed)
