@@ -84,10 +84,10 @@ func (x *execution) expireWithAny() {
 	}
 	for i := range x.steps {
 		s := &x.steps[i]
-		if s.op.Kind != kvop.LeasedPut {
+		last := x.writes[string(s.op.Key)]
+		if s.op.Kind != kvop.LeasedPut || !last.found {
 			continue
 		}
-		last := x.writes[string(s.op.Key)]
 		last.also = append(last.also, s.result, state{lease: last.lease, term: last.term})
 		if !last.expires() || order(s.result) < order(last) {
 			last.lease, last.term = s.result.lease, s.result.term

@@ -108,8 +108,8 @@ func (o *overtime) nextRound() {
 	}
 }
 
-// finishUpgrade gives all nodes the current program if the old one keeps an initial member out of
-// the cluster, or if a change is still pending after a quarter of the overtime. A forced drain
+// finishUpgrade gives all nodes the current program if the old one may keep an initial member out
+// of the cluster, or if a change is still pending after a quarter of the overtime. A forced drain
 // needs a feature level, which a node that was rolled back blocks.
 func (o *overtime) finishUpgrade() {
 	n := o.nemesis
@@ -118,17 +118,18 @@ func (o *overtime) finishUpgrade() {
 	}
 }
 
-// lockedOut reports whether the cluster was bootstrapped without an initial member that runs the
-// old program. If that lasted, the placement driver would create the partitions on the other nodes
-// alone, and the loss of one node, which the plan may include, would cost them their majority.
+// lockedOut reports whether an initial member that runs the old program is not in the table yet. A
+// cluster with a higher feature level rejects it. If that lasted, the placement driver would create
+// the partitions on the other nodes alone, and the loss of one node, which the plan may include,
+// would cost them their majority.
 func (o *overtime) lockedOut() bool {
 	n := o.nemesis
 	if !n.plan.Sharded() {
 		return false
 	}
 	table := n.table()
-	for number := 1; table != nil && number <= n.plan.Nodes; number++ {
-		if n.cluster.Old(number) && table.Node(uint64(number)) == nil {
+	for number := 1; number <= n.plan.Nodes; number++ {
+		if n.cluster.Old(number) && (table == nil || table.Node(uint64(number)) == nil) {
 			return true
 		}
 	}
