@@ -34,6 +34,9 @@ func (h *held) overfull() bool { return h.bytes.Load() > h.limit+h.limit/4 }
 // others even if many clients use their whole share.
 func (h *held) share() int { return int(max(0, h.limit-h.bytes.Load()) / 4) }
 
+// HeldBytes returns the memory that the service holds for its clients (GRPC-10).
+func (k *KV) HeldBytes() int64 { return k.held.bytes.Load() }
+
 // The approximate memory of messages without their content. smallRequestBytes is charged for each
 // request on a Stream, and includes the content of one that is not large.
 const (

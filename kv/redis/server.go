@@ -84,6 +84,9 @@ func Start(cfg Config) (*Server, error) {
 	return s, nil
 }
 
+// HeldBytes returns the memory of the commands and replies of all connections.
+func (s *Server) HeldBytes() int64 { return s.held.Load() }
+
 // Addr is the address that clients connect to.
 func (s *Server) Addr() string { return s.cfg.Listener.Addr().String() }
 

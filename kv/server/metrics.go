@@ -130,6 +130,14 @@ func (m *metricsServer) close() {
 	_ = m.listener.Close() // in case serve was not called
 }
 
+// clientMemory returns the gauge of the memory that the clients of one protocol occupy.
+func clientMemory(protocol string, bytes func() int64) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "holdfast_client_memory_bytes", ConstLabels: prometheus.Labels{"protocol": protocol},
+		Help: "Memory held for requests in flight and for responses that clients have not read, by protocol.",
+	}, func() float64 { return float64(bytes()) })
+}
+
 // timedHost measures how long the jobs of each lane take. The jobs of the lane wal are the commits
 // of the log.
 type timedHost struct {

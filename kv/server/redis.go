@@ -66,6 +66,7 @@ func (s *Server) serveRedis() (err error) {
 		Client: client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
 	})
 	if err == nil {
+		s.registry.MustRegister(clientMemory("redis", s.redis.HeldBytes))
 		s.log.Info("serving Redis clients", "address", s.redis.Addr())
 	}
 	return err

@@ -279,6 +279,7 @@ func (s *Server) serve() {
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
 		MaxHeld: s.cfg.Tuning.MaxHeld,
 	})
+	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
 	s.registerNode()
 	s.health = grpcio.NewHealth()
 	s.grpc = grpcio.NewServer(grpcio.Services{
