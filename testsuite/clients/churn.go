@@ -1,12 +1,15 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -20,6 +23,8 @@ import (
 //   - Values that are tiny or large in turn, so that a key moves between the paths that caches and
 //     buffers have for each size.
 //   - Keys that are created once and deleted once, so that no later write repairs a lost event.
+//   - Writes without a session through every node at once, so that a fault finds some that are
+//     being forwarded.
 //
 // The ledger checks the results. Watches of these keys show it every version that was written.
 type churnDriver struct {
@@ -41,7 +46,7 @@ func newChurn(r *Run) *churnDriver {
 		return nil
 	}
 	d := &churnDriver{watchDriver: &watchDriver{Run: r}}
-	write := 4*(p.Network.DelayBase+p.Network.DelayJitter) + p.Disk.FsyncBase + p.Disk.FsyncJitter
+	write := r.writeTime()
 	for range churnBursts {
 		at := time.Duration(s.Float64() * float64(p.HealAt))
 		if len(p.Faults) > 0 && s.IntN(3) > 0 {
@@ -63,18 +68,47 @@ func (d *churnDriver) start() {
 	d.watchDriver.start()
 	d.schedule(len(d.times), func(i int) time.Duration { return d.times[i] }, func(i int) {
 		d.planned.Go(func() { d.transient(i) })
+		if d.cfg.DialGRPC != nil {
+			d.planned.Go(func() { d.forward(i) })
+		}
 		d.burst(d.stream("churn/burst", i))
 	})
 }
 
-// transient creates a key, and deletes it some time before healing.
+// transient creates a key, scans a prefix that most partitions have no key for, and deletes the key
+// some time before healing.
 func (d *churnDriver) transient(i int) {
 	s := d.stream("churn/transient", i)
 	a, key := d.actor(1+s.IntN(d.plan.Clients)), fmt.Appendf(nil, "%stransient-%d", churnPrefix, i)
 	a.do(s, client.Op{Kind: client.KindPut, Key: key, Value: churnValue(s)})
+	ctx, cancel := a.context(s)
+	a.scan(ctx, s, client.Op{Kind: client.KindScan, Prefix: key})
+	cancel()
 	if d.until(d.times[i] + time.Duration(s.Float64()*float64(d.plan.HealAt-d.times[i]))) {
 		a.do(s, client.Op{Kind: client.KindDelete, Key: key})
 	}
+}
+
+// forward creates new keys through each node, over the time of a few writes. Only one call writes
+// each key, so a call that finds its key was executed twice.
+func (d *churnDriver) forward(i int) {
+	const perNode = 3
+	s := d.stream("churn/forward", i)
+	a := d.actor(1 + s.IntN(d.plan.Clients))
+	var wg sync.WaitGroup
+	for n := range perNode * d.plan.Nodes {
+		f, s := grpcFront{a, 1 + n%d.plan.Nodes}, rand.New(rand.NewPCG(s.Uint64(), 0))
+		wg.Go(func() {
+			sleep.For(d.ctx, plan.Between(s, 0, 3*d.writeTime()))
+			op := client.Op{Kind: client.KindPutIfAbsent, Key: fmt.Appendf(nil, "forwarded/%x", s.Uint64()), Value: churnValue(s)[:16], NoSession: true}
+			ctx, cancel := context.WithTimeout(d.ctx, a.config.RequestTimeout)
+			defer cancel()
+			if got := a.doOn(ctx, s, f, op); got.outcome == history.OK && got.ConditionFailed {
+				d.violate(OracleOutcomes, "twice", "node %d found key %q, which no other call writes", f.node, op.Key)
+			}
+		})
+	}
+	wg.Wait()
 }
 
 // burst lets several workers of one client use one key through one front end.

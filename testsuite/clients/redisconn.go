@@ -102,6 +102,8 @@ type redisConn struct {
 type exchange struct {
 	commands []command
 	replies  chan any
+	// notSent says why the commands were never sent, or is nil.
+	notSent error
 }
 
 // noReply takes the place of the reply to a command that may have been executed, and notSent that
@@ -113,7 +115,25 @@ type (
 
 // send sends commands without other commands in between, and returns one reply for each.
 func (c *redisConn) send(ctx context.Context, commands ...command) []any {
+	return c.await(ctx, c.submit(ctx, commands...))
+}
+
+// submit is the first half of send. It does not wait for the replies.
+func (c *redisConn) submit(ctx context.Context, commands ...command) *exchange {
 	x := &exchange{commands: commands, replies: make(chan any, len(commands))}
+	select {
+	case c.outgoing <- x:
+	case <-c.ctx.Done():
+		x.notSent = context.Cause(c.ctx)
+	case <-ctx.Done():
+		x.notSent = ctx.Err()
+	}
+	return x
+}
+
+// await returns one reply for each command of an exchange.
+func (c *redisConn) await(ctx context.Context, x *exchange) []any {
+	commands := x.commands
 	replies := make([]any, 0, len(commands))
 	fill := func(with any) []any {
 		for len(replies) < len(commands) {
@@ -121,12 +141,8 @@ func (c *redisConn) send(ctx context.Context, commands ...command) []any {
 		}
 		return replies
 	}
-	select {
-	case c.outgoing <- x:
-	case <-c.ctx.Done():
-		return fill(notSent{context.Cause(c.ctx)})
-	case <-ctx.Done():
-		return fill(notSent{ctx.Err()})
+	if x.notSent != nil {
+		return fill(notSent{x.notSent})
 	}
 	for len(replies) < len(commands) {
 		select {

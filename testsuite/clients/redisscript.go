@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -36,19 +38,19 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 	const steps = 14
 	ctx, cancel := f.context(s)
 	defer cancel()
-	conn, err := f.redis.to(ctx, f.node)
-	if err != nil {
-		return
-	}
 	prefix := fmt.Sprintf("script/%x/", s.Uint64())
 	keys := [2]string{prefix + "a", prefix + "b"}
 	var script [][]command // each step is one command, or a transaction
 	for range steps {
 		script = append(script, drawSteps(s, keys)...)
 	}
-	all := slices.Concat(script...)
 	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
-	replies := conn.send(ctx, append(all, command{"DEL", keys[0], keys[1]})...)
+	all := append(slices.Concat(script...), command{"DEL", keys[0], keys[1]})
+	send := plan.Pick(s, d.sendAtOnce, d.trickle)
+	replies, err := send(ctx, s, f, all)
+	if err != nil {
+		return
+	}
 	model := &redisSession{keys: redisModel{}}
 	for _, step := range script {
 		got := replies[len(step)-1]
@@ -67,6 +69,36 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 			model.reject(step)
 		}
 	}
+}
+
+// sendAtOnce sends the commands in one write, on the connection that the client's operations share.
+func (scriptDriver) sendAtOnce(ctx context.Context, _ *rand.Rand, f redisFront, commands []command) ([]any, error) {
+	conn, err := f.redis.to(ctx, f.node)
+	if err != nil {
+		return nil, err
+	}
+	return conn.send(ctx, commands...), nil
+}
+
+// trickle sends the commands with pauses of about the duration of a write, so that some arrive when
+// earlier ones have finished and others are still in flight.
+func (d scriptDriver) trickle(ctx context.Context, s *rand.Rand, f redisFront, commands []command) (replies []any, err error) {
+	conn, err := f.redis.dial(ctx, f.node)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.close(errDisconnected)
+	var sent []*exchange
+	for _, c := range commands {
+		sent = append(sent, conn.submit(ctx, c))
+		if s.IntN(3) == 0 && !sleep.For(ctx, time.Duration(s.Float64()*float64(d.writeTime()))) {
+			return nil, ctx.Err()
+		}
+	}
+	for _, x := range sent {
+		replies = append(replies, conn.await(ctx, x)...)
+	}
+	return replies, nil
 }
 
 // drawSteps returns a command, a transaction, or a transaction after WATCH and another command.

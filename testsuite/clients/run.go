@@ -235,6 +235,12 @@ func (r *Run) report(v *verdict.Violation) {
 	r.violations = append(r.violations, *v)
 }
 
+// writeTime returns about how long a write takes at most while the plan has no fault.
+func (r *Run) writeTime() time.Duration {
+	n, d := &r.plan.Network, &r.plan.Disk
+	return 4*(n.DelayBase+n.DelayJitter) + d.FsyncBase + d.FsyncJitter
+}
+
 // retryPause is the time between two attempts of an operation that must succeed.
 const retryPause = 50 * time.Millisecond
 

@@ -13,6 +13,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 )
 
+// One in repeatEvery pages of a scan is discarded and requested again with the same cursor, as an
+// application does whose response was lost.
+const repeatEvery = 5
+
 // scan reads all keys with op.Prefix on a front end that s chooses. The reply has the pairs of all
 // pages.
 func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
@@ -20,8 +24,8 @@ func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
 	call := a.run.ledger.Now()
 	switch f, isRedis := a.pick(s).(redisFront); {
 	case isRedis && !op.Stale && !bytes.ContainsAny(op.Prefix, `*?[\`):
-		got = a.observe(f, &op, func() reply { return f.scanKeys(ctx, &op) })
-	case s.IntN(4) == 0:
+		got = a.observe(f, &op, func() reply { return f.scanKeys(ctx, s, &op) })
+	case s.IntN(2) == 0:
 		got = a.iterate(ctx, op)
 	default:
 		got = a.scanPages(ctx, s, op)
@@ -76,6 +80,9 @@ func (a *actor) scanPages(ctx context.Context, s *rand.Rand, op client.Op) reply
 		if !sorted || op.Limit > 0 && len(page.Pairs) > op.Limit {
 			a.run.violate(OracleScans, "page", "client %d: a page of %d keys is not sorted, or exceeds the limit of %d", a.number, len(page.Pairs), op.Limit)
 		}
+		if s.IntN(repeatEvery) == 0 {
+			continue
+		}
 		all.Pairs = append(all.Pairs, page.Pairs...)
 		if op.Cursor = page.Cursor; op.Cursor == nil {
 			return all
@@ -87,7 +94,7 @@ func (a *actor) scanPages(ctx context.Context, s *rand.Rand, op client.Op) reply
 }
 
 // scanKeys lists keys with SCAN, and reads their values with MGET.
-func (f redisFront) scanKeys(ctx context.Context, op *client.Op) reply {
+func (f redisFront) scanKeys(ctx context.Context, s *rand.Rand, op *client.Op) reply {
 	conn, err := f.redis.to(ctx, f.node)
 	if err != nil {
 		return failure(history.Failed, err)
@@ -98,6 +105,9 @@ func (f redisFront) scanKeys(ctx context.Context, op *client.Op) reply {
 		page := conn.send(ctx, cmd)[0]
 		if _, err := replyError(page); err != nil {
 			return failure(history.Failed, err)
+		}
+		if s.IntN(repeatEvery) == 0 {
+			continue
 		}
 		parts := spread(page, 2)
 		next, isCursor := parts[0].([]byte)

@@ -212,8 +212,8 @@ func (w *watcher) overGRPC(node int) error {
 		if bytes.Equal(resp.Token, w.token) && !resp.Synced {
 			continue
 		}
-		if changes.Token, changes.Synced = resp.Token, resp.Synced; !w.take(changes) {
-			return nil
+		if changes.Token, changes.Synced = resp.Token, resp.Synced; !w.take(changes) || w.random.IntN(4) == 0 {
+			return nil // any token of a call must be a valid place to resume
 		}
 		changes = &client.Changes{}
 	}
