@@ -1,6 +1,7 @@
 package testsuite_test
 
 import (
+	"log/slog"
 	"os"
 	"testing"
 
@@ -9,5 +10,6 @@ import (
 
 func TestMain(m *testing.M) {
 	hunt.EaseGC()
+	slog.SetDefault(slog.New(slog.DiscardHandler)) // where real clients report renewed certificates
 	os.Exit(m.Run())
 }

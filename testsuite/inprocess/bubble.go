@@ -3,25 +3,117 @@ package inprocess
 import (
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
 )
+
+// OracleDeadlock requires that no goroutine waits for a mutex whose holder waits for something
+// else, such as the network, a timer or another mutex.
+const OracleDeadlock = "deadlock"
+
+// lookEvery is the real time between two looks at a bubble that has not ended.
+const lookEvery = 3 * time.Second
+
+// inBubble runs f in virtual time. If goroutines remain blocked forever, synctest panics with an
+// error, which inBubble returns as stuck. If the bubble freezes, inBubble abandons its goroutines.
+func inBubble(t *testing.T, f func()) (stuck any, frozen freeze) {
+	name, ended := make(chan string, 1), make(chan any, 1)
+	go func() {
+		defer func() { ended <- recover() }()
+		synctest.Test(t, func(*testing.T) {
+			name <- ownBubble()
+			f()
+		})
+	}()
+	bubble := <-name
+	// The mutex may be held outside the bubble for a moment, so one look is not enough.
+	for before := freeze(nil); ; before = frozen {
+		select {
+		case stuck = <-ended:
+			return stuck, nil
+		case <-time.After(lookEvery):
+		}
+		if frozen = freezeOf(stacksOf(bubble)); frozen != nil && slices.Equal(frozen, before) {
+			return nil, frozen
+		}
+	}
+}
+
+// freeze has the stacks of the goroutines that wait for a mutex in a bubble whose other goroutines
+// are all durably blocked. Virtual time cannot advance then, so nothing will wake any of them.
+type freeze []string
+
+var (
+	waitsForMutex = regexp.MustCompile(`^goroutine \d+ .*\[sync\.(RW)?Mutex\.R?Lock`)
+	waitingTime   = regexp.MustCompile(`, \d+ minutes`)
+)
+
+// freezeOf returns nil unless the stacks of a bubble show that it is frozen.
+func freezeOf(stacks []string) (f freeze) {
+	for _, stack := range stacks {
+		switch header, _, _ := strings.Cut(stack, "\n"); {
+		case waitsForMutex.MatchString(header):
+			f = append(f, waitingTime.ReplaceAllString(stack, ""))
+		case !strings.Contains(header, "(durable)"):
+			return nil
+		}
+	}
+	return f
+}
+
+// inLibrary reports whether one of the mutexes belongs to another module. gRPC, for one, holds the
+// mutex of a stream while it reconnects, which is harmless in real time. A sync.Once counts as a
+// library's too, since another run may be executing it.
+func (f freeze) inLibrary() bool {
+	return slices.ContainsFunc(f, func(stack string) bool {
+		for _, line := range strings.Split(stack, "\n")[1:] {
+			if !locking.MatchString(line) {
+				return !strings.HasPrefix(line, "github.com/holdfastdb/holdfast/") || strings.Contains(stack, "sync.(*Once).doSlow")
+			}
+		}
+		return false
+	})
+}
+
+// locking matches the lines of a stack that are above the caller of Lock, and those with a file.
+var locking = regexp.MustCompile(`^(\t|runtime\.|sync\.|internal/sync\.)`)
+
+func (f freeze) String() string { return strings.Join(f[:min(len(f), maxStacks)], "\n\n") }
 
 // maxStacks is the number of goroutines that a violation shows.
 const maxStacks = 12
 
-var bubbleHeader = regexp.MustCompile(`synctest bubble \d+\b`)
+var bubbleName = regexp.MustCompile(`synctest bubble \d+\b`)
 
-// bubbleStacks returns the stacks of some other goroutines of the caller's bubble, newest first. It
-// only explains violations, and no verdict depends on it.
-func bubbleStacks() string {
-	buffer := make([]byte, 1<<20)
-	stacks := strings.Split(string(buffer[:runtime.Stack(buffer, true)]), "\n\n")
-	own := bubbleHeader.FindString(stacks[0])
-	var shown []string
-	for i := len(stacks) - 1; i > 0 && len(shown) < maxStacks; i-- {
-		if s := stacks[i]; bubbleHeader.FindString(s) == own && !strings.Contains(s, "synctest.Run") && !strings.Contains(s, "testingSynctestTest(") {
-			shown = append(shown, s)
+// ownBubble returns the name that stacks have for the caller's bubble.
+func ownBubble() string {
+	header := make([]byte, 256)
+	return bubbleName.FindString(string(header[:runtime.Stack(header, false)]))
+}
+
+// stacksOf returns the stacks of all goroutines of a bubble, except the caller's.
+func stacksOf(bubble string) []string {
+	for size := 1 << 20; ; size *= 4 {
+		buffer := make([]byte, size)
+		if n := runtime.Stack(buffer, true); n < size {
+			others := strings.Split(string(buffer[:n]), "\n\n")[1:]
+			return slices.DeleteFunc(others, func(stack string) bool {
+				header, _, _ := strings.Cut(stack, "\n")
+				return bubbleName.FindString(header) != bubble
+			})
 		}
 	}
-	return strings.Join(shown, "\n\n")
+}
+
+// bubbleStacks returns the stacks of some other goroutines of the caller's bubble, newest first, to
+// explain a violation.
+func bubbleStacks() string {
+	stacks := slices.DeleteFunc(stacksOf(ownBubble()), func(stack string) bool {
+		return strings.Contains(stack, "synctest.Run") || strings.Contains(stack, "testingSynctestTest(")
+	})
+	slices.Reverse(stacks)
+	return strings.Join(stacks[:min(len(stacks), maxStacks)], "\n\n")
 }

@@ -37,6 +37,9 @@ func (p *process) config() server.Config {
 	t.SegmentBytes, t.TailBytes, t.ReclaimDelay = s.SegmentBytes, min(s.MaxCacheBytes, 64<<10), s.ElectionTimeout
 	t.Clock, t.Node, t.OnPanic = new(osio.ClockSince(time.Now())), p.tune, p.panicked
 	t.NoWriteStalls = true
+	if h := c.Plan.Sharding; h != nil && t.MaxHeld > 0 { // the plan's watches stay open in each partition
+		t.MaxHeld += (h.Partitions - 1) * t.MaxHeld / 2
+	}
 	for _, member := range c.Nodes[:c.Plan.Nodes] {
 		cfg.Members[env.NodeID(member.Number)] = member.Address()
 	}

@@ -23,5 +23,7 @@
 // Virtual time advances only while every goroutine is durably blocked, and waiting for a mutex does
 // not count. Code in a run must therefore never sleep, or use the network, while it holds a mutex
 // that another goroutine wants. For that reason only the log and Pebble's tables have slow or
-// failing operations: Pebble accesses its other files with its mutex held.
+// failing operations: Pebble accesses its other files with its mutex held. A run that is
+// frozen in this way is abandoned. It is repeated if the mutex belongs to a library, and is a
+// violation otherwise.
 package inprocess

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -79,28 +78,36 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 // executeOne runs one cluster, and returns one of its backups or nil. If restore is not nil, it is
 // restored before the workloads start.
 func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) (*Result, *clients.Backup) {
-	e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o, restore: restore}
-	if o.Variant != nil {
-		e.Variant = *o.Variant
+	for attempt := 1; ; attempt++ {
+		e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o, restore: restore}
+		if o.Variant != nil {
+			e.Variant = *o.Variant
+		}
+		stuck, frozen := inBubble(t, e.execute)
+		e.removeTempDirs(t)
+		switch {
+		case frozen == nil:
+			if stuck != nil && len(e.found.Violations) == 0 {
+				e.found.Violations = append(e.found.Violations, *verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
+			}
+			return e.result(), e.backup
+		case !frozen.inLibrary() || attempt == maxAttempts:
+			return e.frozenResult(frozen), nil
+		}
 	}
-	stuck := inBubble(t, e.execute)
-	for _, dir := range e.tempDirs {
+}
+
+// maxAttempts is how often a run is executed if a library's mutex freezes it.
+const maxAttempts = 3
+
+func (r *Run) removeTempDirs(t *testing.T) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, dir := range r.tempDirs {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Log(err)
 		}
 	}
-	if stuck != nil && len(e.found.Violations) == 0 {
-		e.found.Violations = append(e.found.Violations, *verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
-	}
-	return e.result(), e.backup
-}
-
-// inBubble runs f in virtual time. If goroutines remain blocked forever, synctest panics with an
-// error, which inBubble returns.
-func inBubble(t *testing.T, f func()) (stuck any) {
-	defer func() { stuck = recover() }()
-	synctest.Test(t, func(*testing.T) { f() })
-	return nil
 }
 
 // execution has the parts of a run that activities do not see.
@@ -321,6 +328,20 @@ func (e *execution) shutDown(n *nemesis) {
 		e.Report(verdict.Violationf(OracleShutdown, "hangs", "%d servers never finished stopping:\n%s", left, bubbleStacks()))
 	}
 	e.leftovers = bubbleStacks()
+}
+
+// frozenResult returns the result of a run whose goroutines will never continue. It has no history,
+// since the clients cannot be asked for it.
+func (e *execution) frozenResult(f freeze) *Result {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	found := e.found
+	if f.inLibrary() {
+		found.Undecided = append(found.Undecided, "virtual time has stopped for a library's mutex:\n"+f.String())
+	} else {
+		found.Violations = append(found.Violations, *verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", f))
+	}
+	return &Result{Plan: e.Plan, Variant: e.Variant, Verdict: verdict.Judge(found), Course: e.course, Log: e.journal.String()}
 }
 
 func (e *execution) result() *Result {

@@ -17,14 +17,22 @@ import (
 type host struct {
 	env.Host
 	process *process
+	ticks   tickCheck
 }
 
 // Now implements env.Clock. It is also where a pause stops the loop, in the middle of a turn.
 func (h *host) Now() env.Instant {
 	n := h.process.node
-	n.brakes.pass(h.process.alive, anyWork)
+	h.pass(anyWork)
 	gained, _ := n.clock.read()
 	return h.Host.Now().Add(gained + driftMargin)
+}
+
+// pass holds up the event loop while there is a brake on it.
+func (h *host) pass(work env.Lane) {
+	h.ticks.enter()
+	defer h.ticks.leave()
+	h.process.node.brakes.pass(h.process.alive, work)
 }
 
 // WallNow implements env.Clock.
@@ -35,8 +43,11 @@ func (h *host) WallNow() int64 {
 
 // Arm implements env.Timer.
 func (h *host) Arm(at env.Instant) {
+	h.ticks.cancel()
 	if at != env.Never {
-		at = h.Host.Now().Add(h.process.node.clock.trueDuration(at.Sub(h.Now())))
+		wait := h.process.node.clock.trueDuration(at.Sub(h.Now()))
+		at = h.Host.Now().Add(wait)
+		h.ticks.expect(h.process, wait)
 	}
 	h.Host.Arm(at)
 }
@@ -48,19 +59,19 @@ func (h *host) SendLate(to env.NodeID, channel env.Channel, size int, encode fun
 
 // Submit implements env.Executor.
 func (h *host) Submit(lane env.Lane, job env.Job) {
-	h.Host.Submit(lane, &slowJob{job, h.process, lane.Kind()})
+	h.Host.Submit(lane, &slowJob{job, h, lane.Kind()})
 }
 
 // slowJob is a job that takes virtual time. Without that, no input could arrive while it runs.
 type slowJob struct {
 	env.Job
-	process *process
-	lane    env.Lane
+	host *host
+	lane env.Lane
 }
 
 // Run implements env.Job.
 func (j *slowJob) Run() {
-	p := j.process
+	p := j.host.process
 	if j.lane != env.LaneWAL && rand.IntN(2) == 0 {
 		sleep.For(p.alive, upTo(p.node.cluster.Plan.Disk.ApplyJitter))
 	}
@@ -70,7 +81,7 @@ func (j *slowJob) Run() {
 
 // Done implements env.Job.
 func (j *slowJob) Done() {
-	j.process.node.brakes.pass(j.process.alive, loopInput)
+	j.host.pass(loopInput)
 	j.Job.Done()
 }
 

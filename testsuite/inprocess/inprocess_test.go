@@ -3,7 +3,11 @@ package inprocess
 import (
 	"context"
 	"fmt"
+	"io"
+	"log"
 	"os"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -151,6 +155,36 @@ func TestMisbehavingNodesAreViolations(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { requireViolation(t, c.oracle, executeWith(t, smallPlan(), c.prepare)) })
 	}
+}
+
+// INP-4: a run whose goroutines wait for a mutex forever ends with a verdict that shows them.
+func TestADeadlockIsAViolation(t *testing.T) {
+	t.Parallel()
+	res := executeWith(t, smallPlan(), func(*Run) *Activity {
+		var mu sync.Mutex
+		mu.Lock()
+		return &Activity{Attack: func(context.Context) { mu.Lock() }}
+	})
+	requireViolation(t, OracleDeadlock, res)
+	require.Contains(t, res.Verdict.Violations[0].Message, "TestADeadlockIsAViolation")
+}
+
+// INP-5: a library may hold a mutex while it waits, which stops only virtual time.
+func TestARunThatALibraryFreezesIsRepeated(t *testing.T) {
+	t.Parallel()
+	var attempts atomic.Int64
+	res := executeWith(t, smallPlan(), func(*Run) *Activity {
+		if attempts.Add(1) > 1 {
+			return nil
+		}
+		_, blocked := io.Pipe()
+		logger := log.New(blocked, "", 0)
+		go logger.Print("holds the logger's mutex")
+		go logger.Print("waits for it")
+		return nil
+	})
+	requireOutcome(t, verdict.Pass, res)
+	require.EqualValues(t, 2, attempts.Load())
 }
 
 // INP-5: the bound is one of virtual time.

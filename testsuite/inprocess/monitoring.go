@@ -2,14 +2,10 @@ package inprocess
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -32,7 +28,7 @@ const OracleMonitoring = "monitoring"
 type monitoring struct {
 	run    *Run
 	random *rand.Rand
-	http   *http.Client
+	http   prober
 	// counters has the last value of each counter, and ready the processes that were ready.
 	counters map[*process]map[string]float64
 	ready    map[*process]bool
@@ -45,14 +41,8 @@ func newMonitoring(r *Run) *Activity {
 	if s.IntN(2) == 0 {
 		return nil
 	}
-	transport := &http.Transport{
-		DisableKeepAlives: true, DisableCompression: true,
-		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return r.Operator.Net.Dial(ctx, address)
-		},
-	}
 	m := &monitoring{
-		run: r, random: s, http: &http.Client{Transport: transport, Timeout: 3 * time.Second},
+		run: r, random: s, http: newProber(r),
 		counters: map[*process]map[string]float64{}, ready: map[*process]bool{}, tables: map[uint64]string{},
 	}
 	return &Activity{Attack: m.attack, Finish: m.finish}
@@ -108,29 +98,10 @@ func (m *monitoring) finish(ctx context.Context) error {
 	return nil
 }
 
-// get returns the response to an HTTP request, and the process that has sent it.
-func (m *monitoring) get(ctx context.Context, n *Node, path string) (p *process, status int, body string, err error) {
-	p = n.current()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.HTTPAddress()+path, nil)
-	if err != nil {
-		return nil, 0, "", err
-	}
-	resp, err := m.http.Do(req)
-	if err != nil {
-		return nil, 0, "", err
-	}
-	defer resp.Body.Close()
-	data, err := io.ReadAll(resp.Body)
-	if err == nil && (p == nil || p != n.current()) {
-		err = errors.New("the node has restarted")
-	}
-	return p, resp.StatusCode, string(data), err
-}
-
 // probe returns nil if the node is alive and ready. A ready node must stay ready until it stops.
 func (m *monitoring) probe(ctx context.Context, n *Node) error {
 	for _, path := range []string{"/readyz", "/livez"} {
-		p, status, body, err := m.get(ctx, n, path)
+		p, status, body, err := m.http.get(ctx, n, path)
 		switch {
 		case err != nil:
 			return err
@@ -149,7 +120,7 @@ func (m *monitoring) probe(ctx context.Context, n *Node) error {
 
 // scrape checks the node's metrics against each other, and against the previous scrape.
 func (m *monitoring) scrape(ctx context.Context, n *Node) {
-	p, status, body, err := m.get(ctx, n, "/metrics")
+	p, status, body, err := m.http.get(ctx, n, "/metrics")
 	if err != nil {
 		return
 	}
@@ -184,30 +155,6 @@ func (m *monitoring) scrape(ctx context.Context, n *Node) {
 		m.violate(n, "gauge", "reported %v partitions and holds %v, but the cluster has %d", partitions, gauges["holdfast_groups_held"], groups)
 	}
 	m.run.Count("metrics checked", int64(len(counters)+len(gauges)))
-}
-
-// parseMetrics returns the series of Holdfast in Prometheus's text format. The series of a
-// histogram are counters.
-func parseMetrics(text string) (counters, gauges map[string]float64, err error) {
-	counters, gauges = map[string]float64{}, map[string]float64{}
-	into := gauges
-	for line := range strings.Lines(text) {
-		line = strings.TrimSuffix(line, "\n")
-		switch {
-		case strings.HasPrefix(line, "# TYPE "):
-			if into = counters; strings.HasSuffix(line, " gauge") {
-				into = gauges
-			}
-		case strings.HasPrefix(line, "holdfast_"):
-			at := strings.LastIndexByte(line, ' ')
-			value, err := strconv.ParseFloat(line[at+1:], 64)
-			if at < 0 || err != nil || !(value >= 0) {
-				return nil, nil, fmt.Errorf("the line %q has no valid value", line)
-			}
-			into[line[:at]] = value
-		}
-	}
-	return counters, gauges, nil
 }
 
 // ask makes the calls of `cluster status` and of the console.

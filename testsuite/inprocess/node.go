@@ -34,6 +34,8 @@ type Node struct {
 	ip      netip.Addr
 	clock   clock
 	brakes  brakes
+	// moves counts the changes of the address for gRPC, each of which takes the next port.
+	moves atomic.Uint32
 
 	mu      sync.Mutex
 	process *process
@@ -63,7 +65,9 @@ type process struct {
 }
 
 // Address returns the address for gRPC clients and peers.
-func (n *Node) Address() string { return netip.AddrPortFrom(n.ip, grpcPort).String() }
+func (n *Node) Address() string {
+	return netip.AddrPortFrom(n.ip, grpcPort+uint16(n.moves.Load())).String()
+}
 
 // RedisAddress returns the address for Redis clients.
 func (n *Node) RedisAddress() string { return netip.AddrPortFrom(n.ip, redisPort).String() }

@@ -248,6 +248,9 @@ func (d *redisDialog) scan() {
 				d.compare(reply, "a cursor and keys", args)
 				break
 			}
+			if s.IntN(4) == 0 { // as if the reply was lost
+				continue
+			}
 			got = append(got, strings.Fields(strings.Trim(replyText(page[1]), "[]"))...)
 			if cursor = replyText(page[0]); cursor == "0" {
 				break

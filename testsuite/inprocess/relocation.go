@@ -1,0 +1,39 @@
+package inprocess
+
+import (
+	"context"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// newRelocation stops a healed sharded cluster, and starts it with new addresses for some or all of
+// its nodes, as "Nodes" in docs/operations.md describes. Every partition must serve
+// again, although the routing table and the data directories have only the old addresses.
+func newRelocation(r *Run) *Activity {
+	s := r.Stream("relocation")
+	// Nodes that have joined would need the new addresses of each other, which they are not given.
+	if s.IntN(4) > 0 || !r.Plan.Sharded() || planHas(r.Plan, plan.Join) || planHas(r.Plan, plan.HangDisk) {
+		return nil
+	}
+	return &Activity{Finale: func(ctx context.Context) error {
+		running := slices.DeleteFunc(slices.Clone(r.Cluster.Nodes), func(n *Node) bool { return n.Server() == nil })
+		if len(running) == 0 {
+			return nil
+		}
+		r.Cluster.Each(func(n *Node) { n.Stop() })
+		s.Shuffle(len(running), func(i, j int) { running[i], running[j] = running[j], running[i] })
+		for _, n := range running[s.IntN(len(running)):] {
+			n.moves.Add(1)
+			r.Logf("%v moves to %s", n, n.Address())
+		}
+		for _, n := range running {
+			_ = n.Start() // Start reports an error that no fault explains
+		}
+		if _, err := scanAll(ctx, r.Operator, mistakenKey); err != nil {
+			return err
+		}
+		r.Count("clusters relocated", 1)
+		return nil
+	}}
+}
