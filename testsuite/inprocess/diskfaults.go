@@ -128,6 +128,7 @@ func bitRot(f *fault) {
 	running := f.Param&2 != 0
 	f.damage(!running, func() string {
 		if f.Param&1 != 0 {
+			f.node.Disk.AddHook(readLatency)
 			return f.node.Disk.FlipBit(engineDir, isTable, false)
 		}
 		return f.node.Disk.FlipBit(logDir, inLog, true)
@@ -137,6 +138,15 @@ func bitRot(f *fault) {
 		f.node.Kill()
 	}
 	f.revive(f.node)
+}
+
+// readLatency makes reads of tables take time. Pebble retries a compaction of a damaged table at
+// once, so without it virtual time would stand still.
+func readLatency(op memfs.Op, name string) error {
+	if op == memfs.OpRead && isTable(name) {
+		time.Sleep(10 * time.Microsecond)
+	}
+	return nil
 }
 
 // fuse cuts the power just before the count-th operation that counts.
