@@ -5,9 +5,8 @@ id: RPC-01
 title: a forwarded write counts as not sent if its connection breaks with UNAVAILABLE
 origin: external
 source: "Azure/azure-sdk-for-java#15304"
-directed:
-  package: ./kv/grpcio
-  run: TestOnlyReadsAreRepeatedAfterALostResponse
+testbed: in-process
+oracles: [outcomes/twice]
 edits:
   - package: kv/grpcio
     func: forwarder.do

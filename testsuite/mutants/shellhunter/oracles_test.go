@@ -15,5 +15,6 @@ func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans,
 		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
+		inprocess.OracleLeaks, inprocess.OracleRedisDialog, inprocess.OracleRestart, inprocess.OracleTimer,
 	}, mutants.ShellOracles)
 }

@@ -1,0 +1,14 @@
+# A node is stopped gracefully while Redis commands are in flight. Connections close without replies
+# for commands that were applied, contrary to docs/redis.md. Client libraries retry them, so an INCR
+# or APPEND takes effect twice.
+id: CMDS-07
+title: a graceful stop disconnects Redis clients without replying to their commands
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [restart]
+edits:
+  - package: kv/server
+    func: Server.shutDown
+    old: 's.endRedis(false)'
+    new: 's.endRedis(true)'
