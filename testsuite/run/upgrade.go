@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
 
@@ -60,7 +61,8 @@ func (n *nemesis) askLevel(level uint64, until env.Instant) {
 }
 
 // behindLevel returns a group that did not get to the highest feature level after an upgrade,
-// unless a node is down. If config is not nil, only its members count.
+// unless a node is down. If config is not nil, only its members count. In a sharded cluster, a
+// replica that was never added to its group gets no entries, and does not count.
 func (r *runner) behindLevel(config *confchange.Config) string {
 	if r.plan.Upgrade == nil || len(r.plan.StayDead) > 0 {
 		return ""
@@ -76,10 +78,16 @@ func (r *runner) behindLevel(config *confchange.Config) string {
 			}
 		}
 		for rep := range m.Replicas() {
-			if level, _ := rep.Level(); level < feature.MaxLevel {
+			if level, _ := rep.Level(); level < feature.MaxLevel && !r.neverAdded(rep) {
 				return fmt.Sprintf("group %d has feature level %d on node %d", rep.Group(), level, number)
 			}
 		}
 	}
 	return ""
+}
+
+// neverAdded reports whether a replica of a sharded cluster is known to be outside its group.
+func (r *runner) neverAdded(rep *replica.Replica) bool {
+	t := r.table()
+	return t != nil && r.cluster.LeaderOf(rep.Group()) != 0 && r.undecided(t, rep)
 }
