@@ -1,6 +1,6 @@
 # In a sharded cluster, one partition has no key with the prefix, and a later partition has some.
 # Client.Scan ends without an error and omits the keys of all later partitions.
-id: PAGE-01
+id: SCAN-01
 title: a scan ends at the first empty page although more pages follow
 origin: external
 source: "supabase/storage#951"
