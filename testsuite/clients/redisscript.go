@@ -90,7 +90,11 @@ func (d scriptDriver) trickle(ctx context.Context, s *rand.Rand, f redisFront, c
 	defer conn.close(errDisconnected)
 	var sent []*exchange
 	for _, c := range commands {
-		sent = append(sent, conn.submit(ctx, c))
+		x := conn.submit(ctx, c)
+		if x.notSent != nil { // the rest of a transaction must not follow without it
+			return nil, x.notSent
+		}
+		sent = append(sent, x)
 		if s.IntN(3) == 0 && !sleep.For(ctx, time.Duration(s.Float64()*float64(d.writeTime()))) {
 			return nil, ctx.Err()
 		}

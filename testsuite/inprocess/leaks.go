@@ -34,6 +34,7 @@ func newLeakCheck(r *Run) *Activity {
 			abandonResponses(ctx, r, s)
 		}
 		h := newProber(r)
+		ctx = context.WithoutCancel(ctx) // its deadline may be earlier than leakBound
 		r.Cluster.Each(func(n *Node) { awaitRelease(ctx, h, n) })
 		return nil
 	}}
@@ -106,9 +107,8 @@ func awaitRelease(ctx context.Context, h prober, n *Node) {
 		case time.Now().After(deadline):
 			n.violate(OracleLeaks, "memory", "has had no clients for %v, but %v", leakBound, err)
 			return
-		case !sleep.For(ctx, pause):
-			return
 		}
+		time.Sleep(pause)
 	}
 }
 
