@@ -43,6 +43,8 @@ const maxViews = 16
 type view struct {
 	snapshot, index, term        uint64
 	requested, changes, replicas uint64
+	// request is the ID of the client's request for the view.
+	request uint64
 	// retaken is set if the node took another view for the same snapshot. A response may then be
 	// about either of them.
 	retaken bool
@@ -84,13 +86,16 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 	}
 	group := raft.GroupID(resp.Partition)
 	if req.Kind == kvpb.RequestKind_SNAPSHOT_TAKE {
-		c.taken(m, group, req.Snapshot, resp.Index)
+		c.taken(m, group, req, resp.Index)
 		return
 	}
 	p := c.nodes[m.Number][group]
 	v := p.find(req.Snapshot)
 	switch {
 	case v == nil || v.retaken:
+	case req.Kind == kvpb.RequestKind_SNAPSHOT_CONFIRM && req.Id < v.request:
+		// The client sent it to find the leader, and gave up on it before it asked for the view.
+		// Its read may have begun while the view was being taken.
 	case req.Kind == kvpb.RequestKind_SNAPSHOT_CONFIRM:
 		c.confirmed(m, group, p, v)
 	case req.Kind == kvpb.RequestKind_SNAPSHOT_SCAN && !req.SnapshotEnd && resp.Index != v.index:
@@ -109,7 +114,7 @@ func (p *partition) find(snapshot uint64) *view {
 }
 
 // taken records a view.
-func (c *checker) taken(m *cluster.Member, group raft.GroupID, snapshot, index uint64) {
+func (c *checker) taken(m *cluster.Member, group raft.GroupID, req *kvpb.Request, index uint64) {
 	rep := m.Replica(group)
 	if rep == nil {
 		return
@@ -122,12 +127,13 @@ func (c *checker) taken(m *cluster.Member, group raft.GroupID, snapshot, index u
 		p = &partition{}
 		c.nodes[m.Number][group] = p
 	}
-	if v := p.find(snapshot); v != nil {
+	if v := p.find(req.Snapshot); v != nil {
 		v.retaken = true
 		return
 	}
 	p.views = append(p.views[max(0, len(p.views)-maxViews+1):], view{
-		snapshot: snapshot, index: index, term: rep.Raft().Term(), requested: p.requested, changes: p.changes, replicas: p.replicas,
+		snapshot: req.Snapshot, request: req.Id, index: index, term: rep.Raft().Term(),
+		requested: p.requested, changes: p.changes, replicas: p.replicas,
 	})
 }
 
