@@ -61,6 +61,15 @@ var accepted = []struct {
 		r.decide(first, machine.StatusOK, old)
 		r.complete(r.commit(newTerm))
 	}, map[string]int64{"LearnCommitFailed": 0, "AbortPrepared": 1, "Commit": 1, "CommitPrepared": 1}},
+	{"a deposed coordinator proposes a commit after its successor has aborted the attempt", func(r *rig) {
+		old := r.prepare(first)
+		r.elect()
+		r.PrepareSent(r.id, newTerm)
+		r.AbortSent(r.id, first)
+		r.CommitProposed(r.id, first, []machine.PreparedRef{old})
+		r.drop(first, 0)
+		r.complete(r.commit(newTerm))
+	}, map[string]int64{"ProposeCommit": 2, "AbortPrepared": 1, "Commit": 1, "CommitPrepared": 1}},
 	{"a deposed coordinator starts an attempt after the commit", func(r *rig) {
 		r.elect()
 		part := r.commit(newTerm)
