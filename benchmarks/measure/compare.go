@@ -44,8 +44,13 @@ func compare(ctx context.Context, c *cluster, o Options, report func(Result)) er
 
 // measure returns the figures of a workload.
 func (c *cluster) measure(ctx context.Context, clients []Client, w workload, d time.Duration) (map[string]float64, error) {
+	return c.figures(ctx, w.atOnce(), d, func(measured func()) ([]time.Duration, error) { return w.run(ctx, clients, measured) })
+}
+
+// figures measures a closed loop for d. Each of its steps has atOnce operations.
+func (c *cluster) figures(ctx context.Context, atOnce int, d time.Duration, loop func(measured func()) ([]time.Duration, error)) (map[string]float64, error) {
 	var begin, end usage
-	latencies, err := w.run(ctx, clients, func() {
+	latencies, err := loop(func() {
 		begin = readUsage(c.running, c.dir)
 		pause(ctx, d)
 		end = readUsage(c.running, c.dir)
@@ -53,7 +58,7 @@ func (c *cluster) measure(ctx context.Context, clients []Client, w workload, d t
 	if err != nil {
 		return nil, err
 	}
-	ops, seconds := float64(len(latencies)*w.atOnce()), end.at.Sub(begin.at).Seconds()
+	ops, seconds := float64(len(latencies)*atOnce), end.at.Sub(begin.at).Seconds()
 	server, client := end.serverCPU-begin.serverCPU, end.clientCPU-begin.clientCPU
 	values := map[string]float64{
 		opsPerSecond: ops / seconds,

@@ -150,23 +150,45 @@ func (w workload) do(ctx context.Context, c Client, value []byte) error {
 // run executes the workload. It returns the latencies of the operations that began and ended while
 // measured ran, in ascending order.
 func (w workload) run(ctx context.Context, clients []Client, measured func()) ([]time.Duration, error) {
+	latencies, err := closedLoop(ctx, clients, w.clients, w.warmUp, measured, func(_ int, c Client) step {
+		value, values := make([]byte, w.atOnce()*w.valueSize), newValues()
+		s := step{do: func(ctx context.Context) error { return w.do(ctx, c, value) }}
+		if !w.reads() {
+			s.prepare = func() { _, _ = values.Read(value) }
+		}
+		return s
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", w.operation, err)
+	}
+	return latencies, nil
+}
+
+// step is what one worker of a closed loop repeats. prepare is not timed, and may be nil.
+type step struct {
+	prepare func()
+	do      func(ctx context.Context) error
+}
+
+// closedLoop lets n workers repeat their steps, and calls measured after the warm-up. It returns
+// the latencies of the steps that began and ended while measured ran, in ascending order.
+func closedLoop(ctx context.Context, clients []Client, n int, warmUp time.Duration, measured func(), stepOf func(worker int, c Client) step) ([]time.Duration, error) {
 	const (
 		warming = iota
 		measuring
 		done
 	)
 	var phase atomic.Int32
-	latencies := make([][]time.Duration, w.clients)
+	latencies := make([][]time.Duration, n)
 	finished := make(chan error, 1)
 	go func() {
-		finished <- each(ctx, clients, w.clients, func(ctx context.Context, i int, c Client) error {
-			value, values := make([]byte, w.atOnce()*w.valueSize), newValues()
-			for phase.Load() != done {
-				if !w.reads() {
-					_, _ = values.Read(value)
+		finished <- each(ctx, clients, n, func(ctx context.Context, i int, c Client) error {
+			for s := stepOf(i, c); phase.Load() != done; {
+				if s.prepare != nil {
+					s.prepare()
 				}
 				counts, begin := phase.Load() == measuring, time.Now()
-				if err := w.do(ctx, c, value); err != nil {
+				if err := s.do(ctx); err != nil {
 					return err
 				}
 				if took := time.Since(begin); counts && phase.Load() == measuring {
@@ -176,12 +198,12 @@ func (w workload) run(ctx context.Context, clients []Client, measured func()) ([
 			return nil
 		})
 	}()
-	pause(ctx, w.warmUp)
+	pause(ctx, warmUp)
 	phase.Store(measuring)
 	measured()
 	phase.Store(done)
 	if err := <-finished; err != nil {
-		return nil, fmt.Errorf("%s: %w", w.operation, err)
+		return nil, err
 	}
 	all := slices.Concat(latencies...)
 	if len(all) == 0 {

@@ -14,6 +14,7 @@ import (
 // Commands.
 const (
 	Compare  = "compare"
+	Apps     = "apps"
 	Failover = "failover"
 	Growth   = "growth"
 	Size     = "size"
@@ -28,7 +29,9 @@ type Options struct {
 	Command string
 	// Stores are the names of the stores to measure.
 	Stores []string
-	Rounds int
+	// Workloads select the workloads of Apps. If there are none, all are measured.
+	Workloads []string
+	Rounds    int
 	// Clients are the numbers of operations in progress to measure with.
 	Clients []int
 	// Keys are the numbers of keys to measure with, ascending.
@@ -56,6 +59,7 @@ const (
 const usageText = `Measures Holdfast beside other stores on this machine.
 
   go run . [FLAGS]            throughput, and what an operation costs
+  go run . apps [FLAGS]       lists, watches, locks, transactions and expiry, beside puts and gets
   go run . failover [FLAGS]   time from a kill -9 until every key can be written again
   go run . growth [FLAGS]     memory, disk, restart and throughput with more and more keys
   go run . size [FLAGS]       throughput with many keys, relative to that with few
@@ -74,6 +78,8 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 	switch o.Command {
 	case Compare:
 		o.Rounds, o.Clients = 3, []int{64, 256}
+	case Apps:
+		o.Rounds, o.Clients, o.Stores = 3, []int{256}, []string{reference, "etcd"}
 	case Failover:
 		o.Rounds = 10
 	case Growth:
@@ -94,7 +100,7 @@ func Parse(args, stores []string, out io.Writer) (Options, error) {
 		o.Files = args
 		return o, nil
 	default:
-		return o, fmt.Errorf("there is no command %q: use failover, growth, size, watch, txn, redis, table, or none to compare throughput", o.Command)
+		return o, fmt.Errorf("there is no command %q: use apps, failover, growth, size, watch, txn, redis, table, or none to compare throughput", o.Command)
 	}
 	f := o.flags(stores)
 	f.SetOutput(io.Discard) // errors are printed once, by the caller
@@ -131,6 +137,10 @@ func (o *Options) flags(stores []string) *flag.FlagSet {
 	}
 	if o.Command == Size {
 		duration, warming = 5*time.Second, "after a twentieth of it"
+	}
+	if o.Command == Apps {
+		warming = "after a short time"
+		f.Func("workloads", "which `WORKLOADS`, such as list-32, or watch for all that begin with watch- (default all)", list(&o.Workloads, appWord))
 	}
 	f.DurationVar(&o.Duration, "duration", duration, "of each measurement, "+warming+" to warm up")
 	keys, clients := "number of `KEYS`", "`CLIENTS` that wait for a response at the same time"

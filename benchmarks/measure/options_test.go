@@ -24,6 +24,8 @@ func TestCommandLineSaysWhatToMeasure(t *testing.T) {
 	watch.Command, watch.Stores, watch.Clients, watch.Rounds, watch.Duration = Watch, []string{"holdfast"}, []int{64}, 1, 400*time.Millisecond
 	redis := standard
 	redis.Command, redis.Stores, redis.Clients = Redis, []string{"holdfast", "redis"}, []int{50}
+	apps := standard
+	apps.Command, apps.Clients, apps.Workloads = Apps, []int{256}, []string{"watch", "lock-16"}
 	for line, want := range map[string]Options{
 		"":        standard,
 		"compare": standard,
@@ -33,6 +35,7 @@ func TestCommandLineSaysWhatToMeasure(t *testing.T) {
 		},
 		"failover":                       failover,
 		"watch --rounds 1":               watch,
+		"apps --workloads watch,lock-16": apps,
 		"redis":                          redis,
 		"growth --keys 10,20 -clients=8": growth,
 	} {
@@ -61,6 +64,7 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		"--rounds 0":                "at least 1",
 		"failover --clients 3":      "clients",
 		"redis --stores etcd":       `"etcd"`,
+		"apps --workloads lock-2":   `"lock-2"`,
 		"failover now":              `"now"`,
 		"size --keys 10":            "two numbers for size, not 10",
 		"growth --keys 1e5":         `"1e5"`,

@@ -15,8 +15,10 @@ type Result struct {
 	Round string `json:"round"`
 	// Store is the name of the store.
 	Store string `json:"store"`
-	// Measured is put, get, pipelinedPut, pipelinedGet, failover, growth, size, watch or txn.
+	// Measured is put, get, pipelinedPut, pipelinedGet, apps, failover, growth, size, watch or txn.
 	Measured string `json:"measured"`
+	// Workload is the name of the workload if Measured is apps.
+	Workload string `json:"workload,omitempty"`
 	// Keys and Clients are 0 where they do not matter.
 	Keys      int `json:"keys,omitempty"`
 	Clients   int `json:"clients,omitempty"`
@@ -63,6 +65,12 @@ const (
 	othersRate  = "others_rate"
 	watchedCPU  = "watched_cpu"
 	watchedRate = "watched_rate"
+	// lateMillis is the longest time from the deadline of a key until a watch saw it expire.
+	lateMillis = "late_ms"
+	// waiterMillis is the time for each waiter of a lock, and servedShare is the share of the
+	// waiters that got the lock before the measurement ended.
+	waiterMillis = "waiter_ms"
+	servedShare  = "served_share"
 )
 
 // ReadResults reads what --json wrote.
@@ -73,8 +81,8 @@ func ReadResults(in io.Reader) ([]Result, error) {
 		switch err := d.Decode(&r); {
 		case err == io.EOF:
 			return results, nil
-		case err == nil && columnsOf[r.Measured] == nil:
-			err = fmt.Errorf("nothing is known about %q", r.Measured)
+		case err == nil && r.mainColumn().value == "":
+			err = fmt.Errorf("nothing is known about %q", cmp.Or(r.Workload, r.Measured))
 			fallthrough
 		case err != nil:
 			return nil, fmt.Errorf("result %d: %w", len(results)+1, err)

@@ -11,7 +11,9 @@ import (
 // turn measures one store that has just started, and reports each result.
 type turn func(ctx context.Context, c *cluster, o Options, report func(Result)) error
 
-var turns = map[string]turn{Compare: compare, Failover: failover, Growth: growth, Size: size, Watch: watch, Txn: compare, Redis: compare}
+var turns = map[string]turn{
+	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Watch: watch, Txn: compare, Redis: compare,
+}
 
 // Run measures the stores in turns, with their data in dir. One that fails is left out of that
 // round. progress gets a line for each result and each failure.

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -118,28 +119,52 @@ func groupBy(results []Result, name func(Result) string) []group {
 func Tables(results []Result) string {
 	var out strings.Builder
 	for _, table := range groupBy(results, Result.title) {
-		columns := columnsOf[table.results[0].Measured]
-		rows := [][]string{{""}}
-		for _, c := range columns {
-			rows[0] = append(rows[0], c.head)
-		}
-		references := slices.DeleteFunc(slices.Clone(table.results), func(r Result) bool { return r.Store != reference })
-		for _, store := range groupBy(table.results, Result.row) {
-			row := []string{store.name}
-			for _, c := range columns {
-				row = append(row, c.cell(store.results, references))
-			}
-			rows = append(rows, row)
+		rows := storeRows
+		if table.results[0].Measured == Apps {
+			rows = appRows
 		}
 		fmt.Fprintf(&out, "\n%s:\n\n", table.name)
-		writeTable(&out, rows)
+		writeTable(&out, rows(table.results))
 	}
 	return out.String()
+}
+
+// storeRows returns a table with a row for each store.
+func storeRows(results []Result) [][]string {
+	columns := columnsOf[results[0].Measured]
+	rows := [][]string{{""}}
+	for _, c := range columns {
+		rows[0] = append(rows[0], c.head)
+	}
+	references := slices.DeleteFunc(slices.Clone(results), func(r Result) bool { return r.Store != reference })
+	for _, store := range groupBy(results, Result.row) {
+		row := []string{store.name}
+		for _, c := range columns {
+			row = append(row, c.cell(store.results, references))
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// mainColumn returns the column of the result's main figure, which is empty if the measurement is
+// unknown.
+func (r Result) mainColumn() column {
+	if a, ok := appNamed(r.Workload); ok && r.Measured == Apps {
+		return column{head: a.figure, value: a.figure}
+	}
+	if columns := columnsOf[r.Measured]; len(columns) > 0 {
+		return columns[0]
+	}
+	return column{}
 }
 
 // title names what the results in one table have in common.
 func (r Result) title() string {
 	title := r.Measured
+	if r.Measured == Apps {
+		title += "; for puts, gets and memory"
+	}
 	if r.Clients > 0 {
 		title += fmt.Sprintf(", %d clients", r.Clients)
 	}
@@ -163,8 +188,8 @@ func (r Result) row() string {
 
 // String is for progress messages.
 func (r Result) String() string {
-	first := columnsOf[r.Measured][0]
-	return fmt.Sprintf("%s: %s: %s %s", r.row(), r.title(), number(r.Values[first.value]), first.head)
+	first := r.mainColumn()
+	return fmt.Sprintf("%s: %s: %s %s", r.row(), cmp.Or(r.Workload, r.title()), number(r.Values[first.value]), first.head)
 }
 
 // writeTable aligns the columns, so that the Markdown can be read as it is.
