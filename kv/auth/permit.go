@@ -33,6 +33,16 @@ func (p *Permit) CheckPrefix(prefix []byte) error {
 	return p.checkGrants("all keys that begin with ", prefix, Read)
 }
 
+// CheckRange checks that the principal has the required permissions for all keys in a range. The
+// range must lie within one granted prefix.
+func (p *Permit) CheckRange(r kvop.Range, required Permissions) error {
+	prefix := r.CommonPrefix()
+	if missing := p.missing(prefix, required); missing != 0 {
+		return p.denial(missing, r.String(), prefix)
+	}
+	return nil
+}
+
 // CheckWatch checks that the principal may watch the keys or, if there are none, the prefix.
 func (p *Permit) CheckWatch(keys [][]byte, prefix []byte) error {
 	if len(keys) == 0 {
@@ -49,12 +59,20 @@ func (p *Permit) CheckWatch(keys [][]byte, prefix []byte) error {
 var grantFlags = [...]string{users.Read: "--read", users.Write: "--write", users.Read | users.Write: "--read --write"}
 
 func (p *Permit) checkGrants(what string, key []byte, required Permissions) error {
-	missing := users.Permissions(required&Data) &^ p.grants.On(key)
-	if missing == 0 {
-		return nil
+	if missing := p.missing(key, required); missing != 0 {
+		return p.denial(missing, fmt.Sprintf("%s%.100q", what, key), key)
 	}
-	return fmt.Errorf("%s may not %s %s%.100q: an operator allows it with `holdfast access user %s --prefix PREFIX %s`",
-		p.who.Identity, missing, what, key, p.who.Name, grantFlags[missing|p.grants.On(key)])
+	return nil
+}
+
+// missing returns the required permissions that the principal lacks for the keys with a prefix.
+func (p *Permit) missing(prefix []byte, required Permissions) users.Permissions {
+	return users.Permissions(required&Data) &^ p.grants.On(prefix)
+}
+
+func (p *Permit) denial(missing users.Permissions, keys string, prefix []byte) error {
+	return fmt.Errorf("%s may not %s %s: an operator allows it with `holdfast access user %s --prefix PREFIX %s`",
+		p.who.Identity, missing, keys, p.who.Name, grantFlags[missing|p.grants.On(prefix)])
 }
 
 // hasAllKeys reports whether the principal may read and write all keys.
@@ -82,6 +100,8 @@ func (p *Permit) checkRequest(req *kvpb.Request) error {
 		return p.checkOps(req.Ops)
 	case kvpb.RequestKind_SCAN:
 		return p.CheckPrefix(req.ScanPrefix)
+	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK:
+		return p.CheckRange(kvop.Range{From: req.Range.GetFrom(), To: req.Range.GetTo()}, Read)
 	case kvpb.RequestKind_WATCH:
 		return p.CheckWatch(req.WatchKeys, req.ScanPrefix)
 	case kvpb.RequestKind_SNAPSHOT_TAKE, kvpb.RequestKind_SNAPSHOT_CONFIRM, kvpb.RequestKind_SNAPSHOT_SCAN:

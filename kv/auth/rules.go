@@ -19,6 +19,10 @@ var rules = buildRules(map[Permissions]string{
 		Request.stale Request.follower Request.scan_prefix Request.scan_after Request.scan_limit Request.cluster_id
 		Request.snapshot Request.scan_backward Request.scan_since Request.snapshot_end Request.scan_ttl
 		Request.watch_keys Request.watch_after Request.watch_wait_ms Request.watch_credit Request.ticket Request.user
+		Request.range RangeRead.from RangeRead.to RangeRead.partitions RangeRead.limit RangeRead.reverse
+		RangeRead.keys_only RangeRead.count_only RangeRead.cut RangeRead.after RangeRead.indexes
+		ListRequest.prefix ListRequest.from ListRequest.to ListRequest.limit ListRequest.reverse
+		ListRequest.keys_only ListRequest.count_only
 		Op.kind Op.key Op.value Op.cond Op.delta Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
 		WatchRequest.keys WatchRequest.prefix WatchRequest.state WatchRequest.token
@@ -37,6 +41,7 @@ var rules = buildRules(map[Permissions]string{
 		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,
 	Read: `
 		KV.Get KV.Watch READ SCAN SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
+		KV.List RANGE RANGE_NEXT RANGE_CHECK
 		Op.lease Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
 		PutRequest.if_absent`,
 	Write: `

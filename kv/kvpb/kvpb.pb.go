@@ -264,6 +264,15 @@ const (
 	// LIST_LEASES returns the leases of one partition whose ids are greater than lease_after, in
 	// ascending order: at most scan_limit. It is for operators.
 	RequestKind_LIST_LEASES RequestKind = 30
+	// RANGE reads the first page of a key range from those of range.partitions that the node leads,
+	// all as of one point in time. The first of them is the request's partition, and the node must
+	// lead that one. KV.List combines this and the next two requests into a list of all partitions.
+	RequestKind_RANGE RequestKind = 31
+	// RANGE_NEXT reads a later page of a RANGE, as of the same point in time, from the same node.
+	RequestKind_RANGE_NEXT RequestKind = 32
+	// RANGE_CHECK returns CONDITION_FAILED if a key in the range may have changed after
+	// range.indexes. Like RANGE, it covers those of range.partitions that the node leads.
+	RequestKind_RANGE_CHECK RequestKind = 33
 )
 
 // Enum value maps for RequestKind.
@@ -287,6 +296,9 @@ var (
 		15: "RAISE_VERSIONS",
 		20: "TXN",
 		30: "LIST_LEASES",
+		31: "RANGE",
+		32: "RANGE_NEXT",
+		33: "RANGE_CHECK",
 	}
 	RequestKind_value = map[string]int32{
 		"REQUEST_UNSPECIFIED": 0,
@@ -307,6 +319,9 @@ var (
 		"RAISE_VERSIONS":      15,
 		"TXN":                 20,
 		"LIST_LEASES":         30,
+		"RANGE":               31,
+		"RANGE_NEXT":          32,
+		"RANGE_CHECK":         33,
 	}
 )
 
@@ -1060,7 +1075,9 @@ type Request struct {
 	// the client sets it, and replaces what the client sent.
 	User string `protobuf:"bytes,50,opt,name=user,proto3" json:"user,omitempty"`
 	// lease_after, for LIST_LEASES, is the last id of the previous page, 0 for the first page.
-	LeaseAfter    uint64 `protobuf:"fixed64,51,opt,name=lease_after,json=leaseAfter,proto3" json:"lease_after,omitempty"`
+	LeaseAfter uint64 `protobuf:"fixed64,51,opt,name=lease_after,json=leaseAfter,proto3" json:"lease_after,omitempty"`
+	// range has the arguments of RANGE, RANGE_NEXT and RANGE_CHECK.
+	Range         *RangeRead `protobuf:"bytes,60,opt,name=range,proto3" json:"range,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1291,6 +1308,13 @@ func (x *Request) GetLeaseAfter() uint64 {
 	return 0
 }
 
+func (x *Request) GetRange() *RangeRead {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1349,7 +1373,9 @@ type Response struct {
 	Leases []*LeaseInfo `protobuf:"bytes,60,rep,name=leases,proto3" json:"leases,omitempty"`
 	// reason refines INVALID. It is also set in the Response that is attached to a PERMISSION_DENIED
 	// status when the method itself was rejected.
-	Reason        Reason `protobuf:"varint,61,opt,name=reason,proto3,enum=holdfast.v1.Reason" json:"reason,omitempty"`
+	Reason Reason `protobuf:"varint,61,opt,name=reason,proto3,enum=holdfast.v1.Reason" json:"reason,omitempty"`
+	// range completes the result of RANGE, RANGE_NEXT and RANGE_CHECK, besides pairs and more.
+	Range         *RangeResult `protobuf:"bytes,62,opt,name=range,proto3" json:"range,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1573,6 +1599,388 @@ func (x *Response) GetReason() Reason {
 	return Reason_REASON_UNSPECIFIED
 }
 
+func (x *Response) GetRange() *RangeResult {
+	if x != nil {
+		return x.Range
+	}
+	return nil
+}
+
+// RangeRead selects the keys k with from <= k < to in some partitions. An empty to means no end.
+type RangeRead struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	From  []byte                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	To    []byte                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`
+	// partitions are in ascending order. The only group of an unsharded cluster is partition 0.
+	Partitions []uint64 `protobuf:"varint,3,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`
+	// limit is the number of pairs that the client still needs, over all pages. 0 means all.
+	Limit   uint64 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	Reverse bool   `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	// keys_only omits the values. count_only returns RangeResult.count instead of pairs.
+	KeysOnly  bool `protobuf:"varint,6,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	CountOnly bool `protobuf:"varint,7,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
+	// cut and after, for RANGE_NEXT, are RangeResult.cut and RangeResult.last of the previous page.
+	Cut   uint64 `protobuf:"fixed64,8,opt,name=cut,proto3" json:"cut,omitempty"`
+	After []byte `protobuf:"bytes,9,opt,name=after,proto3" json:"after,omitempty"`
+	// indexes, for RANGE_CHECK, has the log index at which each of the partitions was read.
+	Indexes       []uint64 `protobuf:"varint,10,rep,packed,name=indexes,proto3" json:"indexes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeRead) Reset() {
+	*x = RangeRead{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeRead) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeRead) ProtoMessage() {}
+
+func (x *RangeRead) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeRead.ProtoReflect.Descriptor instead.
+func (*RangeRead) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *RangeRead) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *RangeRead) GetTo() []byte {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *RangeRead) GetPartitions() []uint64 {
+	if x != nil {
+		return x.Partitions
+	}
+	return nil
+}
+
+func (x *RangeRead) GetLimit() uint64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *RangeRead) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
+func (x *RangeRead) GetKeysOnly() bool {
+	if x != nil {
+		return x.KeysOnly
+	}
+	return false
+}
+
+func (x *RangeRead) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
+}
+
+func (x *RangeRead) GetCut() uint64 {
+	if x != nil {
+		return x.Cut
+	}
+	return 0
+}
+
+func (x *RangeRead) GetAfter() []byte {
+	if x != nil {
+		return x.After
+	}
+	return nil
+}
+
+func (x *RangeRead) GetIndexes() []uint64 {
+	if x != nil {
+		return x.Indexes
+	}
+	return nil
+}
+
+type RangeResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// indexes, for RANGE, has the log index of each requested partition that is not in elsewhere.
+	Indexes []uint64 `protobuf:"varint,1,rep,packed,name=indexes,proto3" json:"indexes,omitempty"`
+	// elsewhere lists the requested partitions that the response does not cover, in ascending order,
+	// with their presumed leaders.
+	Elsewhere []*RoutingPartition `protobuf:"bytes,2,rep,name=elsewhere,proto3" json:"elsewhere,omitempty"`
+	// tentative is set if a transaction may have committed a write in the range, and only another
+	// partition knows. The result is then valid only if a RANGE_CHECK succeeds.
+	Tentative bool `protobuf:"varint,3,opt,name=tentative,proto3" json:"tentative,omitempty"`
+	// count is the number of keys in this page.
+	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
+	// cut identifies the point in time for RANGE_NEXT, and last is the key at which this page ends.
+	// Both are set if more keys follow and the limit is not reached.
+	Cut           uint64 `protobuf:"fixed64,5,opt,name=cut,proto3" json:"cut,omitempty"`
+	Last          []byte `protobuf:"bytes,6,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeResult) Reset() {
+	*x = RangeResult{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeResult) ProtoMessage() {}
+
+func (x *RangeResult) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeResult.ProtoReflect.Descriptor instead.
+func (*RangeResult) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RangeResult) GetIndexes() []uint64 {
+	if x != nil {
+		return x.Indexes
+	}
+	return nil
+}
+
+func (x *RangeResult) GetElsewhere() []*RoutingPartition {
+	if x != nil {
+		return x.Elsewhere
+	}
+	return nil
+}
+
+func (x *RangeResult) GetTentative() bool {
+	if x != nil {
+		return x.Tentative
+	}
+	return false
+}
+
+func (x *RangeResult) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RangeResult) GetCut() uint64 {
+	if x != nil {
+		return x.Cut
+	}
+	return 0
+}
+
+func (x *RangeResult) GetLast() []byte {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+// ListRequest selects the keys that begin with prefix, and are at least from and less than to. An
+// empty field does not restrict the keys.
+type ListRequest struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Prefix []byte                 `protobuf:"bytes,1,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	From   []byte                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To     []byte                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	// limit is the maximum number of pairs, or 0 for as many as fit in the response.
+	Limit uint32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
+	// reverse lists the keys in descending order.
+	Reverse bool `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	// keys_only omits the values. count_only returns only count, and ignores limit.
+	KeysOnly      bool `protobuf:"varint,6,opt,name=keys_only,json=keysOnly,proto3" json:"keys_only,omitempty"`
+	CountOnly     bool `protobuf:"varint,7,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRequest) Reset() {
+	*x = ListRequest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRequest) ProtoMessage() {}
+
+func (x *ListRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
+func (*ListRequest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListRequest) GetPrefix() []byte {
+	if x != nil {
+		return x.Prefix
+	}
+	return nil
+}
+
+func (x *ListRequest) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *ListRequest) GetTo() []byte {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
+func (x *ListRequest) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *ListRequest) GetReverse() bool {
+	if x != nil {
+		return x.Reverse
+	}
+	return false
+}
+
+func (x *ListRequest) GetKeysOnly() bool {
+	if x != nil {
+		return x.KeysOnly
+	}
+	return false
+}
+
+func (x *ListRequest) GetCountOnly() bool {
+	if x != nil {
+		return x.CountOnly
+	}
+	return false
+}
+
+type ListResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Pairs []*Pair                `protobuf:"bytes,1,rep,name=pairs,proto3" json:"pairs,omitempty"`
+	// more is set if the range has further keys, because the response has reached limit, 10,000 pairs
+	// or 2 MiB. To continue at a later point in time, send the request again with from set to the
+	// last key followed by a zero byte or, with reverse, with to set to the last key.
+	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// count is the number of pairs or, with count_only, the number of keys in the range.
+	Count         uint64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListResponse) Reset() {
+	*x = ListResponse{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListResponse) ProtoMessage() {}
+
+func (x *ListResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
+func (*ListResponse) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ListResponse) GetPairs() []*Pair {
+	if x != nil {
+		return x.Pairs
+	}
+	return nil
+}
+
+func (x *ListResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *ListResponse) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // LeaseInfo describes a lease in one partition.
 type LeaseInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1591,7 +1999,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +2011,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +2024,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LeaseInfo) GetId() uint64 {
@@ -1670,7 +2078,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1682,7 +2090,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1695,7 +2103,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchRequest) GetKeys() [][]byte {
@@ -1740,7 +2148,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +2160,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +2173,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchEvent {
@@ -1804,7 +2212,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1816,7 +2224,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1829,7 +2237,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchEvent) GetKind() WatchEventKind {
@@ -1884,7 +2292,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1896,7 +2304,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1909,7 +2317,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Change) GetKey() []byte {
@@ -1963,7 +2371,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +2383,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +2396,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Pair) GetKey() []byte {
@@ -2051,7 +2459,7 @@ type RoutingTable struct {
 
 func (x *RoutingTable) Reset() {
 	*x = RoutingTable{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2471,7 @@ func (x *RoutingTable) String() string {
 func (*RoutingTable) ProtoMessage() {}
 
 func (x *RoutingTable) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2484,7 @@ func (x *RoutingTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingTable.ProtoReflect.Descriptor instead.
 func (*RoutingTable) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoutingTable) GetVersion() uint64 {
@@ -2139,7 +2547,7 @@ type RoutingNode struct {
 
 func (x *RoutingNode) Reset() {
 	*x = RoutingNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2559,7 @@ func (x *RoutingNode) String() string {
 func (*RoutingNode) ProtoMessage() {}
 
 func (x *RoutingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2572,7 @@ func (x *RoutingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingNode.ProtoReflect.Descriptor instead.
 func (*RoutingNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RoutingNode) GetNode() uint64 {
@@ -2197,7 +2605,7 @@ type RoutingPartition struct {
 
 func (x *RoutingPartition) Reset() {
 	*x = RoutingPartition{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2617,7 @@ func (x *RoutingPartition) String() string {
 func (*RoutingPartition) ProtoMessage() {}
 
 func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2630,7 @@ func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingPartition.ProtoReflect.Descriptor instead.
 func (*RoutingPartition) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RoutingPartition) GetPartition() uint64 {
@@ -2262,7 +2670,7 @@ type RequestBatch struct {
 
 func (x *RequestBatch) Reset() {
 	*x = RequestBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2274,7 +2682,7 @@ func (x *RequestBatch) String() string {
 func (*RequestBatch) ProtoMessage() {}
 
 func (x *RequestBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2287,7 +2695,7 @@ func (x *RequestBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestBatch.ProtoReflect.Descriptor instead.
 func (*RequestBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RequestBatch) GetRequests() []*Request {
@@ -2306,7 +2714,7 @@ type ResponseBatch struct {
 
 func (x *ResponseBatch) Reset() {
 	*x = ResponseBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2726,7 @@ func (x *ResponseBatch) String() string {
 func (*ResponseBatch) ProtoMessage() {}
 
 func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2739,7 @@ func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseBatch.ProtoReflect.Descriptor instead.
 func (*ResponseBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ResponseBatch) GetResponses() []*Response {
@@ -2353,7 +2761,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2773,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +2786,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutRequest) GetKey() []byte {
@@ -2415,7 +2823,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2835,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2848,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutResponse) GetVersion() uint64 {
@@ -2474,7 +2882,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2894,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2907,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GetRequest) GetKey() []byte {
@@ -2528,7 +2936,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2540,7 +2948,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2553,7 +2961,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetResponse) GetFound() bool {
@@ -2593,7 +3001,7 @@ type EraseRequest struct {
 
 func (x *EraseRequest) Reset() {
 	*x = EraseRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2605,7 +3013,7 @@ func (x *EraseRequest) String() string {
 func (*EraseRequest) ProtoMessage() {}
 
 func (x *EraseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2618,7 +3026,7 @@ func (x *EraseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseRequest.ProtoReflect.Descriptor instead.
 func (*EraseRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *EraseRequest) GetKey() []byte {
@@ -2638,7 +3046,7 @@ type EraseResponse struct {
 
 func (x *EraseResponse) Reset() {
 	*x = EraseResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +3058,7 @@ func (x *EraseResponse) String() string {
 func (*EraseResponse) ProtoMessage() {}
 
 func (x *EraseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +3071,7 @@ func (x *EraseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseResponse.ProtoReflect.Descriptor instead.
 func (*EraseResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EraseResponse) GetFound() bool {
@@ -2686,7 +3094,7 @@ type CompareAndSetRequest struct {
 
 func (x *CompareAndSetRequest) Reset() {
 	*x = CompareAndSetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2698,7 +3106,7 @@ func (x *CompareAndSetRequest) String() string {
 func (*CompareAndSetRequest) ProtoMessage() {}
 
 func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2711,7 +3119,7 @@ func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetRequest.ProtoReflect.Descriptor instead.
 func (*CompareAndSetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *CompareAndSetRequest) GetKey() []byte {
@@ -2755,7 +3163,7 @@ type CompareAndSetResponse struct {
 
 func (x *CompareAndSetResponse) Reset() {
 	*x = CompareAndSetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +3175,7 @@ func (x *CompareAndSetResponse) String() string {
 func (*CompareAndSetResponse) ProtoMessage() {}
 
 func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +3188,7 @@ func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetResponse.ProtoReflect.Descriptor instead.
 func (*CompareAndSetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CompareAndSetResponse) GetSwapped() bool {
@@ -2819,7 +3227,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2831,7 +3239,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2844,7 +3252,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
 }
 
 type PeerProgress struct {
@@ -2870,7 +3278,7 @@ type PeerProgress struct {
 
 func (x *PeerProgress) Reset() {
 	*x = PeerProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2882,7 +3290,7 @@ func (x *PeerProgress) String() string {
 func (*PeerProgress) ProtoMessage() {}
 
 func (x *PeerProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2895,7 +3303,7 @@ func (x *PeerProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProgress.ProtoReflect.Descriptor instead.
 func (*PeerProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PeerProgress) GetNode() uint64 {
@@ -2987,7 +3395,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3407,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3420,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *GroupMember) GetNode() uint64 {
@@ -3104,7 +3512,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3524,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3537,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SnapshotProgress) GetPeer() uint64 {
@@ -3231,7 +3639,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3243,7 +3651,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3256,7 +3664,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupStatus) GetGroup() uint64 {
@@ -3466,7 +3874,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3886,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3491,7 +3899,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -3551,7 +3959,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3971,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3984,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -3723,7 +4131,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3735,7 +4143,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3748,7 +4156,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Security) GetTls() bool {
@@ -3797,7 +4205,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3809,7 +4217,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3822,7 +4230,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -3935,7 +4343,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3947,7 +4355,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3960,7 +4368,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -4008,7 +4416,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4020,7 +4428,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4033,7 +4441,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -4053,7 +4461,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4065,7 +4473,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4078,7 +4486,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -4098,7 +4506,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4110,7 +4518,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4123,7 +4531,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -4143,7 +4551,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4155,7 +4563,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4168,7 +4576,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -4204,7 +4612,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4216,7 +4624,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4229,7 +4637,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -4286,7 +4694,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4298,7 +4706,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4311,7 +4719,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -4342,7 +4750,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4762,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4775,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -4438,7 +4846,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4450,7 +4858,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4463,7 +4871,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -4592,7 +5000,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4604,7 +5012,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4617,7 +5025,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -4667,7 +5075,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4679,7 +5087,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4692,7 +5100,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -4720,7 +5128,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +5140,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +5153,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -4778,7 +5186,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +5198,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +5211,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -4855,7 +5263,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +5275,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +5288,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -4919,7 +5327,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4931,7 +5339,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4944,7 +5352,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 type PlacementResponse struct {
@@ -4972,7 +5380,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4984,7 +5392,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4997,7 +5405,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -5107,7 +5515,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5119,7 +5527,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5132,7 +5540,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -5253,7 +5661,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +5673,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +5686,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -5368,7 +5776,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5380,7 +5788,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5393,7 +5801,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -5422,7 +5830,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5434,7 +5842,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5447,7 +5855,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -5507,7 +5915,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5519,7 +5927,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5532,7 +5940,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 type RecentResponse struct {
@@ -5550,7 +5958,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5562,7 +5970,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5575,7 +5983,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -5625,7 +6033,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +6045,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +6058,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -5707,7 +6115,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5719,7 +6127,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5732,7 +6140,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -5814,7 +6222,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5826,7 +6234,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5839,7 +6247,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -5913,7 +6321,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5925,7 +6333,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5938,7 +6346,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -5994,7 +6402,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6006,7 +6414,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6019,7 +6427,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -6066,7 +6474,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xce\x06\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xfc\x06\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -6104,7 +6512,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06ticket\x18( \x01(\x06R\x06ticket\x12\x12\n" +
 	"\x04user\x182 \x01(\tR\x04user\x12\x1f\n" +
 	"\vlease_after\x183 \x01(\x06R\n" +
-	"leaseAfter\"\xe2\x06\n" +
+	"leaseAfter\x12,\n" +
+	"\x05range\x18< \x01(\v2\x16.holdfast.v1.RangeReadR\x05range\"\x92\a\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -6134,7 +6543,43 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06ticket\x182 \x01(\x06R\x06ticket\x12\x16\n" +
 	"\x06denied\x183 \x01(\bR\x06denied\x12.\n" +
 	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\x12+\n" +
-	"\x06reason\x18= \x01(\x0e2\x13.holdfast.v1.ReasonR\x06reason\"{\n" +
+	"\x06reason\x18= \x01(\x0e2\x13.holdfast.v1.ReasonR\x06reason\x12.\n" +
+	"\x05range\x18> \x01(\v2\x18.holdfast.v1.RangeResultR\x05range\"\xfd\x01\n" +
+	"\tRangeRead\x12\x12\n" +
+	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\fR\x02to\x12\x1e\n" +
+	"\n" +
+	"partitions\x18\x03 \x03(\x04R\n" +
+	"partitions\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\x04R\x05limit\x12\x18\n" +
+	"\areverse\x18\x05 \x01(\bR\areverse\x12\x1b\n" +
+	"\tkeys_only\x18\x06 \x01(\bR\bkeysOnly\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\a \x01(\bR\tcountOnly\x12\x10\n" +
+	"\x03cut\x18\b \x01(\x06R\x03cut\x12\x14\n" +
+	"\x05after\x18\t \x01(\fR\x05after\x12\x18\n" +
+	"\aindexes\x18\n" +
+	" \x03(\x04R\aindexes\"\xbe\x01\n" +
+	"\vRangeResult\x12\x18\n" +
+	"\aindexes\x18\x01 \x03(\x04R\aindexes\x12;\n" +
+	"\telsewhere\x18\x02 \x03(\v2\x1d.holdfast.v1.RoutingPartitionR\telsewhere\x12\x1c\n" +
+	"\ttentative\x18\x03 \x01(\bR\ttentative\x12\x14\n" +
+	"\x05count\x18\x04 \x01(\x04R\x05count\x12\x10\n" +
+	"\x03cut\x18\x05 \x01(\x06R\x03cut\x12\x12\n" +
+	"\x04last\x18\x06 \x01(\fR\x04last\"\xb5\x01\n" +
+	"\vListRequest\x12\x16\n" +
+	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\fR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\fR\x02to\x12\x14\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12\x18\n" +
+	"\areverse\x18\x05 \x01(\bR\areverse\x12\x1b\n" +
+	"\tkeys_only\x18\x06 \x01(\bR\bkeysOnly\x12\x1d\n" +
+	"\n" +
+	"count_only\x18\a \x01(\bR\tcountOnly\"a\n" +
+	"\fListResponse\x12'\n" +
+	"\x05pairs\x18\x01 \x03(\v2\x11.holdfast.v1.PairR\x05pairs\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"{\n" +
 	"\tLeaseInfo\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12!\n" +
@@ -6542,7 +6987,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x14METHOD_NOT_PERMITTED\x10\x05\x12\x11\n" +
 	"\rOTHER_RESTORE\x10\x06\x12\x1a\n" +
 	"\x16UNSUPPORTED_RESTORE_OP\x10\a\x12\x19\n" +
-	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xaf\x02\n" +
+	"\x15FEATURE_LEVEL_TOO_LOW\x10\b*\xdb\x02\n" +
 	"\vRequestKind\x12\x17\n" +
 	"\x13REQUEST_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05WRITE\x10\x01\x12\b\n" +
@@ -6563,7 +7008,11 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05WATCH\x10\x0e\x12\x12\n" +
 	"\x0eRAISE_VERSIONS\x10\x0f\x12\a\n" +
 	"\x03TXN\x10\x14\x12\x0f\n" +
-	"\vLIST_LEASES\x10\x1e*\xc5\x01\n" +
+	"\vLIST_LEASES\x10\x1e\x12\t\n" +
+	"\x05RANGE\x10\x1f\x12\x0e\n" +
+	"\n" +
+	"RANGE_NEXT\x10 \x12\x0f\n" +
+	"\vRANGE_CHECK\x10!*\xc5\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +
@@ -6625,12 +7074,13 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x13ACCESS_SET_PASSWORD\x10\x04\x12\x11\n" +
 	"\rACCESS_REVOKE\x10\x05\x12\x11\n" +
 	"\rACCESS_EXPORT\x10\x06\x12\x12\n" +
-	"\x0eACCESS_RESTORE\x10\a2\xca\x03\n" +
+	"\x0eACCESS_RESTORE\x10\a2\x87\x04\n" +
 	"\x02KV\x128\n" +
 	"\x03Put\x12\x17.holdfast.v1.PutRequest\x1a\x18.holdfast.v1.PutResponse\x128\n" +
 	"\x03Get\x12\x17.holdfast.v1.GetRequest\x1a\x18.holdfast.v1.GetResponse\x12>\n" +
 	"\x05Erase\x12\x19.holdfast.v1.EraseRequest\x1a\x1a.holdfast.v1.EraseResponse\x12V\n" +
-	"\rCompareAndSet\x12!.holdfast.v1.CompareAndSetRequest\x1a\".holdfast.v1.CompareAndSetResponse\x121\n" +
+	"\rCompareAndSet\x12!.holdfast.v1.CompareAndSetRequest\x1a\".holdfast.v1.CompareAndSetResponse\x12;\n" +
+	"\x04List\x12\x18.holdfast.v1.ListRequest\x1a\x19.holdfast.v1.ListResponse\x121\n" +
 	"\x02Do\x12\x14.holdfast.v1.Request\x1a\x15.holdfast.v1.Response\x12C\n" +
 	"\x06Stream\x12\x19.holdfast.v1.RequestBatch\x1a\x1a.holdfast.v1.ResponseBatch(\x010\x01\x12@\n" +
 	"\x05Watch\x12\x19.holdfast.v1.WatchRequest\x1a\x1a.holdfast.v1.WatchResponse0\x012\xe2\x04\n" +
@@ -6661,7 +7111,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 59)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 63)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -6677,61 +7127,65 @@ var (
 		(*OpResult)(nil),               // 11: holdfast.v1.OpResult
 		(*Request)(nil),                // 12: holdfast.v1.Request
 		(*Response)(nil),               // 13: holdfast.v1.Response
-		(*LeaseInfo)(nil),              // 14: holdfast.v1.LeaseInfo
-		(*WatchRequest)(nil),           // 15: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 16: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 17: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 18: holdfast.v1.Change
-		(*Pair)(nil),                   // 19: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 20: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 21: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 22: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 23: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 24: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 25: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 26: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 27: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 28: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 29: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 30: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 31: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 32: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 33: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 34: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 35: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 36: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 37: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 38: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 39: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 40: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 41: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 42: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 43: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 44: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 45: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 46: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 47: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 48: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 49: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 50: holdfast.v1.Hello
-		(*Run)(nil),                    // 51: holdfast.v1.Run
-		(*Founding)(nil),               // 52: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 53: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 54: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 55: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 56: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 57: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 58: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 59: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 60: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 61: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 62: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 63: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 64: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 65: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 66: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 67: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 68: holdfast.v1.AccessGrant
+		(*RangeRead)(nil),              // 14: holdfast.v1.RangeRead
+		(*RangeResult)(nil),            // 15: holdfast.v1.RangeResult
+		(*ListRequest)(nil),            // 16: holdfast.v1.ListRequest
+		(*ListResponse)(nil),           // 17: holdfast.v1.ListResponse
+		(*LeaseInfo)(nil),              // 18: holdfast.v1.LeaseInfo
+		(*WatchRequest)(nil),           // 19: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 20: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 21: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 22: holdfast.v1.Change
+		(*Pair)(nil),                   // 23: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 24: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 25: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 26: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 27: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 28: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 29: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 30: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 31: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 32: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 33: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 34: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 35: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 36: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 37: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 38: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 39: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 40: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 41: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 42: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 43: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 44: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 45: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 46: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 47: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 48: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 49: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 50: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 51: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 52: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 53: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 54: holdfast.v1.Hello
+		(*Run)(nil),                    // 55: holdfast.v1.Run
+		(*Founding)(nil),               // 56: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 57: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 58: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 59: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 60: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 61: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 62: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 63: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 64: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 65: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 66: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 67: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 68: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 69: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 70: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 71: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 72: holdfast.v1.AccessGrant
 	}
 )
 
@@ -6740,87 +7194,93 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	4,  // 1: holdfast.v1.Op.cond:type_name -> holdfast.v1.Condition
 	2,  // 2: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
 	10, // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
-	0,  // 4: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
-	11, // 5: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	19, // 6: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	20, // 7: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	18, // 8: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	14, // 9: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
-	1,  // 10: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
-	17, // 11: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
-	5,  // 12: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	21, // 13: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	22, // 14: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	12, // 15: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	13, // 16: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
-	6,  // 17: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	34, // 18: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	35, // 19: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	36, // 20: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
-	7,  // 21: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	38, // 22: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	37, // 23: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 24: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	40, // 25: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	42, // 26: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	43, // 27: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	44, // 28: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	45, // 29: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	46, // 30: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 31: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 32: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	51, // 33: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	51, // 34: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	52, // 35: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	50, // 36: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 37: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 38: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 39: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	58, // 40: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	59, // 41: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 42: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	64, // 43: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 44: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 45: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	67, // 46: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	68, // 47: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	25, // 48: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	27, // 49: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	29, // 50: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	31, // 51: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	12, // 52: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	23, // 53: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	15, // 54: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	33, // 55: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	41, // 56: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	48, // 57: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	54, // 58: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	56, // 59: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	60, // 60: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	62, // 61: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	65, // 62: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	53, // 63: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	26, // 64: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	28, // 65: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	30, // 66: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	32, // 67: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	13, // 68: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	24, // 69: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	16, // 70: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	39, // 71: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	47, // 72: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	49, // 73: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	55, // 74: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	57, // 75: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	61, // 76: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	63, // 77: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	66, // 78: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	53, // 79: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	64, // [64:80] is the sub-list for method output_type
-	48, // [48:64] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	14, // 4: holdfast.v1.Request.range:type_name -> holdfast.v1.RangeRead
+	0,  // 5: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
+	11, // 6: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
+	23, // 7: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	24, // 8: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	22, // 9: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	18, // 10: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
+	1,  // 11: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
+	15, // 12: holdfast.v1.Response.range:type_name -> holdfast.v1.RangeResult
+	26, // 13: holdfast.v1.RangeResult.elsewhere:type_name -> holdfast.v1.RoutingPartition
+	23, // 14: holdfast.v1.ListResponse.pairs:type_name -> holdfast.v1.Pair
+	21, // 15: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	5,  // 16: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
+	25, // 17: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	26, // 18: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	12, // 19: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	13, // 20: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	6,  // 21: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
+	38, // 22: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	39, // 23: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	40, // 24: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	7,  // 25: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
+	42, // 26: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	41, // 27: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 28: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	44, // 29: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	46, // 30: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	47, // 31: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	48, // 32: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	49, // 33: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	50, // 34: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 35: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 36: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	55, // 37: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	55, // 38: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	56, // 39: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	54, // 40: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 41: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 42: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 43: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	62, // 44: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	63, // 45: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 46: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	68, // 47: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 48: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 49: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	71, // 50: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	72, // 51: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	29, // 52: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	31, // 53: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	33, // 54: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	35, // 55: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	16, // 56: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	12, // 57: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	27, // 58: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	19, // 59: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	37, // 60: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	45, // 61: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	52, // 62: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	58, // 63: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	60, // 64: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	64, // 65: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	66, // 66: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	69, // 67: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	57, // 68: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	30, // 69: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	32, // 70: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	34, // 71: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	36, // 72: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	17, // 73: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	13, // 74: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	28, // 75: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	20, // 76: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	43, // 77: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	51, // 78: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	53, // 79: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	59, // 80: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	61, // 81: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	65, // 82: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	67, // 83: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	70, // 84: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	57, // 85: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	69, // [69:86] is the sub-list for method output_type
+	52, // [52:69] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -6828,8 +7288,8 @@ func file_kv_kvpb_kvpb_proto_init() {
 	if File_kv_kvpb_kvpb_proto != nil {
 		return
 	}
-	file_kv_kvpb_kvpb_proto_msgTypes[21].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[31].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[25].OneofWrappers = []any{}
+	file_kv_kvpb_kvpb_proto_msgTypes[35].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -6842,7 +7302,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   59,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -27,6 +27,7 @@ const (
 	KV_Get_FullMethodName           = "/holdfast.v1.KV/Get"
 	KV_Erase_FullMethodName         = "/holdfast.v1.KV/Erase"
 	KV_CompareAndSet_FullMethodName = "/holdfast.v1.KV/CompareAndSet"
+	KV_List_FullMethodName          = "/holdfast.v1.KV/List"
 	KV_Do_FullMethodName            = "/holdfast.v1.KV/Do"
 	KV_Stream_FullMethodName        = "/holdfast.v1.KV/Stream"
 	KV_Watch_FullMethodName         = "/holdfast.v1.KV/Watch"
@@ -60,6 +61,8 @@ type KVClient interface {
 	Erase(ctx context.Context, in *EraseRequest, opts ...grpc.CallOption) (*EraseResponse, error)
 	// CompareAndSet stores value if the key is as expected.
 	CompareAndSet(ctx context.Context, in *CompareAndSetRequest, opts ...grpc.CallOption) (*CompareAndSetResponse, error)
+	// List returns the keys of a range in order, as of one point in time, from any node.
+	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
 	// Do executes any request, including batches and session management.
 	Do(ctx context.Context, in *Request, opts ...grpc.CallOption) (*Response, error)
 	// Stream carries many requests at once. Responses come in any order and are matched by id.
@@ -111,6 +114,16 @@ func (c *kVClient) CompareAndSet(ctx context.Context, in *CompareAndSetRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(CompareAndSetResponse)
 	err := c.cc.Invoke(ctx, KV_CompareAndSet_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *kVClient) List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListResponse)
+	err := c.cc.Invoke(ctx, KV_List_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -187,6 +200,8 @@ type KVServer interface {
 	Erase(context.Context, *EraseRequest) (*EraseResponse, error)
 	// CompareAndSet stores value if the key is as expected.
 	CompareAndSet(context.Context, *CompareAndSetRequest) (*CompareAndSetResponse, error)
+	// List returns the keys of a range in order, as of one point in time, from any node.
+	List(context.Context, *ListRequest) (*ListResponse, error)
 	// Do executes any request, including batches and session management.
 	Do(context.Context, *Request) (*Response, error)
 	// Stream carries many requests at once. Responses come in any order and are matched by id.
@@ -218,6 +233,10 @@ func (UnimplementedKVServer) Erase(context.Context, *EraseRequest) (*EraseRespon
 
 func (UnimplementedKVServer) CompareAndSet(context.Context, *CompareAndSetRequest) (*CompareAndSetResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CompareAndSet not implemented")
+}
+
+func (UnimplementedKVServer) List(context.Context, *ListRequest) (*ListResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method List not implemented")
 }
 
 func (UnimplementedKVServer) Do(context.Context, *Request) (*Response, error) {
@@ -324,6 +343,24 @@ func _KV_CompareAndSet_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _KV_List_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(KVServer).List(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: KV_List_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(KVServer).List(ctx, req.(*ListRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _KV_Do_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(Request)
 	if err := dec(in); err != nil {
@@ -382,6 +419,10 @@ var KV_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CompareAndSet",
 			Handler:    _KV_CompareAndSet_Handler,
+		},
+		{
+			MethodName: "List",
+			Handler:    _KV_List_Handler,
 		},
 		{
 			MethodName: "Do",

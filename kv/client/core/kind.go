@@ -59,6 +59,9 @@ const (
 	// version. Result.Applied is false if the key does not exist, if there is no TTL to remove, or
 	// if ExpireIf does not hold. It requires feature level 6.
 	Expire
+	// List reads the keys of a range in order, from all partitions, as of one point in time. Op.List
+	// has its arguments.
+	List
 )
 
 // Erase is an alias of Delete.
@@ -94,6 +97,7 @@ var kinds = [...]kindTraits{
 	RequireValue:   {name: "value check", op: kvop.Get, cond: kvop.CondValue},
 	RequireAbsent:  {name: "value check", op: kvop.Get, cond: kvop.CondAbsent},
 	Expire:         {name: "expire", op: kvop.Expire},
+	List:           {name: "list"},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.
