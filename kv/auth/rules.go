@@ -25,6 +25,7 @@ var rules = buildRules(map[Permissions]string{
 		ListRequest.keys_only ListRequest.count_only
 		Op.kind Op.key Op.value Op.cond Op.delta Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
+		Op.range_end Op.range_digests RangeDigest.partition RangeDigest.count RangeDigest.sum
 		WatchRequest.keys WatchRequest.prefix WatchRequest.state WatchRequest.token
 		PutRequest.key PutRequest.value GetRequest.key GetRequest.stale EraseRequest.key
 		CompareAndSetRequest.key CompareAndSetRequest.expect_version CompareAndSetRequest.expect_value CompareAndSetRequest.value

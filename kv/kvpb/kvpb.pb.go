@@ -382,6 +382,12 @@ const (
 	// hold, this operation is skipped and the rest of the request is still applied. It requires
 	// feature level 6.
 	OpKind_EXPIRE OpKind = 12
+	// CHECK_RANGE is a condition on all keys from key up to, but not including, range_end: the whole
+	// request fails with CONDITION_FAILED unless they and their versions match range_digests. It
+	// protects a transaction that has listed the range against inserted, changed and deleted keys.
+	// In a TXN it covers all partitions. In a WRITE the range must lie within the request's
+	// partition. Both require feature level 7. In a READ it covers only the request's partition.
+	OpKind_CHECK_RANGE OpKind = 13
 )
 
 // Enum value maps for OpKind.
@@ -400,6 +406,7 @@ var (
 		10: "INCREMENT_KEEP_TTL",
 		11: "GET_TTL",
 		12: "EXPIRE",
+		13: "CHECK_RANGE",
 	}
 	OpKind_value = map[string]int32{
 		"OP_UNSPECIFIED":     0,
@@ -415,6 +422,7 @@ var (
 		"INCREMENT_KEEP_TTL": 10,
 		"GET_TTL":            11,
 		"EXPIRE":             12,
+		"CHECK_RANGE":        13,
 	}
 )
 
@@ -819,7 +827,12 @@ type Op struct {
 	// expire_if is a bit mask of conditions for EXPIRE, which must all hold. 1: the key has no TTL.
 	// 2: the key has a TTL. 4: the new TTL is longer than the remaining TTL. 8: the new TTL is
 	// shorter.
-	ExpireIf      uint32 `protobuf:"varint,43,opt,name=expire_if,json=expireIf,proto3" json:"expire_if,omitempty"`
+	ExpireIf uint32 `protobuf:"varint,43,opt,name=expire_if,json=expireIf,proto3" json:"expire_if,omitempty"`
+	// range_end, for CHECK_RANGE, is the first key after the range, or empty if the range has no end.
+	RangeEnd []byte `protobuf:"bytes,50,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
+	// range_digests, for CHECK_RANGE, describes the keys that the range is expected to have, in
+	// ascending order of partitions. A partition that is left out is expected to have none.
+	RangeDigests  []*RangeDigest `protobuf:"bytes,51,rep,name=range_digests,json=rangeDigests,proto3" json:"range_digests,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -931,6 +944,85 @@ func (x *Op) GetExpireIf() uint32 {
 	return 0
 }
 
+func (x *Op) GetRangeEnd() []byte {
+	if x != nil {
+		return x.RangeEnd
+	}
+	return nil
+}
+
+func (x *Op) GetRangeDigests() []*RangeDigest {
+	if x != nil {
+		return x.RangeDigests
+	}
+	return nil
+}
+
+// RangeDigest summarizes the keys and versions of a range in one partition.
+type RangeDigest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// partition is 0 in an unsharded cluster.
+	Partition uint64 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
+	// count is the number of keys. The digests of a request may count 100,000 keys in total.
+	Count uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// sum is the sum, modulo 2^64, of one hash for each key: XXH64, with seed 0, of the key followed
+	// by its version as 8 bytes in little-endian order.
+	Sum           uint64 `protobuf:"fixed64,3,opt,name=sum,proto3" json:"sum,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RangeDigest) Reset() {
+	*x = RangeDigest{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RangeDigest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RangeDigest) ProtoMessage() {}
+
+func (x *RangeDigest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RangeDigest.ProtoReflect.Descriptor instead.
+func (*RangeDigest) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RangeDigest) GetPartition() uint64 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *RangeDigest) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RangeDigest) GetSum() uint64 {
+	if x != nil {
+		return x.Sum
+	}
+	return 0
+}
+
 type OpResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// found reports whether the key existed. For a put or a delete, it refers to the state before the
@@ -950,7 +1042,7 @@ type OpResult struct {
 
 func (x *OpResult) Reset() {
 	*x = OpResult{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[1]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1054,7 @@ func (x *OpResult) String() string {
 func (*OpResult) ProtoMessage() {}
 
 func (x *OpResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[1]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1067,7 @@ func (x *OpResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpResult.ProtoReflect.Descriptor instead.
 func (*OpResult) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{1}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *OpResult) GetFound() bool {
@@ -1084,7 +1176,7 @@ type Request struct {
 
 func (x *Request) Reset() {
 	*x = Request{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[2]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1096,7 +1188,7 @@ func (x *Request) String() string {
 func (*Request) ProtoMessage() {}
 
 func (x *Request) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[2]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1109,7 +1201,7 @@ func (x *Request) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Request.ProtoReflect.Descriptor instead.
 func (*Request) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{2}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Request) GetId() uint64 {
@@ -1382,7 +1474,7 @@ type Response struct {
 
 func (x *Response) Reset() {
 	*x = Response{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[3]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1486,7 @@ func (x *Response) String() string {
 func (*Response) ProtoMessage() {}
 
 func (x *Response) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[3]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1499,7 @@ func (x *Response) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Response.ProtoReflect.Descriptor instead.
 func (*Response) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{3}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Response) GetId() uint64 {
@@ -1630,7 +1722,7 @@ type RangeRead struct {
 
 func (x *RangeRead) Reset() {
 	*x = RangeRead{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1734,7 @@ func (x *RangeRead) String() string {
 func (*RangeRead) ProtoMessage() {}
 
 func (x *RangeRead) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[4]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1747,7 @@ func (x *RangeRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeRead.ProtoReflect.Descriptor instead.
 func (*RangeRead) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{4}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RangeRead) GetFrom() []byte {
@@ -1750,7 +1842,7 @@ type RangeResult struct {
 
 func (x *RangeResult) Reset() {
 	*x = RangeResult{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +1854,7 @@ func (x *RangeResult) String() string {
 func (*RangeResult) ProtoMessage() {}
 
 func (x *RangeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[5]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +1867,7 @@ func (x *RangeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RangeResult.ProtoReflect.Descriptor instead.
 func (*RangeResult) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{5}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RangeResult) GetIndexes() []uint64 {
@@ -1840,7 +1932,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1852,7 +1944,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[6]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1865,7 +1957,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{6}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListRequest) GetPrefix() []byte {
@@ -1932,7 +2024,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2036,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[7]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2049,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{7}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListResponse) GetPairs() []*Pair {
@@ -1999,7 +2091,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2011,7 +2103,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[8]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2024,7 +2116,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{8}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LeaseInfo) GetId() uint64 {
@@ -2078,7 +2170,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2182,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2195,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WatchRequest) GetKeys() [][]byte {
@@ -2148,7 +2240,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2160,7 +2252,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2173,7 +2265,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchEvent {
@@ -2212,7 +2304,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2224,7 +2316,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2237,7 +2329,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatchEvent) GetKind() WatchEventKind {
@@ -2292,7 +2384,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2396,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2409,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Change) GetKey() []byte {
@@ -2371,7 +2463,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2383,7 +2475,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2396,7 +2488,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Pair) GetKey() []byte {
@@ -2459,7 +2551,7 @@ type RoutingTable struct {
 
 func (x *RoutingTable) Reset() {
 	*x = RoutingTable{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2563,7 @@ func (x *RoutingTable) String() string {
 func (*RoutingTable) ProtoMessage() {}
 
 func (x *RoutingTable) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2576,7 @@ func (x *RoutingTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingTable.ProtoReflect.Descriptor instead.
 func (*RoutingTable) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RoutingTable) GetVersion() uint64 {
@@ -2547,7 +2639,7 @@ type RoutingNode struct {
 
 func (x *RoutingNode) Reset() {
 	*x = RoutingNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2559,7 +2651,7 @@ func (x *RoutingNode) String() string {
 func (*RoutingNode) ProtoMessage() {}
 
 func (x *RoutingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2572,7 +2664,7 @@ func (x *RoutingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingNode.ProtoReflect.Descriptor instead.
 func (*RoutingNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RoutingNode) GetNode() uint64 {
@@ -2605,7 +2697,7 @@ type RoutingPartition struct {
 
 func (x *RoutingPartition) Reset() {
 	*x = RoutingPartition{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2709,7 @@ func (x *RoutingPartition) String() string {
 func (*RoutingPartition) ProtoMessage() {}
 
 func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2722,7 @@ func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingPartition.ProtoReflect.Descriptor instead.
 func (*RoutingPartition) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RoutingPartition) GetPartition() uint64 {
@@ -2670,7 +2762,7 @@ type RequestBatch struct {
 
 func (x *RequestBatch) Reset() {
 	*x = RequestBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2682,7 +2774,7 @@ func (x *RequestBatch) String() string {
 func (*RequestBatch) ProtoMessage() {}
 
 func (x *RequestBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2695,7 +2787,7 @@ func (x *RequestBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestBatch.ProtoReflect.Descriptor instead.
 func (*RequestBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RequestBatch) GetRequests() []*Request {
@@ -2714,7 +2806,7 @@ type ResponseBatch struct {
 
 func (x *ResponseBatch) Reset() {
 	*x = ResponseBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2726,7 +2818,7 @@ func (x *ResponseBatch) String() string {
 func (*ResponseBatch) ProtoMessage() {}
 
 func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2739,7 +2831,7 @@ func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseBatch.ProtoReflect.Descriptor instead.
 func (*ResponseBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResponseBatch) GetResponses() []*Response {
@@ -2761,7 +2853,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2773,7 +2865,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2786,7 +2878,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutRequest) GetKey() []byte {
@@ -2823,7 +2915,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2835,7 +2927,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2848,7 +2940,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutResponse) GetVersion() uint64 {
@@ -2882,7 +2974,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2894,7 +2986,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2907,7 +2999,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GetRequest) GetKey() []byte {
@@ -2936,7 +3028,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3040,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3053,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetResponse) GetFound() bool {
@@ -3001,7 +3093,7 @@ type EraseRequest struct {
 
 func (x *EraseRequest) Reset() {
 	*x = EraseRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3013,7 +3105,7 @@ func (x *EraseRequest) String() string {
 func (*EraseRequest) ProtoMessage() {}
 
 func (x *EraseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3026,7 +3118,7 @@ func (x *EraseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseRequest.ProtoReflect.Descriptor instead.
 func (*EraseRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EraseRequest) GetKey() []byte {
@@ -3046,7 +3138,7 @@ type EraseResponse struct {
 
 func (x *EraseResponse) Reset() {
 	*x = EraseResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3058,7 +3150,7 @@ func (x *EraseResponse) String() string {
 func (*EraseResponse) ProtoMessage() {}
 
 func (x *EraseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3071,7 +3163,7 @@ func (x *EraseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseResponse.ProtoReflect.Descriptor instead.
 func (*EraseResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *EraseResponse) GetFound() bool {
@@ -3094,7 +3186,7 @@ type CompareAndSetRequest struct {
 
 func (x *CompareAndSetRequest) Reset() {
 	*x = CompareAndSetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3106,7 +3198,7 @@ func (x *CompareAndSetRequest) String() string {
 func (*CompareAndSetRequest) ProtoMessage() {}
 
 func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3119,7 +3211,7 @@ func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetRequest.ProtoReflect.Descriptor instead.
 func (*CompareAndSetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CompareAndSetRequest) GetKey() []byte {
@@ -3163,7 +3255,7 @@ type CompareAndSetResponse struct {
 
 func (x *CompareAndSetResponse) Reset() {
 	*x = CompareAndSetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3267,7 @@ func (x *CompareAndSetResponse) String() string {
 func (*CompareAndSetResponse) ProtoMessage() {}
 
 func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3280,7 @@ func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetResponse.ProtoReflect.Descriptor instead.
 func (*CompareAndSetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CompareAndSetResponse) GetSwapped() bool {
@@ -3227,7 +3319,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3239,7 +3331,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3252,7 +3344,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
 }
 
 type PeerProgress struct {
@@ -3278,7 +3370,7 @@ type PeerProgress struct {
 
 func (x *PeerProgress) Reset() {
 	*x = PeerProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3382,7 @@ func (x *PeerProgress) String() string {
 func (*PeerProgress) ProtoMessage() {}
 
 func (x *PeerProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3395,7 @@ func (x *PeerProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProgress.ProtoReflect.Descriptor instead.
 func (*PeerProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PeerProgress) GetNode() uint64 {
@@ -3395,7 +3487,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3407,7 +3499,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3420,7 +3512,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GroupMember) GetNode() uint64 {
@@ -3512,7 +3604,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3524,7 +3616,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3537,7 +3629,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SnapshotProgress) GetPeer() uint64 {
@@ -3639,7 +3731,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3651,7 +3743,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3664,7 +3756,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupStatus) GetGroup() uint64 {
@@ -3874,7 +3966,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3886,7 +3978,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3899,7 +3991,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -3959,7 +4051,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3971,7 +4063,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3984,7 +4076,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -4131,7 +4223,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4143,7 +4235,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4156,7 +4248,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Security) GetTls() bool {
@@ -4205,7 +4297,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4309,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4322,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -4343,7 +4435,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4355,7 +4447,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4368,7 +4460,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -4416,7 +4508,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4428,7 +4520,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4441,7 +4533,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -4461,7 +4553,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4473,7 +4565,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4486,7 +4578,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -4506,7 +4598,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4518,7 +4610,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4531,7 +4623,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -4551,7 +4643,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4563,7 +4655,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4576,7 +4668,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -4612,7 +4704,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4716,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4729,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -4694,7 +4786,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4798,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4811,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -4750,7 +4842,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4762,7 +4854,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4775,7 +4867,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -4846,7 +4938,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4858,7 +4950,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4871,7 +4963,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5000,7 +5092,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5012,7 +5104,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5025,7 +5117,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5075,7 +5167,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5087,7 +5179,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5100,7 +5192,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5128,7 +5220,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5232,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5245,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -5186,7 +5278,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5198,7 +5290,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5211,7 +5303,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -5263,7 +5355,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5275,7 +5367,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5288,7 +5380,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -5327,7 +5419,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5339,7 +5431,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5352,7 +5444,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 type PlacementResponse struct {
@@ -5380,7 +5472,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5392,7 +5484,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5405,7 +5497,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -5515,7 +5607,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5527,7 +5619,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5540,7 +5632,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -5661,7 +5753,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5673,7 +5765,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5686,7 +5778,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -5776,7 +5868,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5788,7 +5880,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5801,7 +5893,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -5830,7 +5922,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5842,7 +5934,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5855,7 +5947,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -5915,7 +6007,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5927,7 +6019,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5940,7 +6032,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 type RecentResponse struct {
@@ -5958,7 +6050,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5970,7 +6062,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5983,7 +6075,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6033,7 +6125,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +6137,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +6150,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6115,7 +6207,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6127,7 +6219,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6140,7 +6232,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -6222,7 +6314,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6234,7 +6326,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6247,7 +6339,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -6321,7 +6413,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6333,7 +6425,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6346,7 +6438,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -6402,7 +6494,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6414,7 +6506,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6427,7 +6519,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -6455,7 +6547,7 @@ var File_kv_kvpb_kvpb_proto protoreflect.FileDescriptor
 
 const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
-	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\xbd\x02\n" +
+	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\x99\x03\n" +
 	"\x02Op\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.holdfast.v1.OpKindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -6468,7 +6560,13 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05delta\x18( \x01(\x12R\x05delta\x12\x14\n" +
 	"\x05lease\x18) \x01(\x06R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18* \x01(\x04R\x05ttlMs\x12\x1b\n" +
-	"\texpire_if\x18+ \x01(\rR\bexpireIf\"\x81\x01\n" +
+	"\texpire_if\x18+ \x01(\rR\bexpireIf\x12\x1b\n" +
+	"\trange_end\x182 \x01(\fR\brangeEnd\x12=\n" +
+	"\rrange_digests\x183 \x03(\v2\x18.holdfast.v1.RangeDigestR\frangeDigests\"S\n" +
+	"\vRangeDigest\x12\x1c\n" +
+	"\tpartition\x18\x01 \x01(\x04R\tpartition\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x10\n" +
+	"\x03sum\x18\x03 \x01(\x06R\x03sum\"\x81\x01\n" +
 	"\bOpResult\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
@@ -7012,7 +7110,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05RANGE\x10\x1f\x12\x0e\n" +
 	"\n" +
 	"RANGE_NEXT\x10 \x12\x0f\n" +
-	"\vRANGE_CHECK\x10!*\xc5\x01\n" +
+	"\vRANGE_CHECK\x10!*\xd6\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +
@@ -7030,7 +7128,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x12\v\n" +
 	"\aGET_TTL\x10\v\x12\n" +
 	"\n" +
-	"\x06EXPIRE\x10\f*?\n" +
+	"\x06EXPIRE\x10\f\x12\x0f\n" +
+	"\vCHECK_RANGE\x10\r*?\n" +
 	"\tCondition\x12\b\n" +
 	"\x04NONE\x10\x00\x12\n" +
 	"\n" +
@@ -7111,7 +7210,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 63)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 64)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -7124,163 +7223,165 @@ var (
 		NodeAction(0),                  // 8: holdfast.v1.NodeAction
 		AccessAction(0),                // 9: holdfast.v1.AccessAction
 		(*Op)(nil),                     // 10: holdfast.v1.Op
-		(*OpResult)(nil),               // 11: holdfast.v1.OpResult
-		(*Request)(nil),                // 12: holdfast.v1.Request
-		(*Response)(nil),               // 13: holdfast.v1.Response
-		(*RangeRead)(nil),              // 14: holdfast.v1.RangeRead
-		(*RangeResult)(nil),            // 15: holdfast.v1.RangeResult
-		(*ListRequest)(nil),            // 16: holdfast.v1.ListRequest
-		(*ListResponse)(nil),           // 17: holdfast.v1.ListResponse
-		(*LeaseInfo)(nil),              // 18: holdfast.v1.LeaseInfo
-		(*WatchRequest)(nil),           // 19: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 20: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 21: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 22: holdfast.v1.Change
-		(*Pair)(nil),                   // 23: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 24: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 25: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 26: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 27: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 28: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 29: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 30: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 31: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 32: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 33: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 34: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 35: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 36: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 37: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 38: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 39: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 40: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 41: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 42: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 43: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 44: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 45: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 46: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 47: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 48: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 49: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 50: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 51: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 52: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 53: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 54: holdfast.v1.Hello
-		(*Run)(nil),                    // 55: holdfast.v1.Run
-		(*Founding)(nil),               // 56: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 57: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 58: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 59: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 60: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 61: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 62: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 63: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 64: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 65: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 66: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 67: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 68: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 69: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 70: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 71: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 72: holdfast.v1.AccessGrant
+		(*RangeDigest)(nil),            // 11: holdfast.v1.RangeDigest
+		(*OpResult)(nil),               // 12: holdfast.v1.OpResult
+		(*Request)(nil),                // 13: holdfast.v1.Request
+		(*Response)(nil),               // 14: holdfast.v1.Response
+		(*RangeRead)(nil),              // 15: holdfast.v1.RangeRead
+		(*RangeResult)(nil),            // 16: holdfast.v1.RangeResult
+		(*ListRequest)(nil),            // 17: holdfast.v1.ListRequest
+		(*ListResponse)(nil),           // 18: holdfast.v1.ListResponse
+		(*LeaseInfo)(nil),              // 19: holdfast.v1.LeaseInfo
+		(*WatchRequest)(nil),           // 20: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 21: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 22: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 23: holdfast.v1.Change
+		(*Pair)(nil),                   // 24: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 25: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 26: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 27: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 28: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 29: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 30: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 31: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 32: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 33: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 34: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 35: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 36: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 37: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 38: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 39: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 40: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 41: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 42: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 43: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 44: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 45: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 46: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 47: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 48: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 49: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 50: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 51: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 52: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 53: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 54: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 55: holdfast.v1.Hello
+		(*Run)(nil),                    // 56: holdfast.v1.Run
+		(*Founding)(nil),               // 57: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 58: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 59: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 60: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 61: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 62: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 63: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 64: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 65: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 66: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 67: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 68: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 69: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 70: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 71: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 72: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 73: holdfast.v1.AccessGrant
 	}
 )
 
 var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	3,  // 0: holdfast.v1.Op.kind:type_name -> holdfast.v1.OpKind
 	4,  // 1: holdfast.v1.Op.cond:type_name -> holdfast.v1.Condition
-	2,  // 2: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
-	10, // 3: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
-	14, // 4: holdfast.v1.Request.range:type_name -> holdfast.v1.RangeRead
-	0,  // 5: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
-	11, // 6: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	23, // 7: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	24, // 8: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	22, // 9: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	18, // 10: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
-	1,  // 11: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
-	15, // 12: holdfast.v1.Response.range:type_name -> holdfast.v1.RangeResult
-	26, // 13: holdfast.v1.RangeResult.elsewhere:type_name -> holdfast.v1.RoutingPartition
-	23, // 14: holdfast.v1.ListResponse.pairs:type_name -> holdfast.v1.Pair
-	21, // 15: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
-	5,  // 16: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	25, // 17: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	26, // 18: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	12, // 19: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	13, // 20: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
-	6,  // 21: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	38, // 22: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	39, // 23: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	40, // 24: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
-	7,  // 25: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	42, // 26: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	41, // 27: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 28: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	44, // 29: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	46, // 30: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	47, // 31: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	48, // 32: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	49, // 33: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	50, // 34: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 35: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 36: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	55, // 37: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	55, // 38: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	56, // 39: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	54, // 40: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 41: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 42: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 43: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	62, // 44: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	63, // 45: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 46: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	68, // 47: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 48: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 49: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	71, // 50: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	72, // 51: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	29, // 52: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	31, // 53: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	33, // 54: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	35, // 55: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	16, // 56: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	12, // 57: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	27, // 58: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	19, // 59: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	37, // 60: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	45, // 61: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	52, // 62: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	58, // 63: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	60, // 64: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	64, // 65: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	66, // 66: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	69, // 67: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	57, // 68: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	30, // 69: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	32, // 70: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	34, // 71: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	36, // 72: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	17, // 73: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	13, // 74: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	28, // 75: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	20, // 76: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	43, // 77: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	51, // 78: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	53, // 79: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	59, // 80: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	61, // 81: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	65, // 82: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	67, // 83: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	70, // 84: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	57, // 85: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	69, // [69:86] is the sub-list for method output_type
-	52, // [52:69] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	11, // 2: holdfast.v1.Op.range_digests:type_name -> holdfast.v1.RangeDigest
+	2,  // 3: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
+	10, // 4: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
+	15, // 5: holdfast.v1.Request.range:type_name -> holdfast.v1.RangeRead
+	0,  // 6: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
+	12, // 7: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
+	24, // 8: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	25, // 9: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	23, // 10: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	19, // 11: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
+	1,  // 12: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
+	16, // 13: holdfast.v1.Response.range:type_name -> holdfast.v1.RangeResult
+	27, // 14: holdfast.v1.RangeResult.elsewhere:type_name -> holdfast.v1.RoutingPartition
+	24, // 15: holdfast.v1.ListResponse.pairs:type_name -> holdfast.v1.Pair
+	22, // 16: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	5,  // 17: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
+	26, // 18: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	27, // 19: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	13, // 20: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	14, // 21: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	6,  // 22: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
+	39, // 23: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	40, // 24: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	41, // 25: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	7,  // 26: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
+	43, // 27: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	42, // 28: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 29: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	45, // 30: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	47, // 31: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	48, // 32: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	49, // 33: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	50, // 34: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	51, // 35: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 36: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 37: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	56, // 38: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	56, // 39: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	57, // 40: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	55, // 41: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 42: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 43: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 44: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	63, // 45: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	64, // 46: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 47: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	69, // 48: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 49: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 50: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	72, // 51: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	73, // 52: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	30, // 53: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	32, // 54: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	34, // 55: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	36, // 56: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 57: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 58: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	28, // 59: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	20, // 60: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	38, // 61: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	46, // 62: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	53, // 63: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	59, // 64: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	61, // 65: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	65, // 66: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	67, // 67: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	70, // 68: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	58, // 69: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	31, // 70: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	33, // 71: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	35, // 72: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	37, // 73: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 74: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 75: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	29, // 76: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	21, // 77: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	44, // 78: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	52, // 79: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	54, // 80: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	60, // 81: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	62, // 82: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	66, // 83: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	68, // 84: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	71, // 85: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	58, // 86: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	70, // [70:87] is the sub-list for method output_type
+	53, // [53:70] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -7288,8 +7389,8 @@ func file_kv_kvpb_kvpb_proto_init() {
 	if File_kv_kvpb_kvpb_proto != nil {
 		return
 	}
-	file_kv_kvpb_kvpb_proto_msgTypes[25].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[35].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[26].OneofWrappers = []any{}
+	file_kv_kvpb_kvpb_proto_msgTypes[36].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -7302,7 +7403,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   63,
+			NumMessages:   64,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
