@@ -23,6 +23,7 @@ var rules = buildRules(map[Permissions]string{
 		RangeRead.keys_only RangeRead.count_only RangeRead.cut RangeRead.after RangeRead.indexes
 		ListRequest.prefix ListRequest.from ListRequest.to ListRequest.limit ListRequest.reverse
 		ListRequest.keys_only ListRequest.count_only
+		Request.reservation Request.reservation_since Request.reservation_hold_ms Request.reservation_release Request.reservation_shared
 		Op.kind Op.key Op.value Op.cond Op.delta Op.ttl_ms Op.expire_if
 		REQUEST_UNSPECIFIED TABLE OP_UNSPECIFIED NONE
 		Op.range_end Op.range_digests RangeDigest.partition RangeDigest.count RangeDigest.sum

@@ -1169,9 +1169,23 @@ type Request struct {
 	// lease_after, for LIST_LEASES, is the last id of the previous page, 0 for the first page.
 	LeaseAfter uint64 `protobuf:"fixed64,51,opt,name=lease_after,json=leaseAfter,proto3" json:"lease_after,omitempty"`
 	// range has the arguments of RANGE, RANGE_NEXT and RANGE_CHECK.
-	Range         *RangeRead `protobuf:"bytes,60,opt,name=range,proto3" json:"range,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Range *RangeRead `protobuf:"bytes,60,opt,name=range,proto3" json:"range,omitempty"`
+	// reservation is the ID of a reservation, which the client chooses at random. A linearizable READ
+	// with a reservation waits for its turn, and the leader then delays the writes of others to its
+	// keys for reservation_hold_ms, but at most for a second. A WRITE or TXN with the same ID is not
+	// delayed, and ends the reservation. A reservation may be lost at any time, and nodes of older
+	// versions ignore it, so the write still needs conditions.
+	Reservation uint64 `protobuf:"fixed64,70,opt,name=reservation,proto3" json:"reservation,omitempty"`
+	// reservation_since is when the transaction began, in nanoseconds since the Unix epoch. If
+	// reservations wait for each other, the older one wins.
+	ReservationSince  int64  `protobuf:"fixed64,71,opt,name=reservation_since,json=reservationSince,proto3" json:"reservation_since,omitempty"`
+	ReservationHoldMs uint32 `protobuf:"varint,72,opt,name=reservation_hold_ms,json=reservationHoldMs,proto3" json:"reservation_hold_ms,omitempty"`
+	// reservation_release makes a read end the reservation on this node instead of extending it.
+	ReservationRelease bool `protobuf:"varint,73,opt,name=reservation_release,json=reservationRelease,proto3" json:"reservation_release,omitempty"`
+	// reservation_shared says that no write will follow, so other readers may reserve the same range.
+	ReservationShared bool `protobuf:"varint,74,opt,name=reservation_shared,json=reservationShared,proto3" json:"reservation_shared,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
@@ -1407,6 +1421,41 @@ func (x *Request) GetRange() *RangeRead {
 	return nil
 }
 
+func (x *Request) GetReservation() uint64 {
+	if x != nil {
+		return x.Reservation
+	}
+	return 0
+}
+
+func (x *Request) GetReservationSince() int64 {
+	if x != nil {
+		return x.ReservationSince
+	}
+	return 0
+}
+
+func (x *Request) GetReservationHoldMs() uint32 {
+	if x != nil {
+		return x.ReservationHoldMs
+	}
+	return 0
+}
+
+func (x *Request) GetReservationRelease() bool {
+	if x != nil {
+		return x.ReservationRelease
+	}
+	return false
+}
+
+func (x *Request) GetReservationShared() bool {
+	if x != nil {
+		return x.ReservationShared
+	}
+	return false
+}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1467,7 +1516,10 @@ type Response struct {
 	// status when the method itself was rejected.
 	Reason Reason `protobuf:"varint,61,opt,name=reason,proto3,enum=holdfast.v1.Reason" json:"reason,omitempty"`
 	// range completes the result of RANGE, RANGE_NEXT and RANGE_CHECK, besides pairs and more.
-	Range         *RangeResult `protobuf:"bytes,62,opt,name=range,proto3" json:"range,omitempty"`
+	Range *RangeResult `protobuf:"bytes,62,opt,name=range,proto3" json:"range,omitempty"`
+	// contended, for READ, is set if another transaction has reserved one of the keys, and will
+	// probably change it.
+	Contended     bool `protobuf:"varint,70,opt,name=contended,proto3" json:"contended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1696,6 +1748,13 @@ func (x *Response) GetRange() *RangeResult {
 		return x.Range
 	}
 	return nil
+}
+
+func (x *Response) GetContended() bool {
+	if x != nil {
+		return x.Contended
+	}
+	return false
 }
 
 // RangeRead selects the keys k with from <= k < to in some partitions. An empty to means no end.
@@ -6572,7 +6631,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xfc\x06\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xdb\b\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -6611,7 +6670,12 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04user\x182 \x01(\tR\x04user\x12\x1f\n" +
 	"\vlease_after\x183 \x01(\x06R\n" +
 	"leaseAfter\x12,\n" +
-	"\x05range\x18< \x01(\v2\x16.holdfast.v1.RangeReadR\x05range\"\x92\a\n" +
+	"\x05range\x18< \x01(\v2\x16.holdfast.v1.RangeReadR\x05range\x12 \n" +
+	"\vreservation\x18F \x01(\x06R\vreservation\x12+\n" +
+	"\x11reservation_since\x18G \x01(\x10R\x10reservationSince\x12.\n" +
+	"\x13reservation_hold_ms\x18H \x01(\rR\x11reservationHoldMs\x12/\n" +
+	"\x13reservation_release\x18I \x01(\bR\x12reservationRelease\x12-\n" +
+	"\x12reservation_shared\x18J \x01(\bR\x11reservationShared\"\xb0\a\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -6642,7 +6706,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06denied\x183 \x01(\bR\x06denied\x12.\n" +
 	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\x12+\n" +
 	"\x06reason\x18= \x01(\x0e2\x13.holdfast.v1.ReasonR\x06reason\x12.\n" +
-	"\x05range\x18> \x01(\v2\x18.holdfast.v1.RangeResultR\x05range\"\xfd\x01\n" +
+	"\x05range\x18> \x01(\v2\x18.holdfast.v1.RangeResultR\x05range\x12\x1c\n" +
+	"\tcontended\x18F \x01(\bR\tcontended\"\xfd\x01\n" +
 	"\tRangeRead\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\fR\x02to\x12\x1e\n" +

@@ -92,6 +92,9 @@ type Op struct {
 	// total size of the values so far. If it returns false, the response is dropped and the read
 	// fails.
 	AdmitValues func(bytes int) bool
+	// Reservation, if set, makes a linearizable read reserve its keys, and lets a write use and end
+	// that reservation. A TxnRun sets it.
+	Reservation *Reservation
 	// Deadline is when the operation gives up, or 0 for never.
 	Deadline env.Instant
 	// Tag is returned unchanged in the Completion.
@@ -213,6 +216,8 @@ type Result struct {
 	// lastDelete is an index after which no key of the partition was deleted, or 0 if it is
 	// unknown.
 	lastDelete uint64
+	// contended is set if another transaction had reserved a key that was read.
+	contended bool
 }
 
 // Completion reports the end of an operation.

@@ -25,6 +25,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		return r
 	}
 	r.Partition, r.ClusterId = o.group.id, cluster
+	o.spec.Reservation.fill(r)
 	switch {
 	case o.role == roleOpenSession:
 		r.Kind = kvpb.RequestKind_OPEN_SESSION

@@ -96,6 +96,7 @@ func (sp *splitter) startPart(now env.Instant, parent *op) {
 	share := &s.shares[s.started]
 	spec := Op{Kind: Batch, Stale: parent.spec.Stale, Follower: parent.spec.Follower, NoSession: parent.spec.NoSession}
 	spec.KeepTTL, spec.ReadTTL = parent.spec.KeepTTL, parent.spec.ReadTTL
+	spec.Reservation = parent.spec.Reservation
 	spec.Items = make([]Item, len(share.items))
 	for i, at := range share.items {
 		spec.Items[i] = parent.spec.Items[at]
@@ -160,6 +161,7 @@ func (s *split) record(share int, done *Completion) {
 	s.lastDelete[share] = r.lastDelete
 	s.result.Lag = max(s.result.Lag, r.Lag)
 	s.result.Duplicate = s.result.Duplicate || r.Duplicate
+	s.result.contended = s.result.contended || r.contended
 	if done.Err != nil && (s.firstErr == nil || s.firstErr.Outcome == Failed && done.Outcome == Unknown) {
 		s.firstErr = done.Err
 	}

@@ -1,0 +1,34 @@
+package core
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+// Reservation asks leaders to delay the writes of other clients to the keys that an operation
+// reads. It only affects the order in which requests are served, and may be lost at any time, so
+// the reads must still be validated.
+type Reservation struct {
+	// ID is random, and not 0.
+	ID uint64
+	// Since is when the transaction began, in nanoseconds since the Unix epoch. If reservations
+	// wait for each other, the older one wins.
+	Since int64
+	// Hold is how long a node keeps the reservation once it has granted it. Nodes limit it to a
+	// second.
+	Hold time.Duration
+	// Shared says that no write will follow, so other readers may reserve the same range.
+	Shared bool
+	// Release makes a read end the reservation on the nodes that it reaches.
+	Release bool
+}
+
+// fill adds the reservation, which may be nil, to a request.
+func (v *Reservation) fill(r *kvpb.Request) {
+	if v != nil {
+		r.Reservation, r.ReservationSince = v.ID, v.Since
+		r.ReservationHoldMs = uint32(min(max(v.Hold, 0), time.Hour) / time.Millisecond)
+		r.ReservationShared, r.ReservationRelease = v.Shared, v.Release
+	}
+}
