@@ -64,7 +64,6 @@ const (
 	WatchHistoryBytes   Name = "watch_history_bytes"
 	WatchReadBytes      Name = "watch_read_bytes"
 	DiskWatches         Name = "disk_watches"
-	UnbatchedWatches    Name = "unbatched_watches"
 )
 
 // The limits of two-phase commit (txn.Limits).

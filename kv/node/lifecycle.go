@@ -10,7 +10,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/wal"
-	"github.com/holdfastdb/holdfast/kv/watch"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/raft/confchange"
 )
@@ -27,9 +26,8 @@ type lifecycle struct {
 	// onOpen is called for each replica that has been opened.
 	onOpen func(*replica.Replica)
 
-	// All replicas share services and watchPacer.
-	services   replica.Node
-	watchPacer watch.Pacer
+	// services is shared by all replicas.
+	services replica.Node
 }
 
 // recoverReplicas opens the replicas that the log has. If it has none, the node may bootstrap the
@@ -167,7 +165,6 @@ func (l *lifecycle) open(g *group, id raft.ReplicaID, restored raft.Restored) er
 	// Each group has its own stream of random numbers.
 	seed := deps.Seed ^ (uint64(g.id)-1)*0x9e3779b97f4a7c15
 	cfg := l.cfg.replicaConfig(g.id, id, seed)
-	cfg.Pace = &l.watchPacer
 	if deps.Observer != nil {
 		cfg.Raft.Observer = deps.Observer.Raft(g.id, id)
 		if o := deps.Observer.Transactions(); o != nil {

@@ -48,7 +48,7 @@ func (c *Config) validateTuning() error {
 	r, w, x, q := &t.Replica, &t.Watch, &t.Txn, &t.Requests
 	lowest := slices.Min([]int{
 		r.ReadJobBytes, r.BatchEntries, r.BatchBytes, r.PinnedIntervals, r.HashEvery, r.OutgoingSnapshots, r.LockWaitTimeouts,
-		w.HistoryEntries, w.HistoryBytes, w.ReadBytes, w.DiskWatches, w.Unbatched,
+		w.HistoryEntries, w.HistoryBytes, w.ReadBytes, w.DiskWatches,
 		x.Running, x.Waiters, x.ReadBytes, x.HeavyBytes, x.HeldBytes, x.Admitted, x.Hops, x.Forget,
 		q.PagePairs, q.PageBytes, q.Watches, q.WatchCredit, q.Snapshots,
 		t.Control.PendingChanges, t.Control.Conflicts, t.Control.PageBytes,

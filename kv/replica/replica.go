@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -34,8 +33,6 @@ type Config struct {
 	Snapshots transfer.Limits
 	Limits    Limits
 	Watch     watch.Limits
-	// Pace is shared by all replicas of a node. If it is nil, the replica gets its own.
-	Pace *watch.Pacer
 }
 
 // Replica is one replica of one partition. It proposes writes, serves reads and applies committed
@@ -136,7 +133,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 		logUsage: newLogUsage(r.raft.FirstIndex()-1, r.applied, tail, cfg.CompactBytes),
 	}
 	source := &watchSource{core: c, state: state, log: r.log, host: host}
-	r.watches = watch.NewHub(source, source, cmp.Or(cfg.Pace, new(watch.Pacer)), cfg.Watch)
+	r.watches = watch.NewHub(source, source, cfg.Watch)
 }
 
 // ID returns the replica's id.

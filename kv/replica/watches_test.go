@@ -2,7 +2,6 @@ package replica
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,12 +12,8 @@ import (
 
 // These tests run kv/watch on a real replica. That package's own tests use a fake log.
 
-// Limits of kv/watch that the tests rely on.
-const (
-	watchReadBytes   = 256 << 10
-	watchBatchWindow = env.Instant(50 * time.Millisecond)
-	unbatchedWatches = 5
-)
+// watchReadBytes is a limit of kv/watch that the tests rely on.
+const watchReadBytes = 256 << 10
 
 // recordingWatcher is a watch.Watcher that records its results.
 type recordingWatcher struct {
@@ -70,36 +65,26 @@ func TestRenewedWatchesCatchUpFromMemory(t *testing.T) {
 	require.Equal(t, []string{"1", "2", "3"}, live.values)
 }
 
-// Goal: an idle node delivers a change immediately. A node that notifies many watches batches the
-// changes, and delivers them together at the replica's deadline.
-func TestBusyNodesBatchChanges(t *testing.T) {
+// Goal: every watch has a change by the time the writer has its response, however many watches were
+// notified just before. Method: no time passes.
+func TestChangesAreDeliveredAtOnce(t *testing.T) {
 	g := newGroup(t, 1, nil)
 	h := g.elect(1)
-	put := func(value string) {
+	watchers := make([]recordingWatcher, 100)
+	for i := range watchers {
+		h.r.Watches().Add(&watch.Watch{Keys: [][]byte{[]byte("k")}, After: h.r.applied, Until: env.Never - 1, Credit: 1000, Watcher: &watchers[i]})
+	}
+	var want []string
+	for _, value := range []string{"1", "2", "3"} {
 		w := h.put("k", value)
 		h.turn()
 		g.settle()
 		require.NotNil(t, w.res)
+		want = append(want, value)
+		for i := range watchers {
+			require.Equal(t, want, watchers[i].values)
+		}
 	}
-	put("old")
-	g.now = 100*watchBatchWindow + 1
-	one := h.watch(h.r.applied, "k")
-	put("1")
-	require.Equal(t, []string{"1"}, one.values)
-
-	var many []*recordingWatcher
-	for range unbatchedWatches {
-		many = append(many, h.watch(one.index, "k"))
-	}
-	put("2")
-	again := h.watch(many[0].index, "k")
-	put("3")
-	put("4")
-	require.False(t, again.ended)
-	require.Equal(t, 101*watchBatchWindow, h.r.Deadline())
-	g.now = 101 * watchBatchWindow
-	h.turn()
-	require.Equal(t, []string{"3", "4"}, again.values)
 }
 
 // Goal: REP-19, a watch that lags far does not delay a watch that lags a little.

@@ -7,7 +7,10 @@
 //
 // A watch is either live or lagging. Live watches have seen every change up to one common index, so
 // each new entry is decoded once for all of them. Lagging watches catch up in jobs that read older
-// entries off the event loop, and then become live. A Pacer batches the deliveries of a busy node.
+// entries off the event loop, and then become live.
+//
+// No timer delays a change: live watches get it in the turn in which its entry is applied. Changes
+// are batched only by load, because a busy replica applies more entries at a time.
 //
 // Invariants (together they provide REP-19):
 //

@@ -43,7 +43,6 @@ const expiryResolution = 250 * time.Millisecond
 type Hub struct {
 	log     Log
 	host    Host
-	pacer   *Pacer
 	limits  Limits
 	history history
 	stopped bool
@@ -63,8 +62,6 @@ type registered struct {
 	readDisk bool
 	// expireAt is when the next watch may expire, or Never if there are no watches.
 	expireAt env.Instant
-	// deliverAt is the earliest time at which the pacer allows the next delivery.
-	deliverAt env.Instant
 }
 
 // liveWatches are the watches that have seen all changes before index next.
@@ -73,10 +70,9 @@ type liveWatches struct {
 	keyIndex
 }
 
-// NewHub returns a Hub whose history begins after the log's applied index. The replicas of a node
-// share one pacer.
-func NewHub(log Log, host Host, pacer *Pacer, limits Limits) *Hub {
-	h := &Hub{log: log, host: host, pacer: pacer, limits: limits, registered: registered{expireAt: env.Never}}
+// NewHub returns a Hub whose history begins after the log's applied index.
+func NewHub(log Log, host Host, limits Limits) *Hub {
+	h := &Hub{log: log, host: host, limits: limits, registered: registered{expireAt: env.Never}}
 	h.history.restart(log.Applied())
 	return h
 }
@@ -140,7 +136,7 @@ func (h *Hub) Idle() bool { return h.jobs == 0 }
 // Deadline returns when Turn next has work to do.
 func (h *Hub) Deadline() env.Instant {
 	if len(h.live.all) > 0 && h.live.next <= h.log.Applied() || len(h.lagging) > 0 && h.catchUp == nil {
-		return min(h.expireAt, h.deliverAt)
+		return 0 // at once
 	}
 	return h.expireAt
 }
@@ -154,20 +150,17 @@ func (h *Hub) Turn(now env.Instant) {
 		h.dropAll(NotLeader)
 		return
 	}
-	mayDeliver := now >= h.deliverAt
-	if mayDeliver {
-		h.deliverApplied(now)
-	}
+	h.deliverApplied()
 	if now >= h.expireAt {
 		h.expire(now)
 	}
-	if mayDeliver && len(h.lagging) > 0 && h.catchUp == nil {
+	if len(h.lagging) > 0 && h.catchUp == nil {
 		h.startCatchUp()
 	}
 }
 
 // deliverApplied passes the changes of newly applied entries to the live watches.
-func (h *Hub) deliverApplied(now env.Instant) {
+func (h *Hub) deliverApplied() {
 	l, applied := &h.live, h.log.Applied()
 	for len(l.all) > 0 && l.next <= applied {
 		entries, known := h.log.Cached(l.next, applied, h.limits.ReadBytes)
@@ -186,22 +179,17 @@ func (h *Hub) deliverApplied(now env.Instant) {
 		}
 		l.next = entries[len(entries)-1].Index + 1
 		h.limits.Observer.If(limit.WatchReadBytes, l.next <= applied)
-		if notified := l.notify(changes); notified > 0 {
-			h.deliverAt = h.pacer.record(now, notified, &h.limits)
-		}
+		l.notify(changes)
 	}
 }
 
-// notify delivers the changes to the watches that they match, and returns the number of those
-// watches.
-func (l *liveWatches) notify(changes []machine.Change) int {
-	matched := l.match(changes)
-	for _, w := range matched {
+// notify delivers the changes to the watches that they match.
+func (l *liveWatches) notify(changes []machine.Change) {
+	for _, w := range l.match(changes) {
 		if !w.deliver(l.next - 1) {
 			l.remove(w)
 		}
 	}
-	return len(matched)
 }
 
 // expire ends the live watches whose time is over. A lagging watch expires only after a catch-up

@@ -35,7 +35,7 @@ type fakeLog struct {
 // newFakeLog returns a log with one entry, which changes nothing.
 func newFakeLog(t *testing.T) *fakeLog {
 	l := &fakeLog{t: t, entries: []raft.Entry{{Index: 1, Kind: raft.EntryNoOp}}}
-	l.hub = NewHub(l, l, new(Pacer), DefaultLimits())
+	l.hub = NewHub(l, l, DefaultLimits())
 	return l
 }
 
@@ -178,7 +178,7 @@ func TestWatchesGetEachChangeOnceUnderAnySchedule(t *testing.T) {
 			require.LessOrEqual(t, len(l.jobs), 1, "HUB-2")
 		}
 		for l.runJob() || l.hub.Deadline() < env.Never-1 {
-			l.now += batchWindow
+			l.now += env.Instant(50 * time.Millisecond)
 			l.turn()
 		}
 		for _, w := range all {
@@ -320,18 +320,4 @@ func TestAllWatchesAreDroppedOnce(t *testing.T) {
 	empty := newFakeLog(t)
 	empty.entries = nil
 	require.Equal(t, NotReady, empty.watch("k", 0).reason)
-}
-
-// Goal: a node batches deliveries in a window in which it notified many watches, and in the next
-// window, but not after that.
-func TestPacerBatchesOnlyWhileTheNodeIsBusy(t *testing.T) {
-	var p Pacer
-	limits := DefaultLimits()
-	at := func(window env.Instant) env.Instant { return window*batchWindow + 1 }
-	require.Equal(t, at(10), p.record(at(10), limits.Unbatched, &limits))
-	require.Equal(t, 11*batchWindow, p.record(at(10), 1, &limits))
-	require.Equal(t, 12*batchWindow, p.record(at(11), 1, &limits))
-	require.Equal(t, at(12), p.record(at(12), 1, &limits))
-	require.Equal(t, 13*batchWindow, p.record(at(12), limits.Unbatched, &limits))
-	require.Equal(t, at(14), p.record(at(14), 1, &limits), "a quiet window lies between")
 }

@@ -13,15 +13,13 @@ type Limits struct {
 	// DiskWatches bounds the watches that one job serves from disk, and so the memory for their
 	// changes.
 	DiskWatches int
-	// Unbatched is how many watches a node notifies within 50 ms before it starts to batch.
-	Unbatched int
 	// Observer is notified when a limit is reached. It may be nil.
 	Observer limit.Observer
 }
 
 // DefaultLimits returns the limits of production.
 func DefaultLimits() Limits {
-	return Limits{HistoryEntries: 1 << 16, HistoryBytes: 4 << 20, ReadBytes: 256 << 10, DiskWatches: 64, Unbatched: 5}
+	return Limits{HistoryEntries: 1 << 16, HistoryBytes: 4 << 20, ReadBytes: 256 << 10, DiskWatches: 64}
 }
 
 // Usage is what a Hub holds.

@@ -71,6 +71,12 @@ func TestValidateSaysWhatIsAllowed(t *testing.T) {
 	require.ErrorContains(t, Set{limit.ValueBytes: 100}.Validate(), "valid range is 2048 to")
 }
 
+func TestOldPlansMayNameRetiredLimits(t *testing.T) {
+	old := Set{"unbatched_watches": 2}
+	require.NoError(t, old.Validate())
+	require.Equal(t, apply(nil), apply(old))
+}
+
 // Goal: copies of a plan can share their Set.
 func TestEditsLeaveTheSetUnchanged(t *testing.T) {
 	s := Set{limit.Sweep: 2}

@@ -76,6 +76,9 @@ func (s Set) Names() []limit.Name { return slices.Sorted(maps.Keys(s)) }
 // Validate returns an error for an unknown name, or a value that is out of range.
 func (s Set) Validate() error {
 	for _, name := range s.Names() {
+		if slices.Contains(retired, name) {
+			continue
+		}
 		l := find(name)
 		if l == nil {
 			var known []string

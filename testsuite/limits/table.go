@@ -37,6 +37,9 @@ const (
 	RestorePairs      limit.Name = "restore_pairs"
 )
 
+// retired are the limits that no longer exist. Old plans may still set them, without effect.
+var retired = []limit.Name{"unbatched_watches"}
+
 func millis(v int) time.Duration { return time.Duration(v) * time.Millisecond }
 
 // Table lists all limits. Add new ones at the end, so that seeds keep their other limits.
@@ -137,10 +140,6 @@ var Table = []Limit{
 	{
 		Name: limit.DiskWatches, Values: []int{1, 2},
 		node: func(c *node.Config, v int) { c.Tuning.Watch.DiskWatches = v },
-	},
-	{
-		Name: limit.UnbatchedWatches, Values: []int{1, 2},
-		node: func(c *node.Config, v int) { c.Tuning.Watch.Unbatched = v },
 	},
 	{
 		Name: limit.TxnRunning, Values: []int{1, 2, 4}, Sharded: true,

@@ -157,7 +157,7 @@ const (
 	// firstWait caps the wait of a new watch.
 	firstWait = time.Second
 	// stalledWait is the wait of a watch that has to catch up, but whose last request brought it no
-	// further, because the leader is pacing its deliveries or is still applying entries. Without it
+	// further, because the leader is still applying entries. Without it
 	// the client would repeat that request as fast as the network allows.
 	stalledWait = 10 * time.Millisecond
 	// These are the defaults of WatchSpec.StateKeys, StateBytes and StateReads.
