@@ -44,6 +44,7 @@ var rules = buildRules(map[Permissions]string{
 	Read: `
 		KV.Get KV.Watch READ SCAN SNAPSHOT_TAKE SNAPSHOT_CONFIRM SNAPSHOT_SCAN WATCH
 		KV.List RANGE RANGE_NEXT RANGE_CHECK
+		Request.lock_query LockQuery.key LockQuery.limit
 		Op.lease Op.cond_version Op.cond_value ABSENT VERSION_IS VALUE_IS
 		PutRequest.if_absent`,
 	Write: `

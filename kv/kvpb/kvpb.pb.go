@@ -1184,8 +1184,11 @@ type Request struct {
 	ReservationRelease bool `protobuf:"varint,73,opt,name=reservation_release,json=reservationRelease,proto3" json:"reservation_release,omitempty"`
 	// reservation_shared says that no write will follow, so other readers may reserve the same range.
 	ReservationShared bool `protobuf:"varint,74,opt,name=reservation_shared,json=reservationShared,proto3" json:"reservation_shared,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// lock_query, for WRITE and for the first page of a SCAN, asks about the queue of the distributed
+	// lock whose keys begin with scan_prefix. It requires permission to read that prefix.
+	LockQuery     *LockQuery `protobuf:"bytes,80,opt,name=lock_query,json=lockQuery,proto3" json:"lock_query,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
@@ -1456,6 +1459,13 @@ func (x *Request) GetReservationShared() bool {
 	return false
 }
 
+func (x *Request) GetLockQuery() *LockQuery {
+	if x != nil {
+		return x.LockQuery
+	}
+	return nil
+}
+
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1519,7 +1529,10 @@ type Response struct {
 	Range *RangeResult `protobuf:"bytes,62,opt,name=range,proto3" json:"range,omitempty"`
 	// contended, for READ, is set if another transaction has reserved one of the keys, and will
 	// probably change it.
-	Contended     bool `protobuf:"varint,70,opt,name=contended,proto3" json:"contended,omitempty"`
+	Contended bool `protobuf:"varint,70,opt,name=contended,proto3" json:"contended,omitempty"`
+	// lock_place answers Request.lock_query, and replaces the pairs of a SCAN. A node may ignore the
+	// query, as nodes of older versions always do. The client then has to scan the queue.
+	LockPlace     *LockPlace `protobuf:"bytes,80,opt,name=lock_place,json=lockPlace,proto3" json:"lock_place,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1755,6 +1768,13 @@ func (x *Response) GetContended() bool {
 		return x.Contended
 	}
 	return false
+}
+
+func (x *Response) GetLockPlace() *LockPlace {
+	if x != nil {
+		return x.LockPlace
+	}
+	return nil
 }
 
 // RangeRead selects the keys k with from <= k < to in some partitions. An empty to means no end.
@@ -2132,6 +2152,208 @@ func (x *ListResponse) GetCount() uint64 {
 	return 0
 }
 
+// LockQuery asks for the place of a key in the queue of a distributed lock. The queue consists of
+// the keys "lock/{NAME}/MEMBER" of one partition, where MEMBER does not contain "}/". It is ordered
+// by version, and the first key holds the lock.
+type LockQuery struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key is a key of the queue. In a WRITE it must be the key of one of the ops. In a SCAN it may be
+	// empty, which asks for the holder.
+	Key []byte `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// limit bounds LockPlace.ahead; 0 means 1. The node may return fewer keys.
+	Limit         uint32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockQuery) Reset() {
+	*x = LockQuery{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockQuery) ProtoMessage() {}
+
+func (x *LockQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockQuery.ProtoReflect.Descriptor instead.
+func (*LockQuery) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *LockQuery) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *LockQuery) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// LockPlace is the answer to a LockQuery. Its size does not depend on the length of the queue.
+type LockPlace struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// index is the log index at which the queue was read. After a WRITE, the queue includes the write.
+	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	// version is the version of LockQuery.key, or 0 if that key does not exist.
+	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// ahead are the keys with the next lower versions, the nearest first. more is set if further keys
+	// are ahead of them.
+	Ahead []*LockWaiter `protobuf:"bytes,3,rep,name=ahead,proto3" json:"ahead,omitempty"`
+	More  bool          `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`
+	// holder is the first key of the queue, if there is one and LockQuery.key is empty.
+	Holder        *Pair `protobuf:"bytes,5,opt,name=holder,proto3" json:"holder,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockPlace) Reset() {
+	*x = LockPlace{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockPlace) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockPlace) ProtoMessage() {}
+
+func (x *LockPlace) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockPlace.ProtoReflect.Descriptor instead.
+func (*LockPlace) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *LockPlace) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *LockPlace) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *LockPlace) GetAhead() []*LockWaiter {
+	if x != nil {
+		return x.Ahead
+	}
+	return nil
+}
+
+func (x *LockPlace) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *LockPlace) GetHolder() *Pair {
+	if x != nil {
+		return x.Holder
+	}
+	return nil
+}
+
+// LockWaiter is a key in the queue of a distributed lock.
+type LockWaiter struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Key     []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Version uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	// lease is the ID with which the key's value begins, or 0 if the value has none.
+	Lease         uint64 `protobuf:"fixed64,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LockWaiter) Reset() {
+	*x = LockWaiter{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LockWaiter) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LockWaiter) ProtoMessage() {}
+
+func (x *LockWaiter) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LockWaiter.ProtoReflect.Descriptor instead.
+func (*LockWaiter) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *LockWaiter) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *LockWaiter) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *LockWaiter) GetLease() uint64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
+}
+
 // LeaseInfo describes a lease in one partition.
 type LeaseInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2150,7 +2372,7 @@ type LeaseInfo struct {
 
 func (x *LeaseInfo) Reset() {
 	*x = LeaseInfo{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2384,7 @@ func (x *LeaseInfo) String() string {
 func (*LeaseInfo) ProtoMessage() {}
 
 func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[9]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2397,7 @@ func (x *LeaseInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseInfo.ProtoReflect.Descriptor instead.
 func (*LeaseInfo) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{9}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *LeaseInfo) GetId() uint64 {
@@ -2229,7 +2451,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2463,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[10]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2476,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{10}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WatchRequest) GetKeys() [][]byte {
@@ -2299,7 +2521,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2533,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[11]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2546,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{11}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WatchResponse) GetEvents() []*WatchEvent {
@@ -2363,7 +2585,7 @@ type WatchEvent struct {
 
 func (x *WatchEvent) Reset() {
 	*x = WatchEvent{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2375,7 +2597,7 @@ func (x *WatchEvent) String() string {
 func (*WatchEvent) ProtoMessage() {}
 
 func (x *WatchEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[12]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2388,7 +2610,7 @@ func (x *WatchEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEvent.ProtoReflect.Descriptor instead.
 func (*WatchEvent) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{12}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WatchEvent) GetKind() WatchEventKind {
@@ -2443,7 +2665,7 @@ type Change struct {
 
 func (x *Change) Reset() {
 	*x = Change{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2455,7 +2677,7 @@ func (x *Change) String() string {
 func (*Change) ProtoMessage() {}
 
 func (x *Change) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[13]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2468,7 +2690,7 @@ func (x *Change) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Change.ProtoReflect.Descriptor instead.
 func (*Change) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{13}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Change) GetKey() []byte {
@@ -2522,7 +2744,7 @@ type Pair struct {
 
 func (x *Pair) Reset() {
 	*x = Pair{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2756,7 @@ func (x *Pair) String() string {
 func (*Pair) ProtoMessage() {}
 
 func (x *Pair) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[14]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2769,7 @@ func (x *Pair) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pair.ProtoReflect.Descriptor instead.
 func (*Pair) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{14}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Pair) GetKey() []byte {
@@ -2610,7 +2832,7 @@ type RoutingTable struct {
 
 func (x *RoutingTable) Reset() {
 	*x = RoutingTable{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2622,7 +2844,7 @@ func (x *RoutingTable) String() string {
 func (*RoutingTable) ProtoMessage() {}
 
 func (x *RoutingTable) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[15]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2635,7 +2857,7 @@ func (x *RoutingTable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingTable.ProtoReflect.Descriptor instead.
 func (*RoutingTable) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{15}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RoutingTable) GetVersion() uint64 {
@@ -2698,7 +2920,7 @@ type RoutingNode struct {
 
 func (x *RoutingNode) Reset() {
 	*x = RoutingNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2932,7 @@ func (x *RoutingNode) String() string {
 func (*RoutingNode) ProtoMessage() {}
 
 func (x *RoutingNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[16]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2945,7 @@ func (x *RoutingNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingNode.ProtoReflect.Descriptor instead.
 func (*RoutingNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{16}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RoutingNode) GetNode() uint64 {
@@ -2756,7 +2978,7 @@ type RoutingPartition struct {
 
 func (x *RoutingPartition) Reset() {
 	*x = RoutingPartition{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2990,7 @@ func (x *RoutingPartition) String() string {
 func (*RoutingPartition) ProtoMessage() {}
 
 func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[17]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +3003,7 @@ func (x *RoutingPartition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoutingPartition.ProtoReflect.Descriptor instead.
 func (*RoutingPartition) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{17}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RoutingPartition) GetPartition() uint64 {
@@ -2821,7 +3043,7 @@ type RequestBatch struct {
 
 func (x *RequestBatch) Reset() {
 	*x = RequestBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +3055,7 @@ func (x *RequestBatch) String() string {
 func (*RequestBatch) ProtoMessage() {}
 
 func (x *RequestBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[18]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +3068,7 @@ func (x *RequestBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestBatch.ProtoReflect.Descriptor instead.
 func (*RequestBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{18}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RequestBatch) GetRequests() []*Request {
@@ -2865,7 +3087,7 @@ type ResponseBatch struct {
 
 func (x *ResponseBatch) Reset() {
 	*x = ResponseBatch{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2877,7 +3099,7 @@ func (x *ResponseBatch) String() string {
 func (*ResponseBatch) ProtoMessage() {}
 
 func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[19]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2890,7 +3112,7 @@ func (x *ResponseBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResponseBatch.ProtoReflect.Descriptor instead.
 func (*ResponseBatch) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{19}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ResponseBatch) GetResponses() []*Response {
@@ -2912,7 +3134,7 @@ type PutRequest struct {
 
 func (x *PutRequest) Reset() {
 	*x = PutRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2924,7 +3146,7 @@ func (x *PutRequest) String() string {
 func (*PutRequest) ProtoMessage() {}
 
 func (x *PutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[20]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2937,7 +3159,7 @@ func (x *PutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRequest.ProtoReflect.Descriptor instead.
 func (*PutRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{20}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PutRequest) GetKey() []byte {
@@ -2974,7 +3196,7 @@ type PutResponse struct {
 
 func (x *PutResponse) Reset() {
 	*x = PutResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3208,7 @@ func (x *PutResponse) String() string {
 func (*PutResponse) ProtoMessage() {}
 
 func (x *PutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[21]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3221,7 @@ func (x *PutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutResponse.ProtoReflect.Descriptor instead.
 func (*PutResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{21}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutResponse) GetVersion() uint64 {
@@ -3033,7 +3255,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3045,7 +3267,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[22]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3058,7 +3280,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{22}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetRequest) GetKey() []byte {
@@ -3087,7 +3309,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3321,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[23]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3334,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{23}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetResponse) GetFound() bool {
@@ -3152,7 +3374,7 @@ type EraseRequest struct {
 
 func (x *EraseRequest) Reset() {
 	*x = EraseRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3386,7 @@ func (x *EraseRequest) String() string {
 func (*EraseRequest) ProtoMessage() {}
 
 func (x *EraseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[24]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3399,7 @@ func (x *EraseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseRequest.ProtoReflect.Descriptor instead.
 func (*EraseRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{24}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *EraseRequest) GetKey() []byte {
@@ -3197,7 +3419,7 @@ type EraseResponse struct {
 
 func (x *EraseResponse) Reset() {
 	*x = EraseResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3431,7 @@ func (x *EraseResponse) String() string {
 func (*EraseResponse) ProtoMessage() {}
 
 func (x *EraseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[25]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3444,7 @@ func (x *EraseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseResponse.ProtoReflect.Descriptor instead.
 func (*EraseResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{25}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *EraseResponse) GetFound() bool {
@@ -3245,7 +3467,7 @@ type CompareAndSetRequest struct {
 
 func (x *CompareAndSetRequest) Reset() {
 	*x = CompareAndSetRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3257,7 +3479,7 @@ func (x *CompareAndSetRequest) String() string {
 func (*CompareAndSetRequest) ProtoMessage() {}
 
 func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[26]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3270,7 +3492,7 @@ func (x *CompareAndSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetRequest.ProtoReflect.Descriptor instead.
 func (*CompareAndSetRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{26}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CompareAndSetRequest) GetKey() []byte {
@@ -3314,7 +3536,7 @@ type CompareAndSetResponse struct {
 
 func (x *CompareAndSetResponse) Reset() {
 	*x = CompareAndSetResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3548,7 @@ func (x *CompareAndSetResponse) String() string {
 func (*CompareAndSetResponse) ProtoMessage() {}
 
 func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[27]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3561,7 @@ func (x *CompareAndSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSetResponse.ProtoReflect.Descriptor instead.
 func (*CompareAndSetResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{27}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CompareAndSetResponse) GetSwapped() bool {
@@ -3378,7 +3600,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3390,7 +3612,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[28]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3403,7 +3625,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{28}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
 }
 
 type PeerProgress struct {
@@ -3429,7 +3651,7 @@ type PeerProgress struct {
 
 func (x *PeerProgress) Reset() {
 	*x = PeerProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3663,7 @@ func (x *PeerProgress) String() string {
 func (*PeerProgress) ProtoMessage() {}
 
 func (x *PeerProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[29]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3676,7 @@ func (x *PeerProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerProgress.ProtoReflect.Descriptor instead.
 func (*PeerProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{29}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PeerProgress) GetNode() uint64 {
@@ -3546,7 +3768,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3558,7 +3780,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[30]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3571,7 +3793,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{30}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupMember) GetNode() uint64 {
@@ -3663,7 +3885,7 @@ type SnapshotProgress struct {
 
 func (x *SnapshotProgress) Reset() {
 	*x = SnapshotProgress{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3675,7 +3897,7 @@ func (x *SnapshotProgress) String() string {
 func (*SnapshotProgress) ProtoMessage() {}
 
 func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[31]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3688,7 +3910,7 @@ func (x *SnapshotProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotProgress.ProtoReflect.Descriptor instead.
 func (*SnapshotProgress) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SnapshotProgress) GetPeer() uint64 {
@@ -3790,7 +4012,7 @@ type GroupStatus struct {
 
 func (x *GroupStatus) Reset() {
 	*x = GroupStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +4024,7 @@ func (x *GroupStatus) String() string {
 func (*GroupStatus) ProtoMessage() {}
 
 func (x *GroupStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[32]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +4037,7 @@ func (x *GroupStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupStatus.ProtoReflect.Descriptor instead.
 func (*GroupStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{32}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupStatus) GetGroup() uint64 {
@@ -4025,7 +4247,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4259,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[33]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4272,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{33}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -4110,7 +4332,7 @@ type NodeStatus struct {
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4122,7 +4344,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[34]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4135,7 +4357,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{34}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -4282,7 +4504,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4294,7 +4516,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[35]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4307,7 +4529,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{35}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Security) GetTls() bool {
@@ -4356,7 +4578,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4368,7 +4590,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4381,7 +4603,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -4494,7 +4716,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4506,7 +4728,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4519,7 +4741,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -4567,7 +4789,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4579,7 +4801,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4592,7 +4814,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -4612,7 +4834,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4624,7 +4846,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4637,7 +4859,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -4657,7 +4879,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4669,7 +4891,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4682,7 +4904,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -4702,7 +4924,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4714,7 +4936,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4727,7 +4949,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -4763,7 +4985,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4775,7 +4997,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4788,7 +5010,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -4845,7 +5067,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4857,7 +5079,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4870,7 +5092,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -4901,7 +5123,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4913,7 +5135,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4926,7 +5148,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -4997,7 +5219,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5009,7 +5231,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5022,7 +5244,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5151,7 +5373,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5163,7 +5385,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5176,7 +5398,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5226,7 +5448,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5238,7 +5460,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5251,7 +5473,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5279,7 +5501,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5291,7 +5513,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5304,7 +5526,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -5337,7 +5559,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5349,7 +5571,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5362,7 +5584,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -5414,7 +5636,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5426,7 +5648,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5439,7 +5661,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -5478,7 +5700,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5712,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5725,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 type PlacementResponse struct {
@@ -5531,7 +5753,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5543,7 +5765,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5556,7 +5778,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -5666,7 +5888,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5900,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5913,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -5812,7 +6034,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5824,7 +6046,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5837,7 +6059,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -5927,7 +6149,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5939,7 +6161,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5952,7 +6174,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -5981,7 +6203,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5993,7 +6215,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6006,7 +6228,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6066,7 +6288,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6078,7 +6300,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6091,7 +6313,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 type RecentResponse struct {
@@ -6109,7 +6331,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6121,7 +6343,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6134,7 +6356,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6184,7 +6406,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6196,7 +6418,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6209,7 +6431,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6266,7 +6488,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6278,7 +6500,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6291,7 +6513,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -6373,7 +6595,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6385,7 +6607,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6398,7 +6620,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -6472,7 +6694,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6484,7 +6706,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6497,7 +6719,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -6553,7 +6775,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6565,7 +6787,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6578,7 +6800,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -6631,7 +6853,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\xdb\b\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\x92\t\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -6675,7 +6897,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x11reservation_since\x18G \x01(\x10R\x10reservationSince\x12.\n" +
 	"\x13reservation_hold_ms\x18H \x01(\rR\x11reservationHoldMs\x12/\n" +
 	"\x13reservation_release\x18I \x01(\bR\x12reservationRelease\x12-\n" +
-	"\x12reservation_shared\x18J \x01(\bR\x11reservationShared\"\xb0\a\n" +
+	"\x12reservation_shared\x18J \x01(\bR\x11reservationShared\x125\n" +
+	"\n" +
+	"lock_query\x18P \x01(\v2\x16.holdfast.v1.LockQueryR\tlockQuery\"\xe7\a\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
 	"\x04code\x18\x02 \x01(\x0e2\x11.holdfast.v1.CodeR\x04code\x12\x18\n" +
@@ -6707,7 +6931,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x06leases\x18< \x03(\v2\x16.holdfast.v1.LeaseInfoR\x06leases\x12+\n" +
 	"\x06reason\x18= \x01(\x0e2\x13.holdfast.v1.ReasonR\x06reason\x12.\n" +
 	"\x05range\x18> \x01(\v2\x18.holdfast.v1.RangeResultR\x05range\x12\x1c\n" +
-	"\tcontended\x18F \x01(\bR\tcontended\"\xfd\x01\n" +
+	"\tcontended\x18F \x01(\bR\tcontended\x125\n" +
+	"\n" +
+	"lock_place\x18P \x01(\v2\x16.holdfast.v1.LockPlaceR\tlockPlace\"\xfd\x01\n" +
 	"\tRangeRead\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\fR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\fR\x02to\x12\x1e\n" +
@@ -6742,7 +6968,21 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\fListResponse\x12'\n" +
 	"\x05pairs\x18\x01 \x03(\v2\x11.holdfast.v1.PairR\x05pairs\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\x04R\x05count\"{\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"3\n" +
+	"\tLockQuery\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xa9\x01\n" +
+	"\tLockPlace\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12-\n" +
+	"\x05ahead\x18\x03 \x03(\v2\x17.holdfast.v1.LockWaiterR\x05ahead\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\x12)\n" +
+	"\x06holder\x18\x05 \x01(\v2\x11.holdfast.v1.PairR\x06holder\"N\n" +
+	"\n" +
+	"LockWaiter\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05lease\x18\x03 \x01(\x06R\x05lease\"{\n" +
 	"\tLeaseInfo\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12!\n" +
@@ -7275,7 +7515,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 64)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 67)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -7296,61 +7536,64 @@ var (
 		(*RangeResult)(nil),            // 16: holdfast.v1.RangeResult
 		(*ListRequest)(nil),            // 17: holdfast.v1.ListRequest
 		(*ListResponse)(nil),           // 18: holdfast.v1.ListResponse
-		(*LeaseInfo)(nil),              // 19: holdfast.v1.LeaseInfo
-		(*WatchRequest)(nil),           // 20: holdfast.v1.WatchRequest
-		(*WatchResponse)(nil),          // 21: holdfast.v1.WatchResponse
-		(*WatchEvent)(nil),             // 22: holdfast.v1.WatchEvent
-		(*Change)(nil),                 // 23: holdfast.v1.Change
-		(*Pair)(nil),                   // 24: holdfast.v1.Pair
-		(*RoutingTable)(nil),           // 25: holdfast.v1.RoutingTable
-		(*RoutingNode)(nil),            // 26: holdfast.v1.RoutingNode
-		(*RoutingPartition)(nil),       // 27: holdfast.v1.RoutingPartition
-		(*RequestBatch)(nil),           // 28: holdfast.v1.RequestBatch
-		(*ResponseBatch)(nil),          // 29: holdfast.v1.ResponseBatch
-		(*PutRequest)(nil),             // 30: holdfast.v1.PutRequest
-		(*PutResponse)(nil),            // 31: holdfast.v1.PutResponse
-		(*GetRequest)(nil),             // 32: holdfast.v1.GetRequest
-		(*GetResponse)(nil),            // 33: holdfast.v1.GetResponse
-		(*EraseRequest)(nil),           // 34: holdfast.v1.EraseRequest
-		(*EraseResponse)(nil),          // 35: holdfast.v1.EraseResponse
-		(*CompareAndSetRequest)(nil),   // 36: holdfast.v1.CompareAndSetRequest
-		(*CompareAndSetResponse)(nil),  // 37: holdfast.v1.CompareAndSetResponse
-		(*StatusRequest)(nil),          // 38: holdfast.v1.StatusRequest
-		(*PeerProgress)(nil),           // 39: holdfast.v1.PeerProgress
-		(*GroupMember)(nil),            // 40: holdfast.v1.GroupMember
-		(*SnapshotProgress)(nil),       // 41: holdfast.v1.SnapshotProgress
-		(*GroupStatus)(nil),            // 42: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 43: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 44: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 45: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 46: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 47: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 48: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 49: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 50: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 51: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 52: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 53: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 54: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 55: holdfast.v1.Hello
-		(*Run)(nil),                    // 56: holdfast.v1.Run
-		(*Founding)(nil),               // 57: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 58: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 59: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 60: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 61: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 62: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 63: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 64: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 65: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 66: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 67: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 68: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 69: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 70: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 71: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 72: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 73: holdfast.v1.AccessGrant
+		(*LockQuery)(nil),              // 19: holdfast.v1.LockQuery
+		(*LockPlace)(nil),              // 20: holdfast.v1.LockPlace
+		(*LockWaiter)(nil),             // 21: holdfast.v1.LockWaiter
+		(*LeaseInfo)(nil),              // 22: holdfast.v1.LeaseInfo
+		(*WatchRequest)(nil),           // 23: holdfast.v1.WatchRequest
+		(*WatchResponse)(nil),          // 24: holdfast.v1.WatchResponse
+		(*WatchEvent)(nil),             // 25: holdfast.v1.WatchEvent
+		(*Change)(nil),                 // 26: holdfast.v1.Change
+		(*Pair)(nil),                   // 27: holdfast.v1.Pair
+		(*RoutingTable)(nil),           // 28: holdfast.v1.RoutingTable
+		(*RoutingNode)(nil),            // 29: holdfast.v1.RoutingNode
+		(*RoutingPartition)(nil),       // 30: holdfast.v1.RoutingPartition
+		(*RequestBatch)(nil),           // 31: holdfast.v1.RequestBatch
+		(*ResponseBatch)(nil),          // 32: holdfast.v1.ResponseBatch
+		(*PutRequest)(nil),             // 33: holdfast.v1.PutRequest
+		(*PutResponse)(nil),            // 34: holdfast.v1.PutResponse
+		(*GetRequest)(nil),             // 35: holdfast.v1.GetRequest
+		(*GetResponse)(nil),            // 36: holdfast.v1.GetResponse
+		(*EraseRequest)(nil),           // 37: holdfast.v1.EraseRequest
+		(*EraseResponse)(nil),          // 38: holdfast.v1.EraseResponse
+		(*CompareAndSetRequest)(nil),   // 39: holdfast.v1.CompareAndSetRequest
+		(*CompareAndSetResponse)(nil),  // 40: holdfast.v1.CompareAndSetResponse
+		(*StatusRequest)(nil),          // 41: holdfast.v1.StatusRequest
+		(*PeerProgress)(nil),           // 42: holdfast.v1.PeerProgress
+		(*GroupMember)(nil),            // 43: holdfast.v1.GroupMember
+		(*SnapshotProgress)(nil),       // 44: holdfast.v1.SnapshotProgress
+		(*GroupStatus)(nil),            // 45: holdfast.v1.GroupStatus
+		(*Member)(nil),                 // 46: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 47: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 48: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 49: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 50: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 51: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 52: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 53: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 54: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 55: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 56: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 57: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 58: holdfast.v1.Hello
+		(*Run)(nil),                    // 59: holdfast.v1.Run
+		(*Founding)(nil),               // 60: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 61: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 62: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 63: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 64: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 65: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 66: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 67: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 68: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 69: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 70: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 71: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 72: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 73: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 74: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 75: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 76: holdfast.v1.AccessGrant
 	}
 )
 
@@ -7361,92 +7604,96 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	2,  // 3: holdfast.v1.Request.kind:type_name -> holdfast.v1.RequestKind
 	10, // 4: holdfast.v1.Request.ops:type_name -> holdfast.v1.Op
 	15, // 5: holdfast.v1.Request.range:type_name -> holdfast.v1.RangeRead
-	0,  // 6: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
-	12, // 7: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
-	24, // 8: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
-	25, // 9: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
-	23, // 10: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
-	19, // 11: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
-	1,  // 12: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
-	16, // 13: holdfast.v1.Response.range:type_name -> holdfast.v1.RangeResult
-	27, // 14: holdfast.v1.RangeResult.elsewhere:type_name -> holdfast.v1.RoutingPartition
-	24, // 15: holdfast.v1.ListResponse.pairs:type_name -> holdfast.v1.Pair
-	22, // 16: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
-	5,  // 17: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
-	26, // 18: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
-	27, // 19: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
-	13, // 20: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
-	14, // 21: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
-	6,  // 22: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
-	39, // 23: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
-	40, // 24: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
-	41, // 25: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
-	7,  // 26: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	43, // 27: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	42, // 28: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 29: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	45, // 30: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	47, // 31: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	48, // 32: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	49, // 33: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	50, // 34: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	51, // 35: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 36: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 37: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	56, // 38: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	56, // 39: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	57, // 40: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	55, // 41: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 42: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 43: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 44: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	63, // 45: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	64, // 46: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 47: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	69, // 48: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 49: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 50: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	72, // 51: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	73, // 52: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	30, // 53: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	32, // 54: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	34, // 55: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	36, // 56: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 57: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 58: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	28, // 59: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	20, // 60: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	38, // 61: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	46, // 62: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	53, // 63: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	59, // 64: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	61, // 65: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	65, // 66: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	67, // 67: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	70, // 68: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	58, // 69: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	31, // 70: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	33, // 71: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	35, // 72: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	37, // 73: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 74: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 75: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	29, // 76: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	21, // 77: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	44, // 78: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	52, // 79: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	54, // 80: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	60, // 81: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	62, // 82: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	66, // 83: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	68, // 84: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	71, // 85: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	58, // 86: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	70, // [70:87] is the sub-list for method output_type
-	53, // [53:70] is the sub-list for method input_type
-	53, // [53:53] is the sub-list for extension type_name
-	53, // [53:53] is the sub-list for extension extendee
-	0,  // [0:53] is the sub-list for field type_name
+	19, // 6: holdfast.v1.Request.lock_query:type_name -> holdfast.v1.LockQuery
+	0,  // 7: holdfast.v1.Response.code:type_name -> holdfast.v1.Code
+	12, // 8: holdfast.v1.Response.results:type_name -> holdfast.v1.OpResult
+	27, // 9: holdfast.v1.Response.pairs:type_name -> holdfast.v1.Pair
+	28, // 10: holdfast.v1.Response.table:type_name -> holdfast.v1.RoutingTable
+	26, // 11: holdfast.v1.Response.changes:type_name -> holdfast.v1.Change
+	22, // 12: holdfast.v1.Response.leases:type_name -> holdfast.v1.LeaseInfo
+	1,  // 13: holdfast.v1.Response.reason:type_name -> holdfast.v1.Reason
+	16, // 14: holdfast.v1.Response.range:type_name -> holdfast.v1.RangeResult
+	20, // 15: holdfast.v1.Response.lock_place:type_name -> holdfast.v1.LockPlace
+	30, // 16: holdfast.v1.RangeResult.elsewhere:type_name -> holdfast.v1.RoutingPartition
+	27, // 17: holdfast.v1.ListResponse.pairs:type_name -> holdfast.v1.Pair
+	21, // 18: holdfast.v1.LockPlace.ahead:type_name -> holdfast.v1.LockWaiter
+	27, // 19: holdfast.v1.LockPlace.holder:type_name -> holdfast.v1.Pair
+	25, // 20: holdfast.v1.WatchResponse.events:type_name -> holdfast.v1.WatchEvent
+	5,  // 21: holdfast.v1.WatchEvent.kind:type_name -> holdfast.v1.WatchEventKind
+	29, // 22: holdfast.v1.RoutingTable.nodes:type_name -> holdfast.v1.RoutingNode
+	30, // 23: holdfast.v1.RoutingTable.places:type_name -> holdfast.v1.RoutingPartition
+	13, // 24: holdfast.v1.RequestBatch.requests:type_name -> holdfast.v1.Request
+	14, // 25: holdfast.v1.ResponseBatch.responses:type_name -> holdfast.v1.Response
+	6,  // 26: holdfast.v1.GroupMember.role:type_name -> holdfast.v1.MemberRole
+	42, // 27: holdfast.v1.GroupStatus.peers:type_name -> holdfast.v1.PeerProgress
+	43, // 28: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
+	44, // 29: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
+	7,  // 30: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
+	46, // 31: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	45, // 32: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 33: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	48, // 34: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	50, // 35: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	51, // 36: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	52, // 37: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	53, // 38: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	54, // 39: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 40: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 41: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	59, // 42: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	59, // 43: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	60, // 44: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	58, // 45: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 46: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 47: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 48: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	66, // 49: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	67, // 50: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 51: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	72, // 52: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 53: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 54: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	75, // 55: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	76, // 56: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 57: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 58: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 59: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 60: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 61: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 62: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 63: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 64: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 65: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	49, // 66: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	56, // 67: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	62, // 68: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	64, // 69: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	68, // 70: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	70, // 71: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	73, // 72: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	61, // 73: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 74: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 75: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 76: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 77: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 78: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 79: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 80: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 81: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	47, // 82: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	55, // 83: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	57, // 84: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	63, // 85: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	65, // 86: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	69, // 87: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	71, // 88: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	74, // 89: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	61, // 90: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	74, // [74:91] is the sub-list for method output_type
+	57, // [57:74] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -7454,8 +7701,8 @@ func file_kv_kvpb_kvpb_proto_init() {
 	if File_kv_kvpb_kvpb_proto != nil {
 		return
 	}
-	file_kv_kvpb_kvpb_proto_msgTypes[26].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[36].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
+	file_kv_kvpb_kvpb_proto_msgTypes[39].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -7468,7 +7715,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   64,
+			NumMessages:   67,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
