@@ -34,14 +34,14 @@ func TestOperationsNeedPermissionsForTheirKeys(t *testing.T) {
 	p := permitOf(t)
 	allowed := func(op *kvpb.Op) (keys string) {
 		for _, key := range []string{"o", "r", "w", "x"} {
-			op.Key = []byte(key)
+			op.Key, op.RangeEnd = []byte(key), []byte(key+"z")
 			if p.checkRequest(&kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte("r")}, op}}) == nil {
 				keys += key
 			}
 		}
 		return keys
 	}
-	besidesX := map[string]string{"GET": "r", "GET_TTL": "r", "PUT": "w", "ERASE": "w", "LEASED_PUT": "w", "PUT_KEEP_TTL": "w"}
+	besidesX := map[string]string{"GET": "r", "GET_TTL": "r", "CHECK_RANGE": "r", "PUT": "w", "ERASE": "w", "LEASED_PUT": "w", "PUT_KEEP_TTL": "w"}
 	for number, name := range kvpb.OpKind_name {
 		if kind, want := kvpb.OpKind(number), besidesX[name]+"x"; number != 0 {
 			require.Equal(t, want, allowed(&kvpb.Op{Kind: kind}), name)
@@ -51,6 +51,18 @@ func TestOperationsNeedPermissionsForTheirKeys(t *testing.T) {
 		}
 	}
 	require.Empty(t, allowed(&kvpb.Op{Kind: 99}))
+}
+
+// ACCESS-1: a range check reveals whether keys exist, so the user must be allowed to read its whole
+// range, and not only its first key.
+func TestRangeChecksNeedPermissionsForTheWholeRange(t *testing.T) {
+	p := permitOf(t)
+	for end, allowed := range map[string]bool{"r5": true, "s": true, "s\x00": false, "y": false, "": false} {
+		op := &kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, Key: []byte("r"), RangeEnd: []byte(end)}
+		for _, kind := range []kvpb.RequestKind{kvpb.RequestKind_READ, kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN} {
+			require.Equal(t, allowed, p.checkRequest(&kvpb.Request{Kind: kind, Ops: []*kvpb.Op{op}}) == nil, "%v up to %q", kind, end)
+		}
+	}
 }
 
 // ACCESS-1: no kind of request reaches the keys of others.

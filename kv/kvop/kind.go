@@ -37,6 +37,9 @@ const (
 	// key gets a new version. It does nothing if the key is missing, if Op.If does not hold, or if
 	// there is no TTL to remove.
 	Expire Kind = 10
+	// CheckRange is a condition on the keys of one partition from Key up to RangeArgs.To. The
+	// command fails unless they and their versions have the expected digest before the command.
+	CheckRange Kind = 11
 )
 
 // Permission is the set of permissions that an operation requires on its key.
@@ -57,6 +60,8 @@ const (
 	writesKey
 	// ignoresKey is the effect of lease operations.
 	ignoresKey
+	// readsRange reads all keys of a range, which only begins at the operation's key.
+	readsRange
 )
 
 // traits is one row of the table of operations.
@@ -118,6 +123,10 @@ var table = [...]traits{
 		name: "expire", effect: writesKey, permission: Read | Write, level: feature.LevelExpiry,
 		wire: kvpb.OpKind_EXPIRE, check: checkExpire,
 	},
+	CheckRange: {
+		name: "range check", effect: readsRange, permission: Read, level: feature.LevelBounds,
+		wire: kvpb.OpKind_CHECK_RANGE,
+	},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.
@@ -139,14 +148,17 @@ func (k Kind) String() string {
 	return k.traits().name
 }
 
-// ReadOnly reports whether the operation only reads its key.
-func (k Kind) ReadOnly() bool { return k.traits().effect == readsKey }
+// ReadOnly reports whether the operation only reads its key or its range.
+func (k Kind) ReadOnly() bool {
+	return k.traits().effect == readsKey || k.traits().effect == readsRange
+}
 
 // Writes reports whether the operation may change its key.
 func (k Kind) Writes() bool { return k.traits().effect == writesKey }
 
-// UsesKey reports whether the operation reads or writes its key. Lease operations do neither.
-func (k Kind) UsesKey() bool { return k.ReadOnly() || k.Writes() }
+// UsesKey reports whether the operation reads or writes just its key. Lease operations and
+// CheckRange do not.
+func (k Kind) UsesKey() bool { return k.traits().effect == readsKey || k.Writes() }
 
 // UsesValue reports whether Op.Value is an argument of the operation.
 func (k Kind) UsesValue() bool { return k.traits().usesValue }
@@ -157,6 +169,6 @@ func (k Kind) UsesLease() bool { return k.traits().usesLease }
 // SupportsExpiry reports whether the operation has a variant with Op.Expiry.
 func (k Kind) SupportsExpiry() bool { return k.traits().wireExpiry != kvpb.OpKind_OP_UNSPECIFIED }
 
-// Permission returns the permissions that the operation requires on its key. A condition or a lease
-// requires Read in addition.
+// Permission returns the permissions that the operation requires on its key or its range. A
+// condition or a lease requires Read in addition.
 func (k Kind) Permission() Permission { return k.traits().permission }

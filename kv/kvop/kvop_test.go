@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -40,6 +41,7 @@ func TestEachWireKindHasItsRow(t *testing.T) {
 		kvpb.OpKind_INCREMENT_KEEP_TTL: {5, true, false, readWrite, 6},
 		kvpb.OpKind_GET_TTL:            {3, false, true, kvop.Read, 6},
 		kvpb.OpKind_EXPIRE:             {10, true, false, readWrite, 6},
+		kvpb.OpKind_CHECK_RANGE:        {11, false, true, kvop.Read, 7},
 	}
 	require.Len(t, rows, len(kvpb.OpKind_name)-1, "add the new kind to the table of operations, and to this list")
 	for wire, want := range rows {
@@ -102,6 +104,16 @@ func TestValidationKeepsItsBoundaries(t *testing.T) {
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, TtlMs: wraps}, "the TTL must be"},
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, ExpireIf: 256}, "expire_if must be between 0 and 15"},
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, Lease: lease}, "cannot attach a key to a lease"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, Key: []byte{}}, ""},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeEnd: []byte("k234\x00")}, ""},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeEnd: []byte("k23456")}, "has 6 bytes"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeEnd: []byte("k")}, "the range is empty"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, Cond: kvpb.Condition_ABSENT}, "cannot have"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, Lease: lease}, "cannot have"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeDigests: []*kvpb.RangeDigest{{Partition: 1}, {Partition: 2, Count: 100_000}}}, ""},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeDigests: []*kvpb.RangeDigest{{Partition: 1}, {Partition: 2, Count: 100_001}}}, "the limit is 100000"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeDigests: []*kvpb.RangeDigest{{Partition: 1}, {Partition: 1}}}, "ascending order"},
+		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeDigests: []*kvpb.RangeDigest{nil}}, "ascending order"},
 	} {
 		if c.op.Key == nil {
 			c.op.Key = []byte("k")
@@ -146,4 +158,13 @@ func TestValidationDoesNotAllocate(t *testing.T) {
 			}
 		}))
 	}
+}
+
+// Goal: a digest is what kvpb.RangeDigest tells clients in other languages to compute.
+func TestADigestIsTheSumOfTheHashesOfKeysAndVersions(t *testing.T) {
+	var d kvop.Digest
+	d.Add([]byte("b"), 0x0102)
+	d.Add([]byte("a"), 7)
+	sum := xxhash.Sum64String("a\x07\x00\x00\x00\x00\x00\x00\x00") + xxhash.Sum64String("b\x02\x01\x00\x00\x00\x00\x00\x00")
+	require.Equal(t, kvop.Digest{Count: 2, Sum: sum}, d)
 }

@@ -32,6 +32,8 @@ type Op struct {
 	// CondVersion and CondValue are the arguments of the conditions with the same names.
 	CondVersion uint64
 	CondValue   []byte
+	// RangeArgs is set for CheckRange.
+	RangeArgs *RangeArgs
 }
 
 // HasUser reports whether the operation creates a lease on behalf of a user.

@@ -49,14 +49,19 @@ func (k Kind) Wire(expiry bool) kvpb.OpKind {
 	return k.traits().wire
 }
 
-// FromWire converts an operation that CheckWire has accepted. The result shares memory with w.
+// FromWire converts an operation that CheckWire has accepted. The result shares memory with w. A
+// CHECK_RANGE for several partitions needs RangePart instead.
 func FromWire(w *kvpb.Op) Op {
 	kind, expiry := KindOf(w.Kind)
-	return Op{
+	op := Op{
 		Kind: kind, Expiry: expiry, Key: w.Key, Value: w.Value, Delta: w.Delta,
 		Lease: w.Lease, TTL: time.Duration(w.TtlMs) * time.Millisecond, If: ExpireIf(w.ExpireIf),
 		Cond: conditions[w.Cond], CondVersion: w.CondVersion, CondValue: w.CondValue,
 	}
+	if kind == CheckRange {
+		op.RangeArgs = rangeArgsOf(w)
+	}
+	return op
 }
 
 var errMissing = errors.New("an operation is empty")
@@ -77,6 +82,10 @@ func CheckWire(w *kvpb.Op, limits Limits) error {
 	case w.TtlMs > uint64(MaxTTL.Milliseconds()) && (expiry || kind.traits().check != nil):
 		// The conversion to a time.Duration could overflow.
 		return fmt.Errorf("the TTL must be between 1 and %d ms, got %d", MaxTTL.Milliseconds(), w.TtlMs)
+	case kind == CheckRange:
+		if err := checkDigests(w.RangeDigests); err != nil {
+			return err
+		}
 	}
 	op := FromWire(w)
 	return op.Check(limits)

@@ -72,6 +72,9 @@ func appendOp(dst []byte, op *kvop.Op) []byte {
 		}
 	case kvop.Expire:
 		dst = binary.AppendUvarint(append(dst, byte(op.If)), uint64(op.TTL))
+	case kvop.CheckRange:
+		dst = binary.AppendUvarint(canon.AppendString(dst, op.RangeArgs.To), op.RangeArgs.Expect.Count)
+		dst = binary.BigEndian.AppendUint64(dst, op.RangeArgs.Expect.Sum)
 	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {
@@ -158,6 +161,8 @@ func decodeOp(op *kvop.Op, r *canon.Reader) error {
 		}
 	case kvop.Expire:
 		op.If, op.TTL = kvop.ExpireIf(r.Byte()), time.Duration(r.Uvarint())
+	case kvop.CheckRange:
+		op.RangeArgs = &kvop.RangeArgs{To: readBytes(r), Expect: kvop.Digest{Count: r.Uvarint(), Sum: r.Uint64(binary.BigEndian)}}
 	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {

@@ -94,6 +94,10 @@
 // a lease ignore key locks, because their key only selects the partition. From LevelBounds on, a
 // lease operation with a condition on its key is blocked like a read.
 //
+// From LevelBounds on, a command can check a range: it fails unless the keys in the range and their
+// versions have the expected digest. A prepared transaction holds a shared lock on each range that it
+// has checked, which also covers the keys that do not exist.
+//
 // spec/commit.spec specifies these rules, and tests check each entry against it through an
 // Observer.
 //
@@ -166,6 +170,9 @@
 //	        prepared transactions have read too much.
 //	MACH-20 From LevelBounds on, no user can use up the leases of a group: a user who holds as many
 //	        leases as remain free gets no more.
+//	MACH-21 A range check holds only if the range has the expected keys and versions, and no prepared
+//	        transaction will write a key in it. While the check is prepared, no key in the range is
+//	        inserted, changed or deleted, not even by expiry.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -68,6 +68,16 @@ func (x *executor) evaluate(ops []kvop.Op, res *Result) (computed bool, err erro
 	if err := x.checkConditions(ops, res); err != nil {
 		return false, err
 	}
+	switch changed, err := x.checkRanges(ops, res.Ops); {
+	case err == ErrRangeTooLarge:
+		clear(res.Ops)
+		res.Ops, res.Status = nil, StatusInvalid
+		return false, nil
+	case err != nil:
+		return false, err
+	case changed:
+		res.Status = StatusConditionFailed
+	}
 	if res.Status == StatusOK {
 		if computed, err = x.evaluateEach(ops, res); err != nil || res.Status == StatusInvalid {
 			return false, err
@@ -98,6 +108,24 @@ func (x *executor) checkConditions(ops []kvop.Op, res *Result) error {
 		}
 	}
 	return nil
+}
+
+// checkRanges checks every kvop.CheckRange against the state before the command, and reports whether
+// any of them failed.
+func (x *executor) checkRanges(ops []kvop.Op, results []OpResult) (changed bool, err error) {
+	checker := rangeChecker{store: x.store, budget: x.limits.maxRangeBytes()}
+	for i := range ops {
+		if ops[i].Kind != kvop.CheckRange {
+			continue
+		}
+		holds, err := checker.holds(&ops[i])
+		if err != nil {
+			x.limits.Observer.If(limit.ResultBytes, err == ErrRangeTooLarge)
+			return false, err
+		}
+		results[i].CondFailed, changed = !holds, changed || !holds
+	}
+	return changed, nil
 }
 
 // evaluateEach evaluates the operations in order, and stops at the first impossible one.
@@ -192,6 +220,7 @@ func (x *executor) apply(e evaluated, i int, version uint64) error {
 		*res = current
 	case updatesLease:
 		x.leases.apply(op)
+	case checksRange:
 	}
 	res.Applied = true
 	return nil

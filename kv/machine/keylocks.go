@@ -8,8 +8,23 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// keyLocks holds the locks of the prepared transactions, by key. An unlocked key has no entry.
-type keyLocks map[string]lock
+// keyLocks holds the locks of the prepared transactions. Copies of it share the locks.
+type keyLocks struct {
+	// byKey has no entry for a key without a lock of its own.
+	byKey map[string]lock
+	// ranges counts the shared locks on each range. A range lock covers absent keys too, so nothing
+	// may insert, change or delete a key in it.
+	ranges map[RangeLock]int
+}
+
+func newKeyLocks() keyLocks { return keyLocks{byKey: map[string]lock{}, ranges: map[RangeLock]int{}} }
+
+// RangeLock is a shared lock on a range of keys. Its bounds are as in kvop.Range.
+type RangeLock struct{ From, To string }
+
+func (l RangeLock) contains(key string) bool { return key >= l.From && (l.To == "" || key < l.To) }
+
+func rangeLockOf(r kvop.Range) RangeLock { return RangeLock{string(r.From), string(r.To)} }
 
 // lock is the exclusive lock, or the shared locks, on one key.
 type lock struct {
@@ -21,14 +36,18 @@ type lock struct {
 }
 
 // update acquires or releases the locks for a prepared transaction's operations: one lock for each
-// key, which is exclusive if any operation writes the key.
+// key, which is exclusive if any operation writes the key, and one for each checked range.
 func (locks keyLocks) update(e evaluated, acquire bool) {
 	for i := range e.ops {
-		key := e.ops[i].Key
-		if slices.ContainsFunc(e.ops[:i], func(op kvop.Op) bool { return bytes.Equal(op.Key, key) }) {
+		if e.effect(i) == checksRange {
+			locks.updateRange(rangeLockOf(e.ops[i].Range()), acquire)
 			continue
 		}
-		l := locks[string(key)]
+		key := e.ops[i].Key
+		if slices.ContainsFunc(e.ops[:i], func(op kvop.Op) bool { return op.Kind != kvop.CheckRange && bytes.Equal(op.Key, key) }) {
+			continue
+		}
+		l := locks.byKey[string(key)]
 		switch {
 		case e.lastWrite(key) >= 0:
 			l.written = acquire
@@ -38,24 +57,53 @@ func (locks keyLocks) update(e evaluated, acquire bool) {
 			l.readers--
 		}
 		if l == (lock{}) {
-			delete(locks, string(key))
+			delete(locks.byKey, string(key))
 		} else {
-			locks[string(key)] = l
+			locks.byKey[string(key)] = l
 		}
 	}
 }
 
-func (locks keyLocks) isLocked(key []byte) bool { return locks[string(key)] != lock{} }
+func (locks keyLocks) updateRange(l RangeLock, acquire bool) {
+	switch {
+	case acquire:
+		locks.ranges[l]++
+	case locks.ranges[l] > 1:
+		locks.ranges[l]--
+	default:
+		delete(locks.ranges, l)
+	}
+}
+
+// isLocked reports whether any lock forbids writing a key.
+func (locks keyLocks) isLocked(key []byte) bool {
+	return locks.byKey[string(key)] != lock{} || locks.inLockedRange(key)
+}
+
+// isWritten reports whether a prepared transaction will write a key.
+func (locks keyLocks) isWritten(key []byte) bool { return locks.byKey[string(key)].written }
+
+func (locks keyLocks) inLockedRange(key []byte) bool {
+	for l := range locks.ranges {
+		if l.contains(string(key)) {
+			return true
+		}
+	}
+	return false
+}
 
 // blocks reports whether any operation conflicts with a lock. The operations have not been
 // evaluated yet, so every kvop.Expire counts as a write.
 func (locks keyLocks) blocks(ops []kvop.Op) bool {
-	if len(locks) == 0 {
+	if len(locks.byKey) == 0 && len(locks.ranges) == 0 {
 		return false
 	}
 	for i := range ops {
 		op := &ops[i]
-		if l := locks[string(op.Key)]; l.written && op.Kind.UsesKey() || l.readers > 0 && op.Kind.Writes() {
+		if l := locks.byKey[string(op.Key)]; l.written && op.Kind.UsesKey() || l.readers > 0 && op.Kind.Writes() {
+			return true
+		}
+		if op.Kind.Writes() && locks.inLockedRange(op.Key) || op.Kind == kvop.CheckRange && locks.blocksRange(op.Range()) {
 			return true
 		}
 	}
@@ -65,15 +113,21 @@ func (locks keyLocks) blocks(ops []kvop.Op) bool {
 // blocksConditions reports whether a prepared transaction will write the key of any condition. It
 // differs from blocks only for lease operations, which use their key only if they have a condition.
 func (locks keyLocks) blocksConditions(ops []kvop.Op) bool {
-	return len(locks) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
-		return op.Cond != kvop.CondNone && locks[string(op.Key)].written
+	return len(locks.byKey) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
+		return op.Cond != kvop.CondNone && locks.isWritten(op.Key)
 	})
 }
 
 // blocksScan reports whether a prepared transaction will write any key with the prefix.
 func (locks keyLocks) blocksScan(prefix []byte) bool {
-	for key, l := range locks {
-		if l.written && len(key) >= len(prefix) && key[:len(prefix)] == string(prefix) {
+	return locks.blocksRange(kvop.PrefixRange(prefix))
+}
+
+// blocksRange reports whether a prepared transaction will write any key in the range.
+func (locks keyLocks) blocksRange(r kvop.Range) bool {
+	bounds := rangeLockOf(r)
+	for key, l := range locks.byKey {
+		if l.written && bounds.contains(key) {
 			return true
 		}
 	}
@@ -91,13 +145,29 @@ type KeyLock struct {
 
 // list returns the locks in ascending order of their keys.
 func (locks keyLocks) list() []KeyLock {
-	if len(locks) == 0 {
+	if len(locks.byKey) == 0 {
 		return nil
 	}
-	all := make([]KeyLock, 0, len(locks))
-	for key, l := range locks {
+	all := make([]KeyLock, 0, len(locks.byKey))
+	for key, l := range locks.byKey {
 		all = append(all, KeyLock{key, l.written, int(l.readers)})
 	}
 	slices.SortFunc(all, func(a, b KeyLock) int { return cmp.Compare(a.Key, b.Key) })
 	return all
+}
+
+// listRanges returns the range locks in ascending order, each as often as it is held.
+func (locks keyLocks) listRanges() (all []RangeLock) {
+	for l, holders := range locks.ranges {
+		for range holders {
+			all = append(all, l)
+		}
+	}
+	slices.SortFunc(all, RangeLock.Compare)
+	return all
+}
+
+// Compare orders range locks by their bounds.
+func (l RangeLock) Compare(other RangeLock) int {
+	return cmp.Or(cmp.Compare(l.From, other.From), cmp.Compare(l.To, other.To))
 }

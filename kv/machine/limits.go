@@ -68,6 +68,9 @@ func (l *Limits) MaxTxnRead() int { return l.MaxResult / 2 }
 // again, because a prepared transaction stores them all in one record.
 func (l *Limits) maxRewritten() int { return l.MaxResult / 2 }
 
+// maxRangeBytes bounds the total size of the values that the range checks of one command scan.
+func (l *Limits) maxRangeBytes() int { return 4 * l.MaxResult }
+
 // DefaultLimits returns the default limits of a partition.
 func DefaultLimits() Limits {
 	return Limits{
@@ -141,10 +144,17 @@ func (l *Limits) Check(c *Command) error {
 	case len(c.Ops) > l.MaxOps:
 		return fmt.Errorf("the command has %d operations, the limit is %d", len(c.Ops), l.MaxOps)
 	}
+	var rangeKeys uint64
 	for i := range c.Ops {
 		if err := c.Ops[i].Check(l.OpLimits()); err != nil {
 			return err
 		}
+		if c.Ops[i].Kind == kvop.CheckRange {
+			rangeKeys += c.Ops[i].RangeArgs.Expect.Count
+		}
+	}
+	if rangeKeys > kvop.MaxRangeKeys {
+		return kvop.TooManyRangeKeys(rangeKeys)
 	}
 	return nil
 }

@@ -29,6 +29,8 @@ const (
 	deletesKey
 	// updatesLease grants, renews or revokes Op.Lease, and does not touch the key.
 	updatesLease
+	// checksRange is only a condition, and returns nothing.
+	checksRange
 )
 
 // opSpec is one row of the table of operations.
@@ -63,6 +65,8 @@ var opTable = [...]opSpec{
 	// Evaluation replaces an Expire that changes its key with a put, so one that remains does
 	// nothing.
 	kvop.Expire: {effect: noEffect, computed: true, evaluate: evaluateExpire},
+	// Like all conditions, a range is checked before any operation is evaluated.
+	kvop.CheckRange: {effect: checksRange},
 }
 
 // evaluateGet looks up the TTL if the operation asks for it. The value is read when it is applied.

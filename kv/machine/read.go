@@ -96,7 +96,7 @@ func (m *Machine) PendingTxns() (prepared []PreparedTxn, decided []PreparedRef) 
 
 // ReadBlocked reports whether a prepared transaction will write the key if it commits. It may have
 // committed already, so a linearizable read has to wait.
-func (m *Machine) ReadBlocked(key []byte) bool { return m.participant.locks[string(key)].written }
+func (m *Machine) ReadBlocked(key []byte) bool { return m.participant.locks.isWritten(key) }
 
 // ScanBlocked reports whether ReadBlocked is true for any key with the prefix.
 func (m *Machine) ScanBlocked(prefix []byte) bool { return m.participant.locks.blocksScan(prefix) }

@@ -28,7 +28,7 @@ func loadState(engine env.Engine, image layout, limits *Limits) (state, error) {
 		return state{}, err
 	}
 	// Only the restorer changes versions, and only the participant changes locks.
-	versions, locks := &versionState{}, keyLocks{}
+	versions, locks := &versionState{}, newKeyLocks()
 	if *versions, err = readVersionState(engine, image); err != nil {
 		return state{}, err
 	}

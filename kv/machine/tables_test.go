@@ -18,8 +18,8 @@ func TestEveryOperationHasARow(t *testing.T) {
 			require.Less(t, n, len(operations), "%v", kind)
 			row := operations[kind]
 			require.True(t, row.effect != noEffect || row.evaluate != nil, "%v", kind)
-			require.Equal(t, kind.ReadOnly(), row.effect == readsKey, "%v", kind)
-			require.Equal(t, kind.UsesKey(), row.effect != updatesLease, "%v", kind)
+			require.Equal(t, kind.ReadOnly(), row.effect == readsKey || row.effect == checksRange, "%v", kind)
+			require.Equal(t, kind.UsesKey(), row.effect != updatesLease && row.effect != checksRange, "%v", kind)
 		}
 	}
 }

@@ -62,17 +62,23 @@ func decodeRefs(r *canon.Reader) (refs []PreparedRef) {
 func (c *Command) size() (n int) {
 	for i := range c.Ops {
 		n += 200 + 2*len(c.Ops[i].Key) + len(c.Ops[i].Value)
+		if args := c.Ops[i].RangeArgs; args != nil {
+			n += 2 * len(args.To)
+		}
 	}
 	return n
 }
 
 // cloneOps copies evaluated operations so that they can outlive the log entry. It leaves out the
-// conditions and everything else that is not needed to apply them.
+// conditions and everything else that is not needed to apply them or to hold their locks.
 func cloneOps(ops []kvop.Op) []kvop.Op {
 	out := make([]kvop.Op, len(ops))
 	for i := range ops {
 		op := &ops[i]
 		out[i] = kvop.Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL}
+		if op.RangeArgs != nil {
+			out[i].RangeArgs = &kvop.RangeArgs{To: bytes.Clone(op.RangeArgs.To)}
+		}
 	}
 	return out
 }

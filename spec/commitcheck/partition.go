@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/interp"
@@ -220,7 +221,9 @@ func (a *application) readKeys() {
 	}
 	about := a.about()
 	for i := range a.Command.Ops {
-		if op := &a.Command.Ops[i]; readsKey(op) {
+		if op := &a.Command.Ops[i]; op.Kind == kvop.CheckRange {
+			a.readRange(about, op.Range())
+		} else if readsKey(op) {
 			about.key = op.Key
 			a.take(readKey, about, keyValue(about.partition, op.Key))
 		}
@@ -232,6 +235,9 @@ func (a *application) writeKeys() {
 	about := a.about()
 	for _, about.key = range a.Written {
 		key := keyValue(about.partition, about.key)
+		for _, holder := range a.partition.prepared {
+			holder.cover(string(about.key), key)
+		}
 		switch {
 		case a.finished != nil && a.finished.writes(key):
 		case a.Command != nil && a.Command.Txn != nil && !a.is(machine.CmdCommit):

@@ -1,8 +1,7 @@
 package commitcheck
 
 import (
-	"strings"
-
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/spec/interp"
 )
@@ -23,13 +22,27 @@ func (c *Checker) KeyRead(m *machine.Machine, key []byte) {
 	}
 }
 
-// PrefixRead reports that a linearizable scan has read the keys with a prefix, including the absent
-// ones. Only keys that a prepared part uses can fail the guard, so only those take a step.
+// PrefixRead reports that a linearizable scan has read the keys with a prefix.
 func (c *Checker) PrefixRead(m *machine.Machine, prefix []byte) {
-	for _, p := range c.partition(m.Group()).prepared {
-		for _, name := range p.names {
-			if strings.HasPrefix(name, string(prefix)) {
-				c.KeyRead(m, []byte(name))
+	c.RangeRead(m, kvop.PrefixRange(prefix))
+}
+
+// RangeRead reports that a linearizable read has read the keys in a range.
+func (c *Checker) RangeRead(m *machine.Machine, r kvop.Range) {
+	if about, current := c.aboutRead(m); current {
+		c.readRange(about, r)
+	}
+}
+
+// readRange reads all keys in a range, including the absent ones. Only keys that a prepared part
+// names can fail the guard, so only those take a step.
+func (c *Checker) readRange(about subject, r kvop.Range) {
+	bounds := boundsOf(r)
+	for _, p := range c.partition(about.partition).prepared {
+		for i, name := range p.names {
+			if inRange(bounds, name) {
+				about.key = []byte(name)
+				c.take(readKey, about, p.keys[i])
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/txn"
@@ -35,6 +36,34 @@ var rejected = map[string]func(r *rig){
 		r.prepare(first)
 		r.tamper = succeed
 		r.deliverPrepare(2, first, put("r"))
+	},
+	"Prepare/keys-not-write-locked in a checked range": func(r *rig) {
+		r.prepare(first)
+		r.tamper = succeed
+		r.deliverPrepare(2, first, emptyRange("v", ""))
+	},
+	"Prepare/written-keys-not-locked by a range": func(r *rig) {
+		r.deliverPrepare(1, first, emptyRange("a", "c"))
+		r.tamper = succeed
+		r.deliverPrepare(2, first, put("b"))
+	},
+	"WriteKey/not-locked by a range": func(r *rig) {
+		r.deliverPrepare(1, first, emptyRange("a", "c"))
+		r.apply(participantID, plain(put("c")))
+		require.Empty(r.t, r.rejections)
+		r.tamper = alsoWrite("a")
+		r.apply(participantID, plain(put("d")))
+	},
+	"ReadKey/not-write-locked in a range of a command": func(r *rig) {
+		r.prepare(first)
+		r.apply(participantID, plain(emptyRange("a", "w")))
+		require.Empty(r.t, r.rejections)
+		r.tamper = succeed
+		r.apply(participantID, plain(emptyRange("a", "x")))
+	},
+	"ReadKey/not-write-locked in a range of a read": func(r *rig) {
+		r.prepare(first)
+		r.RangeRead(r.machines[participantID], kvop.Range{From: []byte("w")})
 	},
 	"ReplacePrepared/requested": func(r *rig) { r.prepare(first); r.deliverPrepare(r.id.Seq, second, put("w")) },
 	"ReplacePrepared/later-attempt": func(r *rig) {

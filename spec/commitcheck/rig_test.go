@@ -99,6 +99,11 @@ func put(key string) kvop.Op {
 }
 func get(key string) kvop.Op { return kvop.Op{Kind: kvop.Get, Key: []byte(key)} }
 
+// emptyRange checks that there are no keys from from up to to.
+func emptyRange(from, to string) kvop.Op {
+	return kvop.Op{Kind: kvop.CheckRange, Key: []byte(from), RangeArgs: &kvop.RangeArgs{To: []byte(to)}}
+}
+
 func plain(ops ...kvop.Op) machine.Command {
 	return machine.Command{Kind: machine.CmdApply, Ops: ops}
 }

@@ -16,10 +16,11 @@ type txnState struct {
 	// recorded is ordered by decision, then by participant.
 	recorded []machine.PreparedRef
 	locks    []machine.KeyLock
+	ranges   []machine.RangeLock
 }
 
 func stateOf(m *machine.Machine) txnState {
-	s := txnState{locks: m.Locks()}
+	s := txnState{locks: m.Locks(), ranges: m.RangeLocks()}
 	s.index, _ = m.Applied()
 	if m.Txns().Any() {
 		s.prepared, s.recorded = m.PendingTxns()
@@ -35,6 +36,7 @@ func (p *partition) expected() txnState {
 	s := txnState{index: p.applied, recorded: slices.Clone(p.recorded)}
 	for _, part := range p.prepared {
 		s.prepared = append(s.prepared, part.PreparedTxn)
+		s.ranges = append(s.ranges, part.ranges...)
 		for i, name := range part.names {
 			at, found := slices.BinarySearchFunc(s.locks, name, func(l machine.KeyLock, key string) int { return cmp.Compare(l.Key, key) })
 			if !found {
@@ -47,6 +49,7 @@ func (p *partition) expected() txnState {
 			}
 		}
 	}
+	slices.SortFunc(s.ranges, machine.RangeLock.Compare)
 	return s
 }
 
@@ -73,5 +76,7 @@ func (c *Checker) compare(p *partition, m *machine.Machine, actual *txnState) {
 		differs("decisions", "commit decisions", actual.recorded, want.recorded)
 	case !slices.Equal(actual.locks, want.locks):
 		differs("locks", "locks", actual.locks, want.locks)
+	case !slices.Equal(actual.ranges, want.ranges):
+		differs("locks", "range locks", actual.ranges, want.ranges)
 	}
 }

@@ -69,6 +69,27 @@ type part struct {
 	// written has the values of the keys that it writes.
 	names         []string
 	keys, written []interp.Value
+	// ranges are the ranges that the part checks. It uses every key in them, but the interpreter
+	// needs a finite set. covered therefore lists those keys in the ranges that any step has
+	// concerned while the part was prepared. No other key can make a guard false.
+	ranges  []machine.RangeLock
+	covered []interp.Value
+}
+
+// cover records that a step concerns a key, if that key is in one of the part's ranges.
+func (p *part) cover(name string, key interp.Value) {
+	contains := func(r machine.RangeLock) bool { return inRange(r, name) }
+	if slices.ContainsFunc(p.ranges, contains) && !p.uses(key) {
+		p.covered = append(p.covered, key)
+	}
+}
+
+func inRange(r machine.RangeLock, key string) bool {
+	return r.From <= key && (key < r.To || r.To == "")
+}
+
+func boundsOf(r kvop.Range) machine.RangeLock {
+	return machine.RangeLock{From: string(r.From), To: string(r.To)}
 }
 
 func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command) *part {
@@ -79,6 +100,10 @@ func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command
 	}
 	for i := range command.Ops {
 		op := &command.Ops[i]
+		if op.Kind == kvop.CheckRange {
+			p.ranges = append(p.ranges, boundsOf(op.Range()))
+			continue
+		}
 		key := keyValue(g, op.Key)
 		if !p.uses(key) {
 			p.names, p.keys = append(p.names, string(op.Key)), append(p.keys, key)
@@ -87,11 +112,25 @@ func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command
 			p.written = append(p.written, key)
 		}
 	}
+	for _, other := range c.partition(g).prepared {
+		for i, name := range other.names {
+			p.cover(name, other.keys[i])
+		}
+		for i, name := range p.names {
+			other.cover(name, p.keys[i])
+		}
+	}
 	c.parts[p.entry] = p
 	return p
 }
 
-func (p *part) uses(key interp.Value) bool   { return slices.Contains(p.keys, key) }
+func (p *part) uses(key interp.Value) bool {
+	return slices.Contains(p.keys, key) || slices.Contains(p.covered, key)
+}
+
+// usedKeys lists the keys for which uses is true.
+func (p *part) usedKeys() []interp.Value { return append(slices.Clip(p.keys), p.covered...) }
+
 func (p *part) writes(key interp.Value) bool { return slices.Contains(p.written, key) }
 
 func changesKey(op *kvop.Op) bool {
@@ -130,7 +169,7 @@ func (c *Checker) background() interp.Background {
 		},
 		Ranges: map[string]interp.Range{
 			"participant": func(x, _, _ interp.Value) []interp.Value { return c.transactions[x].participants },
-			"uses":        func(e, _, _ interp.Value) []interp.Value { return content(e).keys },
+			"uses":        func(e, _, _ interp.Value) []interp.Value { return content(e).usedKeys() },
 		},
 	}
 }

@@ -28,6 +28,8 @@ func opsRequire(req *kvpb.Request) (need requirement) {
 			need = ttlRequirement
 		case op.Kind == kvop.Increment:
 			need = requirement{level, "an increment"}
+		case op.Kind == kvop.CheckRange:
+			need = requirement{level, "a transaction that lists a range"}
 		case op.Kind.UsesLease():
 			need = requirement{level, "a TTL or lease"}
 		default:

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/txn"
@@ -16,6 +17,8 @@ type TxnObserver interface {
 	KeyRead(m *machine.Machine, key []byte)
 	// PrefixRead is called when a linearizable scan reads the keys with a prefix.
 	PrefixRead(m *machine.Machine, prefix []byte)
+	// RangeRead is called when a linearizable read checks a range.
+	RangeRead(m *machine.Machine, r kvop.Range)
 }
 
 // observeRead notifies the observer of a linearizable read.
@@ -28,6 +31,10 @@ func (q *request) observeRead(m *machine.Machine) {
 		return
 	}
 	for _, op := range q.req.Ops {
-		q.Observer.KeyRead(m, op.Key)
+		if isRangeCheck(op) {
+			q.Observer.RangeRead(m, kvop.WireRange(op))
+		} else {
+			q.Observer.KeyRead(m, op.Key)
+		}
 	}
 }

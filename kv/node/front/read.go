@@ -41,7 +41,15 @@ func (q *request) Read(m *machine.Machine) (size int) {
 		return size
 	}
 	q.values = make([]machine.OpResult, len(q.req.Ops))
+	if slices.ContainsFunc(q.req.Ops, isRangeCheck) {
+		if q.err = m.CheckRanges(opsOf(q.req), q.values); q.err != nil {
+			return size
+		}
+	}
 	for i, op := range q.req.Ops {
+		if isRangeCheck(op) {
+			continue
+		}
 		if q.values[i], q.err = m.Get(op.Key); q.err != nil {
 			return size
 		}
@@ -66,12 +74,12 @@ func (q *request) blocked(m *machine.Machine) bool {
 	if q.req.Kind == kvpb.RequestKind_SCAN {
 		return m.ScanBlocked(q.req.ScanPrefix)
 	}
-	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return m.ReadBlocked(op.Key) })
+	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return readBlocked(m, op) })
 }
 
 // ReadDone implements replica.Reader.
 func (q *request) ReadDone(index uint64) {
-	if q.readFailed() {
+	if q.respondToRangeRead(index) || q.readFailed() {
 		return
 	}
 	if q.levelTooLow != 0 {

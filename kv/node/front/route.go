@@ -46,7 +46,7 @@ func (q *request) route() bool {
 	}
 	partition, err := partitionOf(&t.Cluster, q.req)
 	if err == nil && !q.kind.spansPartitions {
-		err = checkKeys(&t.Cluster, partition, q.req.Ops)
+		err = checkKeys(&t.Cluster, partition, q.req)
 	}
 	if err != nil {
 		q.rejectInvalid(err)
@@ -63,6 +63,10 @@ func (q *request) route() bool {
 
 func (q *request) routeUnsharded() bool {
 	g := raft.GroupID(q.req.Partition)
+	if err := checkUnshardedRanges(q.req); err != nil {
+		q.rejectInvalid(err)
+		return false
+	}
 	if q.replica = q.Replicas.Replica(g); q.replica != nil {
 		return true
 	}
@@ -89,13 +93,17 @@ func partitionOf(c *placement.Cluster, req *kvpb.Request) (uint64, error) {
 	return uint64(c.Partition(req.Ops[0].Key)), nil
 }
 
-// checkKeys returns an error if the key of an operation is not in the partition.
-func checkKeys(c *placement.Cluster, partition uint64, ops []*kvpb.Op) error {
-	for _, op := range ops {
-		if op == nil {
-			continue // Validation rejects the request.
+// checkKeys returns an error if the key or the range of an operation is not in the partition.
+func checkKeys(c *placement.Cluster, partition uint64, req *kvpb.Request) (err error) {
+	for _, op := range req.Ops {
+		switch {
+		case op == nil: // Validation rejects the request.
+		case isRangeCheck(op):
+			err = checkRangeRoute(c, partition, req, op)
+		default:
+			err = checkKey(c, partition, op.Key)
 		}
-		if err := checkKey(c, partition, op.Key); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -36,6 +36,8 @@ func (f *Front) transact(q *request) {
 	case len(parts) == 1: // Within one partition, a transaction is an ordinary write.
 		f.write(q)
 		return
+	case slices.ContainsFunc(q.req.Ops, isRangeCheck) && !q.checkLevel(opsRequire(q.req)):
+		return
 	case !q.checkLevel(requirement{feature.LevelTxn, "a transaction that spans partitions"}):
 		return
 	}
@@ -53,61 +55,92 @@ func (f *Front) transact(q *request) {
 	f.Transactions.manager.Begin(t, &txnWriter{q, order})
 }
 
-// split groups the operations of a transaction by partition. The coordinator partition comes first,
-// followed by the participants in ascending order. For each operation in that sequence, order holds
-// its position in the request.
-func (q *request) split() (parts []txn.Part, order []int, err error) {
-	coordinator := q.replica.Group()
-	groups := make([]raft.GroupID, len(q.req.Ops))
+// placedOp is an operation of a transaction in its partition. A range check becomes one such
+// operation in each partition that can have keys of the range.
+type placedOp struct {
+	group raft.GroupID
+	// position is the position of the operation in the request.
+	position int
+}
+
+// place assigns the operations of a transaction to partitions.
+func (q *request) place() (placed []placedOp, err error) {
+	coordinator, size := q.replica.Group(), writeBytes(q.req)
 	for i, op := range q.req.Ops {
-		groups[i] = coordinator
-		if q.cfg.sharded() {
-			groups[i] = raft.GroupID(q.Directory.Table().Cluster.Partition(op.Key))
+		first, last := uint64(coordinator), uint64(coordinator)
+		switch {
+		case !q.cfg.sharded():
+		case isRangeCheck(op):
+			first, last = rangePartitions(&q.Directory.Table().Cluster, kvop.WireRange(op))
+			if err := checkDigestsWithin(op, first, last); err != nil {
+				return nil, err
+			}
+			size += int(last-first+1) * (len(op.Key) + len(op.RangeEnd))
+		default:
+			first = uint64(q.Directory.Table().Cluster.Partition(op.Key))
+			last = first
 		}
-		if kind, _ := kvop.KindOf(op.Kind); kind.UsesLease() && op.Lease != 0 && groups[i] != coordinator {
-			return nil, nil, fmt.Errorf("key %q uses a lease, so it must be in the transaction's coordinator partition (%d), but it is in partition %d",
-				op.Key, coordinator, groups[i])
+		if kind, _ := kvop.KindOf(op.Kind); kind.UsesLease() && op.Lease != 0 && first != uint64(coordinator) {
+			return nil, fmt.Errorf("key %q uses a lease, so it must be in the transaction's coordinator partition (%d), but it is in partition %d",
+				op.Key, coordinator, first)
 		}
-		order = append(order, i)
+		for g := first; g <= last; g++ {
+			placed = append(placed, placedOp{raft.GroupID(g), i})
+		}
 	}
-	rank := func(i int) raft.GroupID {
-		if groups[i] == coordinator {
+	if size > maxTxnBytes {
+		return nil, fmt.Errorf("the transaction has %d bytes, the limit is %d", size, maxTxnBytes)
+	}
+	return placed, nil
+}
+
+// split groups the operations of a transaction by partition. The coordinator partition comes first,
+// followed by the participants in ascending order. order lists the operations in that sequence.
+func (q *request) split() (parts []txn.Part, order []placedOp, err error) {
+	if order, err = q.place(); err != nil {
+		return nil, nil, err
+	}
+	coordinator := q.replica.Group()
+	rank := func(op placedOp) raft.GroupID {
+		if op.group == coordinator {
 			return 0
 		}
-		return groups[i]
+		return op.group
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(rank(a), rank(b)) })
-	if groups[order[0]] != coordinator {
+	slices.SortStableFunc(order, func(a, b placedOp) int { return cmp.Compare(rank(a), rank(b)) })
+	if order[0].group != coordinator {
 		return nil, nil, fmt.Errorf("no key of the transaction is in its coordinator partition (%d)", coordinator)
 	}
-	if size := writeBytes(q.req); size > maxTxnBytes {
-		return nil, nil, fmt.Errorf("the transaction has %d bytes, the limit is %d", size, maxTxnBytes)
-	}
 	ops := opsOf(q.req)
-	for _, i := range order {
-		if len(parts) == 0 || parts[len(parts)-1].Group != groups[i] {
-			parts = append(parts, txn.Part{Group: groups[i]})
+	for _, at := range order {
+		if len(parts) == 0 || parts[len(parts)-1].Group != at.group {
+			parts = append(parts, txn.Part{Group: at.group})
 		}
-		p := &parts[len(parts)-1]
-		p.Ops = append(p.Ops, ops[i])
+		p, op := &parts[len(parts)-1], ops[at.position]
+		if op.Kind == kvop.CheckRange {
+			op = kvop.RangePart(q.req.Ops[at.position], uint64(at.group))
+		}
+		p.Ops = append(p.Ops, op)
 	}
 	return parts, order, nil
 }
 
 // txnWriter receives the outcome of a transaction, and puts its results back into the order of the
-// request.
+// request. A range check fails if it fails in any partition.
 type txnWriter struct {
 	q     *request
-	order []int
+	order []placedOp
 }
 
 // Written implements replica.Writer.
 func (w *txnWriter) Written(res *machine.Result) {
 	out := *res
 	if len(res.Ops) == len(w.order) {
-		out.Ops = make([]machine.OpResult, len(w.order))
-		for i, position := range w.order {
-			out.Ops[position] = res.Ops[i]
+		out.Ops = make([]machine.OpResult, len(w.q.req.Ops))
+		for i, at := range w.order {
+			if !out.Ops[at.position].CondFailed {
+				out.Ops[at.position] = res.Ops[i]
+			}
 		}
 	}
 	w.q.Written(&out)

@@ -36,7 +36,7 @@ func checkRead(req *kvpb.Request, limits *machine.Limits) error {
 	for _, op := range req.Ops {
 		switch kind, _ := kvop.KindOf(op.Kind); {
 		case !kind.ReadOnly():
-			return errors.New("a read request can only contain GET and GET_TTL operations")
+			return errors.New("a read request can only contain GET, GET_TTL and CHECK_RANGE operations")
 		case op.Cond != kvpb.Condition_NONE:
 			return errors.New("a read request cannot have conditions: send the GET in a write request")
 		}
@@ -67,5 +67,5 @@ func checkOps(req *kvpb.Request, limits *machine.Limits) error {
 			return opError(op, err)
 		}
 	}
-	return nil
+	return checkRangeKeys(req.Ops)
 }

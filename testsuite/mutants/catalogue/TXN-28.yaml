@@ -14,4 +14,4 @@ edits:
   - package: kv/machine
     func: expiryTable.sweepRange
     old: 't.locks.isLocked(key)'
-    new: 't.locks[string(key)].written'
+    new: 't.locks.isWritten(key)'

@@ -48,7 +48,9 @@ func checkRouting(s *subject, req *kvpb.Request, resp *kvpb.Response) {
 	}
 	if req.Kind == kvpb.RequestKind_READ || req.Kind == kvpb.RequestKind_WRITE {
 		for _, op := range req.Ops {
-			check(op.Key)
+			if op.Kind != kvpb.OpKind_CHECK_RANGE { // Its key is only a bound.
+				check(op.Key)
+			}
 		}
 	}
 	for _, p := range resp.Pairs {
