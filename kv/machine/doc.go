@@ -173,6 +173,8 @@
 //	MACH-21 A range check holds only if the range has the expected keys and versions, and no prepared
 //	        transaction will write a key in it. While the check is prepared, no key in the range is
 //	        inserted, changed or deleted, not even by expiry.
+//	MACH-22 A Cut contains the writes of a prepared transaction exactly if the view of its
+//	        coordinator partition has the decision to commit it. Without that view it is Tentative.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

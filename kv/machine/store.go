@@ -27,6 +27,7 @@ type store struct {
 	feature featureState
 	// lastDelete is an index after which no key was deleted.
 	lastDelete uint64
+	recent     recentWrites
 
 	batch   env.Batch
 	overlay overlay
@@ -211,6 +212,7 @@ func (s *store) commit(keepWritten bool) error {
 	s.batch.Set(s.keyBuf, s.valBuf)
 	err := s.applyBatch()
 	s.updateRows(keepWritten)
+	s.recent.record(s.meta.index, s.overlay.writes)
 	s.overlay.reset()
 	return err
 }

@@ -1,0 +1,147 @@
+package machine
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+)
+
+// RangeView is a point-in-time view of a partition for range reads. Unlike a View, it may be taken
+// while transactions are prepared, because it also holds what a Cut needs to resolve them. One
+// goroutine at a time may read it, on any lane.
+type RangeView struct {
+	keys     layout
+	snapshot env.Snapshot
+	index    uint64
+	versions versionState
+	// prepared are the transactions that are prepared in this partition. The machine never changes
+	// their operations, or the values that they write.
+	prepared []*prepared
+	// committed are the prepared transactions in other partitions that this partition has decided
+	// to commit.
+	committed []PreparedRef
+}
+
+// RangeView returns a view at the applied index, which the caller must close. It must be called on
+// the machine's lane. It also makes the machine remember about recentBytes of the keys that it
+// writes next, for WrittenAfter.
+func (m *Machine) RangeView(recentBytes int) (*RangeView, error) {
+	if err := m.readable(); err != nil {
+		return nil, err
+	}
+	s, err := m.engine.Snapshot()
+	if err != nil {
+		return nil, fmt.Errorf("machine: partition %d: take an engine snapshot: %w", m.Group(), err)
+	}
+	v := &RangeView{keys: m.store.keys, snapshot: s, index: m.store.meta.index, versions: *m.restorer.versions}
+	for _, txn := range m.participant.byIndex { // the order does not matter: they write different keys
+		v.prepared = append(v.prepared, txn)
+	}
+	for _, refs := range m.coordinator.decisions {
+		v.committed = append(v.committed, refs...)
+	}
+	m.store.recent.start(v.index, recentBytes)
+	return v, nil
+}
+
+// Index returns the applied index at which the view was taken.
+func (v *RangeView) Index() uint64 { return v.index }
+
+// Close releases the view.
+func (v *RangeView) Close() error { return v.snapshot.Close() }
+
+// writesIn reports whether any operation writes a key in the range.
+func (e evaluated) writesIn(r kvop.Range) bool {
+	for i := range e.ops {
+		if e.writes(i) && r.Contains(e.ops[i].Key) {
+			return true
+		}
+	}
+	return false
+}
+
+// appendWrites appends the last write of each key in the range. A delete has version 0.
+func (e evaluated) appendWrites(dst []write, r kvop.Range, version uint64) []write {
+	for i := range e.ops {
+		key := e.ops[i].Key
+		switch {
+		case !e.writes(i) || !r.Contains(key) || e.lastWrite(key) != i:
+		case e.puts(i):
+			dst = append(dst, write{key: key, value: e.value(i), version: version})
+		default:
+			dst = append(dst, write{key: key})
+		}
+	}
+	return dst
+}
+
+// keyOrder compares keys in the direction of a range read.
+type keyOrder struct{ reverse bool }
+
+func (o keyOrder) compare(a, b []byte) int {
+	if o.reverse {
+		return bytes.Compare(b, a)
+	}
+	return bytes.Compare(a, b)
+}
+
+// each calls fn for the keys in a range, in order, until it returns false. pending are writes in
+// the range that the engine does not have yet. The arguments of fn are only valid during the call.
+func (v *RangeView) each(r kvop.Range, order keyOrder, pending []write, fn func(key, value []byte, version uint64) bool) error {
+	slices.SortFunc(pending, func(a, b write) int { return order.compare(a.key, b.key) })
+	wanted := true
+	nextPending := func() {
+		if w := &pending[0]; w.version != 0 {
+			wanted = fn(w.key, w.value, w.version)
+		}
+		pending = pending[1:]
+	}
+	var damaged error
+	stored := func(engineKey, record []byte) bool {
+		key := engineKey[kindLen:]
+		for wanted && len(pending) > 0 && order.compare(pending[0].key, key) < 0 {
+			nextPending()
+		}
+		if !wanted || len(pending) > 0 && bytes.Equal(pending[0].key, key) {
+			return wanted // the pending write replaces the stored key
+		}
+		version, value, err := decodeValue(record)
+		if err != nil {
+			damaged = damagef("key %q is damaged: %w", key, err)
+			return false
+		}
+		wanted = fn(key, value, version)
+		return wanted
+	}
+	var err error
+	if lo, hi := v.keys.dataRange(r); order.reverse {
+		err = v.snapshot.ScanBack(lo, hi, stored)
+	} else {
+		err = v.snapshot.Scan(lo, hi, stored)
+	}
+	if err == nil {
+		err = damaged
+	}
+	if err != nil {
+		return fmt.Errorf("machine: partition %d: read %v: %w", v.keys.group, r, err)
+	}
+	for wanted && len(pending) > 0 {
+		nextPending()
+	}
+	return nil
+}
+
+// dataRange returns the range [lo, hi) of the engine keys of the user's keys in r.
+func (l layout) dataRange(r kvop.Range) (lo, hi []byte) {
+	buf := l.data(make([]byte, 0, 2*kindLen+len(r.From)+len(r.To)), r.From)
+	n := len(buf)
+	if len(r.To) == 0 {
+		buf = l.key(buf, kindData+1)
+	} else {
+		buf = l.data(buf, r.To)
+	}
+	return buf[:n:n], buf[n:]
+}
