@@ -253,7 +253,8 @@ func (r *Replica) startApply(now env.Instant) {
 	if n := len(j.entries); n > 0 {
 		last = j.entries[n-1].Index
 	}
-	j.readers = j.readers[:0]
+	// Pinned reads come first, so that the limit of the job never postpones them to a later index.
+	j.readers = r.pinned.ready(last, j.readers[:0])
 	if view := r.barrier.takeView(last, j.entries); view != nil {
 		j.readers = append(j.readers, view)
 		r.reads.waiting++
@@ -273,9 +274,10 @@ func (r *Replica) nothingToApply() bool {
 }
 
 // takeEntries appends the next entries to apply, or starts to read them from the log. It stops at
-// each multiple of Limits.HashEvery, so that all replicas compare the same states.
+// each multiple of Limits.HashEvery, so that all replicas compare the same states, and at the index
+// of a pinned read.
 func (r *Replica) takeEntries(into []raft.Entry) []raft.Entry {
-	lo, hi := r.applied+1, r.raft.Applicable()
+	lo, hi := r.applied+1, r.pinned.bound(r.raft.Applicable())
 	if stop := (r.applied/r.hashes.every() + 1) * r.hashes.every(); hi > stop {
 		hi = stop
 	}

@@ -79,4 +79,6 @@
 //	       that times out has had no effect.
 //	REP-22 One run of the apply job holds a bounded amount of results, however small its entries
 //	       are. If a run stops early, its reads wait until all entries of the job are applied.
+//	REP-23 A pinned read sees the state at exactly the commit index at which it was requested, or
+//	       reports a later index. It delays no entry.
 package replica

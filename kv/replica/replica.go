@@ -65,6 +65,7 @@ type Replica struct {
 	applyDelay applyDelay
 	freshness  freshness
 	barrier    Barrier
+	pinned     PinnedReads
 	lockWait   lockWaiters
 	leaseClock leaseClock
 	levels     Levels
@@ -116,6 +117,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 	r.writes = writeQueue{core: c, maxBytes: 2 * cfg.Raft.MaxUncommittedBytes}
 	r.applyDelay = applyDelay{core: c, delay: cfg.ApplyDelay, until: env.Never}
 	r.barrier = Barrier{core: c, state: state, reads: r, pause: pause{until: env.Never}}
+	r.pinned = PinnedReads{core: c, readState: &r.reads, admit: r.admit}
 	r.lockWait = lockWaiters{core: c, writeQueue: &r.writes, readState: &r.reads}
 	r.leaseClock = leaseClock{core: c, state: state}
 	r.levels = Levels{core: c, state: state}
@@ -147,6 +149,9 @@ func (r *Replica) Raft() *raft.Raft { return r.raft }
 
 // Barrier returns the part that pauses writes for cluster snapshots.
 func (r *Replica) Barrier() *Barrier { return &r.barrier }
+
+// PinnedReads returns the part that reads the state at exactly the commit index.
+func (r *Replica) PinnedReads() *PinnedReads { return &r.pinned }
 
 // Levels returns the part that raises the group's feature level.
 func (r *Replica) Levels() *Levels { return &r.levels }
@@ -287,6 +292,7 @@ func (r *Replica) Stop() {
 	r.abandonAppended()
 	r.barrier.lift()
 	r.lockWait.stop()
+	r.pinned.stop()
 	r.reads.dropAll(Stopped)
 	r.watches.Stop()
 	r.sender.stop()
