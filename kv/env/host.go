@@ -96,6 +96,8 @@ const (
 	// LaneSnapshot carries slow work that can wait: flushes of the engine, and the reading and
 	// staging of Raft snapshots.
 	LaneSnapshot
+	// LaneRange carries the reading of key ranges from engine snapshots.
+	LaneRange
 	moreApplyLanes
 	// NumLanes is the number of lanes.
 	NumLanes = moreApplyLanes + ApplyLanes - 1
@@ -132,6 +134,8 @@ func (l Lane) String() string {
 		return "fetch"
 	case LaneSnapshot:
 		return "snapshot"
+	case LaneRange:
+		return "range"
 	}
 	return "unknown"
 }

@@ -50,13 +50,14 @@ const (
 // requestBytes is the approximate memory of a request's content, including fields that its kind
 // does not use and fields that this version does not know.
 func requestBytes(req *kvpb.Request) int {
-	return req.SizeVT() + opBytes*len(req.Ops) + watchKeyBytes*len(req.WatchKeys)
+	return req.SizeVT() + opBytes*len(req.Ops) + watchKeyBytes*len(req.WatchKeys) +
+		8*(len(req.Range.GetPartitions())+len(req.Range.GetIndexes()))
 }
 
 // contentBytes is the size of the keys, values and other content in a response. The response is at
 // least as large on the wire.
 func contentBytes(resp *kvpb.Response) int {
-	size := resp.Table.SizeVT()
+	size := resp.Table.SizeVT() + resp.Range.SizeVT()
 	for _, l := range resp.Leases {
 		size += l.SizeVT()
 	}
@@ -75,7 +76,7 @@ func contentBytes(resp *kvpb.Response) int {
 // responseBytes is the approximate memory of a response.
 func responseBytes(resp *kvpb.Response) int {
 	elements := len(resp.Results) + len(resp.Pairs) + len(resp.Changes) + len(resp.Leases) +
-		len(resp.Table.GetPlaces()) + len(resp.Table.GetNodes())
+		len(resp.Table.GetPlaces()) + len(resp.Table.GetNodes()) + len(resp.Range.GetElsewhere())
 	return baseResponseBytes + len(resp.Message) + len(resp.LeaderAddress) + elementBytes*elements + contentBytes(resp)
 }
 

@@ -82,7 +82,8 @@ func classOf(req *kvpb.Request) class {
 	switch req.Kind {
 	case kvpb.RequestKind_READ:
 		return classRead
-	case kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN, kvpb.RequestKind_LIST_LEASES:
+	case kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN, kvpb.RequestKind_LIST_LEASES,
+		kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK:
 		return classScan
 	case kvpb.RequestKind_TABLE:
 		return classTable

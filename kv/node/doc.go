@@ -74,6 +74,9 @@
 //	NODE-24 A node only confirms a leadership check for the replica that it has, and only while that
 //	        replica has no newer term. A read is delayed for at most maxHold, and only before its
 //	        round begins.
+//	NODE-26 All pages of a RANGE show each of its partitions at the index that was its commit index
+//	        at one instant, after the request arrived and before the node's leadership was
+//	        confirmed. A range read delays no write unless it has a reservation.
 //	NODE-30 A node that the table lists as removed gets no log entries, Raft snapshots or secrets of
 //	        users, and its messages have no effect. It still learns of its removal. Only members of
 //	        the cluster take part in transactions.

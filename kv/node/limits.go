@@ -51,6 +51,7 @@ func (c *Config) validateTuning() error {
 		w.HistoryEntries, w.HistoryBytes, w.ReadBytes, w.DiskWatches,
 		x.Running, x.Waiters, x.ReadBytes, x.HeavyBytes, x.HeldBytes, x.Admitted, x.Hops, x.Forget,
 		q.PagePairs, q.PageBytes, q.Watches, q.WatchCredit, q.Snapshots,
+		q.RangeReads, q.KeptCuts, q.RecentWriteBytes,
 		t.Control.PendingChanges, t.Control.Conflicts, t.Control.PageBytes,
 		t.LaneOperations, t.LaneResultBytes, t.BulkAppendBytes, t.LogSectionBytes,
 	})

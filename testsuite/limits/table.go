@@ -271,4 +271,16 @@ var Table = []Limit{
 	},
 	{Name: BackupBlockBytes, Values: []int{1, 100}},
 	{Name: RestorePairs, Values: []int{1, 3, 10}},
+	{
+		Name: limit.RangeReads, Values: []int{1, 4},
+		node: func(c *node.Config, v int) { c.Tuning.Requests.RangeReads = v },
+	},
+	{
+		Name: limit.KeptCuts, Values: []int{1, 2},
+		node: func(c *node.Config, v int) { c.Tuning.Requests.KeptCuts = v },
+	},
+	{
+		Name: limit.RecentWriteBytes, Values: []int{1, 100}, Sharded: true,
+		node: func(c *node.Config, v int) { c.Tuning.Requests.RecentWriteBytes = v },
+	},
 }

@@ -86,6 +86,7 @@ type Front struct {
 	backend
 	large     largeWrites
 	snapshots snapshots
+	ranges    rangeReads
 	watches   watches
 	// Transactions is a component of the node in its own right, since it exchanges messages with
 	// other nodes.
@@ -96,6 +97,7 @@ type Front struct {
 func New(cfg Config, deps Deps) *Front {
 	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
 	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
+	f.ranges.init(&f.backend)
 	f.Transactions = newTransactions(&f.backend)
 	return f
 }
@@ -124,22 +126,24 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	kind.handle(f, q)
 }
 
-// BeforeGroups proposes the large writes whose turn has come. It always returns env.Never, because
-// the next deadline depends on what the groups do in this turn.
+// BeforeGroups proposes the large writes whose turn has come, and begins the cuts of range reads.
+// It always returns env.Never, because the next deadline depends on what the groups do in this turn.
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 	f.large.admit(now)
+	f.ranges.beginCuts()
 	return env.Never
 }
 
-// AfterGroups releases idle cluster snapshots, and returns when the front needs another turn.
+// AfterGroups starts to read ranges, releases idle views, and returns when the front needs another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
-	return min(f.large.due(now), f.snapshots.expire(now))
+	return min(f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
 }
 
 // Stop rejects the requests that have not reached a replica, and releases all cluster snapshots.
 func (f *Front) Stop() {
 	f.large.stop()
 	f.snapshots.stop()
+	f.ranges.stop()
 }
 
 // Usage counts the resources that a Front holds on behalf of clients.
@@ -147,6 +151,9 @@ type Usage struct {
 	Watches int
 	// SnapshotViews counts one view for each partition of each cluster snapshot.
 	SnapshotViews int
+	// RangeReads counts the range reads without a response, and KeptCuts the cuts that are kept for
+	// further pages.
+	RangeReads, KeptCuts int
 	// LargeBytes is the size of the large writes that have no response yet.
 	LargeBytes int
 	// Transactions counts the transactions that the node coordinates.
@@ -157,6 +164,7 @@ type Usage struct {
 func (f *Front) Usage() Usage {
 	return Usage{
 		Watches: f.watches.count, SnapshotViews: len(f.snapshots.views),
+		RangeReads: f.ranges.pending, KeptCuts: len(f.ranges.pager.kept),
 		LargeBytes: f.large.waitingBytes + f.large.admittedBytes, Transactions: f.Transactions.manager.Running(),
 	}
 }

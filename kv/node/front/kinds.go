@@ -41,6 +41,10 @@ var requestKinds = [...]requestKind{
 	kvpb.RequestKind_LIST_LEASES: {handle: (*Front).listLeases},
 	kvpb.RequestKind_WATCH:       {validate: checkWatch, handle: (*Front).watch},
 
+	kvpb.RequestKind_RANGE:       {validate: checkRange, handle: (*Front).readRange},
+	kvpb.RequestKind_RANGE_NEXT:  {scope: thisNode, validate: checkRange, handle: (*Front).readNextPage},
+	kvpb.RequestKind_RANGE_CHECK: {validate: checkRange, handle: (*Front).checkRangeUnchanged},
+
 	kvpb.RequestKind_WRITE: {validate: checkWrite, handle: (*Front).write, command: applyCommand, requires: opsRequire},
 	kvpb.RequestKind_TXN: {
 		spansPartitions: true,

@@ -16,13 +16,21 @@ type Limits struct {
 	WatchCredit int
 	// Snapshots is the number of cluster snapshots that a node keeps.
 	Snapshots int
+	// RangeReads limits the range reads that wait for their response, and KeptCuts those whose cut
+	// the node keeps for further pages.
+	RangeReads, KeptCuts int
+	// RecentWriteBytes limits the keys that a partition remembers in order to validate range reads.
+	RecentWriteBytes int
 	// Observer is notified when a limit is reached. It may be nil.
 	Observer limit.Observer
 }
 
 // DefaultLimits returns the limits of production.
 func DefaultLimits() Limits {
-	return Limits{PagePairs: 1000, PageBytes: 1 << 20, Watches: 1 << 17, WatchCredit: 1 << 20, Snapshots: MaxSnapshots}
+	return Limits{
+		PagePairs: 1000, PageBytes: 1 << 20, Watches: 1 << 17, WatchCredit: 1 << 20, Snapshots: MaxSnapshots,
+		RangeReads: 1 << 13, KeptCuts: 256, RecentWriteBytes: 256 << 10,
+	}
 }
 
 // Usage measures what the node's coordinators hold (see txn.Manager.Usage).

@@ -122,6 +122,8 @@ func (p place) checkNode(m *cluster.Member) {
 	p.atMost("transaction-reads", txns.MostReadBytes, t.Txn.ReadBytes, "bytes in the votes of one transaction")
 	p.atMost("heavy-transactions", txns.Admitted, t.Txn.Admitted, "admitted heavy transactions (TPC-8)")
 	p.accounted("transactions", err)
+	p.atMost("range-reads", front.RangeReads, t.Requests.RangeReads, "range reads")
+	p.atMost("kept-cuts", front.KeptCuts, t.Requests.KeptCuts, "cuts that are kept for further pages")
 	p.atMost("cluster-snapshots", front.SnapshotViews, t.Requests.Snapshots*len(p.env.Cluster.Groups()), "views of cluster snapshots (NODE-20)")
 
 	watches, settled := 0, true
