@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -53,6 +54,8 @@ func (s *fakeStore) execute(req *kvpb.Request) *kvpb.Response {
 		return resp
 	case kvpb.RequestKind_SCAN:
 		return s.scan(req)
+	case kvpb.RequestKind_RANGE: // like a node of an older version
+		return &kvpb.Response{Code: kvpb.Code_INVALID, Message: fmt.Sprintf("request kind %d is not known", req.Kind)}
 	}
 	s.index++
 	if req.Kind != kvpb.RequestKind_WRITE && req.Kind != kvpb.RequestKind_TXN {

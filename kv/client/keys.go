@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
 )
@@ -74,9 +75,20 @@ func (c *Client) ScanPage(ctx context.Context, prefix, cursor []byte, limit int,
 
 // Scan iterates over all keys that begin with prefix. It reads them page by page, with the
 // guarantees of ScanPage, and stops after yielding an error. If ctx has no deadline,
-// Config.RequestTimeout applies to each page.
+// Config.RequestTimeout applies to each page. Use List for the keys in order.
 func (c *Client) Scan(ctx context.Context, prefix []byte, opts ...Option) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
+		if len(opts) == 0 {
+			pairs, complete, err := c.shortScan(ctx, prefix)
+			if err != nil {
+				yield(Pair{}, err)
+				return
+			}
+			if complete {
+				slices.Values(pairs)(func(p Pair) bool { return yield(p, nil) })
+				return
+			}
+		}
 		for cursor, more := []byte(nil), true; more; {
 			page, err := c.ScanPage(ctx, prefix, cursor, 0, opts...)
 			if err != nil {

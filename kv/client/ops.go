@@ -38,6 +38,7 @@ const (
 	KindMultiGet    = core.MultiGet
 	KindMultiPut    = core.MultiPut
 	KindScan        = core.Scan
+	KindList        = core.List
 	KindIncrement   = core.Increment
 	KindBeginLease  = core.BeginLease
 	KindKeepLease   = core.KeepLease
@@ -278,6 +279,9 @@ func (k *call) copyArguments() {
 	}
 	o.Key, o.Value, o.ExpectValue = dup(o.Key), dup(o.Value), dup(o.ExpectValue)
 	o.Prefix, o.Cursor = dup(o.Prefix), dup(o.Cursor)
+	if o.List != nil {
+		o.List = o.List.Clone()
+	}
 	if len(o.Items) == 0 {
 		return
 	}

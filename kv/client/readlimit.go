@@ -5,7 +5,7 @@ import "context"
 type readLimitKey struct{}
 
 // WithReadLimit returns a context that limits the memory of reads that are assembled from several
-// responses: MultiGet, batches of Gets that span partitions, and the reads of Txn. As each response
+// responses: MultiGet, List, batches of Gets that span partitions, and the reads of Txn. As each response
 // arrives, admit is called with the total size of the values that the read has received. If it
 // returns false, the values are dropped and the read fails with ErrOverloaded.
 //

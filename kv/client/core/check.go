@@ -108,7 +108,7 @@ func (o *op) check(slot uint64) error {
 		return fmt.Errorf("CORE-1: operation %d is in no list", o.id)
 	case (o.state == inFlight) != (o.cur.id != 0):
 		return fmt.Errorf("CORE-1: operation %d is in state %d with attempt %d", o.id, o.state, o.cur.id)
-	case (o.state == queued || o.state == unrouted || o.split != nil) && o.attempts != 0:
+	case (o.state == queued || o.state == unrouted || o.hasParts()) && o.attempts != 0:
 		return fmt.Errorf("CORE-8: operation %d has not started but was sent", o.id)
 	case (o.state == inFlight || o.state == backingOff || o.deadline != 0) && o.timer.at == env.Never:
 		return fmt.Errorf("CORE-1: operation %d in state %d has no timer", o.id, o.state)
@@ -118,6 +118,8 @@ func (o *op) check(slot uint64) error {
 		return fmt.Errorf("CORE-6: operation %d has no session, but is retried although an attempt is unsettled", o.id)
 	case o.split != nil && o.split.started == len(o.split.shares) && len(o.split.open) == 0:
 		return fmt.Errorf("CORE-14: operation %d is still open although all its parts have ended", o.id)
+	case o.list != nil && o.state == gathering && len(o.list.open) == 0:
+		return fmt.Errorf("CORE-28: list %d is still open although all its parts have ended", o.id)
 	}
 	for i := range o.earlier {
 		if o.seq != 0 && o.earlier[i].session != o.session {
@@ -130,14 +132,14 @@ func (o *op) check(slot uint64) error {
 // check verifies that an operation is routed to the group of its keys (CORE-11).
 func (r *router) check(o *op) error {
 	switch {
-	case o.split != nil || o.state == queued || o.state == unrouted || o.role == roleTable:
+	case o.hasParts() || o.state == queued || o.state == unrouted || o.role == roleTable:
 		if o.group != nil {
 			return fmt.Errorf("CORE-11: operation %d in state %d is routed to group %d", o.id, o.state, o.group.id)
 		}
 		return nil
 	case o.group == nil:
 		return fmt.Errorf("CORE-11: operation %d in state %d has no group", o.id, o.state)
-	case o.internal() || o.spec.Kind == Scan || o.spec.Kind == Watch:
+	case o.internal() || o.spec.Kind == Scan || o.spec.Kind == List || o.spec.Kind == Watch:
 		return nil
 	case o.spec.Kind != Batch:
 		if err := r.checkKey(o, o.spec.Key); err != nil {

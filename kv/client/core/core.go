@@ -26,6 +26,7 @@ type Core struct {
 	sessions  sessions
 	pacer     pacer
 	splitter  splitter
+	lister    lister
 
 	// out collects the next Output. spare is the previous one, whose slices are reused.
 	out, spare Output
@@ -70,6 +71,7 @@ func New(cfg Config, now env.Instant) *Core {
 	c.sessions = sessions{cfg: config, table: table, groups: groups, endpoints: endpoints, windows: &c.windows, ops: ops, out: out, dispatcher: c}
 	c.pacer = pacer{endpoints: endpoints, windows: &c.windows, sessions: &c.sessions, ops: ops, dispatcher: c}
 	c.splitter = splitter{cfg: config, router: &c.router, ops: ops, dispatcher: c}
+	c.lister = lister{router: &c.router, ops: ops, rng: rng, dispatcher: c}
 	if !cfg.Sharded {
 		c.routes.known, groups.only = true, groups.add(cfg.Partition, now)
 	}
@@ -153,7 +155,7 @@ func (c *Core) advance(now env.Instant) {
 		}
 		switch {
 		case ops.lists[splitting].n > 0 && ops.active < c.cfg.MaxOutstanding:
-			c.splitter.startPart(now, ops.lists[splitting].head)
+			c.startPart(now, ops.lists[splitting].head)
 		case ops.lists[queued].n > 0 && ops.active < c.cfg.MaxOutstanding:
 			c.start(now, ops.lists[queued].head)
 		default:
@@ -167,6 +169,15 @@ func (c *Core) advance(now env.Instant) {
 			c.refreshTable(now)
 			return
 		}
+	}
+}
+
+// startPart starts the next part of an operation that has parts.
+func (c *Core) startPart(now env.Instant, parent *op) {
+	if parent.list != nil {
+		c.lister.startPart(now, parent)
+	} else {
+		c.splitter.startPart(now, parent)
 	}
 }
 
@@ -236,6 +247,10 @@ func (c *Core) giveUp(now env.Instant, o *op, reason Reason, message string) {
 		c.splitter.giveUp(now, o, reason, message)
 		return
 	}
+	if o.list != nil {
+		c.lister.giveUp(now, o, reason, message)
+		return
+	}
 	if o.cur.id != 0 {
 		c.endpoints.suspect(now, o)
 	}
@@ -254,7 +269,11 @@ func (c *Core) finish(o *op, done Completion) {
 		c.ops.watches--
 	}
 	if o.parent != nil {
-		c.splitter.partEnded(o, &done)
+		if o.listCall != nil {
+			c.lister.partEnded(o, &done)
+		} else {
+			c.splitter.partEnded(o, &done)
+		}
 		c.ops.release(o)
 		return
 	}

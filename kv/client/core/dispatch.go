@@ -18,6 +18,9 @@ func (c *Core) route(now env.Instant, o *op) {
 	case MultiGet, MultiPut:
 	case Scan:
 		o.group, invalid = c.router.scanGroup(now, o)
+	case List:
+		c.lister.start(o)
+		return
 	case Watch:
 		if o.spec.Watch.Partition < 0 {
 			c.finish(o, Completion{Outcome: OK, Result: Result{Watched: &Watched{Layout: c.routes.layout()}}})

@@ -65,6 +65,9 @@
 // it is Stale. The pages of a scan are not a consistent snapshot, and keys ascend only within a
 // partition (CORE-17).
 //
+// A List returns a key range of all partitions, in order and as of one point in time. It sends one
+// request to each node that leads some of them (CORE-28).
+//
 // # Structure
 //
 // A Core moves each operation through routing, dispatch, response and retry. The state that it
@@ -82,6 +85,7 @@
 //	sendWindows  limits the bytes of large writes in flight to each endpoint
 //	pacer        holds large writes until they can be sent
 //	splitter     divides multi-key operations into parts and combines their results
+//	lister       reads, validates and merges the parts of a List
 //	identity     detects nodes of another cluster
 //
 // # Invariants
@@ -175,4 +179,9 @@
 //	        unchanged. Unless a read failed, it reports the function's error, a failed condition or
 //	        the success of a read-only attempt only if the attempt's reads were consistent. It
 //	        retries only attempts that certainly had no effect, and a retry reads every key again.
+//	CORE-28 A List returns the state of its range at one point in time. Each node reads its
+//	        partitions as of one point in time, in all pages. Unless a single node has read all of
+//	        them and resolved all their transactions, a check that starts after the last first page
+//	        must find no write in the range in any partition. After optimisticRounds failed rounds,
+//	        the List reserves its range.
 package core

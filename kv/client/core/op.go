@@ -76,6 +76,8 @@ type Op struct {
 	// Cursor is empty for the first page of a Scan. For later pages it is Result.Cursor of the
 	// previous page with the same Prefix.
 	Cursor []byte
+	// List holds the arguments of a List operation.
+	List *ListSpec
 	// Watch holds the arguments of a Watch operation.
 	Watch *WatchOp
 	// Stale lets any replica serve a read from its local state, which may be out of date.
@@ -88,7 +90,7 @@ type Op struct {
 	// write is not retried once it may have been applied.
 	NoSession bool
 	// AdmitValues, if set, limits the memory of a read that is assembled from several responses: a
-	// MultiGet, or a batch of Gets that spans partitions. It is called for each response with the
+	// MultiGet, a List, or a batch of Gets that spans partitions. It is called for each response with the
 	// total size of the values so far. If it returns false, the response is dropped and the read
 	// fails.
 	AdmitValues func(bytes int) bool
@@ -107,7 +109,7 @@ type Op struct {
 // isRead reports whether the operation is served as a read, without a log entry.
 func (o *Op) isRead() bool {
 	switch o.Kind {
-	case Get, MultiGet, Scan, Watch:
+	case Get, MultiGet, Scan, List, Watch:
 		return true
 	case Batch:
 		for i := range o.Items {
@@ -195,8 +197,12 @@ type Result struct {
 	// Items has one result for each item of a Batch, a MultiGet or a MultiPut.
 	Items []ItemResult
 	// Pairs is the page of a scan in ascending key order, as of Index in Partition. A page may be
-	// empty even though more pages follow.
+	// empty even though more pages follow. For a List, Pairs is the whole result.
 	Pairs []Pair
+	// Count is the number of keys that a List has returned or counted. More reports that its range
+	// has further keys beyond its limit.
+	Count int
+	More  bool
 	// Cursor is where the next page of a scan starts, or nil after the last page.
 	Cursor []byte
 	// Watched is the result of a watch.

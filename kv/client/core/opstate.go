@@ -78,6 +78,9 @@ type op struct {
 	split  *split
 	parent *op
 	share  int
+	// list is set in a List, and listCall in its parts, which have a parent too.
+	list     *listRun
+	listCall *listCall
 	// pageStart is where the page of a scan starts.
 	pageStart *position
 	// txn is set for a transaction that spans partitions. group is then its coordinator partition.
@@ -133,6 +136,9 @@ func (o *op) unsettled() int {
 
 // internal reports whether the core started the operation for its own purposes.
 func (o *op) internal() bool { return o.role != roleUser && o.role != rolePart }
+
+// hasParts reports whether the operation is executed through parts, instead of being sent itself.
+func (o *op) hasParts() bool { return o.split != nil || o.list != nil }
 
 // anyReplica reports whether a replica other than the leader may serve the operation.
 func (o *op) anyReplica() bool { return o.read && (o.spec.Stale || o.spec.Follower) }

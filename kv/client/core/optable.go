@@ -146,6 +146,7 @@ func (t *opTable) release(o *op) {
 	t.timers.set(&o.timer, env.Never)
 	o.id, o.spec = 0, Op{}
 	o.group, o.split, o.parent, o.pageStart = nil, nil, nil, nil
+	o.list, o.listCall = nil, nil
 	o.lastMessage = ""
 	t.free = append(t.free, o)
 }

@@ -34,6 +34,9 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		r.Kind, r.Session, r.Acked = kvpb.RequestKind_KEEP_ALIVE, o.session, o.group.sess.acked
 		r.Ticket = o.group.sess.ticket
 		return r
+	case o.listCall != nil:
+		r.Kind, r.Range = o.listCall.kind, &o.listCall.args
+		return r
 	case o.spec.Kind == Scan:
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_SCAN, o.spec.Stale, o.spec.Follower
 		r.ScanPrefix, r.ScanAfter, r.ScanLimit = o.spec.Prefix, o.pageStart.after, uint32(o.spec.Limit)

@@ -53,6 +53,8 @@ func (c *Core) handleResponse(now env.Instant, o *op, ep int, resp *kvpb.Respons
 		c.windows.observe(ep, o.largeBytes, now.Sub(a.sent), resp.Code)
 	}
 	switch {
+	case o.listCall != nil && o.listCall.answers(resp.Code):
+		c.lister.answered(now, o, ep, resp, a.sent)
 	case resp.Code == kvpb.Code_OK, resp.Code == kvpb.Code_CONDITION_FAILED, resp.Code == kvpb.Code_HISTORY_GONE:
 		c.executed(now, o, ep, resp)
 		if anyReplica { // a successful follower read does not identify the leader, but a rejected one may
@@ -191,6 +193,7 @@ func (c *Core) rejected(now env.Instant, o *op, ep int, resp *kvpb.Response, a a
 		case o.internal():
 			c.sessions.answered(now, o, resp)
 		case resp.Denied:
+			o.rejection = resp.RejectionReason()
 			c.giveUp(now, o, ReasonRefused, resp.Message)
 		default:
 			o.rejection = resp.RejectionReason()

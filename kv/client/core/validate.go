@@ -44,6 +44,8 @@ func (v *validator) check(o *Op) string {
 		return v.checkMulti(o)
 	case Scan:
 		return v.checkScan(o)
+	case List:
+		return v.checkList(o.List)
 	case Watch:
 		return v.checkWatch(o)
 	}
