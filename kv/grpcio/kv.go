@@ -24,6 +24,9 @@ type KVConfig struct {
 	Secure *dial.Secure
 	// Watch serves a call of KV.Watch until stopping is closed. With nil, such calls are rejected.
 	Watch func(stopping <-chan struct{}, in *kvpb.WatchRequest, call *WatchCall) error
+	// List serves a call of KV.List, and returns its result like that of a RANGE. With nil, such
+	// calls are rejected.
+	List func(ctx context.Context, in *kvpb.ListRequest) *kvpb.Response
 	// Metrics counts requests; nil means no metrics.
 	Metrics *Metrics
 	// UnaryTimeout bounds unary calls without a shorter deadline; 0 means 10 s.
@@ -52,6 +55,8 @@ type KV struct {
 	cfg     KVConfig
 	forward *forwarder
 	held    *held
+	// lists has one element for each call of List that is being executed.
+	lists chan struct{}
 
 	// stopping is closed by Stop.
 	stopping chan struct{}
@@ -69,6 +74,7 @@ func NewKV(cfg KVConfig) *KV {
 	cfg.MaxBatchBytes = cmp.Or(cfg.MaxBatchBytes, maxBatchBytes)
 	cfg.MaxHeld = cmp.Or(cfg.MaxHeld, 256<<20)
 	k := &KV{cfg: cfg, forward: newForwarder(cfg.Secure.Open(cfg.Dial, 0, dial.DeadAfter)), held: &held{}, stopping: make(chan struct{})}
+	k.lists = make(chan struct{}, maxLists)
 	if cfg.Conns != nil {
 		k.held = &cfg.Conns.held
 	}
@@ -161,6 +167,14 @@ func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.
 
 // execute runs a request on this node or on the node that serves its partition (GRPC-5).
 func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
+	return k.executeWith(ctx, req, k.onLeader)
+}
+
+// executor executes a request that has been authorized and admitted.
+type executor func(context.Context, *kvpb.Request) *kvpb.Response
+
+// executeWith authorizes a request, runs it, and counts it.
+func (k *KV) executeWith(ctx context.Context, req *kvpb.Request, exec executor) *kvpb.Response {
 	begin := time.Now()
 	resp, call := useConn(ctx), authenticatedCall(ctx)
 	if resp == nil && call != nil {
@@ -168,7 +182,7 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		resp = call.AuthorizeRequest(req)
 	}
 	if resp == nil {
-		resp = k.run(ctx, req)
+		resp = k.run(ctx, req, exec)
 	}
 	if call != nil && auth.NeedsAmending(req) {
 		resp = call.Amend(req, resp)
@@ -179,19 +193,14 @@ func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 }
 
 // run executes a request within the limits of GRPC-10.
-func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
+func (k *KV) run(ctx context.Context, req *kvpb.Request, exec executor) *kvpb.Response {
 	from := connOf(ctx)
 	if k.lacksMemoryFor(req, requestBytes(req)) || isReadOnly(req) && from.waiting() > k.cfg.MaxBuffered {
 		return overloaded(req.Id)
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.cfg.UnaryTimeout)
 	defer cancel()
-	resp := k.local(ctx, req)
-	// Requests for a cluster snapshot are not forwarded, because the client must know which node
-	// keeps it.
-	if redirects(resp) && req.Snapshot == 0 && !isForwarded(ctx) {
-		resp = k.route(ctx, req, resp)
-	}
+	resp := exec(ctx, req)
 	content := contentBytes(resp)
 	if content < largeBytes {
 		return resp
@@ -204,6 +213,17 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		return dropped(resp, classOf(req))
 	}
 	from.addUnsent(content)
+	return resp
+}
+
+// onLeader runs a request on this node, and forwards it if this node does not lead its partition.
+func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
+	resp := k.local(ctx, req)
+	// Requests for a cluster snapshot or a range are not forwarded, because the client must know
+	// which node keeps the state for further pages.
+	if redirects(resp) && req.Snapshot == 0 && req.Range == nil && !isForwarded(ctx) {
+		resp = k.route(ctx, req, resp)
+	}
 	return resp
 }
 

@@ -72,7 +72,7 @@ type Server struct {
 	// secure and guard are nil if the node is insecure.
 	secure     *dial.Secure
 	guard      *auth.Guard
-	watches    watches
+	embedded   embeddedClient
 	endRefresh context.CancelFunc
 	recent     *recent.Samples
 	endRecent  context.CancelFunc
@@ -268,13 +268,13 @@ func (s *Server) openLoop() (err error) {
 
 // serve starts all goroutines.
 func (s *Server) serve() {
-	s.conns, s.watches.cfg = grpcio.NewConns(s.cfg.files().clients, s.log), &s.cfg
+	s.conns, s.embedded.cfg = grpcio.NewConns(s.cfg.files().clients, s.log), &s.cfg
 	s.registry.MustRegister(s.peers.Collector())
 	metrics := grpcio.NewMetrics(s.registry)
 	s.startSampling(metrics)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
-		Watch: s.watches.serve,
+		Watch: s.watch, List: s.list,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
 		MaxHeld: s.cfg.Tuning.MaxHeld,

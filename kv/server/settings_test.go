@@ -92,11 +92,11 @@ var settingRows = map[string]func(*settingTest){
 		t.withRedis().start()
 		t.cluster.redis(1).do("GET k")
 		require.True(t, dialed.Load(), "the Redis service connects with Dial")
-		t.withWatches().expect(reaches{"peers.cfg.Dial": t.Dial, "kv.cfg.Dial": t.Dial, "watches.client.cfg.Dialer": t.Dial})
+		t.withWatches().expect(reaches{"peers.cfg.Dial": t.Dial, "kv.cfg.Dial": t.Dial, "embedded.client.cfg.Dialer": t.Dial})
 	},
 	"TLSDir": func(t *settingTest) {
 		t.withTLS().withRedis().withWatches().expect(reaches{
-			"peers.cfg.Secure.Credentials.dir": t.TLSDir, "kv.cfg.Secure.Credentials.dir": t.TLSDir, "watches.client.cfg.TLSDir": t.TLSDir,
+			"peers.cfg.Secure.Credentials.dir": t.TLSDir, "kv.cfg.Secure.Credentials.dir": t.TLSDir, "embedded.client.cfg.TLSDir": t.TLSDir,
 			"secure.Optional": false,
 		})
 		require.NotNil(t, t.server.guard)
@@ -286,7 +286,7 @@ var settingRows = map[string]func(*settingTest){
 	},
 	"Tuning.WatchResponseBytes": func(t *settingTest) {
 		t.Tuning.WatchResponseBytes = 77
-		t.expect(reaches{"watches.cfg.Tuning.WatchResponseBytes": 77})
+		t.expect(reaches{"embedded.cfg.Tuning.WatchResponseBytes": 77})
 	},
 	"Tuning.MaxLevel": func(t *settingTest) {
 		t.Tuning.MaxLevel = 3
@@ -424,7 +424,7 @@ func (t *settingTest) withTLS() *settingTest {
 
 // withWatches starts the node and the client that serves its watches.
 func (t *settingTest) withWatches() *settingTest {
-	_, err := t.start().watches.open()
+	_, err := t.start().embedded.open()
 	require.NoError(t, err)
 	return t
 }

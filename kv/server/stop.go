@@ -134,7 +134,7 @@ func (s *Server) release() error {
 	}
 	if s.kv != nil {
 		s.kv.Close()
-		s.watches.close()
+		s.embedded.close()
 	}
 	if s.metrics != nil {
 		s.metrics.close()

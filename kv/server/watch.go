@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -16,53 +15,14 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// watches serves KV.Watch, for programs that do not use the Go client. All these calls share one Go
-// client, which is created for the first of them.
-type watches struct {
-	cfg    *Config
-	mu     sync.Mutex
-	client *client.Client
-	closed bool
-}
-
-var errStopping = errors.New("the node is stopping: watch through another one")
-
-func (w *watches) open() (*client.Client, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.closed {
-		return nil, errStopping
-	}
-	if w.client != nil {
-		return w.client, nil
-	}
-	endpoints := []string{w.cfg.Members[w.cfg.Node]}
-	for _, address := range w.cfg.Members {
-		if address != endpoints[0] {
-			endpoints = append(endpoints, address)
-		}
-	}
-	var err error
-	w.client, err = client.Dial(context.Background(), client.Config{Endpoints: endpoints, Dialer: w.cfg.Dial, TLSDir: w.cfg.TLSDir})
-	return w.client, err
-}
-
-func (w *watches) close() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.closed = true; w.client != nil {
-		_ = w.client.Close() // it returns nil
-	}
-}
-
 var eventKinds = map[client.EventKind]kvpb.WatchEventKind{
 	client.EventPut: kvpb.WatchEventKind_CHANGED, client.EventDelete: kvpb.WatchEventKind_ERASED,
 	client.EventReset: kvpb.WatchEventKind_RESET, client.EventSynced: kvpb.WatchEventKind_SYNCED,
 }
 
-// serve serves one watch. It fetches more changes only when the previous ones have been sent.
-func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *grpcio.WatchCall) error {
-	c, err := w.open()
+// watch serves one call of KV.Watch. It fetches more changes only when the previous ones have been sent.
+func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *grpcio.WatchCall) error {
+	c, err := s.embedded.open()
 	if err != nil {
 		return status.Error(codes.Unavailable, err.Error())
 	}
@@ -84,7 +44,7 @@ func (w *watches) serve(stopping <-chan struct{}, in *kvpb.WatchRequest, stream 
 		if err != nil {
 			return watchStatus(context.Cause(ctx), err)
 		}
-		for _, resp := range watchResponses(changes, token, cmp.Or(w.cfg.Tuning.WatchResponseBytes, maxWatchResponse)) {
+		for _, resp := range watchResponses(changes, token, cmp.Or(s.cfg.Tuning.WatchResponseBytes, maxWatchResponse)) {
 			if err := stream.Send(resp); err != nil {
 				return err
 			}
