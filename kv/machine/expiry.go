@@ -43,6 +43,8 @@ type expiryTable struct {
 	// nextDeadline is at or before the earliest deadline of any key with a TTL. It is MaxInt64 if
 	// there is no such key.
 	nextDeadline int64
+	// leaseCursor and deadlineCursor are where unfinished sweeps continue.
+	leaseCursor, deadlineCursor sweepCursor
 	// uncommitted holds the current batch's writes to the expiry index. A zero expiry is a
 	// deletion.
 	uncommitted map[string]expiry
@@ -92,6 +94,10 @@ func (t *expiryTable) triggerOf(op *kvop.Op) trigger {
 func (t *expiryTable) attach(key []byte, to trigger, version uint64) {
 	if !to.isLease() {
 		t.nextDeadline = min(t.nextDeadline, int64(to))
+	}
+	// An operation that preserves a TTL can attach a key to a trigger that is being swept.
+	if to == t.leaseCursor.from || to <= trigger(t.leases.clock) {
+		t.leaseCursor, t.deadlineCursor = sweepCursor{}, sweepCursor{}
 	}
 	t.store.setRecord(t.store.keys.attachment(nil, to, key), binary.AppendUvarint(nil, version))
 	t.store.hasher.add(hashAttachment, uint64(to), version)
@@ -159,13 +165,7 @@ func (t *expiryTable) ttlAfter(e evaluated, key []byte) (time.Duration, error) {
 	if to.isLease() {
 		deadline = t.leases.deadlineAfter(e, uint64(to))
 	}
-	return remainingTTL(deadline, t.leases.clock), nil
-}
-
-// remainingTTL returns the TTL of a key with the given deadline at the lease time clock. It is at
-// least a millisecond, because 0 means that the key does not expire.
-func remainingTTL(deadline, clock int64) time.Duration {
-	return max(time.Duration(deadline-clock)-MaxAdvance, time.Millisecond)
+	return remainingTTL(deadline, t.leases.clock, t.store.feature.level), nil
 }
 
 // lookup returns a key's entry in the expiry index, including the writes of the current batch. The

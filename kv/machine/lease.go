@@ -3,17 +3,10 @@ package machine
 import (
 	"encoding/binary"
 	"fmt"
-	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
-
-// MaxAdvance is the most that one CmdAdvanceLeaseTime adds to the lease time, so that leases do not
-// expire merely because the leader's process was suspended. Every lease and every TTL is extended
-// by this much, because the first CmdAdvanceLeaseTime after a renewal may include time that passed
-// before the renewal.
-const MaxAdvance = time.Second
 
 // leaseTable is the component that owns the lease time and the key leases (kindLease, MACH-15). The
 // keys that are attached to a lease belong to expiryTable.
@@ -24,6 +17,7 @@ type leaseTable struct {
 	// clock is the lease time in nanoseconds. It starts at 1.
 	clock int64
 	byID  map[uint64]lease
+	queue leaseQueue
 	// byUser counts the leases of each user who has any.
 	byUser map[string]int
 	// overdue is set if a lease or a key has expired but has not been deleted yet.
@@ -37,6 +31,8 @@ type lease struct {
 	ttl, deadline int64
 	// user is the user whose quota the lease counts against, or empty.
 	user string
+	// queued is the lease's place in leaseTable.queue.
+	queued *queuedLease
 }
 
 // LeaseState tells the leader whether it has to propose CmdAdvanceLeaseTime.
@@ -61,7 +57,7 @@ func (t *leaseTable) load() error {
 		case id == 0: // this record sorts first, so the clock is known for all leases
 			t.clock = l.deadline
 		default:
-			t.byID[id] = l
+			t.keep(id, l)
 			t.countForUser(l.user, 1)
 			t.overdue = t.overdue || l.deadline <= t.clock
 		}
@@ -81,7 +77,9 @@ func (t *leaseTable) advanceClock(elapsed uint64) {
 }
 
 // deadlineFor returns the lease time at which a TTL that starts now runs out.
-func (t *leaseTable) deadlineFor(ttl int64) int64 { return t.clock + ttl + int64(MaxAdvance) }
+func (t *leaseTable) deadlineFor(ttl int64) int64 {
+	return t.clock + ttl + int64(expiryMargin(t.store.feature.level))
+}
 
 // allows reports whether an operation that may use a lease is possible after the earlier operations
 // of its command.
@@ -154,8 +152,14 @@ func (t *leaseTable) deadlineAfter(e evaluated, id uint64) int64 {
 	return l.deadline
 }
 
-func (t *leaseTable) set(id uint64, l lease) {
+// keep puts a lease into memory.
+func (t *leaseTable) keep(id uint64, l lease) {
+	l.queued = t.queue.set(t.byID[id].queued, id, l.deadline)
 	t.byID[id] = l
+}
+
+func (t *leaseTable) set(id uint64, l lease) {
+	t.keep(id, l)
 	value := binary.AppendUvarint(binary.AppendUvarint(nil, uint64(l.ttl)), uint64(l.deadline))
 	if l.user != "" {
 		value = canon.AppendString(value, []byte(l.user))
@@ -164,14 +168,10 @@ func (t *leaseTable) set(id uint64, l lease) {
 	t.store.hasher.add(hashLease, id, uint64(l.deadline))
 }
 
-// expiredIDs returns the IDs of the expired leases in ascending order.
-func (t *leaseTable) expiredIDs() []uint64 {
-	return t.sortedIDs(func(_ uint64, l lease) bool { return l.deadline <= t.clock })
-}
-
 // remove deletes an expired lease that has no keys left.
 func (t *leaseTable) remove(id uint64) {
 	t.countForUser(t.byID[id].user, -1)
+	t.queue.remove(t.byID[id].queued)
 	delete(t.byID, id)
 	t.store.deleteRecord(t.store.keys.lease(nil, id))
 }

@@ -23,7 +23,7 @@ func (t *leaseTable) list(after uint64, limit int) (page []LeaseInfo, more bool,
 	ids := t.sortedIDs(func(id uint64, l lease) bool { return id > after && l.deadline > t.clock })
 	for _, id := range ids[:min(limit, len(ids))] {
 		l, keys := t.byID[id], t.store.keys
-		info := LeaseInfo{ID: id, TTL: time.Duration(l.ttl), Remaining: time.Duration(min(l.ttl, l.deadline-t.clock)), User: l.user}
+		info := LeaseInfo{ID: id, TTL: time.Duration(l.ttl), Remaining: remainingTTL(l.deadline, t.clock, t.store.feature.level), User: l.user}
 		prefix := keys.attachment(nil, trigger(id), nil)
 		err := t.store.scanRecords(prefix, keys.key(nil, kindAttachment+1), func(key, _ []byte) bool {
 			if rest, found := bytes.CutPrefix(key, prefix); found {

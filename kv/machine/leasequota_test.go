@@ -66,8 +66,8 @@ func TestLeasesAreListed(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, more)
 	require.Equal(t, []machine.LeaseInfo{
-		{ID: kvop.LeaseBit | 1, TTL: 10 * time.Second, Remaining: 8 * time.Second, User: "ann"},
-		{ID: kvop.LeaseBit | 2, TTL: kvop.MaxTTL, Remaining: kvop.MaxTTL - 2*time.Second, Key: []byte("a")},
+		{ID: kvop.LeaseBit | 1, TTL: 10 * time.Second, Remaining: 7 * time.Second, User: "ann"},
+		{ID: kvop.LeaseBit | 2, TTL: kvop.MaxTTL, Remaining: kvop.MaxTTL - 3*time.Second, Key: []byte("a")},
 	}, page)
 	page, more, err = r.m.ListLeases(page[1].ID, 2)
 	require.NoError(t, err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/limit"
 )
 
@@ -18,10 +19,21 @@ type sweep struct {
 	deleted []Change
 }
 
+// sweepCursor says that there are no attachments between the trigger from and the engine key next.
+// Without it, each sweep would step over the tombstones that all earlier sweeps left in the engine.
+// It is not replicated, because it does not change what a sweep finds.
+type sweepCursor struct {
+	from trigger
+	next []byte
+}
+
 // advance executes CmdAdvanceLeaseTime, the only command that lets lease time pass and that deletes
 // expired leases and keys.
 func (t *expiryTable) advance(c *Command, res *Result) error {
 	t.leases.advanceClock(c.Seq)
+	if c.Acked == withoutSweep && t.store.atLeast(feature.LevelBounds) {
+		return nil
+	}
 	s := sweep{index: res.Index, budget: t.leases.limits.MaxSweep}
 	err := t.sweepLeases(&s)
 	if err == nil && s.budget > 0 {
@@ -38,8 +50,8 @@ func (t *expiryTable) advance(c *Command, res *Result) error {
 
 // sweepLeases deletes the keys of expired leases, and each such lease once it has no keys left.
 func (t *expiryTable) sweepLeases(s *sweep) error {
-	for _, id := range t.leases.expiredIDs() {
-		complete, err := t.sweepRange(s, trigger(id), trigger(id)+1)
+	for _, id := range t.leases.queue.due(t.leases.clock) {
+		complete, err := t.sweepRange(s, &t.leaseCursor, trigger(id), trigger(id)+1)
 		if err != nil || s.budget == 0 {
 			return err
 		}
@@ -56,7 +68,7 @@ func (t *expiryTable) sweepDeadlines(s *sweep) error {
 		return nil
 	}
 	end := trigger(t.leases.clock) + 1
-	complete, err := t.sweepRange(s, 0, end)
+	complete, err := t.sweepRange(s, &t.deadlineCursor, trigger(t.nextDeadline), end)
 	if complete {
 		t.nextDeadline, err = t.firstDeadline(end)
 	}
@@ -66,14 +78,17 @@ func (t *expiryTable) sweepDeadlines(s *sweep) error {
 // sweepRange deletes the attachments with triggers in [lo, hi), and their keys unless those were
 // overwritten. It stops when the budget is used up, and skips keys that a prepared transaction has
 // locked. complete reports whether neither happened.
-func (t *expiryTable) sweepRange(s *sweep, lo, hi trigger) (complete bool, err error) {
+func (t *expiryTable) sweepRange(s *sweep, cursor *sweepCursor, lo, hi trigger) (complete bool, err error) {
 	type attachment struct{ engineKey, value []byte }
 	var due []attachment
 	end := t.store.keys.attachment(nil, hi, nil)
 	if hi == 0 { // wrapped around after the highest lease ID
 		end = t.store.keys.key(nil, kindAttachment+1)
 	}
-	err = t.store.scanRecords(t.store.keys.attachment(nil, lo, nil), end, func(key, value []byte) bool {
+	if cursor.from != lo {
+		*cursor = sweepCursor{from: lo, next: t.store.keys.attachment(nil, lo, nil)}
+	}
+	err = t.store.scanRecords(cursor.next, end, func(key, value []byte) bool {
 		due = append(due, attachment{slices.Clone(key), slices.Clone(value)})
 		s.budget--
 		return s.budget > 0
@@ -82,11 +97,15 @@ func (t *expiryTable) sweepRange(s *sweep, lo, hi trigger) (complete bool, err e
 		return false, fmt.Errorf("look for expired keys: %w", err)
 	}
 	complete = s.budget > 0
+	skipped := false
 	for _, a := range due {
 		key, e := decodeAttachment(a.engineKey[kindLen:], a.value)
 		if t.locks.isLocked(key) {
-			complete, s.skipped = false, true
+			complete, skipped, s.skipped = false, true, true
 			continue
+		}
+		if !skipped {
+			cursor.next = a.engineKey
 		}
 		t.store.deleteRecord(a.engineKey)
 		current, err := t.store.read(key)

@@ -36,7 +36,7 @@ func (v *View) addTTLs(pairs []Pair) error {
 		if err != nil {
 			return err
 		}
-		pairs[i].TTL, pairs[i].Leased = remainingTTL(deadline, v.leaseTime), to.isLease()
+		pairs[i].TTL, pairs[i].Leased = remainingTTL(deadline, v.leaseTime, v.level), to.isLease()
 	}
 	return nil
 }

@@ -72,7 +72,9 @@
 //	       read the log on their own. A watch exceeds its credit by at most one result. Package
 //	       watch provides this.
 //	REP-20 A leader advances the lease time only by time that its own clock measured during the
-//	       current leadership, and never counts an interval twice.
+//	       current leadership, and never counts an interval twice. From feature level 7 on, the
+//	       advances that follow a write in the log include at most machine.LeaseResolution from
+//	       before the write was proposed, unless the write barrier paused other writes.
 //	REP-21 A write that is blocked by a key lock is proposed again when a prepared transaction ends,
 //	       as long as this replica leads. A blocked linearizable read is retried then too, on any
 //	       replica. Each wait lasts at most Limits.LockWaitTimeouts election timeouts, and a write

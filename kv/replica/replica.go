@@ -119,7 +119,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 	r.barrier = Barrier{core: c, state: state, reads: r, pause: pause{until: env.Never}}
 	r.pinned = PinnedReads{core: c, readState: &r.reads, admit: r.admit}
 	r.lockWait = lockWaiters{core: c, writeQueue: &r.writes, readState: &r.reads}
-	r.leaseClock = leaseClock{core: c, state: state}
+	r.leaseClock = leaseClock{core: c, state: state, levels: &r.levels}
 	r.levels = Levels{core: c, state: state}
 	r.membership = Membership{core: c}
 	r.hashes = HashChecker{core: c, host: host}
@@ -146,6 +146,9 @@ func (r *Replica) Group() raft.GroupID { return r.group }
 
 // Raft returns the Raft core for inspection. Callers must not change it.
 func (r *Replica) Raft() *raft.Raft { return r.raft }
+
+// Now returns the latest time that the replica was given.
+func (r *Replica) Now() env.Instant { return r.now }
 
 // Barrier returns the part that pauses writes for cluster snapshots.
 func (r *Replica) Barrier() *Barrier { return &r.barrier }
@@ -252,6 +255,7 @@ func (r *Replica) Turn(now env.Instant) {
 	if r.lockWait.any() {
 		r.lockWait.expire(now)
 	}
+	r.leaseClock.observe(now)
 	r.propose(now)
 	r.requestReadIndex(now)
 	out := r.raft.Output()

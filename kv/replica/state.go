@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -23,6 +25,8 @@ type machineState struct {
 	restoreID uint64
 	leases    machine.LeaseState
 	txns      machine.TxnState
+	// leaseTime is the lease time, and nextExpiry the lease time at which something expires next.
+	leaseTime, nextExpiry time.Duration
 }
 
 func stateOf(m *machine.Machine) machineState {
@@ -32,6 +36,7 @@ func stateOf(m *machine.Machine) machineState {
 		level: m.Level(), cluster: m.ClusterID(), logTime: m.LogTime(),
 		bases: m.VersionBases(), restoreBase: m.VersionBases().RestoreBase(),
 		restoring: m.Restoring(), restoreID: m.RestoreID(), leases: m.Leases(), txns: m.Txns(),
+		leaseTime: m.LeaseTime(), nextExpiry: m.NextExpiry(),
 	}
 }
 

@@ -56,11 +56,22 @@ func (q *writeQueue) pushFront(command []byte, w Writer) {
 
 // dropAll ends all queued writes.
 func (q *writeQueue) dropAll(why Drop) {
+	q.dropExcept(why, func([]byte) bool { return false })
+}
+
+// dropExcept ends the queued writes, except those whose command is to be kept.
+func (q *writeQueue) dropExcept(why Drop, keep func(command []byte) bool) {
+	kept := 0
 	for i, w := range q.writers {
+		if keep(q.commands[i]) {
+			q.commands[kept], q.writers[kept] = q.commands[i], w
+			kept++
+			continue
+		}
 		q.pendingBytes -= len(q.commands[i])
 		w.WriteDropped(why)
 	}
-	q.truncate(0)
+	q.truncate(kept)
 }
 
 // truncate keeps the first n writes. The caller has taken over the others.
@@ -105,6 +116,13 @@ func (r *Replica) appendQueued(now env.Instant) {
 		return
 	}
 	first, term, err := r.raft.Propose(time.Duration(now), q.commands)
+	if r.limits.Observer.If(limit.UncommittedBytes, err == raft.ErrOverloaded) {
+		// Bulk writes rarely fill the log to the last byte, so renewals need not share their fate.
+		if q.dropExcept(Overloaded, machine.KeepsLeases); len(q.commands) == 0 {
+			return
+		}
+		first, term, err = r.raft.Propose(time.Duration(now), q.commands)
+	}
 	switch err {
 	case nil:
 		if term != r.appendedTerm {
@@ -118,7 +136,6 @@ func (r *Replica) appendQueued(now env.Instant) {
 	case raft.ErrNotLeader:
 		q.dropAll(NotLeader)
 	case raft.ErrOverloaded, raft.ErrTransferring:
-		r.limits.Observer.If(limit.UncommittedBytes, err == raft.ErrOverloaded)
 		q.dropAll(Overloaded)
 	default:
 		panic(fmt.Sprintf("replica: partition %d: a command cannot be proposed: %v", r.group, err))

@@ -178,7 +178,7 @@ func TestWatchesGetEachChangeOnceUnderAnySchedule(t *testing.T) {
 			require.LessOrEqual(t, len(l.jobs), 1, "HUB-2")
 		}
 		for l.runJob() || l.hub.Deadline() < env.Never-1 {
-			l.now += env.Instant(50 * time.Millisecond)
+			l.now = l.now.Add(50 * time.Millisecond)
 			l.turn()
 		}
 		for _, w := range all {

@@ -169,12 +169,12 @@ func (m *Model) checkRead(c *call) *verdict.Violation {
 		k := m.key(string(op.Key))
 		if p := k.partition; p != nil && c.at.index != 0 && p.id == c.at.partition {
 			s := k.states.at(c.at.index)
-			if left := p.leftAt(c.at.index, s); !sees(r, s) || op.Expiry && !sameTTL(r.TTL, left) {
+			if left := p.leftAt(c.at.index, s); !sees(r, s) || op.Expiry && !p.readTTL(r.TTL, left, c.at.index, c.End) {
 				return violationf("read", "%v has %s for %q, but after entry %d the key was %v with a TTL of %v",
 					c, describeResult(r), k.name, c.at.index, s, left)
 			}
 		}
-		o := observation{k, func(s state) bool { return sees(r, s) && (!op.Expiry || plausibleTTL(r.TTL, s)) }}
+		o := observation{k, func(s state) bool { return sees(r, s) && (!op.Expiry || k.plausibleTTL(r.TTL, s)) }}
 		within := c.interval()
 		if c.stale {
 			within.from = 0
@@ -191,8 +191,11 @@ func (m *Model) checkRead(c *call) *verdict.Violation {
 }
 
 // plausibleTTL checks a TTL whose log index is not known.
-func plausibleTTL(ttl time.Duration, s state) bool {
-	return (ttl != 0) == s.expires() && (s.lease != nil || ttl <= s.term.ttl)
+func (k *key) plausibleTTL(ttl time.Duration, s state) bool {
+	if s.term.ttl == 0 {
+		return (ttl != 0) == s.expires()
+	}
+	return ttl != 0 && ttl <= s.term.left(s.term.start, k.partition.margin.now())
 }
 
 // checkUnclaimed checks MODEL-2. Each write that no acknowledged call accounts for needs a call of

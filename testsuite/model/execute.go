@@ -176,17 +176,17 @@ func (p *partition) newTerm(x *execution, ttl time.Duration) term {
 	if ttl == 0 {
 		return term{}
 	}
-	return term{ttl: ttl, start: p.leaseTime.now(), by: x}
+	return term{ttl: ttl, margin: p.margin.now(), start: p.leaseTime.now(), by: x}
 }
 
 // left returns the remaining TTL of a key in the middle of a command.
 func (p *partition) left(x *execution, s state) time.Duration {
 	for _, change := range x.leases {
 		if change.lease == s.lease {
-			return change.term.left(p.leaseTime.now())
+			return change.term.left(p.leaseTime.now(), p.margin.now())
 		}
 	}
-	return s.termAt(x.index).left(p.leaseTime.now())
+	return s.termAt(x.index).left(p.leaseTime.now(), p.margin.now())
 }
 
 // liveLease returns a lease in the middle of a command, or the zero value if it does not exist.
@@ -234,7 +234,7 @@ func (p *partition) install(index uint64, x *execution) {
 	}
 	for name, s := range x.writes {
 		if s.term.by == x { // The TTLs of a prepared transaction begin when it commits.
-			s.term.start = p.leaseTime.now()
+			s.term.start, s.term.margin = p.leaseTime.now(), p.margin.now()
 		}
 		if k := p.key(name); s.found || k.states.now().found {
 			k.states.set(index, s)

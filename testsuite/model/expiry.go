@@ -17,14 +17,17 @@ type expiry struct {
 	term  term
 }
 
-// advance advances the lease time, and deletes the keys that have expired (MODEL-5). Keys that a
-// prepared transaction has locked must stay.
-func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
+// advance advances the lease time, and with sweep deletes the keys that have expired (MODEL-5).
+// Keys that a prepared transaction has locked must stay.
+func (p *partition) advance(e *Entry, step time.Duration, sweep bool) *verdict.Violation {
 	if p.restore.inProgress {
 		return nil
 	}
 	now := p.leaseTime.now() + step
 	p.leaseTime.set(e.Index, now)
+	if !sweep {
+		return nil
+	}
 	unfinished := false
 	for _, k := range p.keys {
 		s := k.states.now()
@@ -47,7 +50,7 @@ func (p *partition) advance(e *Entry, step time.Duration) *verdict.Violation {
 		case deleted && !s.expires():
 			return violationf("expiry/permanent", "entry %d deleted key %q (%v), which does not expire", e.Index, k.name, s)
 		case deleted && !over:
-			return violationf("expiry/early", "entry %d deleted key %q (%v), which had %v left", e.Index, k.name, s, t.left(now))
+			return violationf("expiry/early", "entry %d deleted key %q (%v), which had %v left", e.Index, k.name, s, t.left(now, 0))
 		case deleted && !due:
 			return violationf("expiry/locked", "entry %d deleted key %q, which a prepared transaction has locked", e.Index, k.name)
 		case due && !deleted && p.expirable < p.model.cfg.SweepBudget:

@@ -23,6 +23,8 @@ type partition struct {
 	keys      []*key
 	leases    map[uint64]*lease
 	leaseTime timeline[time.Duration]
+	// margin is what is added to a TTL that begins.
+	margin timeline[time.Duration]
 	// expirable is the most TTLs and leases that sweeps may still have to process. expiries are the
 	// keys that have expired.
 	expirable int
@@ -43,7 +45,8 @@ type restore struct {
 func newPartition(m *Model, id uint64) *partition {
 	return &partition{
 		model: m, id: id, commits: []interval{{}}, level: 1, leases: map[uint64]*lease{},
-		leaseTime: timeline[time.Duration]{{}}, sessions: sessionTable{limits: m.cfg.Sessions, byID: map[uint64]*session{}},
+		leaseTime: timeline[time.Duration]{{}}, margin: timeline[time.Duration]{{value: marginAt(1)}},
+		sessions: sessionTable{limits: m.cfg.Sessions, byID: map[uint64]*session{}},
 	}
 }
 
@@ -86,8 +89,9 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 		return p.applySession(e, c)
 	case machine.CmdRaiseLevel:
 		p.level = max(p.level, c.Seq)
+		p.margin.set(e.Index, marginAt(p.level))
 	case machine.CmdAdvanceLeaseTime:
-		return p.advance(e, time.Duration(min(c.Seq, uint64(maxAdvance))))
+		return p.advance(e, time.Duration(min(c.Seq, uint64(maxAdvance))), c.Acked != 1 || p.level < 7)
 	case machine.CmdBeginRestore, machine.CmdRestore, machine.CmdEndRestore, machine.CmdRaiseVersions:
 		if e.Report == nil || e.Report.Result.Status == machine.StatusOK {
 			p.applyRestore(e.Index, c)

@@ -88,7 +88,18 @@ func (p *partition) leftAt(index uint64, s state) time.Duration {
 	if !s.expires() {
 		return 0
 	}
-	return s.termAt(index).left(p.leaseTime.at(index))
+	return s.termAt(index).left(p.leaseTime.at(index), p.margin.at(index))
+}
+
+// readTTL reports whether a read at index that returned at end may see a TTL of got if the state
+// has left. From level 7 on, it may subtract the time since the lease time last advanced.
+func (p *partition) readTTL(got, left time.Duration, index uint64, end time.Duration) bool {
+	if got == 0 || got >= left || p.margin.at(index) == maxAdvance {
+		return sameTTL(got, left)
+	}
+	age := end - p.commits[p.leaseTime[p.leaseTime.position(index)].index].from
+	age = min(time.Duration(float64(age)*(1+float64(p.model.cfg.MaxClockDrift)/1e6)), maxTTLAge)
+	return left-got < age+time.Millisecond
 }
 
 // sameTTL allows for the rounding to milliseconds in responses.

@@ -67,13 +67,25 @@ func newKey(name string, p *partition) *key {
 	return &key{name: name, partition: p, states: timeline[state]{{}}}
 }
 
-// maxAdvance is the largest step of the lease time. A step may include time that passed before a
-// TTL was set, so a term lasts that much longer than its TTL.
-const maxAdvance = time.Second
+const (
+	// maxAdvance is the largest step of the lease time.
+	maxAdvance = time.Second
+	// maxTTLAge bounds how much a read may subtract from a TTL for the time since the last step.
+	maxTTLAge = 500 * time.Millisecond
+)
+
+// marginAt returns how much longer than its TTL a term lasts that begins at a feature level. A step
+// of the lease time may include that much time from before the term began.
+func marginAt(level uint64) time.Duration {
+	if level >= 7 {
+		return 20 * time.Millisecond
+	}
+	return maxAdvance
+}
 
 // term is the time for which a key or a lease lasts.
 type term struct {
-	ttl time.Duration
+	ttl, margin time.Duration
 	// start is the lease time at which the term began, and by is the command that began it.
 	start time.Duration
 	by    *execution
@@ -82,18 +94,19 @@ type term struct {
 }
 
 func (t term) over(leaseTime time.Duration) bool {
-	return t.revoked || leaseTime >= t.start+t.ttl+maxAdvance
+	return t.revoked || leaseTime >= t.start+t.ttl+t.margin
 }
 
-// left returns the remaining TTL, which is 0 only for a key that does not expire.
-func (t term) left(leaseTime time.Duration) time.Duration {
+// left returns the remaining TTL, which is 0 only for a key that does not expire. The store
+// subtracts the current margin, so a term from before an upgrade shows its longer margin.
+func (t term) left(leaseTime, margin time.Duration) time.Duration {
 	switch {
 	case t.ttl == 0:
 		return 0
 	case t.revoked:
 		return time.Millisecond
 	}
-	return max(t.start+t.ttl-leaseTime, time.Millisecond)
+	return max(t.start+t.ttl+t.margin-margin-leaseTime, time.Millisecond)
 }
 
 // lease is a key lease. Its ID can be granted again, as a new lease, only after it has ended and

@@ -5,6 +5,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/rules/commit"
 	"github.com/holdfastdb/holdfast/testsuite/rules/consensus"
 	"github.com/holdfastdb/holdfast/testsuite/rules/control"
+	"github.com/holdfastdb/holdfast/testsuite/rules/expiry"
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 	"github.com/holdfastdb/holdfast/testsuite/rules/storage"
 	"github.com/holdfastdb/holdfast/testsuite/rules/timers"
@@ -20,6 +21,7 @@ func (r *runner) addRules(w *rules.Watcher) {
 	w.Add(consensus.New(e))
 	w.Add(storage.New(e))
 	w.Add(timers.New(e))
+	w.Add(expiry.New(e))
 	w.Add(control.New(e))
 	w.Add(commit.New(e))
 }

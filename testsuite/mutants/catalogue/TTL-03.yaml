@@ -8,5 +8,5 @@ specification:
 edits:
   - package: kv/replica
     func: leaseClock.propose
-    old: 'c.measured = measured{term: term, until: now}'
-    new: 'c.measured = measured{term: term}'
+    old: 'c.measured = measured{term: term}'
+    new: 'c.measured = measured{term: term, running: true}'

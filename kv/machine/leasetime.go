@@ -1,0 +1,71 @@
+package machine
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
+)
+
+const (
+	// MaxAdvance is the most that one CmdAdvanceLeaseTime adds to the lease time, so that the
+	// suspension of the leader's process costs leases no more than that.
+	MaxAdvance = time.Second
+	// LeaseResolution is how far the lease time may lag behind the leader's clock when it proposes
+	// a command, from LevelBounds on (REP-20).
+	LeaseResolution = 20 * time.Millisecond
+)
+
+// expiryMargin returns the time that is added to every TTL at a feature level. The first
+// CmdAdvanceLeaseTime after a write may include that much time from before the write.
+func expiryMargin(level uint64) time.Duration {
+	if level >= feature.LevelBounds {
+		return LeaseResolution
+	}
+	return MaxAdvance
+}
+
+// remainingTTL returns the TTL of a key with the given deadline at the lease time clock. It is at
+// least a millisecond, because 0 means that the key does not expire.
+func remainingTTL(deadline, clock int64, level uint64) time.Duration {
+	return max(time.Duration(deadline-clock)-expiryMargin(level), time.Millisecond)
+}
+
+// withoutSweep in Command.Acked makes CmdAdvanceLeaseTime delete nothing, from LevelBounds on.
+const withoutSweep = 1
+
+// AdvanceCommand returns the command that advances the lease time. Unless sweep is set, it leaves
+// expired keys for a later command, and so takes constant time.
+func AdvanceCommand(elapsed time.Duration, sweep bool) *Command {
+	c := &Command{Kind: CmdAdvanceLeaseTime, Seq: uint64(elapsed)}
+	if !sweep {
+		c.Acked = withoutSweep
+	}
+	return c
+}
+
+// NextExpiry returns the lease time at which the next lease or TTL expires, or the highest duration
+// if there is none. It is not after LeaseTime while expired keys wait to be deleted.
+func (m *Machine) NextExpiry() time.Duration {
+	return time.Duration(min(m.expiries.nextDeadline, m.leases.queue.first()))
+}
+
+// MeasureNextExpiry is like NextExpiry, but reads all leases and the engine instead of relying on
+// the machine's indexes. It is meant for tests.
+func (m *Machine) MeasureNextExpiry() (time.Duration, error) {
+	next, err := m.expiries.firstDeadline(0)
+	for _, l := range m.leases.byID {
+		next = min(next, l.deadline)
+	}
+	return time.Duration(next), err
+}
+
+// KeepsLeases reports whether an encoded command only renews a lease or advances the lease time.
+// Such commands are small, and their delay does more harm than that of other writes.
+func KeepsLeases(command []byte) bool {
+	if KindOf(command) != CmdApply {
+		return KindOf(command) == CmdAdvanceLeaseTime
+	}
+	c, err := DecodeCommand(command)
+	return err == nil && len(c.Ops) == 1 && c.Ops[0].Kind == kvop.RenewLease && c.Ops[0].Cond == kvop.CondNone
+}

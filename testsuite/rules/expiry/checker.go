@@ -1,0 +1,91 @@
+package expiry
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+	"github.com/holdfastdb/holdfast/testsuite/rules"
+)
+
+const (
+	// maxDelay is how long after a deadline the leader must have proposed the deletion. It is half
+	// of the promised 100 ms; the rest is for the margin of a TTL, and for committing the entry.
+	maxDelay = 50 * time.Millisecond
+	// maxGap is how long a leader may be busy or suspended without losing lease time. One entry
+	// adds at most a second, of which up to half may have passed before.
+	maxGap = 400 * time.Millisecond
+)
+
+type checker struct {
+	env     *rules.Env
+	leaders map[*replica.Replica]*leader
+}
+
+// leader is what is known of a leader since it has been healthy without interruption. It is only
+// observed at rest, when it has applied its whole log.
+type leader struct {
+	term uint64
+	// rested is when the leader was last at rest.
+	rested env.Instant
+	// origin is the latest time at which the lease time can have been 0, given that the lease time
+	// keeps up with the leader's clock.
+	origin env.Instant
+	// applied is the applied index, appliedAt when that was first observed, and next the earliest
+	// deadline in that state.
+	applied   uint64
+	appliedAt env.Instant
+	next      time.Duration
+}
+
+// New returns the checker for a run.
+func New(e *rules.Env) rules.Checker {
+	return &checker{env: e, leaders: map[*replica.Replica]*leader{}}
+}
+
+// AfterTurn implements rules.TurnHook.
+func (c *checker) AfterTurn(m *cluster.Member) {
+	if m.Failed() != nil {
+		return
+	}
+	for group := range m.Turned() {
+		r := m.Replica(group)
+		if r == nil {
+			continue
+		}
+		leaseTime, runs := r.LeaseTime()
+		if !runs || r.Stopped() || r.Raft().Role() != raft.Leader || r.Raft().Transferring() != 0 {
+			delete(c.leaders, r)
+		} else if applied, _ := r.Applied(); applied == r.Raft().LastIndex() && r.Applying() == 0 {
+			c.atRest(m, r, applied, leaseTime)
+		}
+	}
+}
+
+// atRest checks a leader that has nothing left to apply, so it has not proposed a deletion.
+func (c *checker) atRest(m *cluster.Member, r *replica.Replica, applied uint64, leaseTime time.Duration) {
+	now, l := r.Now(), c.leaders[r]
+	if l == nil || l.term != r.Raft().Term() || now.Sub(l.rested) > maxGap {
+		l = &leader{term: r.Raft().Term(), origin: env.Never}
+		c.leaders[r] = l
+		c.env.Oracle.Count("rules: leaders whose expiries were timed", 1)
+	}
+	l.rested, l.origin = now, min(l.origin, now-env.Instant(leaseTime))
+	if l.applied != applied {
+		next, err := r.MeasureNextExpiry()
+		if err != nil { // the disk is faulty
+			delete(c.leaders, r)
+			return
+		}
+		l.applied, l.appliedAt, l.next = applied, now, next
+	}
+	late := time.Duration(now-l.origin) - l.next
+	if l.next <= leaseTime { // the lease was revoked, or the last sweep left keys for the next
+		late = now.Sub(l.appliedAt)
+	}
+	if late > maxDelay {
+		c.env.Broken("expiry-late", r.Group(), m.Number, "a key or a lease expired %v ago, and leader %d has not proposed its deletion", late, r.ID())
+	}
+}
