@@ -28,6 +28,11 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // Config.RequestTimeout. f should therefore have no side effects other than on tx and on variables
 // that it resets in each attempt.
 //
+// A transaction does not starve. After two conflicts, or if another transaction has reserved one of
+// its keys, it waits for its turn and reserves the keys that it reads. The writes of other clients
+// to those keys then wait until it commits, for at most a second. An attempt that takes longer than
+// that may keep conflicting. f should not write these keys other than through tx.
+//
 // If f returns an error, the transaction has no effect and Txn returns that error unchanged. Errors
 // from the cluster are of type *Error, as for other writes. After ErrOutcomeUnknown the transaction
 // may have been applied, and Txn does not retry it.
@@ -40,7 +45,7 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // a key that is read and then put counts once. A read-only transaction normally writes nothing in
 // the cluster.
 func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
-	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64()}) // ctx provides the deadline
+	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64(), Reserve: true, WallTime: time.Now().UnixNano()}) // ctx provides the deadline
 	for step := run.Begin(c.now()); ; {
 		switch step.Action {
 		case core.TxnExecute:
@@ -49,6 +54,7 @@ func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
 			tx.run = nil
 			step = run.Finish(err)
 		case core.TxnBackOff:
+			c.release(run)
 			select {
 			case <-time.After(step.Until.Sub(c.now())):
 				step = run.Begin(c.now())
@@ -56,11 +62,28 @@ func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
 				step = run.Cancel()
 			}
 		case core.TxnDone:
+			c.release(run)
 			return c.txnError(ctx, run.Result())
 		default:
 			step, _ = c.doTxnOp(ctx, run, &step.Op) // the result of the run includes the error
 		}
 	}
+}
+
+// releaseTimeout limits the attempt to end a reservation, which expires after this time anyway.
+const releaseTimeout = time.Second
+
+// release ends the reservation of an attempt in the background, if that is necessary.
+func (c *Client) release(run *core.TxnRun) {
+	op, needed := run.Release()
+	if !needed {
+		return
+	}
+	go func(op Op) {
+		ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+		defer cancel()
+		_, _ = c.do(ctx, &op, nil) // a failure only delays other clients
+	}(op)
 }
 
 // doTxnOp executes an operation of a transaction. It returns the next step and the operation's

@@ -81,6 +81,18 @@ const (
 	TxnQueryAfter Name = "txn_query_after_ms"
 )
 
+// The limits of reservations (reserve.Limits).
+const (
+	ReservationClaims   Name = "reservation_claims"
+	ReservationWrites   Name = "reservation_writes"
+	ReservationHold     Name = "reservation_hold_ms"
+	ReservationWait     Name = "reservation_wait_ms"
+	ReservationPatience Name = "reservation_patience_ms"
+	// ReservationRevoked reports that a reservation has lost its protection before its time: to an
+	// older reservation, or to a write that had waited for too long.
+	ReservationRevoked Name = "reservation_revoked"
+)
+
 // The limits of client requests (front.Limits, front.Large).
 const (
 	PagePairs          Name = "page_pairs"

@@ -55,7 +55,7 @@ func (c *Config) validateTuning() error {
 		t.Control.PendingChanges, t.Control.Conflicts, t.Control.PageBytes,
 		t.LaneOperations, t.LaneResultBytes, t.BulkAppendBytes, t.LogSectionBytes,
 	})
-	if lowest <= 0 || min(x.Timeout, x.ScanEvery, x.QueryAfter) <= 0 {
+	if lowest <= 0 || min(x.Timeout, x.ScanEvery, x.QueryAfter) <= 0 || !x.Reservations.Valid() {
 		return fmt.Errorf("all limits in Tuning must be positive (start from DefaultConfig), got %+v", *t)
 	}
 	if x.ReadBytes > c.Limits.MaxTxnRead() {

@@ -25,6 +25,8 @@ type phase uint8
 const (
 	// checking means that the coordinator is reading whether the sequence number is unused.
 	checking phase = iota + 1
+	// reserving means that the coordinator is waiting for its turn on the keys (TPC-9).
+	reserving
 	// preparing means that the coordinator is waiting for the votes of the participants.
 	preparing
 	// deciding means that the decision is proposed, and may be applied at any time (TPC-5).
@@ -55,6 +57,7 @@ type coordination struct {
 	deadline, next env.Instant
 	waiters        []replica.Writer
 	usage          readUsage
+	turnTaking
 }
 
 // vote is the response of a participant to a prepare request.
@@ -123,6 +126,10 @@ func (c *coordination) startAttempt() {
 		c.waitUntil(c.manager.outbox.node.Now().Add(heavyBackoff))
 		return
 	}
+	if c.mustReserve() || !c.admitOwnPart() {
+		c.reserve()
+		return
+	}
 	c.prepare()
 }
 
@@ -146,7 +153,12 @@ func (c *coordination) sendPrepares() {
 			Kind: machine.CmdPrepare, Time: out.node.WallNow(), Session: c.Session, Seq: c.Seq, Ops: p.Ops,
 			Txn: &machine.TxnPart{Coordinator: c.id.Coordinator, Attempt: c.attempt},
 		}
-		out.send(c.sends, &message{kind: msgPrepare, group: p.Group, id: c.id, attempt: c.attempt, body: machine.AppendCommand(nil, &command)})
+		out.send(c.sends, &message{
+			kind: msgPrepare, group: p.Group, id: c.id, attempt: c.attempt, index: c.Ticket.ID, body: machine.AppendCommand(nil, &command),
+		})
+		if c.phase != preparing { // a participant on this node has rejected the request at once
+			return
+		}
 	}
 	c.waitUntil(out.node.Now().Add(resendAfter << min(c.sends, 3)))
 	c.sends++
@@ -279,12 +291,17 @@ func (c *coordination) sendAborts() {
 // retry aborts an attempt that ran into a key lock or a limit, and schedules the next attempt after
 // a random backoff.
 func (c *coordination) retry() {
-	now := c.manager.outbox.node.Now()
-	if now >= c.deadline {
+	if c.manager.outbox.node.Now() >= c.deadline {
 		c.giveUp(replica.Locked)
 		return
 	}
 	c.sendAborts()
+	c.backOff()
+}
+
+// backOff ends an attempt that holds no locks, and schedules the next one.
+func (c *coordination) backOff() {
+	now := c.manager.outbox.node.Now()
 	c.endAttempt()
 	c.phase = backingOff
 	scale := min(minBackoff<<min(c.retries, 10), maxBackoff)
@@ -312,8 +329,10 @@ func (c *coordination) releaseResults() {
 	c.manager.memory.release(&c.usage)
 }
 
-// endAttempt frees the memory of an attempt, and its place among the admitted heavy transactions.
+// endAttempt frees the memory of an attempt, its keys, and its place among the admitted heavy
+// transactions.
 func (c *coordination) endAttempt() {
+	c.leaveTurn()
 	c.releaseResults()
 	c.manager.memory.leave(&c.usage)
 }
@@ -341,6 +360,8 @@ func (m *Manager) turnRunning(now env.Instant) {
 			m.next = min(m.next, c.next)
 		case now >= c.deadline:
 			c.giveUp(replica.Locked)
+		case c.phase == reserving:
+			c.sendReserves()
 		case c.phase == preparing:
 			c.sendPrepares()
 		case c.phase == backingOff:

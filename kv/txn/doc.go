@@ -33,6 +33,8 @@
 // One round of prepare requests is an attempt. If an attempt runs into another transaction's key
 // lock, the coordinator aborts it, which releases its locks, and starts another attempt after a
 // random backoff. No transaction waits for a lock while it holds one, so there are no deadlocks.
+// Later attempts first reserve their keys (package reserve), and so wait for their turn while they
+// hold no locks.
 //
 // spec/commit.spec specifies this protocol and proves its safety. Tests use an Observer to check
 // each message and proposal against that specification.
@@ -56,4 +58,6 @@
 //	      its coordinator has abandoned the attempt (TPC-5).
 //	TPC-8 A coordinator holds a bounded amount of values that participants have read. Transactions
 //	      that read large values still complete when they do not all fit at once.
+//	TPC-9 A transaction that has run into a key lock or a reservation reserves its keys before its
+//	      next attempt. No step of an attempt waits for a reservation.
 package txn

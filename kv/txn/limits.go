@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 )
 
 // Limits bound the memory and the time that a node spends on two-phase commit. All must be
@@ -36,6 +37,8 @@ type Limits struct {
 	ScanEvery time.Duration
 	// QueryAfter is how long a participant holds a prepared part before it queries the decision.
 	QueryAfter time.Duration
+	// Reservations are the limits of the node's table of reservations.
+	Reservations reserve.Limits
 	// Observer is notified when a limit is reached. It may be nil.
 	Observer limit.Observer
 }
@@ -46,6 +49,7 @@ func DefaultLimits() Limits {
 	return Limits{
 		Running: 1 << 14, Waiters: 4, ReadBytes: state.MaxTxnRead(), HeavyBytes: 32 << 10, HeldBytes: 4 * state.MaxTxnRead(),
 		Admitted: 4, Hops: 3, Forget: 256, Timeout: 10 * time.Second, ScanEvery: 250 * time.Millisecond, QueryAfter: time.Second,
+		Reservations: reserve.DefaultLimits(),
 	}
 }
 

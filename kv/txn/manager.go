@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -43,15 +44,18 @@ type Txn struct {
 	// Session, Seq and Acked come from the client's request, and are as in machine.Command.
 	Session, Seq, Acked uint64
 	Parts               []Part
+	// Ticket is the client's reservation. Its ID is 0 if there is none.
+	Ticket reserve.Ticket
 }
 
 // Manager plays all roles of one node in two-phase commit: it coordinates transactions, and serves
 // the requests of other coordinators in the partitions that the node leads.
 type Manager struct {
-	limits   Limits
-	outbox   outbox
-	resolver resolver
-	rng      *rand.Rand
+	limits       Limits
+	outbox       outbox
+	resolver     resolver
+	rng          *rand.Rand
+	reservations Reservations
 	// attempts is the machine.Attempt.Count of the newest attempt. All transactions share the
 	// counter, so a message of an earlier attempt can never be mistaken for a message of a later
 	// attempt.
@@ -68,13 +72,14 @@ type Manager struct {
 }
 
 // New returns the manager of a node.
-func New(node Node, self env.NodeID, seed uint64, limits Limits) *Manager {
+func New(node Node, reservations Reservations, self env.NodeID, seed uint64, limits Limits) *Manager {
 	m := &Manager{
-		limits:  limits,
-		outbox:  outbox{node: node, self: self, proposed: map[proposalKey]bool{}},
-		rng:     rand.New(rand.NewPCG(seed, 0x74786e)),
-		running: map[machine.TxnID]*coordination{},
-		next:    env.Never,
+		limits:       limits,
+		reservations: reservations,
+		outbox:       outbox{node: node, self: self, proposed: map[proposalKey]bool{}},
+		rng:          rand.New(rand.NewPCG(seed, 0x74786e)),
+		running:      map[machine.TxnID]*coordination{},
+		next:         env.Never,
 	}
 	m.memory = readMemory{limits: &m.limits, heavy: map[machine.TxnID]bool{}}
 	m.resolver = resolver{limits: &m.limits, outbox: &m.outbox, groups: map[raft.GroupID]*pendingGroup{}, next: env.Never}
@@ -98,6 +103,11 @@ func (m *Manager) Receive(payload []byte) bool {
 	switch msg.kind {
 	case msgVote:
 		return m.receiveVote(&msg)
+	case msgReserved:
+		if c := m.running[msg.id]; c != nil {
+			c.granted(msg.participant)
+		}
+		return true
 	case msgCommitAck:
 		m.resolver.receiveCommitAck(&msg)
 		return true
@@ -108,11 +118,17 @@ func (m *Manager) Receive(payload []byte) bool {
 		}
 		return true
 	}
-	if msg.kind == msgQuery {
+	switch msg.kind {
+	case msgQuery:
 		m.receiveQuery(&msg)
-		return true
+	case msgRelease:
+		m.reservations.Release(msg.index)
+	case msgReserve:
+		return m.receiveReserve(&msg)
+	default:
+		return m.participate(&msg)
 	}
-	return participate(&m.outbox, &msg)
+	return true
 }
 
 // Turn does the work that is due, and returns the time at which it must be called again.

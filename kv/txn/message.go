@@ -15,7 +15,8 @@ import (
 type messageKind byte
 
 const (
-	// msgPrepare asks a participant to prepare its part. The body is the CmdPrepare command.
+	// msgPrepare asks a participant to prepare its part. The body is the CmdPrepare command, and
+	// index is the ID of the transaction's reservation, or 0.
 	msgPrepare messageKind = 1
 	// msgVote responds to msgPrepare. The body is the result of the command, and index is the log
 	// index of the prepared part.
@@ -31,9 +32,17 @@ const (
 	// msgQuery asks the coordinator partition for the decision about the part that a participant
 	// prepared at index. The response is a msgCommit or a msgAbort.
 	msgQuery messageKind = 6
+	// msgReserve asks a participant to reserve the keys of the command in the body, whose time is
+	// the age of the transaction. index is the ID of the reservation, and decision its duration in
+	// nanoseconds. It is only sent from feature level 7 on.
+	msgReserve messageKind = 7
+	// msgReserved responds to msgReserve, whether or not the keys could be reserved.
+	msgReserved messageKind = 8
+	// msgRelease ends the reservation whose ID is index. It is only sent from feature level 7 on.
+	msgRelease messageKind = 9
 )
 
-var messageKinds = []messageKind{msgPrepare, msgVote, msgCommit, msgCommitAck, msgAbort, msgQuery}
+var messageKinds = []messageKind{msgPrepare, msgVote, msgCommit, msgCommitAck, msgAbort, msgQuery, msgReserve, msgReserved, msgRelease}
 
 // message is a message between nodes.
 type message struct {

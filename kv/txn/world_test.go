@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/memory"
 	"github.com/holdfastdb/holdfast/kv/txn"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/commitcheck"
 )
@@ -85,7 +86,7 @@ func newWorld(t require.TestingT, seed uint64) *world {
 	})
 	for i := range numNodes {
 		n := &node{world: w, id: i}
-		n.manager = txn.New(n, env.NodeID(i+1), seed+uint64(i), txn.DefaultLimits())
+		n.manager = txn.New(n, n, env.NodeID(i+1), seed+uint64(i), txn.DefaultLimits())
 		n.manager.Observe(w.checker)
 		w.nodes = append(w.nodes, n)
 	}
@@ -198,6 +199,15 @@ func (n *node) Read(g raft.GroupID, read func(*machine.Machine), done func(bool)
 		done(true)
 	})
 }
+
+// The nodes have no reservations, but respond to requests for them late, and sometimes act as if a
+// key were reserved.
+func (n *node) Admit(*reserve.Write) bool { return n.healed || n.rng.IntN(20) != 0 }
+func (n *node) End(*reserve.Write)        {}
+func (n *node) Release(uint64)            {}
+func (n *node) CanReserveRemotely() bool  { return true }
+
+func (n *node) Reserve(_ reserve.Ticket, _ txn.Part, ready func()) { n.todo = append(n.todo, ready) }
 
 func (n *node) Send(g raft.GroupID, try int, payload []byte) {
 	to := n.partitions[g-1].leader

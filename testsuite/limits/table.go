@@ -283,4 +283,24 @@ var Table = []Limit{
 		Name: limit.RecentWriteBytes, Values: []int{1, 100}, Sharded: true,
 		node: func(c *node.Config, v int) { c.Tuning.Requests.RecentWriteBytes = v },
 	},
+	{
+		Name: limit.ReservationClaims, Values: []int{1, 3},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Claims = v },
+	},
+	{
+		Name: limit.ReservationWrites, Values: []int{1, 2},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Writes = v },
+	},
+	{
+		Name: limit.ReservationHold, Values: []int{1, 5, 30},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Hold = millis(v) },
+	},
+	{
+		Name: limit.ReservationWait, Values: []int{1, 20},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Wait = millis(v) },
+	},
+	{
+		Name: limit.ReservationPatience, Values: []int{1, 5},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Patience = millis(v) },
+	},
 }

@@ -18,11 +18,16 @@ const (
 
 // TxnSpec configures a TxnRun.
 type TxnSpec struct {
-	// Seed determines the backoff after conflicts.
+	// Seed determines the backoff after conflicts, and the IDs of reservations.
 	Seed uint64
 	// Deadline is when the transaction gives up, or 0 for never. It is also the deadline of each
 	// operation.
 	Deadline env.Instant
+	// Reserve lets a transaction that keeps conflicting reserve the keys that it reads, so that it
+	// cannot starve. WallTime, in nanoseconds since the Unix epoch, is when the transaction begins.
+	// The caller should then use TxnRun.Release, and Seed must differ between transactions.
+	Reserve  bool
+	WallTime int64
 }
 
 // TxnAction is what the caller of a TxnRun must do next.
@@ -55,7 +60,7 @@ const (
 type TxnStep struct {
 	Action TxnAction
 	// Op is the operation of TxnRead, TxnCommit and TxnValidate. The caller may set its Tag,
-	// shorten its Deadline and, except for a commit, set Follower.
+	// shorten its Deadline and, except for a commit or if it has a Reservation, set Follower.
 	Op Op
 	// Until is when TxnBackOff ends.
 	Until env.Instant
@@ -94,6 +99,9 @@ type TxnResult struct {
 //	TxnCommit                        Completed        TxnValidate, TxnBackOff, TxnDone
 //	TxnValidate                      Completed        TxnBackOff, TxnDone
 //
+// With TxnSpec.Reserve, Finish may also return TxnBackOff, and a TxnRead may fetch more keys than
+// the function asked for. Those come last, and do not count as read.
+//
 // Any other call panics. To cancel the transaction while an operation is in progress, cancel that
 // operation and pass its completion on as usual.
 //
@@ -107,12 +115,17 @@ type TxnRun struct {
 	// step is the last step that was returned.
 	step    TxnStep
 	attempt txnAttempt
+	turn    txnTurn
 	result  TxnResult
 }
 
 // txnAttempt is the state of one execution of the transaction function.
 type txnAttempt struct {
 	tx *Tx
+	// requested is the number of keys in the current read that the function has asked for.
+	requested int
+	// void is set if the attempt must be repeated without a reservation.
+	void bool
 	// readErr is the error of the first read that failed.
 	readErr *Error
 	// commitFailed is set once the cluster has rejected the commit without applying it.
@@ -127,6 +140,7 @@ type txnAttempt struct {
 // NewTxnRun returns a transaction that has not begun.
 func NewTxnRun(spec TxnSpec) *TxnRun {
 	r := &TxnRun{deadline: spec.Deadline, backoff: minConflictBackoff, step: TxnStep{Action: TxnBackOff}}
+	r.turn = txnTurn{allowed: spec.Reserve, since: spec.WallTime}
 	r.random.Seed(spec.Seed, 0x74786e72756e)
 	return r
 }
@@ -139,6 +153,7 @@ func (r *TxnRun) Begin(now env.Instant) TxnStep {
 		return r.giveUp(ReasonDeadline)
 	}
 	r.result.Attempts++
+	r.turn.begin(now, &r.random, r.attempt.tx)
 	r.attempt = txnAttempt{tx: &Tx{}}
 	return r.next(TxnStep{Action: TxnExecute})
 }
@@ -171,7 +186,8 @@ func (r *TxnRun) Read(keys ...[]byte) (TxnStep, error) {
 	if len(items) == 0 {
 		return r.next(TxnStep{Action: TxnResume}), nil
 	}
-	return r.submit(TxnRead, Op{Kind: MultiGet, Items: items}), nil
+	r.attempt.requested = len(items)
+	return r.submit(TxnRead, Op{Kind: MultiGet, Items: r.turn.withExpected(items)}), nil
 }
 
 // ReadTTL makes the TTL of key available to Tx.TTL, and fetches it if necessary.
@@ -190,12 +206,17 @@ func (r *TxnRun) Finish(funcErr error) TxnStep {
 	a := &r.attempt
 	a.funcErr = funcErr
 	switch {
+	case a.void:
+		return r.backOff(r.turn.began)
 	case a.readErr != nil && funcErr != nil:
 		return r.fail(TxnResult{FuncErr: funcErr})
 	case a.readErr != nil:
 		return r.fail(TxnResult{Err: a.readErr})
 	case funcErr == nil:
 		if items := a.tx.Items(); items != nil {
+			if r.turn.due() { // the commit would wait for another transaction, and then conflict
+				return r.backOff(r.turn.began)
+			}
 			return r.submit(TxnCommit, Op{Kind: Batch, Items: items})
 		}
 	}
@@ -205,10 +226,15 @@ func (r *TxnRun) Finish(funcErr error) TxnStep {
 // Completed reports the completion of the operation of the last step.
 func (r *TxnRun) Completed(now env.Instant, done *Completion) TxnStep {
 	r.expect("Completed", TxnRead, TxnCommit, TxnValidate)
+	if r.turn.completed(&r.step, done) {
+		r.attempt.void = true
+	}
 	switch {
 	case r.step.Action == TxnRead:
 		r.recordRead(done)
 		return r.next(TxnStep{Action: TxnResume})
+	case r.attempt.void:
+		return r.backOff(now)
 	case done.Err != nil:
 		return r.end(TxnResult{Outcome: done.Outcome, Err: done.Err})
 	case r.step.Action == TxnCommit:
@@ -228,7 +254,7 @@ func (r *TxnRun) recordRead(done *Completion) {
 	case op.ReadTTL:
 		a.tx.ReadTTL(op.Key, &done.Result.ItemResult)
 	default:
-		for i := range op.Items {
+		for i := range a.requested {
 			a.tx.Read(op.Items[i].Key, &done.Result.Items[i])
 		}
 	}
@@ -283,6 +309,9 @@ func (r *TxnRun) conclude(failedCondition *Item) TxnStep {
 }
 
 func (r *TxnRun) backOff(now env.Instant) TxnStep {
+	if r.turn.conflicts++; r.turn.due() {
+		return r.next(TxnStep{Action: TxnBackOff, Until: now})
+	}
 	until := now.Add(time.Duration(rand.New(&r.random).Int64N(int64(r.backoff))))
 	r.backoff = min(2*r.backoff, maxConflictBackoff)
 	if r.deadline != 0 {
@@ -316,6 +345,7 @@ func (r *TxnRun) end(result TxnResult) TxnStep {
 
 func (r *TxnRun) submit(action TxnAction, op Op) TxnStep {
 	op.Deadline = r.deadline
+	r.turn.attach(action, &op)
 	return r.next(TxnStep{Action: action, Op: op})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/kv/txn"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
@@ -79,6 +80,7 @@ type Deps struct {
 type backend struct {
 	cfg Config
 	Deps
+	reservations *reservations
 }
 
 // Front serves the requests of clients.
@@ -98,6 +100,7 @@ func New(cfg Config, deps Deps) *Front {
 	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
 	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
 	f.ranges.init(&f.backend)
+	f.reservations = newReservations(&f.backend)
 	f.Transactions = newTransactions(&f.backend)
 	return f
 }
@@ -126,21 +129,25 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 	kind.handle(f, q)
 }
 
-// BeforeGroups proposes the large writes whose turn has come, and begins the cuts of range reads.
-// It always returns env.Never, because the next deadline depends on what the groups do in this turn.
+// BeforeGroups grants reservations, proposes the delayed and large writes whose turn has come, and
+// begins the cuts of range reads. It always returns env.Never, because the next deadline depends on
+// what the groups do in this turn.
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
+	f.reservations.Turn(now)
 	f.large.admit(now)
 	f.ranges.beginCuts()
 	return env.Never
 }
 
-// AfterGroups starts to read ranges, releases idle views, and returns when the front needs another turn.
+// AfterGroups starts to read ranges, releases idle views, and returns when the front needs
+// another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
-	return min(f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
+	return min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
 }
 
 // Stop rejects the requests that have not reached a replica, and releases all cluster snapshots.
 func (f *Front) Stop() {
+	f.reservations.Stop()
 	f.large.stop()
 	f.snapshots.stop()
 	f.ranges.stop()
@@ -158,6 +165,7 @@ type Usage struct {
 	LargeBytes int
 	// Transactions counts the transactions that the node coordinates.
 	Transactions int
+	Reservations reserve.Usage
 }
 
 // Usage returns the resources that the front holds at the moment.
@@ -166,5 +174,6 @@ func (f *Front) Usage() Usage {
 		Watches: f.watches.count, SnapshotViews: len(f.snapshots.views),
 		RangeReads: f.ranges.pending, KeptCuts: len(f.ranges.pager.kept),
 		LargeBytes: f.large.waitingBytes + f.large.admittedBytes, Transactions: f.Transactions.manager.Running(),
+		Reservations: f.reservations.Usage(),
 	}
 }

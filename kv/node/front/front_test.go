@@ -38,7 +38,7 @@ func TestWritesCarryTheWallClock(t *testing.T) {
 // Goal: outcomes that a valid request cannot provoke are handled too.
 func TestUnexpectedOutcomes(t *testing.T) {
 	var resp *kvpb.Response
-	q := &request{backend: &backend{}, req: &kvpb.Request{Ops: put()}, reply: func(r *kvpb.Response) { resp = r }}
+	q := &request{backend: &New(Config{}, Deps{}).backend, kind: &unknownKind, req: &kvpb.Request{Ops: put()}, reply: func(r *kvpb.Response) { resp = r }}
 	q.Written(&machine.Result{Status: machine.StatusInvalid})
 	require.Equal(t, kvpb.Code_INVALID, resp.Code)
 	require.Panics(t, func() { q.WriteDropped(0) })

@@ -18,9 +18,17 @@ func (f *Front) read(q *request) {
 	switch {
 	case q.req.Stale:
 		q.use().ReadStale(q)
-	case q.req.Follower:
-		q.use().ReadHere(q)
+	case q.req.Reservation != 0 && q.req.Kind == kvpb.RequestKind_READ:
+		f.reservations.reserveKeys(q, func() { f.readLinearizably(q) })
 	default:
+		f.readLinearizably(q)
+	}
+}
+
+func (f *Front) readLinearizably(q *request) {
+	if q.req.Follower {
+		q.use().ReadHere(q)
+	} else {
 		f.LeaderRead(q.replica, q)
 	}
 }
@@ -74,7 +82,9 @@ func (q *request) blocked(m *machine.Machine) bool {
 	if q.req.Kind == kvpb.RequestKind_SCAN {
 		return m.ScanBlocked(q.req.ScanPrefix)
 	}
-	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return readBlocked(m, op) })
+	// A shared lock does not change a key, but it would block the commit that a reservation is for.
+	reserves := q.req.Reservation != 0 && !q.req.ReservationRelease
+	return slices.ContainsFunc(q.req.Ops, func(op *kvpb.Op) bool { return readBlocked(m, op) || reserves && m.WriteBlocked(op.Key) })
 }
 
 // ReadDone implements replica.Reader.
@@ -92,6 +102,7 @@ func (q *request) ReadDone(index uint64) {
 	}
 	resp := &kvpb.Response{
 		Code: kvpb.Code_OK, Index: index, Results: wireResults(q.values), Pairs: wirePairs(q.pairs), More: q.more, Erased: q.lastDeleted,
+		Contended: q.reservations.contended(q),
 	}
 	if q.req.Stale {
 		resp.LagMs = uint64(q.replica.Lag(q.Host.Now()) / time.Millisecond)

@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/kv/txn/reserve"
 )
 
 // request is a client's request on its way through the node. It is also the replica.Writer or
@@ -33,6 +34,8 @@ type request struct {
 	size int
 	// admittedBy is set from the admission of a large write until its response.
 	admittedBy *largeWrites
+	// write lets reservations delay a write, or wait for it.
+	write reserve.Write
 }
 
 var (
@@ -48,6 +51,7 @@ func (q *request) respond(resp *kvpb.Response) {
 	if q.admittedBy != nil {
 		q.admittedBy.finished(q)
 	}
+	q.reservations.responded(q, resp.Code)
 	resp.Id = q.id
 	resp.Node = uint64(q.cfg.ID)
 	if q.replica != nil {

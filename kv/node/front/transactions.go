@@ -11,16 +11,19 @@ import (
 )
 
 // Transactions connects two-phase commit (kv/txn) to the node's replicas and to the network.
-type Transactions struct{ manager *txn.Manager }
+type Transactions struct {
+	manager      *txn.Manager
+	reservations *reservations
+}
 
 func newTransactions(b *backend) *Transactions {
 	node := &txnNode{backend: b, Clock: b.Host}
-	manager := txn.New(node, b.cfg.ID, b.cfg.Seed, b.cfg.Txn)
+	manager := txn.New(node, b.reservations, b.cfg.ID, b.cfg.Seed, b.cfg.Txn)
 	node.deliverLocally = manager.Receive
 	if b.Observer != nil {
 		manager.Observe(b.Observer)
 	}
-	return &Transactions{manager}
+	return &Transactions{manager, b.reservations}
 }
 
 // Receive processes a message of two-phase commit. It returns false if it drops the payload.
@@ -33,8 +36,9 @@ func (t *Transactions) Receive(_ env.Instant, _ env.NodeID, payload []byte) bool
 func (t *Transactions) Turn(now env.Instant) env.Instant { return t.manager.Turn(now) }
 
 // AfterReplicaTurn checks whether a replica holds prepared transactions or decisions, which its
-// leader must eventually resolve.
+// leader must eventually resolve, and reservations, which only a leader keeps.
 func (t *Transactions) AfterReplicaTurn(r *replica.Replica) {
+	t.reservations.afterReplicaTurn(r)
 	if r.Txns().Any() {
 		t.manager.NotePending(r.Group())
 	}

@@ -51,7 +51,7 @@ func (f *Front) transact(q *request) {
 			return
 		}
 	}
-	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts}
+	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts, Ticket: ticketOf(q.req)}
 	f.Transactions.manager.Begin(t, &txnWriter{q, order})
 }
 

@@ -23,7 +23,16 @@ func (f *Front) write(q *request) {
 		}
 	}
 	q.dropUserBelowQuotas()
-	if !f.large.handle(q) {
+	if f.reservations.admit(f, q) {
+		f.admitted(q)
+	}
+}
+
+// admitted proposes a write that no reservation delays any longer.
+func (f *Front) admitted(q *request) {
+	if f.Run.Stopped() {
+		q.rejectStopped()
+	} else if !f.large.handle(q) {
 		q.propose(q.encode(f.Host.WallNow()))
 	}
 }

@@ -10,7 +10,7 @@ specification:
   rule: AcknowledgeCommit/no-longer-prepared
 edits:
   - package: kv/txn
-    func: participate
+    func: Manager.participate
     old: 'default:'
     new: |
       defer applied(nil)

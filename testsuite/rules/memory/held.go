@@ -124,6 +124,8 @@ func (p place) checkNode(m *cluster.Member) {
 	p.accounted("transactions", err)
 	p.atMost("range-reads", front.RangeReads, t.Requests.RangeReads, "range reads")
 	p.atMost("kept-cuts", front.KeptCuts, t.Requests.KeptCuts, "cuts that are kept for further pages")
+	p.atMost("reservations", front.Reservations.Claims, t.Txn.Reservations.Claims, "claims of reservations (RES-6)")
+	p.atMost("delayed-writes", front.Reservations.Writes, t.Txn.Reservations.Writes, "writes that wait for reservations (RES-6)")
 	p.atMost("cluster-snapshots", front.SnapshotViews, t.Requests.Snapshots*len(p.env.Cluster.Groups()), "views of cluster snapshots (NODE-20)")
 
 	watches, settled := 0, true

@@ -1,0 +1,134 @@
+package core
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+)
+
+const (
+	// reserveAfter is the number of conflicts after which a transaction reserves its keys.
+	reserveAfter = 2
+	// minHold and maxHold bound the time for which an attempt asks. Between them it asks for twice
+	// as long as the previous attempt took, or had asked for.
+	minHold = 100 * time.Millisecond
+	maxHold = time.Second
+)
+
+// txnTurn decides when the attempts of a transaction reserve their keys, and for how long
+// (CORE-40). Each attempt has a reservation of its own, so that late requests of one attempt cannot
+// end the reservation of the next.
+type txnTurn struct {
+	// allowed is TxnSpec.Reserve, until a node rejects a reservation.
+	allowed bool
+	since   int64
+	// conflicts counts the failed attempts. contended is set once a read has met the reservation of
+	// another transaction.
+	conflicts int
+	contended bool
+	// began is when the current attempt began, and current is its reservation, or nil.
+	began   env.Instant
+	current *Reservation
+	// expected are the keys that the previous attempt read, until this attempt has claimed them.
+	expected [][]byte
+	// claimed are the reads whose keys may still be reserved.
+	claimed []Item
+}
+
+// wanted reports whether the next attempt reserves its keys.
+func (t *txnTurn) wanted() bool { return t.allowed && (t.contended || t.conflicts >= reserveAfter) }
+
+// due reports whether the next attempt is the first to reserve its keys. It needs no backoff,
+// because it will wait in the leader's queue.
+func (t *txnTurn) due() bool { return t.current == nil && t.wanted() }
+
+// begin starts an attempt. previous is the state of the last attempt, or nil.
+func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
+	last := now.Sub(t.began)
+	if t.current != nil {
+		last = max(last, t.current.Hold)
+	}
+	t.began, t.current, t.expected, t.claimed = now, nil, nil, nil
+	if !t.wanted() {
+		return
+	}
+	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: min(max(2*last, minHold), maxHold)}
+	for _, k := range previous.keys {
+		if k.read.Kind != 0 {
+			t.expected = append(t.expected, k.key)
+		}
+	}
+}
+
+// withExpected appends the other keys of the previous attempt to the first read of an attempt.
+// Transactions that claim all their keys at once rarely wait for each other.
+func (t *txnTurn) withExpected(items []Item) []Item {
+	requested := len(items)
+	for _, key := range t.expected {
+		if !hasKey(items[:requested], key) {
+			items = append(items, Item{Kind: Get, Key: key})
+		}
+	}
+	t.expected = nil
+	return items
+}
+
+func hasKey(items []Item, key []byte) bool {
+	return slices.ContainsFunc(items, func(it Item) bool { return bytes.Equal(it.Key, key) })
+}
+
+// attach adds the attempt's reservation, if it has one, to an operation.
+func (t *txnTurn) attach(action TxnAction, op *Op) {
+	if op.Reservation = t.current; t.current == nil || action == TxnCommit {
+		return
+	}
+	if op.Kind == Get {
+		t.claim(op.Key)
+	}
+	for i := range op.Items {
+		if op.Items[i].Kind == Get {
+			t.claim(op.Items[i].Key)
+		}
+	}
+}
+
+func (t *txnTurn) claim(key []byte) {
+	if !hasKey(t.claimed, key) {
+		t.claimed = append(t.claimed, Item{Kind: Get, Key: bytes.Clone(key)})
+	}
+}
+
+// completed notes the completion of an operation. It reports whether the attempt must be repeated
+// without a reservation: nodes of older versions reject unknown fields from clients that may only
+// read.
+func (t *txnTurn) completed(step *TxnStep, done *Completion) (rejected bool) {
+	switch {
+	case done.Err == nil && step.Action == TxnCommit: // the commit has ended the reservation of its keys
+		t.claimed = slices.DeleteFunc(t.claimed, func(it Item) bool { return hasKey(step.Op.Items, it.Key) })
+	case done.Err == nil:
+		t.contended = t.contended || done.Result.contended
+	case t.current != nil && step.Action != TxnCommit:
+		rejected = done.Err.Reason == ReasonRefused || done.Err.Rejection == kvpb.Reason_UNSUPPORTED_REQUEST
+		t.allowed = t.allowed && !rejected
+	}
+	return rejected
+}
+
+// Release returns an operation that ends the reservation of the last attempt, if its commit has not
+// done so. It may be called after TxnBackOff and TxnDone. The caller should submit the operation,
+// but need not wait for it, and does not pass its completion on. Without it, other clients wait
+// until the reservation expires.
+func (r *TxnRun) Release() (op Op, needed bool) {
+	r.expect("Release", TxnBackOff, TxnDone)
+	t := &r.turn
+	if len(t.claimed) == 0 || !t.allowed {
+		return Op{}, false
+	}
+	op = Op{Kind: MultiGet, Items: t.claimed, Reservation: &Reservation{ID: t.current.ID, Release: true}}
+	t.claimed = nil
+	return op, true
+}

@@ -1,0 +1,54 @@
+package reserve
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/limit"
+)
+
+// Limits bound the memory of a Table and the delays that it causes. All must be positive.
+type Limits struct {
+	// Claims bounds the claims that are waiting or granted. A request that exceeds it is served
+	// without a reservation.
+	Claims int
+	// Writes bounds the delayed writes. Further writes to reserved keys are rejected.
+	Writes int
+	// Bytes bounds the keys of all claims and, separately, the size of the delayed writes.
+	Bytes int
+	// Hold is the longest time for which a reservation keeps its keys.
+	Hold time.Duration
+	// Wait is how long a claim waits before its request is served without a reservation.
+	Wait time.Duration
+	// Patience is how long a reservation lets later ones overtake it, and how long it waits for a
+	// younger one before it assumes a deadlock that involves another node.
+	Patience time.Duration
+	// Observer is notified when a limit is reached. It may be nil.
+	Observer limit.Observer
+}
+
+// DefaultLimits returns the limits of production.
+func DefaultLimits() Limits {
+	return Limits{Claims: 1 << 13, Writes: 1 << 14, Bytes: 32 << 20, Hold: time.Second, Wait: 10 * time.Second, Patience: 40 * time.Millisecond}
+}
+
+// Valid reports whether all limits are positive.
+func (l *Limits) Valid() bool {
+	return min(l.Claims, l.Writes, l.Bytes) > 0 && min(l.Hold, l.Wait, l.Patience) > 0
+}
+
+// Usage is what a Table holds.
+type Usage struct{ Claims, Writes, InFlight int }
+
+// Usage measures the table by walking it. It is meant for tests.
+func (t *Table) Usage() Usage {
+	u := Usage{Writes: len(t.delayed)}
+	for _, r := range t.byID {
+		u.Claims += len(r.granted) + len(r.pending)
+	}
+	for _, p := range t.partitions {
+		for w := p.inFlight; w != nil; w = w.next {
+			u.InFlight++
+		}
+	}
+	return u
+}
