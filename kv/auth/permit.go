@@ -97,6 +97,11 @@ func (p *Permit) checkRequest(req *kvpb.Request) error {
 	case kvpb.RequestKind_TABLE, kvpb.RequestKind_OPEN_SESSION, kvpb.RequestKind_CLOSE_SESSION, kvpb.RequestKind_KEEP_ALIVE:
 		return nil
 	case kvpb.RequestKind_READ, kvpb.RequestKind_WRITE, kvpb.RequestKind_TXN:
+		if req.LockQuery != nil {
+			if err := p.CheckPrefix(req.ScanPrefix); err != nil {
+				return err
+			}
+		}
 		return p.checkOps(req.Ops)
 	case kvpb.RequestKind_SCAN:
 		return p.CheckPrefix(req.ScanPrefix)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -28,6 +29,8 @@ type Client struct {
 	unary unary
 	// leases tracks the goroutines that keep leases and distributed locks alive.
 	leases sync.WaitGroup
+	// layout is nil until a lock has needed the layout of the cluster, which never changes.
+	layout atomic.Pointer[core.Layout]
 
 	addresses struct {
 		sync.RWMutex

@@ -40,6 +40,8 @@ const (
 	Leases              Name = "leases"
 	Prepared            Name = "prepared"
 	PreparedBytes       Name = "prepared_bytes"
+	LockQueues          Name = "lock_queues"
+	LockQueueBytes      Name = "lock_queue_bytes"
 )
 
 // The limits of a replica (replica.Config, replica.Limits).

@@ -95,8 +95,8 @@
 // lease operation with a condition on its key is blocked like a read.
 //
 // From LevelBounds on, a command can check a range: it fails unless the keys in the range and their
-// versions have the expected digest. A prepared transaction holds a shared lock on each range that it
-// has checked, which also covers the keys that do not exist.
+// versions have the expected digest. A prepared transaction holds a shared lock on each range that
+// it has checked, which also covers the keys that do not exist.
 //
 // spec/commit.spec specifies these rules, and tests check each entry against it through an
 // Observer.
@@ -175,6 +175,8 @@
 //	        inserted, changed or deleted, not even by expiry.
 //	MACH-22 A Cut contains the writes of a prepared transaction exactly if the view of its
 //	        coordinator partition has the decision to commit it. Without that view it is Tentative.
+//	MACH-25 A LockQueue has exactly the keys of its queue at the applied index, in the order of
+//	        their versions. The index of these queues is bounded by Limits, and affects no command.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -53,6 +53,9 @@ type Limits struct {
 	// the values that they have read, which are kept in the engine. A CmdPrepare that exceeds these
 	// limits gets StatusBlocked, as it does for a locked key, and its coordinator retries later.
 	MaxPrepared, MaxPreparedBytes int
+	// MaxLockQueues and MaxLockQueueBytes bound the index of the queues of distributed locks. They
+	// do not affect the results of commands, so they may differ between replicas.
+	MaxLockQueues, MaxLockQueueBytes int
 	// MaxLevel is the highest supported feature level. It is feature.MaxLevel, except in tests that
 	// simulate older versions of the program.
 	MaxLevel uint64
@@ -92,6 +95,8 @@ func DefaultLimits() Limits {
 		MaxLeases:           1 << 17,
 		MaxPrepared:         4096,
 		MaxPreparedBytes:    64 << 20,
+		MaxLockQueues:       1024,
+		MaxLockQueueBytes:   8 << 20,
 	}
 }
 
@@ -117,6 +122,8 @@ func (l *Limits) check() error {
 		{"MaxLeases", int64(l.MaxLeases)},
 		{"MaxPrepared", int64(l.MaxPrepared)},
 		{"MaxPreparedBytes", int64(l.MaxPreparedBytes)},
+		{"MaxLockQueues", int64(l.MaxLockQueues)},
+		{"MaxLockQueueBytes", int64(l.MaxLockQueueBytes)},
 		{"MaxLevel", int64(l.MaxLevel)},
 	} {
 		if f.v <= 0 {

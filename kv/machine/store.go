@@ -21,6 +21,8 @@ type store struct {
 	engine env.Engine
 	// rows is the machine's view of the row cache, or nil.
 	rows env.RowView
+	// queues indexes the queues of distributed locks.
+	queues lockQueues
 
 	// meta and feature are the two records that every image has.
 	meta    meta
@@ -213,6 +215,7 @@ func (s *store) commit(keepWritten bool) error {
 	err := s.applyBatch()
 	s.updateRows(keepWritten)
 	s.recent.record(s.meta.index, s.overlay.writes)
+	s.queues.update(s.overlay.writes)
 	s.overlay.reset()
 	return err
 }

@@ -16,6 +16,8 @@ type Usage struct {
 	// PreparedReadBytes the size of the values in their results.
 	Prepared, PreparedBytes, PreparedReadBytes int
 	Leases                                     int
+	// LockQueues and LockQueueBytes describe the index of the queues of distributed locks.
+	LockQueues, LockQueueBytes int
 	// LeasesByUser is nil if no lease belongs to a user.
 	LeasesByUser map[string]int
 }
@@ -46,7 +48,11 @@ func (m *Machine) Usage() (u Usage, err error) {
 		}
 		u.LeasesByUser[l.user]++
 	}
+	queues := &m.store.queues
+	u.LockQueues, u.LockQueueBytes = queues.measure()
 	switch {
+	case len(queues.byPrefix) != u.LockQueues || queues.bytes != u.LockQueueBytes:
+		err = fmt.Errorf("the index counts %d lock queues with %d bytes, but holds %+v", len(queues.byPrefix), queues.bytes, u)
 	case len(t.byID) != u.Sessions || t.results != u.SavedResults || t.inlineBytes != u.SavedBytes || t.largeBytes != u.LargeBytes:
 		err = fmt.Errorf("the session table counts %d sessions and %d results with %d bytes in memory and %d large bytes, but holds %+v",
 			len(t.byID), t.results, t.inlineBytes, t.largeBytes, u)

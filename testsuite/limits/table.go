@@ -303,4 +303,12 @@ var Table = []Limit{
 		Name: limit.ReservationPatience, Values: []int{1, 5},
 		node: func(c *node.Config, v int) { c.Tuning.Txn.Reservations.Patience = millis(v) },
 	},
+	{
+		Name: limit.LockQueues, Values: []int{1},
+		node: func(c *node.Config, v int) { c.Limits.MaxLockQueues = v },
+	},
+	{
+		Name: limit.LockQueueBytes, Values: []int{1, 700, 1000},
+		node: func(c *node.Config, v int) { c.Limits.MaxLockQueueBytes = v },
+	},
 }

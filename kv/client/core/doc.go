@@ -164,9 +164,11 @@
 //	        (LeaseSpec.MaxClockDrift), has passed since the last successful renewal of any part was
 //	        sent. So the cluster never expires a lease that the client still relies on. Once a lease
 //	        is not held, it is never held or renewed again.
-//	CORE-24 A Lock is held from a read of its queue that found the client's key and no key ahead of
-//	        it, until its lease ends, the client leaves, or the client sees that its key was deleted
-//	        or overwritten. A client removes another client's key only if that key has no lease.
+//	CORE-24 A Lock is held once the client knows of a log index at which its key was in the queue
+//	        with no key ahead of it: from a read, or from a read that returned all keys ahead and a
+//	        watch that has followed them since. It is held until its lease ends, the client leaves,
+//	        or the client sees that its key was deleted or overwritten. A client removes another
+//	        client's key only if that key has no lease.
 //	CORE-25 The coordinator partition of a transaction is the partition with most of its writes. It
 //	        depends only on the items, so all attempts go to the same partition. ABORTED settles all
 //	        attempts with that sequence number, because none of them can take effect any more. Only

@@ -104,6 +104,9 @@ type Op struct {
 
 	// store is set in an operation from Lease.Store.
 	store *leaseCall
+	// lockQuery, in a Batch or a Scan, asks about the queue of the lock whose keys begin with
+	// Prefix.
+	lockQuery *kvpb.LockQuery
 }
 
 // isRead reports whether the operation is served as a read, without a log entry.
@@ -222,6 +225,8 @@ type Result struct {
 	// lastDelete is an index after which no key of the partition was deleted, or 0 if it is
 	// unknown.
 	lastDelete uint64
+	// lockPlace is the answer to Op.lockQuery, or nil if the node has ignored the query.
+	lockPlace *kvpb.LockPlace
 	// contended is set if another transaction had reserved a key that was read.
 	contended bool
 }

@@ -25,6 +25,9 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		return r
 	}
 	r.Partition, r.ClusterId = o.group.id, cluster
+	if o.spec.lockQuery != nil {
+		r.LockQuery, r.ScanPrefix = o.spec.lockQuery, o.spec.Prefix
+	}
 	o.spec.Reservation.fill(r)
 	switch {
 	case o.role == roleOpenSession:

@@ -129,7 +129,7 @@ func resultOf(ep int, o *op, resp *kvpb.Response) Result {
 	r := Result{
 		ConditionFailed: resp.Code == kvpb.Code_CONDITION_FAILED,
 		Partition:       resp.Partition, Index: resp.Index, Lag: time.Duration(resp.LagMs) * time.Millisecond,
-		Duplicate: resp.Duplicate, Endpoint: ep, Node: resp.Node, lastDelete: resp.Erased, contended: resp.Contended,
+		Duplicate: resp.Duplicate, Endpoint: ep, Node: resp.Node, lastDelete: resp.Erased, lockPlace: resp.LockPlace, contended: resp.Contended,
 	}
 	if r.ConditionFailed {
 		r.Message = resp.Message

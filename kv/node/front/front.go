@@ -126,6 +126,10 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 			return
 		}
 	}
+	if err := checkLockQuery(req, &f.cfg.Limits); err != nil {
+		q.rejectInvalid(err)
+		return
+	}
 	kind.handle(f, q)
 }
 

@@ -20,6 +20,10 @@ func (f *Front) read(q *request) {
 		q.use().ReadStale(q)
 	case q.req.Reservation != 0 && q.req.Kind == kvpb.RequestKind_READ:
 		f.reservations.reserveKeys(q, func() { f.readLinearizably(q) })
+	case q.req.Follower:
+		q.use().ReadHere(q)
+	case q.req.LockQuery != nil:
+		f.LeaderRead(q.replica, &lockScan{request: q})
 	default:
 		f.readLinearizably(q)
 	}

@@ -110,6 +110,10 @@ func (q *request) Written(res *machine.Result) {
 		resp.Message = "the request or its result exceeds a limit of the cluster: split it into several requests"
 	}
 	resp.Results = wireResults(res.Ops)
+	if q.req.LockQuery != nil && resp.Code == kvpb.Code_OK {
+		q.use().ReadStale(&lockJoin{q, resp})
+		return
+	}
 	q.respond(resp)
 }
 

@@ -92,6 +92,8 @@ func (p place) checkMachine(r *replica.Replica) {
 	for _, user := range slices.Sorted(maps.Keys(u.LeasesByUser)) {
 		p.atMost("leases-of-user", u.LeasesByUser[user], (l.MaxLeases+1)/2, "leases of one user (MACH-20)")
 	}
+	p.atMost("lock-queues", u.LockQueues, l.MaxLockQueues, "indexed lock queues (MACH-25)")
+	p.atMost("lock-queues", u.LockQueueBytes, l.MaxLockQueueBytes, "bytes of indexed lock queues (MACH-25)")
 	p.accounted("state-machine", err)
 
 	history, w := r.Watches().Usage(), &p.cfg.Tuning.Watch
