@@ -153,8 +153,8 @@
 //	        has ended, no key is read, and the only other commands that are executed are
 //	        CmdRaiseLevel and CmdAdvanceLeaseTime. A restore's commands may be retried at any time.
 //	MACH-15 Lease time never passes faster than the leaders' clocks. So a lease lasts at least its
-//	        TTL from its last renewal, and at most MaxAdvance longer while a leader advances the
-//	        lease time.
+//	        TTL from its last renewal, and while a leader advances the lease time at most a margin
+//	        longer: LeaseResolution from LevelBounds on, and MaxAdvance below that level.
 //	MACH-16 CmdCommit decides a transaction at most once, by its sequence number in a session
 //	        (MACH-4), and only if it was proposed in the term of its attempt. The record of a commit
 //	        is kept until every prepared transaction that it lists has been committed.

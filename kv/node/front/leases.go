@@ -23,6 +23,16 @@ func (q *request) dropUserBelowQuotas() {
 	}
 }
 
+// ageTTLs corrects the remaining TTLs that a read has found for the time since the lease time last
+// advanced.
+func (q *request) ageTTLs() {
+	for i := range q.values {
+		if v := &q.values[i]; v.TTL != 0 {
+			v.TTL = q.replica.TTLAt(q.Host.Now(), v.TTL)
+		}
+	}
+}
+
 // listLeases handles LIST_LEASES.
 func (*Front) listLeases(q *request) { q.use().Read(&leaseList{request: q}) }
 
@@ -50,7 +60,7 @@ func (l *leaseList) ReadDone(index uint64) {
 	for _, info := range l.leases {
 		resp.Leases = append(resp.Leases, &kvpb.LeaseInfo{
 			Id: info.ID, User: info.User, Key: info.Key,
-			TtlMs: uint64(info.TTL / time.Millisecond), RemainingMs: uint64(info.Remaining / time.Millisecond),
+			TtlMs: uint64(info.TTL / time.Millisecond), RemainingMs: uint64(l.replica.TTLAt(l.Host.Now(), info.Remaining) / time.Millisecond),
 		})
 	}
 	l.respond(resp)

@@ -104,6 +104,7 @@ func (q *request) ReadDone(index uint64) {
 		q.rejectInvalid(err)
 		return
 	}
+	q.ageTTLs()
 	resp := &kvpb.Response{
 		Code: kvpb.Code_OK, Index: index, Results: wireResults(q.values), Pairs: wirePairs(q.pairs), More: q.more, Erased: q.lastDeleted,
 		Contended: q.reservations.contended(q),
