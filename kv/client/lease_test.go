@@ -3,9 +3,12 @@ package client
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -45,4 +48,37 @@ func TestLeasesAreLostWithoutResponses(t *testing.T) {
 	_, err = c.Lock(ctx, "job", LockOptions{})
 	require.ErrorIs(t, err, ErrClosed)
 	require.NotContains(t, store.data, "late")
+}
+
+// Renewals reach a node that has stopped reading the stream of the other requests. Method: the
+// server's handler blocks on a put until it has seen a renewal.
+func TestRenewalsPassABlockedStream(t *testing.T) {
+	var blocked atomic.Bool
+	store, renewed, ctx := newFakeStore(), make(chan struct{}, 1), patient(t)
+	c := open(t, Config{AttemptTimeout: time.Hour}, serve(t, 1, "", func(req *kvpb.Request) *kvpb.Response {
+		switch {
+		case isRenewal(req) && blocked.Load():
+			signal(renewed)
+		case len(req.Ops) == 1 && string(req.Ops[0].Key) == "bulk":
+			blocked.Store(true)
+			select {
+			case <-renewed:
+			case <-ctx.Done():
+			}
+		}
+		return store.execute(req)
+	}))
+	// An hour is never over, so the test does not depend on the speed of the machine. The renewal
+	// is taken from a lease whose clock the test controls.
+	l := core.NewLease(core.LeaseSpec{ID: kvop.LeaseBit, TTL: time.Hour})
+	l.Done(1, l.Store(1, Item{Kind: KindPut, Key: []byte("k")}).Tag, &Result{}, nil)
+	bulk := make(chan error, 1)
+	go func() {
+		_, err := c.Put(ctx, []byte("bulk"), nil)
+		bulk <- err
+	}()
+	require.Eventually(t, blocked.Load, 8*time.Minute, time.Millisecond)
+	_, err := c.Do(ctx, l.Ops(l.Deadline())[0])
+	require.NoError(t, err)
+	require.NoError(t, <-bulk)
 }

@@ -53,8 +53,9 @@ type link struct {
 	queue     []*kvpb.Request
 	finishing bool
 	// large counts the large requests in queue.
-	large int
-	wake  chan struct{}
+	large    int
+	wake     chan struct{}
+	renewals renewalQueue
 }
 
 // addLink starts connecting to an endpoint.
@@ -69,6 +70,7 @@ func (c *Client) addLink(ep int, address string) error {
 	c.addresses.list[ep] = address
 	c.addresses.Unlock()
 	l := &link{client: c, ep: ep, limit: 2 * c.box.limit, disconnected: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+	l.renewals.wake = make(chan struct{}, 1)
 	open := c.secure.Open(c.cfg.Dialer, 0, dial.DeadAfter)
 	conn, err := dial.Node(address, func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := open(ctx, address)
@@ -90,9 +92,10 @@ func (c *Client) addLink(ep int, address string) error {
 }
 
 // enqueue queues requests for the sender, and returns the IDs of those that do not fit. Requests
-// that are queued while the stream is broken are later returned by reset.
+// that are queued while the stream is broken are later returned by reset. It overwrites reqs.
 func (l *link) enqueue(reqs []*kvpb.Request) (dropped []uint64) {
 	l.mu.Lock()
+	reqs = l.renewals.divert(reqs, l.limit)
 	n := min(len(reqs), max(l.limit-len(l.queue), 0))
 	l.queue = append(l.queue, reqs[:n]...)
 	l.large += countLarge(reqs[:n])
@@ -185,22 +188,17 @@ func (l *link) serveStream() error {
 	if !stop() {
 		return l.closing.Err()
 	}
+	renewed := l.startRenewals(ctx)
 	l.client.box.post(event{kind: evConnected, ep: l.ep})
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
 		l.send(ctx, stream)
 	}()
-	for {
-		batch, recvErr := stream.Recv()
-		if recvErr != nil {
-			err = recvErr
-			break
-		}
-		l.client.box.post(event{kind: evResponses, ep: l.ep, batch: batch})
-	}
+	err = l.receive(stream)
 	cancel()
 	<-sent
+	<-renewed
 	if posted, _ := l.client.box.post(event{kind: evDisconnected, ep: l.ep}); posted {
 		<-l.disconnected
 	}
@@ -208,6 +206,17 @@ func (l *link) serveStream() error {
 		l.refused(status.Convert(err).Message())
 	}
 	return err
+}
+
+// receive passes the responses on a stream to the event loop, until the stream ends.
+func (l *link) receive(stream grpc.BidiStreamingClient[kvpb.RequestBatch, kvpb.ResponseBatch]) error {
+	for {
+		batch, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		l.client.box.post(event{kind: evResponses, ep: l.ep, batch: batch})
+	}
 }
 
 // connect waits for the connection, and notifies the event loop of the first failed attempt.

@@ -50,7 +50,7 @@ func (c *Core) CheckInvariants() error {
 		return fmt.Errorf("CORE-1: %d submitted, %d completed, %d open", c.submitted, c.completed, open)
 	case active != ops.active || active > cfg.MaxOutstanding || ops.lists[queued].n > cfg.MaxQueued:
 		return fmt.Errorf("CORE-8: %d active (counted %d), %d queued", active, ops.active, ops.lists[queued].n)
-	case len(ops.slots) > cfg.maxSlots()+cfg.maxWatches() || len(c.endpoints.all) > cfg.MaxEndpoints:
+	case len(ops.slots) > cfg.maxSlots()+cfg.maxWatches()+cfg.maxExpress() || len(c.endpoints.all) > cfg.MaxEndpoints:
 		return fmt.Errorf("CORE-8: %d slots, %d endpoints", len(ops.slots), len(c.endpoints.all))
 	case listed != inUse || armed != len(ops.timers):
 		return fmt.Errorf("CORE-1: %d operations in lists, %d slots in use, %d timers, %d armed", listed, inUse, len(ops.timers), armed)

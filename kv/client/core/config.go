@@ -128,7 +128,8 @@ func (cfg Config) internalOps() int {
 	return internalOpsPerGroup*maxPartitions + 1 // plus the request for the routing table
 }
 
-// maxSlots is the maximum number of operations that exist at a time, apart from watches. Besides
+// maxSlots is the maximum number of operations that exist at a time, apart from watches and
+// express renewals. Besides
 // the queued and the internal ones, there are up to MaxOutstanding each of active operations, of
 // split operations whose parts are in progress, and of split operations whose parts have not
 // started.
@@ -136,6 +137,12 @@ func (cfg Config) maxSlots() int { return cfg.MaxQueued + 3*cfg.MaxOutstanding +
 
 // maxWatches is the maximum number of watches, which use the remaining slots.
 func (cfg Config) maxWatches() int { return min(1<<16, int(slotMask)-cfg.maxSlots()-1) }
+
+// maxExpress is the maximum number of renewals that bypass the queue. They use the slots that the
+// watches leave.
+func (cfg Config) maxExpress() int {
+	return min(1<<16, int(slotMask)-cfg.maxSlots()-cfg.maxWatches()-1)
+}
 
 // Capacity returns how many submitted operations a Core with this configuration can hold at a time.
 func (cfg Config) Capacity() int {

@@ -98,6 +98,9 @@ func (c *Core) Submit(now env.Instant, spec Op) OpID {
 	case spec.Kind == Watch: // a watch may wait for a long time, so it must not hold up others
 		c.ops.watches++
 		c.route(now, o)
+	case c.mayExpedite(&spec):
+		c.ops.expedite(o)
+		c.route(now, o)
 	case c.ops.active >= c.cfg.MaxOutstanding:
 		c.ops.hold(o, queued)
 	default:
@@ -123,11 +126,14 @@ func (c *Core) admit(now env.Instant, spec *Op) (reason Reason, message string) 
 		return ReasonInvalid, message
 	}
 	if spec.Kind == Watch && c.ops.watches >= c.cfg.maxWatches() ||
-		spec.Kind != Watch && c.ops.active >= c.cfg.MaxOutstanding && c.ops.lists[queued].n >= c.cfg.MaxQueued {
+		spec.Kind != Watch && !c.mayExpedite(spec) && c.ops.active >= c.cfg.MaxOutstanding && c.ops.lists[queued].n >= c.cfg.MaxQueued {
 		return ReasonOverloaded, ""
 	}
 	return 0, ""
 }
+
+// mayExpedite reports whether an operation is a renewal that can bypass the queue.
+func (c *Core) mayExpedite(spec *Op) bool { return spec.renewal && c.ops.express < c.cfg.maxExpress() }
 
 func (c *Core) start(now env.Instant, o *op) {
 	c.ops.activate(o)

@@ -100,12 +100,14 @@
 //	CORE-4  A session's acked is below the sequence number of every open operation of the session.
 //	        A number at or below acked is never sent again.
 //	CORE-5  A sequence number is at most acked + SessionWindow.
-//	CORE-6  A write is retried only if its session is alive, or all its attempts are settled.
+//	CORE-6  A write is retried only if its session is alive, or all its attempts are settled. The
+//	        renewals of a Lease are idempotent, and are retried without a session.
 //	CORE-7  A write is never Failed while one of its attempts is unsettled.
 //	CORE-8  Memory is bounded across all groups. At most MaxOutstanding operations are active (the
 //	        parts of a split operation count, the operation itself does not) and at most MaxQueued
 //	        are queued. An operation remembers at most maxEarlierAttempts earlier attempts and only
-//	        counts the rest. There are at most MaxEndpoints endpoints.
+//	        counts the rest. There are at most MaxEndpoints endpoints. Watches and the renewals of a
+//	        Lease have bounds of their own, and wait for no other operation.
 //	CORE-9  The same sequence of calls produces the same outputs.
 //	CORE-10 Reads with Op.Follower go to the endpoints in round-robin order, in a sharded cluster
 //	        to the partition's replicas. An endpoint that rejects such a read, or does not respond,

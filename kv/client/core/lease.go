@@ -131,11 +131,18 @@ func (l *Lease) Ops(now env.Instant) (ops []Op) {
 			p.busy = true
 			ops = append(ops, Op{
 				Kind: KeepLease, Key: p.key, Lease: l.spec.ID, Deadline: p.renewed.Add(l.term), Tag: &leaseCall{sent: now, part: p},
+				renewal: true,
 			})
 		}
 	}
 	return ops
 }
+
+// IsRenewal reports whether the operation came from Lease.Ops. A late renewal loses its lease, so a
+// Core starts renewals ahead of its queue. It also sends and retries them without a session, whose
+// window other writes may have filled: a renewal that is executed twice only makes the lease last
+// longer than the client relies on.
+func (op *Op) IsRenewal() bool { return op.renewal }
 
 // Done consumes the result of an operation. r is nil if the outcome was not OK.
 func (l *Lease) Done(now env.Instant, tag any, r *Result, _ *Error) {

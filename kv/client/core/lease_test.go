@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 const (
@@ -91,4 +92,27 @@ func TestStoreOnlyRenewsAnExistingPart(t *testing.T) {
 	require.Equal(t, KeepLease, kindIn(heldLease(t, 0), 0, false))
 	require.Equal(t, BeginLease, kindIn(heldLease(t, 0), 2, true))
 	require.Equal(t, BeginLease, kindIn(NewLease(LeaseSpec{ID: testLease, TTL: testTTL}), 0, false))
+}
+
+// CORE-6, CORE-8: a renewal is sent at once, and retried, although the session's window, the active
+// operations and the queue are all full.
+func TestRenewalsWaitForNoOtherOperation(t *testing.T) {
+	s := withSession(t, 1, func(c *Config) { c.MaxOutstanding, c.MaxQueued, c.SessionWindow = 2, 1, 1 })
+	l := heldLease(t, 0)
+	s.wait(testTTL / renewals)
+	for range 4 {
+		s.put()
+	}
+	s.ended(Failed, ReasonOverloaded)
+	require.Equal(t, kvpb.OpKind_PUT, s.next().Request.Ops[0].Kind)
+
+	s.submit(l.Ops(s.now)[0])
+	s.code(s.next(), kvpb.Code_OUTCOME_UNKNOWN)
+	s.wait(20 * time.Millisecond)
+	retry := s.next()
+	require.Equal(t, kvpb.OpKind_KEEP_LEASE, retry.Request.Ops[0].Kind)
+	require.Zero(t, retry.Request.Session)
+	s.answer(retry, &kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{Applied: true}}})
+	require.Equal(t, OK, s.completion().Outcome)
+	require.Zero(t, s.c.ops.express)
 }

@@ -107,6 +107,8 @@ type Op struct {
 	// lockQuery, in a Batch or a Scan, asks about the queue of the lock whose keys begin with
 	// Prefix.
 	lockQuery *kvpb.LockQuery
+	// renewal is set in an operation from Lease.Ops.
+	renewal bool
 }
 
 // isRead reports whether the operation is served as a read, without a log entry.

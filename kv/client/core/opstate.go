@@ -70,6 +70,8 @@ type op struct {
 	prev, next *op
 	// active is set while the operation counts against MaxOutstanding.
 	active bool
+	// express is set in a renewal that has bypassed the queue.
+	express bool
 
 	// group is nil until the operation is routed. Split operations and requests for the routing
 	// table have no group.
@@ -144,7 +146,9 @@ func (o *op) hasParts() bool { return o.split != nil || o.list != nil }
 func (o *op) anyReplica() bool { return o.read && (o.spec.Stale || o.spec.Follower) }
 
 // needsSession reports whether the operation needs a session and a sequence number.
-func (o *op) needsSession() bool { return !o.internal() && (!o.read || o.txn) && !o.spec.NoSession }
+func (o *op) needsSession() bool {
+	return !o.internal() && (!o.read || o.txn) && !o.spec.NoSession && !o.spec.renewal
+}
 
 // sessionLost reports whether the operation has a sequence number in a session that has ended.
 func (o *op) sessionLost() bool { return o.seq != 0 && o.session != o.group.sess.id }

@@ -22,9 +22,9 @@ type opTable struct {
 	counter uint64
 	lists   [numStates]list
 	timers  timers
-	// active counts the operations that count against MaxOutstanding. Watches do not, and are
-	// counted in watches instead.
-	active, watches int
+	// active counts the operations that count against MaxOutstanding. Watches and express
+	// renewals do not, and have their own counters.
+	active, watches, express int
 }
 
 // list is an intrusive FIFO queue of operations.
@@ -95,16 +95,26 @@ func (t *opTable) activate(o *op) {
 	t.active++
 }
 
-// deactivate reverses activate.
+// expedite lets a renewal bypass MaxOutstanding.
+func (t *opTable) expedite(o *op) {
+	o.express = true
+	t.express++
+}
+
+// deactivate reverses activate or expedite.
 func (t *opTable) deactivate(o *op) {
 	if o.active {
 		o.active = false
 		t.active--
 	}
+	if o.express {
+		o.express = false
+		t.express--
+	}
 }
 
 // busy reports whether any operation or watch has started and not ended.
-func (t *opTable) busy() bool { return t.active+t.watches > 0 }
+func (t *opTable) busy() bool { return t.active+t.watches+t.express > 0 }
 
 func (t *opTable) newOp(r role) *op {
 	var o *op
