@@ -152,14 +152,25 @@ func (a *acquisition) attempt(ctx context.Context) (err error) {
 		}
 		a.lock = nil
 	}
-	res, err := c.Do(request, Op{Kind: core.Watch, Watch: &core.WatchOp{Partition: -1}}) // returns the layout
-	if err != nil {
+	if a.spec.Layout, err = c.clusterLayout(request); err != nil {
 		return err
 	}
-	a.spec.Layout = res.Watched.Layout
 	m := core.NewLock(a.spec)
 	a.lock = &Lock{c.keep(m), m}
 	return a.lock.wait(ctx)
+}
+
+// clusterLayout returns the layout of the cluster. It fails if ctx has ended.
+func (c *Client) clusterLayout(ctx context.Context) (core.Layout, error) {
+	if known := c.layout.Load(); known != nil && ctx.Err() == nil && c.closing.Err() == nil {
+		return *known, nil
+	}
+	res, err := c.Do(ctx, Op{Kind: core.Watch, Watch: &core.WatchOp{Partition: -1}})
+	if err != nil {
+		return core.Layout{}, err
+	}
+	c.layout.Store(&res.Watched.Layout)
+	return res.Watched.Layout, nil
 }
 
 // wait waits until the client holds the lock, or cannot get it.
@@ -246,19 +257,13 @@ func (c *Client) Holder(ctx context.Context, name string) (value []byte, token u
 	if name == "" {
 		return nil, 0, errNoName
 	}
-	queue := core.QueueOf(name)
-	for op := (Op{Kind: KindScan, Prefix: queue, Key: queue}); ; {
-		res, err := c.Do(ctx, op)
+	for read := core.NewHolderRead(name); ; {
+		res, err := c.Do(ctx, read.Op())
 		if err != nil {
 			return nil, 0, err
 		}
-		for _, p := range res.Pairs {
-			if core.InQueue(queue, p.Key) && (token == 0 || p.Version < token) {
-				_, value, _ = bytes.Cut(p.Value, []byte(" "))
-				token = p.Version
-			}
-		}
-		if op.Cursor = res.Cursor; op.Cursor == nil {
+		if read.Done(&res) {
+			value, token = read.Holder()
 			return value, token, nil
 		}
 	}

@@ -2,12 +2,14 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // LockSpec configures a Lock.
@@ -22,6 +24,8 @@ type LockSpec struct {
 	Layout Layout
 	// Try makes the lock end with ErrLocked instead of waiting for another client.
 	Try bool
+	// Lookahead is how many of the keys ahead of it a waiter follows. The default is 3.
+	Lookahead int
 }
 
 var (
@@ -42,6 +46,11 @@ var (
 // Every client that wants the lock writes a key with a lease into the lock's queue, whose keys are
 // all in one partition. The version of that key is the client's fencing token, and the client with
 // the lowest version holds the lock.
+//
+// The response to that write already has the client's place: the few keys just ahead of it, and
+// whether there are more. A waiter watches these keys. If they were all, it holds the lock as soon
+// as they are gone. So an uncontended lock takes one round trip, a hand-over takes the holder's
+// delete and one watch event, and neither depends on the length of the queue.
 type Lock struct {
 	spec  LockSpec
 	queue []byte
@@ -52,19 +61,18 @@ type Lock struct {
 	key      []byte
 	token    uint64
 	enqueued bool
-	// step counts the phase changes. Results of operations from an earlier step are ignored.
+	// step changes with the phase and with the previous client. Results of the phase's operations
+	// from an earlier step are ignored.
 	step int
 	// next is when the phase's next operation is due. busy is set while one is in progress.
 	next env.Instant
 	busy bool
-	// These fields hold the progress of reading the queue. cursor is where the next page starts,
-	// and sawSelf is set once the client's own key has been found. previous is the key just ahead
-	// of it, with version 0 if there is none.
-	cursor   []byte
-	sawSelf  bool
-	previous Pair
-	// watch follows the client's own key and, while it waits, the previous client's key.
+	// read is set while the client reads its place. watch is nil until it has a place. Both run
+	// alongside the phase's operations, and results of an earlier read or watch are ignored.
+	read  *placeRead
 	watch *lockWatch
+	// previous is the key just ahead of a waiter, or nil if the waiter knows none.
+	previous *kvpb.LockWaiter
 	// abandoned is set if the previous client's lease does not exist. restored is set if the lease
 	// of the client that was removed last was missing too, as all leases are after a restore.
 	abandoned, restored bool
@@ -76,9 +84,7 @@ type lockPhase uint8
 const (
 	// lockJoining writes the client's key.
 	lockJoining lockPhase = iota
-	// lockReading reads the queue.
-	lockReading
-	// lockWaiting waits until the previous client's key is gone.
+	// lockWaiting waits until the keys ahead are gone, and checks the previous client's lease.
 	lockWaiting
 	// lockHeld checks that the client's key is still there.
 	lockHeld
@@ -86,6 +92,9 @@ const (
 )
 
 const (
+	// defaultLookahead leaves a waiter two hand-overs to learn that it knows all keys ahead of it.
+	// Each release notifies this many waiters.
+	defaultLookahead = 3
 	// lockProbeTTLs is how many TTLs a client waits before it checks whether the previous client's
 	// lease exists at all. In a restored cluster it does not.
 	lockProbeTTLs = 2
@@ -96,12 +105,11 @@ const (
 	lockFirstCheck = 100 * time.Millisecond
 )
 
-// lockCall is the tag of an operation of a lock.
+// lockCall is the tag of an operation of a phase.
 type lockCall struct {
 	step int
-	// watches is set for an operation of the watcher. tag is the watcher's or the lease's own tag.
-	watches bool
-	tag     any
+	// tag is the lease's own tag of the operation that joins the queue.
+	tag any
 }
 
 // NewLock returns a Lock that is about to join the queue.
@@ -109,17 +117,6 @@ func NewLock(spec LockSpec) *Lock {
 	l := &Lock{spec: spec, queue: QueueOf(spec.Name), lease: NewLease(spec.Lease)}
 	l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
 	return l
-}
-
-// QueueOf returns the prefix of the keys in a lock's queue. These keys are all in the prefix's own
-// partition, so a scan should also pass the prefix as Op.Key.
-func QueueOf(name string) []byte { return fmt.Appendf(nil, "lock/{%s}/", name) }
-
-// InQueue reports whether a key belongs to the queue with the given prefix. The prefix alone does
-// not decide that: the keys of the lock "a}/b" also begin with the prefix of the lock "a".
-func InQueue(queue, key []byte) bool {
-	member, found := bytes.CutPrefix(key, queue)
-	return found && !bytes.Contains(member, []byte("}/"))
 }
 
 func (l *Lock) queueKey(member string) []byte {
@@ -156,7 +153,7 @@ func (l *Lock) Ended(now env.Instant) bool {
 func (l *Lock) Err() error { return l.err }
 
 // Blocked reports whether the client has found another client ahead of it in the queue.
-func (l *Lock) Blocked() bool { return l.phase == lockWaiting }
+func (l *Lock) Blocked() bool { return l.previous != nil }
 
 // ValidUntil returns when the lock ends unless its lease is renewed. The cluster does not expire
 // the lease before then.
@@ -179,10 +176,17 @@ func (l *Lock) Guard() Item { return Item{Kind: RequireVersion, Key: l.key, Expe
 
 // Deadline returns the latest time at which Ops must be called again.
 func (l *Lock) Deadline() env.Instant {
-	if l.busy || l.phase == lockEnded {
-		return l.lease.Deadline()
+	at := l.lease.Deadline()
+	if !l.busy {
+		at = min(at, l.next)
 	}
-	return min(l.next, l.lease.Deadline())
+	if l.read != nil && !l.read.busy {
+		at = min(at, l.read.next)
+	}
+	if l.watch != nil {
+		at = min(at, l.watch.deadline())
+	}
+	return at
 }
 
 // Ops returns the operations to submit now. Pass the Tag of each to Done along with its result.
@@ -192,19 +196,16 @@ func (l *Lock) Ops(now env.Instant) []Op {
 	}
 	ops := l.lease.Ops(now)
 	if !l.busy && now >= l.next {
-		if l.phase == lockHeld && l.watch == nil {
-			l.watch = newLockWatch(l.key, l.token, nil)
-		}
 		l.busy = true
 		op := l.nextOp(now)
 		op.Tag = &lockCall{step: l.step, tag: op.Tag}
 		ops = append(ops, op)
 	}
-	if l.watch != nil {
-		for _, op := range l.watch.Ops() {
-			op.Tag = &lockCall{step: l.step, watches: true, tag: op.Tag}
-			ops = append(ops, op)
-		}
+	if l.read != nil && !l.read.busy && now >= l.read.next {
+		ops = append(ops, l.read.op())
+	}
+	if l.watch != nil && now >= l.watch.deadline() {
+		ops = append(ops, l.watch.op())
 	}
 	return ops
 }
@@ -216,10 +217,8 @@ func (l *Lock) nextOp(now env.Instant) Op {
 		l.enqueued = true
 		value := fmt.Appendf(nil, "%016x %s", l.spec.Lease.ID, l.spec.Value)
 		op := l.lease.Store(now, Item{Kind: PutIfAbsent, Key: l.key, Value: value})
-		op.Deadline = now.Add(l.spec.Lease.TTL)
+		op.Deadline, op.Prefix, op.lockQuery = now.Add(l.spec.Lease.TTL), l.queue, l.query()
 		return op
-	case l.phase == lockReading:
-		return Op{Kind: Scan, Prefix: l.queue, Key: l.queue, Cursor: l.cursor}
 	case l.phase == lockHeld:
 		// The watch is quicker, but it may be waiting on a node that was cut off.
 		return Op{Kind: Get, Key: l.key}
@@ -229,27 +228,39 @@ func (l *Lock) nextOp(now env.Instant) Op {
 		}}
 	default: // This batch fails if the previous client's lease is missing, and leaves no key.
 		probe := l.queueKey("probe")
-		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: leaseOf(l.previous.Value)}, {Kind: Delete, Key: probe}}}
+		return Op{Kind: Batch, Items: []Item{{Kind: Put, Key: probe, Lease: l.previous.Lease}, {Kind: Delete, Key: probe}}}
 	}
 }
 
-// leaseOf returns the lease ID in the value of a queue key, or 0 if the value has none.
-func leaseOf(value []byte) uint64 {
-	text, _, _ := bytes.Cut(value, []byte(" "))
-	if id, err := strconv.ParseUint(string(text), 16, 64); err == nil && id>>63 == 1 {
-		return id
+// query asks for the client's place.
+func (l *Lock) query() *kvpb.LockQuery {
+	if l.spec.Try {
+		return &kvpb.LockQuery{Key: l.key, Limit: 1}
 	}
-	return 0
+	return &kvpb.LockQuery{Key: l.key, Limit: uint32(cmp.Or(max(l.spec.Lookahead, 0), defaultLookahead))}
 }
 
 // Done consumes the result of an operation. If the outcome was not OK, r is nil and err is the
 // reason.
 func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
-	c, ours := tag.(*lockCall)
-	if !ours {
+	switch tag := tag.(type) {
+	case *lockCall:
+		l.phaseDone(now, tag, r, err)
+	case *placeRead:
+		if !l.Ended(now) && tag == l.read {
+			l.readDone(now, r, err)
+		}
+	case *lockWatch:
+		if !l.Ended(now) && tag == l.watch {
+			l.watchDone(now, r, err)
+		}
+	default:
 		l.lease.Done(now, tag, r, err)
-		return
 	}
+}
+
+// phaseDone handles the end of an operation from nextOp.
+func (l *Lock) phaseDone(now env.Instant, c *lockCall, r *Result, err *Error) {
 	if l.phase == lockJoining {
 		l.lease.Done(now, c.tag, r, err)
 	}
@@ -258,30 +269,26 @@ func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 	case l.phase == lockJoining && r != nil && r.ConditionFailed:
 		l.fail(fmt.Errorf("%w: the cluster did not grant it (%s)", ErrLeaseLost, r.Message))
 	case l.Ended(now):
-	case r == nil:
-		l.failed(now, c, err)
-	case c.watches:
-		l.watched(now, c.tag, r)
-	default:
+	case r != nil:
 		l.busy = false
 		l.succeeded(now, r)
-	}
-}
-
-// failed handles an operation whose outcome was not OK.
-func (l *Lock) failed(now env.Instant, c *lockCall, err *Error) {
-	switch {
-	case l.phase == lockHeld && err.Reason != ReasonWrongCluster:
-		// A failed check says nothing about the key. If the failure lasts, the lease ends.
-		l.enter(lockHeld, now.Add(l.checkInterval()))
-	case l.phase == lockJoining || err.permanent():
+	case l.endsWith(err):
 		l.enqueued = l.enqueued && (l.phase != lockJoining || err.Outcome != Failed)
 		l.fail(err)
-	case c.watches:
-		l.enter(lockReading, now.Add(lockRetry))
+	case l.phase == lockHeld:
+		l.busy, l.next = false, now.Add(l.checkInterval())
 	default:
 		l.busy, l.next = false, now.Add(lockRetry)
 	}
+}
+
+// endsWith reports whether the failure of an operation ends the lock.
+func (l *Lock) endsWith(err *Error) bool {
+	if l.phase == lockHeld {
+		// A failed check says nothing about the key. If the failure lasts, the lease ends.
+		return err.Reason == ReasonWrongCluster
+	}
+	return l.phase == lockJoining || err.permanent()
 }
 
 // permanent reports whether further operations of this client will fail, too.
@@ -298,17 +305,22 @@ func (l *Lock) succeeded(now env.Instant, r *Result) {
 	switch {
 	case l.phase == lockJoining:
 		l.token = r.Items[1].Version
-		l.enter(lockReading, now)
-	case l.phase == lockReading:
-		l.read(now, r)
+		if l.enter(lockWaiting, env.Never); r.lockPlace != nil {
+			l.placed(now, r.lockPlace)
+		} else {
+			l.startRead(now)
+		}
 	case l.phase == lockHeld && (!r.Found || r.Version != l.token):
 		l.fail(ErrLockKeyLost)
 	case l.phase == lockHeld:
-		l.next = now.Add(l.checkInterval())
+		if l.next = now.Add(l.checkInterval()); l.watch.after == 0 {
+			l.watch = l.newWatch(&kvpb.LockPlace{Index: r.Index}, now)
+		}
 	case !l.abandoned && r.ConditionFailed:
 		l.abandoned, l.restored = true, true
 	case l.spec.Try && l.abandoned:
-		l.enter(lockReading, now)
+		l.follow(now, nil)
+		l.startRead(now)
 	case l.spec.Try:
 		l.fail(ErrLocked)
 	default:
@@ -323,59 +335,114 @@ func (l *Lock) checkInterval() time.Duration { return l.spec.Lease.TTL / renewal
 // wait schedules the next check of the previous client's lease.
 func (l *Lock) wait(now env.Instant) {
 	l.next = now.Add(lockProbeTTLs * l.spec.Lease.TTL)
-	l.abandoned = leaseOf(l.previous.Value) == 0 // without a lease, the key will never expire
+	l.abandoned = l.previous.Lease == 0 // without a lease, the key will never expire
 }
 
-// read handles a page of the queue. The pages are not a consistent snapshot, but that is safe:
-// every key ahead of the client's own was written earlier, and never reappears once it is gone.
-func (l *Lock) read(now env.Instant, r *Result) {
-	for _, p := range r.Pairs {
-		if !InQueue(l.queue, p.Key) {
-			continue
-		}
-		l.sawSelf = l.sawSelf || p.Version == l.token
-		if p.Version < l.token && p.Version > l.previous.Version {
-			l.previous = p
-		}
-	}
-	switch l.cursor = r.Cursor; {
-	case l.cursor != nil:
-	case !l.sawSelf:
-		l.fail(ErrLockKeyLost)
-	case l.previous.Version == 0:
-		l.enter(lockHeld, now.Add(lockFirstCheck))
-	default:
-		l.enter(lockWaiting, now)
-		if l.wait(now); l.restored || l.spec.Try {
-			l.next = now
-		}
-		if !l.spec.Try {
-			l.watch = newLockWatch(l.key, l.token, l.previous.Key)
-		}
+// startRead makes the client read its place at a time, unless it is already doing so.
+func (l *Lock) startRead(at env.Instant) {
+	if l.read == nil {
+		l.read = &placeRead{queue: l.queue, query: l.query(), token: l.token, next: at}
 	}
 }
 
-// watched handles the result of a watch operation. When the previous client's key is gone, the
-// client reads the queue again, because other clients may still be ahead of it.
-func (l *Lock) watched(now env.Instant, tag any, r *Result) {
-	switch err := l.watch.update(tag, r); {
-	case err != nil:
+// readDone handles the end of an operation of l.read.
+func (l *Lock) readDone(now env.Instant, r *Result, err *Error) {
+	switch {
+	case r != nil:
+		if place := l.read.done(r); place != nil {
+			l.read = nil
+			l.placed(now, place)
+		}
+	case l.endsWith(err):
 		l.fail(err)
-	case l.watch.previousGone:
-		l.enter(lockReading, now)
 	default:
-		// Overwriting a key moves it to the end of the queue, but its owner may still be working.
-		// The client keeps waiting until the owner removes the key, or the owner's lease ends.
-		l.previous.Version = max(l.previous.Version, l.watch.previousVersion)
+		l.read.busy, l.read.next = false, now.Add(lockRetry)
 	}
 }
 
-// enter starts a phase whose first operation is due at next.
+// placed handles the client's place in the queue.
+func (l *Lock) placed(now env.Instant, place *kvpb.LockPlace) {
+	if place.Version != l.token {
+		l.fail(ErrLockKeyLost)
+		return
+	}
+	switch {
+	case l.spec.Try: // it does not wait, so its watch starts only if it gets the lock
+		l.watch = l.newWatch(place, env.Never)
+	case l.watch == nil || !l.watch.adopt(place):
+		l.watch = l.newWatch(place, now)
+	}
+	l.advance(now)
+}
+
+func (l *Lock) newWatch(place *kvpb.LockPlace, next env.Instant) *lockWatch {
+	partition := 0
+	if t := l.spec.Layout.table; t.partitions > 0 {
+		partition = t.partitionOf(l.queue)
+	}
+	return newLockWatch(partition, l.key, place, next)
+}
+
+// watchDone handles a result of l.watch. A broken watch starts again from the next read: a waiter's
+// read of its place, or a holder's check of its key.
+func (l *Lock) watchDone(now env.Instant, r *Result, err *Error) {
+	if r == nil {
+		if l.watch.after = 0; l.endsWith(err) {
+			l.fail(err)
+		} else if l.phase == lockWaiting {
+			l.startRead(now.Add(lockRetry))
+		}
+		return
+	}
+	switch lost := l.watch.update(r); {
+	case lost != nil:
+		l.fail(lost)
+	case l.phase == lockWaiting:
+		l.advance(now)
+	case l.watch.after == 0:
+		l.next = now
+	}
+}
+
+// advance acts on what a waiter has learned about its place.
+func (l *Lock) advance(now env.Instant) {
+	w := l.watch
+	if w.first() {
+		l.enter(lockHeld, now.Add(lockFirstCheck))
+		l.read, w.next = nil, l.next
+		return
+	}
+	if w.needsRead() {
+		l.startRead(now)
+	}
+	if len(w.ahead) == 0 {
+		l.follow(now, nil)
+	} else {
+		l.follow(now, w.ahead[0])
+	}
+}
+
+// follow sets the previous client. If that has changed, the checks of its lease start over.
+func (l *Lock) follow(now env.Instant, previous *kvpb.LockWaiter) {
+	if bytes.Equal(previous.GetKey(), l.previous.GetKey()) {
+		l.previous = previous
+		return
+	}
+	l.enter(lockWaiting, env.Never)
+	if l.previous = previous; previous == nil {
+		return
+	}
+	if l.wait(now); l.restored || l.spec.Try {
+		l.next = now
+	}
+}
+
+// enter starts a step whose first operation is due at next.
 func (l *Lock) enter(phase lockPhase, next env.Instant) {
-	l.phase, l.next, l.busy, l.watch = phase, next, false, nil
+	l.phase, l.next, l.busy, l.previous = phase, next, false, nil
 	l.step++
-	if phase == lockReading {
-		l.cursor, l.sawSelf, l.previous = nil, false, Pair{}
+	if phase == lockEnded {
+		l.read, l.watch = nil, nil
 	}
 }
 

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,22 +11,32 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// queueTest plays the cluster for one lock.
+// queueTest plays the cluster for one lock, whose client's key has version 5.
 type queueTest struct {
 	t   *testing.T
 	l   *Lock
 	now env.Instant
+	// index is the log index of the latest result.
+	index uint64
+	// watch is the latest watch request.
+	watch Op
 }
 
-// newQueueTest has a client whose queue key has version 5.
+// newQueueTest has a client that has joined the queue on a node that ignores lock queries.
 func newQueueTest(t *testing.T) *queueTest { return joinQueue(t, false) }
 
-func joinQueue(t *testing.T, try bool) *queueTest {
-	layout := Layout{&table{}}
-	q := &queueTest{t: t, now: 1, l: NewLock(LockSpec{Name: "job", Layout: layout, Try: try, Lease: LeaseSpec{ID: testLease, TTL: testTTL}})}
+// joinQueue has a client that has joined the queue. If the versions of a queue are given, the
+// response had the client's place in it.
+func joinQueue(t *testing.T, try bool, versions ...uint64) *queueTest {
+	spec := LockSpec{Name: "job", Layout: Layout{&table{}}, Try: try, Lease: LeaseSpec{ID: testLease, TTL: testTTL}}
+	q := &queueTest{t: t, now: 1, index: 10, l: NewLock(spec)}
 	join := q.op(Batch)
 	require.Equal(t, PutIfAbsent, join.Items[1].Kind)
-	q.done(join, &Result{Items: []ItemResult{{}, {Version: 5}}})
+	r := &Result{Items: []ItemResult{{}, {Version: 5}}}
+	if len(versions) > 0 {
+		r.lockPlace = q.place(join, versions)
+	}
+	q.done(join, r)
 	return q
 }
 
@@ -37,128 +48,210 @@ func (q *queueTest) key(version uint64) []byte {
 	return fmt.Append(nil, "lock/{job}/", version)
 }
 
-// op returns the next operation, which is of a kind.
+// place answers the query of an operation for a queue with keys of these ascending versions.
+func (q *queueTest) place(op Op, versions []uint64) *kvpb.LockPlace {
+	place := &kvpb.LockPlace{Index: q.index}
+	for _, v := range slices.Backward(versions) {
+		switch {
+		case v == 5:
+			place.Version = v
+		case v < 5 && len(place.Ahead) == int(op.lockQuery.Limit):
+			place.More = true
+		case v < 5:
+			place.Ahead = append(place.Ahead, &kvpb.LockWaiter{Key: q.key(v), Version: v, Lease: 1<<63 | v})
+		}
+	}
+	return place
+}
+
+// ops returns the next operations. It keeps a watch request in q.watch instead.
+func (q *queueTest) ops() []Op {
+	return slices.DeleteFunc(q.l.Ops(q.now), func(op Op) bool {
+		if op.Kind == Watch {
+			q.watch = op
+		}
+		return op.Kind == Watch
+	})
+}
+
+// op returns the only next operation, which is of a kind.
 func (q *queueTest) op(kind Kind) Op {
 	q.t.Helper()
-	ops := q.l.Ops(q.now)
+	ops := q.ops()
 	require.Len(q.t, ops, 1)
 	require.Equal(q.t, kind, ops[0].Kind)
 	return ops[0]
 }
 
+// await advances the time, renewing the lease, until there is another operation.
+func (q *queueTest) await(kind Kind) Op {
+	q.t.Helper()
+	for range 20 {
+		q.now = q.l.Deadline()
+		var found []Op
+		for _, op := range q.ops() {
+			if op.Kind == KeepLease {
+				q.done(op, &Result{})
+			} else {
+				found = append(found, op)
+			}
+		}
+		if len(found) > 0 {
+			require.Equal(q.t, []any{1, kind}, []any{len(found), found[0].Kind})
+			return found[0]
+		}
+	}
+	q.t.Fatalf("the client sends no %s", kind)
+	return Op{}
+}
+
 func (q *queueTest) done(op Op, r *Result) { q.l.Done(q.now, op.Tag, r, nil) }
 
-// queue responds to a read of the queue with keys of these versions.
-func (q *queueTest) queue(versions ...uint64) {
-	q.t.Helper()
-	r := &Result{}
+// answer responds to a read of the queue with the client's place.
+func (q *queueTest) answer(read Op, versions ...uint64) {
+	q.done(read, &Result{lockPlace: q.place(read, versions)})
+}
+
+// page returns a page of a scan with keys of these versions.
+func (q *queueTest) page(versions ...uint64) *Result {
+	r := &Result{Index: q.index}
 	for _, v := range versions {
-		r.Pairs = append(r.Pairs, Pair{Key: q.key(v), Version: v, Value: fmt.Appendf(nil, "%016x ", 1<<63|v)})
+		r.Pairs = append(r.Pairs, Pair{Key: q.key(v), Version: v, Value: fmt.Appendf(nil, "%016x of %d", 1<<63|v, v)})
 	}
-	q.done(q.op(Scan), r)
+	return r
 }
 
-// watch responds to the watcher's operations until it has the state of a queue key.
-func (q *queueTest) watch(version uint64) {
+// changed notifies the watch that the key of a version was deleted or overwritten. Like a node, it
+// ends the request when its credit is used up.
+func (q *queueTest) changed(version uint64, deleted bool) {
 	q.t.Helper()
-	q.done(q.op(Watch), &Result{Watched: &Watched{Layout: q.l.spec.Layout}})
-	q.done(q.op(Watch), &Result{Watched: &Watched{}, Index: 10})
-	read := q.op(Batch)
-	require.Equal(q.t, []Item{{Kind: Get, Key: q.key(version)}, {Kind: Get, Key: q.l.key}}, read.Items)
-	q.done(read, &Result{Index: 10, Items: []ItemResult{{Found: true, Version: version}, {Found: true, Version: 5}}})
+	require.Empty(q.t, q.ops())
+	w, key := q.watch.Watch, q.key(version)
+	require.Contains(q.t, w.Keys, key)
+	q.index++
+	w.Credit -= len(key)
+	change := &kvpb.Change{Key: key, Index: q.index, Version: q.index, Erased: deleted}
+	q.done(q.watch, &Result{Index: q.index, Watched: &Watched{Changes: []*kvpb.Change{change}, More: w.Credit > 0}})
 }
 
-// deleted notifies the watcher that a queue key is gone.
-func (q *queueTest) deleted(version uint64) {
-	q.t.Helper()
-	q.changed(q.key(version), 11, true)
-}
-
-// changed notifies the watcher that a key was overwritten or deleted.
-func (q *queueTest) changed(key []byte, index uint64, deleted bool) {
-	q.t.Helper()
-	change := &kvpb.Change{Key: key, Index: index, Version: index, Erased: deleted}
-	q.done(q.op(Watch), &Result{Index: index, Watched: &Watched{Changes: []*kvpb.Change{change}}})
-}
-
-// CORE-24: a client waits for the key just ahead of its own, and rereads the queue when that key is
-// gone. Here the middle one of three clients leaves.
-func TestLocksAreReadAgainBeforeTheyAreHeld(t *testing.T) {
-	q := newQueueTest(t)
-	q.queue(2, 3, 5, 8)
-	q.watch(3)
-	require.False(t, q.l.Held(q.now))
-	q.deleted(3)
-	require.False(t, q.l.Held(q.now))
-	q.queue(2, 5)
-	q.watch(2)
-	q.deleted(2)
-	q.queue(5, 8)
+func TestAFreeLockTakesOneRequest(t *testing.T) {
+	q := joinQueue(t, false, 5, 8)
 	require.True(t, q.l.Held(q.now))
+	require.Empty(t, q.l.Ops(q.now), "a lock that is held briefly costs no further requests")
 	require.EqualValues(t, 5, q.l.Token())
 	require.Equal(t, Item{Kind: RequireVersion, Key: q.l.key, ExpectVersion: 5}, q.l.Guard())
 }
 
+// CORE-24: a client that knows all keys ahead of it holds the lock when they are gone, in any
+// order, and needs no read for that.
+func TestAHandOverTakesOneEvent(t *testing.T) {
+	for _, order := range [][]uint64{{2, 3, 4}, {4, 3, 2}, {3, 2, 4}} {
+		q := joinQueue(t, false, 2, 3, 4, 5)
+		for _, version := range order {
+			require.True(t, q.l.Blocked())
+			require.False(t, q.l.Held(q.now))
+			q.changed(version, true)
+		}
+		require.True(t, q.l.Held(q.now))
+		require.EqualValues(t, 10, q.watch.Watch.After, "one watch from the index of the place")
+		require.Zero(t, q.watch.Watch.Credit, "the watch has ended on the node")
+		require.Empty(t, q.l.Ops(q.now))
+	}
+}
+
+// CORE-24: a client that knows only some keys ahead reads again when the first of them leaves. The
+// watch may overtake that read.
+func TestLongQueuesAreReadBeforeTheHandOver(t *testing.T) {
+	q := joinQueue(t, false, 1, 2, 3, 4, 5)
+	q.changed(2, true)
+	read := q.op(Scan)
+	q.changed(3, true)
+	q.answer(read, 3, 4, 5)
+	q.changed(4, true)
+	require.True(t, q.l.Held(q.now))
+	require.EqualValues(t, 10, q.watch.Watch.After, "the first watch has continued")
+}
+
+// CORE-24: here all the clients that a waiter knows give up, but the holder stays.
+func TestWaitersFindKeysBeyondThoseThatTheyKnow(t *testing.T) {
+	q := joinQueue(t, false, 1, 2, 3, 4, 5)
+	q.changed(4, true)
+	read := q.op(Scan)
+	q.changed(3, true)
+	q.changed(2, true)
+	require.False(t, q.l.Held(q.now))
+	q.answer(read, 1, 5)
+	require.False(t, q.l.Held(q.now))
+	q.changed(1, true)
+	require.True(t, q.l.Held(q.now))
+}
+
+// If the node ignores the query, the client scans the queue, and watches from the first page on.
+func TestQueuesAreScannedOnOlderNodes(t *testing.T) {
+	q := newQueueTest(t)
+	first := q.page(3, 8, 1)
+	first.Cursor = []byte("next")
+	q.done(q.op(Scan), first)
+	second := q.op(Scan)
+	require.Nil(t, second.lockQuery)
+	q.index++
+	q.done(second, q.page(4, 5, 2))
+	require.Empty(t, q.ops())
+	require.Equal(t, [][]byte{q.key(5), q.key(4), q.key(3), q.key(2)}, q.watch.Watch.Keys)
+	require.EqualValues(t, 10, q.watch.Watch.After)
+	q.changed(2, true)
+	q.done(q.op(Scan), q.page(5, 8))
+	require.True(t, q.l.Held(q.now))
+}
+
 // A client whose own key is gone does not get the lock, even if no other client is ahead.
 func TestClientsWithoutAQueueKeyGetNoLock(t *testing.T) {
-	q := newQueueTest(t)
-	q.queue(8)
-	require.True(t, q.l.Ended(q.now))
-	require.ErrorIs(t, q.l.Err(), ErrLockKeyLost)
+	scanned := newQueueTest(t)
+	scanned.done(scanned.op(Scan), scanned.page(8))
+	for _, q := range []*queueTest{scanned, joinQueue(t, false, 8)} {
+		require.True(t, q.l.Ended(q.now))
+		require.ErrorIs(t, q.l.Err(), ErrLockKeyLost)
+	}
 }
 
 // CORE-24: only keys without a lease are removed. Here the previous client's lease first exists,
 // and then does not.
 func TestOnlyAbandonedQueueKeysAreRemoved(t *testing.T) {
-	q := newQueueTest(t)
-	q.queue(3, 5)
-	q.watch(3)
-	changes := q.op(Watch) // stays open
-	renew := func() {
-		for _, op := range q.l.Ops(q.now) {
-			require.Equal(t, KeepLease, op.Kind)
-			q.done(op, &Result{})
-		}
+	q := joinQueue(t, false, 3, 5)
+	require.Empty(t, q.ops())
+	for _, missing := range []bool{false, true} {
+		start := q.now
+		probe := q.await(Batch)
+		require.Equal(t, lockProbeTTLs*testTTL, q.now.Sub(start))
+		require.Equal(t, uint64(1<<63|3), probe.Items[0].Lease)
+		q.done(probe, &Result{ConditionFailed: missing})
 	}
-	check := func() Op {
-		for end := q.now.Add(lockProbeTTLs * testTTL); q.now < end; q.now += second {
-			renew()
-		}
-		for _, op := range q.l.Ops(q.now) {
-			if op.Kind == Batch {
-				require.Equal(t, uint64(1<<63|3), op.Items[0].Lease)
-				return op
-			}
-			q.done(op, &Result{})
-		}
-		t.Fatal("the client does not ask for the lease")
-		return Op{}
-	}
-	q.done(check(), &Result{})
-	renew()
-	q.done(check(), &Result{ConditionFailed: true})
 	remove := q.op(Batch)
 	require.Equal(t, []Item{{Kind: RequireVersion, Key: q.key(3), ExpectVersion: 3}, {Kind: Delete, Key: q.key(3)}}, remove.Items)
 	q.done(remove, &Result{})
-	q.done(changes, &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{{Key: q.key(3), Index: 11, Version: 11, Erased: true}}}})
-	q.queue(5)
+	q.changed(3, true)
 	require.True(t, q.l.Held(q.now))
+}
+
+// CORE-24: the missing lease of a client that has just left says nothing about the next key ahead.
+func TestALateProbeRemovesNoOtherKey(t *testing.T) {
+	q := joinQueue(t, false, 2, 3, 5)
+	require.Empty(t, q.ops())
+	probe := q.await(Batch)
+	q.changed(3, true)
+	q.done(probe, &Result{ConditionFailed: true})
+	require.Equal(t, Item{Kind: Put, Key: []byte("lock/{job}/probe"), Lease: 1<<63 | 2}, q.await(Batch).Items[0])
 }
 
 // In a restored cluster, only the first key without a lease costs a wait: once it is removed, the
 // client checks the lease of the next key at once.
 func TestQueueKeysOfARestoredClusterAreRemovedTogether(t *testing.T) {
-	q := newQueueTest(t)
-	q.queue(2, 3, 5)
-	q.watch(3)
-	q.l.next = q.now // as if it had waited
-	ops := q.l.Ops(q.now)
-	q.done(ops[0], &Result{ConditionFailed: true})
+	q := joinQueue(t, false, 2, 3, 5)
+	require.Empty(t, q.ops())
+	q.done(q.await(Batch), &Result{ConditionFailed: true})
 	q.done(q.op(Batch), &Result{})
-	gone := &kvpb.Change{Key: q.key(3), Index: 11, Version: 11, Erased: true}
-	q.done(ops[1], &Result{Index: 11, Watched: &Watched{Changes: []*kvpb.Change{gone}}})
-	q.queue(2, 5)
-	require.Equal(t, uint64(1<<63|2), q.l.Ops(q.now)[0].Items[0].Lease)
+	q.changed(3, true)
+	require.Equal(t, uint64(1<<63|2), q.op(Batch).Items[0].Lease)
 }
 
 // A temporary failure does not end the wait, but a permanent one does.
@@ -166,13 +259,31 @@ func TestWaitsSurviveTemporaryFailures(t *testing.T) {
 	q := newQueueTest(t)
 	q.l.Done(q.now, q.op(Scan).Tag, nil, &Error{Outcome: Failed, Reason: ReasonOverloaded})
 	require.Empty(t, q.l.Ops(q.now))
-	q.now = q.l.Deadline()
-	read := q.op(Scan)
+	read := q.await(Scan)
 	require.False(t, q.l.Ended(q.now))
 	closed := &Error{Outcome: Failed, Reason: ReasonClosed}
 	q.l.Done(q.now, read.Tag, nil, closed)
 	require.True(t, q.l.Ended(q.now))
 	require.Equal(t, closed, q.l.Err())
+}
+
+func TestTheHolderIsReadWithOrWithoutAScan(t *testing.T) {
+	q := newQueueTest(t)
+	first := q.page(4, 2)
+	first.Cursor = []byte("next")
+	first.Pairs = append(first.Pairs, Pair{Key: append(QueueOf("job}/b"), '1'), Version: 1})
+	for name, results := range map[string][]*Result{
+		"scan":  {first, q.page(3)},
+		"query": {{lockPlace: &kvpb.LockPlace{Holder: &kvpb.Pair{Value: first.Pairs[1].Value, Version: 2}}}},
+	} {
+		read := NewHolderRead("job")
+		for i, r := range results {
+			require.Equal(t, i == 0, read.Op().lockQuery != nil, name)
+			require.Equal(t, i == len(results)-1, read.Done(r), name)
+		}
+		value, token := read.Holder()
+		require.Equal(t, []any{"of 2", uint64(2)}, []any{string(value), token}, name)
+	}
 }
 
 // A client that leaves removes its key, unless it has not yet tried to write it.

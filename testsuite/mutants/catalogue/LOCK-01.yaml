@@ -5,6 +5,6 @@ source: "etcd-io/etcd#11456: the lock was not checked again after the wait"
 oracles: [locks]
 edits:
   - package: kv/client/core
-    func: Lock.watched
-    old: 'l.enter(lockReading, now)'
-    new: 'l.enter(lockHeld, env.Never)'
+    func: lockWatch.first
+    old: 'len(w.ahead) == 0 && !w.more'
+    new: 'len(w.ahead) == 0'

@@ -6,6 +6,6 @@ quick: true
 oracles: [locks]
 edits:
   - package: kv/client/core
-    func: Lock.read
-    old: 'if p.Version < l.token && p.Version > l.previous.Version {'
-    new: 'if bytes.Compare(p.Key, l.key) < 0 && bytes.Compare(p.Key, l.previous.Key) > 0 {'
+    func: placeRead.add
+    old: 'case pair.Version < p.token:'
+    new: 'case bytes.Compare(pair.Key, p.query.Key) < 0:'

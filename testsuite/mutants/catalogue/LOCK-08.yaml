@@ -6,6 +6,6 @@ seeds: 10000
 oracles: [liveness]
 edits:
   - package: kv/client/core
-    func: newLockWatch
-    old: 'Keys: keys, State: true}'
-    new: 'Keys: keys}'
+    func: lockWatch.op
+    old: 'After: w.after,'
+    new: 'After: w.after + 1,'

@@ -6,5 +6,5 @@ oracles: [locks/kept-without-key]
 edits:
   - package: kv/client/core
     func: lockWatch.update
-    old: 'own && (e.Kind == EventDelete || e.Version != w.token)'
-    new: 'own && e.Kind == EventDelete'
+    old: 'case bytes.Equal(c.Key, w.keys[0]):'
+    new: 'case bytes.Equal(c.Key, w.keys[0]) && c.Erased:'
