@@ -2,6 +2,7 @@ package locks
 
 import (
 	"errors"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -46,8 +47,9 @@ type wantedLock struct {
 	lock *core.Lock
 	// evicted is set once an operator may have deleted or overwritten the holder's key.
 	held, evicted bool
-	// value is the value of the client's key in the queue.
-	value []byte
+	// value is the value of the client's key in the queue, and partition is the queue's partition.
+	value     []byte
+	partition uint64
 	// failures counts the lock's operations that have failed.
 	failures int
 	// ops are the lock's operations, which are canceled when the client leaves.
@@ -112,7 +114,7 @@ func (l *lockClient) Turn() {
 	for l.submitted = true; l.submitted; {
 		l.submitted = false
 		out := l.Core.Output()
-		l.Send(out.Sends)
+		l.send(out.Sends)
 		for i := range out.Done {
 			l.complete(&out.Done[i])
 		}
@@ -175,6 +177,10 @@ func (l *lockClient) complete(d *core.Completion) {
 	if d.Outcome != core.OK {
 		r = nil
 	}
+	if read, ofHolder := d.Tag.(*holderCall); ofHolder {
+		read.complete(r)
+		return
+	}
 	c, ofLock := d.Tag.(*lockCall)
 	if !ofLock {
 		d.Tag.(*leasedCall).complete(r, d.Err)
@@ -196,6 +202,7 @@ func (l *lockClient) complete(d *core.Completion) {
 		c.of.lock.Done(now, c.tag, r, d.Err)
 		l.checkNotified(c, r)
 		if c.renews && r != nil && !r.ConditionFailed {
+			c.of.partition = r.Partition
 			l.renewed(c, now)
 		}
 	}
@@ -229,8 +236,11 @@ func (l *lockClient) want() {
 	}
 	l.wanted = &wantedLock{lock: core.NewLock(core.LockSpec{
 		Name: l.Name, Layout: *l.layout, Value: strconv.AppendInt(nil, int64(l.index), 10),
-		Lease: l.leaseSpec(l.random.Uint64() | 1<<63), Try: l.Try && !l.final,
+		Lease: l.leaseSpec(l.random.Uint64() | 1<<63), Try: l.Try && !l.final, Lookahead: l.Lookahead,
 	})}
+	if l.ReadsHolder {
+		(&holderCall{client: l, read: core.NewHolderRead(l.Name)}).submit()
+	}
 	if l.GiveUp > 0 {
 		l.after(l.GiveUp, func() {
 			if !l.wanted.held && !l.final {
@@ -287,6 +297,7 @@ func (l *lockClient) observe() {
 	}
 	l.run.Oracle.Count("locks taken", 1)
 	l.report(l.driver.checker.acquired(l.index, w.lock.Token(), others))
+	l.report(outOfTurn(l.queueAt(w.partition, math.MaxUint64), w.lock.Token()))
 	if l.final {
 		l.end()
 		l.leave()

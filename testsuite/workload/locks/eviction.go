@@ -30,6 +30,11 @@ func (l *lockClient) maybeEvict() {
 	l.after(time.Duration(l.random.Int64N(int64(l.Hold)+1)), func() {
 		w.evicted = true
 		op := Eviction(l.random, w.lock.Guard(), w.value)
+		if l.EvictsInTxn {
+			evict := core.Item{Kind: op.Kind, Key: op.Key, ExpectVersion: op.ExpectVersion, Value: op.Value}
+			note := core.Item{Kind: core.Put, Key: []byte(guardedKey(fmt.Sprint("evicted-", l.random.IntN(4))))}
+			op = core.Op{Kind: core.Batch, Items: []core.Item{evict, note}}
+		}
 		op.Deadline = l.deadline()
 		l.call(op, &lockCall{of: w, evicts: true})
 		l.run.Oracle.Count("holders evicted", 1)

@@ -11,8 +11,9 @@ import (
 )
 
 // Oracle requires that only one client at a time holds a lock, that fencing tokens increase, that
-// only the holder writes the guarded key, that leases last for their TTL, that a holder notices the
-// loss of its key, and that a waiter outlasts outages.
+// no client gets a lock out of turn, that nodes report queues correctly, that only the holder
+// writes the guarded key, that leases last for their TTL, that a holder notices the loss of its
+// key, and that a waiter outlasts outages.
 const Oracle = "locks"
 
 func (definition) Oracles() []string { return []string{Oracle} }

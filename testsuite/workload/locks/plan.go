@@ -35,6 +35,16 @@ type Client struct {
 	// EvictEvery is the number of acquisitions after which an operator deletes or overwrites the
 	// client's key while it holds the lock. 0 means never.
 	EvictEvery int `json:"evict_every,omitempty"`
+	// EvictsInTxn makes the operator write another key in the same batch, which is usually a
+	// transaction. Its write may then get a lower version than keys that joined the queue earlier.
+	EvictsInTxn bool `json:"evicts_in_txn,omitempty"`
+	// Lookahead is core.LockSpec.Lookahead.
+	Lookahead int `json:"lookahead,omitempty"`
+	// OldNodes is the percentage of the client's lock queries that are ignored, as by nodes of
+	// older versions.
+	OldNodes int `json:"old_nodes,omitempty"`
+	// ReadsHolder makes the client read the holder of the lock whenever it joins the queue.
+	ReadsHolder bool `json:"reads_holder,omitempty"`
 	// Keys is the number of keys that the client keeps alive with a second lease.
 	Keys int `json:"keys,omitempty"`
 	// Drift is how much the client's clock runs fast, in parts per million.
@@ -139,6 +149,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 		l.EvictEvery = plan.Pick(evictions, 0, evictEvery, evictEvery)
 		w.Add(p, l)
 	}
+	w.drawQueues(p)
 	p.ScheduleFaults(s, plan.Pick(s, 300*ms, time.Second, 3*time.Second), p.HealAt/4, p.HealAt, func(f *plan.Fault) bool {
 		f.Kind, f.Param = plan.Pick(s, plan.ClientFaults...), int64(p.FirstClient(w)+s.IntN(w.Len(p)))
 		f.For = plan.Between(s, 50*ms, 3*ttl)
@@ -154,6 +165,26 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	p.SortFaults()
 }
 
+// drawQueues draws how the clients learn their places. In a third of the plans they all contend for
+// one lock and hold it briefly, so that its queue is long and moves quickly.
+func (w definition) drawQueues(p *plan.Plan) {
+	s := netsim.NewStream(p.Seed, "plan/lock-queues")
+	busy, oldNodes := s.IntN(3) == 0, plan.Pick(s, 0, 0, 30, 100)
+	for busy && w.Len(p) < min(6, p.Settings.MaxSessions-p.Clients) {
+		another := w.Of(p)[s.IntN(w.Len(p))]
+		another.Keys = 0
+		w.Add(p, another)
+	}
+	for i := range w.Of(p) {
+		c := &w.Of(p)[i]
+		c.Lookahead, c.OldNodes = plan.Pick(s, 0, 1, 2), oldNodes
+		c.ReadsHolder, c.EvictsInTxn = s.IntN(3) == 0, c.EvictEvery > 0 && p.Sharded() && s.IntN(2) == 0
+		if busy {
+			c.Name, c.Hold, c.Pause = "a", min(c.Hold, plan.Between(s, 0, 100*time.Millisecond)), min(c.Pause, 50*time.Millisecond)
+		}
+	}
+}
+
 func (w definition) Validate(p *plan.Plan) error {
 	for i, c := range w.Of(p) {
 		switch {
@@ -161,6 +192,8 @@ func (w definition) Validate(p *plan.Plan) error {
 			return w.Errorf(i, "the lock must have a name, and times must not be negative")
 		case c.StopEvery < 0 || c.EvictEvery < 0:
 			return w.Errorf(i, "stop_every and evict_every must not be negative")
+		case c.Lookahead < 0 || c.OldNodes < 0 || c.OldNodes > 100:
+			return w.Errorf(i, "lookahead must not be negative, and old_nodes must be between 0 and 100")
 		case c.Keys < 0 || c.Keys > maxLeasedKeys:
 			return w.Errorf(i, "keys must be between 0 and %d, got %d", maxLeasedKeys, c.Keys)
 		case c.TTL < time.Millisecond || c.TTL > maxTTL:
@@ -190,6 +223,7 @@ func (w definition) Simplifications() []plan.Edit {
 		for i := from; i < to; i++ {
 			c := &w.Of(p)[i]
 			c.At, c.Pause, c.GiveUp, c.WriteEvery, c.StopEvery, c.EvictEvery, c.Keys, c.Drift = 0, 0, 0, 0, 0, 0, 0, 0
+			c.Lookahead, c.OldNodes, c.ReadsHolder, c.EvictsInTxn = 0, 0, false, false
 		}
 	}}}
 }
