@@ -2,7 +2,6 @@ package stores
 
 import (
 	"context"
-	"iter"
 	"strconv"
 	"time"
 
@@ -14,21 +13,14 @@ var _ measure.AppClient = holdfastClient{}
 
 // List implements measure.AppClient.
 func (c holdfastClient) List(ctx context.Context, prefix string) (int, error) {
-	s, err := c.Snapshot(ctx)
-	if err != nil {
-		return 0, err
-	}
-	defer s.Close()
-	return count(s.Scan(ctx, []byte(prefix), false))
+	res, err := c.Client.List(ctx, client.ListSpec{Prefix: []byte(prefix)})
+	return len(res.Pairs), err
 }
 
 // Scan implements measure.AppClient.
 func (c holdfastClient) Scan(ctx context.Context, prefix string) (int, error) {
-	return count(c.Client.Scan(ctx, []byte(prefix)))
-}
-
-func count(pairs iter.Seq2[client.Pair, error]) (n int, err error) {
-	for _, err := range pairs {
+	n := 0
+	for _, err := range c.Client.Scan(ctx, []byte(prefix)) {
 		if err != nil {
 			return 0, err
 		}

@@ -71,11 +71,13 @@ func TestListAgreesWithASortedMap(t *testing.T) {
 			for i := range 3600 {
 				items = append(items, client.Item{Kind: client.KindPut, Key: key(i), Value: fmt.Append(nil, i)})
 			}
-			written, err := cl.MultiPut(t.Context(), items)
-			require.NoError(t, err)
 			var all []client.Pair
-			for i, it := range items {
-				all = append(all, client.Pair{Key: it.Key, Value: it.Value, Version: written[i].Version})
+			for chunk := range slices.Chunk(items, 1000) {
+				written, err := cl.MultiPut(t.Context(), chunk)
+				require.NoError(t, err)
+				for i, it := range chunk {
+					all = append(all, client.Pair{Key: it.Key, Value: it.Value, Version: written[i].Version})
+				}
 			}
 			sometimes := func(n int) int { return rng.IntN(2) * rng.IntN(n) }
 			for range 60 {

@@ -13,11 +13,12 @@ import (
 // writes in the range after the index at which a RANGE has read that partition.
 type rangeCheck struct {
 	*request
-	keys      kvop.Range
-	elsewhere []*kvpb.RoutingPartition
-	waiting   int
-	changed   bool
-	failure   *cutFailure
+	reservations *reservations
+	keys         kvop.Range
+	elsewhere    []*kvpb.RoutingPartition
+	waiting      int
+	changed      bool
+	failure      *cutFailure
 }
 
 // checkRangeUnchanged handles RANGE_CHECK.
@@ -27,7 +28,7 @@ func (f *Front) checkRangeUnchanged(q *request) {
 	}
 	args := q.req.Range
 	led, elsewhere := f.ledReplicas(args.Partitions)
-	c := &rangeCheck{request: q, keys: rangeOf(q.req), elsewhere: elsewhere, waiting: len(led)}
+	c := &rangeCheck{request: q, reservations: f.reservations, keys: rangeOf(q.req), elsewhere: elsewhere, waiting: len(led)}
 	for i, p := range args.Partitions {
 		if len(elsewhere) > 0 && elsewhere[0].Partition == p {
 			elsewhere = elsewhere[1:]
@@ -46,6 +47,9 @@ func (c *rangeCheck) readEnded() {
 	if c.failure != nil {
 		c.rejectCut(c.failure)
 		return
+	}
+	if c.req.ReservationRelease {
+		c.reservations.release(c.req.Reservation)
 	}
 	resp := &kvpb.Response{Code: kvpb.Code_OK, Range: &kvpb.RangeResult{Elsewhere: c.elsewhere}}
 	if c.changed {

@@ -11,7 +11,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/machine"
-	"github.com/holdfastdb/holdfast/raft"
 )
 
 // rangeReads serves RANGE and RANGE_NEXT. Requests for the same partitions share a cut. While one
@@ -98,7 +97,7 @@ func (s *rangeReads) admit(q *request) bool {
 // otherwise.
 func (q *request) leads() bool {
 	switch {
-	case q.replica.Stopped() || q.replica.Raft().Role() != raft.Leader:
+	case !leads(q.replica):
 		q.rejectNotLeader()
 	case !q.replica.Settled():
 		q.reject(kvpb.Code_UNAVAILABLE, "the leader has just been elected: try again")
@@ -110,7 +109,11 @@ func (q *request) leads() bool {
 
 // readRange handles RANGE.
 func (f *Front) readRange(q *request) {
-	if s := &f.ranges; s.admit(q) && q.leads() {
+	switch s := &f.ranges; {
+	case !s.admit(q) || !q.leads():
+	case q.req.Reservation != 0:
+		f.reservations.reserveRanges(q, func() { s.enqueue(q) })
+	default:
 		s.enqueue(q)
 	}
 }
@@ -123,6 +126,10 @@ func (f *Front) readNextPage(q *request) {
 }
 
 func (s *rangeReads) enqueue(q *request) {
+	if s.Run.Stopped() {
+		q.rejectStopped()
+		return
+	}
 	s.key = s.key[:0]
 	for _, p := range q.req.Range.Partitions {
 		s.key = binary.AppendUvarint(s.key, p)
