@@ -37,8 +37,9 @@ type Snapshot struct {
 	// stopKeepAlive stops the keepAlive goroutine, and keepingAlive waits for it.
 	stopKeepAlive context.CancelFunc
 	keepingAlive  sync.WaitGroup
-
-	unary unary
+	// closed is canceled by Close, which ends the calls in progress.
+	closed     context.Context
+	markClosed context.CancelFunc
 }
 
 // SnapshotPart describes one partition of a Snapshot.
@@ -48,8 +49,10 @@ const (
 	// snapshotCall is the timeout of one request while a snapshot is taken. Nodes pause writes for
 	// at most a fifth of it.
 	snapshotCall = time.Second
-	// snapshotPause is the mean backoff before another attempt.
-	snapshotPause = 200 * time.Millisecond
+	// The mean backoff before another attempt starts at firstSnapshotPause, and doubles up to
+	// snapshotPause. The usual reason is that nodes let writes run for a few milliseconds after the
+	// previous snapshot.
+	firstSnapshotPause, snapshotPause = 2 * time.Millisecond, 200 * time.Millisecond
 	// snapshotKeep is the interval between keep-alives. Nodes discard a snapshot after a minute
 	// without one.
 	snapshotKeep = 15 * time.Second
@@ -57,13 +60,14 @@ const (
 
 // Snapshot takes a cluster snapshot, which shows all keys as of a single point in time between the
 // call and its return. The cluster pauses writes meanwhile, for about two round trips and at most
-// 200 ms. Close the snapshot after use: nodes have to retain its data, and keep at most 8 snapshots
-// at a time.
+// 200 ms, so use List unless the keys are too many to hold in memory. Close the snapshot after use:
+// nodes have to retain its data, and keep at most 8 snapshots at a time.
 func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	s := &Snapshot{client: c}
-	for {
+	s.closed, s.markClosed = context.WithCancel(context.Background())
+	for pause := firstSnapshotPause; ; pause = min(2*pause, snapshotPause) {
 		err := s.take(ctx)
 		if err == nil {
 			var keeping context.Context
@@ -71,15 +75,16 @@ func (c *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 			s.keepingAlive.Go(func() { s.keepAlive(keeping) })
 			return s, nil
 		}
+		if c.closing.Err() != nil {
+			return nil, snapshotError(core.ReasonClosed, ErrClosed)
+		}
 		if errors.Is(err, ErrAccessDenied) || errors.Is(err, ErrInvalid) {
-			s.unary.close()
 			return nil, err
 		}
 		select {
 		case <-ctx.Done():
-			s.unary.close()
 			return nil, snapshotError(core.ReasonDeadline, fmt.Errorf("cannot take a snapshot: %w (%w)", err, ctx.Err()))
-		case <-time.After(rand.N(2 * snapshotPause)):
+		case <-time.After(rand.N(2 * pause)):
 		}
 	}
 }
@@ -202,8 +207,8 @@ func callFailure(err error) string {
 
 // do sends a request to a node.
 func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, within time.Duration) (*kvpb.Response, error) {
-	conn, err := s.unary.to(s.client, address)
-	if errors.Is(err, ErrClosed) {
+	conn, err := s.client.unary.to(s.client, address)
+	if errors.Is(err, ErrClosed) || s.closed.Err() != nil {
 		return nil, fmt.Errorf("%w: it was closed; take another one", ErrSnapshotGone)
 	}
 	if err != nil {
@@ -211,6 +216,7 @@ func (s *Snapshot) do(ctx context.Context, address string, req *kvpb.Request, wi
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
+	defer context.AfterFunc(s.closed, cancel)()
 	return kvpb.NewKVClient(conn).Do(ctx, req, grpc.WaitForReady(true))
 }
 
@@ -376,6 +382,6 @@ func (s *Snapshot) Close() error {
 		})
 	}
 	ending.Wait()
-	s.unary.close()
+	s.markClosed()
 	return nil
 }
