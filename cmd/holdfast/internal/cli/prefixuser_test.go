@@ -39,6 +39,11 @@ func TestUserWithAPrefixSortsAndMeasures(t *testing.T) {
 	require.Equal(t, "job/4\td\njob/3\tc\n", run("scan --prefix job/ --reverse --limit 2"))
 	var out, talk output.Buffer
 	require.Equal(t, exit.Denied, newApp("", &out, &talk, env).Run(t.Context(), []string{"scan", "--sorted"}))
+	require.Equal(t, exit.Denied, newApp("", &out, &talk, env).Run(t.Context(), []string{"scan", "--from", "job/1", "--to", "job1"}))
+	require.Equal(t, exit.Denied, newApp("", &out, &talk, env).Run(t.Context(), []string{"delete", "--prefix", "job"}))
+	require.Empty(t, out.String())
+	require.Equal(t, "3\n", run("scan --from job/2 --to job0 --count"))
+	require.Equal(t, "Deleted 4 keys\n", run("delete --prefix job/"))
 	run("bench --prefix job/ --ops get --keys 1 --clients 1 --duration 10ms")
 	require.Contains(t, run("scan --prefix job/k"), "job/k0")
 }

@@ -3,17 +3,15 @@ package keys
 import (
 	"context"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
-	"iter"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -26,8 +24,13 @@ type scanOptions struct {
 	prefix, cursor string
 	limit          int
 	stale          bool
-	// sorted and reverse list all keys in order.
-	sorted, reverse bool
+	// Each of the following options selects a sorted list.
+	sorted, reverse, keysOnly, count bool
+	from, to                         string
+}
+
+func (o *scanOptions) isSorted() bool {
+	return o.sorted || o.reverse || o.keysOnly || o.count || o.from != "" || o.to != ""
 }
 
 func (s *commands) scanCommand() *cobra.Command {
@@ -38,9 +41,11 @@ func (s *commands) scanCommand() *cobra.Command {
 		Long: "List the keys that begin with --prefix and their values, separated by a tab. Results are not globally sorted and\n" +
 			"are not a snapshot: each page is a consistent read of one partition. A key that exists during the whole scan is\n" +
 			"listed exactly once. If there are more than --limit keys, a cursor is printed from which the scan can resume.\n\n" +
-			"With --sorted or --reverse the keys are in order, and from a consistent snapshot. A user who may not read all keys\n" +
-			"cannot take a snapshot, and gets the sorted result of a plain scan.",
+			"With --sorted the keys are in order, and show one point in time. --reverse, --from, --to, --keys-only and --count\n" +
+			"imply --sorted.",
 		Example: "  holdfast scan --prefix user\n" +
+			"  holdfast scan --prefix order/ --reverse --limit 10\n" +
+			"  holdfast scan --from log/2026-01 --to log/2026-02 --count\n" +
 			"  holdfast scan --limit 0 -o json > all.json",
 		Args: exit.Args(0, 0),
 	}
@@ -49,9 +54,13 @@ func (s *commands) scanCommand() *cobra.Command {
 	c.Flags().IntVar(&o.limit, "limit", 100, "maximum number of keys to return (0 = no limit)")
 	c.Flags().StringVar(&o.cursor, "cursor", "", "continue a previous scan of the same prefix")
 	c.Flags().BoolVar(&o.stale, "stale", false, "allow stale reads: any replica responds from its local state")
-	c.Flags().BoolVar(&o.sorted, "sorted", false, "list the keys in ascending order, from a consistent snapshot")
+	c.Flags().BoolVar(&o.sorted, "sorted", false, "list the keys in ascending order, as of one point in time")
 	c.Flags().BoolVar(&o.reverse, "reverse", false, "like --sorted, in descending order")
-	config.Argument(c.Flags(), "prefix", "limit", "cursor", "stale", "sorted", "reverse")
+	c.Flags().StringVar(&o.from, "from", "", "list only this key and the keys after it")
+	c.Flags().StringVar(&o.to, "to", "", "list only the keys before this key")
+	c.Flags().BoolVar(&o.keysOnly, "keys-only", false, "leave out the values")
+	c.Flags().BoolVar(&o.count, "count", false, "print only the number of keys, regardless of --limit")
+	config.Argument(c.Flags(), "prefix", "limit", "cursor", "stale", "sorted", "reverse", "from", "to", "keys-only", "count")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cursor, err := base64.RawURLEncoding.DecodeString(o.cursor)
 		switch {
@@ -59,9 +68,11 @@ func (s *commands) scanCommand() *cobra.Command {
 			return exit.Usagef("use the cursor that the previous scan printed", "--cursor %q is not valid", o.cursor)
 		case o.limit < 0:
 			return exit.Usagef("use --limit 0 for all keys", "--limit must not be negative, got %d", o.limit)
-		case (o.sorted || o.reverse) && (o.stale || o.cursor != ""):
-			return exit.Usagef("leave out --stale and --cursor; --limit 0 lists all keys", "--sorted and --reverse read a consistent snapshot, so they cannot be combined with --stale or --cursor")
-		case *s.format == style.Raw:
+		case o.isSorted() && (o.stale || o.cursor != ""):
+			return exit.Usagef("leave out --stale and --cursor; --limit 0 lists all keys", "a sorted scan shows one point in time, so it cannot be combined with --stale or --cursor")
+		case o.to != "" && o.from > o.to:
+			return exit.Usagef("give the lower key as --from, also with --reverse", "--from %q is after --to %q", o.from, o.to)
+		case *s.format == style.Raw && !o.count:
 			return exit.Usagef("use -o json, or `holdfast get KEY -o raw`", "-o raw prints one value")
 		}
 		cl, err := conn.Dial()
@@ -69,7 +80,10 @@ func (s *commands) scanCommand() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		if o.sorted || o.reverse {
+		switch {
+		case o.count:
+			return s.countKeys(c.Context(), cl, conn, o)
+		case o.isSorted():
 			return s.scanSorted(c.Context(), cl, conn, o)
 		}
 		return s.scan(c.Context(), cl, conn, o, cursor)
@@ -111,70 +125,6 @@ func (s *commands) scan(ctx context.Context, cl *client.Client, conn *connect.Op
 	}
 }
 
-// scanSorted lists the keys in order.
-func (s *commands) scanSorted(ctx context.Context, cl *client.Client, conn *connect.Options, o scanOptions) error {
-	out := newPairList(s.streams, *s.format)
-	for p, err := range s.sortedPairs(ctx, cl, conn, o) {
-		if err != nil {
-			out.end(nil)
-			return conn.Explain(err, fmt.Sprintf("continue the scan after %d keys", out.count))
-		}
-		if o.limit > 0 && out.count == o.limit {
-			s.streams.Talk("more keys available; use a higher --limit, or 0 for all of them")
-			break
-		}
-		if out.add(p); out.err != nil {
-			break
-		}
-	}
-	return out.end(nil)
-}
-
-// sortMemory is the memory of a sortedScan.
-const sortMemory = 64 << 20
-
-// sortedPairs returns the pairs in order: from a snapshot or, if the user may not take one, from
-// plain scans.
-func (s *commands) sortedPairs(ctx context.Context, cl *client.Client, conn *connect.Options, o scanOptions) iter.Seq2[client.Pair, error] {
-	return func(yield func(client.Pair, error) bool) {
-		listed := false
-		for p, err := range snapshotScan(ctx, cl, conn, []byte(o.prefix), o.reverse) {
-			if !listed && errors.Is(err, client.ErrAccessDenied) {
-				plain := sortedScan{prefix: []byte(o.prefix), backward: o.reverse, memory: sortMemory}
-				plain.all(ctx, cl)(func(p client.Pair, err error) bool {
-					if !listed && err == nil {
-						s.streams.Talk("these keys are not a consistent snapshot: that needs permission to read all keys")
-					}
-					listed = true
-					return yield(p, err)
-				})
-				return
-			}
-			if listed = true; !yield(p, err) {
-				return
-			}
-		}
-	}
-}
-
-// snapshotScan returns the pairs with a prefix in order, from a cluster snapshot. It stops after an
-// error.
-func snapshotScan(ctx context.Context, cl *client.Client, conn *connect.Options, prefix []byte, backward bool) iter.Seq2[client.Pair, error] {
-	return func(yield func(client.Pair, error) bool) {
-		snapshot, err := cl.Snapshot(ctx)
-		if err != nil {
-			yield(client.Pair{}, err)
-			return
-		}
-		defer snapshot.Close()
-		for p, err := range snapshot.Scan(ctx, prefix, backward) {
-			if !yield(p, outcome.ClassifyRead(err, conn.Timeout)) {
-				return
-			}
-		}
-	}
-}
-
 func cursorText(cursor []byte) string { return base64.RawURLEncoding.EncodeToString(cursor) }
 
 // pairList writes pairs one by one: as lines, or as one JSON object.
@@ -182,6 +132,7 @@ type pairList struct {
 	w        io.Writer
 	json     bool
 	terminal bool
+	keysOnly bool
 	count    int
 	err      error
 }
@@ -203,11 +154,18 @@ func (l *pairList) print(text string) {
 
 func (l *pairList) add(p client.Pair) {
 	l.count++
-	if !l.json {
+	var object any = render.Pair(&p)
+	switch {
+	case l.json && l.keysOnly:
+		object = render.KeyJSON{Key: p.Key, Version: p.Version}
+	case l.keysOnly:
+		l.print(strings.TrimSuffix(render.Line(p.Key, nil, l.terminal), "\t") + "\n")
+		return
+	case !l.json:
 		l.print(render.Line(p.Key, p.Value, l.terminal) + "\n")
 		return
 	}
-	data, err := style.Marshal(render.Pair(&p))
+	data, err := style.Marshal(object)
 	if l.err == nil {
 		l.err = err
 	}

@@ -12,8 +12,8 @@ import (
 // pairOverhead is about the memory that a client.Pair takes besides its key and value.
 const pairOverhead = 64
 
-// sortedScan lists keys in order with plain scans. It is for users who may read a prefix but may
-// not take the cluster snapshot that snapshotScan needs, so its result is not a point-in-time view.
+// sortedScan lists keys in order with plain scans. It is for nodes that are too old for List, and
+// users who may not take a cluster snapshot instead. Its result is not a point-in-time view.
 type sortedScan struct {
 	prefix   []byte
 	backward bool

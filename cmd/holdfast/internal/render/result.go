@@ -20,6 +20,18 @@ type DeleteJSON struct {
 	Found bool       `json:"found"`
 }
 
+// DeletePrefixJSON is the JSON output of a delete of all keys with a prefix.
+type DeletePrefixJSON struct {
+	Prefix  style.Blob `json:"prefix"`
+	Deleted int        `json:"deleted"`
+}
+
+// KeyJSON is a key in the JSON output of a scan without values.
+type KeyJSON struct {
+	Key     style.Blob `json:"key"`
+	Version uint64     `json:"version"`
+}
+
 // IncrementJSON is the JSON output of an increment.
 type IncrementJSON struct {
 	Key     style.Blob `json:"key"`

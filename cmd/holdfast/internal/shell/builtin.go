@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -116,19 +117,36 @@ const scanMost = 100
 
 func scan(ctx context.Context, s *Session, args []string) error {
 	prefix := strings.Join(args, "")
-	pairs, cursor, more := []render.PairJSON{}, []byte(nil), true
-	for more && len(pairs) < scanMost {
-		page, err := s.Client.ScanPage(ctx, []byte(prefix), cursor, scanMost-len(pairs))
-		if err != nil {
-			return s.Cluster.Explain(err, "scan")
+	spec := client.ListSpec{Prefix: []byte(prefix), Limit: scanMost}
+	res, err := s.Client.List(ctx, spec)
+	if errors.Is(err, client.ErrAccessDenied) {
+		res, err = plainScan(ctx, s.Client, spec)
+	}
+	if err != nil {
+		return s.Cluster.Explain(err, "scan")
+	}
+	return s.printPairs(&res)
+}
+
+// plainScan replaces a List on nodes of older versions, which need permission for all keys to list
+// any. The pairs are in no particular order.
+func plainScan(ctx context.Context, c *client.Client, spec client.ListSpec) (res client.Result, err error) {
+	for p, err := range c.Scan(ctx, spec.Prefix) {
+		if res.More = len(res.Pairs) == spec.Limit; res.More || err != nil {
+			return res, err
 		}
-		for _, p := range page.Pairs {
-			pairs = append(pairs, render.Pair(&p))
-			if s.Format != style.JSON {
-				s.Streams.Data("%s", render.Line(p.Key, p.Value, s.Streams.OutTerminal))
-			}
+		res.Pairs = append(res.Pairs, p)
+	}
+	return res, nil
+}
+
+func (s *Session) printPairs(res *client.Result) error {
+	pairs, more := []render.PairJSON{}, res.More
+	for _, p := range res.Pairs {
+		pairs = append(pairs, render.Pair(&p))
+		if s.Format != style.JSON {
+			s.Streams.Data("%s", render.Line(p.Key, p.Value, s.Streams.OutTerminal))
 		}
-		cursor, more = page.Next, page.Next != nil
 	}
 	switch {
 	case s.Format == style.JSON:

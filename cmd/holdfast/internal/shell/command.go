@@ -49,7 +49,7 @@ func builtin() []Command {
 			Name: "INCR", Usage: "KEY [DELTA]", Min: 1, Max: 2, Keys: true, Run: increment, InTxn: txnIncrement,
 			Help: "add DELTA (default 1) to an integer",
 		},
-		{Name: "SCAN", Usage: "[PREFIX]", Help: "list keys and values, optionally only keys that begin with PREFIX", Max: 1, Keys: true, Run: scan, InTxn: notInTxn},
+		{Name: "SCAN", Usage: "[PREFIX]", Help: "list keys and values in order, optionally only keys that begin with PREFIX", Max: 1, Keys: true, Run: scan, InTxn: notInTxn},
 		{
 			Name: "WATCH", Usage: "[PREFIX]", Max: 1, Keys: true, Least: forever, Run: watch, InTxn: notInTxn,
 			Help: "show changes until Ctrl-C, optionally only to keys that begin with PREFIX",
