@@ -213,26 +213,36 @@ func (p *Pebble) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	if err := p.drain(); err != nil {
 		return err
 	}
-	return pebbleScan(p.db, lo, hi, false, fn)
+	return pebbleScan(p.db, lo, hi, fn)
 }
 
-func pebbleScan(r pebble.Reader, lo, hi []byte, back bool, fn func(key, value []byte) bool) (err error) {
+func pebbleScan(r pebble.Reader, lo, hi []byte, fn func(key, value []byte) bool) error {
 	if bytes.Compare(lo, hi) >= 0 {
 		return nil
 	}
-	bounds := pebble.IterOptions{LowerBound: lo, UpperBound: hi}
+	it, err := r.NewIter(iterBounds(lo, hi))
+	if err == nil {
+		err = errors.Join(iterate(it, false, fn), it.Close())
+	}
+	return scanError(lo, hi, err)
+}
+
+func iterBounds(lo, hi []byte) *pebble.IterOptions {
 	if len(lo) == 0 {
-		bounds.LowerBound = nil // Pebble's own keys have at least one byte
+		lo = nil // Pebble's own keys have at least one byte
 	}
-	it, err := r.NewIter(&bounds)
-	if err != nil {
-		return fmt.Errorf("storage: scan [%x, %x): %w", lo, hi, readError(err))
+	return &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
+}
+
+func scanError(lo, hi []byte, err error) error {
+	if err == nil {
+		return nil
 	}
-	defer func() {
-		if cerr := errors.Join(err, it.Close()); cerr != nil {
-			err = fmt.Errorf("storage: scan [%x, %x): %w", lo, hi, readError(cerr))
-		}
-	}()
+	return fmt.Errorf("storage: scan [%x, %x): %w", lo, hi, readError(err))
+}
+
+// iterate calls fn for the pairs within the iterator's bounds until it returns false.
+func iterate(it *pebble.Iterator, back bool, fn func(key, value []byte) bool) error {
 	first, next := it.First, it.Next
 	if back {
 		first, next = it.Last, it.Prev
@@ -309,7 +319,7 @@ func (p *Pebble) Snapshot() (env.Snapshot, error) {
 	if err := p.drain(); err != nil {
 		return nil, err
 	}
-	return &pebbleSnapshot{p.db.NewSnapshot()}, nil
+	return &pebbleSnapshot{s: p.db.NewSnapshot()}, nil
 }
 
 // Flush implements env.Engine.
@@ -416,40 +426,3 @@ var (
 	errClosed         = errors.New("storage: the engine is closed")
 	errSnapshotClosed = errors.New("storage: the snapshot is closed")
 )
-
-// pebbleSnapshot implements env.Snapshot.
-type pebbleSnapshot struct{ s *pebble.Snapshot }
-
-// Get implements env.Reader.
-func (s *pebbleSnapshot) Get(key []byte) ([]byte, bool, error) {
-	if s.s == nil {
-		return nil, false, errSnapshotClosed
-	}
-	return pebbleGet(s.s, key)
-}
-
-// Scan implements env.Reader.
-func (s *pebbleSnapshot) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
-	if s.s == nil {
-		return errSnapshotClosed
-	}
-	return pebbleScan(s.s, lo, hi, false, fn)
-}
-
-// ScanBack implements env.Snapshot.
-func (s *pebbleSnapshot) ScanBack(lo, hi []byte, fn func(key, value []byte) bool) error {
-	if s.s == nil {
-		return errSnapshotClosed
-	}
-	return pebbleScan(s.s, lo, hi, true, fn)
-}
-
-// Close implements env.Snapshot.
-func (s *pebbleSnapshot) Close() error {
-	if s.s == nil {
-		return errSnapshotClosed
-	}
-	err := s.s.Close()
-	s.s = nil
-	return err
-}

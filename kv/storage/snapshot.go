@@ -1,0 +1,110 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// keepIteratorFor is how long a snapshot keeps an iterator between scans. Unlike the snapshot, an
+// iterator pins memtables and files.
+const keepIteratorFor = time.Second
+
+// pebbleSnapshot implements env.Snapshot. It reuses an iterator, because creating one costs more
+// than a short scan, and a list scans one snapshot for each partition.
+type pebbleSnapshot struct {
+	s *pebble.Snapshot
+
+	mu sync.Mutex
+	// spare is an iterator that no scan is using, or nil. expiry closes it, and is nil unless it is
+	// armed.
+	spare  *pebble.Iterator
+	expiry *time.Timer
+}
+
+// Get implements env.Reader.
+func (s *pebbleSnapshot) Get(key []byte) ([]byte, bool, error) {
+	if s.s == nil {
+		return nil, false, errSnapshotClosed
+	}
+	return pebbleGet(s.s, key)
+}
+
+// Scan implements env.Reader.
+func (s *pebbleSnapshot) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	return s.scan(lo, hi, false, fn)
+}
+
+// ScanBack implements env.Snapshot.
+func (s *pebbleSnapshot) ScanBack(lo, hi []byte, fn func(key, value []byte) bool) error {
+	return s.scan(lo, hi, true, fn)
+}
+
+func (s *pebbleSnapshot) scan(lo, hi []byte, back bool, fn func(key, value []byte) bool) (err error) {
+	if s.s == nil {
+		return errSnapshotClosed
+	}
+	if bytes.Compare(lo, hi) >= 0 {
+		return nil
+	}
+	bounds := iterBounds(lo, hi)
+	it, expiry := s.takeSpare()
+	if it != nil {
+		it.SetBounds(bounds.LowerBound, bounds.UpperBound)
+	} else if it, err = s.s.NewIter(bounds); err != nil {
+		return scanError(lo, hi, err)
+	}
+	if err = iterate(it, back, fn); err != nil || !s.keep(it, expiry) {
+		err = errors.Join(err, it.Close())
+	}
+	return scanError(lo, hi, err)
+}
+
+// takeSpare returns the spare iterator, which may be nil, and the timer that is to end its life.
+func (s *pebbleSnapshot) takeSpare() (*pebble.Iterator, *time.Timer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	it := s.spare
+	s.spare = nil
+	return it, s.expiry
+}
+
+// keep makes an iterator the spare one. It returns false if there is one already, or if the timer
+// from takeSpare has fired in the meantime.
+func (s *pebbleSnapshot) keep(it *pebble.Iterator, expiry *time.Timer) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.spare != nil || s.expiry != expiry {
+		return false
+	}
+	if s.spare = it; s.expiry == nil {
+		s.expiry = time.AfterFunc(keepIteratorFor, s.closeSpare)
+	}
+	return true
+}
+
+func (s *pebbleSnapshot) closeSpare() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.expiry != nil {
+		s.expiry.Stop()
+	}
+	if s.spare != nil {
+		_ = s.spare.Close() // an iterator is kept only if it has no error
+	}
+	s.spare, s.expiry = nil, nil
+}
+
+// Close implements env.Snapshot.
+func (s *pebbleSnapshot) Close() error {
+	if s.s == nil {
+		return errSnapshotClosed
+	}
+	s.closeSpare()
+	err := s.s.Close()
+	s.s = nil
+	return err
+}
