@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/limit"
@@ -142,7 +143,7 @@ func (r *Replica) settleReads(out *raft.Output) {
 			if n := rs.granted.len(); n > 0 && rs.granted.items[len(rs.granted.items)-1].index > granted.index {
 				panic("replica: the index of read grants decreased")
 			}
-			rs.granted.push(granted)
+			rs.grant(granted)
 			grants = grants[1:]
 		case len(drops) > 0 && drops[0] == b.id:
 			batch := rs.requested.pop()
@@ -151,6 +152,25 @@ func (r *Replica) settleReads(out *raft.Output) {
 		default:
 			panic("replica: the core granted reads out of order")
 		}
+	}
+}
+
+// grant lets the readers of a batch wait for its index, and ends its Confirmations.
+func (rs *readState) grant(b readBatch) {
+	var confirmed []Reader
+	b.readers = slices.DeleteFunc(b.readers, func(rd Reader) bool {
+		_, only := rd.(Confirmation)
+		if only {
+			confirmed = append(confirmed, rd)
+		}
+		return only
+	})
+	if len(b.readers) > 0 {
+		rs.granted.push(b)
+	}
+	rs.waiting -= len(confirmed)
+	for _, rd := range confirmed { // last, because a reader may stop the replica
+		rd.ReadDone(b.index)
 	}
 }
 

@@ -40,6 +40,13 @@ type Reader interface {
 	ReadDropped(why Drop)
 }
 
+// Confirmation is a Reader that only needs the leadership to be confirmed. Its Read is not called,
+// and its ReadDone is called with the read index, without waiting for the state machine.
+type Confirmation interface {
+	Reader
+	OnlyConfirms()
+}
+
 // Blocked is returned by Reader.Read if a prepared transaction has locked a key that it reads. Read
 // is called again after a transaction has ended.
 const Blocked = -1

@@ -73,20 +73,19 @@ func (c *cutter) take(led []*replica.Replica, elsewhere []*kvpb.RoutingPartition
 	t := &cutTaking{cutter: c, done: done, waiting: 1, cut: &cut{
 		views: make([]*sharedView, len(led)), indexes: make([]uint64, len(led)), elsewhere: elsewhere, refs: 1,
 	}}
-	readers := make([]cutReader, 2*len(led))
+	confirmations := make([]cutConfirmation, len(led))
 	for i, r := range led {
 		t.cut.indexes[i] = r.Raft().Commit()
 		if v := c.recent[r.Group()]; v != nil && v.replica == r && v.Index() == t.cut.indexes[i] {
 			t.cut.views[i] = v
 			v.refs++
 		} else {
-			readers[2*i] = cutReader{taking: t, replica: r, position: i, takesView: true}
 			t.waiting++
-			c.Replicas.Use(r).PinnedReads().Read(&readers[2*i])
+			c.Replicas.Use(r).PinnedReads().Read(&viewReader{taking: t, replica: r, position: i})
 		}
-		readers[2*i+1] = cutReader{taking: t, replica: r}
+		confirmations[i] = cutConfirmation{t, r.Group()}
 		t.waiting++
-		c.LeaderRead(r, &readers[2*i+1])
+		c.LeaderRead(r, &confirmations[i])
 	}
 	t.readEnded()
 }
@@ -114,50 +113,68 @@ func (t *cutTaking) readEnded() {
 	t.cutter.release(t.cut)
 }
 
-// cutReader takes the view of one replica for a cut, or only waits until its leadership is
-// confirmed.
-type cutReader struct {
-	taking    *cutTaking
-	replica   *replica.Replica
-	takesView bool
-	position  int
-	view      *machine.RangeView
-	err       error
+// fail ends one of the reads. An error of the engine takes precedence, because it stops the node.
+func (t *cutTaking) fail(f *cutFailure) {
+	if t.failure == nil || f.err != nil {
+		t.failure = f
+	}
+	t.readEnded()
+}
+
+// cutConfirmation waits until the leadership of one partition of a cut is confirmed.
+type cutConfirmation struct {
+	taking *cutTaking
+	group  raft.GroupID
+}
+
+// OnlyConfirms implements replica.Confirmation.
+func (*cutConfirmation) OnlyConfirms() {}
+
+// Read implements replica.Reader.
+func (*cutConfirmation) Read(*machine.Machine) int { return 0 }
+
+// ReadDone implements replica.Reader.
+func (c *cutConfirmation) ReadDone(uint64) { c.taking.readEnded() }
+
+// ReadDropped implements replica.Reader.
+func (c *cutConfirmation) ReadDropped(why replica.Drop) {
+	c.taking.fail(&cutFailure{group: c.group, why: why})
+}
+
+// viewReader takes the view of one replica for a cut.
+type viewReader struct {
+	taking   *cutTaking
+	replica  *replica.Replica
+	position int
+	view     *machine.RangeView
+	err      error
 }
 
 // Read implements replica.Reader. It runs off the event loop.
-func (r *cutReader) Read(m *machine.Machine) int {
-	if r.takesView {
-		r.view, r.err = m.RangeView(r.taking.cutter.cfg.Requests.RecentWriteBytes)
-	}
+func (r *viewReader) Read(m *machine.Machine) int {
+	r.view, r.err = m.RangeView(r.taking.cutter.cfg.Requests.RecentWriteBytes)
 	return 0
 }
 
 // ReadDone implements replica.Reader.
-func (r *cutReader) ReadDone(index uint64) {
+func (r *viewReader) ReadDone(index uint64) {
 	t := r.taking
-	if r.err != nil || r.takesView && index != t.cut.indexes[r.position] {
+	if r.err != nil || index != t.cut.indexes[r.position] {
 		r.ReadDropped(replica.NotLeader)
 		return
 	}
-	if r.takesView {
-		v := &sharedView{RangeView: r.view, replica: r.replica, refs: 1}
-		t.cut.views[r.position] = v
-		t.cutter.remember(v)
-	}
+	v := &sharedView{RangeView: r.view, replica: r.replica, refs: 1}
+	t.cut.views[r.position] = v
+	t.cutter.remember(v)
 	t.readEnded()
 }
 
 // ReadDropped implements replica.Reader.
-func (r *cutReader) ReadDropped(why replica.Drop) {
-	t := r.taking
+func (r *viewReader) ReadDropped(why replica.Drop) {
 	if r.view != nil {
-		t.cutter.releaseView(&sharedView{RangeView: r.view, refs: 1})
+		r.taking.cutter.releaseView(&sharedView{RangeView: r.view, refs: 1})
 	}
-	if t.failure == nil || r.err != nil {
-		t.failure = &cutFailure{group: r.replica.Group(), why: why, err: r.err}
-	}
-	t.readEnded()
+	r.taking.fail(&cutFailure{group: r.replica.Group(), why: why, err: r.err})
 }
 
 // remember keeps a view for further cuts.
