@@ -213,16 +213,16 @@ func (p *Pebble) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	if err := p.drain(); err != nil {
 		return err
 	}
-	return pebbleScan(p.db, lo, hi, fn)
+	return pebbleScan(p.db, lo, hi, false, fn)
 }
 
-func pebbleScan(r pebble.Reader, lo, hi []byte, fn func(key, value []byte) bool) error {
+func pebbleScan(r pebble.Reader, lo, hi []byte, back bool, fn func(key, value []byte) bool) error {
 	if bytes.Compare(lo, hi) >= 0 {
 		return nil
 	}
 	it, err := r.NewIter(iterBounds(lo, hi))
 	if err == nil {
-		err = errors.Join(iterate(it, false, fn), it.Close())
+		err = errors.Join(iterate(it, back, fn), it.Close())
 	}
 	return scanError(lo, hi, err)
 }

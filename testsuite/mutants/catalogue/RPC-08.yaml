@@ -9,6 +9,6 @@ testbed: in-process
 oracles: [watch]
 edits:
   - package: kv/server
-    func: watches.serve
+    func: Server.watch
     old: 'token = changes.Token'
     new: ''

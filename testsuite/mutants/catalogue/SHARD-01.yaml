@@ -9,5 +9,5 @@ specification:
 edits:
   - package: kv/node/front
     func: request.route
-    old: 'err = checkKeys(&t.Cluster, partition, q.req.Ops)'
+    old: 'err = checkKeys(&t.Cluster, partition, q.req)'
     new: ''

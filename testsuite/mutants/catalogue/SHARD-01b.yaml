@@ -10,7 +10,7 @@ specification:
 edits:
   - package: kv/node/front
     func: request.route
-    old: 'err = checkKeys(&t.Cluster, partition, q.req.Ops)'
+    old: 'err = checkKeys(&t.Cluster, partition, q.req)'
     new: ''
   - package: kv/client/core
     func: router.groupOf
