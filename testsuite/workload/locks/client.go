@@ -125,6 +125,10 @@ func (l *lockClient) Turn() {
 				if renews && len(op.Items) > 1 {
 					w.value = op.Items[1].Value
 				}
+				if watch := op.Watch; watch != nil && w.lock.Blocked() {
+					state, _ := l.run.Oracle.History(w.partition).StateAt(watch.After)
+					l.report(lostWakeUp(state, watch.Keys, w.lock.Guard().Key))
+				}
 				c := &lockCall{of: w, tag: op.Tag, kind: op.Kind, renews: renews, checks: w.held, failures: w.failures}
 				w.ops = append(w.ops, l.call(op, c))
 				if renews {

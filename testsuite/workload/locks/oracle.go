@@ -13,7 +13,7 @@ import (
 // Oracle requires that only one client at a time holds a lock, that fencing tokens increase, that
 // no client gets a lock out of turn, that nodes report queues correctly, that only the holder
 // writes the guarded key, that leases last for their TTL, that a holder notices the loss of its
-// key, and that a waiter outlasts outages.
+// key, and that a waiter outlasts outages and misses no release.
 const Oracle = "locks"
 
 func (definition) Oracles() []string { return []string{Oracle} }

@@ -6,7 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 )
 
 // threeClients returns a checker of three clients of one lock, whose clocks differ by up to a
@@ -64,4 +66,33 @@ func TestGuardedKeysAreWrittenForTheHolderOnly(t *testing.T) {
 	require.NotEmpty(t, l.unguarded(before, pairs("5", 9)))
 	l.versionBase = 10
 	require.Empty(t, l.unguarded(nil, pairs("5", 9)), "a restore writes it")
+}
+
+// Goal: places, holders and waits are compared with the queue. Method: a queue whose keys and
+// versions have different orders, beside a key of a lock with a longer name.
+func TestQueuesAreCheckedByVersion(t *testing.T) {
+	pair := func(member string, version uint64) machine.Pair {
+		return machine.Pair{Key: []byte("lock/{a}/" + member), Value: []byte("8000000000000001 " + member), Version: version}
+	}
+	state := &oracle.State{Pairs: []machine.Pair{pair("b}/w", 1), pair("x", 7), pair("y", 3), pair("z", 5)}}
+	queue := queueIn(state.Pairs, "a")
+	require.Equal(t, []uint64{3, 5, 7}, versionsOf(queue))
+	y, z := &kvpb.LockWaiter{Key: queue[0].Key, Version: 3, Lease: 1<<63 | 1}, &kvpb.LockWaiter{Key: queue[1].Key, Version: 5, Lease: 1<<63 | 1}
+	for place, correct := range map[*kvpb.LockPlace]bool{
+		{Version: 3}: true,
+		{Version: 7, Ahead: []*kvpb.LockWaiter{z, y}}:          true,
+		{Version: 7, Ahead: []*kvpb.LockWaiter{z}, More: true}: true,
+		{Version: 7, Ahead: []*kvpb.LockWaiter{z}}:             false,
+		{Version: 7, Ahead: []*kvpb.LockWaiter{y}, More: true}: false,
+		{Version: 5}: false,
+		{Version: 9}: false,
+	} {
+		require.Equal(t, correct, misplaced(queue, place) == violation{}, "%v", place)
+	}
+	require.Zero(t, outOfTurn(queue, 3))
+	require.Equal(t, "out-of-turn", outOfTurn(queue, 5).aspect)
+	require.Zero(t, wrongHolder(queue, []byte("y"), 3))
+	require.Equal(t, "wrong-holder", wrongHolder(queue, nil, 0).aspect)
+	require.Zero(t, lostWakeUp(state, [][]byte{z.Key, y.Key}, z.Key))
+	require.Equal(t, "lost-wake-up", lostWakeUp(state, [][]byte{z.Key, []byte("lock/{a}/gone")}, z.Key).aspect)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/testsuite/oracle"
 	"github.com/holdfastdb/holdfast/testsuite/workload"
 )
 
@@ -80,6 +81,17 @@ func outOfTurn(queue []machine.Pair, token uint64) violation {
 		return violation{"out-of-turn", fmt.Sprintf("it got the lock with token %d, but the queue has the versions %v", token, versionsOf(queue))}
 	}
 	return violation{}
+}
+
+// lostWakeUp requires that a waiter that is blocked by another client watches a key that still
+// exists in the state at which the watch starts. Otherwise no event will ever wake it.
+func lostWakeUp(state *oracle.State, watched [][]byte, own []byte) violation {
+	for _, key := range watched {
+		if !bytes.Equal(key, own) && slices.ContainsFunc(state.Pairs, func(p machine.Pair) bool { return bytes.Equal(p.Key, key) }) {
+			return violation{}
+		}
+	}
+	return violation{"lost-wake-up", fmt.Sprintf("it watches %q, but at index %d the keys of the other clients were already gone", watched, state.Index)}
 }
 
 func versionsOf(queue []machine.Pair) (versions []uint64) {
