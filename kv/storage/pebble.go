@@ -41,6 +41,7 @@ type Pebble struct {
 
 	// applied counts the applied batches, and flushed counts those that are known to be durable.
 	applied, flushed atomic.Uint64
+	spares           spareIterators
 }
 
 var (
@@ -319,7 +320,7 @@ func (p *Pebble) Snapshot() (env.Snapshot, error) {
 	if err := p.drain(); err != nil {
 		return nil, err
 	}
-	return &pebbleSnapshot{s: p.db.NewSnapshot()}, nil
+	return &pebbleSnapshot{s: p.db.NewSnapshot(), spares: &p.spares}, nil
 }
 
 // Flush implements env.Engine.
@@ -377,6 +378,7 @@ func (p *Pebble) Close() error {
 	}
 	p.reclaimer.end()
 	p.buffer.wait()
+	p.spares.closeAll()
 	closed := errClosed
 	p.failed.Store(&closed)
 	if err := errors.Join(p.db.Close(), p.lock.Close()); err != nil {

@@ -13,10 +13,21 @@ import (
 // iterator pins memtables and files.
 const keepIteratorFor = time.Second
 
+// spareIterators knows the snapshots that may have a spare iterator. Pebble panics if it is closed
+// with an open iterator, and a node that is killed does not close its snapshots.
+type spareIterators struct{ owners sync.Map }
+
+func (r *spareIterators) closeAll() {
+	for s := range r.owners.Range {
+		s.(*pebbleSnapshot).closeSpare()
+	}
+}
+
 // pebbleSnapshot implements env.Snapshot. It reuses an iterator, because creating one costs more
 // than a short scan, and a list scans one snapshot for each partition.
 type pebbleSnapshot struct {
-	s *pebble.Snapshot
+	s      *pebble.Snapshot
+	spares *spareIterators
 
 	mu sync.Mutex
 	// spare is an iterator that no scan is using, or nil. expiry closes it, and is nil unless it is
@@ -82,6 +93,7 @@ func (s *pebbleSnapshot) keep(it *pebble.Iterator, expiry *time.Timer) bool {
 	}
 	if s.spare = it; s.expiry == nil {
 		s.expiry = time.AfterFunc(keepIteratorFor, s.closeSpare)
+		s.spares.owners.Store(s, nil)
 	}
 	return true
 }
@@ -91,6 +103,7 @@ func (s *pebbleSnapshot) closeSpare() {
 	defer s.mu.Unlock()
 	if s.expiry != nil {
 		s.expiry.Stop()
+		defer s.spares.owners.Delete(s)
 	}
 	if s.spare != nil {
 		_ = s.spare.Close() // an iterator is kept only if it has no error
