@@ -139,6 +139,27 @@ func ExampleClient_Txn() {
 	// jane sold out
 }
 
+func ExampleClient_List() {
+	ctx := context.Background()
+	c, stop := startCluster()
+	defer stop()
+	for _, key := range []string{"order/1", "order/2", "order/3", "user/1"} {
+		_, err := c.Put(ctx, []byte(key), []byte("value"))
+		check(err)
+	}
+
+	newest, err := c.List(ctx, client.ListSpec{Prefix: []byte("order/"), Reverse: true, Limit: 2})
+	check(err)
+	for _, pair := range newest.Pairs {
+		fmt.Println(string(pair.Key))
+	}
+	fmt.Println("more:", newest.More)
+	// Output:
+	// order/3
+	// order/2
+	// more: true
+}
+
 func ExampleClient_Scan() {
 	ctx := context.Background()
 	c, stop := startCluster()
