@@ -32,16 +32,8 @@ func (r row) overwrite(version uint64, value []byte) {
 	copy(r[headBytes+r.keyLen():], value)
 }
 
-// A reference is the tag in the high bits, followed by the position of the row in units of align,
-// plus one. 0 refers to nothing.
-const (
-	positionBits = 48
-	tagMask      = 1<<(64-positionBits) - 1
-)
-
-func putRef(ref []byte, tag, position uint64) {
-	le.PutUint64(ref, tag<<positionBits|(position/align+1)&(1<<positionBits-1))
-}
+// row returns the row at a position that has not been overwritten.
+func (s *shard) row(position uint64) row { return s.ring[position%uint64(len(s.ring)):] }
 
 // at returns the position that a reference points to, or false if the reference is empty, or if the
 // row there was overwritten.
@@ -62,7 +54,7 @@ func (s *shard) find(bucket []byte, tag, view uint64, key []byte) ([]byte, row) 
 		if !ok {
 			continue
 		}
-		r := row(s.ring[position%uint64(len(s.ring)):])
+		r := s.row(position)
 		if r.view() == view && r.keyLen() == len(key) && bytes.Equal(r.key(), key) {
 			return bucket[i:][:refBytes], r
 		}
@@ -85,21 +77,23 @@ func (s *shard) oldest(bucket []byte) []byte {
 	return oldest
 }
 
-// add writes a row over the oldest ones and returns its position. Rows do not wrap around the end
-// of the ring.
-func (s *shard) add(view uint64, key []byte, version uint64, value []byte) uint64 {
-	size := (rowSize(key, value) + align - 1) / align * align
-	at := s.head % uint64(len(s.ring))
-	if rest := uint64(len(s.ring)) - at; rest < uint64(size) {
-		s.head, at = s.head+rest, 0
+// add writes a row and returns its position. appended is false if it took the place of a deleted
+// row. Otherwise it overwrites the oldest rows. Rows do not wrap around the end of the ring.
+func (s *shard) add(view uint64, key []byte, version uint64, value []byte) (position uint64, appended bool) {
+	class, space := sizeClass(rowSize(key, value))
+	position, reused := s.reuse(class)
+	if !reused {
+		if rest := uint64(len(s.ring)) - s.head%uint64(len(s.ring)); rest < uint64(space) {
+			s.head += rest
+		}
+		position = s.head
+		s.head += uint64(space)
 	}
-	r := row(s.ring[at:][:size])
+	r := s.row(position)[:space]
 	le.PutUint64(r, view)
 	le.PutUint32(r[16:], uint32(len(key)))
-	le.PutUint32(r[24:], uint32(size-headBytes-len(key)))
+	le.PutUint32(r[24:], uint32(space-headBytes-len(key)))
 	copy(r[headBytes:], key)
 	r.overwrite(version, value)
-	position := s.head
-	s.head += uint64(size)
-	return position
+	return position, !reused
 }

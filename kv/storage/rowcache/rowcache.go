@@ -2,7 +2,6 @@ package rowcache
 
 import (
 	"bytes"
-	"math/bits"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -17,8 +16,6 @@ const (
 	// leastShard is the smallest shard. Less memory makes fewer shards.
 	leastShard = 64 << 10
 
-	refBytes    = 8
-	bucketBytes = 8 * refBytes
 	// tableShare is the ratio of the memory to the size of the tables, chosen for rows of 64 bytes.
 	tableShare = 8
 	// maxShare is the ratio of a ring's size to the largest row, so that one row cannot evict too
@@ -34,11 +31,15 @@ type Cache struct {
 
 // shard holds the rows of a subset of the hashes.
 type shard struct {
-	mu    sync.Mutex
-	table []byte // buckets of references
-	ring  []byte
-	head  uint64 // the position after the newest row
-	_     [64]byte
+	mu sync.Mutex
+	// table is the memory for buckets of references, and buckets is the number of those in use.
+	table   []byte
+	buckets uint64
+	ring    []byte
+	// head is the position after the newest row, and added counts the rows that have advanced it.
+	head, added uint64
+	// free holds the position of the first free place of each size class, plus one.
+	free [classes]uint64
 }
 
 // New returns a cache in the given memory, which must be zeroed. It uses the memory as long as the
@@ -51,6 +52,7 @@ func New(memory []byte) *Cache {
 	for i := range c.shards {
 		part := memory[i*each : (i+1)*each]
 		c.shards[i].table, c.shards[i].ring = part[:table], part[table:each/align*align]
+		c.shards[i].buckets = 1
 	}
 	return c
 }
@@ -69,12 +71,12 @@ type view struct {
 
 // Get implements env.RowView.
 func (v *view) Get(key []byte) (version uint64, value []byte, found bool) {
-	s, bucket, tag := v.locate(key)
+	s, hash := v.locate(key)
 	if s == nil {
 		return 0, nil, false
 	}
 	s.mu.Lock()
-	if _, r := s.find(bucket, tag, v.id, key); r != nil {
+	if _, r := s.find(s.bucket(hash), hash&tagMask, v.id, key); r != nil {
 		version, value, found = r.version(), bytes.Clone(r.value()), true
 	}
 	s.mu.Unlock()
@@ -84,12 +86,13 @@ func (v *view) Get(key []byte) (version uint64, value []byte, found bool) {
 
 // Set implements env.RowView.
 func (v *view) Set(key []byte, version uint64, value []byte) {
-	s, bucket, tag := v.locate(key)
+	s, hash := v.locate(key)
 	if s == nil {
 		return
 	}
 	v.used = true
 	s.mu.Lock()
+	bucket, tag := s.bucket(hash), hash&tagMask
 	ref, r := s.find(bucket, tag, v.id, key)
 	switch {
 	case r != nil && r.room() >= len(value):
@@ -98,9 +101,14 @@ func (v *view) Set(key []byte, version uint64, value []byte) {
 		if r == nil {
 			ref = s.oldest(bucket)
 		}
-		putRef(ref, tag, s.add(v.id, key, version, value))
+		s.release(ref)
+		position, appended := s.add(v.id, key, version, value)
+		putRef(ref, tag, position)
+		if appended {
+			s.grow()
+		}
 	case r != nil:
-		clear(ref)
+		s.release(ref)
 	}
 	s.mu.Unlock()
 	runtime.KeepAlive(v)
@@ -111,29 +119,30 @@ func (v *view) Delete(key []byte) {
 	if !v.used {
 		return
 	}
-	s, bucket, tag := v.locate(key)
+	s, hash := v.locate(key)
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
-	if ref, r := s.find(bucket, tag, v.id, key); r != nil {
-		clear(ref)
+	if ref, r := s.find(s.bucket(hash), hash&tagMask, v.id, key); r != nil {
+		s.release(ref)
 	}
 	s.mu.Unlock()
 	runtime.KeepAlive(v)
 }
 
-// locate returns the shard and the bucket that a key belongs to, and its tag. The shard is nil if
-// the cache has no memory.
-func (v *view) locate(key []byte) (s *shard, bucket []byte, tag uint64) {
-	// The ids of views differ in few bits: the multiplications spread them.
-	h := (xxhash.Sum64(key) ^ v.id*0x9e3779b97f4a7c15) * 0xd6e8feb86659fd93
-	h ^= h >> 32
-	s = &v.cache.shards[int(h>>56)%len(v.cache.shards)]
-	n := uint64(len(s.table) / bucketBytes)
-	if n == 0 {
-		return nil, nil, 0
+// locate returns the shard that a key belongs to, and its hash. The shard is nil if the cache has
+// no memory.
+func (v *view) locate(key []byte) (s *shard, hash uint64) {
+	hash = hashKey(v.id, key)
+	if s = &v.cache.shards[int(hash>>56)%len(v.cache.shards)]; len(s.table) == 0 {
+		return nil, 0
 	}
-	at, _ := bits.Mul64(h<<8, n)
-	return s, s.table[at*bucketBytes:][:bucketBytes], h & tagMask
+	return s, hash
+}
+
+func hashKey(view uint64, key []byte) uint64 {
+	// The ids of views differ in few bits: the multiplications spread them.
+	h := (xxhash.Sum64(key) ^ view*0x9e3779b97f4a7c15) * 0xd6e8feb86659fd93
+	return h ^ h>>32
 }

@@ -1,8 +1,11 @@
 package rowcache
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
@@ -17,8 +20,8 @@ type known struct {
 	value   string
 }
 
-// Goal: the cache may forget, but never returns anything but the newest row of a view. Method:
-// random calls of several views over memories from nothing to more than the rows need, against a
+// Goal: the cache may forget, but never returns anything but the newest row of a view (ROW-1).
+// Method: random calls of several views over memories from nothing to more than the rows need, against a
 // map for each.
 func TestEveryHitIsTheNewestRow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -82,6 +85,54 @@ func TestRowsStayWhileThereIsRoom(t *testing.T) {
 		}
 	}
 	require.Less(t, missing, rows/100)
+}
+
+// writtenBytes returns the size of the pages that are not all zeros.
+func writtenBytes(memory []byte) (n int) {
+	var zeros [4 << 10]byte
+	for page := range slices.Chunk(memory, len(zeros)) {
+		if !bytes.Equal(page, zeros[:len(page)]) {
+			n += len(page)
+		}
+	}
+	return n
+}
+
+// Goal: a large cache takes only as much memory as its rows need, however long it is used (ROW-2).
+// Method: keep the same number of rows while keys come and go and their values change in size, as
+// those of a queue do, and count the pages that were written to.
+func TestWrittenMemoryFollowsTheRows(t *testing.T) {
+	const rows, largest = 5000, 400
+	memory := make([]byte, 64<<20)
+	v := New(memory).View()
+	r := rand.New(rand.NewPCG(1, 0))
+	key := func(i int) []byte { return fmt.Appendf(nil, "%08d", i) }
+	value := bytes.Repeat([]byte{1}, largest)
+	for i := range 30 * rows {
+		v.Set(key(i), 1, value[:r.IntN(largest)])
+		v.Set(key(i-r.IntN(min(i+1, rows))), 2, value[:r.IntN(largest)])
+		v.Delete(key(i - rows))
+	}
+	require.Less(t, writtenBytes(memory), 2*rows*(headBytes+largest))
+	missing := 0
+	for i := 29 * rows; i < 30*rows; i++ {
+		if _, _, found := v.Get(key(i)); !found {
+			missing++
+		}
+	}
+	require.Less(t, missing, rows/100)
+}
+
+func TestRowsOfOneSizeClassTakeTheSameSpace(t *testing.T) {
+	spaces := map[int]int{}
+	for size := headBytes; size < 1<<30; size += 1 + size/500 {
+		class, space := sizeClass(size)
+		require.True(t, class < classes && space%align == 0 && space >= size && space <= size+size/16+align, "size %d", size)
+		again, _ := sizeClass(space)
+		require.Equal(t, class, again)
+		require.Equal(t, cmp.Or(spaces[class], space), space)
+		spaces[class] = space
+	}
 }
 
 // Goal: state machines on several lanes share a cache. Method: each writes and reads its own rows
