@@ -69,6 +69,9 @@ func (c *Config) validate() error {
 	if c.MaxClockDrift < 0 || c.MaxClockDrift > 500_000 {
 		return fmt.Errorf("raft: config: MaxClockDrift is %d parts per million, must be 0 to 500000", c.MaxClockDrift)
 	}
+	if c.SpareCacheBytes < 0 {
+		return fmt.Errorf("raft: config: SpareCacheBytes is %d, must not be negative", c.SpareCacheBytes)
+	}
 	for _, l := range []struct {
 		name  string
 		value int

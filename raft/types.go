@@ -318,6 +318,9 @@ type Config struct {
 	MaxUncommittedBytes int
 	// MaxCacheBytes bounds the durable entries kept in memory.
 	MaxCacheBytes int
+	// SpareCacheBytes is the size to which the cache shrinks when its entries are no longer needed:
+	// they are applied, and have reached all followers that respond. 0 means MaxCacheBytes.
+	SpareCacheBytes int
 	// MaxPendingReads bounds the reads that wait for a grant; more are dropped.
 	MaxPendingReads int
 }

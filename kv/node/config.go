@@ -189,6 +189,10 @@ func (c *Config) validate() error {
 	return c.validateTuning()
 }
 
+// spareCacheShare is the ratio of MaxCacheBytes to the entries that a replica keeps in memory for
+// watches and for a change of leaders, when all replicas have them.
+const spareCacheShare = 4
+
 func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) replica.Config {
 	return replica.Config{
 		Raft: raft.Config{
@@ -204,6 +208,7 @@ func (c *Config) replicaConfig(g raft.GroupID, id raft.ReplicaID, seed uint64) r
 			MaxInflightBytes:    c.MaxInflightBytes,
 			MaxUncommittedBytes: c.MaxUncommittedBytes,
 			MaxCacheBytes:       c.MaxCacheBytes,
+			SpareCacheBytes:     c.MaxCacheBytes / spareCacheShare,
 			MaxPendingReads:     c.MaxWaitingReads,
 			HostConfirmsReads:   c.sharded(),
 			LeaseReads:          c.LeaseReads,
