@@ -49,7 +49,7 @@ type reader struct {
 }
 
 func newReader(from io.Reader) (*reader, error) {
-	r := &reader{r: bufio.NewReaderSize(from, blockSize), sum: xxhash.New()}
+	r := &reader{r: bufio.NewReader(from), sum: xxhash.New()}
 	start := make([]byte, len(magic)+4)
 	n, err := io.ReadFull(r.r, start)
 	switch {
@@ -107,13 +107,11 @@ func (r *reader) record() (kind byte, data []byte, err error) {
 	if n > maxPayload {
 		return 0, nil, r.damaged("a record with an impossible length")
 	}
-	// The length may be corrupt, so the buffer grows only as data is actually read.
-	var b bytes.Buffer
-	b.Grow(min(int(n)+recordTail, 2*blockSize))
-	if _, err := io.CopyN(&b, r.r, int64(n)+recordTail); err != nil {
+	payload, err := r.read(int(n) + recordTail)
+	if err != nil {
 		return 0, nil, broken(err)
 	}
-	data, tail := b.Bytes()[:n:n], b.Bytes()[n:]
+	data, tail := payload[:n:n], payload[n:]
 	crc := crc32.Update(crc32.Update(r.crc, castagnoli, head), castagnoli, data)
 	if crc != binary.LittleEndian.Uint32(tail) {
 		return 0, nil, r.damaged("a record with a wrong checksum")
@@ -121,9 +119,23 @@ func (r *reader) record() (kind byte, data []byte, err error) {
 	r.crc = crc
 	if head[0] != kindEnd {
 		r.passed(head)
-		r.passed(b.Bytes())
+		r.passed(payload)
 	}
 	return head[0], data, nil
+}
+
+// read returns the next n bytes. n may be corrupt, so the buffer grows only as data is actually
+// read.
+func (r *reader) read(n int) ([]byte, error) {
+	var data []byte
+	for len(data) < n {
+		at := len(data)
+		data = append(data, make([]byte, min(n-at, max(at, 2*blockSize)))...)
+		if _, err := io.ReadFull(r.r, data[at:]); err != nil {
+			return nil, err
+		}
+	}
+	return data, nil
 }
 
 // next returns the next key, or io.EOF at the end of an intact backup. Returned entries remain

@@ -40,8 +40,9 @@ type Restore struct {
 }
 
 const (
-	// restoreRequests is the maximum number of concurrent requests of a restore.
-	restoreRequests = 16
+	// restoreRequests is the maximum number of concurrent requests of a restore. Their entries
+	// fit into the log cache of one partition, since a backup has one partition after the other.
+	restoreRequests = 32
 	// restoreAttempt is the timeout of one attempt.
 	restoreAttempt = 10 * time.Second
 )

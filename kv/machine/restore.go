@@ -83,6 +83,7 @@ func (r *restorer) writeKeys(c *Command, res *Result) error {
 			return nil
 		}
 	}
+	r.store.bulk = true
 	for i := range c.Ops {
 		if err := r.writeKey(&c.Ops[i]); err != nil {
 			return err

@@ -34,6 +34,8 @@ type store struct {
 	batch   env.Batch
 	overlay overlay
 	hasher  stateHasher
+	// bulk is set if the current batch loads rows that are no more likely to be read than others.
+	bulk bool
 	// produced is the total size of the values that the current Apply has read, written and saved.
 	produced int
 	// keyBuf and valBuf are scratch space for any component. They are valid until the next use of
@@ -213,7 +215,8 @@ func (s *store) commit(keepWritten bool) error {
 	s.valBuf = s.meta.append(s.valBuf[:0])
 	s.batch.Set(s.keyBuf, s.valBuf)
 	err := s.applyBatch()
-	s.updateRows(keepWritten)
+	s.updateRows(keepWritten && !s.bulk)
+	s.bulk = false
 	s.recent.record(s.meta.index, s.overlay.writes)
 	s.queues.update(s.overlay.writes)
 	s.overlay.reset()

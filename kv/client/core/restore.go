@@ -22,6 +22,8 @@ type Restorer struct {
 	// nodes are the addresses to try when a leader is unknown.
 	nodes []string
 	parts []*restorePart
+	// silent holds the addresses whose last attempt got no response.
+	silent map[string]bool
 }
 
 // restorePart is one partition, or the only group of an unsharded cluster.
@@ -29,7 +31,7 @@ type restorePart struct {
 	number uint64
 	// done is set once the restore has ended in this partition.
 	done bool
-	// leader is the address of the last node that responded as the leader, or "" if there is none.
+	// leader is the address to which the next request goes first, or "" if there is none.
 	leader string
 }
 
@@ -46,7 +48,7 @@ const (
 // NewRestorer starts or resumes the restore with this id. addresses are the addresses of one or
 // more nodes.
 func NewRestorer(id uint64, addresses []string) *Restorer {
-	return &Restorer{BatchPairs: restorePairs, id: id, nodes: slices.Clone(addresses), table: &kvpb.RoutingTable{}}
+	return &Restorer{BatchPairs: restorePairs, id: id, nodes: slices.Clone(addresses), table: &kvpb.RoutingTable{}, silent: map[string]bool{}}
 }
 
 // RestoreRequest is one idempotent request of a restore, together with its retry state.
@@ -174,11 +176,12 @@ func (q *RestoreRequest) Next(random *rand.Rand) (address string, req *kvpb.Requ
 func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	last := q.address
 	q.address = resp.GetLeaderAddress()
+	q.restorer.silent[last] = resp == nil
 	switch code := resp.GetCode(); {
 	case resp == nil:
 		return false, 0, "no response"
 	case code == kvpb.Code_OK:
-		q.part.leader, q.part.done = last, q.part.done || resp.Restored
+		q.part.leader, q.part.done = q.restorer.executor(resp, last), q.part.done || resp.Restored
 		if q.request.Kind == kvpb.RequestKind_TABLE {
 			q.restorer.learn(resp.Table)
 		}
@@ -190,6 +193,18 @@ func (q *RestoreRequest) Answered(resp *kvpb.Response) (done bool, reason Reason
 	default:
 		return false, 0, fmt.Sprintf("%s: %s", code, resp.Message)
 	}
+}
+
+// executor returns the address of the node that executed a request which was sent to asked. The two
+// differ if the request was forwarded, which costs as much as executing it. A node that this client
+// cannot reach is still addressed through asked.
+func (r *Restorer) executor(resp *kvpb.Response, asked string) string {
+	for _, n := range r.table.Nodes {
+		if n.Node == resp.Node && n.Address != "" && !r.silent[n.Address] {
+			return n.Address
+		}
+	}
+	return asked
 }
 
 // rejected handles an INVALID response. Its results are the same as for Answered.

@@ -112,3 +112,29 @@ func TestOldNodesAreNamedAsTheReason(t *testing.T) {
 		require.Contains(t, message, "requires feature level 7")
 	}
 }
+
+// After a forwarded request, a restore addresses the leader itself, unless it cannot reach it.
+func TestRestoreAvoidsForwardingIfItCan(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	r := NewRestorer(7, []string{"a"})
+	r.learn(&kvpb.RoutingTable{Partitions: 1, Nodes: []*kvpb.RoutingNode{{Node: 1, Address: "a"}, {Node: 2, Address: "b"}}})
+	r.parts[0].leader = "a"
+	// put returns the addresses that one request tries. Node 2 leads, and node 1 forwards to it.
+	put := func(reachesLeader bool) (tried []string) {
+		q := r.Put([]*kvpb.Op{{Key: []byte("k"), Version: 1}})[0]
+		for done := false; !done; {
+			address, _, _, _ := q.Next(random)
+			resp := &kvpb.Response{Code: kvpb.Code_OK, Node: 2}
+			if address == "b" && !reachesLeader {
+				resp = nil
+			}
+			done, _, _ = q.Answered(resp)
+			tried = append(tried, address)
+		}
+		return tried
+	}
+	require.Equal(t, []string{"a"}, put(true))
+	require.Equal(t, []string{"b"}, put(true))
+	require.Equal(t, []string{"b", "a"}, put(false))
+	require.Equal(t, []string{"a"}, put(false))
+}

@@ -312,7 +312,7 @@ func (r *restoration) sendBatches(ctx context.Context, to chan<- []client.Restor
 		batch, size = append(batch, pair), size+len(e.Key)+len(e.Value)
 		if len(batch) == restoreKeys || size >= restoreBytes {
 			to <- batch
-			batch, size = nil, 0
+			batch, size = make([]client.RestoredPair, 0, len(batch)), 0
 		}
 	}
 	if len(batch) > 0 {
