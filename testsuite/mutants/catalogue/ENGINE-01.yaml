@@ -9,5 +9,5 @@ oracles: [ledger, watch, linearizability, state-hash]
 edits:
   - package: kv/storage/rowcache
     func: view.Set
-    old: 'case r != nil: clear(ref)'
+    old: 'case r != nil: s.release(ref)'
     new: ''
