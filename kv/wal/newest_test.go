@@ -137,3 +137,42 @@ func TestNoteIsThereBeforeTheFirstCommit(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a segment that bulk frames have extended with holes still survives a power loss, and is
+// still known to be cut short (WAL-1, WAL-12). Method: a power loss before each disk operation
+// around the first extension; then cut the file to its previous length.
+func TestBulkFramesKeepTheLengthOfTheSegment(t *testing.T) {
+	for op := range 8 {
+		disk := netsim.NewDisk(uint64(op), netsim.DiskConfig{Torn: 0.3, Prefix: 0.2})
+		o := testOptions(disk)
+		o.SegmentBytes = 2 * growBytes
+		l, _ := mustOpen(t, o)
+		committed := uint64(0)
+		bulk := func(bytes int) error {
+			b := NewBatch()
+			b.Add(1, replica3, persist(1, 2, 0, []raft.Entry{{Index: committed + 1, Term: 1, Data: make([]byte, bytes)}}))
+			err := l.Commit(b)
+			if err == nil {
+				committed++
+			}
+			return err
+		}
+		require.NoError(t, bulk(growBytes/2-bulkBytes))
+		disk.CrashAfterOps(op)
+		for bulk(bulkBytes) == nil {
+		}
+		disk.PowerLoss()
+		data, err := readSegment(disk, l.active.path, nil)
+		require.NoError(t, err)
+		reopened, _ := mustOpen(t, o)
+		require.GreaterOrEqual(t, reopened.groups[1].state.last, committed, "crash after %d operations", op)
+		disk.Kill()
+		if committed > 1 {
+			require.Len(t, data, 2*growBytes)
+			writeFile(t, disk, l.active.path, data[:growBytes])
+			if committed > 2 {
+				requireDamage(t, o, l.active.path, "cut short")
+			}
+		}
+	}
+}
