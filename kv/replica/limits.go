@@ -63,7 +63,7 @@ func (r *Replica) Usage() Usage {
 	for _, w := range r.lockWait.writes.all() {
 		addWrite(len(w.command))
 	}
-	u.Reads = len(r.reads.fresh) + len(r.reads.stale) + r.lockWait.reads.len() + len(r.job.readers)
+	u.Reads = len(r.reads.fresh) + len(r.reads.stale) + r.lockWait.reads.len() + r.pinned.waiting.len() + len(r.job.readers)
 	for _, b := range r.reads.requested.all() {
 		u.Reads += len(b.readers)
 	}
