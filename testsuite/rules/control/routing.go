@@ -3,6 +3,7 @@ package control
 import (
 	"bytes"
 	"math/bits"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -30,6 +31,12 @@ func (l layout) partitionOf(key []byte) uint64 {
 	return quotient + 1
 }
 
+// covers reports whether the response to a RANGE includes a partition.
+func covers(req *kvpb.Request, resp *kvpb.Response, partition uint64) bool {
+	return slices.Contains(req.Range.Partitions, partition) &&
+		!slices.ContainsFunc(resp.Range.GetElsewhere(), func(p *kvpb.RoutingPartition) bool { return p.Partition == partition })
+}
+
 // checkRouting requires that a node serves only requests for its own cluster, and each key only
 // from the key's partition (NODE-14).
 func checkRouting(s *subject, req *kvpb.Request, resp *kvpb.Response) {
@@ -54,7 +61,15 @@ func checkRouting(s *subject, req *kvpb.Request, resp *kvpb.Response) {
 		}
 	}
 	for _, p := range resp.Pairs {
-		check(p.Key)
+		switch req.Kind {
+		case kvpb.RequestKind_RANGE:
+			if want := l.partitionOf(p.Key); !covers(req, resp, want) {
+				s.broken("key-in-wrong-partition", raft.GroupID(want), "serves key %q in a range read that does not cover its partition", p.Key)
+			}
+		case kvpb.RequestKind_RANGE_NEXT: // Only the first page names the partitions.
+		default:
+			check(p.Key)
+		}
 	}
 	for _, c := range resp.Changes {
 		check(c.Key)
