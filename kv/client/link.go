@@ -329,7 +329,7 @@ func fitInMessage(reqs []*kvpb.Request) int {
 	for i, r := range reqs {
 		size += requestOverhead + len(r.ScanPrefix) + len(r.ScanAfter)
 		for _, op := range r.Ops {
-			size += requestOverhead + len(op.Key) + len(op.Value) + len(op.CondValue)
+			size += requestOverhead + len(op.Key) + len(op.Value) + len(op.CondValue) + len(op.RangeEnd) + requestOverhead*len(op.RangeDigests)
 		}
 		if i > 0 && size > maxBatchBytes || i == maxBatchRequests {
 			return i

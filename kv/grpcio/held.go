@@ -50,7 +50,11 @@ const (
 // requestBytes is the approximate memory of a request's content, including fields that its kind
 // does not use and fields that this version does not know.
 func requestBytes(req *kvpb.Request) int {
-	return req.SizeVT() + opBytes*len(req.Ops) + watchKeyBytes*len(req.WatchKeys) +
+	digests := 0
+	for _, op := range req.Ops {
+		digests += len(op.GetRangeDigests())
+	}
+	return req.SizeVT() + opBytes*len(req.Ops) + elementBytes*digests + watchKeyBytes*len(req.WatchKeys) +
 		8*(len(req.Range.GetPartitions())+len(req.Range.GetIndexes()))
 }
 

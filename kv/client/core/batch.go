@@ -40,8 +40,10 @@ func (sp *splitter) finishRound(o *op) {
 		err := *s.firstErr
 		err.Attempts = s.attempts
 		sp.dispatcher.finish(o, Completion{Outcome: Failed, Err: &err})
+	case s.result.ConditionFailed: // a range has changed
+		sp.dispatcher.finish(o, Completion{Outcome: OK, Result: Result{ConditionFailed: true, Items: make([]ItemResult, len(o.spec.Items))}})
 	case s.unchanged():
-		r := Result{Items: s.items}
+		r := Result{Items: s.items[:len(o.spec.Items)]}
 		for i, it := range r.Items {
 			r.Items[i] = ItemResult{Found: it.Found, Version: it.Version, Value: it.Value, TTL: it.TTL}
 		}
@@ -67,8 +69,8 @@ func (s *split) unchanged() bool {
 			if now.Found != before.Found || now.Version != before.Version {
 				return false
 			}
-			// An absent key may have been written and deleted in between. Older nodes do not report
-			// their last delete.
+			// An absent key may have been written and deleted in between, and so may a key in a
+			// range, whose result is never Found. Older nodes do not report their last delete.
 			if !now.Found && (s.lastDelete[n] == 0 || s.lastDelete[n] > before.Index) {
 				return false
 			}

@@ -153,8 +153,8 @@ func (r *router) check(o *op) error {
 		return nil
 	}
 	for i := range o.spec.Items {
-		if err := r.checkKey(o, o.spec.Items[i].Key); err != nil {
-			return err
+		if it := &o.spec.Items[i]; r.itemGroup(0, it) != o.group {
+			return fmt.Errorf("CORE-11: operation %d is routed to group %d, but its key %q belongs to another group", o.id, o.group.id, it.Key)
 		}
 	}
 	return nil

@@ -188,4 +188,7 @@
 //	        them and resolved all their transactions, a check that starts after the last first page
 //	        must find no write in the range in any partition. After optimisticRounds failed rounds,
 //	        the List reserves its range.
+//	CORE-30 A list of a Tx shows the attempt's own writes. The attempt commits, or passes its
+//	        validation, only if the keys and versions of the range are unchanged, up to the first
+//	        key that a limit has omitted.
 package core

@@ -59,9 +59,13 @@ const (
 	// version. Result.Applied is false if the key does not exist, if there is no TTL to remove, or
 	// if ExpireIf does not hold. It requires feature level 6.
 	Expire
-	// List reads the keys of a range in order, from all partitions, as of one point in time. Op.List
-	// has its arguments.
+	// List reads the keys of a range in order, from all partitions, as of one point in time.
+	// Op.List has its arguments.
 	List
+	// RequireRange makes a batch fail if a key was inserted, changed or deleted in a range that a
+	// transaction has listed. Only a Tx creates such items. It requires feature level 7, except in
+	// a batch that is served by reads alone.
+	RequireRange
 )
 
 // Erase is an alias of Delete.
@@ -98,6 +102,7 @@ var kinds = [...]kindTraits{
 	RequireAbsent:  {name: "value check", op: kvop.Get, cond: kvop.CondAbsent},
 	Expire:         {name: "expire", op: kvop.Expire},
 	List:           {name: "list"},
+	RequireRange:   {name: "range check", op: kvop.CheckRange},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.
@@ -116,7 +121,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("operation %d", uint8(k))
 }
 
-// allowedInBatch reports whether k applies to a single key, and so can be the kind of an Item.
+// allowedInBatch reports whether k can be the kind of an Item.
 func (k Kind) allowedInBatch() bool { return k.traits().op.Valid() }
 
 // mutates reports whether an item of this kind may change a key or a lease.

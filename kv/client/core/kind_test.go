@@ -30,6 +30,7 @@ func TestKindsOnTheWire(t *testing.T) {
 		RequireValue:   {Kind: get, Cond: kvpb.Condition_VALUE_IS, CondValue: e},
 		RequireAbsent:  {Kind: get, Cond: kvpb.Condition_ABSENT},
 		Expire:         {Kind: kvpb.OpKind_EXPIRE},
+		RequireRange:   {Kind: kvpb.OpKind_CHECK_RANGE},
 	}
 	for n := range 256 {
 		kind := Kind(n)

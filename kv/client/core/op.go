@@ -41,6 +41,9 @@ type Item struct {
 	TTL              time.Duration
 	KeepTTL, ReadTTL bool
 	ExpireIf         ExpireIf
+
+	// listed is set in a RequireRange.
+	listed *listedRange
 }
 
 // Op is an operation. Its Kind determines which of the other fields apply.
@@ -90,9 +93,9 @@ type Op struct {
 	// write is not retried once it may have been applied.
 	NoSession bool
 	// AdmitValues, if set, limits the memory of a read that is assembled from several responses: a
-	// MultiGet, a List, or a batch of Gets that spans partitions. It is called for each response with the
-	// total size of the values so far. If it returns false, the response is dropped and the read
-	// fails.
+	// MultiGet, a List, or a batch of Gets that spans partitions. It is called for each response
+	// with the total size of the values so far. If it returns false, the response is dropped and
+	// the read fails.
 	AdmitValues func(bytes int) bool
 	// Reservation, if set, makes a linearizable read reserve its keys, and lets a write use and end
 	// that reservation. A TxnRun sets it.
@@ -118,7 +121,7 @@ func (o *Op) isRead() bool {
 		return true
 	case Batch:
 		for i := range o.Items {
-			if o.Items[i].Kind != Get {
+			if k := o.Items[i].Kind; k != Get && k != RequireRange {
 				return false
 			}
 		}

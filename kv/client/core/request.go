@@ -78,6 +78,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		p.Delta, p.ExpireIf = it.Delta, uint32(it.ExpireIf)
 		setExpiry(p, it.Lease, it.TTL)
 		selectTTLVariant(p, it.KeepTTL || o.spec.KeepTTL, it.ReadTTL || o.spec.ReadTTL)
+		it.listed.fill(p)
 		r.Ops[i] = p
 	}
 	return r

@@ -106,6 +106,8 @@ func (c *Core) executed(now env.Instant, o *op, ep int, resp *kvpb.Response) {
 		c.scanned(now, o, ep, resp)
 	case o.spec.Kind == Watch:
 		c.watched(now, o, ep, resp)
+	case o.read && resp.Code == kvpb.Code_CONDITION_FAILED && o.spec.hasRanges():
+		c.finish(o, Completion{Outcome: OK, Result: resultOf(ep, o, resp)})
 	case o.role == rolePart && resp.Code != kvpb.Code_OK:
 		c.giveUp(now, o, ReasonBadAnswer, fmt.Sprintf("%s for a request without conditions", resp.Code))
 	case o.read && (resp.Code != kvpb.Code_OK || len(resp.Results) != items):

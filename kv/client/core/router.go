@@ -71,10 +71,16 @@ func (r *router) scanGroup(now env.Instant, o *op) (g *group, invalid string) {
 // batch that spans partitions becomes a transaction and goes to its coordinator partition, unless
 // it consists of Gets: then it has to be split, and there is neither a group nor a message.
 func (r *router) batchGroup(now env.Instant, o *op) (g *group, invalid string) {
+	if o.spec.hasRanges() {
+		o.spec.Items = r.routes.withDigests(o.spec.Items)
+	}
 	t, items := &r.routes.table, o.spec.Items
 	first, other := r.groupOf(now, items[0].Key), 1
 	for other < len(items) && (!t.sharded() || t.partitionOf(items[other].Key) == int(first.id)) {
 		other++
+	}
+	if i := slices.IndexFunc(items[:other], func(it Item) bool { return t.spansPartitions(&it) }); i >= 0 {
+		other = i
 	}
 	switch {
 	case other == len(items):

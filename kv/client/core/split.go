@@ -23,6 +23,9 @@ type splitter struct {
 
 // split is the state of one split operation.
 type split struct {
+	// asked are the items of the operation, in which a range is divided by partition. items has
+	// their results.
+	asked  []Item
 	shares []share
 	// started counts the shares whose parts have been started, and open are the parts in progress.
 	started int
@@ -52,19 +55,20 @@ type share struct {
 // split divides an operation into shares. From now on its parts count as active instead of the
 // operation itself, and Core.advance starts them as capacity allows.
 func (sp *splitter) split(now env.Instant, o *op) {
-	shares := sp.shares(now, o)
-	o.split = &split{shares: shares, items: make([]ItemResult, len(o.spec.Items)), lastDelete: make([]uint64, len(shares))}
+	asked := sp.router.routes.expandRanges(o.spec.Items)
+	shares := sp.shares(now, o, asked)
+	o.split = &split{asked: asked, shares: shares, items: make([]ItemResult, len(asked)), lastDelete: make([]uint64, len(shares))}
 	sp.ops.deactivate(o)
 	sp.ops.hold(o, splitting)
 }
 
 // shares divides the items by group, and further so that each share fits into one request. The
 // items of a group keep their order.
-func (sp *splitter) shares(now env.Instant, o *op) []share {
-	groups := make([]*group, len(o.spec.Items))
+func (sp *splitter) shares(now env.Instant, o *op, items []Item) []share {
+	groups := make([]*group, len(items))
 	order := make([]int, len(groups))
 	for i := range groups {
-		groups[i], order[i] = sp.router.groupOf(now, o.spec.Items[i].Key), i
+		groups[i], order[i] = sp.router.itemGroup(now, &items[i]), i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(groups[a].id, groups[b].id) })
 	limit := sp.cfg.MaxBatch
@@ -74,7 +78,7 @@ func (sp *splitter) shares(now env.Instant, o *op) []share {
 	var shares []share
 	size := 0
 	for _, i := range order {
-		it := &o.spec.Items[i]
+		it := &items[i]
 		last := len(shares) - 1
 		size += itemBytes(it)
 		if last < 0 || shares[last].group != groups[i] || len(shares[last].items) == limit || size > maxBatchBytes {
@@ -99,8 +103,8 @@ func (sp *splitter) startPart(now env.Instant, parent *op) {
 	spec.Reservation = parent.spec.Reservation
 	spec.Items = make([]Item, len(share.items))
 	for i, at := range share.items {
-		spec.Items[i] = parent.spec.Items[at]
-		if parent.read {
+		spec.Items[i] = s.asked[at]
+		if parent.read && spec.Items[i].Kind != RequireRange {
 			spec.Items[i] = Item{Kind: Get, Key: spec.Items[i].Key, ReadTTL: spec.Items[i].ReadTTL}
 		}
 	}
@@ -160,6 +164,7 @@ func (s *split) record(share int, done *Completion) {
 	}
 	s.lastDelete[share] = r.lastDelete
 	s.result.Lag = max(s.result.Lag, r.Lag)
+	s.result.ConditionFailed = s.result.ConditionFailed || r.ConditionFailed
 	s.result.Duplicate = s.result.Duplicate || r.Duplicate
 	s.result.contended = s.result.contended || r.contended
 	if done.Err != nil && (s.firstErr == nil || s.firstErr.Outcome == Failed && done.Outcome == Unknown) {
@@ -175,7 +180,7 @@ func (sp *splitter) conclude(parent *op) {
 		sp.finishRound(parent)
 		return
 	}
-	s.result.Items, s.result.ItemResult = s.items, s.items[0]
+	s.result.Items, s.result.ItemResult = s.items[:len(parent.spec.Items)], s.items[0]
 	done := Completion{Outcome: OK, Result: s.result}
 	if s.firstErr != nil {
 		var n [Unknown + 1]int

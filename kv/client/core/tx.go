@@ -8,9 +8,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
-// Tx is the state of one attempt of a transaction: the keys that it has read, the conditions that
-// it requires, and its buffered writes. No keys are locked during the attempt. Instead, Items
-// returns the writes together with conditions that the keys read have not changed.
+// Tx is the state of one attempt of a transaction: the keys and ranges that it has read, the
+// conditions that it requires, and its buffered writes. No keys are locked during the attempt.
+// Instead, Items returns the writes together with conditions that the keys read have not changed.
 //
 // The attempt's reads may be inconsistent with each other. An error of the transaction function, or
 // the success of a read-only attempt, therefore counts only after Check has confirmed the results
@@ -20,6 +20,7 @@ type Tx struct {
 	keys     []*txKey
 	byName   map[string]*txKey
 	required []Item
+	lists    txLists
 	// reread is set if a key was read a second time to get its TTL.
 	reread bool
 }
@@ -58,8 +59,11 @@ func (t *Tx) at(key []byte) *txKey {
 // read the key from the cluster and pass the result to Read. Get fails if the attempt has
 // incremented the key.
 func (t *Tx) Get(key []byte) (value []byte, known bool, err error) {
-	if known, err = t.knows(key); known {
-		value = bytes.Clone(t.byName[string(key)].value)
+	k := t.byName[string(key)]
+	if k == nil {
+		value, known = t.lists.get(key)
+	} else if known, err = t.knows(key); known {
+		value = bytes.Clone(k.value)
 	}
 	return value, known, err
 }
@@ -67,10 +71,14 @@ func (t *Tx) Get(key []byte) (value []byte, known bool, err error) {
 // knows is Get without the copy of the value.
 func (t *Tx) knows(key []byte) (bool, error) {
 	k := t.byName[string(key)]
-	if k != nil && !k.known {
+	if k == nil {
+		_, listed := t.lists.get(key)
+		return listed, nil
+	}
+	if !k.known {
 		return false, fmt.Errorf("the value of %q is not known after an increment: read it first", key)
 	}
-	return k != nil, nil
+	return true, nil
 }
 
 // Read records the result of reading a key that Get did not know.
@@ -185,10 +193,11 @@ func (t *Tx) Items() []Item {
 	if !writes {
 		return nil
 	}
-	return items
+	return append(items, t.lists.conditions()...)
 }
 
-// Gets returns the batch that rereads the keys for Check. It returns nil if no validation is
+// Gets returns the batch that rereads the keys for Check, and that fails its condition if a listed
+// range has changed. It returns nil if no validation is
 // needed, as for a single read, which is always consistent. tried says that the batch of Items was
 // submitted and had no effect.
 func (t *Tx) Gets(tried bool) []Item {
@@ -196,10 +205,10 @@ func (t *Tx) Gets(tried bool) []Item {
 	for _, it := range t.conditions() {
 		items = append(items, Item{Kind: Get, Key: it.Key})
 	}
-	if len(items) < 2 && len(t.required) == 0 && !tried && !t.reread {
+	if len(items)+t.lists.reads() < 2 && len(t.required) == 0 && !tried && !t.reread {
 		return nil
 	}
-	return items
+	return append(items, t.lists.conditions()...)
 }
 
 // conditions returns the conditions of the reads, followed by the required conditions.

@@ -35,13 +35,14 @@ type TxnAction uint8
 
 const (
 	// TxnExecute starts an attempt: run the transaction function from its beginning, on the new and
-	// empty TxnRun.Tx. The function calls Read and ReadTTL as needed. Call Finish when it returns.
+	// empty TxnRun.Tx. The function calls Read, ReadTTL and List as needed. Call Finish when it
+	// returns.
 	TxnExecute TxnAction = iota + 1
 	// TxnRead fetches keys for the function: submit TxnStep.Op and pass its completion to
 	// Completed.
 	TxnRead
-	// TxnResume continues the function after Read or ReadTTL. Unless the read failed, Tx now knows
-	// the keys that the function asked for.
+	// TxnResume continues the function after Read, ReadTTL or List. Unless the read failed, Tx now
+	// knows the keys that the function asked for.
 	TxnResume
 	// TxnCommit applies the attempt's writes, on the condition that its reads are still current:
 	// submit TxnStep.Op and pass its completion to Completed.
@@ -94,6 +95,7 @@ type TxnResult struct {
 //	(none yet), TxnBackOff           Begin            TxnExecute, TxnDone
 //	TxnBackOff                       Cancel           TxnDone
 //	TxnExecute, TxnResume            Read, ReadTTL    TxnRead, TxnResume
+//	TxnExecute, TxnResume            List             TxnRead
 //	TxnExecute, TxnResume            Finish           TxnCommit, TxnValidate, TxnDone
 //	TxnRead                          Completed        TxnResume
 //	TxnCommit                        Completed        TxnValidate, TxnBackOff, TxnDone
@@ -239,6 +241,8 @@ func (r *TxnRun) Completed(now env.Instant, done *Completion) TxnStep {
 		return r.end(TxnResult{Outcome: done.Outcome, Err: done.Err})
 	case r.step.Action == TxnCommit:
 		return r.committed(now, &done.Result)
+	case done.Result.ConditionFailed: // a listed range has changed
+		return r.backOff(now)
 	}
 	return r.validated(now, done.Result.Items)
 }
@@ -251,6 +255,8 @@ func (r *TxnRun) recordRead(done *Completion) {
 	switch {
 	case done.Err != nil:
 		a.readErr = cmp.Or(a.readErr, done.Err)
+	case op.Kind == List:
+		a.tx.lists.record(op.List, &done.Result)
 	case op.ReadTTL:
 		a.tx.ReadTTL(op.Key, &done.Result.ItemResult)
 	default:

@@ -77,8 +77,19 @@ func (t *txnTurn) withExpected(items []Item) []Item {
 	return items
 }
 
+// commits reports whether the items of a commit reach all partitions of a claimed read.
+func commits(items []Item, claimed *Item) bool {
+	if claimed.Kind != RequireRange {
+		return hasKey(items, claimed.Key)
+	}
+	prefix := claimed.keyRange().CommonPrefix()
+	return slices.ContainsFunc(items, func(it Item) bool {
+		return it.Kind == RequireRange && bytes.HasPrefix(prefix, it.keyRange().CommonPrefix())
+	})
+}
+
 func hasKey(items []Item, key []byte) bool {
-	return slices.ContainsFunc(items, func(it Item) bool { return bytes.Equal(it.Key, key) })
+	return slices.ContainsFunc(items, func(it Item) bool { return it.Kind != RequireRange && bytes.Equal(it.Key, key) })
 }
 
 // attach adds the attempt's reservation, if it has one, to an operation.
@@ -86,8 +97,12 @@ func (t *txnTurn) attach(action TxnAction, op *Op) {
 	if op.Reservation = t.current; t.current == nil || action == TxnCommit {
 		return
 	}
-	if op.Kind == Get {
+	switch op.Kind {
+	case Get:
 		t.claim(op.Key)
+	case List: // checking the range reaches the same nodes
+		keys := op.List.Range()
+		t.claimed = append(t.claimed, Item{Kind: RequireRange, Key: keys.From, listed: &listedRange{to: keys.To}})
 	}
 	for i := range op.Items {
 		if op.Items[i].Kind == Get {
@@ -108,7 +123,7 @@ func (t *txnTurn) claim(key []byte) {
 func (t *txnTurn) completed(step *TxnStep, done *Completion) (rejected bool) {
 	switch {
 	case done.Err == nil && step.Action == TxnCommit: // the commit has ended the reservation of its keys
-		t.claimed = slices.DeleteFunc(t.claimed, func(it Item) bool { return hasKey(step.Op.Items, it.Key) })
+		t.claimed = slices.DeleteFunc(t.claimed, func(it Item) bool { return commits(step.Op.Items, &it) })
 	case done.Err == nil:
 		t.contended = t.contended || done.Result.contended
 	case t.current != nil && step.Action != TxnCommit:

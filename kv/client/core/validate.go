@@ -68,7 +68,7 @@ func (v *validator) checkBatch(o *Op) string {
 		if it.Kind == Batch {
 			return fmt.Sprintf("item %d: a batch cannot contain a batch", i)
 		}
-		if message := v.checkItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
+		if message := v.checkBatchItem(it); message != "" {
 			return fmt.Sprintf("item %d: %s", i, message)
 		}
 	}
@@ -85,11 +85,11 @@ func (v *validator) checkMulti(o *Op) string {
 	seen := make(map[string]int, len(o.Items))
 	for i := range o.Items {
 		it := &o.Items[i]
-		if message := v.checkItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue); message != "" {
+		if message := v.checkBatchItem(it); message != "" {
 			return fmt.Sprintf("item %d: %s", i, message)
 		}
 		if o.Kind == MultiGet {
-			if it.Kind != Get {
+			if it.Kind != Get && it.Kind != RequireRange { // a range ends its reservation this way
 				return fmt.Sprintf("item %d: a multi-get cannot contain a %s", i, it.Kind)
 			}
 			continue
@@ -105,9 +105,22 @@ func (v *validator) checkMulti(o *Op) string {
 	return ""
 }
 
+func (v *validator) checkBatchItem(it *Item) string {
+	if it.listed == nil {
+		return v.checkItem(it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue)
+	}
+	if err := it.keyRange().Check(v.limits); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
 func (v *validator) checkItem(kind Kind, key, value []byte, expectVersion uint64, expectValue []byte) string {
 	if !kind.allowedInBatch() {
 		return fmt.Sprintf("unknown operation kind %d", uint8(kind))
+	}
+	if kind == RequireRange {
+		return "only a transaction that has listed a range can check it"
 	}
 	op := kvop.Op{Key: key, Value: value, Cond: kind.traits().cond, CondVersion: expectVersion, CondValue: expectValue}
 	if err := op.CheckKeyAndValue(v.limits); err != nil {
