@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
@@ -262,4 +263,24 @@ func (x *lockQueues) measure() (queues, bytes int) {
 		}
 	}
 	return queues, bytes
+}
+
+// verify compares each indexed queue with the engine (MACH-25). It skips a queue that cannot be
+// read, because the machine reports damage when it meets it.
+func (x *lockQueues) verify(s *store) error {
+	for q := x.oldest; q != nil; q = q.newer {
+		stored, _ := scanLockQueue(s, []byte(q.prefix), &Limits{MaxLockQueueBytes: math.MaxInt})
+		if stored != nil && !slices.Equal(q.list(), stored.list()) {
+			return fmt.Errorf("the index of the lock queue %q has %v, but the engine has %v", q.prefix, q.list(), stored.list())
+		}
+	}
+	return nil
+}
+
+// list returns copies of the members in their order, without their links.
+func (q *LockQueue) list() (members []queueMember) {
+	for m := q.first; m != nil; m = m.behind {
+		members = append(members, queueMember{name: m.name, version: m.version, lease: m.lease})
+	}
+	return members
 }

@@ -61,6 +61,8 @@ func (m *Machine) Usage() (u Usage, err error) {
 			len(p.byID), p.bytes, p.readBytes, u)
 	case !maps.Equal(m.leases.byUser, u.LeasesByUser):
 		err = fmt.Errorf("the lease table counts the leases of users as %v, but holds %v", m.leases.byUser, u.LeasesByUser)
+	case m.failed == nil:
+		err = queues.verify(m.store)
 	}
 	return u, err
 }

@@ -2,10 +2,10 @@ id: LOCK-08
 title: a client waits for a key that was deleted before its watch began
 origin: own
 source: "lost wake-ups: recipes that read, and then watch from now on"
-seeds: 10000
-oracles: [liveness]
+quick: true
+oracles: [locks/lost-wake-up, liveness]
 edits:
   - package: kv/client/core
     func: lockWatch.op
-    old: 'After: w.after,'
-    new: 'After: w.after + 1,'
+    old: 'for _, other := range w.ahead {'
+    new: 'if w.wait == lockFirstWait { op.After = 0 }; for _, other := range w.ahead {'
