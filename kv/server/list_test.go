@@ -171,3 +171,30 @@ func TestEveryNodeServesAPlainListCall(t *testing.T) {
 		require.Equal(t, codes.InvalidArgument, status.Code(err))
 	}
 }
+
+// A reader that runs next to DeleteRange sees all keys of a small range, or none.
+func TestSmallRangeIsDeletedAtomically(t *testing.T) {
+	t.Parallel()
+	_, cl := foundWith(t, listLayouts["all leaders"])
+	const keys = 127
+	spec := client.ListSpec{Prefix: []byte("k"), CountOnly: true}
+	var items []client.Item
+	for i := range keys {
+		items = append(items, client.Item{Kind: client.KindPut, Key: fmt.Append(nil, "k", i)})
+	}
+	_, err := cl.Batch(t.Context(), items)
+	require.NoError(t, err)
+	var deleting sync.WaitGroup
+	defer deleting.Wait()
+	deleting.Go(func() {
+		if n, err := cl.DeleteRange(t.Context(), spec); n != keys || err != nil {
+			t.Errorf("deleted %d keys: %v", n, err)
+		}
+	})
+	for left := keys; left > 0 && !t.Failed(); {
+		res, err := cl.List(t.Context(), spec)
+		require.NoError(t, err)
+		left = res.Count
+		require.Contains(t, []int{0, keys}, left)
+	}
+}
