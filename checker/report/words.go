@@ -49,6 +49,7 @@ var properties = map[string]string{
 	"model":                "Every response and every watch event is the one that a sequential model of the store predicts from the committed logs.",
 	"memory":               "What a node keeps in memory stays within its limits.",
 	"counters":             "Each increment takes effect once, between its call and its response.",
+	"starvation":           "A transaction gets its turn after two conflicts, however often other clients write its keys.",
 	"leases":               "No key expires before its TTL has passed.",
 	"watch":                "A watch receives each change of a key once, and in order.",
 	"locks":                "One client at a time holds a lock, and fencing tokens increase.",

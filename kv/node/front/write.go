@@ -111,6 +111,7 @@ func (q *request) Written(res *machine.Result) {
 	}
 	resp.Results = wireResults(res.Ops)
 	if q.req.LockQuery != nil && resp.Code == kvpb.Code_OK {
+		q.reservations.End(&q.write) // a reservation need not wait for the response
 		q.use().ReadStale(&lockJoin{q, resp})
 		return
 	}

@@ -37,13 +37,24 @@ func (l *Limits) Valid() bool {
 }
 
 // Usage is what a Table holds.
-type Usage struct{ Claims, Writes, InFlight int }
+type Usage struct {
+	Claims, Writes, InFlight int
+	// LongestHold and LongestDelay are the longest times for which, as of the last Turn, a
+	// reservation has held its keys and a write has been delayed.
+	LongestHold, LongestDelay time.Duration
+}
 
 // Usage measures the table by walking it. It is meant for tests.
 func (t *Table) Usage() Usage {
 	u := Usage{Writes: len(t.delayed)}
 	for _, r := range t.byID {
 		u.Claims += len(r.granted) + len(r.pending)
+	}
+	for _, r := range t.holders {
+		u.LongestHold = max(u.LongestHold, t.lastTurn.Sub(r.grantedAt))
+	}
+	for _, w := range t.delayed {
+		u.LongestDelay = max(u.LongestDelay, t.lastTurn.Sub(w.since))
 	}
 	for _, p := range t.partitions {
 		for w := p.inFlight; w != nil; w = w.next {

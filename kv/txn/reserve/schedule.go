@@ -17,6 +17,7 @@ func (t *Table) Due(now env.Instant) env.Instant {
 
 // Turn ends the reservations that have expired, and lets all waiters proceed that can.
 func (t *Table) Turn(now env.Instant) {
+	t.lastTurn = now
 	for t.Due(now) <= now {
 		if t.changed || t.next <= now {
 			t.next = env.Never

@@ -38,6 +38,7 @@ type Table struct {
 	// changed is set if a waiter may be able to proceed. next is when one may be at the latest.
 	changed   bool
 	next      env.Instant
+	lastTurn  env.Instant
 	callbacks []func()
 	// marked lists the partitions whose wanted index is in use.
 	marked []*partition

@@ -37,6 +37,10 @@ type nodeState struct {
 	delivered map[*kvpb.Request]int
 }
 
+// ReservationsLost is the counter of the reservations that were refused or ended early. Unlike the
+// counters of limits, it is kept up to date during the run.
+const ReservationsLost = "reservations lost"
+
 // New returns the checker for a run.
 func New(e *rules.Env) rules.Checker {
 	c := &checker{
@@ -46,7 +50,12 @@ func New(e *rules.Env) rules.Checker {
 	for name := range e.Cluster.Plan().Limits {
 		c.reached[name] = 0
 	}
-	e.Cluster.OnLimit = func(name limit.Name) { c.reached[name]++ }
+	e.Cluster.OnLimit = func(name limit.Name) {
+		c.reached[name]++
+		if name == limit.ReservationClaims || name == limit.ReservationWait || name == limit.ReservationRevoked {
+			e.Oracle.Count(ReservationsLost, 1)
+		}
+	}
 	return c
 }
 

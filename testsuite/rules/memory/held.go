@@ -126,17 +126,17 @@ func (p place) checkNode(m *cluster.Member) {
 	p.accounted("transactions", err)
 	p.atMost("range-reads", front.RangeReads, t.Requests.RangeReads, "range reads")
 	p.atMost("kept-cuts", front.KeptCuts, t.Requests.KeptCuts, "cuts that are kept for further pages")
-	p.atMost("reservations", front.Reservations.Claims, t.Txn.Reservations.Claims, "claims of reservations (RES-6)")
-	p.atMost("delayed-writes", front.Reservations.Writes, t.Txn.Reservations.Writes, "writes that wait for reservations (RES-6)")
 	p.atMost("cluster-snapshots", front.SnapshotViews, t.Requests.Snapshots*len(p.env.Cluster.Groups()), "views of cluster snapshots (NODE-20)")
 
-	watches, settled := 0, true
+	watches, settled, writing := 0, true, txns.Running+front.LargeBytes > 0
 	for r := range m.Replicas() {
 		watches += r.Watches().Usage().Watches
 		// A watch whose position is unknown waits as a read, outside the hub.
-		settled = settled && r.Usage().Reads == 0
+		u := r.Usage()
+		settled, writing = settled && u.Reads == 0, writing || u.WriteBytes > 0
 		place{p.checker, p.node, r.Group()}.checkRaft(r)
 	}
+	p.checkReservations(&front.Reservations, writing)
 	p.atMost("watches", watches, t.Requests.Watches, "watches (NODE-22)")
 	if front.Watches < watches || settled && front.Watches > watches {
 		p.violate("accounting/watches", "node %d counts %d watches, but holds %d", p.node, front.Watches, watches)

@@ -17,10 +17,14 @@ type Driver struct {
 	lists map[string]bool
 	// retries and validations count those steps of interactive transactions.
 	retries, validations int64
+	// reserved counts the attempts with a reservation. starved is the first violation of
+	// Starvation.
+	reserved int64
+	starved  *verdict.Violation
 }
 
-// Oracles returns no names, because package run checks the history.
-func (definition) Oracles() []string { return nil }
+// Oracles does not include serializability, because package run checks the history.
+func (definition) Oracles() []string { return []string{Starvation} }
 
 func (w definition) NewDriver(r *workload.Run) workload.Driver {
 	d := &Driver{run: r, lists: w.lists(r.Plan)}
@@ -54,13 +58,14 @@ func (d *Driver) Final() {
 	}
 }
 
-// Check implements workload.Checker. It only adds evidence, because package run checks the history.
+// Check implements workload.Checker.
 func (d *Driver) Check(evidence *verdict.Evidence) *verdict.Violation {
 	if len(d.keys) > 0 {
 		evidence.Add("transactions retried", d.retries)
 		evidence.Add("transaction reads validated", d.validations)
+		evidence.Add("transaction attempts with a reservation", d.reserved)
 	}
-	return nil
+	return d.starved
 }
 
 // oneShot is a transaction that is sent as a single request.
@@ -69,6 +74,8 @@ type oneShot struct {
 	items []core.Item
 	// final is set if the transaction has no deadline.
 	final bool
+	// then, if set, is called when the transaction has completed.
+	then func()
 }
 
 func (t *oneShot) begin(c *workload.Client) {
@@ -106,6 +113,9 @@ func (t *oneShot) Complete(_ *workload.Client, d *core.Completion) bool {
 		t.recordConflict(t.items, results)
 	default:
 		t.recordSuccess(t.items, results)
+	}
+	if t.then != nil {
+		t.then()
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -8,8 +9,11 @@ import (
 )
 
 // maxAttempts limits the attempts of an interactive transaction. Without a limit, contended
-// transactions would dominate a run.
-const maxAttempts = 3
+// transactions would dominate a run. A transaction with rivals makes enough attempts to starve.
+const (
+	maxAttempts          = 3
+	maxContestedAttempts = 6
+)
 
 // interactive is a transaction that reads before it writes. core.TxnRun decides what to send and
 // when to retry, as it does for Client.Txn in production. Each attempt is a separate workload.Call,
@@ -18,12 +22,21 @@ type interactive struct {
 	attempt
 	txn *core.TxnRun
 	// step is the step whose operation is pending.
-	step core.TxnStep
+	step   core.TxnStep
+	turn   turn
+	rivals []*rival
+	// ended is set once the transaction makes no further attempt.
+	ended bool
 }
 
 func (d *Driver) newInteractive(t *Transaction, index int) *interactive {
 	seed := netsim.Derive(d.run.Plan.Seed, "transaction", uint64(index))
-	return &interactive{attempt: attempt{Transaction: t, driver: d}, txn: core.NewTxnRun(core.TxnSpec{Seed: seed})}
+	spec := core.TxnSpec{Seed: seed, Reserve: true, WallTime: int64(t.At)}
+	victim := &interactive{attempt: attempt{Transaction: t, driver: d}, txn: core.NewTxnRun(spec)}
+	for number := range t.Rivals {
+		victim.rivals = append(victim.rivals, &rival{victim: victim, number: number})
+	}
+	return victim
 }
 
 // begin starts an attempt, which first reads all its keys in parallel.
@@ -39,13 +52,21 @@ func (t *interactive) begin(c *workload.Client) {
 	if err != nil {
 		panic("workload: reading in a new transaction: " + err.Error())
 	}
+	t.turn.began, t.turn.disturbances = t.driver.run.World.Now(), t.driver.disturbances()
+	if r := step.Op.Reservation; r != nil {
+		t.turn.hold = r.Hold
+		t.driver.reserved++
+	}
+	for _, r := range t.rivals {
+		r.attack()
+	}
 	t.submit(c, step)
 }
 
 func (t *interactive) submit(c *workload.Client, step core.TxnStep) {
 	t.step = step
 	op := step.Op
-	op.Follower, op.Deadline = t.Follower && !t.writes(), c.Deadline()
+	op.Follower, op.Deadline = t.Follower && !t.writes() && op.Reservation == nil, c.Deadline()
 	c.Submit(t, op)
 }
 
@@ -67,15 +88,24 @@ func (t *interactive) Complete(c *workload.Client, d *core.Completion) bool {
 		t.submit(c, next)
 		return false
 	case core.TxnBackOff:
-		t.recordConflict(t.step.Op.Items, d.Result.Items)
+		if t.step.Action == core.TxnRead { // its reads were not atomic
+			t.record(history.Failed, nil, "another transaction had reserved a key")
+		} else {
+			t.recordConflict(t.step.Op.Items, d.Result.Items)
+		}
+		t.judgeConflict()
 		t.retry(c, next.Until)
 	default:
+		t.ended = true
 		// Record what TxnRun reports to the application, so that its mistakes show in the history.
 		if result := t.txn.Result(); result.Outcome == core.OK {
 			t.recordSuccess(t.step.Op.Items, d.Result.Items)
 		} else {
 			t.recordFailure(result.Outcome, result.Err)
 		}
+	}
+	if op, needed := t.txn.Release(); needed {
+		t.driver.run.Inject(t.Client, (&release{op}).begin)
 	}
 	return true
 }
@@ -99,7 +129,8 @@ func (t *interactive) write(tx *core.Tx) {
 
 // retry schedules the next attempt after a conflict, or gives up.
 func (t *interactive) retry(c *workload.Client, at env.Instant) {
-	if t.retries++; t.retries == maxAttempts {
+	if t.retries++; t.retries == maxAttempts && t.Rivals == 0 || t.retries == maxContestedAttempts {
+		t.ended = true
 		t.txn.Cancel()
 		return
 	}
@@ -114,6 +145,7 @@ func (t *interactive) retry(c *workload.Client, at env.Instant) {
 
 // Abandon implements workload.Call. Only a commit can have an effect.
 func (t *interactive) Abandon(*workload.Client) {
+	t.ended = true
 	outcome := core.Failed
 	if t.step.Action == core.TxnCommit {
 		outcome = core.Unknown

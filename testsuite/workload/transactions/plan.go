@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,9 @@ type Transaction struct {
 	Interactive bool `json:"first,omitempty"`
 	// Follower allows any replica to serve the reads.
 	Follower bool `json:"follower,omitempty"`
+	// Rivals is the number of callers that keep writing the keys in Reads until the transaction has
+	// ended. It requires Interactive, and only the simulation has rivals.
+	Rivals int `json:"rivals,omitempty"`
 }
 
 // Keys returns all keys of the transaction.
@@ -93,8 +97,31 @@ func (w definition) Draw(p *plan.Plan) {
 		}
 		all = append(all, t)
 	}
+	drawRivals(p, all)
 	w.Add(p, all...)
 }
+
+// drawRivals gives rivals to a few transactions, which start at the same time in half of the plans
+// so that they also compete with each other.
+func drawRivals(p *plan.Plan, all []Transaction) {
+	s := netsim.NewStream(p.Seed, "plan/transactions/rivals")
+	count, together := plan.Pick(s, 0, 2, 3, 5), s.IntN(2) == 0
+	var first *Transaction
+	for i := 0; i < len(all) && count > 0; i++ {
+		if t := &all[i]; len(t.Reads) > 0 && !slices.ContainsFunc(t.Reads, isDrawnList) {
+			if first = cmp.Or(first, t); together {
+				t.At = first.At
+			}
+			t.Interactive, t.Rivals = true, 1+s.IntN(maxRivals)
+			count--
+		}
+	}
+}
+
+func isDrawnList(key string) bool { return strings.HasPrefix(key, "tl") }
+
+// maxRivals limits the rivals of a transaction.
+const maxRivals = 4
 
 // maxKeys limits the keys of a transaction.
 const maxKeys = 32
@@ -112,6 +139,10 @@ func (w definition) Validate(p *plan.Plan) error {
 			return w.Errorf(i, "it appends to a list, so it must read first")
 		case slices.ContainsFunc(slices.Concat(t.Puts, t.Deletes), func(key string) bool { return lists[key] }):
 			return w.Errorf(i, "a list can only be read and appended to")
+		case t.Rivals < 0 || t.Rivals > maxRivals:
+			return w.Errorf(i, "it must have 0 to %d rivals, got %d", maxRivals, t.Rivals)
+		case t.Rivals > 0 && (!t.Interactive || len(t.Reads) == 0 || slices.ContainsFunc(t.Reads, func(key string) bool { return lists[key] })):
+			return w.Errorf(i, "it has rivals, so it must first read keys that are not lists")
 		}
 		for n, key := range keys {
 			if key == "" || slices.Contains(keys[:n], key) || slices.Contains(registers, key) {
@@ -149,5 +180,9 @@ func (w definition) Prefix(p *plan.Plan, prefix string) {
 // retries may have put several copies of each into the log.
 func (w definition) RecoveryTime(p *plan.Plan) time.Duration {
 	const copies, entries = 4, 4
-	return copies * entries * time.Duration(w.Len(p)) * p.Disk.ApplyJitter
+	count := w.Len(p)
+	for _, t := range w.Of(p) {
+		count += t.Rivals
+	}
+	return copies * entries * time.Duration(count) * p.Disk.ApplyJitter
 }

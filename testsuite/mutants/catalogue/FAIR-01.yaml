@@ -1,0 +1,12 @@
+id: FAIR-01
+title: a transaction that keeps conflicting never reserves its keys
+origin: own
+source: "package core, CORE-40"
+oracles: [starvation]
+specification:
+  class: not-safety
+edits:
+  - package: kv/client/core
+    func: txnTurn.wanted
+    old: 't.conflicts >= reserveAfter'
+    new: 'false'
