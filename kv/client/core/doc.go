@@ -191,4 +191,7 @@
 //	CORE-30 A list of a Tx shows the attempt's own writes. The attempt commits, or passes its
 //	        validation, only if the keys and versions of the range are unchanged, up to the first
 //	        key that a limit has omitted.
+//	CORE-40 With TxnSpec.Reserve, each attempt after the second conflict, or after a read has met
+//	        another transaction's reservation, reserves what it reads. Its first read also claims
+//	        the keys of the previous attempt. The commit has the same conditions either way.
 package core
