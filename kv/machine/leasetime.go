@@ -31,21 +31,23 @@ func remainingTTL(deadline, clock int64, level uint64) time.Duration {
 	return max(time.Duration(deadline-clock)-expiryMargin(level), time.Millisecond)
 }
 
-// withoutSweep in Command.Acked makes CmdAdvanceLeaseTime delete nothing, from LevelBounds on.
-const withoutSweep = 1
+// AdvanceCommand returns the command that advances the lease time, and processes at most budget
+// expired keys. With a budget of 0 it takes constant time.
+func AdvanceCommand(elapsed time.Duration, budget int) *Command {
+	return &Command{Kind: CmdAdvanceLeaseTime, Seq: uint64(elapsed), Acked: uint64(budget) + 1}
+}
 
-// AdvanceCommand returns the command that advances the lease time. Unless sweep is set, it leaves
-// expired keys for a later command, and so takes constant time.
-func AdvanceCommand(elapsed time.Duration, sweep bool) *Command {
-	c := &Command{Kind: CmdAdvanceLeaseTime, Seq: uint64(elapsed)}
-	if !sweep {
-		c.Acked = withoutSweep
+// sweepBudget returns how many attachments a CmdAdvanceLeaseTime may process. Older programs ignore
+// the budget in the command, so it counts only from LevelBounds on.
+func (t *leaseTable) sweepBudget(c *Command) int {
+	if c.Acked == 0 || !t.store.atLeast(feature.LevelBounds) {
+		return t.limits.MaxSweep
 	}
-	return c
+	return int(min(c.Acked-1, uint64(t.limits.MaxSweep)))
 }
 
 // NextExpiry returns the lease time at which the next lease or TTL expires, or the highest duration
-// if there is none. It is not after LeaseTime while expired keys wait to be deleted.
+// if there is none. After a sweep that used up its budget, it may be earlier.
 func (m *Machine) NextExpiry() time.Duration {
 	return time.Duration(min(m.expiries.nextDeadline, m.leases.queue.first()))
 }

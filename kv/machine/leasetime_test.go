@@ -18,17 +18,17 @@ import (
 func TestUpgradeShortensNoTTL(t *testing.T) {
 	r := newCounters(t)
 	r.do(apply(0, 0, timed("older", time.Millisecond)))
-	r.do(*machine.AdvanceCommand(time.Second, false))
+	r.do(*machine.AdvanceCommand(time.Second, 0))
 	r.do(apply(0, 0, timed("old", time.Millisecond)))
-	r.do(*machine.AdvanceCommand(time.Millisecond, false))
+	r.do(*machine.AdvanceCommand(time.Millisecond, 0))
 	require.False(t, r.get("older").Found)
 
 	r.do(raise(feature.LevelBounds, 9))
 	r.do(apply(0, 0, timed("new", time.Millisecond)))
-	r.do(*machine.AdvanceCommand(machine.LeaseResolution, true))
-	r.do(*machine.AdvanceCommand(time.Millisecond, false))
+	r.do(*machine.AdvanceCommand(machine.LeaseResolution, 10))
+	r.do(*machine.AdvanceCommand(time.Millisecond, 0))
 	require.True(t, r.get("new").Found)
-	r.do(*machine.AdvanceCommand(0, true))
+	r.do(*machine.AdvanceCommand(0, 10))
 	require.False(t, r.get("new").Found)
 	require.True(t, r.get("old").Found)
 }
@@ -49,13 +49,17 @@ func TestNextExpiryIsTheEarliestDeadline(t *testing.T) {
 		case n < 32:
 			r.do(apply(0, 0, timed("k", ttl)))
 		case n < 39:
-			r.do(*machine.AdvanceCommand(ttl/10, n%2 == 0))
+			r.do(*machine.AdvanceCommand(ttl/10, n%3))
 		default:
 			r.reopen(tinyLimits())
 		}
 		want, err := r.m.MeasureNextExpiry()
 		require.NoError(t, err)
-		require.Equal(t, want, r.m.NextExpiry())
+		if r.m.Leases().Overdue { // the leader sweeps again in any case
+			require.LessOrEqual(t, r.m.NextExpiry(), want)
+		} else {
+			require.Equal(t, want, r.m.NextExpiry())
+		}
 	}
 }
 
@@ -83,4 +87,17 @@ func TestInterruptedSweepsMissNoKey(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, pairs)
 	}
+}
+
+// Goal: a sweep that skips a locked key and deletes later ones comes back to the locked key.
+func TestSweepsReturnToLockedKeys(t *testing.T) {
+	r := newTxnRig(t)
+	r.do(apply(0, 0, timed("a", time.Second), timed("b", time.Second)))
+	p := r.do(prepare(1, 1, opGet("a")))
+	r.pass(3 * time.Second)
+	require.True(t, r.get("a").Found)
+	require.False(t, r.get("b").Found)
+	r.do(commitPrepared(p.Index))
+	r.pass(time.Second / 2)
+	require.False(t, r.get("a").Found)
 }

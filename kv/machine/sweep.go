@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/limit"
 )
 
@@ -31,10 +30,10 @@ type sweepCursor struct {
 // expired leases and keys.
 func (t *expiryTable) advance(c *Command, res *Result) error {
 	t.leases.advanceClock(c.Seq)
-	if c.Acked == withoutSweep && t.store.atLeast(feature.LevelBounds) {
+	s := sweep{index: res.Index, budget: t.leases.sweepBudget(c)}
+	if s.budget == 0 {
 		return nil
 	}
-	s := sweep{index: res.Index, budget: t.leases.limits.MaxSweep}
 	err := t.sweepLeases(&s)
 	if err == nil && s.budget > 0 {
 		err = t.sweepDeadlines(&s)

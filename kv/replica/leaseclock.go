@@ -20,6 +20,11 @@ const (
 	// overdueInterval replaces sweepInterval while more keys have expired than one command may
 	// delete.
 	overdueInterval = 10 * time.Millisecond
+	// minSweep and maxSweep bound the expired keys that one command deletes. Partitions share the
+	// apply lanes, so a write may wait for one sweep of every partition. Sweeps therefore grow only
+	// while keys are left over and the lane serves them within slowSweep.
+	minSweep, maxSweep = 128, 1024
+	slowSweep          = 10 * time.Millisecond
 )
 
 // leaseClock drives the state machine's lease time, by which key leases and TTLs expire. The leader
@@ -51,6 +56,9 @@ type measured struct {
 	// sweep of its partition, however many keys have expired.
 	sweeping bool
 	swept    env.Instant
+	// budget is the size of the next sweep. justSwept is set until it has been adapted to the last.
+	budget    int
+	justSwept bool
 }
 
 // deadline returns when the next sweep is due. The lease time cannot advance while the write
@@ -72,8 +80,8 @@ func (c *leaseClock) deadline(paused bool) env.Instant {
 
 // propose queues a command with the time that has elapsed in this leadership since the previous
 // command, if one is needed. It must be called before the queued writes are proposed, and writes
-// must not be paused.
-func (c *leaseClock) propose(now env.Instant, q *writeQueue) {
+// must not be paused. applySince is when the last apply job was submitted.
+func (c *leaseClock) propose(now, applySince env.Instant, q *writeQueue) {
 	if c.raft.Role() != raft.Leader {
 		return
 	}
@@ -88,6 +96,7 @@ func (c *leaseClock) propose(now env.Instant, q *writeQueue) {
 	if c.running = c.state.leases.Any; !c.running {
 		return
 	}
+	c.adaptBudget(now.Sub(applySince))
 	sweep := now >= c.deadline(false)
 	if !sweep && !c.isStaleFor(now, q) {
 		return
@@ -95,10 +104,24 @@ func (c *leaseClock) propose(now env.Instant, q *writeQueue) {
 	w := advanceWriter{clock: c, term: c.term, from: c.until, elapsed: min(now.Sub(c.until), machine.MaxAdvance), sweep: sweep}
 	c.until = now
 	c.inFlight += w.elapsed
+	budget := 0
 	if sweep {
-		c.sweeping, c.swept = true, now
+		c.sweeping, c.swept, budget = true, now, c.budget
 	}
-	q.pushFront(machine.AppendCommand(nil, machine.AdvanceCommand(w.elapsed, sweep)), w)
+	q.pushFront(machine.AppendCommand(nil, machine.AdvanceCommand(w.elapsed, budget)), w)
+}
+
+// adaptBudget sets the size of the next sweep. took is the duration of the last apply job,
+// including its wait for the lane.
+func (c *leaseClock) adaptBudget(took time.Duration) {
+	switch {
+	case !c.justSwept:
+	case c.state.leases.Overdue && took < slowSweep:
+		c.budget *= 2
+	default:
+		c.budget /= 2
+	}
+	c.budget, c.justSwept = min(max(c.budget, minSweep), maxSweep), false
 }
 
 // isStaleFor reports whether the lease time lags too far for the queued writes, any of which may
@@ -166,6 +189,8 @@ func (w advanceWriter) WriteDropped(why Drop) {
 func (w advanceWriter) finish() {
 	if c := w.clock; c.term == w.term {
 		c.inFlight -= w.elapsed
-		c.sweeping = c.sweeping && !w.sweep
+		if w.sweep {
+			c.sweeping, c.justSwept = false, true
+		}
 	}
 }

@@ -112,8 +112,7 @@ func TestIdlePartitionsStayIdleAndReportAccurateTTLs(t *testing.T) {
 func TestRenewalsWaitForOneSweepAtMost(t *testing.T) {
 	h := newExpiringGroup(t, 1, nil)
 	h.submit(leaseOp(kvop.GrantLease, "k", 1, time.Second))
-	sweep := machine.DefaultLimits().MaxSweep
-	for i := range 3 * sweep {
+	for i := range 3 * minSweep {
 		h.submit(leaseOp(kvop.LeasedPut, fmt.Sprint(i), 0, time.Millisecond))
 	}
 	h.finishTurn()
@@ -129,7 +128,30 @@ func TestRenewalsWaitForOneSweepAtMost(t *testing.T) {
 	}
 	left, _, err := h.r.machine.Scan(nil, nil, 1<<20, 1<<30)
 	require.NoError(t, err)
-	require.Len(t, left, 2*sweep)
+	require.Len(t, left, 2*minSweep)
+}
+
+// Goal: sweeps grow while the apply lane is quick, and shrink when they have to wait for it.
+func TestSweepsAdaptToTheApplyLane(t *testing.T) {
+	h := newExpiringGroup(t, 1, nil)
+	left := 4000
+	for i := range left {
+		h.submit(leaseOp(kvop.LeasedPut, fmt.Sprint(i), 0, time.Millisecond))
+	}
+	h.finishTurn()
+	h.g.now = h.g.now.Add(30 * time.Millisecond)
+	var sizes []int
+	for _, took := range []time.Duration{0, 0, 0, 0, slowSweep, slowSweep, slowSweep, slowSweep} {
+		h.turn()
+		h.g.exchange()
+		h.g.now = h.g.now.Add(took)
+		require.True(t, h.run(env.LaneApply))
+		pairs, _, err := h.r.machine.Scan(nil, nil, 1<<20, 1<<30)
+		require.NoError(t, err)
+		sizes, left = append(sizes, left-len(pairs)), len(pairs)
+		h.g.now = h.g.now.Add(overdueInterval - took)
+	}
+	require.Equal(t, []int{128, 256, 512, 1000, 1000, 512, 256, 128}, sizes)
 }
 
 // Goal: when the log has no room for a turn's writes, renewals are proposed nevertheless, and the

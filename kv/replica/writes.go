@@ -105,7 +105,7 @@ func (r *Replica) propose(now env.Instant) {
 		return
 	}
 	r.levels.propose(q)
-	r.leaseClock.propose(now, q)
+	r.leaseClock.propose(now, r.applySince, q)
 	r.appendQueued(now)
 }
 

@@ -1,7 +1,9 @@
 package model
 
 import (
+	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,15 +19,25 @@ type expiry struct {
 	term  term
 }
 
-// advance advances the lease time, and with sweep deletes the keys that have expired (MODEL-5).
+// sweepBudget returns how many TTLs and leases an advance of the lease time may expire. From level
+// 7 on, the leader may ask for fewer than the store's limit.
+func (p *partition) sweepBudget(c *machine.Command) int {
+	budget := cmp.Or(p.model.cfg.SweepBudget, math.MaxInt)
+	if p.level >= 7 && c.Acked > 0 {
+		return int(min(c.Acked-1, uint64(budget)))
+	}
+	return budget
+}
+
+// advance advances the lease time, and deletes up to budget keys that have expired (MODEL-5).
 // Keys that a prepared transaction has locked must stay.
-func (p *partition) advance(e *Entry, step time.Duration, sweep bool) *verdict.Violation {
+func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.Violation {
 	if p.restore.inProgress {
 		return nil
 	}
 	now := p.leaseTime.now() + step
 	p.leaseTime.set(e.Index, now)
-	if !sweep {
+	if budget == 0 {
 		return nil
 	}
 	unfinished := false
@@ -53,7 +65,7 @@ func (p *partition) advance(e *Entry, step time.Duration, sweep bool) *verdict.V
 			return violationf("expiry/early", "entry %d deleted key %q (%v), which had %v left", e.Index, k.name, s, t.left(now, 0))
 		case deleted && !due:
 			return violationf("expiry/locked", "entry %d deleted key %q, which a prepared transaction has locked", e.Index, k.name)
-		case due && !deleted && p.expirable < p.model.cfg.SweepBudget:
+		case due && !deleted && p.expirable < budget:
 			return violationf("expiry/late", "entry %d did not delete key %q (%v), which has expired", e.Index, k.name, s)
 		case due && !deleted:
 			unfinished = true
@@ -64,7 +76,7 @@ func (p *partition) advance(e *Entry, step time.Duration, sweep bool) *verdict.V
 		}
 	}
 	if unfinished && len(p.prepared) == 0 { // The sweep must have used its whole budget.
-		p.expirable -= p.model.cfg.SweepBudget
+		p.expirable -= budget
 	}
 	p.forgetLeases(e.Report != nil)
 	return nil

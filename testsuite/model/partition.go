@@ -91,7 +91,7 @@ func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 		p.level = max(p.level, c.Seq)
 		p.margin.set(e.Index, marginAt(p.level))
 	case machine.CmdAdvanceLeaseTime:
-		return p.advance(e, time.Duration(min(c.Seq, uint64(maxAdvance))), c.Acked != 1 || p.level < 7)
+		return p.advance(e, time.Duration(min(c.Seq, uint64(maxAdvance))), p.sweepBudget(c))
 	case machine.CmdBeginRestore, machine.CmdRestore, machine.CmdEndRestore, machine.CmdRaiseVersions:
 		if e.Report == nil || e.Report.Result.Status == machine.StatusOK {
 			p.applyRestore(e.Index, c)

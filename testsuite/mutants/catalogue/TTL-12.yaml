@@ -4,6 +4,7 @@ title: the leader's timer ignores the deadlines of leases
 origin: own
 source: "MACH-15"
 oracles: [rules]
+quick: true
 edits:
   - package: kv/machine
     func: Machine.NextExpiry
