@@ -36,8 +36,8 @@ const (
 	CmdEndRestore CommandKind = 8
 	// CmdAdvanceLeaseTime advances the lease time by Seq nanoseconds, but at most by MaxAdvance,
 	// and deletes the leases and keys that have expired. Seq is the time that the leader has
-	// measured since its previous CmdAdvanceLeaseTime. From LevelBounds on, it deletes nothing if
-	// Acked is 1 (see AdvanceCommand).
+	// measured since its previous CmdAdvanceLeaseTime. From LevelBounds on, an Acked above 0
+	// limits the deletions to Acked-1 (see AdvanceCommand).
 	CmdAdvanceLeaseTime CommandKind = 9
 	// CmdRaiseVersions makes the versions of all later writes exceed Seq, which is at most
 	// MaxRestoreBase.
