@@ -21,8 +21,8 @@ type known struct {
 }
 
 // Goal: the cache may forget, but never returns anything but the newest row of a view (ROW-1).
-// Method: random calls of several views over memories from nothing to more than the rows need, against a
-// map for each.
+// Method: random calls of several views over memories from nothing to more than the rows need,
+// against a map for each.
 func TestEveryHitIsTheNewestRow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := New(make([]byte, rapid.SampledFrom([]int{0, 100, 700, 4 << 10, 3 * leastShard}).Draw(t, "memory")))
