@@ -1033,8 +1033,7 @@ type OpResult struct {
 	Value   []byte `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"`
 	// applied is set if the op changed the store.
 	Applied bool `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
-	// ttl_ms, for GET_TTL, is the key's remaining TTL, accurate to about a second. It is 0 if the key
-	// does not expire.
+	// ttl_ms, for GET_TTL, is the key's remaining TTL. It is 0 if the key does not expire.
 	TtlMs         uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -110,8 +110,8 @@ func (x *executor) checkConditions(ops []kvop.Op, res *Result) error {
 	return nil
 }
 
-// checkRanges checks every kvop.CheckRange against the state before the command, and reports whether
-// any of them failed.
+// checkRanges checks every kvop.CheckRange against the state before the command, and reports
+// whether any of them failed.
 func (x *executor) checkRanges(ops []kvop.Op, results []OpResult) (changed bool, err error) {
 	checker := rangeChecker{store: x.store, budget: x.limits.maxRangeBytes()}
 	for i := range ops {

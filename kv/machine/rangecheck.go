@@ -96,6 +96,6 @@ func (m *Machine) CheckRanges(ops []kvop.Op, results []OpResult) error {
 // RangeBlocked reports whether ReadBlocked is true for any key in the range.
 func (m *Machine) RangeBlocked(r kvop.Range) bool { return m.participant.locks.blocksRange(r) }
 
-// RangeLocks returns the ranges that prepared transactions have locked, in ascending order, with one
-// element for each operation that checks a range.
+// RangeLocks returns the ranges that prepared transactions have locked, in ascending order, with
+// one element for each operation that checks a range.
 func (m *Machine) RangeLocks() []RangeLock { return m.participant.locks.listRanges() }

@@ -20,7 +20,8 @@ var eventKinds = map[client.EventKind]kvpb.WatchEventKind{
 	client.EventReset: kvpb.WatchEventKind_RESET, client.EventSynced: kvpb.WatchEventKind_SYNCED,
 }
 
-// watch serves one call of KV.Watch. It fetches more changes only when the previous ones have been sent.
+// watch serves one call of KV.Watch. It fetches more changes only when the previous ones have been
+// sent.
 func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *grpcio.WatchCall) error {
 	c, err := s.embedded.open()
 	if err != nil {

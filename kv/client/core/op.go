@@ -170,7 +170,7 @@ type ItemResult struct {
 	// Value is the value that was read, or the sum of an increment. After a failed condition it is
 	// the key's current value.
 	Value []byte
-	// TTL is the key's remaining TTL, accurate to about a second, or 0 if the key does not expire.
+	// TTL is the key's remaining TTL, or 0 if the key does not expire.
 	// It is set only for reads with ReadTTL.
 	TTL time.Duration
 

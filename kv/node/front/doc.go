@@ -5,7 +5,8 @@
 // One table (kinds.go) defines, for each kind of request, how it is routed, validated and handled,
 // which command it proposes, and which feature level it requires. The operations within a request
 // are described by kv/kvop. Features that keep state between turns have a type of their own: large
-// writes, cluster snapshots, watches, and transactions that span partitions.
+// writes, range reads, cluster snapshots, watches, reservations, and transactions that span
+// partitions.
 //
 // The package is deterministic. Its methods are called on the node's event loop, except for the
 // Read methods of replica.Reader and the Run methods of jobs. The invariants that comments cite
