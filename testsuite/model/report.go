@@ -97,7 +97,11 @@ func (p *partition) readTTL(got, left time.Duration, index uint64, end time.Dura
 	if got == 0 || got >= left || p.margin.at(index) == maxAdvance {
 		return sameTTL(got, left)
 	}
-	age := end - p.commits[p.leaseTime[p.leaseTime.position(index)].index].from
+	advance := p.leaseTime.position(index)
+	for advance > 0 && p.leaseTime[advance-1].value == p.leaseTime[advance].value { // It only deleted keys.
+		advance--
+	}
+	age := end - p.commits[p.leaseTime[advance].index].from
 	age = min(time.Duration(float64(age)*(1+float64(p.model.cfg.MaxClockDrift)/1e6)), maxTTLAge)
 	return left-got < age+time.Millisecond
 }
