@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
+	"github.com/holdfastdb/holdfast/testsuite/workload/ranges"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
@@ -31,6 +32,7 @@ var drivers = []struct {
 	{backups.Workload, newBackups},
 	{mixed.Workload, newMixed},
 	{bulk.Workload, newBulk},
+	{ranges.Workload, newRanges},
 }
 
 // driverOf returns the driver of another workload, if the plan has that workload.

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
+	"github.com/holdfastdb/holdfast/testsuite/model"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
@@ -51,6 +52,8 @@ func (d *mixedDriver) start() {
 			_ = d.snapshots.take(ctx, s, a, &snapshots.Snapshot{Page: max(c.Page, 1)}) // it may fail until healing
 		case mixed.Scan:
 			got = a.scan(ctx, s, d.op(c))
+		case mixed.List:
+			got = a.list(ctx, *c.ListSpec(), mixed.Keys(d.calls))
 		case mixed.Txn:
 			got = d.txn(ctx, a, c)
 		case mixed.Request:
@@ -135,7 +138,13 @@ func (d *mixedDriver) txn(ctx context.Context, a *actor, c *mixed.Call) reply {
 		if attempts++; attempts > maxTxnAttempts {
 			return errRollback
 		}
-		read.States = nil
+		if read.States = nil; c.Prefix != "" {
+			res, err := tx.List(*c.ListSpec())
+			if err != nil {
+				return err
+			}
+			read.States = listedStates(&model.List{Spec: *c.ListSpec(), Result: res}, mixed.Keys(d.calls))
+		}
 		for i := range op.Items {
 			if err := stepInTxn(tx, &op.Items[i], &read); err != nil {
 				return err

@@ -86,14 +86,18 @@ func onLease(op *kvop.Op) bool {
 	return op.Kind == kvop.GrantLease || op.Kind == kvop.RenewLease || op.Kind == kvop.RevokeLease
 }
 
-func writesKey(op *kvop.Op) bool { return op.Kind != kvop.Get && !onLease(op) }
+func writesKey(op *kvop.Op) bool { return op.Kind != kvop.Get && !checksRange(op) && !onLease(op) }
 
 // locked reports whether an operation conflicts with a prepared transaction other than except. The
 // key of a lease operation counts only if it has a condition, and only from level 7 on.
 func (p *partition) locked(ops []kvop.Op, except *execution) bool {
 	for i := range ops {
 		op := &ops[i]
-		if (!onLease(op) || op.Cond != kvop.CondNone && p.level >= 7) && p.lockedKey(string(op.Key), writesKey(op), except) {
+		if checksRange(op) {
+			if p.lockedRange(op, except) {
+				return true
+			}
+		} else if (!onLease(op) || op.Cond != kvop.CondNone && p.level >= 7) && p.lockedKey(string(op.Key), writesKey(op), except) {
 			return true
 		}
 	}
@@ -103,7 +107,8 @@ func (p *partition) locked(ops []kvop.Op, except *execution) bool {
 func (p *partition) lockedKey(key string, write bool, except *execution) bool {
 	for _, x := range p.prepared {
 		for i := range x.steps {
-			if s := &x.steps[i]; x != except && string(s.op.Key) == key && (write || s.changed) {
+			s := &x.steps[i]
+			if uses := inRange(s.op, key) || !checksRange(s.op) && string(s.op.Key) == key; x != except && uses && (write || s.changed) {
 				return true
 			}
 		}

@@ -34,10 +34,12 @@
 //	         between its call and its response. An atomic read returns states that were current
 //	         together.
 //	MODEL-4  A prepared transaction is committed if and only if a decision to commit lists it, and
-//	         its keys do not change meanwhile.
+//	         its keys and the ranges that it has checked do not change meanwhile.
 //	MODEL-5  A key expires only when its TTL has passed or its lease has ended.
 //	MODEL-6  A watch receives each change of a key once and in order. After a reset it continues
 //	         from a state that the key had, and never goes back.
 //	MODEL-7  A session ends exactly when it is closed, has been inactive for its TTL, or is the
 //	         least recently used one of a full table. Only large results may end it sooner.
+//	MODEL-8  A list shows the keys that its range had at one point in time between its call and its
+//	         response, in order, up to its limits. A count is their number at such a point.
 package model

@@ -57,8 +57,12 @@ func (p *partition) evaluate(index uint64, c *machine.Command) *execution {
 	x := &execution{position: position{p.id, index}, command: c, writes: map[string]state{}}
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		before := p.key(string(op.Key)).states.now()
-		x.steps = append(x.steps, step{op: op, before: before, failed: !holds(op, before)})
+		if checksRange(op) {
+			x.steps = append(x.steps, step{op: op, failed: !p.rangeHolds(op)})
+		} else {
+			before := p.key(string(op.Key)).states.now()
+			x.steps = append(x.steps, step{op: op, before: before, failed: !holds(op, before)})
+		}
 		x.failed = x.failed || x.steps[i].failed
 	}
 	for i := 0; i < len(x.steps) && !x.failed; i++ {
@@ -126,6 +130,8 @@ func (p *partition) run(x *execution, s *step) bool {
 	switch op.Kind {
 	case kvop.Get:
 		s.left = p.left(x, old)
+		return true
+	case kvop.CheckRange:
 		return true
 	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		return p.runOnLease(x, op)

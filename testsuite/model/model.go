@@ -65,6 +65,7 @@ type Model struct {
 	calls   []*call
 	txns    []Txn
 	scans   []Scan
+	lists   []List
 	watches []*Watch
 	counts  Counts
 }
@@ -115,7 +116,7 @@ func (m *Model) Check() *verdict.Violation {
 	}
 	m.narrowTimes()
 	for _, check := range []func() *verdict.Violation{
-		m.checkAtomicity, m.checkCalls, m.checkTxns, m.checkUnclaimed, m.checkScans, m.checkExpiries, m.checkWatches,
+		m.checkAtomicity, m.checkCalls, m.checkTxns, m.checkUnclaimed, m.checkScans, m.checkLists, m.checkExpiries, m.checkWatches,
 	} {
 		if v := check(); v != nil {
 			return v

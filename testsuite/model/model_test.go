@@ -24,6 +24,7 @@ type scenario struct {
 	calls   map[string]*recorded
 	txn     Txn
 	scan    Scan
+	lists   []List
 	events  []core.Event
 }
 
@@ -141,6 +142,9 @@ func (s *scenario) check() string {
 	}
 	m.RecordTxn(s.txn)
 	m.RecordScan(s.scan)
+	for _, l := range s.lists {
+		m.RecordList(l)
+	}
 	w := m.Watch(core.WatchSpec{}, 0)
 	w.Record(ms, nil, true)
 	w.Record(3*time.Second, s.events, true)

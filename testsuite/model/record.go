@@ -39,7 +39,8 @@ func (c *call) reads() bool {
 
 func (c *call) String() string { return fmt.Sprintf("%v, %s,", c.Span, describeOps(c.ops)) }
 
-// Record records an operation of the Go client other than a scan or a watch.
+// Record records an operation of the Go client other than a scan, a list or a watch, and
+// other than a batch that checks a range.
 func (m *Model) Record(span Span, op *core.Op, outcome core.Outcome, r *core.Result) {
 	items, results := op.Items, r.Items
 	if len(items) == 0 {

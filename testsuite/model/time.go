@@ -80,17 +80,23 @@ func (m *Model) changedBy(k *key, i int) position {
 			return m.decisions[x.position].position
 		}
 		return position{k.partition.id, k.states[i].index}
-	case k.partition == nil:
-		return position{}
 	}
-	// A transaction replaces the last state once it is decided, even if the log ends before its
-	// commit.
-	for _, x := range k.partition.prepared {
-		if next, writes := x.writes[k.name]; writes && m.decisions[x.position] != nil && (next.found || k.states.now().found) {
-			return m.decisions[x.position].position
-		}
+	if x := m.decidedWriter(k); x != nil && i == len(k.states) {
+		return m.decisions[x.position].position
 	}
 	return position{}
+}
+
+// decidedWriter returns the prepared transaction that replaces the last state of a key, or nil. It
+// does so once it is decided, even if the log ends before its commit.
+func (m *Model) decidedWriter(k *key) *execution {
+	for i := 0; k.partition != nil && i < len(k.partition.prepared); i++ {
+		x := k.partition.prepared[i]
+		if next, writes := x.writes[k.name]; writes && m.decisions[x.position] != nil && (next.found || k.states.now().found) {
+			return x
+		}
+	}
+	return nil
 }
 
 // changeTime returns when a key got its state number i.
@@ -146,11 +152,22 @@ func (m *Model) possible(o observation, within interval) (periods []period) {
 			periods = append(periods, life)
 		}
 	}
+	// A list does not wait for the participant, so it may see a state that the log does not have.
+	if x := m.decidedWriter(o.key); x != nil && o.matches(x.writes[o.key.name]) {
+		if life, ok := m.lifetime(o.key, len(o.key.states)).overlap(period{interval: within}); ok {
+			periods = append(periods, life)
+		}
+	}
 	return periods
 }
 
 // together reports whether all observations may have been true at one point in within.
 func (m *Model) together(observations []observation, within interval) bool {
+	return len(m.commonPeriods(observations, within)) > 0
+}
+
+// commonPeriods returns the parts of within in which all observations may have been true.
+func (m *Model) commonPeriods(observations []observation, within interval) []period {
 	common := []period{{interval: within}}
 	for _, o := range observations {
 		var next []period
@@ -163,7 +180,7 @@ func (m *Model) together(observations []observation, within interval) bool {
 		}
 		common = next
 	}
-	return len(common) > 0
+	return common
 }
 
 // statesDuring describes the states that a key may have had in an interval.

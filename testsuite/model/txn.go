@@ -19,6 +19,8 @@ type Txn struct {
 	// unique, because the application does not learn the log index.
 	Reads            []Read
 	Requires, Writes []core.Item
+	// Lists are the lists of the last attempt, which came before its writes.
+	Lists []List
 	// ReadBacks may have an element for each of Writes.
 	ReadBacks []ReadBack
 	Outcome   core.Outcome
@@ -114,6 +116,13 @@ func (m *Model) checkTxn(t *Txn) *verdict.Violation {
 			return s.found == (r.Value != nil) && (!s.found || s.value == string(r.Value)) && (r.Expires == nil || *r.Expires == s.expires())
 		}})
 	}
+	for i := range t.Lists {
+		if v := m.checkList(&t.Lists[i], t.Span); v != nil {
+			return v
+		}
+		shown, _ := m.claims(&t.Lists[i])
+		reads = append(reads, shown...)
+	}
 	for i := range t.Requires {
 		op := opOf(&t.Requires[i])
 		required = append(required, observation{m.key(string(op.Key)), func(s state) bool { return holds(&op, s) }})
@@ -155,7 +164,9 @@ func (m *Model) checkCommitted(t *Txn, observations []observation) *verdict.Viol
 	for _, x := range parts {
 		x.call = &t.Span
 		for _, s := range x.steps {
-			before[string(s.op.Key)] = s.before
+			if !checksRange(s.op) {
+				before[string(s.op.Key)] = s.before
+			}
 		}
 	}
 	for _, o := range observations {
@@ -171,7 +182,7 @@ func (m *Model) checkCommitted(t *Txn, observations []observation) *verdict.Viol
 // conditions.
 func (m *Model) claimWrites(writes []kvop.Op) []*execution {
 	describeWrite := func(op *kvop.Op) string {
-		if op.Kind == kvop.Get {
+		if op.Kind == kvop.Get || checksRange(op) {
 			return ""
 		}
 		return effectOf(op)

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 	"github.com/holdfastdb/holdfast/testsuite/workload/locks"
 	"github.com/holdfastdb/holdfast/testsuite/workload/mixed"
+	"github.com/holdfastdb/holdfast/testsuite/workload/ranges"
 	"github.com/holdfastdb/holdfast/testsuite/workload/registers"
 	"github.com/holdfastdb/holdfast/testsuite/workload/snapshots"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
@@ -28,6 +29,7 @@ var Workloads = []workload.Workload{
 	backups.Workload,
 	mixed.Workload,
 	bulk.Workload,
+	ranges.Workload,
 }
 
 func init() {

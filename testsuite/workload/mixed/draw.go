@@ -80,7 +80,22 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 		}
 	}
 	d.addWatches(plan.Pick(s, 0, 1, 1, 2), roundTrip)
+	d.addLists(netsim.NewStream(p.Seed, "plan/mixed/lists"), roundTrip)
 	w.Add(p, d.drawn...)
+}
+
+// addLists makes some transactions begin with a list, and adds lists beside some calls.
+func (d *drawer) addLists(s *rand.Rand, roundTrip time.Duration) {
+	share := plan.Pick(s, 0, 0.1, 0.3)
+	for i := range len(d.drawn) {
+		prefix, limit := plan.Pick(s, KeyPrefix, KeyPrefix, taggedPrefix), plan.Pick(s, 0, 0, 1, 2)
+		switch c := &d.drawn[i]; {
+		case c.Op == Txn && c.Prefix == "" && s.Float64() < 2*share:
+			c.Prefix, c.Page = prefix, limit
+		case s.Float64() < share/2:
+			d.add(c.At+plan.Between(s, 0, 4*roundTrip), 1+s.IntN(d.plan.Clients), Call{Op: List, Prefix: prefix, Page: limit})
+		}
+	}
 }
 
 // addWatches adds n watches. Some begin during a burst, so that keys change while the watch reads
@@ -105,11 +120,16 @@ func (d *drawer) calmInstant() time.Duration { return d.calmPeriod(0, d.plan.Hea
 
 // calmPeriod is calmInstant for a period of some length that should be over by the time end. It
 // returns the start of the period.
-func (d *drawer) calmPeriod(length, end time.Duration) (best time.Duration) {
-	p, fewest := d.plan, math.MaxInt
-	recovery := 4 * p.Settings.ElectionTimeout
+func (d *drawer) calmPeriod(length, end time.Duration) time.Duration {
+	return CalmPeriod(d.plan, d.Rand, length, end)
+}
+
+// CalmPeriod draws the start of a period that should be over by the time end, and in which the
+// cluster of a plan is likely to serve requests.
+func CalmPeriod(p *plan.Plan, s *rand.Rand, length, end time.Duration) (best time.Duration) {
+	fewest, recovery := math.MaxInt, 4*p.Settings.ElectionTimeout
 	for range 8 {
-		at, near := time.Duration(d.Int64N(int64(max(end-length, end/2, 1)))), 0
+		at, near := time.Duration(s.Int64N(int64(max(end-length, end/2, 1)))), 0
 		if at < 3*recovery {
 			near += 2
 		}

@@ -1,6 +1,7 @@
 package mixed
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -19,8 +20,9 @@ import (
 func (definition) Oracles() []string { return []string{model.Oracle} }
 
 type driver struct {
-	run *workload.Run
-	// model is nil if the plan does not contain the workload.
+	run   *workload.Run
+	calls []Call
+	// model is nil if no workload of the plan uses it.
 	model     *model.Model
 	memory    Memory
 	snapshots *snapshots.Driver
@@ -32,17 +34,12 @@ type driver struct {
 }
 
 func (w definition) NewDriver(r *workload.Run) workload.Driver {
-	d := &driver{run: r}
 	calls := w.Of(r.Plan)
+	d := &driver{run: r, calls: calls}
 	if len(calls) == 0 {
 		return d
 	}
-	limits := cluster.NodeLimits(r.Plan).Limits
-	d.model = model.New(model.Config{
-		Keys: Keys(calls), ExactTimes: true, MaxClockDrift: fastestClock(r.Plan), SweepBudget: limits.MaxSweep,
-		Sessions: model.SessionLimits{TTL: limits.SessionTTL, Count: limits.MaxSessions, Window: limits.SessionWindow, Results: limits.MaxSavedResults},
-	})
-	r.Oracle.OnEntry(d.committed)
+	d.startModel()
 	d.snapshots, d.requests = workload.DriverOf[*snapshots.Driver](r), newRequester(d)
 	d.snapshots.OnRead = d.snapshotRead
 	for i := range calls {
@@ -54,6 +51,26 @@ func (w definition) NewDriver(r *workload.Run) workload.Driver {
 		}
 	}
 	return d
+}
+
+// ModelOf returns the model of a run, for a workload that comes later in the list and records its
+// own calls there. The driver of this package passes it the logs, and checks it at the end.
+func ModelOf(r *workload.Run) *model.Model {
+	d := workload.DriverOf[*driver](r)
+	if d.model == nil {
+		d.startModel()
+	}
+	return d.model
+}
+
+func (d *driver) startModel() {
+	p := d.run.Plan
+	limits := cluster.NodeLimits(p).Limits
+	d.model = model.New(model.Config{
+		Keys: Keys(d.calls), ExactTimes: true, MaxClockDrift: fastestClock(p), SweepBudget: limits.MaxSweep,
+		Sessions: model.SessionLimits{TTL: limits.SessionTTL, Count: limits.MaxSessions, Window: limits.SessionWindow, Results: limits.MaxSavedResults},
+	})
+	d.run.Oracle.OnEntry(d.committed)
 }
 
 // fastestClock returns by how many parts per million a node's clock runs fast at most.
@@ -111,13 +128,12 @@ func pairsOf(wire []*kvpb.Pair) []core.Pair {
 }
 
 func (d *driver) Start() {
-	if d.model == nil {
+	if len(d.calls) == 0 {
 		return
 	}
 	d.requests.caller.Start()
-	calls := Workload.Of(d.run.Plan)
-	for i := range calls {
-		switch c := &calls[i]; {
+	for i := range d.calls {
+		switch c := &d.calls[i]; {
 		case c.Op == Snapshot || c.Op == Watch:
 		case c.Op == Request:
 			d.run.World.At(env.Instant(c.At), func() { d.run.WhenUnpaused(func() { d.requests.send(c) }) })
@@ -136,11 +152,8 @@ func (d *driver) Start() {
 // Final implements workload.Finisher. It reads all keys at once, which has to wait for every key
 // lock.
 func (d *driver) Final() {
-	if d.model == nil {
-		return
-	}
 	read := Call{Op: MultiGet}
-	for _, key := range Keys(Workload.Of(d.run.Plan)) {
+	for _, key := range Keys(d.calls) {
 		read.Steps = append(read.Steps, Step{Op: Get, Key: key})
 	}
 	if len(read.Steps) > 0 {
@@ -190,8 +203,19 @@ type operation struct {
 func (d *driver) track(c *workload.Client, op core.Op) *operation {
 	op.Deadline = c.Deadline()
 	o := &operation{driver: d, span: model.Span{Client: c.Number, Begin: d.now()}, op: op, done: core.Completion{Outcome: core.Unknown}}
-	d.unrecorded = append(d.unrecorded, func() { d.model.Record(o.span, &o.op, o.done.Outcome, &o.done.Result) })
+	d.unrecorded = append(d.unrecorded, o.record)
 	return o
+}
+
+func (o *operation) record() {
+	switch m := o.driver.model; {
+	case slices.ContainsFunc(o.op.Items, func(it core.Item) bool { return it.Kind == core.RequireRange }):
+		// This validates the reads of a transaction, which the model checks as a whole.
+	case o.op.Kind != core.List:
+		m.Record(o.span, &o.op, o.done.Outcome, &o.done.Result)
+	case o.done.Outcome == core.OK:
+		m.RecordList(model.List{Span: o.span, Spec: *o.op.List, Result: o.done.Result})
+	}
 }
 
 func (d *driver) submit(c *workload.Client, op core.Op) {

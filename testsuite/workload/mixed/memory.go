@@ -99,8 +99,8 @@ func (m *Memory) Item(s *Step) core.Item {
 	return it
 }
 
-// Op returns the operation of a Single, a Batch, a MultiGet or a MultiPut, or of the first page of
-// a Scan. It has no deadline, and no guard for Call.Lock.
+// Op returns the operation of a Single, a Batch, a MultiGet, a MultiPut or a List, or of the first
+// page of a Scan. It has no deadline, and no guard for Call.Lock.
 func (m *Memory) Op(c *Call) core.Op {
 	var op core.Op
 	switch c.Op {
@@ -112,6 +112,8 @@ func (m *Memory) Op(c *Call) core.Op {
 		}
 	case Scan:
 		op = core.Op{Kind: core.Scan, Prefix: []byte(c.Prefix), Limit: c.Page}
+	case List:
+		op = core.Op{Kind: core.List, List: c.ListSpec()}
 	default:
 		op.Kind = map[string]core.Kind{Batch: core.Batch, MultiGet: core.MultiGet, MultiPut: core.MultiPut}[c.Op]
 		for i := range c.Steps {
@@ -120,6 +122,11 @@ func (m *Memory) Op(c *Call) core.Op {
 	}
 	op.Stale, op.Follower, op.NoSession = c.Read == Stale, c.Read == Follower, c.NoSession
 	return op
+}
+
+// ListSpec returns the arguments of a List, or of the list with which a Txn begins.
+func (c *Call) ListSpec() *core.ListSpec {
+	return &core.ListSpec{Prefix: []byte(c.Prefix), Limit: c.Page}
 }
 
 // Request returns the gRPC request of a call whose Op is Request. It names no partition.

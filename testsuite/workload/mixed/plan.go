@@ -13,7 +13,7 @@ import (
 type Call struct {
 	At     time.Duration `json:"at"`
 	Client int           `json:"client"`
-	// Op is Single, Batch, MultiGet, MultiPut, Txn, Request, Scan, Snapshot or Watch.
+	// Op is Single, Batch, MultiGet, MultiPut, Txn, Request, Scan, List, Snapshot or Watch.
 	Op    string `json:"op"`
 	Steps []Step `json:"steps,omitempty"`
 	// Read is Follower or Stale. If it is empty, the leader serves reads.
@@ -27,9 +27,10 @@ type Call struct {
 	// while the batch is in flight, and not afterwards.
 	Lock        string `json:"lock,omitempty"`
 	UnlockEarly bool   `json:"unlock_early,omitempty"`
-	// Prefix selects the keys of a Scan, or of a Watch without steps.
+	// Prefix selects the keys of a Scan, a List, or a Watch without steps. A Txn with a prefix
+	// lists it before its steps.
 	Prefix string `json:"prefix,omitempty"`
-	// Page is the number of keys in a page of a Scan or a Snapshot.
+	// Page is the number of keys in a page of a Scan or a Snapshot, and the limit of a list.
 	Page int `json:"page,omitempty"`
 	// Pause is the delay after each page of a Scan, and after each response of a Watch.
 	Pause time.Duration `json:"pause,omitempty"`
@@ -56,6 +57,8 @@ const (
 	Request = "request"
 	// Scan reads all pages of a prefix.
 	Scan = "scan"
+	// List lists a prefix.
+	List = "list"
 	// Snapshot takes a cluster snapshot, and reads it with its TTLs.
 	Snapshot = "snapshot"
 	// Watch watches the keys of its steps, or a prefix, until the end of the run.
@@ -200,7 +203,7 @@ func (c *Call) validate() error {
 	switch c.Op {
 	case Single:
 		most = 1
-	case Scan, Snapshot:
+	case Scan, List, Snapshot:
 		least, most = 0, 0
 	case Watch:
 		least = 0
@@ -217,6 +220,8 @@ func (c *Call) validate() error {
 		return errors.New("a transaction cannot use stale reads")
 	case c.Page < 0 || c.Page > plan.MaxScanPage || c.ResumeEvery < 0 || c.Pause < 0:
 		return fmt.Errorf("page must be between 0 and %d, and resume_every and pause must not be negative", plan.MaxScanPage)
+	case c.Op == List && (c.Prefix == "" || c.Read != ""):
+		return errors.New("a list needs a prefix, and is always served by leaders")
 	case c.Lock != "" && c.Op != Batch:
 		return errors.New("only a batch can be guarded by a lock")
 	}

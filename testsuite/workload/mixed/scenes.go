@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/limit"
+	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -85,6 +86,7 @@ func (d *drawer) expireUnderLocks(roundTrip time.Duration) {
 		p.Faults = append(p.Faults, plan.Fault{At: from, For: to - from, Kind: plan.SlowApply, Targets: []int{node}, Param: delay.Milliseconds()})
 	}
 	p.SortFaults()
+	ranges := netsim.NewStream(p.Seed, "plan/mixed/range-locks").IntN(3) == 0
 	for pace := 3 * (delay + roundTrip); from < to; from += plan.Between(d.Rand, pace/2, pace) {
 		c := Call{Op: Batch}
 		for i, key := range d.shuffledKeys() {
@@ -93,6 +95,9 @@ func (d *drawer) expireUnderLocks(roundTrip time.Duration) {
 				s = Step{Op: Get, Key: key}
 			}
 			c.Steps = append(c.Steps, s)
+		}
+		if ranges { // Only the lock on the range then keeps the other keys from expiring.
+			c = Call{Op: Txn, Prefix: KeyPrefix, Steps: c.Steps[:1]}
 		}
 		d.add(from, d.client(), c)
 		scan := Call{Op: Scan, Prefix: KeyPrefix, Page: 1, Pause: plan.Between(d.Rand, 0, pace).Round(time.Microsecond)}

@@ -51,6 +51,13 @@ func (t *txn) attempt(c *workload.Client) {
 // execute continues the transaction function until it needs the cluster.
 func (t *txn) execute() core.TxnStep {
 	tx := t.run.Tx()
+	if spec := t.spec.ListSpec(); t.spec.Prefix != "" && t.seen.Lists == nil {
+		result, known, _ := tx.List(spec) // It fails only after an increment, and the list comes first.
+		if !known {
+			return t.run.List(spec)
+		}
+		t.seen.Lists = []model.List{{Spec: *spec, Result: result}}
+	}
 	for ; t.next < len(t.spec.Steps); t.next, t.fetched = t.next+1, false {
 		s := &t.spec.Steps[t.next]
 		it := t.driver.memory.Item(s)
