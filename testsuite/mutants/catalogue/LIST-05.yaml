@@ -1,0 +1,11 @@
+id: LIST-05
+title: a list from several nodes is not validated
+origin: own
+source: "package kv/client/core, CORE-28"
+sharded: true
+oracles: [serializability, model]
+edits:
+  - package: kv/client/core
+    func: listRun.needsCheck
+    old: 'len(run.sources) > 1 && !run.spec.Relaxed'
+    new: 'false'

@@ -1,0 +1,14 @@
+id: LIST-07
+title: the validation of a list does not wait for prepared writes
+origin: own
+source: "package kv/client/core, CORE-28"
+sharded: true
+oracles: [serializability, model]
+specification:
+  class: outside
+  reason: The specifications do not include lists.
+edits:
+  - package: kv/node/front
+    func: partitionCheck.Read
+    old: '!p.changed && m.RangeBlocked(p.check.keys)'
+    new: 'false'

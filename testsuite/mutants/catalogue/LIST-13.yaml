@@ -1,0 +1,11 @@
+id: LIST-13
+title: a list shows a key that a committed transaction deletes
+origin: own
+source: "package kv/machine, MACH-22"
+sharded: true
+oracles: [serializability, model]
+edits:
+  - package: kv/machine
+    func: evaluated.appendWrites
+    old: 'dst = append(dst, write{key: key})'
+    new: ''
