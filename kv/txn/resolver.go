@@ -13,9 +13,11 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Acknowledged commits are collected for forgetAfter, or until there are Limits.Forget of them, and
-// are then removed from their decisions by a single log entry.
-const forgetAfter = 10 * time.Millisecond
+// Acknowledged commits are collected, and then removed from their decisions by a single log entry.
+// That happens forgetsPerScan times in each Limits.ScanEvery, so that scans seldom find them, or
+// when there are Limits.Forget of them. All partitions of a node forget at the same instants, so
+// that their entries share one write to the log and one message to each peer.
+const forgetsPerScan = 3
 
 // resolver completes the pending transactions of the partitions that the node leads, including
 // those that earlier leaders left behind. A transaction is pending in a partition that has its
@@ -158,7 +160,8 @@ func (r *resolver) receiveCommitAck(msg *message) {
 	if r.limits.Observer.If(limit.TxnForget, len(g.acked) >= r.limits.Forget) {
 		g.forgetAt = now
 	}
-	g.forgetAt = min(g.forgetAt, now.Add(forgetAfter))
+	every := max(r.limits.ScanEvery/forgetsPerScan, 1)
+	g.forgetAt = min(g.forgetAt, now.Add(every-time.Duration(now)%every))
 	r.next = min(r.next, g.forgetAt)
 }
 
