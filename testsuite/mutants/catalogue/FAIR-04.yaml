@@ -2,8 +2,9 @@ id: FAIR-04
 title: a participant prepares keys that are reserved for another transaction
 origin: own
 source: "package reserve, RES-1"
-sharded: true
-oracles: [starvation]
+directed:
+  package: kv/node
+  run: TestWritesAndTransactionsWaitForAReservation
 specification:
   class: not-safety
 edits:

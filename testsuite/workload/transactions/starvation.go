@@ -57,8 +57,9 @@ func (t *interactive) judgeConflict() {
 		return
 	}
 	// Below feature level 7, a participant on another node does not keep a reservation if the
-	// coordinator has to retry, so one conflict is tolerated in a sharded cluster.
-	if t.turn.unfair++; d.starved == nil && (t.turn.unfair > 1 || !d.run.Plan.Sharded()) {
+	// coordinator has to retry, so one conflict is tolerated if there may be a coordinator.
+	coordinated := d.run.Plan.Sharded() && t.writes() && len(t.Keys()) > 1
+	if t.turn.unfair++; d.starved == nil && (t.turn.unfair > 1 || !coordinated) {
 		d.starved = verdict.Violationf(Starvation, "conflicts",
 			"transaction %s of client %d conflicted %d times, the last time at %v; %d of these attempts should have had their turn",
 			t.Value, t.Client, t.retries+1, time.Duration(d.run.World.Now()), t.turn.unfair)
