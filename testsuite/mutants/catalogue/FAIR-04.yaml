@@ -3,7 +3,7 @@ title: a participant prepares keys that are reserved for another transaction
 origin: own
 source: "package reserve, RES-1"
 directed:
-  package: kv/node
+  package: ./kv/node
   run: TestWritesAndTransactionsWaitForAReservation
 specification:
   class: not-safety
