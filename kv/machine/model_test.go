@@ -36,6 +36,9 @@ type modelValue struct {
 	deadline int64
 }
 
+// modelMargin is added to every TTL at the highest feature level.
+const modelMargin = int64(20 * time.Millisecond)
+
 // modelLease expires at a lease time.
 type modelLease struct{ ttl, deadline int64 }
 
@@ -182,7 +185,7 @@ func (m *model) left(key []byte) time.Duration {
 	} else if v.deadline == 0 {
 		return 0
 	}
-	return time.Duration(max(v.deadline-m.leased-1e9, 1e6))
+	return time.Duration(max(v.deadline-m.leased-modelMargin, 1e6))
 }
 
 // store writes a value with the TTL or lease of the operation.
@@ -191,7 +194,7 @@ func (m *model) store(op *kvop.Op, value string, version uint64) {
 	if op.Expiry {
 		v = m.data[string(op.Key)]
 	} else if op.TTL != 0 {
-		v.deadline = m.leased + int64(op.TTL) + 1e9
+		v.deadline = m.leased + int64(op.TTL) + modelMargin
 	}
 	v.value, v.version = value, version
 	m.data[string(op.Key)] = v
@@ -230,7 +233,7 @@ func (m *model) lease(op *kvop.Op) bool {
 		}
 	}
 	if op.Kind != kvop.LeasedPut {
-		m.leases[op.Lease] = modelLease{l.ttl, m.leased + l.ttl + 1e9}
+		m.leases[op.Lease] = modelLease{l.ttl, m.leased + l.ttl + modelMargin}
 	}
 	return true
 }

@@ -184,7 +184,7 @@ func drawLog(t *rapid.T) drawn {
 			continue
 		}
 		if d.raised && kind == 6 {
-			d.add(e, &machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: rapid.SampledFrom([]uint64{0, 4e8, 1e9, 9e9}).Draw(t, "elapsed")})
+			d.add(e, &machine.Command{Kind: machine.CmdAdvanceLeaseTime, Seq: rapid.SampledFrom([]uint64{0, 2e7, 4e8, 1e9, 9e9}).Draw(t, "elapsed")})
 			continue
 		}
 		if d.raised && (rapid.IntRange(0, 5).Draw(t, "restores") == 0 || e.Index == 2 && rapid.Bool().Draw(t, "begins")) {

@@ -3,8 +3,6 @@ title: a transaction that keeps conflicting never reserves its keys
 origin: own
 source: "package core, CORE-40"
 oracles: [starvation]
-specification:
-  class: not-safety
 edits:
   - package: kv/client/core
     func: txnTurn.wanted

@@ -3,8 +3,6 @@ title: the parts of a multi-get lose their reservation
 origin: own
 source: "package core, CORE-40"
 oracles: [starvation]
-specification:
-  class: not-safety
 edits:
   - package: kv/client/core
     func: splitter.startPart

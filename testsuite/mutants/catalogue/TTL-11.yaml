@@ -5,6 +5,8 @@ title: a TTL starts from a lease time that lags behind the leader's clock
 origin: own
 source: "REP-20"
 oracles: [leases, locks, model]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: leaseClock.isStaleFor

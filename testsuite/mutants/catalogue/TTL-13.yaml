@@ -4,6 +4,8 @@ title: the lease time counts the time in which nothing was to expire
 origin: own
 source: "REP-20"
 oracles: [leases, locks, model]
+specification:
+  class: other-layer
 edits:
   - package: kv/replica
     func: leaseClock.propose

@@ -13,8 +13,8 @@ edits:
     old: 'p.add(txn)'
     new: |
       p.add(txn)
-      for key, l := range p.locks {
+      for key, l := range p.locks.byKey {
       	if !l.written {
-      		delete(p.locks, key)
+      		delete(p.locks.byKey, key)
       	}
       }
