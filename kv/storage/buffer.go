@@ -44,32 +44,8 @@ func newWriteBuffer(db *pebble.DB, limit int, commit func(*pebble.Batch) error) 
 	}
 }
 
-// takes reports whether a batch without range deletions should be buffered. A large batch does not
-// fit, and one that is already sorted, as in a restore, would only be copied twice more.
-func (w *writeBuffer) takes(b *pebble.Batch) bool { return b.Len() <= w.limit/4 && !isSortedRun(b) }
-
-// A sorted run has at least runWrites writes, of which at most one in runLength is out of order.
-const runWrites, runLength = 256, 32
-
-func isSortedRun(b *pebble.Batch) bool {
-	if b.Count() < runWrites {
-		return false
-	}
-	var last []byte
-	for r, breaks := b.Reader(), b.Count()/runLength; ; {
-		_, key, _, ok, _ := r.Next() // Apply reports a damaged batch
-		if !ok {
-			return true
-		}
-		if bytes.Compare(key, last) < 0 {
-			if breaks == 0 {
-				return false
-			}
-			breaks--
-		}
-		last = key
-	}
-}
+// takes reports whether a batch without range deletions is small enough to buffer.
+func (w *writeBuffer) takes(b *pebble.Batch) bool { return b.Len() <= w.limit/4 }
 
 // add makes a batch of sets and deletes visible to get. It waits if both tables are full.
 func (w *writeBuffer) add(b *pebble.Batch) error {

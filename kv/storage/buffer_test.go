@@ -90,25 +90,3 @@ func TestGatheredBatchesSurviveAsAPrefix(t *testing.T) {
 	require.Greater(t, survived, batches/2, "writes wait when four memtables are full")
 	require.NoError(t, e.Close())
 }
-
-// Goal: a sorted batch, which passes the buffer, takes effect between the buffered batches before
-// and after it (STO-2). Method: all three write the same key.
-func TestSortedBatchKeepsItsPlaceAmongBufferedOnes(t *testing.T) {
-	e, err := storage.OpenPebble(dataDir, storage.Files(vfs.NewMem()), storage.PebbleOptions{})
-	require.NoError(t, err)
-	want := map[string]string{}
-	for round, writes := range []int{2, 1000, 1} {
-		apply(t, e, func(b env.Batch) {
-			for i := range writes {
-				key := fmt.Sprintf("k%04d", i)
-				want[key] = fmt.Sprint(round)
-				b.Set([]byte(key), []byte(want[key]))
-			}
-		})
-	}
-	got, _, err := e.Get([]byte("k0001"))
-	require.NoError(t, err)
-	require.Equal(t, "1", string(got))
-	requireState(t, want, e)
-	require.NoError(t, e.Close())
-}

@@ -172,7 +172,7 @@ func (l *Log) write(buf []byte, kind byte) (int64, error) {
 		return 0, failed("write", s.path, offset, err)
 	}
 	s.end += size
-	if err := s.grow(l.options.SegmentBytes, size >= bulkBytes); err != nil {
+	if err := s.grow(l.options.SegmentBytes); err != nil {
 		return 0, err
 	}
 	if err := s.file.SyncData(); err != nil {
@@ -184,18 +184,14 @@ func (l *Log) write(buf []byte, kind byte) (int64, error) {
 }
 
 // grow writes zeros ahead of the frames when these come near the end of the file;
-// the sync of the frame just written covers them. With sparse it writes only the last of the zeros,
-// and leaves a hole. The file must grow in any case, because recovery checks its length (WAL-12).
-func (s *segment) grow(limit int64, sparse bool) error {
+// the sync of the frame just written covers them.
+func (s *segment) grow(limit int64) error {
 	s.zeroed = max(s.zeroed, s.end)
 	if s.zeroed-s.end >= growBytes/2 || s.zeroed >= limit {
 		return nil
 	}
-	from, to := s.zeroed, min(limit, s.zeroed+growBytes)
-	if sparse {
-		from = to - 1
-	}
-	err := s.zero(from, to)
+	to := min(limit, s.zeroed+growBytes)
+	err := s.zero(s.zeroed, to)
 	s.zeroed = to
 	return err
 }

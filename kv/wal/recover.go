@@ -164,7 +164,7 @@ func (r *replay) settle(s *segment) error {
 	if err := s.zero(s.end, s.zeroed); err != nil {
 		return err
 	}
-	if err := s.grow(r.options.SegmentBytes, false); err != nil { // as after each write; checkNewest relies on it
+	if err := s.grow(r.options.SegmentBytes); err != nil { // as after each write; checkNewest relies on it
 		return err
 	}
 	newest := r.data[:segmentHdrSize]

@@ -18,9 +18,6 @@ const (
 	// are already synced: a sync within it changes no metadata. Filling in steps keeps every
 	// single sync short.
 	growBytes = 4 << 20
-	// bulkBytes is the size of a frame for which writing zeros first costs more than allocating its
-	// blocks during its own sync.
-	bulkBytes = 128 << 10
 )
 
 func segmentName(number uint64) string {
@@ -109,8 +106,8 @@ func createSegment(o *Options, h *segmentHeader) (*segment, error) {
 
 // zero writes zeros from one offset to another.
 func (s *segment) zero(from, to int64) error {
-	if want := min(to-from, growBytes/8); int64(len(s.zeros)) < want {
-		s.zeros = make([]byte, want)
+	if len(s.zeros) == 0 && from < to {
+		s.zeros = make([]byte, min(to-from, growBytes/8))
 	}
 	for from < to {
 		n := min(to-from, int64(len(s.zeros)))
