@@ -58,7 +58,11 @@ func (p *Plan) mutate(s *rand.Rand, other *Plan) {
 		share := 2 + s.IntN(4)
 		p.Faults = slices.DeleteFunc(p.Faults, func(Fault) bool { return s.IntN(share) == 0 })
 	case 5:
+		sessions := p.Settings.MaxSessions
 		p.Settings, p.Network, p.Disk, p.Quirks = other.Clone().Settings, other.Network, other.Disk, other.Quirks
+		// The plan's clients were drawn to fit its sessions. With fewer, they would evict each
+		// other forever.
+		p.Settings.MaxSessions = max(p.Settings.MaxSessions, sessions)
 	case 6:
 		p.takeOperations(other)
 	default:

@@ -126,3 +126,12 @@ func TestWithoutTakesAwayOneClass(t *testing.T) {
 	}
 	require.Len(t, seen, len(Classes()))
 }
+
+// More clients than sessions would make no progress, which the liveness oracle reports.
+func TestMutationsKeepRoomForTheSessions(t *testing.T) {
+	parent, other := Swarm(1, false), Swarm(2, false)
+	parent.Settings.MaxSessions, other.Settings.MaxSessions = 64, 8
+	for seed := range uint64(60) {
+		require.Equal(t, 64, Mutate(seed, parent, other).Settings.MaxSessions, "seed %d", seed)
+	}
+}
