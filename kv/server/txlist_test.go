@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // book inserts a key unless its prefix already has the given number of keys.
@@ -47,38 +48,31 @@ func TestRangeTransactionsHaveNoPhantoms(t *testing.T) {
 // without a write to any log.
 func TestReadOnlyListsAreConsistentWithoutWriting(t *testing.T) {
 	t.Parallel()
-	_, c := found(t, 1, 8, client.Config{RequestTimeout: hang})
-	indexes := func() (all []uint64) {
-		for i := range 64 {
-			res, err := c.Get(t.Context(), fmt.Append(nil, i))
-			require.NoError(t, err)
-			all = append(all, res.Index)
-		}
-		return all
-	}
+	nodes, writer := found(t, 1, 8, client.Config{RequestTimeout: hang})
+	reader := nodes.client(client.Config{RequestTimeout: hang})
 	var counts [][2]int
-	var before []uint64
-	require.NoError(t, c.Txn(t.Context(), func(tx *client.Tx) error {
+	require.NoError(t, reader.Txn(t.Context(), func(tx *client.Tx) error {
 		a, err := tx.List(client.ListSpec{Prefix: []byte("a")})
 		require.NoError(t, err)
 		if counts == nil {
-			require.NoError(t, errOf(c.Batch(t.Context(), []client.Item{{Kind: client.KindPut, Key: []byte("a1")}, {Kind: client.KindPut, Key: []byte("b1")}})))
-			require.NoError(t, errOf(c.MultiGet(t.Context(), [][]byte{[]byte("a1"), []byte("b1")})))
-			before = indexes()
+			require.NoError(t, errOf(writer.Batch(t.Context(), []client.Item{{Kind: client.KindPut, Key: []byte("a1")}, {Kind: client.KindPut, Key: []byte("b1")}})))
 		}
 		b, err := tx.List(client.ListSpec{Prefix: []byte("b")})
 		counts = append(counts, [2]int{a.Count, b.Count})
 		return err
 	}))
 	require.Equal(t, [][2]int{{0, 1}, {1, 1}}, counts)
-	// Only the coordinator partition of the batch may have written since, to forget its decision.
-	written := map[uint64]bool{}
-	for i, index := range indexes() {
-		if res, _ := c.Get(t.Context(), fmt.Append(nil, i)); index != before[i] {
-			written[res.Partition] = true
+	// A client needs a session in order to write or lock anything. Log indexes would not show that,
+	// because the cluster writes entries of its own at any time.
+	status, err := kvpb.NewClusterClient(dialNode(t, nodes.members[1], nil)).Status(t.Context(), &kvpb.StatusRequest{})
+	require.NoError(t, err)
+	sessions := uint64(0)
+	for _, g := range status.Groups {
+		if g.Group <= 8 {
+			sessions += g.Sessions
 		}
 	}
-	require.LessOrEqual(t, len(written), 1)
+	require.EqualValues(t, 1, sessions, "only the writer has a session")
 }
 
 func TestRangeTransactionsNeedTheirFeatureLevel(t *testing.T) {
