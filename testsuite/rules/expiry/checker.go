@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
@@ -30,6 +31,8 @@ type leader struct {
 	term uint64
 	// rested is when the leader was last at rest.
 	rested env.Instant
+	// retryBy is when the leader has retried a deletion that a full log may have rejected.
+	retryBy env.Instant
 	// origin is the latest time at which the lease time can have been 0, given that the lease time
 	// keeps up with the leader's clock.
 	origin env.Instant
@@ -72,6 +75,10 @@ func (c *checker) atRest(m *cluster.Member, r *replica.Replica, applied uint64, 
 		c.leaders[r] = l
 		c.env.Oracle.Count("rules: leaders whose expiries were timed", 1)
 	}
+	if now.Sub(l.rested) > machine.LeaseResolution && applied != l.applied {
+		// The log was slow to commit, so it may have been full until now.
+		l.retryBy = now.Add(machine.LeaseResolution)
+	}
 	l.rested, l.origin = now, min(l.origin, now-env.Instant(leaseTime))
 	if l.applied != applied {
 		next, err := r.MeasureNextExpiry()
@@ -85,7 +92,7 @@ func (c *checker) atRest(m *cluster.Member, r *replica.Replica, applied uint64, 
 	if l.next <= leaseTime { // the lease was revoked, or the last sweep left keys for the next
 		late = now.Sub(l.appliedAt)
 	}
-	if late > maxDelay {
+	if late > maxDelay && now > l.retryBy {
 		c.env.Broken("expiry-late", r.Group(), m.Number, "a key or a lease expired %v ago, and leader %d has not proposed its deletion", late, r.ID())
 	}
 }
