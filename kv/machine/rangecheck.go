@@ -38,10 +38,7 @@ func (c *rangeChecker) holds(op *kvop.Op) (bool, error) {
 	}
 	written := c.writtenIn(r)
 	var damaged error
-	lo, hi := c.store.keys.data(nil, r.From), c.store.keys.data(nil, r.To)
-	if len(r.To) == 0 {
-		hi = c.store.keys.key(nil, kindData+1)
-	}
+	lo, hi := c.store.keys.dataRange(r)
 	err := c.store.scanRecords(lo, hi, func(engineKey, record []byte) bool {
 		key, replaced := engineKey[kindLen:], false
 		for ; len(written) > 0 && bytes.Compare(written[0].key, key) <= 0; written = written[1:] {

@@ -35,7 +35,7 @@ func TestWritesAndTransactionsWaitForAReservation(t *testing.T) {
 	require.Equal(t, kvpb.Code_OK, r.in(1, reserving(7, commit)).Code)
 	r.settle()
 	for _, c := range waiting {
-		require.Equal(t, kvpb.Code_OK, c.code(), "it goes on without a backoff")
+		require.Equal(t, kvpb.Code_OK, c.code(), "it continues without a backoff")
 	}
 	r.atRest()
 	require.Zero(t, r.n.front.Usage().Reservations)
