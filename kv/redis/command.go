@@ -3,6 +3,7 @@ package redis
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
@@ -19,8 +20,14 @@ type command struct {
 	plan func(args [][]byte) (*plan, string)
 	// local implements a command that runs on the connection's reading goroutine.
 	local func(*conn, [][]byte, *reply)
+	// submit, if set, schedules the command itself, and takes over its memory, which is size. It
+	// returns the error with which the command is rejected instead. Between MULTI and EXEC, and in
+	// scripts, plan is used.
+	submit func(c *conn, args [][]byte, size int64) (errText string)
 	// notInMulti is set if the command is rejected between MULTI and EXEC.
 	notInMulti bool
+	// noScript is set if scripts may not call the command.
+	noScript bool
 }
 
 func reads(arity, last int, f func([][]byte) (*plan, string)) *command {
@@ -35,10 +42,18 @@ func local(arity int, f func(*conn, [][]byte, *reply)) *command {
 	return &command{arity: arity, local: f}
 }
 
-var commands map[string]*command
+// commands is the table of commands, by lower-case name. It is filled by init functions, because
+// COMMAND refers to it.
+var commands = map[string]*command{}
 
-func init() { // COMMAND refers to the table
-	commands = map[string]*command{
+// register adds commands to the table. Only init functions may call it.
+func register(more map[string]*command) { maps.Copy(commands, more) }
+
+// usesStore reports whether the command is executed by the store.
+func (c *command) usesStore() bool { return c.plan != nil || c.submit != nil }
+
+func init() {
+	register(map[string]*command{
 		"get": reads(2, 1, planGet), "mget": reads(-2, -1, planMGet), "exists": reads(-2, -1, planExists),
 		"strlen": reads(2, 1, planStrlen), "type": reads(2, 1, planType), "getrange": reads(4, 1, planGetRange),
 		"ttl": reads(2, 1, planTTL), "pttl": reads(2, 1, planTTL),
@@ -65,7 +80,7 @@ func init() { // COMMAND refers to the table
 		"scan":  {arity: -2, local: (*conn).scan, notInMulti: true},
 		// These commands change the state of the connection, and are implemented in handle.
 		"multi": {arity: 1}, "exec": {arity: 1}, "discard": {arity: 1}, "quit": {arity: -1},
-	}
+	})
 }
 
 // unsupportedCommands explains what to use instead of commands that cannot be implemented exactly.
@@ -109,6 +124,9 @@ func check(args [][]byte) (*command, string) {
 
 // keys returns the arguments that are keys.
 func (c *command) keys(args [][]byte) [][]byte {
+	if c.first == 0 {
+		return nil
+	}
 	if c.first == c.last {
 		return args[c.first : c.first+1]
 	}
@@ -136,14 +154,17 @@ func (c *conn) handle(in resp.Command) bool {
 	case !c.authenticated.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
 		c.rejected(in.Args[0])
 		r.fail(errNoAuth)
-	case c.server.stopping.Load() && (cmd.plan != nil || cmd == commands["exec"]):
+	case c.server.stopping.Load() && (cmd.usesStore() || cmd == commands["exec"]):
 		c.rejected(in.Args[0])
 		r.fail(unavailable + "this node is stopping: use another one")
 	case cmd == commands["exec"] && c.txn.open:
 		c.exec(size)
 		return true
-	case cmd.plan == nil && cmd.local == nil:
+	case !cmd.usesStore() && cmd.local == nil:
 		c.control(cmd, &r)
+	case c.txn.open && cmd.plan == nil && cmd.local == nil:
+		c.rejected(in.Args[0])
+		r.fail("ERR Command not allowed inside a transaction")
 	case c.txn.open:
 		if c.queue(cmd, in, size, &r) {
 			size = 0
@@ -162,6 +183,9 @@ func (c *conn) handle(in resp.Command) bool {
 
 // submit schedules a command on keys, or returns the error with which it is rejected.
 func (c *conn) submit(cmd *command, args [][]byte, size int64) (errText string) {
+	if cmd.submit != nil {
+		return cmd.submit(c, args, size)
+	}
 	p, errText := cmd.plan(args)
 	if errText != "" {
 		return errText
