@@ -63,7 +63,7 @@ function move(share) { const d = share * (view.to - view.from); show(view.from +
 const doings = {
   in: () => zoom(0.5, middle()), out: () => zoom(2, middle()), left: () => move(-0.4), right: () => move(0.4), reset: () => show(0, D.end),
 };
-for (const b of document.querySelectorAll("[data-do]")) b.addEventListener("click", doings[b.dataset.do]);
+for (const b of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-do]"))) b.addEventListener("click", doings[b.dataset.do]);
 function keys(e) {
   const what = { "+": "in", "=": "in", "-": "out", ArrowLeft: "left", ArrowRight: "right", 0: "reset", Home: "reset" }[e.key];
   if (!what || e.ctrlKey || e.metaKey || e.altKey) return;
@@ -173,7 +173,7 @@ minimap.addEventListener("wheel", (e) => wheel(e, minimap), { passive: false });
 minimap.addEventListener("keydown", keys);
 
 // The key that is shown alone.
-const keyInput = document.getElementById("key");
+const keyInput = /** @type {HTMLInputElement} */ (document.getElementById("key"));
 const keyTexts = [...new Set(ops.key || [])];
 for (const k of keyTexts.slice(0, 500)) {
   const option = document.createElement("option");
@@ -201,7 +201,7 @@ function showFinding(f) {
   show(from - margin, to + margin);
   choose({ text: describeOp(f.op), op: f.op });
 }
-for (const b of document.querySelectorAll("[data-finding]")) {
+for (const b of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll("[data-finding]"))) {
   b.addEventListener("click", () => {
     showFinding(D.findings[+b.dataset.finding]);
     document.getElementById("timeline").scrollIntoView({ behavior: "smooth" });

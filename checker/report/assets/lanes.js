@@ -59,7 +59,7 @@ function label(c, part, y, text, colour, halo, size = 11) {
   c.fillText(text, part[0] + 4, y);
 }
 
-function name(c, text, y) {
+function laneName(c, text, y) {
   c.font = "12px system-ui, sans-serif";
   c.fillStyle = colours.fg;
   let s = text;
@@ -94,23 +94,23 @@ const FAULT = faultRows.length > 10 ? 13 : 18;
 const faultPanel = {
   title: "Faults and changes (filled: took effect; framed: no effect)",
   height: () => faultRows.length * FAULT + 2,
-  draw(c, w, h) {
+  draw(c, w) {
     faultRows.forEach((row, r) => {
       for (const f of row) {
         const part = box(c, w, f.from, f.to, r * FAULT + 2, FAULT - 4, f.effects ? (f.change ? colours.change : colours.fault) : null);
         if (!part) continue;
         if (!f.effects) { c.strokeStyle = f.change ? colours.change : colours.fault; c.lineWidth = 1; c.strokeRect(part[0] + 0.5, r * FAULT + 2.5, Math.max(part[1] - 1, 1), FAULT - 5); }
         else if (part[1] > 3) { c.fillStyle = colours.bg; c.fillRect(part[0] + part[1] - 1, r * FAULT + 2, 1, FAULT - 4); }
-        const text = f.kind + (f.targets && f.targets.length ? " " + f.targets.join(",") : "");
+        const text = f.kind + (f.targets?.length ? " " + f.targets.join(",") : "");
         label(c, part, r * FAULT + FAULT - 5, text, f.effects ? "#111" : colours.fg, null, FAULT < 18 ? 9 : 11);
       }
     });
-    name(c, "faults", 13);
+    laneName(c, "faults", 13);
   },
   hit(t, y, slack) {
     const row = faultRows[Math.floor((y - 1) / FAULT)] || [];
     const f = row.find((f) => within(t, f.from, f.to, slack));
-    return f && { text: `${f.change ? "change" : "fault"} ${f.n}: ${f.kind}, ` + (f.targets && f.targets.length ? "node " + f.targets.join(", ") : "all nodes") +
+    return f && { text: `${f.change ? "change" : "fault"} ${f.n}: ${f.kind}, ` + (f.targets?.length ? "node " + f.targets.join(", ") : "all nodes") +
       `\n${time(f.from)}, for ${duration(f.to - f.from)}\n` + (f.effects ? `${f.effects} effects` + (f.first >= 0 ? `, the first at ${time(f.first)}` : "") : "no effect") +
       `\nmeanwhile: ${f.ok} operations acknowledged, ${f.failed} failed, ${f.unknown} unknown` + (D.run ? "" : `; ${f.leaders} leaders elected`) };
   },
@@ -152,7 +152,7 @@ const nodePanel = {
     behind(c, w, h);
     for (let n = 1; n <= D.nodes; n++) {
       const y = (n - 1) * NODE + 2;
-      name(c, "node " + n, y + 14);
+      laneName(c, "node " + n, y + 14);
       if (sharded) drawLoad(c, w, n, y); else drawRoles(c, w, n, y);
       for (const [, state, from, to] of statesOf[n]) {
         if (state === 0 && D.run) box(c, w, from, to, y, NODE - 4, colours.follower);
@@ -210,7 +210,7 @@ const ownerPanel = {
     behind(c, w, h);
     D.groups.forEach((g, i) => {
       const y = i * LED + 2;
-      name(c, g.name, y + 12);
+      laneName(c, g.name, y + 12);
       for (const [, , , , from, to] of ledBy[i]) box(c, w, from, to, y, LED - 4, colours.lane);
       for (const [node, , , term, from, to] of ledBy[i]) {
         const part = box(c, w, from, to, y, LED - 4, nodeColour(node));
@@ -281,8 +281,8 @@ const clientPanel = {
     let labelled = -20;
     lanes.forEach((lane, n) => {
       const y = laneTop[n];
-      if (y - labelled >= 14) { name(c, lane.name, y + 11); labelled = y; }
-      lane.rows.forEach((row, r) => drawRow(c, w, row, y + r * ROW + 1));
+      if (y - labelled >= 14) { laneName(c, lane.name, y + 11); labelled = y; }
+      lane.rows.forEach((row, r) => { drawRow(c, w, row, y + r * ROW + 1); });
     });
     if (view.chosen >= 0) frame(c, w, view.chosen, colours.link, 2);
     for (const f of D.findings) {

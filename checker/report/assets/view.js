@@ -27,7 +27,7 @@ const ops = (function unpack() {
 const MAX_LANES = 200;
 const shared = (D.clients || []).length > MAX_LANES;
 const laneOf = (function assign() {
-  if (!shared) return (D.clients || []).map((id, client) => client);
+  if (!shared) return (D.clients || []).map((_, client) => client);
   const last = new Float64Array(D.clients.length), laneOf = [], ends = [];
   for (let i = 0; i < ops.n; i++) last[ops.client[i]] = Math.max(last[ops.client[i]], ops.from[i] + Math.max(ops.took[i], 0));
   for (let i = 0; i < ops.n; i++) {
