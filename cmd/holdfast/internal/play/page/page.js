@@ -1,7 +1,7 @@
 // The page: time, controls, and what the server answers.
 
-import { Recording, Stage, drawLogs, drawPlacement, make, name } from "/stage.js";
-import * as scripts from "/script.js";
+import { Recording, Stage, drawLogs, drawPlacement, make, name } from "./stage.js";
+import * as scripts from "./script.js";
 
 const $ = id => document.getElementById(id);
 const longest = 120e6, ahead = 12e6; // microseconds

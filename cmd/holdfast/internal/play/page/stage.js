@@ -25,6 +25,11 @@ function last(list, at) {
   return list[low - 1];
 }
 
+function add(lists, key, item) {
+  lists[key] ||= [];
+  lists[key].push(item);
+}
+
 const slot = 100000; // microseconds
 
 // Recording finds what a recording has at a time.
@@ -33,8 +38,8 @@ export class Recording {
     this.data = data;
     this.processes = {};
     this.replicas = {};
-    for (const p of data.processes) (this.processes[p.node] ||= []).push(p);
-    for (const r of data.replicas) (this.replicas[r.node + "/" + r.group] ||= []).push(r);
+    for (const p of data.processes) add(this.processes, p.node, p);
+    for (const r of data.replicas) add(this.replicas, r.node + "/" + r.group, r);
     this.entries = new Map(data.entries.map(e => [e.group + "/" + e.index + "/" + e.term, e.text]));
     const delays = data.messages.filter(m => !m.lost && m.end > m.at).map(m => m.end - m.at).sort((a, b) => a - b);
     this.delay = delays[delays.length >> 1] || 25000; // for messages that are lost at once
@@ -42,7 +47,7 @@ export class Recording {
     const moments = new Set([0, data.length]);
     for (const m of data.messages) {
       m.until = m.end < 0 ? data.length : m.lost ? Math.max(m.end, m.at + this.delay) : m.end;
-      for (let i = Math.floor(m.at / slot); i <= Math.floor(m.until / slot); i++) (this.slots[i] ||= []).push(m);
+      for (let i = Math.floor(m.at / slot); i <= Math.floor(m.until / slot); i++) add(this.slots, i, m);
       moments.add(m.at);
       if (m.end >= 0) moments.add(m.end);
     }
@@ -54,7 +59,7 @@ export class Recording {
   process(node, at) { return last(this.processes[node] || [], at)?.state || "down"; }
   replica(node, group, at) {
     const r = last(this.replicas[node + "/" + group] || [], at);
-    return r && r.role ? r : null;
+    return r?.role ? r : null;
   }
   entry(group, index, term) { return this.entries.get(group + "/" + index + "/" + term) || ""; }
   messages(at) { return (this.slots[Math.floor(at / slot)] || []).filter(m => m.at <= at && at < m.until); }

@@ -1,0 +1,2 @@
+// Packages that bring no type declarations have the type any.
+declare module "*";
