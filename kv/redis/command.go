@@ -24,6 +24,9 @@ type command struct {
 	// returns the error with which the command is rejected instead. Between MULTI and EXEC, and in
 	// scripts, plan is used.
 	submit func(c *conn, args [][]byte, size int64) (errText string)
+	// inMulti replaces plan and local between MULTI and EXEC. It runs at EXEC, on the reading
+	// goroutine, and must authorize the command. The change of its plan may use any keys.
+	inMulti func(c *conn, args [][]byte) (*plan, string)
 	// notInMulti is set if the command is rejected between MULTI and EXEC.
 	notInMulti bool
 	// noScript is set if scripts may not call the command.

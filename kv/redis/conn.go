@@ -31,7 +31,8 @@ const (
 	writeDelay = time.Millisecond
 )
 
-var limits = resp.Limits{Args: 2*maxKeys + 2, Bytes: 4 << 20}
+// limits bound one command. They allow an MSET of 131,072 keys, which needs most of maxHeld.
+var limits = resp.Limits{Args: 1<<18 + 2, Bytes: 32 << 20}
 
 // conn is the connection of one client. Unless noted otherwise, its fields are owned by the reading
 // goroutine.

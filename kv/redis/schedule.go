@@ -54,8 +54,14 @@ type unit struct {
 	plans []*plan
 	// runExec is set instead of plans for a unit that executes EXEC.
 	runExec func(context.Context, *meter, *reply)
-	keys    [][]byte
-	items   int
+	// barrier orders the unit after all earlier commands of its connection and before all later
+	// ones, whatever their keys.
+	barrier bool
+	// stepwise is set if Config.Timeout applies to each request of the unit instead of the whole.
+	// Its context has no deadline, so it must add one for each Client.Txn.
+	stepwise bool
+	keys     [][]byte
+	items    int
 	// open is set while more commands may be added. Only the reading goroutine uses this field and
 	// items.
 	open     bool
@@ -117,6 +123,11 @@ func (s *schedule) plan(k *call, keys [][]byte, p *plan) {
 }
 
 func (s *schedule) add(k *call, keys [][]byte, u *unit) {
+	if u.barrier {
+		s.drain()
+		defer s.drain()
+		keys = nil
+	}
 	u.calls, u.deadline, u.done = []*call{k}, s.deadline(), make(chan struct{})
 	u.keys, k.done = keys, u.done
 	s.ready = append(s.ready, u)
@@ -161,7 +172,7 @@ func (s *schedule) start() {
 	for i, u := range s.ready {
 		s.ready[i], u.open = nil, false
 		s.slots <- struct{}{}
-		if len(u.after) == 0 && len(u.plans) == 1 && u.plans[0].isSingle() {
+		if len(u.after) == 0 && len(u.plans) == 1 && !u.stepwise && u.plans[0].isSingle() {
 			s.send(u)
 		} else {
 			go s.run(u)
@@ -198,6 +209,9 @@ func (s *schedule) run(u *unit) {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), u.deadline)
 	defer cancel()
+	if u.stepwise {
+		ctx = s.conn.alive
+	}
 	if u.runExec != nil {
 		k := u.calls[0]
 		m := &meter{conn: s.conn, call: k}

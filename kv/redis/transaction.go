@@ -23,6 +23,8 @@ type transaction struct {
 	// aborted is set if a command was rejected, so that EXEC must fail.
 	aborted bool
 	queue   []queued
+	// anyKeys is set if a command may use keys that are not known in advance.
+	anyKeys bool
 	// bytes is the size of the queued commands. held is the memory of the queue and the watched
 	// keys.
 	bytes int
@@ -91,7 +93,13 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 	}
 	q := queued{}
 	own := c.reply()
-	if cmd.local != nil {
+	if cmd.inMulti != nil {
+		var errText string
+		if q.plan, errText = cmd.inMulti(c, in.Args); errText != "" {
+			own.fail(errText)
+		}
+		t.anyKeys = true
+	} else if cmd.local != nil {
 		cmd.local(c, in.Args, &own)
 	} else {
 		var errText string
@@ -211,6 +219,6 @@ func (c *conn) exec(size int64) {
 		keys = append(keys, t.queue[i].keys...)
 	}
 	store := c.server.store
-	c.work.add(k, keys, &unit{runExec: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
+	c.work.add(k, keys, &unit{barrier: t.anyKeys, runExec: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
 	c.add(k)
 }
