@@ -25,16 +25,26 @@ type Cluster struct {
 var _ kvpb.ClusterServer = (*Cluster)(nil)
 
 // NewCluster returns the service. It supports what the backend implements of Operator, Placer,
-// Upgrader, UserManager and Recorder.
+// Upgrader, UserManager, Recorder and UsageReporter.
 func NewCluster(loop Loop, backend Backend) *Cluster {
 	return &Cluster{loop: loop, backend: backend}
 }
 
+// UsageReporter is implemented by a Backend that measures its keys and its disk.
+type UsageReporter interface {
+	// AddUsage adds the measurements to a status. It is called from any goroutine, and may wait
+	// briefly.
+	AddUsage(ctx context.Context, status *kvpb.NodeStatus)
+}
+
 // Status implements the Cluster service.
-func (c *Cluster) Status(ctx context.Context, _ *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
+func (c *Cluster) Status(ctx context.Context, req *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
 	s, err := callOnLoop(ctx, c.loop, func(reply func(*kvpb.NodeStatus)) { reply(c.backend.Status()) })
 	if err != nil {
 		return nil, err
+	}
+	if backend, ok := c.backend.(UsageReporter); ok && req.GetUsage() {
+		backend.AddUsage(ctx, s)
 	}
 	return withValidUTF8(s), nil
 }

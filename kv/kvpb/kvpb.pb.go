@@ -3592,7 +3592,10 @@ func (x *CompareAndSetResponse) GetActualValue() []byte {
 }
 
 type StatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// usage asks for NodeStatus.disk and GroupStatus.key_count. The node measures them in the
+	// background, and waits at most half a second for new measurements.
+	Usage         bool `protobuf:"varint,1,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3625,6 +3628,13 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *StatusRequest) GetUsage() bool {
+	if x != nil {
+		return x.Usage
+	}
+	return false
 }
 
 type PeerProgress struct {
@@ -4004,7 +4014,10 @@ type GroupStatus struct {
 	// no other request until then.
 	Restoring bool `protobuf:"varint,27,opt,name=restoring,proto3" json:"restoring,omitempty"`
 	// restore_id is the id of the partition's last restore, ended or not; 0 if there was none.
-	RestoreId     uint64 `protobuf:"varint,28,opt,name=restore_id,json=restoreId,proto3" json:"restore_id,omitempty"`
+	RestoreId uint64 `protobuf:"varint,28,opt,name=restore_id,json=restoreId,proto3" json:"restore_id,omitempty"`
+	// key_count is unset unless StatusRequest.usage asks for it. It is also unset for the metadata
+	// group, until the first count has finished, and in versions that do not count keys.
+	KeyCount      *KeyCount `protobuf:"bytes,29,opt,name=key_count,json=keyCount,proto3" json:"key_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4235,6 +4248,157 @@ func (x *GroupStatus) GetRestoreId() uint64 {
 	return 0
 }
 
+func (x *GroupStatus) GetKeyCount() *KeyCount {
+	if x != nil {
+		return x.KeyCount
+	}
+	return nil
+}
+
+// KeyCount describes the users' keys in one replica of a partition. It is exact for the state at
+// index, which may be older than the replica's applied index.
+type KeyCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Keys  uint64                 `protobuf:"varint,1,opt,name=keys,proto3" json:"keys,omitempty"`
+	// expiring is the number of keys that have a TTL or are attached to a lease.
+	Expiring uint64 `protobuf:"varint,2,opt,name=expiring,proto3" json:"expiring,omitempty"`
+	// bytes is the total length of the keys and their values, before compression.
+	Bytes uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Index uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
+	// age_ms is the time since the keys were counted, or 0 if the replica has applied nothing since.
+	AgeMs         uint64 `protobuf:"varint,5,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyCount) Reset() {
+	*x = KeyCount{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyCount) ProtoMessage() {}
+
+func (x *KeyCount) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyCount.ProtoReflect.Descriptor instead.
+func (*KeyCount) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *KeyCount) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *KeyCount) GetExpiring() uint64 {
+	if x != nil {
+		return x.Expiring
+	}
+	return 0
+}
+
+func (x *KeyCount) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *KeyCount) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *KeyCount) GetAgeMs() uint64 {
+	if x != nil {
+		return x.AgeMs
+	}
+	return 0
+}
+
+// DiskUsage describes a node's disk, in bytes.
+type DiskUsage struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// used is the size of the files in the data directory.
+	Used uint64 `protobuf:"varint,1,opt,name=used,proto3" json:"used,omitempty"`
+	// free and size describe the file system with the data directory. size is 0 if they are unknown.
+	Free          uint64 `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`
+	Size          uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DiskUsage) Reset() {
+	*x = DiskUsage{}
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DiskUsage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DiskUsage) ProtoMessage() {}
+
+func (x *DiskUsage) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DiskUsage.ProtoReflect.Descriptor instead.
+func (*DiskUsage) Descriptor() ([]byte, []int) {
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *DiskUsage) GetUsed() uint64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetFree() uint64 {
+	if x != nil {
+		return x.Free
+	}
+	return 0
+}
+
+func (x *DiskUsage) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          uint64                 `protobuf:"varint,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -4246,7 +4410,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4258,7 +4422,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[36]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4271,7 +4435,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{36}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Member) GetNode() uint64 {
@@ -4324,14 +4488,17 @@ type NodeStatus struct {
 	Level    uint32 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"`
 	MaxLevel uint32 `protobuf:"varint,17,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`
 	// security says who may call the node. It is unset in versions from before certificates.
-	Security      *Security `protobuf:"bytes,18,opt,name=security,proto3" json:"security,omitempty"`
+	Security *Security `protobuf:"bytes,18,opt,name=security,proto3" json:"security,omitempty"`
+	// disk is unset unless StatusRequest.usage asks for it. It is also unset if the disk has not
+	// responded for a minute, and in versions that do not measure it.
+	Disk          *DiskUsage `protobuf:"bytes,19,opt,name=disk,proto3" json:"disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *NodeStatus) Reset() {
 	*x = NodeStatus{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4343,7 +4510,7 @@ func (x *NodeStatus) String() string {
 func (*NodeStatus) ProtoMessage() {}
 
 func (x *NodeStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[37]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4356,7 +4523,7 @@ func (x *NodeStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeStatus.ProtoReflect.Descriptor instead.
 func (*NodeStatus) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{37}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *NodeStatus) GetNode() uint64 {
@@ -4485,6 +4652,13 @@ func (x *NodeStatus) GetSecurity() *Security {
 	return nil
 }
 
+func (x *NodeStatus) GetDisk() *DiskUsage {
+	if x != nil {
+		return x.Disk
+	}
+	return nil
+}
+
 // Security says who may call a node.
 type Security struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4503,7 +4677,7 @@ type Security struct {
 
 func (x *Security) Reset() {
 	*x = Security{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4515,7 +4689,7 @@ func (x *Security) String() string {
 func (*Security) ProtoMessage() {}
 
 func (x *Security) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[38]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4528,7 +4702,7 @@ func (x *Security) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Security.ProtoReflect.Descriptor instead.
 func (*Security) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{38}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Security) GetTls() bool {
@@ -4577,7 +4751,7 @@ type ChangeMembersRequest struct {
 
 func (x *ChangeMembersRequest) Reset() {
 	*x = ChangeMembersRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4589,7 +4763,7 @@ func (x *ChangeMembersRequest) String() string {
 func (*ChangeMembersRequest) ProtoMessage() {}
 
 func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[39]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4602,7 +4776,7 @@ func (x *ChangeMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersRequest.ProtoReflect.Descriptor instead.
 func (*ChangeMembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{39}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ChangeMembersRequest) GetChange() isChangeMembersRequest_Change {
@@ -4715,7 +4889,7 @@ type AddMember struct {
 
 func (x *AddMember) Reset() {
 	*x = AddMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4727,7 +4901,7 @@ func (x *AddMember) String() string {
 func (*AddMember) ProtoMessage() {}
 
 func (x *AddMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[40]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4740,7 +4914,7 @@ func (x *AddMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMember.ProtoReflect.Descriptor instead.
 func (*AddMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{40}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AddMember) GetNode() uint64 {
@@ -4788,7 +4962,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4800,7 +4974,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[41]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4813,7 +4987,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{41}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RemoveMember) GetNode() uint64 {
@@ -4833,7 +5007,7 @@ type PromoteMember struct {
 
 func (x *PromoteMember) Reset() {
 	*x = PromoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +5019,7 @@ func (x *PromoteMember) String() string {
 func (*PromoteMember) ProtoMessage() {}
 
 func (x *PromoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[42]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +5032,7 @@ func (x *PromoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteMember.ProtoReflect.Descriptor instead.
 func (*PromoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{42}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PromoteMember) GetNode() uint64 {
@@ -4878,7 +5052,7 @@ type DemoteMember struct {
 
 func (x *DemoteMember) Reset() {
 	*x = DemoteMember{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4890,7 +5064,7 @@ func (x *DemoteMember) String() string {
 func (*DemoteMember) ProtoMessage() {}
 
 func (x *DemoteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[43]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4903,7 +5077,7 @@ func (x *DemoteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteMember.ProtoReflect.Descriptor instead.
 func (*DemoteMember) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{43}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DemoteMember) GetNode() uint64 {
@@ -4923,7 +5097,7 @@ type SetPriority struct {
 
 func (x *SetPriority) Reset() {
 	*x = SetPriority{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4935,7 +5109,7 @@ func (x *SetPriority) String() string {
 func (*SetPriority) ProtoMessage() {}
 
 func (x *SetPriority) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[44]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4948,7 +5122,7 @@ func (x *SetPriority) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPriority.ProtoReflect.Descriptor instead.
 func (*SetPriority) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{44}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetPriority) GetNode() uint64 {
@@ -4984,7 +5158,7 @@ type ChangeMembersResponse struct {
 
 func (x *ChangeMembersResponse) Reset() {
 	*x = ChangeMembersResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5170,7 @@ func (x *ChangeMembersResponse) String() string {
 func (*ChangeMembersResponse) ProtoMessage() {}
 
 func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[45]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5183,7 @@ func (x *ChangeMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeMembersResponse.ProtoReflect.Descriptor instead.
 func (*ChangeMembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{45}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ChangeMembersResponse) GetCode() Code {
@@ -5066,7 +5240,7 @@ type TransferLeaderRequest struct {
 
 func (x *TransferLeaderRequest) Reset() {
 	*x = TransferLeaderRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5078,7 +5252,7 @@ func (x *TransferLeaderRequest) String() string {
 func (*TransferLeaderRequest) ProtoMessage() {}
 
 func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[46]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5091,7 +5265,7 @@ func (x *TransferLeaderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeaderRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{46}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *TransferLeaderRequest) GetToNode() uint64 {
@@ -5122,7 +5296,7 @@ type TransferLeaderResponse struct {
 
 func (x *TransferLeaderResponse) Reset() {
 	*x = TransferLeaderResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5134,7 +5308,7 @@ func (x *TransferLeaderResponse) String() string {
 func (*TransferLeaderResponse) ProtoMessage() {}
 
 func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[47]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5147,7 +5321,7 @@ func (x *TransferLeaderResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeaderResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeaderResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{47}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *TransferLeaderResponse) GetCode() Code {
@@ -5218,7 +5392,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5230,7 +5404,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[48]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5243,7 +5417,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{48}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Hello) GetProtocol() uint32 {
@@ -5372,7 +5546,7 @@ type Run struct {
 
 func (x *Run) Reset() {
 	*x = Run{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5384,7 +5558,7 @@ func (x *Run) String() string {
 func (*Run) ProtoMessage() {}
 
 func (x *Run) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[49]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5397,7 +5571,7 @@ func (x *Run) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Run.ProtoReflect.Descriptor instead.
 func (*Run) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{49}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Run) GetHistory() uint64 {
@@ -5447,7 +5621,7 @@ type Founding struct {
 
 func (x *Founding) Reset() {
 	*x = Founding{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5459,7 +5633,7 @@ func (x *Founding) String() string {
 func (*Founding) ProtoMessage() {}
 
 func (x *Founding) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[50]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5472,7 +5646,7 @@ func (x *Founding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Founding.ProtoReflect.Descriptor instead.
 func (*Founding) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{50}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Founding) GetPartitions() uint32 {
@@ -5500,7 +5674,7 @@ type PeerFrame struct {
 
 func (x *PeerFrame) Reset() {
 	*x = PeerFrame{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5512,7 +5686,7 @@ func (x *PeerFrame) String() string {
 func (*PeerFrame) ProtoMessage() {}
 
 func (x *PeerFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[51]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5525,7 +5699,7 @@ func (x *PeerFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerFrame.ProtoReflect.Descriptor instead.
 func (*PeerFrame) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{51}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PeerFrame) GetHello() *Hello {
@@ -5558,7 +5732,7 @@ type ManageNodeRequest struct {
 
 func (x *ManageNodeRequest) Reset() {
 	*x = ManageNodeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5570,7 +5744,7 @@ func (x *ManageNodeRequest) String() string {
 func (*ManageNodeRequest) ProtoMessage() {}
 
 func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[52]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5583,7 +5757,7 @@ func (x *ManageNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeRequest.ProtoReflect.Descriptor instead.
 func (*ManageNodeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{52}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ManageNodeRequest) GetNode() uint64 {
@@ -5635,7 +5809,7 @@ type ManageNodeResponse struct {
 
 func (x *ManageNodeResponse) Reset() {
 	*x = ManageNodeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5647,7 +5821,7 @@ func (x *ManageNodeResponse) String() string {
 func (*ManageNodeResponse) ProtoMessage() {}
 
 func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[53]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5660,7 +5834,7 @@ func (x *ManageNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageNodeResponse.ProtoReflect.Descriptor instead.
 func (*ManageNodeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{53}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ManageNodeResponse) GetCode() Code {
@@ -5699,7 +5873,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5711,7 +5885,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[54]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5724,7 +5898,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{54}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
 }
 
 type PlacementResponse struct {
@@ -5752,7 +5926,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5764,7 +5938,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[55]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5777,7 +5951,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{55}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PlacementResponse) GetCode() Code {
@@ -5887,7 +6061,7 @@ type PlacedNode struct {
 
 func (x *PlacedNode) Reset() {
 	*x = PlacedNode{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5899,7 +6073,7 @@ func (x *PlacedNode) String() string {
 func (*PlacedNode) ProtoMessage() {}
 
 func (x *PlacedNode) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[56]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5912,7 +6086,7 @@ func (x *PlacedNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedNode.ProtoReflect.Descriptor instead.
 func (*PlacedNode) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{56}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PlacedNode) GetNode() uint64 {
@@ -6033,7 +6207,7 @@ type PlacedGroup struct {
 
 func (x *PlacedGroup) Reset() {
 	*x = PlacedGroup{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6045,7 +6219,7 @@ func (x *PlacedGroup) String() string {
 func (*PlacedGroup) ProtoMessage() {}
 
 func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[57]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6058,7 +6232,7 @@ func (x *PlacedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacedGroup.ProtoReflect.Descriptor instead.
 func (*PlacedGroup) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{57}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PlacedGroup) GetGroup() uint64 {
@@ -6148,7 +6322,7 @@ type UpgradeRequest struct {
 
 func (x *UpgradeRequest) Reset() {
 	*x = UpgradeRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6160,7 +6334,7 @@ func (x *UpgradeRequest) String() string {
 func (*UpgradeRequest) ProtoMessage() {}
 
 func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[58]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6173,7 +6347,7 @@ func (x *UpgradeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeRequest.ProtoReflect.Descriptor instead.
 func (*UpgradeRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{58}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *UpgradeRequest) GetLevel() uint32 {
@@ -6202,7 +6376,7 @@ type UpgradeResponse struct {
 
 func (x *UpgradeResponse) Reset() {
 	*x = UpgradeResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6214,7 +6388,7 @@ func (x *UpgradeResponse) String() string {
 func (*UpgradeResponse) ProtoMessage() {}
 
 func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[59]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6401,7 @@ func (x *UpgradeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpgradeResponse.ProtoReflect.Descriptor instead.
 func (*UpgradeResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{59}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *UpgradeResponse) GetCode() Code {
@@ -6287,7 +6461,7 @@ type RecentRequest struct {
 
 func (x *RecentRequest) Reset() {
 	*x = RecentRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6299,7 +6473,7 @@ func (x *RecentRequest) String() string {
 func (*RecentRequest) ProtoMessage() {}
 
 func (x *RecentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[60]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6312,7 +6486,7 @@ func (x *RecentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentRequest.ProtoReflect.Descriptor instead.
 func (*RecentRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{60}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
 }
 
 type RecentResponse struct {
@@ -6330,7 +6504,7 @@ type RecentResponse struct {
 
 func (x *RecentResponse) Reset() {
 	*x = RecentResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6342,7 +6516,7 @@ func (x *RecentResponse) String() string {
 func (*RecentResponse) ProtoMessage() {}
 
 func (x *RecentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[61]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6355,7 +6529,7 @@ func (x *RecentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecentResponse.ProtoReflect.Descriptor instead.
 func (*RecentResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{61}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RecentResponse) GetNode() uint64 {
@@ -6405,7 +6579,7 @@ type Sample struct {
 
 func (x *Sample) Reset() {
 	*x = Sample{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6417,7 +6591,7 @@ func (x *Sample) String() string {
 func (*Sample) ProtoMessage() {}
 
 func (x *Sample) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[62]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6430,7 +6604,7 @@ func (x *Sample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sample.ProtoReflect.Descriptor instead.
 func (*Sample) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{62}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Sample) GetAgeMs() uint64 {
@@ -6487,7 +6661,7 @@ type AccessRequest struct {
 
 func (x *AccessRequest) Reset() {
 	*x = AccessRequest{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6499,7 +6673,7 @@ func (x *AccessRequest) String() string {
 func (*AccessRequest) ProtoMessage() {}
 
 func (x *AccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[63]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6512,7 +6686,7 @@ func (x *AccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRequest.ProtoReflect.Descriptor instead.
 func (*AccessRequest) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{63}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *AccessRequest) GetAction() AccessAction {
@@ -6594,7 +6768,7 @@ type AccessResponse struct {
 
 func (x *AccessResponse) Reset() {
 	*x = AccessResponse{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6606,7 +6780,7 @@ func (x *AccessResponse) String() string {
 func (*AccessResponse) ProtoMessage() {}
 
 func (x *AccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[64]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6619,7 +6793,7 @@ func (x *AccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessResponse.ProtoReflect.Descriptor instead.
 func (*AccessResponse) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{64}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *AccessResponse) GetCode() Code {
@@ -6693,7 +6867,7 @@ type AccessUser struct {
 
 func (x *AccessUser) Reset() {
 	*x = AccessUser{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6705,7 +6879,7 @@ func (x *AccessUser) String() string {
 func (*AccessUser) ProtoMessage() {}
 
 func (x *AccessUser) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[65]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6718,7 +6892,7 @@ func (x *AccessUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessUser.ProtoReflect.Descriptor instead.
 func (*AccessUser) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{65}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AccessUser) GetRole() string {
@@ -6774,7 +6948,7 @@ type AccessGrant struct {
 
 func (x *AccessGrant) Reset() {
 	*x = AccessGrant{}
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6786,7 +6960,7 @@ func (x *AccessGrant) String() string {
 func (*AccessGrant) ProtoMessage() {}
 
 func (x *AccessGrant) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_kvpb_kvpb_proto_msgTypes[66]
+	mi := &file_kv_kvpb_kvpb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6799,7 +6973,7 @@ func (x *AccessGrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessGrant.ProtoReflect.Descriptor instead.
 func (*AccessGrant) Descriptor() ([]byte, []int) {
-	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{66}
+	return file_kv_kvpb_kvpb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AccessGrant) GetPrefix() []byte {
@@ -7072,8 +7246,9 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aswapped\x18\x01 \x01(\bR\aswapped\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05found\x18\x03 \x01(\bR\x05found\x12!\n" +
-	"\factual_value\x18\x04 \x01(\fR\vactualValue\"\x0f\n" +
-	"\rStatusRequest\"\x82\x02\n" +
+	"\factual_value\x18\x04 \x01(\fR\vactualValue\"%\n" +
+	"\rStatusRequest\x12\x14\n" +
+	"\x05usage\x18\x01 \x01(\bR\x05usage\"\x82\x02\n" +
 	"\fPeerProgress\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x14\n" +
@@ -7105,7 +7280,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x14\n" +
 	"\x05bytes\x18\x05 \x01(\x04R\x05bytes\x12\x16\n" +
 	"\x06chunks\x18\x06 \x01(\x04R\x06chunks\x12\x18\n" +
-	"\aresumed\x18\a \x01(\x04R\aresumed\"\xef\x06\n" +
+	"\aresumed\x18\a \x01(\x04R\aresumed\"\xa3\a\n" +
 	"\vGroupStatus\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\x04R\x05group\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -7140,11 +7315,22 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"generation\x12\x1c\n" +
 	"\trestoring\x18\x1b \x01(\bR\trestoring\x12\x1d\n" +
 	"\n" +
-	"restore_id\x18\x1c \x01(\x04R\trestoreId\"f\n" +
+	"restore_id\x18\x1c \x01(\x04R\trestoreId\x122\n" +
+	"\tkey_count\x18\x1d \x01(\v2\x15.holdfast.v1.KeyCountR\bkeyCount\"}\n" +
+	"\bKeyCount\x12\x12\n" +
+	"\x04keys\x18\x01 \x01(\x04R\x04keys\x12\x1a\n" +
+	"\bexpiring\x18\x02 \x01(\x04R\bexpiring\x12\x14\n" +
+	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x14\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x15\n" +
+	"\x06age_ms\x18\x05 \x01(\x04R\x05ageMs\"G\n" +
+	"\tDiskUsage\x12\x12\n" +
+	"\x04used\x18\x01 \x01(\x04R\x04used\x12\x12\n" +
+	"\x04free\x18\x02 \x01(\x04R\x04free\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\x04R\x04size\"f\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12!\n" +
 	"\fpeer_address\x18\x02 \x01(\tR\vpeerAddress\x12%\n" +
-	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\xd5\x04\n" +
+	"\x0eclient_address\x18\x03 \x01(\tR\rclientAddress\"\x81\x05\n" +
 	"\n" +
 	"NodeStatus\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x04R\x04node\x12\x18\n" +
@@ -7166,7 +7352,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"cluster_id\x18\x0f \x01(\x04R\tclusterId\x12\x14\n" +
 	"\x05level\x18\x10 \x01(\rR\x05level\x12\x1b\n" +
 	"\tmax_level\x18\x11 \x01(\rR\bmaxLevel\x121\n" +
-	"\bsecurity\x18\x12 \x01(\v2\x15.holdfast.v1.SecurityR\bsecurity\"\x83\x01\n" +
+	"\bsecurity\x18\x12 \x01(\v2\x15.holdfast.v1.SecurityR\bsecurity\x12*\n" +
+	"\x04disk\x18\x13 \x01(\v2\x16.holdfast.v1.DiskUsageR\x04disk\"\x83\x01\n" +
 	"\bSecurity\x12\x10\n" +
 	"\x03tls\x18\x01 \x01(\bR\x03tls\x12\x1a\n" +
 	"\boptional\x18\x02 \x01(\bR\boptional\x12\x18\n" +
@@ -7514,7 +7701,7 @@ func file_kv_kvpb_kvpb_proto_rawDescGZIP() []byte {
 
 var (
 	file_kv_kvpb_kvpb_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 67)
+	file_kv_kvpb_kvpb_proto_msgTypes  = make([]protoimpl.MessageInfo, 69)
 	file_kv_kvpb_kvpb_proto_goTypes   = []any{
 		Code(0),                        // 0: holdfast.v1.Code
 		Reason(0),                      // 1: holdfast.v1.Reason
@@ -7562,37 +7749,39 @@ var (
 		(*GroupMember)(nil),            // 43: holdfast.v1.GroupMember
 		(*SnapshotProgress)(nil),       // 44: holdfast.v1.SnapshotProgress
 		(*GroupStatus)(nil),            // 45: holdfast.v1.GroupStatus
-		(*Member)(nil),                 // 46: holdfast.v1.Member
-		(*NodeStatus)(nil),             // 47: holdfast.v1.NodeStatus
-		(*Security)(nil),               // 48: holdfast.v1.Security
-		(*ChangeMembersRequest)(nil),   // 49: holdfast.v1.ChangeMembersRequest
-		(*AddMember)(nil),              // 50: holdfast.v1.AddMember
-		(*RemoveMember)(nil),           // 51: holdfast.v1.RemoveMember
-		(*PromoteMember)(nil),          // 52: holdfast.v1.PromoteMember
-		(*DemoteMember)(nil),           // 53: holdfast.v1.DemoteMember
-		(*SetPriority)(nil),            // 54: holdfast.v1.SetPriority
-		(*ChangeMembersResponse)(nil),  // 55: holdfast.v1.ChangeMembersResponse
-		(*TransferLeaderRequest)(nil),  // 56: holdfast.v1.TransferLeaderRequest
-		(*TransferLeaderResponse)(nil), // 57: holdfast.v1.TransferLeaderResponse
-		(*Hello)(nil),                  // 58: holdfast.v1.Hello
-		(*Run)(nil),                    // 59: holdfast.v1.Run
-		(*Founding)(nil),               // 60: holdfast.v1.Founding
-		(*PeerFrame)(nil),              // 61: holdfast.v1.PeerFrame
-		(*ManageNodeRequest)(nil),      // 62: holdfast.v1.ManageNodeRequest
-		(*ManageNodeResponse)(nil),     // 63: holdfast.v1.ManageNodeResponse
-		(*PlacementRequest)(nil),       // 64: holdfast.v1.PlacementRequest
-		(*PlacementResponse)(nil),      // 65: holdfast.v1.PlacementResponse
-		(*PlacedNode)(nil),             // 66: holdfast.v1.PlacedNode
-		(*PlacedGroup)(nil),            // 67: holdfast.v1.PlacedGroup
-		(*UpgradeRequest)(nil),         // 68: holdfast.v1.UpgradeRequest
-		(*UpgradeResponse)(nil),        // 69: holdfast.v1.UpgradeResponse
-		(*RecentRequest)(nil),          // 70: holdfast.v1.RecentRequest
-		(*RecentResponse)(nil),         // 71: holdfast.v1.RecentResponse
-		(*Sample)(nil),                 // 72: holdfast.v1.Sample
-		(*AccessRequest)(nil),          // 73: holdfast.v1.AccessRequest
-		(*AccessResponse)(nil),         // 74: holdfast.v1.AccessResponse
-		(*AccessUser)(nil),             // 75: holdfast.v1.AccessUser
-		(*AccessGrant)(nil),            // 76: holdfast.v1.AccessGrant
+		(*KeyCount)(nil),               // 46: holdfast.v1.KeyCount
+		(*DiskUsage)(nil),              // 47: holdfast.v1.DiskUsage
+		(*Member)(nil),                 // 48: holdfast.v1.Member
+		(*NodeStatus)(nil),             // 49: holdfast.v1.NodeStatus
+		(*Security)(nil),               // 50: holdfast.v1.Security
+		(*ChangeMembersRequest)(nil),   // 51: holdfast.v1.ChangeMembersRequest
+		(*AddMember)(nil),              // 52: holdfast.v1.AddMember
+		(*RemoveMember)(nil),           // 53: holdfast.v1.RemoveMember
+		(*PromoteMember)(nil),          // 54: holdfast.v1.PromoteMember
+		(*DemoteMember)(nil),           // 55: holdfast.v1.DemoteMember
+		(*SetPriority)(nil),            // 56: holdfast.v1.SetPriority
+		(*ChangeMembersResponse)(nil),  // 57: holdfast.v1.ChangeMembersResponse
+		(*TransferLeaderRequest)(nil),  // 58: holdfast.v1.TransferLeaderRequest
+		(*TransferLeaderResponse)(nil), // 59: holdfast.v1.TransferLeaderResponse
+		(*Hello)(nil),                  // 60: holdfast.v1.Hello
+		(*Run)(nil),                    // 61: holdfast.v1.Run
+		(*Founding)(nil),               // 62: holdfast.v1.Founding
+		(*PeerFrame)(nil),              // 63: holdfast.v1.PeerFrame
+		(*ManageNodeRequest)(nil),      // 64: holdfast.v1.ManageNodeRequest
+		(*ManageNodeResponse)(nil),     // 65: holdfast.v1.ManageNodeResponse
+		(*PlacementRequest)(nil),       // 66: holdfast.v1.PlacementRequest
+		(*PlacementResponse)(nil),      // 67: holdfast.v1.PlacementResponse
+		(*PlacedNode)(nil),             // 68: holdfast.v1.PlacedNode
+		(*PlacedGroup)(nil),            // 69: holdfast.v1.PlacedGroup
+		(*UpgradeRequest)(nil),         // 70: holdfast.v1.UpgradeRequest
+		(*UpgradeResponse)(nil),        // 71: holdfast.v1.UpgradeResponse
+		(*RecentRequest)(nil),          // 72: holdfast.v1.RecentRequest
+		(*RecentResponse)(nil),         // 73: holdfast.v1.RecentResponse
+		(*Sample)(nil),                 // 74: holdfast.v1.Sample
+		(*AccessRequest)(nil),          // 75: holdfast.v1.AccessRequest
+		(*AccessResponse)(nil),         // 76: holdfast.v1.AccessResponse
+		(*AccessUser)(nil),             // 77: holdfast.v1.AccessUser
+		(*AccessGrant)(nil),            // 78: holdfast.v1.AccessGrant
 	}
 )
 
@@ -7628,71 +7817,73 @@ var file_kv_kvpb_kvpb_proto_depIdxs = []int32{
 	43, // 28: holdfast.v1.GroupStatus.configuration:type_name -> holdfast.v1.GroupMember
 	44, // 29: holdfast.v1.GroupStatus.snapshots:type_name -> holdfast.v1.SnapshotProgress
 	7,  // 30: holdfast.v1.GroupStatus.health:type_name -> holdfast.v1.Health
-	46, // 31: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
-	45, // 32: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
-	7,  // 33: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
-	48, // 34: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
-	50, // 35: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
-	51, // 36: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
-	52, // 37: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
-	53, // 38: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
-	54, // 39: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
-	0,  // 40: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
-	0,  // 41: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
-	59, // 42: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
-	59, // 43: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
-	60, // 44: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
-	58, // 45: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
-	8,  // 46: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
-	0,  // 47: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
-	0,  // 48: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
-	66, // 49: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
-	67, // 50: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
-	0,  // 51: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
-	72, // 52: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
-	9,  // 53: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
-	0,  // 54: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
-	75, // 55: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
-	76, // 56: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
-	33, // 57: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
-	35, // 58: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
-	37, // 59: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
-	39, // 60: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
-	17, // 61: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
-	13, // 62: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
-	31, // 63: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
-	23, // 64: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
-	41, // 65: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
-	49, // 66: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
-	56, // 67: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
-	62, // 68: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
-	64, // 69: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
-	68, // 70: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
-	70, // 71: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
-	73, // 72: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
-	61, // 73: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
-	34, // 74: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
-	36, // 75: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
-	38, // 76: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
-	40, // 77: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
-	18, // 78: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
-	14, // 79: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
-	32, // 80: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
-	24, // 81: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
-	47, // 82: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
-	55, // 83: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
-	57, // 84: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
-	63, // 85: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
-	65, // 86: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
-	69, // 87: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
-	71, // 88: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
-	74, // 89: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
-	61, // 90: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
-	74, // [74:91] is the sub-list for method output_type
-	57, // [57:74] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	46, // 31: holdfast.v1.GroupStatus.key_count:type_name -> holdfast.v1.KeyCount
+	48, // 32: holdfast.v1.NodeStatus.members:type_name -> holdfast.v1.Member
+	45, // 33: holdfast.v1.NodeStatus.groups:type_name -> holdfast.v1.GroupStatus
+	7,  // 34: holdfast.v1.NodeStatus.health:type_name -> holdfast.v1.Health
+	50, // 35: holdfast.v1.NodeStatus.security:type_name -> holdfast.v1.Security
+	47, // 36: holdfast.v1.NodeStatus.disk:type_name -> holdfast.v1.DiskUsage
+	52, // 37: holdfast.v1.ChangeMembersRequest.add:type_name -> holdfast.v1.AddMember
+	53, // 38: holdfast.v1.ChangeMembersRequest.remove:type_name -> holdfast.v1.RemoveMember
+	54, // 39: holdfast.v1.ChangeMembersRequest.promote:type_name -> holdfast.v1.PromoteMember
+	55, // 40: holdfast.v1.ChangeMembersRequest.demote:type_name -> holdfast.v1.DemoteMember
+	56, // 41: holdfast.v1.ChangeMembersRequest.set_priority:type_name -> holdfast.v1.SetPriority
+	0,  // 42: holdfast.v1.ChangeMembersResponse.code:type_name -> holdfast.v1.Code
+	0,  // 43: holdfast.v1.TransferLeaderResponse.code:type_name -> holdfast.v1.Code
+	61, // 44: holdfast.v1.Hello.run:type_name -> holdfast.v1.Run
+	61, // 45: holdfast.v1.Hello.peer_run:type_name -> holdfast.v1.Run
+	62, // 46: holdfast.v1.Hello.founding:type_name -> holdfast.v1.Founding
+	60, // 47: holdfast.v1.PeerFrame.hello:type_name -> holdfast.v1.Hello
+	8,  // 48: holdfast.v1.ManageNodeRequest.action:type_name -> holdfast.v1.NodeAction
+	0,  // 49: holdfast.v1.ManageNodeResponse.code:type_name -> holdfast.v1.Code
+	0,  // 50: holdfast.v1.PlacementResponse.code:type_name -> holdfast.v1.Code
+	68, // 51: holdfast.v1.PlacementResponse.nodes:type_name -> holdfast.v1.PlacedNode
+	69, // 52: holdfast.v1.PlacementResponse.groups:type_name -> holdfast.v1.PlacedGroup
+	0,  // 53: holdfast.v1.UpgradeResponse.code:type_name -> holdfast.v1.Code
+	74, // 54: holdfast.v1.RecentResponse.samples:type_name -> holdfast.v1.Sample
+	9,  // 55: holdfast.v1.AccessRequest.action:type_name -> holdfast.v1.AccessAction
+	0,  // 56: holdfast.v1.AccessResponse.code:type_name -> holdfast.v1.Code
+	77, // 57: holdfast.v1.AccessResponse.users:type_name -> holdfast.v1.AccessUser
+	78, // 58: holdfast.v1.AccessUser.grants:type_name -> holdfast.v1.AccessGrant
+	33, // 59: holdfast.v1.KV.Put:input_type -> holdfast.v1.PutRequest
+	35, // 60: holdfast.v1.KV.Get:input_type -> holdfast.v1.GetRequest
+	37, // 61: holdfast.v1.KV.Erase:input_type -> holdfast.v1.EraseRequest
+	39, // 62: holdfast.v1.KV.CompareAndSet:input_type -> holdfast.v1.CompareAndSetRequest
+	17, // 63: holdfast.v1.KV.List:input_type -> holdfast.v1.ListRequest
+	13, // 64: holdfast.v1.KV.Do:input_type -> holdfast.v1.Request
+	31, // 65: holdfast.v1.KV.Stream:input_type -> holdfast.v1.RequestBatch
+	23, // 66: holdfast.v1.KV.Watch:input_type -> holdfast.v1.WatchRequest
+	41, // 67: holdfast.v1.Cluster.Status:input_type -> holdfast.v1.StatusRequest
+	51, // 68: holdfast.v1.Cluster.ChangeMembers:input_type -> holdfast.v1.ChangeMembersRequest
+	58, // 69: holdfast.v1.Cluster.TransferLeader:input_type -> holdfast.v1.TransferLeaderRequest
+	64, // 70: holdfast.v1.Cluster.ManageNode:input_type -> holdfast.v1.ManageNodeRequest
+	66, // 71: holdfast.v1.Cluster.Placement:input_type -> holdfast.v1.PlacementRequest
+	70, // 72: holdfast.v1.Cluster.Upgrade:input_type -> holdfast.v1.UpgradeRequest
+	72, // 73: holdfast.v1.Cluster.Recent:input_type -> holdfast.v1.RecentRequest
+	75, // 74: holdfast.v1.Cluster.Access:input_type -> holdfast.v1.AccessRequest
+	63, // 75: holdfast.v1.Peer.Connect:input_type -> holdfast.v1.PeerFrame
+	34, // 76: holdfast.v1.KV.Put:output_type -> holdfast.v1.PutResponse
+	36, // 77: holdfast.v1.KV.Get:output_type -> holdfast.v1.GetResponse
+	38, // 78: holdfast.v1.KV.Erase:output_type -> holdfast.v1.EraseResponse
+	40, // 79: holdfast.v1.KV.CompareAndSet:output_type -> holdfast.v1.CompareAndSetResponse
+	18, // 80: holdfast.v1.KV.List:output_type -> holdfast.v1.ListResponse
+	14, // 81: holdfast.v1.KV.Do:output_type -> holdfast.v1.Response
+	32, // 82: holdfast.v1.KV.Stream:output_type -> holdfast.v1.ResponseBatch
+	24, // 83: holdfast.v1.KV.Watch:output_type -> holdfast.v1.WatchResponse
+	49, // 84: holdfast.v1.Cluster.Status:output_type -> holdfast.v1.NodeStatus
+	57, // 85: holdfast.v1.Cluster.ChangeMembers:output_type -> holdfast.v1.ChangeMembersResponse
+	59, // 86: holdfast.v1.Cluster.TransferLeader:output_type -> holdfast.v1.TransferLeaderResponse
+	65, // 87: holdfast.v1.Cluster.ManageNode:output_type -> holdfast.v1.ManageNodeResponse
+	67, // 88: holdfast.v1.Cluster.Placement:output_type -> holdfast.v1.PlacementResponse
+	71, // 89: holdfast.v1.Cluster.Upgrade:output_type -> holdfast.v1.UpgradeResponse
+	73, // 90: holdfast.v1.Cluster.Recent:output_type -> holdfast.v1.RecentResponse
+	76, // 91: holdfast.v1.Cluster.Access:output_type -> holdfast.v1.AccessResponse
+	63, // 92: holdfast.v1.Peer.Connect:output_type -> holdfast.v1.PeerFrame
+	76, // [76:93] is the sub-list for method output_type
+	59, // [59:76] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_kv_kvpb_kvpb_proto_init() }
@@ -7701,7 +7892,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 		return
 	}
 	file_kv_kvpb_kvpb_proto_msgTypes[29].OneofWrappers = []any{}
-	file_kv_kvpb_kvpb_proto_msgTypes[39].OneofWrappers = []any{
+	file_kv_kvpb_kvpb_proto_msgTypes[41].OneofWrappers = []any{
 		(*ChangeMembersRequest_Add)(nil),
 		(*ChangeMembersRequest_Remove)(nil),
 		(*ChangeMembersRequest_Promote)(nil),
@@ -7714,7 +7905,7 @@ func file_kv_kvpb_kvpb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_kvpb_kvpb_proto_rawDesc), len(file_kv_kvpb_kvpb_proto_rawDesc)),
 			NumEnums:      10,
-			NumMessages:   67,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

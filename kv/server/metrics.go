@@ -172,6 +172,7 @@ func (s *Server) startSampling(m *grpcio.Metrics) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.endRecent = cancel
 	s.running.Go(func() { s.recent.Run(ctx) })
+	s.startUsage(ctx)
 }
 
 type timedJob struct {
