@@ -7,8 +7,15 @@ import (
 )
 
 const (
-	// MaxTTL is the longest TTL of a key or a lease.
-	MaxTTL = 10 * 365 * 24 * time.Hour
+	// MaxTTL is the longest TTL of a key. A deadline is the sum of a TTL and the lease time, in
+	// nanoseconds, so this leaves room for 92 years of lease time.
+	MaxTTL = 200 * year
+	// MaxLeaseTTL is the longest TTL of a lease.
+	MaxLeaseTTL = 10 * year
+	// MaxPortableTTL is the longest TTL of a key that all feature levels support.
+	MaxPortableTTL = 10 * year
+	year           = 365 * 24 * time.Hour
+
 	// LeaseBit is set in the ID of every lease. The other bits are random.
 	LeaseBit = 1 << 63
 	// MaxLeaseUser is the maximum length of Op.User in bytes.
@@ -66,9 +73,9 @@ func (op *Op) CheckKeyAndValue(limits Limits) error {
 }
 
 // checkTTL requires a positive TTL. Its error uses milliseconds, as the wire interface does.
-func checkTTL(ttl time.Duration) error {
-	if ttl <= 0 || ttl > MaxTTL {
-		return fmt.Errorf("the TTL must be between 1 and %d ms, got %d", MaxTTL.Milliseconds(), ttl.Milliseconds())
+func checkTTL(ttl, limit time.Duration) error {
+	if ttl <= 0 || ttl > limit {
+		return fmt.Errorf("the TTL must be between 1 and %d ms, got %d", limit.Milliseconds(), ttl.Milliseconds())
 	}
 	return nil
 }
@@ -78,7 +85,7 @@ func checkOptionalTTL(ttl time.Duration) error {
 	if ttl == 0 {
 		return nil
 	}
-	return checkTTL(ttl)
+	return checkTTL(ttl, MaxTTL)
 }
 
 func checkRestore(op Op) error {
@@ -90,13 +97,13 @@ func checkRestore(op Op) error {
 
 func checkLeasedPut(op Op) error {
 	if op.Lease == 0 {
-		return checkTTL(op.TTL)
+		return checkTTL(op.TTL, MaxTTL)
 	}
 	return checkExistingLease(op)
 }
 
 func checkNewLease(op Op) error {
-	switch err := checkTTL(op.TTL); {
+	switch err := checkTTL(op.TTL, MaxLeaseTTL); {
 	case err != nil:
 		return err
 	case op.Lease < LeaseBit:

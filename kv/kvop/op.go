@@ -42,10 +42,15 @@ func (op *Op) HasUser() bool { return op.Kind == GrantLease && len(op.User) > 0 
 // RestoresTTL reports whether the operation restores a key that expires.
 func (op *Op) RestoresTTL() bool { return op.Kind == Restore && op.TTL != 0 }
 
+// HasLongTTL reports whether the operation gives a key a TTL beyond MaxPortableTTL.
+func (op *Op) HasLongTTL() bool {
+	return op.TTL > MaxPortableTTL && (op.Kind == LeasedPut || op.Kind == Expire)
+}
+
 // Level returns the lowest feature level that supports the operation with its arguments.
 func (op *Op) Level() uint64 {
 	switch {
-	case op.HasUser(), op.RestoresTTL():
+	case op.HasUser(), op.RestoresTTL(), op.HasLongTTL():
 		return feature.LevelBounds
 	case op.Expiry:
 		return feature.LevelExpiry

@@ -12,7 +12,7 @@ import (
 )
 
 func leaseOf(user string, id uint64) kvop.Op {
-	op := onLease(kvop.GrantLease, "k", kvop.LeaseBit|id, kvop.MaxTTL)
+	op := onLease(kvop.GrantLease, "k", kvop.LeaseBit|id, kvop.MaxLeaseTTL)
 	op.User = []byte(user)
 	return op
 }
@@ -67,7 +67,7 @@ func TestLeasesAreListed(t *testing.T) {
 	require.True(t, more)
 	require.Equal(t, []machine.LeaseInfo{
 		{ID: kvop.LeaseBit | 1, TTL: 10 * time.Second, Remaining: 7 * time.Second, User: "ann"},
-		{ID: kvop.LeaseBit | 2, TTL: kvop.MaxTTL, Remaining: kvop.MaxTTL - 3*time.Second, Key: []byte("a")},
+		{ID: kvop.LeaseBit | 2, TTL: kvop.MaxLeaseTTL, Remaining: kvop.MaxLeaseTTL - 3*time.Second, Key: []byte("a")},
 	}, page)
 	page, more, err = r.m.ListLeases(page[1].ID, 2)
 	require.NoError(t, err)

@@ -1,6 +1,8 @@
 package front
 
 import (
+	"time"
+
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -22,10 +24,13 @@ func opsRequire(req *kvpb.Request) (need requirement) {
 	var op kvop.Op
 	for _, wire := range req.Ops {
 		op.Kind, op.Expiry = kvop.KindOf(wire.Kind)
+		op.TTL = time.Duration(wire.TtlMs) * time.Millisecond
 		switch level := op.Level(); {
 		case level == feature.LevelFirst || level < need.level:
 		case level == ttlRequirement.level:
 			need = ttlRequirement
+		case op.HasLongTTL():
+			need = requirement{level, "a TTL of more than 10 years"}
 		case op.Kind == kvop.Increment:
 			need = requirement{level, "an increment"}
 		case op.Kind == kvop.CheckRange:

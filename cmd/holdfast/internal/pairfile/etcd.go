@@ -49,7 +49,7 @@ func (d *etcdDump) addLease(fields object) error {
 		d.leases = map[int64]time.Duration{}
 	}
 	// etcd rounds down, so 0 means less than a second.
-	d.leases[id] = time.Duration(min(max(seconds, 1), int64(kvop.MaxTTL/time.Second))) * time.Second
+	d.leases[id] = time.Duration(min(max(seconds, 1), int64(kvop.MaxPortableTTL/time.Second))) * time.Second
 	return nil
 }
 
