@@ -99,10 +99,16 @@ func (c *conn) login(name string, secret []byte) (errText string) {
 // authorize returns the error reply if the client's current permissions do not pass a check, and ""
 // if they do.
 func (c *conn) authorize(check func(*auth.Permit) error) (errText string) {
-	if c.access.Trusted {
+	return c.authorizeAs(c.access, check)
+}
+
+// authorizeAs is authorize for the access that the client had when it sent a command. Any goroutine
+// may call it.
+func (c *conn) authorizeAs(access Access, check func(*auth.Permit) error) (errText string) {
+	if access.Trusted {
 		return ""
 	}
-	switch err := c.server.cfg.Guard.Authorize(c.access.Principal, c.raw.RemoteAddr(), check); {
+	switch err := c.server.cfg.Guard.Authorize(access.Principal, c.raw.RemoteAddr(), check); {
 	case err == nil:
 		return ""
 	case auth.IsTemporary(err):
@@ -117,6 +123,9 @@ func (c *conn) authorize(check func(*auth.Permit) error) (errText string) {
 // checkPermissions checks that a client may execute the plan. The plan requires the same
 // permissions as the equivalent gRPC requests.
 func (p *plan) checkPermissions(permit *auth.Permit) error {
+	if p.permit != nil {
+		return p.permit(permit)
+	}
 	for _, key := range p.reads {
 		if err := permit.CheckKey(key, auth.Data); err != nil {
 			return err

@@ -3,7 +3,6 @@ package redis
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
@@ -50,7 +49,14 @@ func local(arity int, f func(*conn, [][]byte, *reply)) *command {
 var commands = map[string]*command{}
 
 // register adds commands to the table. Only init functions may call it.
-func register(more map[string]*command) { maps.Copy(commands, more) }
+func register(more map[string]*command) {
+	for name, cmd := range more {
+		if cmd.first > 0 {
+			cmd.acceptEmptyKey()
+		}
+		commands[name] = cmd
+	}
+}
 
 // usesStore reports whether the command is executed by the store.
 func (c *command) usesStore() bool { return c.plan != nil || c.submit != nil }
@@ -59,9 +65,10 @@ func init() {
 	register(map[string]*command{
 		"get": reads(2, 1, planGet), "mget": reads(-2, -1, planMGet), "exists": reads(-2, -1, planExists),
 		"strlen": reads(2, 1, planStrlen), "type": reads(2, 1, planType), "getrange": reads(4, 1, planGetRange),
-		"ttl": reads(2, 1, planTTL), "pttl": reads(2, 1, planTTL),
+		"ttl": reads(2, 1, planTTL), "pttl": reads(2, 1, planTTL), "touch": reads(-2, -1, planExists),
+		"time": {arity: 1, plan: planTime},
 
-		"set": writes(-3, 1, 1, planSet), "setnx": writes(3, 1, 1, planSetNX),
+		"set": writes(-3, 1, 1, planSet), "setnx": writes(3, 1, 1, planMSetNX),
 		"setex": writes(4, 1, 1, planSetEx), "psetex": writes(4, 1, 1, planSetEx),
 		"getset": writes(3, 1, 1, planGetSet), "getdel": writes(2, 1, 1, planGetDel),
 		"mset": writes(-3, -1, 2, planMSet), "msetnx": writes(-3, -1, 2, planMSetNX),
@@ -80,7 +87,7 @@ func init() {
 		"auth":  {arity: -2, local: (*conn).auth, notInMulti: true},
 		"hello": {arity: -1, local: (*conn).hello, notInMulti: true},
 		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch, notInMulti: true},
-		"scan":  {arity: -2, local: (*conn).scan, notInMulti: true},
+		"scan":  {arity: -2, submit: (*conn).submitScan, plan: planScan},
 		// These commands change the state of the connection, and are implemented in handle.
 		"multi": {arity: 1}, "exec": {arity: 1}, "discard": {arity: 1}, "quit": {arity: -1},
 	})
@@ -88,7 +95,8 @@ func init() {
 
 // unsupportedCommands explains what to use instead of commands that cannot be implemented exactly.
 var unsupportedCommands = map[string]string{
-	"dbsize": "keys are not counted: SCAN lists them",
+	"expiretime":  "TTLs do not depend on the wall clock: use TTL",
+	"pexpiretime": "TTLs do not depend on the wall clock: use PTTL",
 }
 
 // find looks up a command by its case-insensitive name. It returns nil if there is none.
@@ -134,10 +142,18 @@ func (c *command) keys(args [][]byte) [][]byte {
 		return args[c.first : c.first+1]
 	}
 	var keys [][]byte
-	for i := c.first; i < len(args); i += c.step {
+	for i := c.first; i <= c.lastKey(args); i += c.step {
 		keys = append(keys, args[i])
 	}
 	return keys
+}
+
+// lastKey returns the highest position at which the arguments can have a key.
+func (c *command) lastKey(args [][]byte) int {
+	if c.last < 0 {
+		return len(args) + c.last
+	}
+	return c.last
 }
 
 // handle executes a command, or schedules its execution. It returns false if the connection must be
@@ -159,7 +175,7 @@ func (c *conn) handle(in resp.Command) bool {
 		r.fail(errNoAuth)
 	case c.server.stopping.Load() && (cmd.usesStore() || cmd == commands["exec"]):
 		c.rejected(in.Args[0])
-		r.fail(unavailable + "this node is stopping: use another one")
+		r.fail(unavailable + errStopping.Error())
 	case cmd == commands["exec"] && c.txn.open:
 		c.exec(size)
 		return true
@@ -199,6 +215,10 @@ func (c *conn) submit(cmd *command, args [][]byte, size int64) (errText string) 
 	k := &call{reply: c.reply(), size: size}
 	if !c.work.admit(k, p.demand()) {
 		return unavailable + errNoMemory.Error()
+	}
+	if p.keyspace {
+		c.work.drain()
+		defer c.work.drain()
 	}
 	c.work.plan(k, cmd.keys(args), p)
 	c.add(k)

@@ -15,23 +15,73 @@ import (
 // units maps the TTL options of SET to their units.
 var units = map[string]time.Duration{"EX": time.Second, "PX": time.Millisecond, "EXAT": time.Second, "PXAT": time.Millisecond}
 
-// parseTTL converts the argument of a TTL option of SET into a TTL.
+// elapsed is the TTL that stands for any time in the past.
+const elapsed time.Duration = -1
+
+// ttlFor converts a time in the unit of a TTL option of SET into a TTL, which may be elapsed. A TTL
+// beyond the store's maximum is shortened to that. ok is false if Redis rejects the time, because
+// it overflows as a Unix time in milliseconds.
+func ttlFor(n int64, option string, now time.Time) (ttl time.Duration, ok bool) {
+	scale := units[option].Milliseconds()
+	if n > math.MaxInt64/scale || n < math.MinInt64/scale {
+		return 0, false
+	}
+	millis := max(n*scale, 0)
+	if strings.HasSuffix(option, "AT") {
+		millis -= now.UnixMilli()
+	} else if millis > math.MaxInt64-now.UnixMilli() {
+		return 0, false
+	}
+	if millis <= 0 {
+		return elapsed, true
+	}
+	return time.Duration(min(millis, kvop.MaxTTL.Milliseconds())) * time.Millisecond, true
+}
+
+func invalidExpireTime(command string) string {
+	return fmt.Sprintf("ERR invalid expire time in '%s' command", strings.ToLower(command))
+}
+
+// parseTTL converts the argument of a TTL option of SET, which must be positive, into a TTL.
 func parseTTL(number []byte, option, command string) (ttl time.Duration, errText string) {
 	n, ok := machine.Integer(number)
 	if !ok {
 		return 0, errInteger
 	}
-	unit := units[option]
-	if n > 0 && n <= math.MaxInt64/int64(unit) {
-		ttl = time.Duration(n) * unit
-		if strings.HasSuffix(option, "AT") {
-			ttl = time.Until(time.Unix(0, int64(ttl)))
-		}
-	}
-	if ttl <= 0 || ttl > kvop.MaxTTL {
-		return 0, fmt.Sprintf("ERR invalid expire time in '%s' command: it must be in the next 10 years", strings.ToLower(command))
+	if ttl, ok = ttlFor(n, option, time.Now()); !ok || n <= 0 {
+		return 0, invalidExpireTime(command)
 	}
 	return ttl, ""
+}
+
+// ttlOption is the option of SET or GETEX that says what happens to the TTL.
+type ttlOption struct {
+	// name is "" if there is no such option. number is its argument, if it has one.
+	name   string
+	number []byte
+}
+
+// read consumes the option at the start of args, and returns the rest. An option may be repeated,
+// but not combined with another one. flag is the option that has no argument.
+func (o *ttlOption) read(args [][]byte, flag string) (rest [][]byte, ok bool) {
+	switch name := strings.ToUpper(string(args[0])); {
+	case o.name != "" && o.name != name:
+	case name == flag:
+		o.name = name
+		return args[1:], true
+	case units[name] != 0 && len(args) > 1:
+		o.name, o.number = name, args[1]
+		return args[2:], true
+	}
+	return nil, false
+}
+
+// ttl returns the TTL that the option sets, or 0 if it sets none.
+func (o *ttlOption) ttl(command string) (ttl time.Duration, errText string) {
+	if units[o.name] == 0 {
+		return 0, ""
+	}
+	return parseTTL(o.number, o.name, command)
 }
 
 // setOptions are the options of SET.
@@ -41,42 +91,40 @@ type setOptions struct {
 }
 
 func readSetOptions(args [][]byte) (o setOptions, errText string) {
-	for i := 0; i < len(args); i++ {
-		switch option := strings.ToUpper(string(args[i])); option {
+	var expiry ttlOption
+	for len(args) > 0 {
+		rest, ok := args[1:], true
+		switch strings.ToUpper(string(args[0])) {
 		case "NX":
 			o.nx = true
 		case "XX":
 			o.xx = true
 		case "GET":
 			o.get = true
-		case "KEEPTTL":
-			o.keep = true
-		case "EX", "PX", "EXAT", "PXAT":
-			if i++; i == len(args) || o.ttl != 0 {
-				return o, errSyntax
-			}
-			if o.ttl, errText = parseTTL(args[i], option, "set"); errText != "" {
-				return o, errText
-			}
 		default:
+			rest, ok = expiry.read(args, "KEEPTTL")
+		}
+		if args = rest; !ok || o.nx && o.xx {
 			return o, errSyntax
 		}
 	}
-	if o.nx && o.xx || o.keep && o.ttl != 0 {
-		return o, errSyntax
-	}
-	return o, ""
+	o.keep = expiry.name == "KEEPTTL"
+	o.ttl, errText = expiry.ttl("set")
+	return o, errText
 }
 
 func planSet(a [][]byte) (*plan, string) {
 	key, value := a[1], a[2]
 	o, errText := readSetOptions(a[3:])
 	it := client.Item{Kind: client.KindPut, Key: key, Value: value, TTL: o.ttl, KeepTTL: o.keep}
+	if o.ttl == elapsed {
+		it = client.Item{Kind: client.KindDelete, Key: key}
+	}
 	switch {
 	case errText != "":
 		return nil, errText
-	case o.xx:
-		return replace(it, o.get), ""
+	case o.xx, o.nx && o.ttl == elapsed:
+		return setIf(it, o), ""
 	case o.nx:
 		return &plan{
 			items: []client.Item{{Kind: client.KindPutIfAbsent, Key: key, Value: value, TTL: o.ttl}}, returnsValue: o.get,
@@ -97,24 +145,26 @@ func planSet(a [][]byte) (*plan, string) {
 	return put(it)
 }
 
-// replace writes a key only if it exists.
-func replace(it client.Item, get bool) *plan {
-	key := it.Key
-	return &plan{reads: [][]byte{key}, change: func(tx *client.Tx, r *reply) error {
-		old, err := tx.Get(key)
+// setIf plans a SET with NX or XX that has to read the key first. it is a put or a delete.
+func setIf(it client.Item, o setOptions) *plan {
+	return &plan{reads: [][]byte{it.Key}, change: func(tx *client.Tx, r *reply) error {
+		old, err := tx.Get(it.Key)
 		if err != nil {
 			return err
 		}
-		if old != nil {
+		holds := o.xx == (old != nil)
+		if holds && it.Kind == client.KindPut {
 			putInTxn(tx, &it)
+		} else if holds && old != nil {
+			tx.Delete(it.Key)
 		}
 		switch {
-		case old == nil:
-			r.null()
-		case get:
-			r.bulk(old)
-		default:
+		case o.get:
+			r.value(&client.ItemResult{Found: old != nil, Value: old})
+		case holds:
 			r.ok()
+		default:
+			r.null()
 		}
 		return nil
 	}}
@@ -167,13 +217,15 @@ func planExpire(a [][]byte) (*plan, string) {
 	if errText != "" {
 		return nil, errText
 	}
-	option := expireUnits[strings.ToUpper(string(a[0]))]
-	ttl, errText := parseTTL(a[2], option, string(a[0]))
-	switch {
-	case errText == "":
+	n, ok := machine.Integer(a[2])
+	if !ok {
+		return nil, errInteger
+	}
+	switch ttl, ok := ttlFor(n, expireUnits[strings.ToUpper(string(a[0]))], time.Now()); {
+	case !ok:
+		return nil, invalidExpireTime(string(a[0]))
+	case ttl != elapsed:
 		return one(client.Item{Kind: client.KindExpire, Key: a[1], TTL: ttl, ExpireIf: cond}, applied)
-	case !isPast(a[2], option):
-		return nil, errText
 	case cond == 0:
 		return planDel(a[:2])
 	}
@@ -181,12 +233,6 @@ func planExpire(a [][]byte) (*plan, string) {
 }
 
 func applied(r *reply, it *client.ItemResult) { r.boolean(it.Applied) }
-
-// isPast reports whether the argument of a TTL option of SET denotes a time in the past.
-func isPast(number []byte, option string) bool {
-	n, ok := machine.Integer(number)
-	return ok && (n <= 0 || strings.HasSuffix(option, "AT") && n <= time.Now().UnixNano()/int64(units[option]))
-}
 
 // deleteIf plans an EXPIRE with a condition and a time in the past, which deletes the key if the
 // condition holds.
@@ -196,7 +242,7 @@ func deleteIf(key []byte, cond kvop.ExpireIf) *plan {
 		if err := read(tx, &client.Item{Key: key, ReadTTL: true}, &now); err != nil {
 			return err
 		}
-		expires := now.Found && cond.Holds(now.TTL, -1)
+		expires := now.Found && cond.Holds(now.TTL, elapsed)
 		if expires {
 			tx.Delete(key)
 		}
@@ -213,15 +259,24 @@ func planGetEx(a [][]byte) (*plan, string) {
 	if len(a) == 2 {
 		return planGet(a)
 	}
-	it, errText := client.Item{Kind: client.KindExpire, Key: a[1]}, ""
-	switch option := strings.ToUpper(string(a[2])); {
-	case len(a) == 4 && units[option] != 0:
-		it.TTL, errText = parseTTL(a[3], option, "getex")
-	case len(a) != 3 || option != "PERSIST":
-		errText = errSyntax
+	var expiry ttlOption
+	for args, ok := a[2:], true; len(args) > 0; {
+		if args, ok = expiry.read(args, "PERSIST"); !ok {
+			return nil, errSyntax
+		}
 	}
-	if errText != "" {
-		return nil, errText
+	ttl, errText := expiry.ttl("getex")
+	switch {
+	case errText != "": // Redis only looks at the time if the key exists
+		return one(client.Item{Kind: client.KindGet, Key: a[1]}, func(r *reply, it *client.ItemResult) {
+			if it.Found {
+				r.fail(errText)
+			} else {
+				r.null()
+			}
+		})
+	case ttl == elapsed:
+		return planGetDel(a)
 	}
-	return swap(it)
+	return swap(client.Item{Kind: client.KindExpire, Key: a[1], TTL: ttl})
 }

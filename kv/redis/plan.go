@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -12,7 +13,7 @@ import (
 // maxAtomic is the maximum number of operations in a transaction of the store.
 const maxAtomic = 128
 
-// plan describes what a command does with the store. Either items or change is set.
+// plan describes what a command does with the store. At most one of items and change is set.
 type plan struct {
 	// items are executed as one atomic batch. The only conditional kind of item is PutIfAbsent.
 	items []client.Item
@@ -20,8 +21,8 @@ type plan struct {
 	render func(*reply, *results)
 	// batchable is set if the items have no conditions, so that they can be part of a larger batch.
 	batchable bool
-	// nonAtomic is set if the items are gets that need not be executed atomically.
-	nonAtomic bool
+	// manyGets is set if the items are several gets, which may name a key more than once.
+	manyGets bool
 	// returnsValue is set if the items write, and the reply may contain the key's previous value.
 	returnsValue bool
 	// returnsAll is set if the items are gets, and the reply contains all their values.
@@ -30,11 +31,22 @@ type plan struct {
 	// change implements a read-modify-write command: it reads keys, writes to the transaction, and
 	// builds the reply. It may be called several times, and only returns errors of the transaction.
 	change func(*client.Tx, *reply) error
-	// reads are the keys that change reads. It writes no others.
+	// reads are the keys that change reads. It writes no others, unless keyspace is set.
 	reads [][]byte
 	// creates is the size of a value that change may create regardless of the size of its
 	// arguments.
 	creates int
+	// readOnly is set if change writes nothing.
+	readOnly bool
+	// keyspace is set if the command uses keys that it does not name. It must run after all earlier
+	// commands of its connection, and before all later ones (REDIS-3).
+	keyspace bool
+	// permit, if set, checks the permissions in place of those that items and reads imply.
+	permit func(*auth.Permit) error
+
+	// direct, if set, executes the command outside a transaction, in place of items or change. It
+	// may work in steps, and then outlasts the deadline of the context.
+	direct func(context.Context, *meter, *reply) error
 }
 
 // demand describes what the execution of a command needs.
@@ -52,7 +64,7 @@ type demand struct {
 const createdCopies = 3
 
 func (p *plan) demand() demand {
-	d := demand{reads: len(p.reads), writes: p.change != nil, reserve: createdCopies * p.creates}
+	d := demand{reads: len(p.reads), writes: p.change != nil && !p.readOnly, reserve: createdCopies * p.creates}
 	for i := range p.items {
 		if p.items[i].Kind == client.KindGet {
 			d.reads++
@@ -77,6 +89,11 @@ type results struct {
 func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply) {
 	a, err := results{}, error(nil)
 	switch {
+	case p.direct != nil:
+		if err := p.direct(ctx, m, r); err != nil {
+			r.outcome(m.explain(err))
+		}
+		return
 	case p.change != nil:
 		began := len(r.data)
 		err = store.Txn(m.limitTxn(ctx), func(tx *client.Tx) error {
@@ -88,8 +105,7 @@ func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply
 			r.outcome(m.explain(err))
 		}
 		return
-	case p.nonAtomic:
-		a.items, err = readNonAtomic(ctx, store, m, p.items)
+	case len(p.items) == 0:
 	case p.isSingle():
 		res, err := store.Do(ctx, p.single())
 		p.renderSingle(r, &res, err)
@@ -125,32 +141,6 @@ func (p *plan) renderSingle(r *reply, res *client.Result, err error) {
 	p.render(r, &results{items: []client.ItemResult{res.ItemResult}, conditionFailed: res.ConditionFailed})
 }
 
-// readNonAtomic reads keys in parts, and gives up as soon as their values exceed maxRead. The
-// values are charged twice, because the reply copies them.
-func readNonAtomic(ctx context.Context, store *client.Client, m *meter, items []client.Item) ([]client.ItemResult, error) {
-	var all []client.ItemResult
-	size := 0
-	ctx = m.limitReads(ctx, 2, func(bytes int) (int, error) {
-		if size+bytes > maxRead {
-			return 0, errReplyTooLarge
-		}
-		return size + bytes, nil
-	})
-	for part := range slices.Chunk(items, maxAtomic) {
-		keys := make([][]byte, len(part))
-		for i := range part {
-			keys[i] = part[i].Key
-		}
-		results, err := store.MultiGet(ctx, keys)
-		if err != nil {
-			return nil, m.explain(err)
-		}
-		size += valueBytes(results)
-		all = append(all, results...)
-	}
-	return all, nil
-}
-
 func valueBytes(results []client.ItemResult) (size int) {
 	for i := range results {
 		size += len(results[i].Value)
@@ -174,7 +164,10 @@ func (p *plan) runInTxn(tx *client.Tx, r *reply) error {
 	if p.change != nil {
 		return p.change(tx, r)
 	}
-	if p.nonAtomic {
+	if err := p.prefetch(tx); err != nil {
+		return err
+	}
+	if p.manyGets {
 		return p.readInTxn(tx, r)
 	}
 	a := results{items: make([]client.ItemResult, len(p.items))}
@@ -196,6 +189,24 @@ func (p *plan) runInTxn(tx *client.Tx, r *reply) error {
 		}
 	}
 	p.render(r, &a)
+	return nil
+}
+
+// prefetch reads the keys of a plan with several items in one round trip, instead of one each.
+func (p *plan) prefetch(tx *client.Tx) error {
+	if len(p.items) <= 2 {
+		return nil
+	}
+	items, _ := distinctItems(p.keysRead(), client.Item{})
+	for part := range slices.Chunk(items, stepKeys) {
+		keys := make([][]byte, len(part))
+		for i := range part {
+			keys[i] = part[i].Key
+		}
+		if _, err := tx.MultiGet(keys); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

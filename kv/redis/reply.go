@@ -55,10 +55,12 @@ func (r *reply) value(it *client.ItemResult) {
 func (r *reply) outcome(err error) {
 	var e *client.Error
 	errors.As(err, &e)
-	switch {
+	switch partial, isPartial := errors.AsType[*partialError](err); {
+	case isPartial:
+		r.fail("UNKNOWN " + partial.Error())
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		r.fail("UNKNOWN the write may be applied, now or later, or never: read the key")
-	case errors.Is(err, errNoMemory):
+	case errors.Is(err, errNoMemory), errors.Is(err, errStopping):
 		r.fail(unavailable + err.Error())
 	case e == nil:
 		r.fail("ERR " + err.Error())

@@ -17,6 +17,8 @@ const (
 	maxPageBytes = 1 << 20
 	// maxPattern bounds the time that matching takes.
 	maxPattern = 1024
+
+	errPattern = "ERR the pattern is too long: at most 1024 bytes are possible"
 )
 
 // scanOptions are the options of SCAN.
@@ -28,7 +30,7 @@ type scanOptions struct {
 }
 
 func readScanOptions(args [][]byte) (o scanOptions, errText string) {
-	o.count = defaultCount
+	o.pattern, o.count = []byte("*"), defaultCount
 	if len(args)%2 != 0 {
 		return o, errSyntax
 	}
@@ -37,11 +39,13 @@ func readScanOptions(args [][]byte) (o scanOptions, errText string) {
 		switch strings.ToUpper(string(args[i])) {
 		case "MATCH":
 			if o.pattern = value; len(value) > maxPattern {
-				return o, "ERR the pattern is too long: at most 1024 bytes are possible"
+				return o, errPattern
 			}
 		case "COUNT":
 			n, ok := machine.Integer(value)
-			if !ok || n < 1 {
+			if !ok {
+				return o, errInteger
+			} else if n < 1 {
 				return o, errSyntax
 			}
 			o.count = int(min(n, maxCount))
@@ -54,14 +58,50 @@ func readScanOptions(args [][]byte) (o scanOptions, errText string) {
 	return o, ""
 }
 
-// scan implements SCAN, which returns one page of keys.
-func (c *conn) scan(a [][]byte, r *reply) {
-	number, err := strconv.ParseUint(string(a[1]), 10, 64)
-	if err != nil {
-		r.fail("ERR invalid cursor")
-		return
+// readScan parses the arguments of SCAN.
+func readScan(a [][]byte) (cursor uint64, o scanOptions, errText string) {
+	cursor, err := strconv.ParseUint(string(a[1]), 10, 64)
+	if err != nil && len(a[1]) > 0 { // Redis reads the empty string as 0
+		return 0, o, "ERR invalid cursor"
 	}
-	o, errText := readScanOptions(a[2:])
+	o, errText = readScanOptions(a[2:])
+	return cursor, o, errText
+}
+
+// planScan plans SCAN in a transaction or a script, where it returns all matching keys as the last
+// page. Redis allows that for any cursor: COUNT is a hint, and a scan may repeat keys.
+func planScan(a [][]byte) (*plan, string) {
+	_, o, errText := readScan(a)
+	if errText != "" {
+		return nil, errText
+	}
+	p := readsPrefix(literalPrefix(o.pattern))
+	p.change = func(tx *client.Tx, r *reply) error {
+		keys := keyList{pattern: o.pattern}
+		if !o.none {
+			if err := keys.addInTxn(tx); err != nil {
+				return err
+			}
+		}
+		r.array(2)
+		r.bulk([]byte("0"))
+		keys.appendTo(r)
+		return nil
+	}
+	return p, ""
+}
+
+// submitScan executes a SCAN that is not part of a transaction.
+func (c *conn) submitScan(a [][]byte, size int64) (errText string) {
+	r := c.reply()
+	c.scan(a, &r)
+	c.answer(r, size)
+	return ""
+}
+
+// scan returns one page of keys.
+func (c *conn) scan(a [][]byte, r *reply) {
+	number, o, errText := readScan(a)
 	prefix, user := literalPrefix(o.pattern), c.access.identity()
 	if errText == "" {
 		errText = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(prefix) })
@@ -81,15 +121,13 @@ func (c *conn) scan(a [][]byte, r *reply) {
 	}
 	r.array(2)
 	r.bulk(strconv.AppendUint(nil, c.server.cursors.follow(user, number, bytes.Clone(prefix), page.next), 10))
-	r.array(page.count)
-	r.data = append(r.data, page.keys.data...)
+	page.keys.appendTo(r)
 }
 
-// scanPage has the keys of a page, encoded for the reply, and the store's cursor for the next page.
+// scanPage has the keys of a page, and the store's cursor for the next page.
 type scanPage struct {
-	keys  reply
-	count int
-	next  []byte
+	keys keyList
+	next []byte
 }
 
 // readPage examines at least COUNT keys, in as many partitions as needed.
@@ -99,19 +137,14 @@ func (c *conn) readPage(o *scanOptions, cursor []byte) (page scanPage, err error
 	c.work.drain()
 	m := &meter{conn: c, call: &call{}}
 	defer func() { c.hold(-m.call.working) }()
-	page.next = cursor
-	for seen := 0; seen < o.count && len(page.keys.data) < maxPageBytes; {
+	page.keys.pattern, page.next = o.pattern, cursor
+	for seen := 0; seen < o.count && len(page.keys.encoded.data) < maxPageBytes; {
 		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literalPrefix(o.pattern), Limit: o.count - seen, Cursor: page.next})
 		if err != nil {
 			return scanPage{}, err
 		}
-		for _, pair := range res.Pairs {
-			if o.pattern == nil || matches(o.pattern, pair.Key) {
-				page.keys.bulk(pair.Key)
-				page.count++
-			}
-		}
-		if err := m.chargeReply(&page.keys); err != nil {
+		page.keys.add(res.Pairs)
+		if err := m.chargeReply(&page.keys.encoded); err != nil {
 			return scanPage{}, err
 		}
 		seen += len(res.Pairs)
@@ -128,6 +161,11 @@ func literalPrefix(pattern []byte) []byte {
 		return pattern[:i]
 	}
 	return pattern
+}
+
+// matchesKey is matches with Redis's rule for the empty key, which "**" does not match.
+func matchesKey(pattern, key []byte) bool {
+	return (len(key) > 0 || len(pattern) <= 1) && matches(pattern, key)
 }
 
 // matches reports whether a key matches a Redis glob pattern: * matches any text, ? matches one
@@ -171,13 +209,11 @@ func matchByte(pattern []byte, b byte) (n int, ok bool) {
 		n++
 	}
 	for n < len(pattern) && pattern[n] != ']' {
-		low := pattern[n]
-		if low == '\\' && n+1 < len(pattern) {
+		low, high := pattern[n], pattern[n]
+		if low == '\\' && n+1 < len(pattern) { // an escaped byte does not begin a range
 			n++
-			low = pattern[n]
-		}
-		high := low
-		if n+2 < len(pattern) && pattern[n+1] == '-' {
+			low, high = pattern[n], pattern[n]
+		} else if n+2 < len(pattern) && pattern[n+1] == '-' {
 			n += 2
 			high = pattern[n]
 		}

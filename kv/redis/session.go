@@ -3,6 +3,7 @@ package redis
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,14 +28,32 @@ func (c *conn) ping(a [][]byte, r *reply) {
 func (c *conn) echo(a [][]byte, r *reply) { r.bulk(a[1]) }
 
 func (c *conn) selectDB(a [][]byte, r *reply) {
-	switch n, ok := machine.Integer(a[1]); {
-	case !ok:
-		r.fail(errInteger)
-	case n != 0:
-		r.fail("ERR DB index is out of range: there is only database 0")
-	default:
-		r.ok()
+	if errText := checkDB(a[1]); errText != "" {
+		r.fail(errText)
+		return
 	}
+	r.ok()
+}
+
+// checkDB returns the error reply unless number names the only database.
+func checkDB(number []byte) (errText string) {
+	switch n, ok := machine.Integer(number); {
+	case !ok:
+		return errInteger
+	case n != 0:
+		return "ERR DB index is out of range: there is only database 0"
+	}
+	return ""
+}
+
+// planTime plans TIME. It is a plan so that a transaction reads the clock when it is executed.
+func planTime([][]byte) (*plan, string) {
+	return &plan{batchable: true, render: func(r *reply, _ *results) {
+		now := time.Now()
+		r.array(2)
+		r.bulk(strconv.AppendInt(nil, now.Unix(), 10))
+		r.bulk(strconv.AppendInt(nil, int64(now.Nanosecond()/1000), 10))
+	}}, ""
 }
 
 // hello selects the protocol version: HELLO [2|3 [AUTH user password] [SETNAME name]].

@@ -2,7 +2,6 @@ package redis
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -10,15 +9,12 @@ import (
 )
 
 const (
-	// maxValue is the store's limit on the size of a value.
-	maxValue = 1 << 20
-	// maxKeys bounds the keys of commands that need not be atomic.
-	maxKeys = 1024
+	// maxKey and maxValue are the store's limits on the sizes of a key and a value.
+	maxKey, maxValue = 4 << 10, 1 << 20
 
 	errSyntax   = "ERR syntax error"
 	errInteger  = "ERR value is not an integer or out of range"
 	errOverflow = "ERR increment or decrement would overflow"
-	errKeys     = "ERR too many keys: at most 128 can be changed at once"
 	errLength   = "ERR string exceeds maximum allowed size (1048576 bytes)"
 )
 
@@ -61,6 +57,9 @@ func planGetRange(a [][]byte) (*plan, string) {
 // positions count from the end.
 func substring(value []byte, from, to int64) []byte {
 	size := int64(len(value))
+	if from < 0 && from > to {
+		return nil
+	}
 	if from < 0 {
 		from = max(from+size, 0)
 	}
@@ -71,59 +70,6 @@ func substring(value []byte, from, to int64) []byte {
 		return nil
 	}
 	return value[from : to+1]
-}
-
-// planMany plans MGET and EXISTS.
-func planMany(a [][]byte, render func(*reply, *results)) (*plan, string) {
-	if len(a)-1 > maxKeys {
-		return nil, "ERR too many keys: at most 1024 can be read at once"
-	}
-	p := &plan{nonAtomic: len(a) > 2, render: render, batchable: len(a) == 2}
-	for _, key := range a[1:] {
-		p.items = append(p.items, client.Item{Kind: client.KindGet, Key: key})
-	}
-	return p, ""
-}
-
-func planMGet(a [][]byte) (*plan, string) {
-	p, errText := planMany(a, func(r *reply, a *results) {
-		r.data = slices.Grow(r.data, valueBytes(a.items)+bulkOverhead*(len(a.items)+1))
-		r.array(len(a.items))
-		for i := range a.items {
-			r.value(&a.items[i])
-		}
-	})
-	if p != nil {
-		p.returnsAll = true
-	}
-	return p, errText
-}
-
-func planExists(a [][]byte) (*plan, string) { return planMany(a, countFound) }
-
-func countFound(r *reply, a *results) {
-	n := 0
-	for i := range a.items {
-		if a.items[i].Found {
-			n++
-		}
-	}
-	r.number(int64(n))
-}
-
-func planDel(a [][]byte) (*plan, string) {
-	p := &plan{render: countFound, batchable: len(a) == 2}
-	seen := make(map[string]bool, len(a))
-	for _, key := range a[1:] {
-		if !seen[string(key)] {
-			seen[string(key)] = true
-			p.items = append(p.items, client.Item{Kind: client.KindDelete, Key: key})
-		}
-	}
-	if len(p.items) > maxAtomic {
-		return nil, errKeys
-	}
-	return p, ""
 }
 
 // put returns a plan that writes a value and replies OK.
@@ -158,46 +104,6 @@ func planSetEx(a [][]byte) (*plan, string) {
 		return nil, errText
 	}
 	return put(client.Item{Kind: client.KindPut, Key: a[1], Value: a[3], TTL: ttl})
-}
-
-func planSetNX(a [][]byte) (*plan, string) { return putAllIfAbsent(a[1:]) }
-
-func planMSetNX(a [][]byte) (*plan, string) {
-	if len(a)%2 == 0 {
-		return nil, wrongArity("msetnx")
-	}
-	return putAllIfAbsent(a[1:])
-}
-
-// putAllIfAbsent returns a plan that writes pairs if none of the keys exists.
-func putAllIfAbsent(pairs [][]byte) (*plan, string) {
-	p, errText := putAll(pairs)
-	if errText != "" {
-		return nil, errText
-	}
-	for i := range p.items {
-		p.items[i].Kind = client.KindPutIfAbsent
-	}
-	p.batchable, p.render = false, func(r *reply, a *results) { r.boolean(!a.conditionFailed) }
-	return p, ""
-}
-
-func planMSet(a [][]byte) (*plan, string) {
-	if len(a)%2 == 0 {
-		return nil, wrongArity("mset")
-	}
-	return putAll(a[1:])
-}
-
-func putAll(pairs [][]byte) (*plan, string) {
-	if len(pairs)/2 > maxAtomic {
-		return nil, errKeys
-	}
-	p := &plan{batchable: true, render: func(r *reply, _ *results) { r.ok() }}
-	for i := 0; i < len(pairs); i += 2 {
-		p.items = append(p.items, client.Item{Kind: client.KindPut, Key: pairs[i], Value: pairs[i+1]})
-	}
-	return p, ""
 }
 
 func planAppend(a [][]byte) (*plan, string) {
