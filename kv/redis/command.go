@@ -212,15 +212,20 @@ func (c *conn) submit(cmd *command, args [][]byte, size int64) (errText string) 
 	if errText = c.authorize(p.checkPermissions); errText != "" {
 		return errText
 	}
+	return c.submitPlan(p, cmd.keys(args), size)
+}
+
+// submitPlan schedules a plan that has been authorized.
+func (c *conn) submitPlan(p *plan, keys [][]byte, size int64) (errText string) {
 	k := &call{reply: c.reply(), size: size}
 	if !c.work.admit(k, p.demand()) {
 		return unavailable + errNoMemory.Error()
 	}
 	if p.keyspace {
-		c.work.drain()
-		defer c.work.drain()
+		c.work.add(k, nil, &unit{plans: []*plan{p}, barrier: true})
+	} else {
+		c.work.plan(k, keys, p)
 	}
-	c.work.plan(k, cmd.keys(args), p)
 	c.add(k)
 	return ""
 }

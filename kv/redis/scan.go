@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -91,37 +90,32 @@ func planScan(a [][]byte) (*plan, string) {
 	return p, ""
 }
 
-// submitScan executes a SCAN that is not part of a transaction.
+// submitScan schedules a SCAN that is not part of a transaction, which returns one page of keys.
 func (c *conn) submitScan(a [][]byte, size int64) (errText string) {
-	r := c.reply()
-	c.scan(a, &r)
-	c.answer(r, size)
-	return ""
-}
-
-// scan returns one page of keys.
-func (c *conn) scan(a [][]byte, r *reply) {
 	number, o, errText := readScan(a)
-	prefix, user := literalPrefix(o.pattern), c.access.identity()
-	if errText == "" {
-		errText = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(prefix) })
-	}
 	if errText != "" {
-		r.fail(errText)
-		return
+		return errText
 	}
-	cursor, err := c.server.cursors.find(user, number, prefix)
-	var page scanPage
-	if err == nil && !o.none {
-		page, err = c.readPage(&o, cursor)
+	prefix, user := literalPrefix(o.pattern), c.access.identity()
+	p := readsPrefix(prefix)
+	if errText = c.authorize(p.checkPermissions); errText != "" {
+		return errText
 	}
-	if err != nil {
-		r.outcome(err)
-		return
+	p.direct = func(ctx context.Context, m *meter, r *reply) error {
+		cursor, err := c.server.cursors.find(user, number, prefix)
+		var page scanPage
+		if err == nil && !o.none {
+			page, err = readPage(ctx, m, &o, cursor)
+		}
+		if err != nil {
+			return err
+		}
+		r.array(2)
+		r.bulk(strconv.AppendUint(nil, c.server.cursors.follow(user, number, bytes.Clone(prefix), page.next), 10))
+		page.keys.appendTo(r)
+		return nil
 	}
-	r.array(2)
-	r.bulk(strconv.AppendUint(nil, c.server.cursors.follow(user, number, bytes.Clone(prefix), page.next), 10))
-	page.keys.appendTo(r)
+	return c.submitPlan(p, nil, size)
 }
 
 // scanPage has the keys of a page, and the store's cursor for the next page.
@@ -131,15 +125,10 @@ type scanPage struct {
 }
 
 // readPage examines at least COUNT keys, in as many partitions as needed.
-func (c *conn) readPage(o *scanOptions, cursor []byte) (page scanPage, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
-	defer cancel()
-	c.work.drain()
-	m := &meter{conn: c, call: &call{}}
-	defer func() { c.hold(-m.call.working) }()
+func readPage(ctx context.Context, m *meter, o *scanOptions, cursor []byte) (page scanPage, err error) {
 	page.keys.pattern, page.next = o.pattern, cursor
 	for seen := 0; seen < o.count && len(page.keys.encoded.data) < maxPageBytes; {
-		res, err := c.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literalPrefix(o.pattern), Limit: o.count - seen, Cursor: page.next})
+		res, err := m.conn.server.store.Do(ctx, client.Op{Kind: client.KindScan, Prefix: literalPrefix(o.pattern), Limit: o.count - seen, Cursor: page.next})
 		if err != nil {
 			return scanPage{}, err
 		}
