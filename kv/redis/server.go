@@ -38,6 +38,8 @@ type Config struct {
 	Client client.Config
 	// Version is the version of Holdfast that INFO reports.
 	Version string
+	// CountKeys returns the numbers for the keyspace section of INFO. With nil, INFO omits it.
+	CountKeys func(context.Context) (KeyCount, error)
 	// MaxConns bounds the connections (1024).
 	MaxConns int
 	// Timeout is the time within which each command gets a reply (1.5 s).
@@ -54,6 +56,8 @@ type Server struct {
 	store   *client.Client
 	started time.Time
 	cursors cursors
+	// keyCounter caches the numbers for INFO.
+	keyCounter keyCounter
 	// held is the memory of all connections.
 	held atomic.Int64
 	// stopping is set when no more commands are executed.
