@@ -41,9 +41,9 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // are locked while f runs, however, so an attempt that is later retried may read inconsistent
 // values. Its writes and its error are discarded, but f must not loop forever or panic on them.
 //
-// The number of keys read plus the number of writes and conditions must not exceed Config.MaxBatch;
-// a key that is read and then put counts once. A read-only transaction normally writes nothing in
-// the cluster.
+// A transaction may have Config.MaxBatch writes, and 16 times as many reads, conditions and writes
+// in total; a key that is read and then put counts once. Below feature level 7, Config.MaxBatch
+// also bounds that total. A read-only transaction normally writes nothing in the cluster.
 func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
 	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64(), Reserve: true, WallTime: time.Now().UnixNano()}) // ctx provides the deadline
 	for step := run.Begin(c.now()); ; {
@@ -145,6 +145,19 @@ func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
 		values[i], _, _ = tx.state.Get(key)
 	}
 	return values, nil
+}
+
+// PrefetchWithTTL reads the values and TTLs of keys in parallel, so that Get and TTL need no
+// further requests for them. The keys count as read.
+func (tx *Tx) PrefetchWithTTL(keys [][]byte) error {
+	if tx.run == nil {
+		return errTxFinished
+	}
+	step, err := tx.run.ReadWithTTL(keys...)
+	if err != nil {
+		return fmt.Errorf("client: %w", err)
+	}
+	return tx.fetch(&step)
 }
 
 // TTL returns the remaining TTL of key, or 0 if the key does not exist or does not expire.

@@ -19,7 +19,7 @@ const (
 	// LevelBounds bounds the size of saved results and of prepared transactions, gives each user a
 	// quota of leases, lets a restore write TTLs, allows further restores and raises of the version
 	// base, makes the condition of a lease operation wait for key locks, adds range checks, and
-	// allows keys a TTL of more than 10 years.
+	// allows keys a TTL of more than 10 years. It also lets a command have further gets.
 	LevelBounds = 7
 	// MaxLevel is the highest level that this program supports.
 	MaxLevel = LevelBounds

@@ -18,7 +18,8 @@ type Limits struct {
 	// MaxKey and MaxValue bound keys and values, in bytes.
 	MaxKey   int
 	MaxValue int
-	// MaxOps bounds the operations of one command.
+	// MaxOps bounds the operations of one command. From LevelBounds on, it may have further Gets,
+	// up to kvop.GetFactor times MaxOps operations in total.
 	MaxOps int
 	// SessionTTL is how much log time a session may be inactive before it expires.
 	SessionTTL time.Duration
@@ -148,17 +149,24 @@ func (l *Limits) Check(c *Command) error {
 		return nil
 	case len(c.Ops) == 0:
 		return errNoOps
-	case len(c.Ops) > l.MaxOps:
-		return fmt.Errorf("the command has %d operations, the limit is %d", len(c.Ops), l.MaxOps)
+	case len(c.Ops) > kvop.GetFactor*l.MaxOps:
+		return fmt.Errorf("the command has %d operations, the limit is %d", len(c.Ops), kvop.GetFactor*l.MaxOps)
 	}
 	var rangeKeys uint64
+	gets := 0
 	for i := range c.Ops {
 		if err := c.Ops[i].Check(l.OpLimits()); err != nil {
 			return err
 		}
+		if c.Ops[i].Kind == kvop.Get {
+			gets++
+		}
 		if c.Ops[i].Kind == kvop.CheckRange {
 			rangeKeys += c.Ops[i].RangeArgs.Expect.Count
 		}
+	}
+	if others := len(c.Ops) - gets; others > l.MaxOps {
+		return fmt.Errorf("the command has %d operations other than gets, the limit is %d", others, l.MaxOps)
 	}
 	if rangeKeys > kvop.MaxRangeKeys {
 		return kvop.TooManyRangeKeys(rangeKeys)

@@ -53,7 +53,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_READ, o.spec.Stale, o.spec.Follower
 	default:
 		r.Kind = kvpb.RequestKind_WRITE
-		if o.txn {
+		if o.txn && o.group.id != 0 { // an unsharded cluster has no coordinator partition
 			r.Kind = kvpb.RequestKind_TXN
 		}
 		if o.seq != 0 {

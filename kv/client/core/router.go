@@ -14,6 +14,7 @@ type router struct {
 	routes    *routes
 	groups    *groupSet
 	endpoints *endpointSet
+	maxBatch  int
 
 	// next is the round-robin position among all endpoints. Requests for the routing table have
 	// their own position: if they moved in step with operations, they might always reach the same
@@ -83,6 +84,8 @@ func (r *router) batchGroup(now env.Instant, o *op) (g *group, invalid string) {
 		other = i
 	}
 	switch {
+	case o.read && !o.txn && len(items) > r.maxBatch: // too many for one read request
+		return nil, ""
 	case other == len(items):
 		return first, ""
 	case o.read && o.spec.Stale:

@@ -101,8 +101,9 @@ type TxnResult struct {
 //	TxnCommit                        Completed        TxnValidate, TxnBackOff, TxnDone
 //	TxnValidate                      Completed        TxnBackOff, TxnDone
 //
-// With TxnSpec.Reserve, Finish may also return TxnBackOff, and a TxnRead may fetch more keys than
-// the function asked for. Those come last, and do not count as read.
+// ReadWithTTL may be called in place of Read. With TxnSpec.Reserve, Finish may also return
+// TxnBackOff, and a TxnRead may fetch more keys than the function asked for. Those come last, and
+// do not count as read.
 //
 // Any other call panics. To cancel the transaction while an operation is in progress, cancel that
 // operation and pass its completion on as usual.
@@ -175,14 +176,27 @@ func (r *TxnRun) Tx() *Tx { return r.attempt.tx }
 // together with TxnResume.
 func (r *TxnRun) Read(keys ...[]byte) (TxnStep, error) {
 	r.expect("Read", TxnExecute, TxnResume)
+	return r.read(keys, false)
+}
+
+// ReadWithTTL is Read that also makes the TTLs of the keys available to Tx.TTL.
+func (r *TxnRun) ReadWithTTL(keys ...[]byte) (TxnStep, error) {
+	r.expect("ReadWithTTL", TxnExecute, TxnResume)
+	return r.read(keys, true)
+}
+
+func (r *TxnRun) read(keys [][]byte, withTTL bool) (TxnStep, error) {
 	var items []Item
 	for _, key := range keys {
 		known, err := r.attempt.tx.knows(key)
 		if err != nil {
 			return r.next(TxnStep{Action: TxnResume}), err
 		}
+		if withTTL {
+			_, known = r.attempt.tx.TTL(key)
+		}
 		if !known {
-			items = append(items, Item{Kind: Get, Key: key})
+			items = append(items, Item{Kind: Get, Key: key, ReadTTL: withTTL})
 		}
 	}
 	if len(items) == 0 {
@@ -261,7 +275,11 @@ func (r *TxnRun) recordRead(done *Completion) {
 		a.tx.ReadTTL(op.Key, &done.Result.ItemResult)
 	default:
 		for i := range a.requested {
-			a.tx.Read(op.Items[i].Key, &done.Result.Items[i])
+			if it := &op.Items[i]; it.ReadTTL {
+				a.tx.ReadTTL(it.Key, &done.Result.Items[i])
+			} else {
+				a.tx.Read(it.Key, &done.Result.Items[i])
+			}
 		}
 	}
 }

@@ -17,6 +17,8 @@ const (
 	// as long as the previous attempt took, or had asked for.
 	minHold = 100 * time.Millisecond
 	maxHold = time.Second
+	// maxReservedAtOnce is the default of Config.MaxItems, which bounds the keys of one read.
+	maxReservedAtOnce = 1024
 )
 
 // txnTurn decides when the attempts of a transaction reserve their keys, and for how long
@@ -69,7 +71,7 @@ func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 func (t *txnTurn) withExpected(items []Item) []Item {
 	requested := len(items)
 	for _, key := range t.expected {
-		if !hasKey(items[:requested], key) {
+		if len(items) < maxReservedAtOnce && !hasKey(items[:requested], key) {
 			items = append(items, Item{Kind: Get, Key: key})
 		}
 	}
@@ -143,7 +145,7 @@ func (r *TxnRun) Release() (op Op, needed bool) {
 	if len(t.claimed) == 0 || !t.allowed {
 		return Op{}, false
 	}
-	op = Op{Kind: MultiGet, Items: t.claimed, Reservation: &Reservation{ID: t.current.ID, Release: true}}
+	op = Op{Kind: MultiGet, Items: t.claimed[:min(len(t.claimed), maxReservedAtOnce)], Reservation: &Reservation{ID: t.current.ID, Release: true}}
 	t.claimed = nil
 	return op, true
 }

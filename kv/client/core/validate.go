@@ -58,8 +58,8 @@ func itemBytes(it *Item) int {
 }
 
 func (v *validator) checkBatch(o *Op) string {
-	if len(o.Items) == 0 || len(o.Items) > v.maxBatch {
-		return fmt.Sprintf("a batch must have 1 to %d items, got %d", v.maxBatch, len(o.Items))
+	if message := v.checkBatchLength(o); message != "" {
+		return message
 	}
 	size := 0
 	for i := range o.Items {
@@ -74,6 +74,25 @@ func (v *validator) checkBatch(o *Op) string {
 	}
 	if size > maxBatchBytes {
 		return fmt.Sprintf("the batch has %d bytes, including %d for each item, and the limit is %d: split it", size, itemOverhead, maxBatchBytes)
+	}
+	return ""
+}
+
+// checkBatchLength checks the number of items, of which gets and conditions have a higher limit.
+func (v *validator) checkBatchLength(o *Op) string {
+	n, gets := len(o.Items), 0
+	for i := range o.Items {
+		if o.Items[i].Kind.traits().op == kvop.Get {
+			gets++
+		}
+	}
+	switch {
+	case n == 0 || n > v.maxBatch && (gets == 0 || o.Stale || o.NoSession && o.isRead()):
+		return fmt.Sprintf("a batch must have 1 to %d items, got %d", v.maxBatch, n)
+	case n-gets > v.maxBatch:
+		return fmt.Sprintf("a batch may have %d writes and ranges, got %d", v.maxBatch, n-gets)
+	case n > kvop.GetFactor*v.maxBatch:
+		return fmt.Sprintf("a batch may have %d reads, conditions and writes in total, got %d", kvop.GetFactor*v.maxBatch, n)
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -42,6 +43,13 @@ func opsRequire(req *kvpb.Request) (need requirement) {
 		}
 	}
 	return need
+}
+
+// checkOpCountLevel is checkLevel for a request that may have more than MaxOps operations.
+func (q *request) checkOpCountLevel() bool {
+	limit := q.cfg.Limits.MaxOps
+	return len(q.req.Ops) <= limit ||
+		q.checkLevel(requirement{feature.LevelBounds, fmt.Sprintf("a transaction with more than %d reads, conditions and writes", limit)})
 }
 
 // checkLevel reports whether the group will have the required level when a command that is proposed

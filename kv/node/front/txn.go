@@ -36,6 +36,8 @@ func (f *Front) transact(q *request) {
 	case len(parts) == 1: // Within one partition, a transaction is an ordinary write.
 		f.write(q)
 		return
+	case !q.checkOpCountLevel():
+		return
 	case slices.ContainsFunc(q.req.Ops, isRangeCheck) && !q.checkLevel(opsRequire(q.req)):
 		return
 	case !q.checkLevel(requirement{feature.LevelTxn, "a transaction that spans partitions"}):

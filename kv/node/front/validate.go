@@ -54,10 +54,32 @@ func checkWrite(req *kvpb.Request, limits *machine.Limits) error {
 	return checkOps(req, limits)
 }
 
+// checkOpCount checks the number of operations. A write may have additional gets, because the
+// machine bounds the size of its result. A read has no such bound.
+func checkOpCount(req *kvpb.Request, limit int) error {
+	n, gets := len(req.Ops), 0
+	if n > limit && req.Kind != kvpb.RequestKind_READ {
+		for _, op := range req.Ops {
+			if kind, _ := kvop.KindOf(op.GetKind()); kind == kvop.Get {
+				gets++
+			}
+		}
+	}
+	switch {
+	case n == 0 || n > limit && gets == 0:
+		return fmt.Errorf("a request must have 1 to %d operations, got %d", limit, n)
+	case n-gets > limit:
+		return fmt.Errorf("a request may have %d operations other than gets, got %d", limit, n-gets)
+	case n > kvop.GetFactor*limit:
+		return fmt.Errorf("a request may have %d operations including gets, got %d", kvop.GetFactor*limit, n)
+	}
+	return nil
+}
+
 // checkOps applies the rules that all requests with operations share.
 func checkOps(req *kvpb.Request, limits *machine.Limits) error {
-	if len(req.Ops) == 0 || len(req.Ops) > limits.MaxOps {
-		return fmt.Errorf("a request must have 1 to %d operations, got %d", limits.MaxOps, len(req.Ops))
+	if err := checkOpCount(req, limits.MaxOps); err != nil {
+		return err
 	}
 	if len(req.User) > kvop.MaxLeaseUser {
 		return fmt.Errorf("the name of the user has %d bytes, the limit is %d", len(req.User), kvop.MaxLeaseUser)

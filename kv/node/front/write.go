@@ -17,6 +17,9 @@ func (f *Front) write(q *request) {
 		q.reject(kvpb.Code_UNAVAILABLE, "the cluster is still bootstrapping: try again")
 		return
 	}
+	if !q.checkOpCountLevel() {
+		return
+	}
 	if q.kind.requires != nil {
 		if need := q.kind.requires(q.req); need.level > feature.LevelFirst && !q.checkLevel(need) {
 			return
