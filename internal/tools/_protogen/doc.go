@@ -8,8 +8,9 @@
 //	go run -modfile=tools.mod ./internal/tools/_protogen -check     # compare only
 //
 // (`make generate` and `go generate ./kv/kvpb` do the former, .ci/run the latter.) Arguments name
-// directories relative to the module root; the default is kv/kvpb. A file is known to protobuf by
-// its path from the module root, so one .proto imports another as "kv/kvpb/other.proto".
+// directories relative to the module root; the default is kv/kvpb and kv/kvpb/storepb. A file is
+// known to protobuf by its path from the module root, so one .proto imports another as
+// "kv/kvpb/other.proto".
 //
 // Why the directory begins with an underscore: protocompile is a tool, so it is required by
 // tools.mod and not by go.mod. The go command leaves directories with a leading underscore out of
