@@ -26,6 +26,10 @@ type LockSpec struct {
 	Try bool
 	// Lookahead is how many of the keys ahead of it a waiter follows. The default is 3.
 	Lookahead int
+	// Key, if set, is the client's key in the queue, and means that the lease is borrowed: it
+	// already exists in the queue's partition, and the Lock neither renews nor ends it. Lease.TTL
+	// then only sets the Lock's timeouts, and Held only says that the key was first in the queue.
+	Key []byte
 }
 
 var (
@@ -115,9 +119,13 @@ type lockCall struct {
 // NewLock returns a Lock that is about to join the queue.
 func NewLock(spec LockSpec) *Lock {
 	l := &Lock{spec: spec, queue: QueueOf(spec.Name), lease: NewLease(spec.Lease)}
-	l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
+	if l.key = spec.Key; !l.borrowed() {
+		l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
+	}
 	return l
 }
+
+func (l *Lock) borrowed() bool { return l.spec.Key != nil }
 
 func (l *Lock) queueKey(member string) []byte {
 	return l.spec.Layout.Near(append(bytes.Clone(l.queue), member...), l.queue)
@@ -134,6 +142,11 @@ func (l Layout) Near(key, other []byte) []byte {
 		key = strconv.AppendUint(append(key[:end:end], '.'), n, 36)
 	}
 	return key
+}
+
+// SamePartition reports whether two keys are in the same partition.
+func (l Layout) SamePartition(a, b []byte) bool {
+	return l.table.partitions == 0 || l.table.partitionOf(a) == l.table.partitionOf(b)
 }
 
 // Held reports whether the client certainly holds the lock. A Lock that has been lost is never held
@@ -217,6 +230,9 @@ func (l *Lock) nextOp(now env.Instant) Op {
 		l.enqueued = true
 		value := fmt.Appendf(nil, "%016x %s", l.spec.Lease.ID, l.spec.Value)
 		op := l.lease.Store(now, Item{Kind: PutIfAbsent, Key: l.key, Value: value})
+		if l.borrowed() {
+			op.Items[0].Kind, op.Items[0].TTL = KeepLease, 0
+		}
 		op.Deadline, op.Prefix, op.lockQuery = now.Add(l.spec.Lease.TTL), l.queue, l.query()
 		return op
 	case l.phase == lockHeld:
@@ -261,7 +277,7 @@ func (l *Lock) Done(now env.Instant, tag any, r *Result, err *Error) {
 
 // phaseDone handles the end of an operation from nextOp.
 func (l *Lock) phaseDone(now env.Instant, c *lockCall, r *Result, err *Error) {
-	if l.phase == lockJoining {
+	if l.phase == lockJoining && !l.borrowed() {
 		l.lease.Done(now, c.tag, r, err)
 	}
 	switch {
@@ -455,5 +471,8 @@ func (l *Lock) fail(err error) {
 // so in the cluster. needed is false if the client's key certainly was never written.
 func (l *Lock) Leave() (op Op, needed bool) {
 	l.enter(lockEnded, env.Never)
+	if l.borrowed() {
+		return Op{Kind: Delete, Key: l.key}, l.enqueued
+	}
 	return Op{Kind: Batch, Items: []Item{{Kind: Delete, Key: l.key}, {Kind: EndLease, Key: l.key, Lease: l.spec.Lease.ID}}}, l.enqueued
 }

@@ -60,6 +60,9 @@ type Op struct {
 	// Lease is the ID of a lease, whose highest bit must be set. A key that is put with a lease
 	// expires with that lease.
 	Lease uint64
+	// LeaseUser is the user whose quota the leases that the operation creates count against. A
+	// secure cluster accepts it only from its own nodes, which act on behalf of users.
+	LeaseUser string
 	// TTL makes a key that is put without a lease expire after this time; 0 means no expiry. An
 	// expired key is deleted soon afterwards, and never early.
 	TTL time.Duration

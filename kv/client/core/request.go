@@ -52,7 +52,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 	case o.read && !o.txn:
 		r.Kind, r.Stale, r.Follower = kvpb.RequestKind_READ, o.spec.Stale, o.spec.Follower
 	default:
-		r.Kind = kvpb.RequestKind_WRITE
+		r.Kind, r.User = kvpb.RequestKind_WRITE, o.spec.LeaseUser
 		if o.txn && o.group.id != 0 { // an unsharded cluster has no coordinator partition
 			r.Kind = kvpb.RequestKind_TXN
 		}
@@ -70,17 +70,7 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		r.Ops = m.ops[:]
 		return r
 	}
-	ops := make([]kvpb.Op, len(o.spec.Items))
-	r.Ops = make([]*kvpb.Op, len(ops))
-	for i := range ops {
-		p, it := &ops[i], &o.spec.Items[i]
-		fillOp(p, it.Kind, it.Key, it.Value, it.ExpectVersion, it.ExpectValue)
-		p.Delta, p.ExpireIf = it.Delta, uint32(it.ExpireIf)
-		setExpiry(p, it.Lease, it.TTL)
-		selectTTLVariant(p, it.KeepTTL || o.spec.KeepTTL, it.ReadTTL || o.spec.ReadTTL)
-		it.listed.fill(p)
-		r.Ops[i] = p
-	}
+	r.Ops = wireOps(o.spec.Items, o.spec.KeepTTL, o.spec.ReadTTL)
 	return r
 }
 
