@@ -16,10 +16,13 @@
 //	          its value.
 //	ACCESS-3  A request is either allowed or rejected as a whole. A scan or a watch must lie within
 //	          a granted prefix; results are never filtered.
-//	ACCESS-4  A new list of users also applies to open connections and watches. A node that has no
-//	          list yet tells users to try again.
+//	ACCESS-4  A new list of users also applies to open connections, watches and waiting calls.
+//	          A node that has no list yet tells users to try again.
 //	ACCESS-5  A user with permissions for only some keys can use only the sessions that it opened,
 //	          and can open only a bounded number of sessions each second.
 //	ACCESS-6  The audit log contains no key, value or secret, and a bounded number of lines each
 //	          second.
+//	ACCESS-7  A lease of the Store service can be used only by the client that created it, and by
+//	          operators. Like a lease of the Go client, it requires permission to read and write a
+//	          key in each partition in which it has keys.
 package auth

@@ -15,8 +15,10 @@ import (
 // Guard authenticates and authorizes the clients of one node, and writes the audit log. It is safe
 // for concurrent use.
 type Guard struct {
-	isMember  func(node uint64) bool
-	index     atomic.Pointer[userIndex]
+	isMember func(node uint64) bool
+	index    atomic.Pointer[userIndex]
+	// changed is closed and replaced after each change of index.
+	changed   atomic.Pointer[chan struct{}]
 	passwords passwords
 	sessions  rateLimit[sessionKey]
 	audit     auditLog
@@ -32,6 +34,7 @@ type userIndex struct {
 // belongs to the cluster. count is called with the reason of each denial.
 func NewGuard(isMember func(node uint64) bool, log *slog.Logger, count func(Reason)) *Guard {
 	g := &Guard{isMember: isMember}
+	g.changed.Store(new(make(chan struct{})))
 	g.passwords.slots = make(chan struct{}, maxConcurrentHashes)
 	g.audit.log, g.audit.count = log.With("audit", true), count
 	return g
@@ -49,6 +52,7 @@ func (g *Guard) SetUsers(l *users.List) {
 	}
 	g.index.Store(index)
 	g.passwords.verified.Clear()
+	close(*g.changed.Swap(new(make(chan struct{}))))
 }
 
 var allKeys = users.Everything()

@@ -20,6 +20,10 @@ func methodRule(name string) (required Permissions, public, known bool) {
 	case strings.HasPrefix(full, "grpc.reflection."):
 		return None, false, true
 	}
+	if method, ok := strings.CutPrefix(full, storeService); ok {
+		required, known = storeRules[method]
+		return required, false, known
+	}
 	required, known = rules[protoreflect.FullName(full)]
 	return required, false, known
 }

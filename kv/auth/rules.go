@@ -37,7 +37,7 @@ var rules = buildRules(map[Permissions]string{
 		TransferLeaderRequest.to_node TransferLeaderRequest.partition
 		ManageNodeRequest.node ManageNodeRequest.action ManageNodeRequest.force ManageNodeRequest.weight ManageNodeRequest.zone
 		NODE_ACTION_UNSPECIFIED DRAIN UNDRAIN RETIRE SET_WEIGHT SET_ZONE
-		UpgradeRequest.level
+		UpgradeRequest.level StatusRequest.usage
 		AccessRequest.action AccessRequest.role AccessRequest.names AccessRequest.prefixes AccessRequest.read AccessRequest.write AccessRequest.hash
 		ACCESS_LIST ACCESS_GRANT ACCESS_ADD_TOKEN ACCESS_REPLACE_TOKENS ACCESS_SET_PASSWORD ACCESS_REVOKE
 		AccessRequest.list ACCESS_EXPORT ACCESS_RESTORE`,
@@ -61,6 +61,17 @@ var rules = buildRules(map[Permissions]string{
 		Hello.run Hello.past_runs Hello.peer_run Hello.peer_connected Hello.founding Hello.durable
 		Run.history Run.number Run.id Run.durable Run.store Founding.partitions Founding.replicas`,
 })
+
+const storeService = "holdfast.store.v1.Store."
+
+// storeRules has the permissions that the methods of the Store service require. Their fields need
+// no rules, because each call is converted to a kvpb.Request, which is authorized like any other.
+var storeRules = map[string]Permissions{
+	"Get": Read, "GetTTL": Read, "List": Read, "Watch": Read, "GetLock": Read,
+	"Put": Write, "Delete": Write,
+	"Increment": Data, "SetTTL": Data, "Txn": Data, "DeleteRange": Data,
+	"GrantLease": Data, "KeepAlive": Data, "GetLease": Data, "RevokeLease": Data, "Lock": Data, "Unlock": Data,
+}
 
 // buildRules indexes the lists by name, and adds the kinds of operations.
 func buildRules(lists map[Permissions]string) map[protoreflect.FullName]Permissions {

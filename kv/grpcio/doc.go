@@ -1,7 +1,8 @@
 // Package grpcio serves a node's gRPC services: the client service (KV), the operators' service
 // (Cluster), health checks, and the streams of other nodes, which it passes to package peer. It
 // translates and forwards requests, has package auth authorize them (GRPC-12), and bounds the
-// connections and the memory that clients use. It makes no decisions about the data.
+// connections and the memory that clients use. It makes no decisions about the data. Package store
+// implements the service for applications in other languages, and delegates its calls to KV.
 //
 // The node runs on an event loop (Loop). Requests are posted to the loop a whole batch at a time.
 // Responses are collected per stream, and passed to the stream's sender once per turn of the loop,

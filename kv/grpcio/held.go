@@ -113,6 +113,10 @@ func dropped(resp *kvpb.Response, c class) *kvpb.Response {
 	if c != classWrite || resp.Code == kvpb.Code_CONDITION_FAILED {
 		return overloaded(resp.Id)
 	}
-	return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_OUTCOME_UNKNOWN, Message: "too much data in flight on this node to return the result: " +
-		"repeat the request with the same session and sequence number"}
+	return &kvpb.Response{Id: resp.Id, Code: kvpb.Code_OUTCOME_UNKNOWN, Message: droppedResult + repeatInSession}
 }
+
+const (
+	droppedResult   = "too much data in flight on this node to return the result"
+	repeatInSession = ": repeat the request with the same session and sequence number"
+)

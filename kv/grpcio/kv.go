@@ -175,6 +175,11 @@ type executor func(context.Context, *kvpb.Request) *kvpb.Response
 
 // executeWith authorizes a request, runs it, and counts it.
 func (k *KV) executeWith(ctx context.Context, req *kvpb.Request, exec executor) *kvpb.Response {
+	return k.executeWithin(ctx, req, k.cfg.UnaryTimeout, exec)
+}
+
+// executeWithin is executeWith with another timeout.
+func (k *KV) executeWithin(ctx context.Context, req *kvpb.Request, timeout time.Duration, exec executor) *kvpb.Response {
 	begin := time.Now()
 	resp, call := useConn(ctx), authenticatedCall(ctx)
 	if resp == nil && call != nil {
@@ -182,23 +187,28 @@ func (k *KV) executeWith(ctx context.Context, req *kvpb.Request, exec executor) 
 		resp = call.AuthorizeRequest(req)
 	}
 	if resp == nil {
-		resp = k.run(ctx, req, exec)
+		resp = k.run(ctx, req, timeout, exec)
 	}
 	if call != nil && auth.NeedsAmending(req) {
 		resp = call.Amend(req, resp)
 	}
 	resp.Id = req.Id
+	if timeout > k.cfg.UnaryTimeout { // the call waits on purpose, which must not count as latency
+		k.cfg.Metrics.received(req.Kind)
+		k.cfg.Metrics.responded(resp.Code)
+		return resp
+	}
 	k.cfg.Metrics.unary(req.Kind, resp.Code, time.Since(begin))
 	return resp
 }
 
 // run executes a request within the limits of GRPC-10.
-func (k *KV) run(ctx context.Context, req *kvpb.Request, exec executor) *kvpb.Response {
+func (k *KV) run(ctx context.Context, req *kvpb.Request, timeout time.Duration, exec executor) *kvpb.Response {
 	from := connOf(ctx)
 	if k.lacksMemoryFor(req, requestBytes(req)) || isReadOnly(req) && from.waiting() > k.cfg.MaxBuffered {
 		return overloaded(req.Id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, k.cfg.UnaryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	resp := exec(ctx, req)
 	content := contentBytes(resp)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // methodLimits returns the limits of each method of one server (GRPC-14). Clients, watches,
@@ -45,24 +46,53 @@ func methodLimits() func(fullMethod string) *intake.Limits {
 		reflection = small(public, 8*plainCall, 16*kib, 4*kib)
 		health     = small(public, plainCall, 4*kib, 4*kib)
 	)
+	store := storeLimits(data, plainCall)
 	return func(method string) *intake.Limits {
 		switch {
 		case method == kvpb.KV_Stream_FullMethodName:
 			return stream
 		case method == kvpb.KV_Do_FullMethodName:
 			return do
-		case method == kvpb.KV_Watch_FullMethodName:
+		case method == kvpb.KV_Watch_FullMethodName, method == storepb.Store_Watch_FullMethodName:
 			return watch
 		case method == kvpb.Peer_Connect_FullMethodName:
 			return peer
 		case strings.HasPrefix(method, "/holdfast.v1.KV/"):
 			return oneKey
+		case isStoreMethod(method):
+			return store(method)
 		case strings.HasPrefix(method, clusterMethods):
 			return cluster
 		case strings.HasPrefix(method, "/grpc.reflection."):
 			return reflection
 		}
 		return health
+	}
+}
+
+// storeLimits returns the limits of the unary methods of the Store service. Calls that wait for a
+// lock have their own budget, and so do the calls that keep their leases alive or release locks.
+func storeLimits(data *intake.Budget, plainCall int) func(fullMethod string) *intake.Limits {
+	const kib, mib = 1 << 10, 1 << 20
+	unary := func(budget *intake.Budget, call, message, elements int) *intake.Limits {
+		return &intake.Limits{Budget: budget, Call: call, Message: message, Queued: message, Elements: elements, Failed: reportOutcome}
+	}
+	var (
+		oneKey = unary(data, plainCall, 8*mib, 4*kib)
+		txn    = unary(data, plainCall, 16*mib, mib)
+		lock   = unary(&intake.Budget{Open: 256 * mib, Buffered: 32 * mib}, 2*plainCall, 2*mib, 4*kib)
+		lease  = unary(&intake.Budget{Open: 128 * mib, Buffered: 16 * mib}, plainCall, 16*kib, 4*kib)
+	)
+	return func(method string) *intake.Limits {
+		switch method {
+		case storepb.Store_Txn_FullMethodName:
+			return txn
+		case storepb.Store_Lock_FullMethodName:
+			return lock
+		case storepb.Store_KeepAlive_FullMethodName, storepb.Store_RevokeLease_FullMethodName, storepb.Store_Unlock_FullMethodName:
+			return lease
+		}
+		return oneKey
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // Services are the gRPC services of one node, which share one port.
@@ -18,6 +19,8 @@ type Services struct {
 	KV      *KV
 	Cluster *Cluster
 	Peers   PeerTransport
+	// Store is the service for applications in other languages; nil leaves it out.
+	Store storepb.StoreServer
 	// Health is set to SERVING by NewServer. Its owner changes that when the node stops serving.
 	Health *Health
 	// Gate authorizes calls; nil allows all calls.
@@ -42,6 +45,10 @@ func NewServer(s Services) *grpc.Server {
 	kvpb.RegisterKVServer(srv, s.KV)
 	kvpb.RegisterClusterServer(srv, s.Cluster)
 	kvpb.RegisterPeerServer(srv, NewPeerService(s.Peers))
+	if s.Store != nil {
+		storepb.RegisterStoreServer(srv, s.Store)
+		s.Health.SetServingStatus(storepb.Store_ServiceDesc.ServiceName, healthpb.HealthCheckResponse_SERVING)
+	}
 	healthpb.RegisterHealthServer(srv, s.Health)
 	reflection.Register(srv)
 	for _, service := range []string{"", kvpb.KV_ServiceDesc.ServiceName, kvpb.Cluster_ServiceDesc.ServiceName} {

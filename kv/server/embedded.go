@@ -3,18 +3,43 @@ package server
 import (
 	"context"
 	"errors"
+	"net"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 )
 
-// embeddedClient is the Go client through which a node serves KV.Watch and KV.List, for programs
-// that do not use the Go client themselves. It is created for the first such call.
+// embeddedClient is a Go client through which a node serves KV.Watch, KV.List and the Store
+// service, for programs that do not use the Go client themselves. It is created for the first such
+// call.
 type embeddedClient struct {
-	cfg    *Config
+	cfg    client.Config
 	mu     sync.Mutex
 	client *client.Client
 	closed bool
+}
+
+// embeddedConfig returns the configuration of an embedded client, which connects with the node's
+// own credentials.
+func (s *Server) embeddedConfig() client.Config {
+	own, open := s.cfg.Members[s.cfg.Node], s.cfg.Dial
+	if open == nil {
+		open = dial.TCP
+	}
+	endpoints := []string{own}
+	for _, id := range sortedIDs(s.cfg.Members) {
+		if address := s.cfg.Members[id]; address != own {
+			endpoints = append(endpoints, address)
+		}
+	}
+	direct := func(ctx context.Context, address string) (net.Conn, error) {
+		if address == own { // other machines may know this one by an address that it cannot use
+			address = s.Addr()
+		}
+		return open(ctx, address)
+	}
+	return client.Config{Endpoints: endpoints, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)}
 }
 
 var errStopping = errors.New("the node is stopping: use another one")
@@ -28,14 +53,8 @@ func (e *embeddedClient) open() (*client.Client, error) {
 	if e.client != nil {
 		return e.client, nil
 	}
-	endpoints := []string{e.cfg.Members[e.cfg.Node]}
-	for _, address := range e.cfg.Members {
-		if address != endpoints[0] {
-			endpoints = append(endpoints, address)
-		}
-	}
 	var err error
-	e.client, err = client.Dial(context.Background(), client.Config{Endpoints: endpoints, Dialer: e.cfg.Dial, TLSDir: e.cfg.TLSDir})
+	e.client, err = client.Dial(context.Background(), e.cfg)
 	return e.client, err
 }
 

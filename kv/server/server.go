@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/grpcio/store"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -70,12 +71,15 @@ type Server struct {
 	// conns are the incoming connections.
 	conns *grpcio.Conns
 	// secure and guard are nil if the node is insecure.
-	secure     *dial.Secure
-	guard      *auth.Guard
-	embedded   embeddedClient
-	endRefresh context.CancelFunc
-	recent     *recent.Samples
-	endRecent  context.CancelFunc
+	secure *dial.Secure
+	guard  *auth.Guard
+	// embedded executes calls on keys. coordination executes those on leases and locks, which must
+	// not wait behind bulk work.
+	embedded, coordination embeddedClient
+	store                  *store.Service
+	endRefresh             context.CancelFunc
+	recent                 *recent.Samples
+	endRecent              context.CancelFunc
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time
@@ -268,7 +272,8 @@ func (s *Server) openLoop() (err error) {
 
 // serve starts all goroutines.
 func (s *Server) serve() {
-	s.conns, s.embedded.cfg = grpcio.NewConns(s.cfg.files().clients, s.log), &s.cfg
+	s.conns = grpcio.NewConns(s.cfg.files().clients, s.log)
+	s.embedded.cfg, s.coordination.cfg = s.embeddedConfig(), s.embeddedConfig()
 	s.registry.MustRegister(s.peers.Collector())
 	metrics := grpcio.NewMetrics(s.registry)
 	s.startSampling(metrics)
@@ -281,9 +286,10 @@ func (s *Server) serve() {
 	})
 	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
 	s.registerNode()
+	s.store = store.New(store.Config{KV: s.kv, Data: s.embedded.open, Coordination: s.coordination.open})
 	s.health = grpcio.NewHealth()
 	s.grpc = grpcio.NewServer(grpcio.Services{
-		KV: s.kv, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.newGate(),
+		KV: s.kv, Store: s.store, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.newGate(),
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)

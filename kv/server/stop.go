@@ -46,6 +46,7 @@ func (s *Server) Stop(ctx context.Context) error {
 func (s *Server) Kill() {
 	s.ending.Do(func() {
 		s.endRedis(true)
+		s.store.Close()
 		s.health.End()
 		s.conns.EndSilent()
 		s.grpc.Stop()
@@ -58,7 +59,9 @@ func (s *Server) Kill() {
 func (s *Server) shutDown(ctx context.Context) error {
 	s.health.Shutdown()
 	s.probes.end("the node is stopping")
-	s.endRedis(false) // its clients still need this node
+	// The clients of these two services still need this node.
+	s.store.Stop(ctx)
+	s.endRedis(false)
 	handOver(ctx, s.loop, s.node, cmp.Or(s.cfg.handOverTimeout, maxHandOver))
 	var failure error
 	// An error means that ctx has ended. The following steps then stop everything abruptly.
@@ -133,8 +136,10 @@ func (s *Server) release() error {
 		s.loop.Close()
 	}
 	if s.kv != nil {
+		s.store.Close()
 		s.kv.Close()
 		s.embedded.close()
+		s.coordination.close()
 	}
 	if s.metrics != nil {
 		s.metrics.close()

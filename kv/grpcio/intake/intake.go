@@ -142,6 +142,9 @@ func (s Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 			if err == nil {
 				resp, err = handler(srv, ctx, func(message any) error { return c.receiveOnly(recv, message) }, next)
 			}
+			if err != nil && c.limits.Failed != nil {
+				c.limits.Failed(ctx, err)
+			}
 			if err != nil && c.limits.Respond != nil {
 				return c.limits.Respond(err)
 			}
