@@ -79,7 +79,7 @@ func storeLimits(data *intake.Budget, plainCall int) func(fullMethod string) *in
 	}
 	var (
 		oneKey = unary(data, plainCall, 8*mib, 4*kib)
-		txn    = unary(data, plainCall, 16*mib, mib)
+		txn    = unary(data, plainCall, 16*mib, 2*mib)
 		lock   = unary(&intake.Budget{Open: 256 * mib, Buffered: 32 * mib}, 2*plainCall, 2*mib, 4*kib)
 		lease  = unary(&intake.Budget{Open: 128 * mib, Buffered: 16 * mib}, plainCall, 16*kib, 4*kib)
 	)

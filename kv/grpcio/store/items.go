@@ -12,8 +12,11 @@ import (
 
 // This file converts between the messages of the service and the items of a batch.
 
-// maxTxnItems is the default limit of a batch, in the Go client and in the nodes.
-const maxTxnItems = 128
+// maxTxnWrites and maxTxnItems are the default limits of a batch, in the Go client and in the nodes.
+const (
+	maxTxnWrites = 128
+	maxTxnItems  = kvop.GetFactor * maxTxnWrites
+)
 
 // txnItems converts a transaction. Its conditions come first.
 func txnItems(in *storepb.TxnRequest) ([]core.Item, error) {

@@ -28,7 +28,7 @@ func leaseCall(in proto.Message, kind kvpb.RequestKind, invalid error) call {
 
 // GrantLease implements the Store service.
 func (s *Service) GrantLease(ctx context.Context, in *storepb.GrantLeaseRequest) (*storepb.GrantLeaseResponse, error) {
-	ttl, invalid := duration("ttl_ms", in.TtlMs, minLeaseTTL, kvop.MaxTTL)
+	ttl, invalid := duration("ttl_ms", in.TtlMs, minLeaseTTL, kvop.MaxLeaseTTL)
 	return serve(ctx, s, leaseCall(in, kvpb.RequestKind_WRITE, invalid), func(ctx context.Context, x *execution) (*storepb.GrantLeaseResponse, error) {
 		l := &lease{id: rand.Uint64() | kvop.LeaseBit, record: record{TTLMs: in.TtlMs, Owner: x.from.AsLeaseOwner()}}
 		if err := x.from.AuthorizeLease(l.Owner, nil); err != nil {

@@ -148,7 +148,7 @@ func (x *execution) queueEntries(ctx context.Context, queue []byte, id uint64) (
 				entries = append(entries, core.Pair{Key: p.Key, Version: p.Version})
 			}
 		}
-		if op.Cursor = res.Cursor; op.Cursor == nil || len(entries) >= maxTxnItems {
+		if op.Cursor = res.Cursor; op.Cursor == nil || len(entries) >= maxTxnWrites {
 			return entries, nil
 		}
 	}
@@ -223,7 +223,7 @@ func (s *Service) Unlock(ctx context.Context, in *storepb.UnlockRequest) (*store
 		}
 		entries, err := x.queueEntries(ctx, core.QueueOf(in.Name), id)
 		var deletes []core.Item
-		for _, p := range entries[:min(len(entries), maxTxnItems)] {
+		for _, p := range entries[:min(len(entries), maxTxnWrites)] {
 			if in.FencingToken == 0 || in.FencingToken == p.Version {
 				deletes = append(deletes, core.Item{Kind: core.Delete, Key: p.Key})
 			}

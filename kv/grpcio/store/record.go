@@ -47,7 +47,7 @@ func (r *record) encode() []byte {
 
 // decode reports whether data is a valid record. Clients that may write all keys can overwrite one.
 func (r *record) decode(data []byte) bool {
-	return json.Unmarshal(data, r) == nil && r.TTLMs > 0 && r.TTLMs <= milliseconds(kvop.MaxTTL) && len(r.Keys) <= placement.MaxPartitions
+	return json.Unmarshal(data, r) == nil && r.TTLMs > 0 && r.TTLMs <= milliseconds(kvop.MaxLeaseTTL) && len(r.Keys) <= placement.MaxPartitions
 }
 
 // readLease reads the record of a lease, and checks that the client may use the lease. It returns

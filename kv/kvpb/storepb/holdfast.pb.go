@@ -728,7 +728,7 @@ func (x *SetTTLResponse) GetChanged() bool {
 	return false
 }
 
-// A transaction has up to 128 conditions and operations in total.
+// A transaction has up to 2,048 conditions and operations in total, of which 128 may write.
 type TxnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// conditions refer to the state before the transaction.
