@@ -56,8 +56,10 @@ func (k *keyCounter) current(since time.Time, count func() (KeyCount, error), sp
 func (c *counting) wait(ctx context.Context) (KeyCount, error) {
 	select {
 	case <-c.done:
-		return c.count, c.err
 	case <-ctx.Done():
+	}
+	if !c.finished() {
 		return KeyCount{}, ctx.Err()
 	}
+	return c.count, c.err
 }

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,6 +14,9 @@ import (
 
 // redisVersion is the version of Redis that this package imitates. Valkey reports the same version.
 const redisVersion = "7.2.4"
+
+// maxName bounds the name of a client, which is part of its allowance of memory.
+const maxName = 4 << 10
 
 func (c *conn) ping(a [][]byte, r *reply) {
 	switch len(a) {
@@ -107,7 +111,7 @@ func (c *conn) hello(a [][]byte, r *reply) {
 
 // isName reports whether name is a valid name for a client.
 func isName(name []byte) bool {
-	return len(name) <= 256 && !slices.ContainsFunc(name, func(b byte) bool { return b < '!' || b > '~' })
+	return len(name) <= maxName && !slices.ContainsFunc(name, func(b byte) bool { return b < '!' || b > '~' })
 }
 
 // client implements the subcommands of CLIENT that libraries send when they connect. All others
@@ -120,15 +124,29 @@ func (c *conn) client(a [][]byte, r *reply) {
 		r.null()
 	case sub == "GETNAME" && len(a) == 2:
 		r.bulk([]byte(c.name))
+	case sub == "SETNAME" && len(a) == 3 && len(a[2]) > maxName:
+		r.fail(fmt.Sprintf("ERR the name is too long: at most %d bytes are possible", maxName))
 	case sub == "SETNAME" && len(a) == 3 && !isName(a[2]):
 		r.fail("ERR Client names cannot contain spaces, newlines or special characters.")
 	case sub == "SETNAME" && len(a) == 3:
 		c.name = string(a[2])
 		r.ok()
 	case sub == "SETINFO" && len(a) == 4:
-		r.ok() // the information would only appear in CLIENT LIST
+		setInfo(a[2], a[3], r)
 	default:
 		r.fail(unknownSub("CLIENT", a[1]))
+	}
+}
+
+// setInfo implements CLIENT SETINFO. It drops the information, which only CLIENT LIST would show.
+func setInfo(attribute, value []byte, r *reply) {
+	switch {
+	case !strings.EqualFold(string(attribute), "LIB-NAME") && !strings.EqualFold(string(attribute), "LIB-VER"):
+		r.fail(fmt.Sprintf("ERR Unrecognized option '%.64s'", attribute))
+	case !isName(value):
+		r.fail(fmt.Sprintf("ERR %s cannot contain spaces, newlines or special characters.", attribute))
+	default:
+		r.ok()
 	}
 }
 
@@ -146,8 +164,14 @@ func (c *conn) config(a [][]byte, r *reply) {
 	}
 	var found [][2]string
 	for _, s := range settings {
-		if slices.ContainsFunc(a[2:], func(name []byte) bool { return strings.EqualFold(string(name), s[0]) }) {
+		for _, pattern := range a[2:] {
+			if strings.EqualFold(string(pattern), s[0]) {
+				s[0] = string(pattern) // Redis repeats a name as the client spelled it
+			} else if len(pattern) > maxPattern || !matches(bytes.ToLower(pattern), []byte(s[0])) {
+				continue
+			}
 			found = append(found, s)
+			break
 		}
 	}
 	r.data = r.version.AppendMap(r.data, len(found))
@@ -155,12 +179,6 @@ func (c *conn) config(a [][]byte, r *reply) {
 		r.bulk([]byte(s[0]))
 		r.bulk([]byte(s[1]))
 	}
-}
-
-func (c *conn) info(_ [][]byte, r *reply) {
-	r.bulk(fmt.Appendf(nil, "# Server\r\nredis_version:%s\r\nserver_name:holdfast\r\nholdfast_version:%s\r\nredis_mode:standalone\r\nuptime_in_seconds:%d\r\n\r\n"+
-		"# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n\r\n# Persistence\r\nloading:0\r\n\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n",
-		redisVersion, c.server.cfg.Version, int(time.Since(c.server.started).Seconds()), c.server.clients(), c.server.cfg.MaxConns))
 }
 
 // describe implements COMMAND, with the subcommands COUNT and INFO. redis-cli falls back to its

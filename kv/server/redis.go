@@ -62,7 +62,7 @@ func (s *Server) serveRedis() (err error) {
 	}
 	s.redis, err = redis.Start(redis.Config{
 		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
-		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis,
+		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis,
 		Client: client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
 	})
 	if err == nil {
@@ -70,6 +70,15 @@ func (s *Server) serveRedis() (err error) {
 		s.log.Info("serving Redis clients", "address", s.redis.Addr())
 	}
 	return err
+}
+
+// countForRedis returns the key counts for INFO, unless they would be too low.
+func (s *Server) countForRedis(ctx context.Context) (redis.KeyCount, error) {
+	totals, err := s.KeyTotals(ctx)
+	if err == nil && totals.Missing > 0 {
+		err = fmt.Errorf("%d partitions have not reported their keys", totals.Missing)
+	}
+	return redis.KeyCount{Keys: totals.Keys, Expiring: totals.Expiring}, err
 }
 
 // redisTLS explains to a rejected Redis client how to connect, with the option names of redis-cli.

@@ -118,7 +118,7 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 		SET a 3 GET => "2"
 		SET b x EX 1000 NX => OK
 		SET b y PX 1000000 XX => OK
-		SET b z PXAT 1 => -ERR invalid expire time
+		SET b z PXAT 0 => -ERR invalid expire time
 		SET b z KEEPTTL EX 1 => -ERR syntax
 		SET b z EX 10 PX 10 => -ERR syntax
 		SET b z NX XX => -ERR syntax
@@ -167,7 +167,7 @@ func TestRedisClientsReadAndWrite(t *testing.T) {
 		EXISTS s => 0
 		TTL n => -1
 		PTTL s => -2
-		DBSIZE => -ERR DBSIZE is not supported
+		EXPIRETIME n => -ERR EXPIRETIME is not supported
 		GET n => "9223372036854775807"`)
 }
 
