@@ -74,7 +74,7 @@ func TestOnlyRepliesToReadsAreDropped(t *testing.T) {
 // REDIS-8: a command in a transaction that names one large key many times does not take memory for
 // each repetition.
 func TestRepeatedKeysInATransactionAreCopiedOnce(t *testing.T) {
-	args := slices.Repeat([][]byte{[]byte("big")}, 1+maxKeys)
+	args := slices.Repeat([][]byte{[]byte("big")}, 1+1024)
 	mget, _ := planMGet(args)
 	exists, _ := planExists(args)
 
@@ -91,7 +91,7 @@ func TestRepeatedKeysInATransactionAreCopiedOnce(t *testing.T) {
 		return rollBack
 	})
 	require.ErrorIs(t, err, rollBack)
-	require.Equal(t, fmt.Sprintf(":%d\r\n", maxKeys), string(r.data))
+	require.Equal(t, ":1024\r\n", string(r.data))
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(maxRead))
 }
 

@@ -197,12 +197,14 @@ func (p *plan) prefetch(tx *client.Tx) error {
 	if len(p.items) <= 2 {
 		return nil
 	}
-	items, _ := distinctItems(p.keysRead(), client.Item{})
-	for part := range slices.Chunk(items, stepKeys) {
-		keys := make([][]byte, len(part))
-		for i := range part {
-			keys[i] = part[i].Key
+	var distinct [][]byte
+	seen := map[string]bool{}
+	for _, key := range p.keysRead() {
+		if !seen[string(key)] {
+			seen[string(key)], distinct = true, append(distinct, key)
 		}
+	}
+	for keys := range slices.Chunk(distinct, stepKeys) {
 		if _, err := tx.MultiGet(keys); err != nil {
 			return err
 		}

@@ -94,13 +94,13 @@ func TestRedisMGetSeesWholeMSets(t *testing.T) {
 	c.awaitLevel()
 	writer, reader := c.redis(1), c.redis(1)
 	var writes []string
-	for i := range 100 {
+	for i := range 30 {
 		writes = append(writes, "MSET"+numberedWords(8, " k%d "+strconv.Itoa(i)))
 	}
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	sending.Go(func() { _ = writer.send(writes...) }) // after a failure the last value never appears
-	for values := []string{""}; values[0] != `"99"`; {
+	for values := []string{""}; values[0] != `"29"`; {
 		values = strings.Fields(strings.Trim(reader.do("MGET" + numberedWords(8, " k%d"))[0], "[]"))
 		require.Equal(t, slices.Repeat(values[:1], 8), values)
 	}

@@ -155,9 +155,9 @@ func (d *redisDialog) connection() {
 
 // invalidRedisCommands are rejected if KEY has a value that is not a number.
 var invalidRedisCommands = []string{
-	"LPUSH KEY v", "A-COMMAND-WITH-A-VERY-LONG-NAME", "DBSIZE", "GET", "GET KEY KEY", "PING a b", "SELECT 1", "SELECT x",
+	"LPUSH KEY v", "A-COMMAND-WITH-A-VERY-LONG-NAME", "FLUSHDB OTHER", "GET", "GET KEY KEY", "PING a b", "SELECT 1", "SELECT x",
 	"HELLO 3 SETNAME", "CLIENT TRACKING ON", "CONFIG SET save 1", "COMMAND DOCS", "EXEC", "DISCARD", "SET KEY v NX XX",
-	"SET KEY v EX", "SET KEY v EX 0", "SET KEY v PX x", "SET KEY v EX 9 KEEPTTL", "SET KEY v EX 2147483647",
+	"SET KEY v EX", "SET KEY v EX 0", "SET KEY v PX x", "SET KEY v EX 9 KEEPTTL", "SET KEY v EX 9223372036854775807",
 	"SET KEY v OTHER", "SETEX KEY -1 v", "PSETEX KEY x v", "MSET KEY v KEY", "MSETNX KEY v KEY", "GETEX KEY EX",
 	"GETEX KEY EX 0", "GETEX KEY PERSIST EX 9", "GETRANGE KEY x 1", "SETRANGE KEY -1 v", "SETRANGE KEY x v",
 	"SETRANGE KEY 1048576 v", "INCR KEY", "INCRBY KEY x", "DECRBY KEY x", "EXPIRE KEY x", "EXPIRE KEY 9 NX XX",
@@ -168,12 +168,13 @@ var invalidRedisCommands = []string{
 // invalid sends a command that must be rejected without any effect.
 func (d *redisDialog) invalid() {
 	const k = dialogKey
+	// many returns a command that is executed in steps, and whose last key is invalid.
 	many := func(command string, n int) []string {
 		args := []string{command, k}
-		for i := range n - 1 {
+		for i := range n - 2 {
 			args = append(args, k+strconv.Itoa(i))
 		}
-		return args
+		return append(args, string(oversizedKey))
 	}
 	switch s := d.random; s.IntN(20) {
 	case 0:
@@ -204,7 +205,7 @@ func (d *redisDialog) transaction() {
 		d.expect("-ERR", "MULTI")
 		d.expect("OK", "DISCARD")
 	case end == 1:
-		d.expect("-ERR", plan.Pick(s, [][]string{{"LPUSH", dialogKey}, {"GET"}, {"SCAN", "0"}}...)...)
+		d.expect("-ERR", plan.Pick(s, [][]string{{"LPUSH", dialogKey}, {"GET"}, {"KEYS"}}...)...)
 		d.expect("QUEUED", "DEL", dialogKey)
 		d.expect("-EXECABORT", "EXEC")
 	case watching:
