@@ -181,7 +181,7 @@ func (c *conn) handle(in resp.Command) bool {
 		return true
 	case !cmd.usesStore() && cmd.local == nil:
 		c.control(cmd, &r)
-	case c.txn.open && cmd.plan == nil && cmd.local == nil:
+	case c.txn.open && cmd.plan == nil && cmd.local == nil && cmd.inMulti == nil:
 		c.rejected(in.Args[0])
 		r.fail("ERR Command not allowed inside a transaction")
 	case c.txn.open:

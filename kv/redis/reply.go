@@ -60,7 +60,7 @@ func (r *reply) outcome(err error) {
 		r.fail("UNKNOWN " + partial.Error())
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		r.fail("UNKNOWN the write may be applied, now or later, or never: read the key")
-	case errors.Is(err, errNoMemory), errors.Is(err, errStopping):
+	case errors.Is(err, errNoMemory), errors.Is(err, errStopping), isTemporary(err):
 		r.fail(unavailable + err.Error())
 	case e == nil:
 		r.fail("ERR " + err.Error())

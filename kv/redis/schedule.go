@@ -54,6 +54,8 @@ type unit struct {
 	plans []*plan
 	// runExec is set instead of plans for a unit that executes EXEC.
 	runExec func(context.Context, *meter, *reply)
+	// script is set if runExec executes a script. Only the reading goroutine uses it.
+	script *scriptCall
 	// barrier orders the unit after all earlier commands of its connection and before all later
 	// ones, whatever their keys.
 	barrier bool

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,6 +59,10 @@ type Server struct {
 	cursors cursors
 	// keyCounter caches the numbers for INFO.
 	keyCounter keyCounter
+	scripts    scriptCache
+	// interpreters bounds the scripts that use a CPU at the same time.
+	interpreters semaphore
+	combiner     combiner
 	// held is the memory of all connections.
 	held atomic.Int64
 	// stopping is set when no more commands are executed.
@@ -83,6 +88,8 @@ func Start(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("redis: %w", err)
 	}
 	s := &Server{cfg: cfg, store: store, started: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
+	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
+	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, queues: map[string]*jobQueue{}}
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)
 	return s, nil
