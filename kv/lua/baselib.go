@@ -139,7 +139,7 @@ func baseSelect(f frame) int {
 
 func baseUnpack(f frame) int {
 	t := f.table(1)
-	first, last := f.intOr(2, 1), f.intOr(3, length(t))
+	first, last := f.intOr(2, 1), f.intOr(3, f.length(t))
 	n := max(last-first+1, 0)
 	if n >= maxResults {
 		return f.fail("too many results to unpack")

@@ -31,10 +31,8 @@ const (
 	allowance = 256 << 10
 	// bytesPerStep is how many bytes are copied or scanned for the price of one step.
 	bytesPerStep = 16
-	// The context and the clock are checked every checkInterval steps, and more often once the
-	// script may have large values, which make single steps slow.
-	checkInterval      = 1024
-	checkIntervalLarge = 32
+	// checkInterval is the largest number of steps between checks of the context and the clock.
+	checkInterval = 1024
 )
 
 // What values cost in bytes, including the spare capacity of slices and maps.
@@ -113,10 +111,8 @@ func (b *budget) check() {
 	} else if time.Until(b.deadline) <= 0 {
 		b.exceed("the script exceeded the time limit of %v", b.limits.time)
 	}
-	b.nextCheck = b.steps + checkInterval
-	if b.allocated > allowance {
-		b.nextCheck = b.steps + checkIntervalLarge
-	}
+	// The more memory the script has, the larger its values and the slower its steps can be.
+	b.nextCheck = b.steps + min(checkInterval, 8+MaxMemory/(b.allocated+1))
 }
 
 // allocate charges for n bytes that are about to be allocated.

@@ -48,11 +48,10 @@ func construct(f frame) int {
 func fill(f frame, t *table, n int) int {
 	next := 2
 	item := func() {
-		if n++; n <= maxArray { // Unlike a store, a constructor makes room for a nil.
-			f.allocate(slotCost)
-			t.RawSetInt(n, detach(f.arg(next)))
-		} else {
-			f.setIndex(t, n, f.arg(next))
+		n++
+		f.setIndex(t, n, f.arg(next))
+		if f.absent(next) || f.constructedWithNil[t] > 0 {
+			f.noteConstructedWithNil(t, n)
 		}
 		next++
 	}
@@ -74,6 +73,16 @@ func fill(f frame, t *table, n int) int {
 		}
 	}
 	return f.push(t)
+}
+
+func (s *sandbox) noteConstructedWithNil(t *table, items int) {
+	if s.constructedWithNil == nil {
+		s.constructedWithNil = map[*table]int{}
+	}
+	if s.constructedWithNil[t] == 0 {
+		s.allocate(slotCost)
+	}
+	s.constructedWithNil[t] = items
 }
 
 func store(f frame) int {
@@ -152,7 +161,7 @@ func lengthOperator(f frame) int {
 	case str:
 		return f.push(number(len(v)))
 	case *table:
-		return f.push(number(length(v)))
+		return f.push(number(f.length(v)))
 	}
 	return f.fail("attempt to get length of a %s value", f.arg(1).Type())
 }

@@ -61,6 +61,8 @@ type runState struct {
 	version resp.Version
 	random  uint64
 	json    jsonSettings
+	// constructedWithNil has the number of items of each constructor that had a nil among them.
+	constructedWithNil map[*table]int
 	// errorSource and errorLine locate the latest error.
 	errorSource string
 	errorLine   int

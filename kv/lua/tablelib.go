@@ -10,13 +10,13 @@ func tableLibrary() library {
 	return library{
 		"insert": tableInsert, "remove": tableRemove, "concat": tableConcat, "sort": tableSort,
 		"maxn": tableMaxn, "foreach": tableForeach, "foreachi": tableForeachi,
-		"getn": func(f frame) int { return f.push(number(length(f.table(1)))) },
+		"getn": func(f frame) int { return f.push(number(f.length(f.table(1)))) },
 	}
 }
 
 func tableInsert(f frame) int {
 	t := f.writable(1)
-	end := length(t) + 1
+	end := f.length(t) + 1
 	position := end
 	switch f.count() {
 	case 2:
@@ -35,7 +35,7 @@ func tableInsert(f frame) int {
 
 func tableRemove(f frame) int {
 	t := f.writable(1)
-	last := length(t)
+	last := f.length(t)
 	position := f.intOr(2, last)
 	if position < 1 || position > last {
 		return 0
@@ -55,7 +55,7 @@ func tableConcat(f frame) int {
 		separator = f.string(2)
 	}
 	out := f.newBuffer()
-	for i, last := f.intOr(3, 1), f.intOr(4, length(t)); i <= last; i++ {
+	for i, last := f.intOr(3, 1), f.intOr(4, f.length(t)); i <= last; i++ {
 		f.step(1)
 		item, ok := f.toString(index(t, i))
 		if !ok {
@@ -76,7 +76,7 @@ func tableSort(f frame) int {
 		order := f.function(2)
 		less = func(a, b value) bool { return glua.LVAsBool(f.call(order, a, b)) }
 	}
-	n := length(t)
+	n := f.length(t)
 	f.allocate(16 * n)
 	items := make([]value, n)
 	for i := range items {
@@ -119,7 +119,7 @@ func tableForeach(f frame) int {
 
 func tableForeachi(f frame) int {
 	t, visit := f.table(1), f.function(2)
-	for i := range length(t) {
+	for i := range f.length(t) {
 		if result := f.call(visit, number(i+1), index(t, i+1)); result != glua.LNil {
 			return f.push(result)
 		}

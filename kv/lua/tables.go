@@ -97,22 +97,19 @@ func detach(v value) value {
 // length returns a border of t: an index n such that t[n] is not nil, or n is 0, and t[n+1] is nil.
 // Of several borders, it tries to pick the one that Lua would: the end of a constructor such as
 // {1, nil, 3}, but not an isolated index that was assigned later.
-func length(t *table) int {
-	array := tablePart(t, arrayField)
-	low, high := 0, array.Len()
-	switch {
-	case high > 0 && index(t, high) != glua.LNil &&
-		(high == array.Cap() && high > 2 || index(t, max(high-1, 1)) != glua.LNil):
-		low, high = high, high+1
-		for low >= maxArray && high < math.MaxInt32/2 && index(t, high) != glua.LNil {
-			low, high = high, 2*high
+func (s *sandbox) length(t *table) int {
+	low := tablePart(t, arrayField).Len()
+	if index(t, low) == glua.LNil || index(t, low-1) == glua.LNil {
+		if low = s.constructedWithNil[t]; low > 0 && index(t, low) == glua.LNil {
+			low = 0
 		}
-	case index(t, 1) == glua.LNil:
-		return 0
-	case index(t, high) != glua.LNil:
-		high--
+	}
+	high := low + 1
+	for high < math.MaxInt32/2 && index(t, high) != glua.LNil {
+		low, high = high, 2*high
 	}
 	for high-low > 1 {
+		s.step(1)
 		if middle := (low + high) / 2; index(t, middle) == glua.LNil {
 			high = middle
 		} else {
@@ -135,10 +132,31 @@ func (s *sandbox) each(t *table, visit func(key, v value)) {
 }
 
 // checkKey raises an error unless a table can have the key.
+// As in Lua, only an operator gives the error a position, and a library function does not.
 func (f frame) checkKey(key value) {
+	message := "table index is nil"
 	if n, ok := key.(number); ok && math.IsNaN(float64(n)) {
-		f.fail("table index is NaN")
-	} else if key == glua.LNil {
-		f.fail("table index is nil")
+		message = "table index is NaN"
+	} else if key != glua.LNil {
+		return
 	}
+	if f.name == opStore || f.name == opTable {
+		message = f.where(1) + message
+	}
+	f.raise(str(message))
+}
+
+// countKeys returns the number of keys in t and its largest index, and reports whether all keys are
+// indexes, which are positive integers.
+func (s *sandbox) countKeys(t *table) (keys, largest int, onlyIndexes bool) {
+	onlyIndexes = true
+	s.each(t, func(key, _ value) {
+		keys++
+		if n, ok := key.(number); ok && n >= 1 && float64(n) == math.Floor(float64(n)) {
+			largest = max(largest, int(min(n, math.MaxInt32)))
+		} else {
+			onlyIndexes = false
+		}
+	})
+	return keys, largest, onlyIndexes
 }
