@@ -14,7 +14,9 @@ const (
 	// maxFunctions bounds the functions of a script; the compiler allocates 20 KiB for each.
 	maxFunctions = 2000
 	// maxCompilerWork bounds the compiler's linear searches for constants and variables.
-	maxCompilerWork = 100_000_000
+	maxCompilerWork = 25_000_000
+
+	unusedName = "(unused)"
 )
 
 // rewriter copies a syntax tree, and replaces each operation that allocates or stores with a call
@@ -149,10 +151,15 @@ func (r *rewriter) statement(stmt ast.Stmt) ast.Stmt {
 	case *ast.DoBlockStmt:
 		return &ast.DoBlockStmt{Stmts: r.block(s.Stmts)}
 	case *ast.WhileStmt:
-		return &ast.WhileStmt{Condition: r.expr(s.Condition), Stmts: r.block(s.Stmts)}
+		exit := at(r, &ast.IfStmt{
+			Condition: at(r, &ast.UnaryNotOpExpr{Expr: r.expr(s.Condition)}),
+			Then:      []ast.Stmt{at(r, &ast.BreakStmt{})},
+		})
+		body := slices.Insert(r.block(s.Stmts), 0, ast.Stmt(exit))
+		return &ast.WhileStmt{Condition: at(r, &ast.TrueExpr{}), Stmts: r.loopBody(body)}
 	case *ast.RepeatStmt:
 		outer := len(r.scope) // The condition sees the variables of the body.
-		out := &ast.RepeatStmt{Stmts: r.statements(nil, s.Stmts), Condition: r.expr(s.Condition)}
+		out := &ast.RepeatStmt{Stmts: r.loopBody(r.statements(nil, s.Stmts)), Condition: r.expr(s.Condition)}
 		r.scope = r.scope[:outer]
 		return out
 	case *ast.IfStmt:
@@ -166,9 +173,9 @@ func (r *rewriter) statement(stmt ast.Stmt) ast.Stmt {
 		// The compiler initializes only as many of the three control values as there are names.
 		names := slices.Clone(s.Names)
 		for len(names) < 3 {
-			names = append(names, "(unused)")
+			names = append(names, unusedName)
 		}
-		return &ast.GenericForStmt{Names: names, Exprs: r.exprs(s.Exprs), Stmts: r.block(s.Stmts, s.Names...)}
+		return &ast.GenericForStmt{Names: names, Exprs: r.exprs(s.Exprs), Stmts: r.loopBody(r.block(s.Stmts, s.Names...))}
 	case *ast.FuncDefStmt:
 		return r.functionDefinition(s)
 	case *ast.ReturnStmt:
@@ -178,6 +185,13 @@ func (r *rewriter) statement(stmt ast.Stmt) ast.Stmt {
 	}
 	r.fail("Lua 5.1 has no goto and no labels")
 	return nil
+}
+
+// loopBody puts an instruction without effect at the start of a loop. The compiler miscalculates a
+// backward jump whose target is another jump.
+func (r *rewriter) loopBody(body []ast.Stmt) []ast.Stmt {
+	unused := at(r, &ast.LocalAssignStmt{Names: []string{unusedName}})
+	return slices.Insert(body, 0, ast.Stmt(unused))
 }
 
 // forValue rewrites a bound of a numeric for, which Lua converts if it is a string.
