@@ -3,9 +3,9 @@
 //
 // A Script has a cluster, a seed, and actions with their times: cut a node off, kill it, write a
 // key. Build makes it a plan (package plan), and Run executes that plan from the start and returns
-// a Recording: the states of all replicas, messages, responses to clients, sentences about what
-// happens, and the verdict. Nothing is kept between runs. To act later, a caller appends an action
-// and runs the script again; to act earlier, it drops the later actions first.
+// a Recording: the states of all replicas, messages, cut links, responses to clients, sentences
+// about what happens, and the verdict. Nothing is kept between runs. To act later, a caller appends
+// an action and runs the script again; to act earlier, it drops the later actions first.
 //
 // All times are microseconds of virtual time since the start, in the field At unless it says
 // otherwise.
@@ -18,4 +18,6 @@
 //	PLAY-3  Run rejects scripts that exceed the limits (MaxLength, MaxActions, MaxText), and says
 //	        what to change.
 //	PLAY-4  The plan of a script is valid, and repeats the run in `holdfast sim replay`.
+//	PLAY-5  The recorded cuts are those of the simulated network: a message is lost to a cut only
+//	        while its link is recorded as cut, and none that is sent then is delivered.
 package play

@@ -163,6 +163,7 @@ func (r *Recording) trim(end int64) {
 	}
 	r.Events = until(r.Events, end, func(e *Event) *int64 { return &e.At }, nil)
 	r.Faults = until(r.Faults, end, func(f *Fault) *int64 { return &f.At }, func(f *Fault) *int64 { return &f.End })
+	r.Cuts = until(r.Cuts, end, func(c *CutLink) *int64 { return &c.At }, func(c *CutLink) *int64 { return &c.End })
 	r.Verdict.Reasons = nil
 	r.Verdict.Violations = until(r.Verdict.Violations, end, func(v *Violation) *int64 { return &v.At }, nil)
 	if len(r.Verdict.Violations) == 0 {

@@ -46,6 +46,9 @@ type recorder struct {
 	heard map[replicaKey]time.Duration
 	// asked are replicas that a leader asked to take over.
 	asked map[replicaKey]bool
+	// faulted is set if the current event began or ended a fault.
+	faulted bool
+	cuts    cutLinks
 }
 
 type replicaKey struct {
@@ -65,8 +68,8 @@ type messageKey struct {
 
 func newRecorder(p *plan.Plan) *recorder {
 	rec := &Recording{
-		Healed: micros(p.HealAt), Nodes: p.Machines(), Spares: p.Spares, Clients: p.Clients, Processes: []ProcessState{}, Replicas: []ReplicaState{},
-		Entries: []Entry{}, Messages: []Message{}, Requests: []Request{}, Events: []Event{}, Faults: []Fault{},
+		Healed: micros(p.HealAt), Nodes: p.Machines(), Spares: p.Spares, Clients: p.AllClients(), Processes: []ProcessState{}, Replicas: []ReplicaState{},
+		Entries: []Entry{}, Messages: []Message{}, Requests: []Request{}, Events: []Event{}, Faults: []Fault{}, Cuts: []CutLink{},
 	}
 	for _, g := range run.ReportGroups(p) {
 		rec.Groups = append(rec.Groups, GroupName{g.ID, g.Name, g.Partition})
@@ -75,7 +78,7 @@ func newRecorder(p *plan.Plan) *recorder {
 		recording: rec, plan: p, replicas: make(map[replicaKey]ReplicaState), processes: make(map[int]string),
 		starts:  make(map[int]uint64),
 		entries: make(map[entryKey]Entry), onWay: make(map[messageKey]int), heard: make(map[replicaKey]time.Duration),
-		asked: make(map[replicaKey]bool),
+		asked: make(map[replicaKey]bool), cuts: make(cutLinks),
 	}
 }
 
@@ -102,7 +105,10 @@ func (r *recorder) trace(e netsim.Event) {
 	}
 	r.now = time.Duration(e.At)
 	switch e.Kind {
-	case netsim.KindDisk, netsim.KindDiskFault, netsim.KindFault, netsim.KindNote:
+	case netsim.KindDisk, netsim.KindDiskFault, netsim.KindNote:
+		return
+	case netsim.KindFault:
+		r.faulted = true
 		return
 	case netsim.KindDropLoss, netsim.KindDropFull, netsim.KindDropHook:
 		r.arrived(e, "lost by the network")
@@ -113,9 +119,16 @@ func (r *recorder) trace(e netsim.Event) {
 	case netsim.KindDeliver:
 		r.arrived(e, "")
 	}
-	if e.To != 0 && e.To < netsim.FirstClient {
+	if e.To < netsim.FirstClient && r.shown(e.To) {
 		r.touch(int(e.To))
 	}
+}
+
+// shown reports whether a process is a node or a client of the recording. A message may be
+// addressed to a node that does not exist.
+func (r *recorder) shown(id env.NodeID) bool {
+	n := number(id)
+	return n != 0 && -r.recording.Clients <= n && n <= r.recording.Nodes
 }
 
 func (r *recorder) touch(node int) {
@@ -133,6 +146,10 @@ func (r *recorder) settle() {
 		r.observe(n)
 	}
 	r.touched = r.touched[:0]
+	if r.faulted {
+		r.faulted = false
+		r.cuts.update(r.recording, micros(r.now), r.cluster.World.IsCut)
+	}
 }
 
 func (r *recorder) observe(n int) {
@@ -206,7 +223,7 @@ func same(a, b *ReplicaState) bool {
 
 // sent records a message that leaves its sender.
 func (r *recorder) sent(now time.Duration, m *netsim.Message) {
-	if m.From == m.To {
+	if m.From == m.To || !r.shown(m.From) || !r.shown(m.To) {
 		return
 	}
 	out := Message{At: micros(now), End: -1, From: number(m.From), To: number(m.To)}

@@ -19,6 +19,7 @@ type Recording struct {
 	Requests  []Request      `json:"requests"`
 	Events    []Event        `json:"events"`
 	Faults    []Fault        `json:"faults"`
+	Cuts      []CutLink      `json:"cuts"`
 	Verdict   Verdict        `json:"verdict"`
 	// MessagesEnd is the time after which messages are missing, because there were too many; 0 if
 	// none are.
@@ -122,6 +123,16 @@ type Fault struct {
 	End   int64  `json:"end"`
 	Kind  string `json:"kind"`
 	Nodes []int  `json:"nodes,omitempty"`
+}
+
+// CutLink is one direction of a link while it is cut, by one fault or by several.
+type CutLink struct {
+	At int64 `json:"at"`
+	// End is -1 if the link was still cut at the end.
+	End int64 `json:"end"`
+	// From and To are numbered as in Message.
+	From int `json:"from"`
+	To   int `json:"to"`
 }
 
 // Verdict is the result of the checks, in plain words.
