@@ -18,11 +18,16 @@ var page embed.FS
 
 // files maps URL patterns to the files of the page.
 var files = map[string]loopback.File{
-	"GET /{$}":       {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
-	"GET /style.css": {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
-	"GET /script.js": {Name: "page/script.js", Kind: "text/javascript; charset=utf-8"},
-	"GET /stage.js":  {Name: "page/stage.js", Kind: "text/javascript; charset=utf-8"},
-	"GET /page.js":   {Name: "page/page.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /{$}":          {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
+	"GET /dom.js":       {Name: "page/dom.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /recording.js": {Name: "page/recording.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /links.js":     {Name: "page/links.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /tables.js":    {Name: "page/tables.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /guide.js":     {Name: "page/guide.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /style.css":    {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
+	"GET /script.js":    {Name: "page/script.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /stage.js":     {Name: "page/stage.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /page.js":      {Name: "page/page.js", Kind: "text/javascript; charset=utf-8"},
 }
 
 // maxBody bounds a request: a script, perhaps with a plan.

@@ -121,6 +121,7 @@ func TestPageLoadsNothingFromElsewhere(t *testing.T) {
 		require.Equal(t, f.Kind, w.Header().Get("Content-Type"))
 		require.Contains(t, w.Header().Get("Content-Security-Policy"), "default-src 'none'")
 		body := strings.ReplaceAll(w.Body.String(), "http://www.w3.org/2000/svg", "") // a name, not an address
+		body = strings.ReplaceAll(body, "/** @import {", "")                          // types in a comment, not a style sheet
 		require.NotRegexp(t, regexp.MustCompile(`https?://|url\(|@import|innerHTML|outerHTML|insertAdjacent|document\.write|eval\(`), body, f.Name)
 	}
 	all, err := fs.ReadDir(page, "page")

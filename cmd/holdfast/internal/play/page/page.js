@@ -1,39 +1,81 @@
+// @ts-check
 // The page: time, controls, and what the server answers.
 
-import { Recording, Stage, drawLogs, drawPlacement, make, name } from "./stage.js";
+import { changed, element, make, shape } from "./dom.js";
+import * as guide from "./guide.js";
+import { Recording, name } from "./recording.js";
 import * as scripts from "./script.js";
+import { Stage } from "./stage.js";
+import { drawLogs, drawPlacement } from "./tables.js";
 
-const $ = id => document.getElementById(id);
+/** @import { ClientRequest, Data, RunEvent, Verdict } from "./recording.js" */
+/** @import { Action, Script } from "./script.js" */
+/** @typedef {{id: string, title: string, source: string, partitions: boolean}} Bug */
+
+/** @param {string} id */
+const $ = id => element(id, HTMLElement);
+const ui = {
+  when: element("when", HTMLInputElement),
+  group: element("group", HTMLSelectElement),
+  speed: element("speed", HTMLSelectElement),
+  cluster: element("cluster", HTMLSelectElement),
+  seed: element("seed", HTMLInputElement),
+  key: element("key", HTMLInputElement),
+  value: element("value", HTMLInputElement),
+  troubleSeed: element("trouble-seed", HTMLInputElement),
+  file: element("file", HTMLInputElement),
+  begin: element("begin", HTMLFormElement),
+  simplify: element("simplify", HTMLButtonElement),
+  chosen: element("chosen", HTMLSelectElement),
+};
 const longest = 120e6, ahead = 12e6; // microseconds
+/** @type {Record<string, string>} */
 const opposite = { cut: "reconnect", kill: "restart", slow: "normal", drain: "undrain" };
-const labels = { cut: ["Cut off", "Reconnect"], kill: ["Kill", "Restart"], slow: ["Slow disk", "Fast disk"], drain: ["Drain", "Undrain"] };
+/** @type {Record<string, string[]>} */
+const labels = { cut: ["Cut off", "Reconnect"], kill: ["Kill", "Restart"], slow: ["Slow disk", "Fast disk"], drain: ["Drain", "Undrain"], join: ["Join"] };
 
-const stage = new Stage($("stage"));
+const stage = new Stage(element("stage", SVGSVGElement));
+/** @type {Script} */
 let script = { cluster: "group", seed: 1, actions: [] };
-let now = 0, rec = null, playing = false, asked = 0, extending = false, judged = null;
+/** @type {Recording} It is undefined until the first script is loaded. */
+let rec;
+let recorded = script; // the script of rec, which lags while the server executes a new one
+/** @type {Verdict | null} */
+let judged = null;
+let now = 0, playing = false, asked = 0, extending = false;
 
+/** @param {number} at */
 const clock = at => (at / 1e6).toFixed(3) + " s";
 const reduced = matchMedia("(prefers-reduced-motion: reduce)").matches;
 
+/**
+ * complain shows an error, or hides the last one.
+ * @param {unknown} [error]
+ */
 function complain(error) {
-  $("error").textContent = error ? error.message : "";
+  $("error-text").textContent = error instanceof Error ? error.message : String(error ?? "");
   $("error").hidden = !error;
 }
 
-// load executes the script and shows it at a time.
+/**
+ * load executes the script and shows it at a time.
+ * @param {number} at
+ */
 async function load(at, judge = false) {
   const mine = ++asked, final = script.actions.at(-1)?.at || 0;
   const length = judge ? Math.max(1, Math.round(at)) : Math.min(longest, Math.ceil((Math.max(at, final) + ahead) / 1e6) * 1e6);
+  /** @type {Data} */
   const data = await scripts.ask("/run", { script, length, judge });
   if (mine !== asked) return false; // a later request replaces this one
+  recorded = script;
   rec = new Recording(data);
   judged = data.verdict.outcome ? data.verdict : null;
-  $("when").max = data.length;
-  if ($("group").dataset.of !== JSON.stringify(data.groups)) {
-    $("group").dataset.of = JSON.stringify(data.groups);
-    $("group").replaceChildren(...data.groups.map(g => make("option", { value: g.id }, g.name)));
-    $("group").value = (data.groups.find(g => g.partition) || data.groups[0]).id;
-    $("group").hidden = data.groups.length === 1;
+  ui.when.max = String(data.length);
+  if (ui.group.dataset.of !== JSON.stringify(data.groups)) {
+    ui.group.dataset.of = JSON.stringify(data.groups);
+    ui.group.replaceChildren(...data.groups.map(g => make("option", { value: g.id }, g.name)));
+    ui.group.value = String((data.groups.find(g => g.partition) || data.groups[0]).id);
+    ui.group.hidden = data.groups.length === 1;
   }
   seek(at);
   marks();
@@ -41,7 +83,11 @@ async function load(at, judge = false) {
   return true;
 }
 
-// renew loads another script. It keeps the old one if the server refuses the new one.
+/**
+ * renew loads another script. It keeps the old one if the server refuses the new one.
+ * @param {Script} next
+ * @param {number} at
+ */
 async function renew(next, at, remember = true) {
   const before = script;
   if (noting) note(false); // the address is still that of the old script
@@ -66,8 +112,11 @@ function tooLate() {
   return "";
 }
 
-// act adds an action at the current time. What was done later is dropped.
-function act(action) {
+/**
+ * act adds actions at the current time. What was done later is dropped.
+ * @param {Omit<Action, "at">[]} actions
+ */
+function act(...actions) {
   if (!rec) return false;
   const late = tooLate();
   if (late) {
@@ -80,33 +129,48 @@ function act(action) {
     return false;
   }
   clearVerdict();
-  return renew({ ...script, actions: [...past, { at, ...action }] }, at);
+  const node = actions.findLast(a => a.node)?.node;
+  if (node) choose(node);
+  return renew({ ...script, actions: [...past, ...actions.map((a, i) => ({ at: at + i, ...a }))] }, at + actions.length - 1);
 }
 
+/**
+ * @param {string} what
+ * @param {number} node
+ */
 function toggle(what, node) {
   return act({ do: scripts.active(script, what, node, now) ? opposite[what] : what, node });
 }
 
 function cutLeader() {
-  const leader = rec?.leader(Number($("group").value), now);
+  const leader = rec?.leader(Number(ui.group.value), now);
   if (leader) return act({ do: "cut", node: leader.node });
-  complain(new Error("There is currently no leader. Let some time pass."));
+  complain(new Error(guide.noLeader));
 }
 
-function request(what) {
-  const action = { do: what, key: $("key").value };
+/**
+ * requestAction returns a request with the key and the value of the form.
+ * @param {string} what
+ */
+function requestAction(what) {
+  /** @type {Omit<Action, "at">} */
+  const action = { do: what, key: ui.key.value };
   if (what === "write") {
     const written = new Set(script.actions.filter(a => a.do === "write" && a.at <= now).map(a => a.value));
-    action.value = $("value").value;
-    for (let i = 2; written.has(action.value); i++) action.value = `${$("value").value} (${i})`;
+    action.value = ui.value.value;
+    for (let i = 2; written.has(action.value); i++) action.value = `${ui.value.value} (${i})`;
     const next = /^v(\d+)$/.exec(action.value);
-    if (next) $("value").value = "v" + (Number(next[1]) + 1);
+    if (next) ui.value.value = "v" + (Number(next[1]) + 1);
   }
-  return act(action);
+  return action;
 }
 
+/** @param {string} what */
+function request(what) { return act(requestAction(what)); }
+
+/** @param {boolean} on */
 function play(on) {
-  playing = on && rec !== null;
+  playing = on && rec !== undefined;
   $("play").textContent = playing ? "Pause" : "Play";
   if (!playing && rec) note();
   draw();
@@ -126,17 +190,25 @@ function note(soon = true) {
   history.replaceState(null, "", scripts.link(script, now) || location.pathname);
 }
 
+/** @param {number} at */
 function seek(at) {
   now = Math.max(0, Math.min(at, rec.data.length));
   draw();
 }
 
-// stop pauses at a time.
+/**
+ * stop pauses at a time.
+ * @param {number} at
+ */
 function stop(at) {
   now = Math.max(0, Math.min(at, rec.data.length));
   play(false);
 }
 
+/**
+ * @param {boolean} forward
+ * @param {number[]} [moments]
+ */
 function step(forward, moments) {
   if (rec) stop(rec.near(now, forward, moments) ?? now);
 }
@@ -148,11 +220,13 @@ async function extend() {
   if (extending || !scripts.open(script) || rec.data.length >= longest || rec.data.length - now > ahead / 3 || judged) return;
   extending = true;
   try {
-    const mine = script, data = await scripts.ask("/run", { script, length: Math.min(longest, rec.data.length + ahead) });
+    const mine = script;
+    /** @type {Data} */
+    const data = await scripts.ask("/run", { script, length: Math.min(longest, rec.data.length + ahead) });
     if (mine === script) {
       rec = new Recording(data);
       judged = data.verdict.outcome ? data.verdict : null;
-      $("when").max = data.length;
+      ui.when.max = String(data.length);
       marks();
     }
   } catch (error) {
@@ -163,13 +237,14 @@ async function extend() {
 }
 
 let frame = 0;
+/** @param {number} at */
 function tick(at) {
   const passed = Math.min(100, at - frame);
   frame = at;
   if (playing) {
     const before = now;
-    now = Math.min(rec.data.length, now + passed * 1000 * Number($("speed").value));
-    const broken = judged?.violations?.[0]?.at;
+    now = Math.min(rec.data.length, now + passed * 1000 * Number(ui.speed.value));
+    const broken = judged?.violations?.[0]?.at ?? -1;
     if (broken > before && broken <= now) now = broken;
     draw();
     extend();
@@ -178,7 +253,10 @@ function tick(at) {
   requestAnimationFrame(tick);
 }
 
-// calm is the sentence for when nothing has happened for a while.
+/**
+ * calm is the sentence for when nothing has happened for a while.
+ * @param {number} group
+ */
 function calm(group) {
   const leader = rec.leader(group, now);
   if (rec.data.groups.length > 1) return "Each partition has its own leader and its own log. Idle partitions send no heartbeats.";
@@ -188,42 +266,72 @@ function calm(group) {
 
 function draw() {
   if (!rec) return;
-  const group = Number($("group").value), past = rec.events(now), event = past.at(-1);
+  const group = Number(ui.group.value), past = rec.events(now), event = past.at(-1);
   const recent = event && (now - event.at < 1.2e6 || event.kind === "violation");
   const text = recent ? event.text : calm(group);
   if ($("sentence").textContent !== text) {
     $("sentence").textContent = text;
     $("sentence").className = recent ? event.kind : "";
   }
+  drawGuide();
   stage.draw(rec, now);
   drawPlacement($("placement"), rec, now);
   drawLogs($("logs"), rec, group, now);
   $("time").textContent = clock(now);
-  $("when").value = now;
-  $("when").setAttribute("aria-valuetext", clock(now));
+  ui.when.value = String(now);
+  ui.when.setAttribute("aria-valuetext", clock(now));
   drawLists(past);
 }
 
+// guided returns what the guide says now, and what its button does.
+function guided() {
+  const run = { script: recorded, rec };
+  if (recorded.cluster !== "group") {
+    return { index: -1, text: "The guided steps use 3 nodes in one group.", button: "Start the steps", press: restartGuide };
+  }
+  const { index, until } = guide.progress(run, now), { text, button, actions } = guide.steps[index];
+  if (until !== undefined) return { index, text, button: "Skip the wait", press: () => stop(until) };
+  if (actions) {
+    const press = async () => {
+      if (await act(...actions(run, now).map(a => a.node ? a : requestAction(a.do)))) play(!reduced);
+    };
+    return { index, text, button, press };
+  }
+  if (judged) return { index: index + 1, text: judged.meaning, button: "Start again", press: restartGuide };
+  return { index, text, button, press: judge };
+}
+
+function restartGuide() {
+  ui.cluster.value = "group";
+  ui.seed.disabled = false;
+  ui.begin.requestSubmit();
+}
+
+function drawGuide() {
+  const { index, text, button } = guided();
+  if (!changed($("guide"), [index, text, button])) return;
+  $("guide").classList.toggle("idle", index < 0);
+  $("guide-text").textContent = text;
+  $("guide-button").textContent = button;
+  $("steps").replaceChildren(...guide.steps.map((s, i) =>
+    make("li", { class: i < index && "done", "aria-current": i === index && "step" }, make("b", {}, i < index ? "✓" : String(i + 1)), make("span", {}, s.title))));
+}
+
+/** @param {RunEvent[]} past */
 function drawLists(past) {
-  const way = playing ? [] : rec.messages(now).slice(0, 12), missing = rec.data.messages_end && now >= rec.data.messages_end;
-  const key = JSON.stringify([missing, ...way.map(m => [m.at, m.from, m.to])]);
-  if ($("onway").drawn !== key) {
-    $("onway").drawn = key;
+  const way = playing ? [] : rec.messages(now).slice(0, 12), end = rec.data.messages_end ?? Infinity, missing = now >= end;
+  if (changed($("onway"), [missing, ...way.map(m => [m.at, m.from, m.to])])) {
     $("onway").replaceChildren(...way.map(m =>
       make("li", {}, make("b", {}, `${name(rec, m.from)} → ${name(rec, m.to)}`), `: ${m.text}${m.lost ? ` (lost: ${m.lost})` : ""}`)));
-    if (missing) $("onway").append(make("li", {}, `There were too many messages. Those after ${clock(rec.data.messages_end)} are not shown.`));
+    if (missing) $("onway").append(make("li", {}, `There were too many messages. Those after ${clock(end)} are not shown.`));
   }
   const requests = rec.data.requests.filter(q => q.at <= now).slice(-30).reverse();
-  const state = q => q.end < 0 || q.end > now ? ["waiting", "waiting for the response"] : [q.outcome, q.answer];
-  const answers = JSON.stringify(requests.map(q => [q.at, ...state(q)]));
-  if ($("requests").drawn !== answers) {
-    $("requests").drawn = answers;
+  /** @param {ClientRequest} q */
+  const state = q => q.end < 0 || q.end > now ? ["waiting", "waiting for the response"] : [q.outcome ?? "", q.answer ?? ""];
+  if (changed($("requests"), requests.map(q => [q.at, ...state(q)]))) {
     $("requests").replaceChildren(...requests.map(q => make("li", {}, `${q.what}: `, make("span", { class: state(q)[0] }, state(q)[1]))));
   }
-  const length = past.length + "/" + past.at(-1)?.at;
-  if ($("events").drawn !== length || $("events").rec !== rec) {
-    $("events").drawn = length;
-    $("events").rec = rec;
+  if (changed($("events"), past.length, rec)) {
     $("events").replaceChildren(...past.slice(-60).reverse().map(e => {
       const jump = make("button", { type: "button", title: "Go there" }, clock(e.at));
       jump.addEventListener("click", () => stop(e.at));
@@ -235,39 +343,44 @@ function drawLists(past) {
 
 // marks shows elections, faults and violations below the timeline.
 function marks() {
-  const bar = $("marks"), shown = rec.data.events.filter(e => ["leader", "fault", "violation"].includes(e.kind)).slice(0, 400);
+  const bar = element("marks", SVGSVGElement), shown = rec.data.events.filter(e => ["leader", "fault", "violation"].includes(e.kind)).slice(0, 400);
   bar.setAttribute("viewBox", "0 0 1000 10");
   bar.setAttribute("preserveAspectRatio", "none");
-  bar.replaceChildren(...shown.map(e => {
-    const r = document.createElementNS("http://www.w3.org/2000/svg", "rect");
-    for (const [k, v] of Object.entries({ class: e.kind, x: 8 + 982 * e.at / rec.data.length, y: 0, width: 3, height: 10 })) r.setAttribute(k, v);
-    return r;
-  }));
+  bar.replaceChildren(...shown.map(e => shape("rect", { class: e.kind, x: 8 + 982 * e.at / rec.data.length, y: 0, width: 3, height: 10 })));
 }
 
 // controls updates the buttons of the nodes.
 function controls() {
   const { nodes, spares, groups } = rec.data, sharded = groups.length > 1;
-  const what = ["cut", "kill", "slow", ...(sharded ? ["drain"] : [])];
-  const joined = n => script.actions.some(a => a.do === "join" && a.node === n && a.at <= now);
-  const on = [];
-  for (let n = 1; n <= nodes; n++) on.push(sharded && n > nodes - spares && !joined(n) ? "join" : what.map(w => scripts.active(script, w, n, now)));
-  const key = JSON.stringify(on), table = $("nodes");
-  if (table.drawn === key) return;
-  table.drawn = key;
-  const focus = document.activeElement?.dataset?.key;
-  table.replaceChildren(...on.map((state, i) => {
-    const n = i + 1, cell = make("td");
-    for (const [j, w] of (state === "join" ? ["join"] : what).entries()) {
-      const pressed = state[j] === true;
-      const b = make("button", { type: "button", "data-key": w + n, "aria-label": `${w === "join" ? "Join" : labels[w][+pressed]} node ${n}`, class: pressed && "on" },
-        w === "join" ? "Join the cluster" : labels[w][+pressed]);
-      b.addEventListener("click", () => w === "join" ? act({ do: "join", node: n }) : toggle(w, n));
-      cell.append(b);
-    }
-    return make("tr", {}, make("th", { scope: "row" }, "Node " + n), cell);
+  const faults = ["cut", "kill", "slow", ...(sharded ? ["drain"] : [])], table = $("nodes");
+  const rows = Array.from({ length: nodes }, (_, i) => {
+    const n = i + 1, spare = sharded && n > nodes - spares && !scripts.active(script, "join", n, now);
+    return spare ? [{ what: "join", on: false }] : faults.map(what => ({ what, on: scripts.active(script, what, n, now) }));
+  });
+  if (!changed(table, rows)) return;
+  const focus = document.activeElement?.getAttribute("data-key"), chosen = Number(ui.chosen.value);
+  table.replaceChildren(...rows.map((row, i) => {
+    const n = i + 1;
+    return make("tr", {}, make("th", { scope: "row" }, "Node " + n), make("td", {}, ...row.map(({ what, on }) => {
+      const label = labels[what][Number(on)];
+      const b = make("button", { type: "button", "data-key": what + n, "aria-label": `${label} node ${n}`, class: on && "on" }, what === "join" ? "Join the cluster" : label);
+      b.addEventListener("click", () => toggle(what, n));
+      return b;
+    })));
   }));
-  if (focus) table.querySelector(`[data-key="${focus}"]`)?.focus();
+  if (ui.chosen.length !== nodes) ui.chosen.replaceChildren(...rows.map((_, i) => make("option", { value: i + 1 }, "Node " + (i + 1))));
+  choose(chosen >= 1 && chosen <= nodes ? chosen : 1);
+  const focused = focus && table.querySelector(`[data-key="${focus}"]`);
+  if (focused instanceof HTMLElement) focused.focus();
+}
+
+/**
+ * choose selects the node whose buttons a narrow screen shows.
+ * @param {number} node
+ */
+function choose(node) {
+  ui.chosen.value = String(node);
+  for (const [i, row] of [...$("nodes").children].entries()) row.classList.toggle("chosen", i + 1 === node);
 }
 
 function clearVerdict() { $("verdict").replaceChildren(); }
@@ -282,7 +395,9 @@ async function judge() {
     complain(error);
     return;
   }
-  const v = rec.data.verdict, title = { pass: "Yes", violation: "No: a guarantee was violated", liveness: "No: it did not recover", unknown: "Not proven", vacuous: "Not proven" };
+  const v = rec.data.verdict;
+  /** @type {Record<string, string>} */
+  const title = { pass: "Yes", violation: "No: a guarantee was violated", liveness: "No: it did not recover", unknown: "Not proven", vacuous: "Not proven" };
   const parts = [make("p", { class: "outcome " + v.outcome }, title[v.outcome] || v.outcome), make("p", {}, v.meaning)];
   if (v.reasons?.length) parts.push(make("ul", {}, ...v.reasons.map(r => make("li", {}, r))));
   for (const bad of v.violations || []) {
@@ -296,42 +411,51 @@ async function judge() {
   $("verdict").replaceChildren(...parts);
 }
 
+/**
+ * @param {string} text
+ * @param {string} file
+ */
 function save(text, file) {
   const url = URL.createObjectURL(new Blob([text], { type: "application/json" }));
   make("a", { href: url, download: file }).click();
   setTimeout(() => URL.revokeObjectURL(url), 10000);
 }
 
+/** @type {(what: () => unknown) => (event: Event) => Promise<void>} */
 const attempt = what => async event => {
-  event?.preventDefault();
-  try { await what(event); } catch (error) { complain(error); }
+  event.preventDefault();
+  try { await what(); } catch (error) { complain(error); }
 };
 
-$("begin").addEventListener("submit", attempt(async () => {
+ui.begin.addEventListener("submit", attempt(async () => {
   clearVerdict();
-  const cluster = $("cluster").value;
-  const next = cluster === "plan" ? { ...script, actions: [] } : { cluster, seed: Number($("seed").value), actions: [] };
+  const cluster = ui.cluster.value;
+  const next = cluster === "plan" ? { ...script, actions: [] } : { cluster, seed: Number(ui.seed.value), actions: [] };
   if (await renew(next, scripts.open(next) ? 600000 : 0)) play(!reduced);
 }));
-$("cluster").addEventListener("change", () => {
-  $("seed").disabled = $("cluster").value === "plan";
-  $("begin").requestSubmit();
+ui.cluster.addEventListener("change", () => {
+  ui.seed.disabled = ui.cluster.value === "plan";
+  ui.begin.requestSubmit();
 });
 $("play").addEventListener("click", () => resume());
 $("back").addEventListener("click", () => step(false));
 $("step").addEventListener("click", () => step(true));
 $("previous").addEventListener("click", () => step(false, events()));
 $("next").addEventListener("click", () => step(true, events()));
-$("when").addEventListener("input", () => rec && stop(Number($("when").value)));
-$("group").addEventListener("change", draw);
+ui.when.addEventListener("input", () => rec && stop(Number(ui.when.value)));
+ui.group.addEventListener("change", draw);
+$("guide-button").addEventListener("click", attempt(() => rec && script === recorded && guided().press()));
+$("dismiss").addEventListener("click", () => complain());
+ui.chosen.addEventListener("change", () => choose(Number(ui.chosen.value)));
+stage.svg.addEventListener("click", e => choose(stage.nodeAt(e) ?? Number(ui.chosen.value)));
 $("leader").addEventListener("click", cutLeader);
 $("client").addEventListener("submit", attempt(() => request("write")));
 $("read").addEventListener("click", () => request("read"));
 $("delete").addEventListener("click", () => request("delete"));
 $("trouble").addEventListener("submit", attempt(async () => {
-  const seed = Number($("trouble-seed").value);
+  const seed = Number(ui.troubleSeed.value);
   if (await act({ do: "trouble", seed })) {
-    $("trouble-seed").value = seed + 1;
+    ui.troubleSeed.value = String(seed + 1);
     play(true);
   }
 }));
@@ -348,14 +472,19 @@ $("copy").addEventListener("click", attempt(async () => {
   $("shared").textContent = "Copied. The link opens on every machine where `holdfast play` runs.";
 }));
 $("save").addEventListener("click", () => save(JSON.stringify({ format: "holdfast-play", version: 1, at: Math.round(now), script }, null, 2), "holdfast-play.json"));
-$("plan").addEventListener("click", attempt(async () => save((await scripts.ask("/plan", { script, length: Math.max(1, Math.round(now)) })).plan, "plan.json")));
-$("open").addEventListener("click", () => $("file").click());
-$("file").addEventListener("change", attempt(async () => {
-  const [file] = $("file").files;
-  $("file").value = "";
+$("plan").addEventListener("click", attempt(async () => {
+  /** @type {{plan: string}} */
+  const { plan } = await scripts.ask("/plan", { script, length: Math.max(1, Math.round(now)) });
+  save(plan, "plan.json");
+}));
+$("open").addEventListener("click", () => ui.file.click());
+ui.file.addEventListener("change", attempt(async () => {
+  const file = ui.file.files?.[0];
+  ui.file.value = "";
   if (!file) return;
+  /** @type {ReturnType<typeof scripts.file>} */
   let content;
-  try { content = scripts.file(await file.text()); } catch (error) { throw new Error(`Cannot open ${file.name}: ${error.message}`); }
+  try { content = scripts.file(await file.text()); } catch (error) { throw new Error(`Cannot open ${file.name}: ${error instanceof Error ? error.message : error}`); }
   clearVerdict();
   play(false);
   await renew(content.script, Number(content.at) || 0);
@@ -371,18 +500,21 @@ async function resume() {
   play(!playing);
 }
 
+/** @type {Record<string, (e: KeyboardEvent) => unknown>} */
 const keys = {
   " ": resume, ArrowRight: e => step(true, e.shiftKey ? events() : undefined), ArrowLeft: e => step(false, e.shiftKey ? events() : undefined),
   "+": () => faster(1), "=": () => faster(1), "-": () => faster(-1), l: cutLeader, w: () => request("write"), r: () => request("read"), v: judge,
 };
 
+/** @param {number} by */
 function faster(by) {
-  const speed = $("speed");
+  const speed = ui.speed;
   speed.selectedIndex = Math.max(0, Math.min(speed.options.length - 1, speed.selectedIndex + by));
 }
 
 document.addEventListener("keydown", e => {
   const at = e.target;
+  if (!(at instanceof Element)) return;
   if (e.ctrlKey || e.altKey || e.metaKey || at.matches("input, select, textarea") || e.key === " " && at.matches("button, summary") || !rec) return;
   const node = Number(e.key), does = keys[e.key.length === 1 ? e.key.toLowerCase() : e.key];
   if (does) does(e);
@@ -393,10 +525,10 @@ document.addEventListener("keydown", e => {
 
 // form shows the cluster of the script in the form.
 function form() {
-  $("cluster").options[4].hidden = script.cluster !== "plan";
-  $("cluster").value = script.cluster;
-  $("seed").value = script.seed;
-  $("seed").disabled = script.cluster === "plan"; // the plan has its own
+  ui.cluster.options[4].hidden = script.cluster !== "plan";
+  ui.cluster.value = script.cluster;
+  ui.seed.value = String(script.seed);
+  ui.seed.disabled = script.cluster === "plan"; // the plan has its own
 }
 
 // fromLink loads what the address says.
@@ -417,15 +549,20 @@ addEventListener("popstate", () => {
 });
 addEventListener("resize", draw);
 
-// hunt tries seeds until a run violates a guarantee.
-let hunting = false;
+let hunting = false, nextSeed = 1;
+
+/**
+ * search tries seeds until a run violates a guarantee.
+ * @param {Bug} bug
+ */
 async function search(bug) {
   hunting = !hunting;
   $("search").textContent = hunting ? "Stop" : "Try more seeds";
   while (hunting) {
-    const result = await scripts.ask("/hunt", { from: bug.next, partitions: bug.partitions });
+    /** @type {{next: number, found: boolean, seed: number}} */
+    const result = await scripts.ask("/hunt", { from: nextSeed, partitions: bug.partitions });
     if (!hunting) return;
-    bug.next = result.next;
+    nextSeed = result.next;
     $("hunted").textContent = `${result.next - 1} seeds tried`;
     if (!result.found) continue;
     hunting = false;
@@ -440,28 +577,30 @@ async function search(bug) {
 function shown() {
   form();
   clearVerdict();
-  $("simplify").hidden = !judged?.violations?.length;
+  ui.simplify.hidden = !judged?.violations?.length;
   stop(judged?.violations?.length ? judged.violations[0].at || rec.data.length : now);
 }
 
 async function start() {
+  /** @type {Bug | null} */
   const bug = await scripts.ask("/bug");
   if (bug) {
     $("hunt").hidden = false;
+    $("guide").hidden = true; // the search takes its place
     $("bug-id").textContent = bug.id;
     $("bug-title").textContent = bug.title;
     $("bug-source").textContent = bug.source;
-    bug.next = 1;
     $("search").addEventListener("click", attempt(() => search(bug)));
-    $("simplify").addEventListener("click", attempt(async () => {
-      $("simplify").disabled = true;
+    ui.simplify.addEventListener("click", attempt(async () => {
+      ui.simplify.disabled = true;
       $("hunted").textContent = "Removing everything that the violation does not need. This takes up to 20 s…";
       try {
+        /** @type {{plan: string}} */
         const simpler = await scripts.ask("/simplify", { script, length: Math.round(rec.data.length) });
         await renew({ cluster: "plan", seed: 0, actions: [], plan: simpler.plan }, 0);
         $("hunted").textContent = "This is the simplest run that was found.";
         shown();
-      } finally { $("simplify").disabled = false; }
+      } finally { ui.simplify.disabled = false; }
     }));
   }
   const linked = await fromLink();

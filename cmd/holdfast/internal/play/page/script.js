@@ -1,21 +1,36 @@
+// @ts-check
 // The script: what was done, as a link, a file, and a request to the server.
 
+/**
+ * The types mirror testsuite/play/script.go.
+ * @typedef {{at: number, do: string, node?: number, key?: string, value?: string, seed?: number}} Action
+ * @typedef {{cluster: string, seed: number, actions: Action[], plan?: string}} Script
+ */
+
 export const clusters = ["group", "partitions", "drawn", "drawn-partitions", "plan"];
+/** @type {Record<string, string>} */
 const ends = { reconnect: "cut", restart: "kill", normal: "slow", undrain: "drain" };
 const maxLink = 30000;
 
+/** @param {Script} script */
 export function open(script) { return script.cluster === "group" || script.cluster === "partitions"; }
 
+/** @param {number} at */
 const seconds = at => String(at / 1e6);
+/** @param {string | null} text */
 const micros = text => Math.round(Number(text) * 1e6);
 
-// link returns the fragment for a script at a time, "" if it is too long.
+/**
+ * link returns the fragment for a script at a time, "" if it is too long.
+ * @param {Script} script
+ * @param {number} at
+ */
 export function link(script, at) {
-  const q = new URLSearchParams({ cluster: script.cluster, seed: script.seed, t: seconds(at) });
+  const q = new URLSearchParams({ cluster: script.cluster, seed: String(script.seed), t: seconds(at) });
   for (const a of script.actions) {
     const parts = [seconds(a.at), a.do];
-    if (a.node) parts.push(a.node);
-    else if (a.do === "trouble") parts.push(a.seed);
+    if (a.node) parts.push(String(a.node));
+    else if (a.do === "trouble") parts.push(String(a.seed));
     else if (a.key !== undefined) parts.push(encodeURIComponent(a.key), encodeURIComponent(a.value || ""));
     q.append("do", parts.join(":"));
   }
@@ -24,14 +39,20 @@ export function link(script, at) {
   return text.length > maxLink ? "" : text;
 }
 
-// read returns the script and the time of a fragment, or nothing if it has none.
+/**
+ * read returns the script and the time of a fragment, or nothing if it has none.
+ * @param {string} fragment
+ */
 export function read(fragment) {
   const q = new URLSearchParams(fragment.replace(/^#/, ""));
-  if (!clusters.includes(q.get("cluster"))) return null;
-  const script = { cluster: q.get("cluster"), seed: Number(q.get("seed")) || 0, actions: [] };
-  if (q.get("plan")) script.plan = q.get("plan");
+  const cluster = q.get("cluster") ?? "", plan = q.get("plan");
+  if (!clusters.includes(cluster)) return null;
+  /** @type {Script} */
+  const script = { cluster, seed: Number(q.get("seed")) || 0, actions: [] };
+  if (plan) script.plan = plan;
   for (const text of q.getAll("do")) {
     const [at, what, first = "", second = ""] = text.split(":");
+    /** @type {Action} */
     const a = { at: micros(at) || 0, do: what };
     if (what === "trouble") a.seed = Number(first) || 0;
     else if (["write", "read", "delete"].includes(what)) {
@@ -43,11 +64,16 @@ export function read(fragment) {
   return { script, at: q.has("t") ? micros(q.get("t")) || 0 : null };
 }
 
+/** @param {string} text */
 function decode(text) {
   try { return decodeURIComponent(text); } catch { return text; }
 }
 
-// file returns what a saved file or a plan contains.
+/**
+ * file returns what a saved file or a plan contains.
+ * @param {string} text
+ * @returns {{script: Script, at: number}}
+ */
 export function file(text) {
   const content = JSON.parse(text);
   if (content.format === "holdfast-play") return { script: content.script, at: content.at };
@@ -55,7 +81,13 @@ export function file(text) {
   throw new Error("it is neither a saved file of this page nor a plan");
 }
 
-// active reports whether a node is cut off, killed, slow or drained at a time.
+/**
+ * active reports whether a node is cut off, killed, slow or drained at a time.
+ * @param {Script} script
+ * @param {string} what
+ * @param {number} node
+ * @param {number} at
+ */
 export function active(script, what, node, at) {
   let on = false;
   for (const a of script.actions) {
@@ -65,8 +97,15 @@ export function active(script, what, node, at) {
   return on;
 }
 
-// ask sends a request to the server.
+/**
+ * ask sends a request to the server.
+ * @template T
+ * @param {string} path
+ * @param {object} [body]
+ * @returns {Promise<T>}
+ */
 export async function ask(path, body) {
+  /** @type {Response} */
   let answer;
   try {
     answer = await fetch(path, body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
