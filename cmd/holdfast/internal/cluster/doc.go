@@ -18,6 +18,8 @@
 //	        says what to do instead.
 //	CLUS-8  An overview has the problems of `cluster status` in the same words, each with the
 //	        command that fixes it or shows more.
-//	CLUS-9  A node's measurements are shown only if it responds. Otherwise its row says why,
-//	        and the other rows are complete.
+//	CLUS-9  If a node does not respond, its row says why, and the other rows are complete. A
+//	        History keeps the node's earlier samples for an hour, also across a restart.
+//	CLUS-10 An overview adds three problems to those of CLUS-8: a nearly full disk, a certificate
+//	        that expires soon, and mixed versions. What a node does not report is "unknown", not 0.
 package cluster

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
@@ -18,6 +21,7 @@ type Overview struct {
 	Health   string    `json:"health,omitempty"`
 	Problems []Problem `json:"problems"`
 	Warnings []string  `json:"warnings"`
+	Totals   []Total   `json:"totals"`
 	Nodes    []NodeRow `json:"nodes"`
 	// Leaderless and UnderReplicated count partitions. The latter is "unknown" without the driver.
 	Leaderless      int         `json:"leaderless"`
@@ -51,6 +55,7 @@ type NodeRow struct {
 	Led  uint32 `json:"led"`
 	// Heard is the time since the last heartbeat.
 	Heard string `json:"heard"`
+	Resources
 }
 
 // GroupCell is a partition or the metadata group.
@@ -60,6 +65,16 @@ type GroupCell struct {
 	Leader uint64 `json:"leader"`
 	Phase  string `json:"phase"`
 	Level  Level  `json:"level"`
+	// Contents gives the number and size of the keys. It is empty for the metadata group.
+	Contents string        `json:"contents"`
+	Replicas []ReplicaCell `json:"replicas"`
+}
+
+// ReplicaCell is a node that holds a replica of a group, or is to get one.
+type ReplicaCell struct {
+	Node uint64 `json:"node"`
+	// Role is "leader", "follower", "behind" (it lags, or its node is down) or "planned".
+	Role string `json:"role"`
 }
 
 // MoveRow is a partition that is being copied.
@@ -72,19 +87,21 @@ type MoveRow struct {
 
 const unknown = "unknown"
 
-// Overview queries the nodes as `cluster status` does.
+// Overview queries the nodes as `cluster status` does, and asks for their key counts and disks.
 func (m *Mover) Overview(ctx context.Context) (*Overview, error) {
 	p, reports, err := m.survey(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return overview(p, summarize(p, reports)), nil
+	o := overview(p, summarize(p, reports))
+	o.addResources(p, nodestatus.WithUsage(ctx, reports), time.Now())
+	return o, nil
 }
 
 func overview(p *Placement, sum *Summary) *Overview {
 	out := &Overview{
 		Cluster: sum.Cluster, Size: sum.size(), Health: sum.health(), Problems: append([]Problem{}, sum.found...),
-		Warnings: append([]string{}, sum.Warnings...), Nodes: []NodeRow{}, Groups: []GroupCell{}, Moves: []MoveRow{},
+		Warnings: append([]string{}, sum.Warnings...), Totals: []Total{}, Nodes: []NodeRow{}, Groups: []GroupCell{}, Moves: []MoveRow{},
 		Moving: unknown, UnderReplicated: unknown,
 	}
 	if p.known() {
@@ -98,9 +115,12 @@ func overview(p *Placement, sum *Summary) *Overview {
 	}
 	for i := range p.Groups {
 		g := &p.Groups[i]
-		cell := GroupCell{Name: fmt.Sprint(g.Group), Leader: g.Leader, Phase: cmp.Or(g.Phase, unknown), Level: g.level()}
+		cell := GroupCell{
+			Name: fmt.Sprint(g.Group), Leader: g.Leader, Phase: cmp.Or(g.Phase, unknown), Level: g.level(),
+			Contents: "size unknown", Replicas: p.replicaCells(g),
+		}
 		if g.Metadata {
-			cell.Name = "metadata"
+			cell.Name, cell.Contents = "metadata", ""
 		} else if g.Leader == 0 {
 			out.Leaderless++
 		}
@@ -110,6 +130,34 @@ func overview(p *Placement, sum *Summary) *Overview {
 		}
 	}
 	return out
+}
+
+// replicaCells lists the nodes of a group in ascending order. Only the driver knows which nodes
+// hold replicas. Without it, they are taken to be the nodes that should.
+func (p *Placement) replicaCells(g *PlacedGroup) []ReplicaCell {
+	nodes := slices.Concat(g.Holds, g.Wanted, []uint64{g.Leader})
+	slices.Sort(nodes)
+	cells := []ReplicaCell{}
+	for _, id := range slices.Compact(nodes) {
+		role := "follower"
+		switch n := p.node(id); {
+		case id == 0:
+			continue
+		case len(g.Holds) > 0 && !slices.Contains(g.Holds, id) && id != g.Leader:
+			role = "planned"
+		case n == nil || n.troubled() && id != g.Leader || slices.Contains(g.Behind, id):
+			role = "behind"
+		case id == g.Leader:
+			role = "leader"
+		}
+		cells = append(cells, ReplicaCell{id, role})
+	}
+	return cells
+}
+
+// troubled reports whether the node is down, or cannot be reached.
+func (n *PlacedNode) troubled() bool {
+	return n.Dead || n.silent() || n.Health != "" && n.Health != healthOK
 }
 
 func (n *PlacedNode) row() NodeRow {
@@ -123,7 +171,7 @@ func (n *PlacedNode) row() NodeRow {
 		out.Heard = roughly(*n.SilentMS) + " ago"
 	}
 	switch {
-	case n.Dead, n.silent(), n.Health != "" && n.Health != healthOK:
+	case n.troubled():
 		out.Level = LevelBad
 	case n.State != stateUp:
 		out.Level = LevelBusy

@@ -32,7 +32,8 @@ type Recent struct {
 // NodeLoad is what one node measured.
 type NodeLoad struct {
 	Node uint64 `json:"node"`
-	// Missing explains why the other fields are empty.
+	// Missing explains why the node has no current measurements. Points and Rows then hold what it
+	// reported earlier.
 	Missing string `json:"missing,omitempty"`
 	// Disk is the 99th percentile of log commits in the last minutes, as text.
 	Disk      string `json:"disk"`
@@ -62,7 +63,11 @@ type Point struct {
 var failures = []kvpb.Code{kvpb.Code_OVERLOADED, kvpb.Code_UNAVAILABLE, kvpb.Code_OUTCOME_UNKNOWN}
 
 // Recent asks all nodes for what they measured in the last hour.
-func (m *Mover) Recent(ctx context.Context) (*Recent, error) {
+func (m *Mover) Recent(ctx context.Context) (*Recent, error) { return m.RecentWith(ctx, &History{}) }
+
+// RecentWith is like Recent, but adds the samples to a history, and includes the earlier samples
+// that the nodes no longer have (CLUS-9).
+func (m *Mover) RecentWith(ctx context.Context, history *History) (*Recent, error) {
 	p, err := m.Ask(ctx)
 	if err != nil {
 		return nil, err
@@ -74,10 +79,24 @@ func (m *Mover) Recent(ctx context.Context) (*Recent, error) {
 		}
 	}
 	var asked sync.WaitGroup
+	var mu sync.Mutex
 	for i := range out.Nodes {
-		asked.Go(func() { out.Nodes[i].ask(ctx, p.node(out.Nodes[i].Node)) })
+		asked.Go(func() {
+			l := &out.Nodes[i]
+			fresh := l.ask(ctx, p.node(l.Node))
+			now := time.Now()
+			mu.Lock()
+			defer mu.Unlock()
+			if all := history.merge(l.Node, fresh, now); all != nil {
+				l.fill(all, now)
+			}
+			if fresh == nil {
+				l.Disk, l.DiskLevel = unknown, LevelOK
+			}
+		})
 	}
 	asked.Wait()
+	history.keepOnly(out.Nodes)
 	out.Slow = slowDisks(out.Nodes)
 	return out, nil
 }
@@ -103,12 +122,12 @@ func slowDisks(nodes []NodeLoad) *Problem {
 // slowly is the start of the message for a slow disk.
 const slowly = "slow: "
 
-// ask fills in the measurements of a node. A node that is known to be silent is skipped, because
-// the query would have to time out.
-func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) {
+// ask returns the samples of a node, or sets Missing and returns nil. A node that is known to be
+// silent is skipped, because the query would have to time out.
+func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) *kvpb.RecentResponse {
 	if n.Dead || n.silent() || n.Address == "" {
 		l.Missing = cmp.Or(n.shown(), unknown)
-		return
+		return nil
 	}
 	r, err := nodestatus.QueryRecent(ctx, n.Address)
 	switch {
@@ -119,8 +138,9 @@ func (l *NodeLoad) ask(ctx context.Context, n *PlacedNode) {
 	case r.Node != n.Node:
 		l.Missing = fmt.Sprintf("node %d responds at its address", r.Node)
 	default:
-		l.fill(r, time.Now())
+		return r
 	}
+	return nil
 }
 
 func (l *NodeLoad) fill(r *kvpb.RecentResponse, now time.Time) {

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,7 +31,26 @@ func resize(b *chromium.Browser, width int) {
 	b.Do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": width < 600}, nil)
 }
 
-// Goal: who looks at a real cluster sees that a node has gone, and what the others measured.
+// sweep moves the mouse across a chart, and returns the different texts that its legend shows.
+func sweep(b *chromium.Browser, id string) (legends []string) {
+	all := b.Eval(`(() => {
+	  const chart = document.getElementById('` + id + `'), over = chart.querySelector('.u-over'), box = over.getBoundingClientRect();
+	  over.dispatchEvent(new MouseEvent('mouseenter'));
+	  const legends = Array.from({length: box.width}, (_, x) => {
+	    over.dispatchEvent(new MouseEvent('mousemove', {clientX: box.x + x, clientY: box.y + 10, movementX: 1}));
+	    return chart.querySelector('.legend').textContent;
+	  });
+	  over.dispatchEvent(new MouseEvent('mouseleave'));
+	  return legends;
+	})()`)
+	for _, legend := range all.([]any) {
+		legends = append(legends, legend.(string))
+	}
+	return slices.Compact(legends)
+}
+
+// CONSOLE-6. Goal: the page has the totals of a real cluster, shows that a node has gone, and keeps
+// what that node measured.
 // Method: kill a node of a dev cluster.
 func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	b := chromium.Open(t)
@@ -62,13 +83,18 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	defer server.Close()
 	resize(b, 390)
 	open(b, server.URL)
-	b.Await("document.querySelectorAll('#commit-charts .line').length === 3 && " + chromium.Contains("p99-charts", "'highest'"))
-	b.Await("[...document.querySelectorAll('#commit-charts .line')].some((line) => line.getAttribute('d') !== '')")
+	b.Await(chromium.Contains("totals", "'Keys200 with a TTL or leaseData size130 B'"))
+	b.Await("document.querySelectorAll('#partitions li:first-child .replica').length === 3 && !!document.querySelector('#partitions .leader')")
+	b.Await(`/Node 3 \d/.test(document.getElementById('requests-chart').textContent)`)
 
 	killThird()
 	// Which words depends on whether the others have a leader to say it.
 	b.Await("/node 3 (is silent|is unreachable|does not answer)/.test(document.getElementById('problems').textContent)")
-	b.Await("document.querySelectorAll('#commit-charts .line').length === 2 && /Node 3(silent|no answer|unknown)/.test(document.getElementById('commit-charts').textContent)")
+	open(b, server.URL) // the history is in the console, not in the page
+	b.Await(chromium.Contains("requests-chart", "'Node 3 no data'"))
+	b.Await(`!!document.querySelector('#partitions [title="node 3: down or behind"]')`)
+	b.Await(chromium.Contains("totals", "'Keys20'"))
+	require.Regexp(t, `Node 3 \d`, strings.Join(sweep(b, "requests-chart"), "\n"))
 	require.Equal(t, true, b.Eval("document.documentElement.scrollWidth <= innerWidth"))
 }
 
@@ -92,11 +118,11 @@ func TestSlowDiskStandsOut(t *testing.T) {
 	server := httptest.NewServer(handlerFor(t, address))
 	defer server.Close()
 	open(b, server.URL)
-	b.Await(chromium.Contains("commit-charts", "'Node 1slow disk'"))
-	require.Contains(t, b.Text("slow"), "slow disk: log commits take 199 ms on node 1")
+	b.Await(chromium.Contains("commit-chart", "'Node 1 slow disk'"))
+	b.Await(chromium.Contains("problems", "'slow disk: log commits take 199 ms on node 1'"))
 	require.Contains(t, b.Text("nodes"), "slow: 199 ms")
-	require.Contains(t, b.Text("errors-charts"), "Node 13 in total")
-	require.Contains(t, b.Text("commit-charts"), "Node 2dead")
+	require.Regexp(t, `3 [A-Z]+`, b.Text("errors-table"))
+	require.Equal(t, "No current data from node 2: dead", b.Text("missing"))
 
 	b.Eval("document.querySelector('#commit-table').closest('details').querySelector('summary').focus()")
 	b.Press(" ")
@@ -111,4 +137,43 @@ func TestSlowDiskStandsOut(t *testing.T) {
 			require.Equal(t, true, b.Eval("document.documentElement.scrollWidth <= innerWidth"), "the page itself does not scroll sideways")
 		}
 	}
+}
+
+// CONSOLE-6. Goal: a chart has a gap where a node was down, and shows its values to a mouse and to a
+// finger. The partitions can be filtered, and nothing violates the content security policy.
+func TestChartsAndPartitionsRespond(t *testing.T) {
+	b := chromium.Open(t)
+	address, _ := startNode(t)
+	server := httptest.NewServer(handlerFor(t, address))
+	defer server.Close()
+	b.Do("Page.enable", nil, nil)
+	b.Do("Page.addScriptToEvaluateOnNewDocument", map[string]any{
+		"source": "window.errors = []; for (const type of ['error', 'unhandledrejection', 'securitypolicyviolation']) " +
+			"addEventListener(type, (e) => errors.push(`${type}: ${e.message ?? e.reason ?? e.violatedDirective}`), true)",
+	}, nil)
+	resize(b, 390)
+	open(b, server.URL)
+	b.Await("document.querySelector('#requests-chart .u-over')?.offsetWidth > 100")
+	require.Contains(t, strings.Join(sweep(b, "requests-chart"), "|"), "Node 1 7/sNode 2 –|Node 1 –Node 2 –|Node 1 50/sNode 2 –")
+	require.Contains(t, b.Text("requests-chart"), "Latest values")
+
+	b.Do("Emulation.setTouchEmulationEnabled", map[string]any{"enabled": true}, nil)
+	b.AwaitThat("touching a chart shows no values", func() bool {
+		finger := b.Eval(`(() => {
+		  const over = document.querySelector('#requests-chart .u-over');
+		  over.scrollIntoView({block: 'center'});
+		  const box = over.getBoundingClientRect();
+		  return {x: box.x + box.width / 2, y: box.y + 20};
+		})()`)
+		b.Do("Input.dispatchTouchEvent", map[string]any{"type": "touchStart", "touchPoints": []any{finger}}, nil)
+		defer b.Do("Input.dispatchTouchEvent", map[string]any{"type": "touchEnd", "touchPoints": []any{}}, nil)
+		return strings.HasPrefix(b.Text("requests-chart"), "At ")
+	})
+
+	require.Contains(t, b.Text("totals"), "Keysunknown", "this node does not count its keys")
+	for filter, want := range map[string]string{"on 2": "1 of 1", "led 2": "0 of 1", "unhealthy": "1 of 1"} {
+		b.Eval("Object.assign(document.getElementById('filter'), {value: '" + filter + "'}).dispatchEvent(new Event('change'))")
+		require.Equal(t, want, b.Text("selected"), filter)
+	}
+	require.Empty(t, b.Eval("errors"))
 }

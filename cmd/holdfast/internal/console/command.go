@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,9 +27,9 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "console",
 		Short: "Show a cluster in a browser, problems first",
-		Long: "Serve a page that shows the problems, nodes, partitions and replica moves of a sharded cluster, with charts of the\n" +
-			"last hour. The page refreshes itself, changes nothing, and shows no keys or values. It is reachable only from this\n" +
-			"machine. The command runs until it is interrupted.",
+		Long: "Serve a page that shows the problems, totals, nodes, partitions and replica moves of a sharded cluster, with charts\n" +
+			"of the last hour. The page refreshes itself, changes nothing, and shows no keys or values. It is reachable only from\n" +
+			"this machine. The command runs until it is interrupted.",
 		Example: "  holdfast console\n  holdfast console --endpoints 10.0.0.1:7001,10.0.0.2:7001 --listen 127.0.0.1:8080",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -53,7 +54,36 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 // Serve serves the page until ctx ends. ctx carries the client certificate (connect.WithTLS).
 func Serve(ctx context.Context, listener net.Listener, o connect.Options) error {
 	a := newAsker(ctx, o)
-	return loopback.Serve(ctx, listener, Handler(a.state, a.recent))
+	busy := make(chan struct{}, 1)
+	var recording sync.WaitGroup
+	defer recording.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	recording.Go(func() { record(ctx, busy, a.recent) })
+	return loopback.Serve(ctx, listener, newHandler(busy, a.state, a.recent))
+}
+
+// recordInterval is how often the console fetches the samples of the nodes, which take one every
+// 10 s.
+const recordInterval = 10 * time.Second
+
+// record fetches the samples of the nodes until ctx ends, so that the history of a node survives
+// even if the node dies while no page is open (CONSOLE-6).
+func record(ctx context.Context, busy chan struct{}, recent Ask[cluster.Recent]) {
+	for {
+		select {
+		case busy <- struct{}{}:
+			_, _ = recent(ctx) // a page reports the errors of its own queries
+			<-busy
+		case <-ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(recordInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Ask queries the cluster for a part of the page. Its context ends with the HTTP request.
@@ -66,9 +96,12 @@ type asker struct {
 	ctx       context.Context
 	options   connect.Options
 	endpoints []string
+	history   cluster.History
 }
 
-func newAsker(ctx context.Context, o connect.Options) *asker { return &asker{ctx, o, o.Endpoints} }
+func newAsker(ctx context.Context, o connect.Options) *asker {
+	return &asker{ctx: ctx, options: o, endpoints: o.Endpoints}
+}
 
 // state is the state of the cluster.
 func (a *asker) state(reader context.Context) (*cluster.Overview, error) {
@@ -87,7 +120,10 @@ func (a *asker) state(reader context.Context) (*cluster.Overview, error) {
 
 // recent is what the nodes measured in the last hour.
 func (a *asker) recent(reader context.Context) (*cluster.Recent, error) {
-	return ask(reader, a, (*cluster.Mover).Recent)
+	return ask(reader, a, func(m *cluster.Mover, ctx context.Context) (*cluster.Recent, error) {
+		defer func() { a.endpoints = m.Endpoints }() // with the nodes that the query has found
+		return m.RecentWith(ctx, &a.history)
+	})
 }
 
 func ask[A any](reader context.Context, a *asker, question func(*cluster.Mover, context.Context) (*A, error)) (*A, error) {

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -69,6 +70,8 @@ func (n *fakeNode) Recent(context.Context, *kvpb.RecentRequest) (*kvpb.RecentRes
 		})
 	}
 	r.Samples[2].Responses = []uint32{0, 500, 0, 0, 3}
+	// After an older sample, the node was down for two minutes.
+	r.Samples = append([]*kvpb.Sample{{AgeMs: 180_000, LengthMs: 10_000, Responses: []uint32{0, 70}}}, r.Samples...)
 	return r, nil
 }
 
@@ -157,11 +160,16 @@ func TestNamesStayText(t *testing.T) {
 		require.Equal(t, f.Kind, w.Header().Get("Content-Type"))
 		require.Contains(t, w.Header().Get("Content-Security-Policy"), "default-src 'none'")
 		require.NotRegexp(t, regexp.MustCompile(`https?://|url\(|@import|innerHTML|outerHTML|insertAdjacent|document\.write|eval\(`),
-			strings.ReplaceAll(w.Body.String(), "http://www.w3.org/2000/svg", ""), f.Name) // a name, not an address
+			strings.ReplaceAll(w.Body.String(), "/*! https://github.com/leeoniya/uPlot", ""), f.Name) // a comment
 	}
-	all, err := fs.ReadDir(page, "page")
-	require.NoError(t, err)
-	require.Len(t, files, len(all))
+	embedded := 0
+	require.NoError(t, fs.WalkDir(page, ".", func(_ string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			embedded++
+		}
+		return err
+	}))
+	require.Len(t, files, embedded)
 }
 
 // CONSOLE-3: a second reader waits for the first one, whose query ends when it leaves.
@@ -191,6 +199,23 @@ func TestOneRequestAtATimeAsksTheCluster(t *testing.T) {
 	leave()
 	_, err := newAsker(t.Context(), connect.Options{Endpoints: []string{address}, Timeout: time.Minute}).state(gone)
 	require.Error(t, err)
+}
+
+// CONSOLE-6: samples are fetched without a page, but never during another query.
+func TestSamplesAreRecordedWithoutAPage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		busy := make(chan struct{}, 1)
+		go record(t.Context(), busy, func(context.Context) (*cluster.Recent, error) {
+			asked.Add(1)
+			return nil, errors.New("no node responds")
+		})
+		time.Sleep(recordInterval * 5 / 2)
+		require.EqualValues(t, 3, asked.Load())
+		busy <- struct{}{}
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 3, asked.Load())
+	})
 }
 
 // Goal: mistakes on the command line are explained. Method: some.

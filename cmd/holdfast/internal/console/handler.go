@@ -11,20 +11,36 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 )
 
-//go:embed page
+//go:embed page/*.html page/*.css page/*.js page/uplot/*.min.* page/uplot/LICENSE
 var page embed.FS
+
+const (
+	kindCSS    = "text/css; charset=utf-8"
+	kindScript = "text/javascript; charset=utf-8"
+)
 
 // files maps URL patterns to the files of the page.
 var files = map[string]loopback.File{
-	"GET /{$}":       {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
-	"GET /style.css": {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
-	"GET /page.js":   {Name: "page/page.js", Kind: "text/javascript; charset=utf-8"},
-	"GET /charts.js": {Name: "page/charts.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /{$}":           {Name: "page/page.html", Kind: "text/html; charset=utf-8"},
+	"GET /style.css":     {Name: "page/style.css", Kind: kindCSS},
+	"GET /page.js":       {Name: "page/page.js", Kind: kindScript},
+	"GET /dom.js":        {Name: "page/dom.js", Kind: kindScript},
+	"GET /partitions.js": {Name: "page/partitions.js", Kind: kindScript},
+	"GET /recent.js":     {Name: "page/recent.js", Kind: kindScript},
+	"GET /chart.js":      {Name: "page/chart.js", Kind: kindScript},
+	"GET /uplot.js":      {Name: "page/uplot/uPlot.iife.min.js", Kind: kindScript},
+	"GET /uplot.css":     {Name: "page/uplot/uPlot.min.css", Kind: kindCSS},
+	"GET /uplot-license": {Name: "page/uplot/LICENSE", Kind: "text/plain; charset=utf-8"},
 }
 
 // Handler serves the page, the state of the cluster, and what the nodes measured in the last hour.
 func Handler(state Ask[cluster.Overview], recent Ask[cluster.Recent]) http.Handler {
-	busy := make(chan struct{}, 1)
+	return newHandler(make(chan struct{}, 1), state, recent)
+}
+
+// newHandler is like Handler, for a caller that makes queries of its own. busy is full during each
+// query.
+func newHandler(busy chan struct{}, state Ask[cluster.Overview], recent Ask[cluster.Recent]) http.Handler {
 	mux := http.NewServeMux()
 	loopback.Files(mux, page, files)
 	mux.Handle("GET /state", respond(busy, state))

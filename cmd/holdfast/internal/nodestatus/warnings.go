@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // RenewBefore is how long before it expires a certificate should be renewed. The certificates of a
@@ -30,13 +31,8 @@ func Warnings(reports []Report, now time.Time) []string {
 		if s.Optional {
 			optional = append(optional, id)
 		}
-		if ends := time.Unix(s.CertificateExpires, 0).UTC(); s.Tls && ends.Sub(now) < RenewBefore {
-			verb := "expires"
-			if ends.Before(now) {
-				verb = "expired"
-			}
-			out = append(out, fmt.Sprintf("the certificate of node %s or its CA %s on %s: `holdfast certs show DIR` says which, and `holdfast certs create --renew` renews certificates",
-				id, verb, ends.Format(time.DateOnly)))
+		if w := CertificateWarning(r.Status, now); w != "" {
+			out = append(out, w)
 		}
 	}
 	if len(optional) > 0 {
@@ -47,6 +43,20 @@ func Warnings(reports []Report, now time.Time) []string {
 			": use certificates (`holdfast certs create`), or start the nodes with --insecure if this is intended"}, out...)
 	}
 	return out
+}
+
+// CertificateWarning returns the warning that a node's certificate should be renewed, or "".
+func CertificateWarning(s *kvpb.NodeStatus, now time.Time) string {
+	ends := time.Unix(s.GetSecurity().GetCertificateExpires(), 0).UTC()
+	if !s.GetSecurity().GetTls() || ends.Sub(now) >= RenewBefore {
+		return ""
+	}
+	verb := "expires"
+	if ends.Before(now) {
+		verb = "expired"
+	}
+	return fmt.Sprintf("the certificate of node %d or its CA %s on %s: `holdfast certs show DIR` says which, and `holdfast certs create --renew` renews certificates",
+		s.Node, verb, ends.Format(time.DateOnly))
 }
 
 // accessError is the reason for which a node rejects this client.

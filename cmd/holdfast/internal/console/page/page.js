@@ -1,111 +1,110 @@
-'use strict';
+// @ts-check
+import { $, fill, fillText, heading, make, withCode } from './dom.js';
+import { showPartitions } from './partitions.js';
+import { showRecent } from './recent.js';
 
 const refreshMS = 1000;
+const recentMS = 10000;
 // The state counts as old after this time. A refresh takes longer if a node does not respond.
 const oldMS = 5000;
 
-const $ = (id) => document.getElementById(id);
-
 let paused = false;
 let answered = 0; // when the cluster answered last
-const shown = {}; // what each part of the page shows
-let nodes = [];
-let disks = {}; // by node: how long log commits take, and how urgent that is
+/** @type {Recent} */
+let recent = { nodes: [] };
 
-// make returns an element. Text stays text, whatever it contains.
-function make(tag, className, ...content) {
-  const e = document.createElement(tag);
-  if (className) e.className = className;
-  e.append(...content.map((c) => (c instanceof Node ? c : String(c))));
-  return e;
-}
-
-// withCode puts the parts of a text that are in backticks into code elements.
-function withCode(text) {
-  return text.split('`').map((part, i) => (i % 2 ? make('code', '', part) : part));
-}
-
-// fill replaces the content of an element if it has changed, so that selected text stays selected.
-function fill(id, data, elements) {
-  const text = JSON.stringify(data);
-  if (shown[id] === text) return;
-  shown[id] = text;
-  $(id).replaceChildren(...elements(data));
-}
-
-function count(n, one, many) {
-  return `${n} ${n === 1 ? one : many}`;
-}
-
+/** @param {Problem} p */
 function problem(p) {
   const item = make('li', '', ...withCode(p.text));
   if (p.fix) item.append(make('p', '', 'Next step: ', ...withCode(p.fix)));
   return item;
 }
 
+/** @param {Overview} s */
 function showProblems(s) {
-  const title = s.problems.length ? count(s.problems.length, 'problem', 'problems') : 'No problems';
-  fill('problems-title', title, (t) => [t]);
+  const problems = recent.slow ? [...s.problems, recent.slow] : s.problems;
+  const title = problems.length === 1 ? '1 problem' : `${problems.length || 'No'} problems`;
+  fillText('problems-title', title);
   document.title = `${title} – ${s.cluster}`;
-  fill('problems', [s.health, s.problems, s.warnings], ([health, problems, warnings]) => [
-    ...(health ? [make('li', 'ok', 'Health: ', health)] : []),
+  fill('problems', [s.health, problems, s.warnings], () => [
+    ...(s.health && !problems.length ? [make('li', 'ok', 'Health: ', s.health)] : []),
     ...problems.map(problem),
-    ...warnings.map((w) => make('li', 'warning', 'Warning: ', ...withCode(w))),
+    ...s.warnings.map((w) => make('li', 'warning', 'Warning: ', ...withCode(w))),
   ]);
 }
 
+/**
+ * emphasis returns the classes of a value that needs attention, or is unknown.
+ * @param {Reading} r
+ */
+function emphasis(r) {
+  if (r.level !== 'ok') return `badge ${r.level}`;
+  return r.text === 'unknown' ? 'dim' : '';
+}
+
+/** @param {Total} t */
+function total(t) {
+  return make('div', '', make('dt', 'hint', t.name), make('dd', `figure ${emphasis(t)}`, t.text), make('dd', 'hint', t.note));
+}
+
+/**
+ * requestRate adds up the latest samples of the nodes that respond.
+ * @returns {Total}
+ */
+function requestRate() {
+  const latest = recent.nodes.flatMap((n) => (n.missing ? [] : n.points.slice(-1)));
+  const sum = Math.round(latest.reduce((all, p) => all + p.requests, 0));
+  const note = latest.length === recent.nodes.length ? 'all nodes' : `${latest.length} of ${recent.nodes.length} nodes`;
+  return { name: 'Requests per second', text: latest.length ? sum.toLocaleString('en') : 'unknown', level: 'ok', note: latest.length ? `${note}, over 10 s` : '' };
+}
+
+/**
+ * nodeRow labels each cell with its column, because narrow screens show a row as a card.
+ * @param {NodeRow} n
+ */
 function nodeRow(n) {
-  const [disk, level] = disks[n.node] || ['–', 'ok'];
-  const name = make('th', '', n.node);
-  name.scope = 'row';
-  return make('tr', '', name, make('td', `badge ${n.level}`, n.state), make('td', '', n.zone || '–'), make('td', 'n', n.held), make('td', 'n', n.led),
-    make('td', '', n.heard), make('td', level === 'ok' ? '' : `badge ${level}`, disk), make('td', '', n.address));
+  const load = recent.nodes.find((l) => l.node === n.node);
+  /** @type {(r: Reading, className?: string) => HTMLElement} */
+  const reading = (r, className = '') => make('td', `${className} ${emphasis(r)}`, r.text);
+  const cells = [
+    heading('row', n.node), make('td', `badge ${n.level}`, n.state), make('td', '', n.address), make('td', '', n.zone || '–'), reading(n.version, 'version'),
+    make('td', 'n', n.held), make('td', 'n', n.led), reading(n.disk_used, 'n'), reading(n.disk_free, 'n'),
+    reading({ text: load?.disk ?? '–', level: load?.disk_level ?? 'ok' }, 'n'), reading(n.certificate), make('td', '', n.heard),
+  ];
+  const columns = $('node-columns').children;
+  cells.forEach((cell, i) => { cell.dataset.label = columns[i].textContent ?? ''; });
+  return make('tr', '', ...cells);
 }
 
-function showNodes() {
-  fill('nodes', [nodes, disks], () => nodes.map(nodeRow));
-}
-
-function showDisks(found) {
-  disks = found;
-  showNodes();
-}
-
-function groupCell(g) {
-  return make('li', g.level, make('b', '', g.name), g.leader ? `leader ${g.leader}` : 'no leader', make('span', `badge ${g.level}`, g.phase));
-}
-
+/** @param {MoveRow} m */
 function moveRow(m) {
-  const name = make('th', '', m.name);
-  name.scope = 'row';
-  return make('tr', '', name, make('td', '', m.holds), make('td', '', m.wanted), make('td', '', m.transferred));
+  return make('tr', '', heading('row', m.name), make('td', '', m.holds), make('td', '', m.wanted), make('td', '', m.transferred));
 }
 
+/** @param {Overview} s */
 function showState(s) {
-  fill('cluster', s.cluster, (name) => [`Cluster ${name}`]);
-  fill('size', s.size, (size) => [size]);
+  fillText('cluster', `Cluster ${s.cluster}`);
+  fillText('size', s.size);
   showProblems(s);
-  nodes = s.nodes;
-  showNodes();
-  fill('counts', [s.leaderless, s.under_replicated], ([leaderless, few]) => [
-    make('span', leaderless ? 'badge bad' : '', `Without a leader: ${leaderless}`), ', ',
-    make('span', few === '0' ? '' : 'badge warning', `under-replicated: ${few}`),
-  ]);
-  fill('partitions', s.groups, (groups) => groups.map(groupCell));
-  fill('moving', s.moving, (moving) => [moving]);
+  fill('totals', [...s.totals, requestRate()], (totals) => totals.map(total));
+  fill('nodes', [s.nodes, recent.nodes.map((n) => n.disk)], () => s.nodes.map(nodeRow));
+  showPartitions(s);
+  fillText('moving', s.moving);
   fill('moves', s.moves, (moves) => moves.map(moveRow));
   $('moves-table').hidden = !s.moves.length;
   $('state').hidden = false;
 }
 
-// showLost shows why the state could not be refreshed. An empty text hides the note.
+/**
+ * showLost shows why the state could not be refreshed. An empty text hides the note.
+ * @param {string} why
+ */
 function showLost(why) {
   fill('lost', why, withCode);
   $('lost').hidden = !why;
   document.body.classList.toggle('lost', why !== '');
   if (!why) return;
-  const title = answered ? 'Last known state' : 'Nothing is known yet';
-  fill('problems-title', title, (t) => [t]);
+  fillText('problems-title', answered ? 'Last known state' : 'Nothing is known yet');
   document.title = 'No response – Holdfast console';
 }
 
@@ -114,10 +113,14 @@ function showAge() {
   $('age').classList.toggle('bad', old);
   let text = answered ? `as of ${new Date(answered).toLocaleTimeString()}` : '';
   if (old) text += `, ${Math.round((Date.now() - answered) / 1000)} s ago`;
-  fill('age', text, (t) => [t]);
+  fillText('age', text);
 }
 
-// ask returns an answer of the console, or why there is none.
+/**
+ * ask returns a response of the console, or why there is none.
+ * @param {string} path
+ * @returns {Promise<{answer?: unknown, why?: string}>}
+ */
 async function ask(path) {
   try {
     const response = await fetch(path);
@@ -134,7 +137,7 @@ async function refresh() {
     const { answer, why = '' } = await ask('/state');
     if (answer) {
       answered = Date.now();
-      showState(answer);
+      showState(/** @type {Overview} */ (answer));
     }
     showLost(why);
     showAge();
@@ -142,9 +145,23 @@ async function refresh() {
   setTimeout(refresh, refreshMS);
 }
 
+async function refreshRecent() {
+  if (!paused) {
+    const { answer, why = '' } = await ask('/recent');
+    if (answer) {
+      recent = /** @type {Recent} */ (answer);
+      showRecent(recent);
+    }
+    fill('recent-lost', why && `The measurements of the last hour are unavailable. ${why}`, withCode);
+    $('recent-lost').hidden = !why;
+  }
+  setTimeout(refreshRecent, recentMS);
+}
+
 $('pause').addEventListener('click', () => {
   paused = !paused;
   $('pause').textContent = paused ? 'Resume' : 'Pause';
 });
 setInterval(showAge, refreshMS);
+refreshRecent();
 refresh();
