@@ -29,7 +29,7 @@ type Client struct {
 	unary unary
 	// leases tracks the goroutines that keep leases and distributed locks alive.
 	leases sync.WaitGroup
-	// layout is nil until a lock has needed the layout of the cluster, which never changes.
+	// layout is nil until the client has learned the layout of the cluster, which never changes.
 	layout atomic.Pointer[core.Layout]
 
 	addresses struct {
@@ -96,6 +96,16 @@ func (c *Client) Endpoint(i int) string {
 		return ""
 	}
 	return c.addresses.list[i]
+}
+
+// PartitionOf returns the partition of a key, or 0 in an unsharded cluster. It does not block, so
+// known is false until an operation has reached the cluster.
+func (c *Client) PartitionOf(key []byte) (partition int, known bool) {
+	layout := c.layout.Load()
+	if layout == nil {
+		return 0, false
+	}
+	return layout.PartitionOf(key), true
 }
 
 // closeGrace is how long Close gives the streams to send their queued requests, such as the ones

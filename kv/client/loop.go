@@ -213,6 +213,11 @@ func (c *Client) handle(now env.Instant, e *event) {
 }
 
 func (c *Client) carryOut() {
+	if c.layout.Load() == nil {
+		if layout, known := c.core.Layout(); known {
+			c.layout.Store(&layout)
+		}
+	}
 	out := c.core.Output()
 	for _, d := range out.Dials {
 		// An invalid address becomes an endpoint that never connects.

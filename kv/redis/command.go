@@ -26,8 +26,6 @@ type command struct {
 	// inMulti replaces plan and local between MULTI and EXEC. It runs at EXEC, on the reading
 	// goroutine, and must authorize the command. The change of its plan may use any keys.
 	inMulti func(c *conn, args [][]byte) (*plan, string)
-	// notInMulti is set if the command is rejected between MULTI and EXEC.
-	notInMulti bool
 	// noScript is set if scripts may not call the command.
 	noScript bool
 }
@@ -84,9 +82,8 @@ func init() {
 		"info": local(-1, (*conn).info), "command": local(-1, (*conn).describe),
 		"client": local(-2, (*conn).client), "config": local(-2, (*conn).config), "unwatch": local(1, (*conn).unwatch),
 
-		"auth":  {arity: -2, local: (*conn).auth, notInMulti: true},
-		"hello": {arity: -1, local: (*conn).hello, notInMulti: true},
-		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch, notInMulti: true},
+		"auth": local(-2, (*conn).auth), "hello": local(-1, (*conn).hello),
+		"watch": {arity: -2, first: 1, last: -1, step: 1, local: (*conn).watch},
 		"scan":  {arity: -2, submit: (*conn).submitScan, plan: planScan},
 		// These commands change the state of the connection, and are implemented in handle.
 		"multi": {arity: 1}, "exec": {arity: 1}, "discard": {arity: 1}, "quit": {arity: -1},
@@ -127,17 +124,25 @@ func check(args [][]byte) (*command, string) {
 		}
 		return nil, fmt.Sprintf("ERR unknown command '%.128s'", name)
 	}
-	if c.arity > 0 && len(args) != c.arity || len(args) < -c.arity {
-		return nil, wrongArity(string(name))
+	switch {
+	case hasArity(args, c.arity):
+		return c, ""
+	case c == commands["exec"]:
+		return nil, "EXECABORT Transaction discarded because of: " + strings.TrimPrefix(wrongArity("exec"), "ERR ")
 	}
-	return c, ""
+	return nil, wrongArity(string(name))
 }
 
-// keys returns the arguments that are keys.
+func hasArity(args [][]byte, arity int) bool {
+	return len(args) == arity || arity < 0 && len(args) >= -arity
+}
+
+// keys returns the keys of the store that the arguments name.
 func (c *command) keys(args [][]byte) [][]byte {
 	if c.first == 0 {
 		return nil
 	}
+	args = c.withStoreKeys(args)
 	if c.first == c.last {
 		return args[c.first : c.first+1]
 	}
@@ -181,6 +186,8 @@ func (c *conn) handle(in resp.Command) bool {
 		return true
 	case !cmd.usesStore() && cmd.local == nil:
 		c.control(cmd, &r)
+	case c.txn.open && cmd == commands["watch"]:
+		r.fail("ERR WATCH inside MULTI is not allowed") // the transaction remains valid
 	case c.txn.open && cmd.plan == nil && cmd.local == nil && cmd.inMulti == nil:
 		c.rejected(in.Args[0])
 		r.fail("ERR Command not allowed inside a transaction")

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"io"
@@ -15,20 +14,14 @@ import (
 )
 
 const (
-	// maxWaiting bounds the commands of a connection whose replies have not been written yet.
-	maxWaiting = 1024
-	// writeChunk is how much of a reply is written at once, so that a slow client shows progress.
-	writeChunk = 256 << 10
-	// writeTimeout is how long a client may go without reading replies.
-	writeTimeout = time.Minute
 	// lingerTimeout is how long a client has to close the connection after the last reply. If the
 	// server closed it while the client is still sending, replies in transit could be discarded.
 	lingerTimeout = time.Second
 	// quietPeriod is how long a client must be silent before a stopping node closes its connection.
 	// The client is then not in the middle of a pipeline, which it would retry as a whole.
 	quietPeriod = 100 * time.Millisecond
-	// writeDelay is how long finished replies wait for the next one, to be sent in one packet.
-	writeDelay = time.Millisecond
+	// minExtension is the size of a read that shows that the client is still sending a pipeline.
+	minExtension = 1 << 10
 )
 
 // limits bound one command. They allow an MSET of 131,072 keys, which needs most of maxHeld.
@@ -59,12 +52,13 @@ type conn struct {
 	// node begins to stop.
 	lastRead time.Time
 
-	// replies passes the calls to the writing goroutine, in the order of their commands.
-	replies chan *call
-	// unanswered counts those calls, including the one that is being written.
-	unanswered atomic.Int64
-	// progress signals that a call has been executed or answered.
-	progress chan struct{}
+	backlog backlog
+	out     outbox
+	// progress signals that a call has been executed or answered. awaitTimer belongs to await.
+	progress   chan struct{}
+	awaitTimer *time.Timer
+	// overflowed is set once a pipeline has exceeded the memory for it. Any goroutine may read it.
+	overflowed atomic.Bool
 
 	// held is the memory of the connection's commands and replies. Any goroutine may change it.
 	held     atomic.Int64
@@ -85,14 +79,27 @@ type call struct {
 	weight int64
 	// done is closed when the reply is ready. It is nil if the reply was ready from the start.
 	done <-chan struct{}
+	// repeats is the number of further commands that get the same reply.
+	repeats int
+}
+
+func (k *call) isFinished() bool {
+	select {
+	case <-k.done:
+		return true
+	default:
+		return k.done == nil
+	}
 }
 
 func newConn(s *Server, raw net.Conn, id int64) *conn {
 	c := &conn{
 		server: s, raw: raw, stream: raw, id: id, version: resp.V2,
-		replies: make(chan *call, maxWaiting), progress: make(chan struct{}, 1),
+		progress: make(chan struct{}, 1), awaitTimer: time.NewTimer(stallDelay),
 	}
-	c.work = schedule{conn: c, last: map[string]*unit{}, slots: make(chan struct{}, maxWorking)}
+	c.out.changed = make(chan struct{}, 1)
+	c.work = schedule{conn: c, last: map[string]*unit{}}
+	c.work.outages.timeout, c.work.outages.partitionOf = s.cfg.Timeout, s.store.PartitionOf
 	c.work.expected.Store(maxValue)
 	c.in = resp.NewReader(eagerReader{c}, limits)
 	c.in.SetAdmit(c.admitArg)
@@ -111,19 +118,51 @@ type eagerReader struct{ *conn }
 // Read implements io.Reader.
 func (e eagerReader) Read(p []byte) (int, error) {
 	e.work.start()
-	if e.server.stopping.Load() {
-		now := time.Now()
-		if e.lastRead.IsZero() {
-			e.lastRead = now.Add(lingerTimeout)
-		}
-		if now.After(e.lastRead) {
-			return 0, os.ErrDeadlineExceeded
-		}
-		_ = e.raw.SetReadDeadline(now.Add(quietPeriod))
+	b := &e.backlog
+	if len(b.chunks) == 0 && b.pending != nil {
+		e.appendToBacklog(<-b.pending)
 	}
-	n, err := e.stream.Read(p)
+	switch {
+	case len(b.chunks) > 0 && e.alive.Err() != nil:
+		return 0, net.ErrClosed
+	case len(b.chunks) > 0:
+		return e.readBacklog(p), nil
+	case b.err != nil:
+		return 0, b.err
+	}
+	if err := e.prepareRead(); err != nil {
+		return 0, err
+	}
+	n, err := e.receive(p)
 	e.work.received = time.Now()
-	e.noteIO()
+	return n, err
+}
+
+// prepareRead sets the deadline of the next read if the node is stopping. It returns an error if
+// nothing more may be read.
+func (c *conn) prepareRead() error {
+	if !c.server.stopping.Load() {
+		return nil
+	}
+	now := time.Now()
+	if c.lastRead.IsZero() {
+		c.lastRead = now.Add(lingerTimeout)
+	}
+	if now.After(c.lastRead) {
+		return os.ErrDeadlineExceeded
+	}
+	_ = c.raw.SetReadDeadline(now.Add(quietPeriod))
+	return nil
+}
+
+// receive reads from the connection. A client that is still sending its pipeline gets more time to
+// read the replies. Any goroutine may call it.
+func (c *conn) receive(p []byte) (int, error) {
+	n, err := c.stream.Read(p)
+	c.noteIO()
+	if n >= minExtension && c.out.writingSince.Load() != 0 && !c.overflowed.Load() {
+		_ = c.raw.SetWriteDeadline(time.Now().Add(writeTimeout))
+	}
 	return n, err
 }
 
@@ -143,15 +182,19 @@ func (c *conn) serve() {
 	if !c.admit() {
 		return
 	}
-	var writing sync.WaitGroup
+	var writing, discarding sync.WaitGroup
 	writing.Go(c.write)
 	c.read()
+	c.dropBacklog()
 	c.work.start()
-	close(c.replies)
+	c.out.close()
+	// After QUIT or a protocol error, the client may not read before it has sent the rest.
+	discarding.Go(func() { _, _ = io.Copy(io.Discard, c.stream) })
 	writing.Wait()
 	c.work.drain()
 	c.resetTxn()
 	c.hangUp()
+	discarding.Wait()
 }
 
 // admit runs Config.Admit, and reports whether the client may send commands. If it may not, admit
@@ -185,10 +228,14 @@ func (c *conn) hangUp() {
 	_ = c.stream.Close()
 }
 
-// read handles commands until the client closes the connection, sends QUIT or violates the
-// protocol.
+// read handles commands until the client closes the connection, sends QUIT, violates the
+// protocol or overflows its pipeline.
 func (c *conn) read() {
 	for n := 0; n < maxUnauthenticatedCommands || c.authenticated.Load(); n++ {
+		if c.overflowed.Load() {
+			c.rejectRest()
+			return
+		}
 		command, err := c.in.Next()
 		if err != nil {
 			if !c.reject(err) {
@@ -222,13 +269,10 @@ func (c *conn) reject(err error) bool {
 
 // add passes a call to the writing goroutine. It blocks while too many calls are waiting.
 func (c *conn) add(k *call) {
-	c.unanswered.Add(1)
-	select {
-	case c.replies <- k:
-	default:
-		c.work.start() // otherwise no reply would ever be written
-		c.replies <- k
+	for c.out.unanswered.Load() >= maxWaiting && !c.overflowed.Load() {
+		c.awaitProgress()
 	}
+	c.out.push(k)
 }
 
 // answer queues a reply that is already complete. size is memory that has been counted, and is
@@ -240,50 +284,3 @@ func (c *conn) answer(r reply, size int64) {
 }
 
 func (c *conn) reply() reply { return reply{version: c.version} }
-
-// write sends the replies in order. After a write has failed, it only waits for the remaining calls
-// to finish.
-func (c *conn) write() {
-	out := bufio.NewWriter(deadlineWriter{c})
-	flushTimer := time.NewTimer(writeDelay)
-	defer flushTimer.Stop()
-	for k := range c.replies {
-		if k.done != nil {
-			flushTimer.Reset(writeDelay)
-			select {
-			case <-k.done:
-			case <-flushTimer.C:
-				_ = out.Flush() // the error stays in out
-				<-k.done
-			}
-		}
-		_, err := out.Write(k.reply.data)
-		if err == nil && len(c.replies) == 0 {
-			err = out.Flush()
-		}
-		if err != nil {
-			c.kill() // so that nothing more is read
-		}
-		k.reply.data = nil
-		c.hold(-k.size)
-		c.unanswered.Add(-1)
-		c.signalProgress()
-	}
-	_ = out.Flush()
-}
-
-// deadlineWriter writes to the connection in chunks, and gives the client writeTimeout to read
-// them.
-type deadlineWriter struct{ *conn }
-
-// Write implements io.Writer.
-func (s deadlineWriter) Write(p []byte) (written int, err error) {
-	err = s.stream.SetWriteDeadline(time.Now().Add(writeTimeout))
-	for err == nil && written < len(p) {
-		var n int
-		n, err = s.stream.Write(p[written:min(written+writeChunk, len(p))])
-		written += n
-		s.noteIO()
-	}
-	return written, err
-}

@@ -3,6 +3,7 @@ package redis
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -108,6 +109,12 @@ func replyFits(ctx context.Context, store *client.Client, items []client.Item) (
 	return total <= maxRead, nil
 }
 
+// begin appends the reply of a command that has no plan, and selects the protocol version for the
+// reply of one that has.
+func (q *queued) begin(all *reply) {
+	all.data, all.version = append(all.data, q.reply.data...), q.reply.version
+}
+
 // errNotABatch means that a transaction was not executed as a batch, and that nothing was changed.
 var errNotABatch = errors.New("the transaction cannot be executed as a batch")
 
@@ -131,7 +138,7 @@ func (t *transaction) runBatch(ctx context.Context, store *client.Client, m *met
 	}
 	all.array(len(t.queue))
 	for _, q := range t.queue {
-		if all.data = append(all.data, q.reply...); q.plan != nil {
+		if q.begin(&all); q.plan != nil {
 			q.plan.render(&all, &results{items: res.Items[:len(q.plan.items)]})
 			res.Items = res.Items[len(q.plan.items):]
 		}
@@ -142,14 +149,37 @@ func (t *transaction) runBatch(ctx context.Context, store *client.Client, m *met
 	return all, nil
 }
 
-var errTooManyKeys = errors.New("the transaction has too many keys: at most 128 are possible")
+// maxTxnKeys bounds the keys that a transaction reads. That includes most keys that it changes.
+const maxTxnKeys = 1024 + maxAtomic
+
+var errTooManyKeys = errors.New("the transaction has too many keys: it may change 128, and read 1024 others")
+
+// prefetch reads keys in as few round trips as possible, with their TTLs if a command needs one.
+func (t *transaction) prefetch(tx *client.Tx, keys [][]byte) (err error) {
+	withTTL := slices.ContainsFunc(t.queue, func(q queued) bool {
+		return q.plan != nil && slices.ContainsFunc(q.plan.items, func(it client.Item) bool {
+			return it.ReadTTL || it.Kind == client.KindExpire
+		})
+	})
+	for part := range slices.Chunk(keys, stepKeys) {
+		if withTTL {
+			err = tx.PrefetchWithTTL(part)
+		} else {
+			_, err = tx.MultiGet(part)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // runTxn executes the transaction as a transaction of the Go client, and returns its reply. The
 // reply is complete before the commit, so a transaction whose reply is too large has no effect.
 func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter, empty reply) (all reply, err error) {
 	keysRead, creates, charged := t.keysRead(), t.creates(), int64(0)
 	switch {
-	case len(keysRead) > maxAtomic:
+	case len(keysRead) > maxTxnKeys:
 		return empty, errTooManyKeys
 	case creates > maxTxnValues:
 		return empty, errTxnTooLarge
@@ -165,14 +195,12 @@ func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter
 				return err
 			}
 		}
-		if len(keysRead) > 0 { // fetch all keys in one round trip
-			if _, err := tx.MultiGet(keysRead); err != nil {
-				return err
-			}
+		if err := t.prefetch(tx, keysRead); err != nil {
+			return err
 		}
 		for i := range t.queue {
 			q := &t.queue[i]
-			if all.data = append(all.data, q.reply...); q.plan != nil {
+			if q.begin(&all); q.plan != nil {
 				if err := q.plan.runInTxn(tx, &all); err != nil {
 					return err
 				}
@@ -186,9 +214,10 @@ func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter
 	return all, err
 }
 
-// run executes the transaction, and writes all replies as one.
-func (t *transaction) run(ctx context.Context, store *client.Client, m *meter, r *reply) {
-	ctx = m.limitTxn(ctx)
+// run executes the transaction, and writes all replies as one. It reports whether the transaction
+// has committed.
+func (t *transaction) run(ctx context.Context, s *Server, m *meter, r *reply) bool {
+	ctx, store := m.limitTxn(ctx), s.store
 	all, err := t.runBatch(ctx, store, m, *r)
 	if errors.Is(err, errNotABatch) {
 		all, err = t.runTxn(ctx, store, m, *r)
@@ -198,11 +227,12 @@ func (t *transaction) run(ctx context.Context, store *client.Client, m *meter, r
 		*r = all
 	case errors.Is(err, client.ErrConditionFailed):
 		r.data = r.version.AppendNullArray(r.data)
-	case isInvalid(err), errors.Is(err, errReplyTooLarge), errors.Is(err, errTxnTooLarge):
+	case isInvalid(err), errors.Is(err, errReplyTooLarge), errors.Is(err, errTxnTooLarge), errors.Is(err, errTooManyKeys):
 		// The user may not have asked for a transaction: redis-py sends pipelines as transactions.
 		r.outcome(err)
 		r.data = append(r.data[:len(r.data)-2], "; what need not be atomic can be sent without MULTI, by redis-py with transaction=False\r\n"...)
 	default:
 		r.outcome(err)
 	}
+	return err == nil
 }

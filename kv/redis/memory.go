@@ -66,10 +66,11 @@ func (c *conn) tryHold(size, limit int64) bool {
 
 // holdPipelined counts memory for a command that follows unanswered ones, and waits for their
 // replies while there is no room. It returns false, and has counted nothing, once all of them are
-// written.
+// written or the pipeline has overflowed.
 func (c *conn) holdPipelined(size int64) bool {
-	for c.unanswered.Load() > 0 {
-		if c.held.Load()+size <= maxPipelined && c.tryHold(size, maxHeld/2) {
+	for c.out.unanswered.Load() > 0 && !c.overflowed.Load() {
+		// The connection's own backlog must leave room for executing it.
+		if c.held.Load()+size <= maxPipelined && c.tryHold(size, (maxHeld+c.backlog.held.Load())/2) {
 			return true
 		}
 		c.awaitProgress()
@@ -95,17 +96,10 @@ func (c *conn) reserve(size int64) bool {
 	return true
 }
 
-// awaitProgress waits until a command of the connection has been executed or answered.
+// awaitProgress starts the commands that have arrived, and calls await.
 func (c *conn) awaitProgress() {
 	c.work.start()
-	<-c.progress
-}
-
-func (c *conn) signalProgress() {
-	select {
-	case c.progress <- struct{}{}:
-	default:
-	}
+	c.await()
 }
 
 // arrival is the memory of the command that is being read, and how much of it is counted already.
@@ -251,7 +245,8 @@ func (s *Server) evictStalled(now time.Duration) {
 	var stalled []holder
 	s.mu.Lock()
 	for c := range s.conns {
-		if bytes := c.held.Load(); bytes > allowance && now-time.Duration(c.lastIO.Load()) > 2*s.cfg.Timeout {
+		bytes := c.held.Load() + c.backlog.held.Load()
+		if bytes > allowance && now-time.Duration(c.lastIO.Load()) > 2*s.cfg.Timeout {
 			stalled = append(stalled, holder{c, bytes})
 		}
 	}

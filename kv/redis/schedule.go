@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -37,15 +38,14 @@ type schedule struct {
 	reading atomic.Int64
 	// expected is the memory that a read is expected to need, estimated from the previous reads.
 	expected atomic.Int64
-	// failing is set if the cluster was unavailable for the most recent read.
-	failing atomic.Bool
-	// received is when commands last arrived.
+	outages  outages
+	// received is when the command that is being handled arrived.
 	received time.Time
 	// ready are the units that have not been started. Their commands have arrived, but more
 	// commands may be added to them.
 	ready []*unit
-	// slots has an element for each unit that is being executed.
-	slots chan struct{}
+	// running counts the units that have been started and have not ended.
+	running atomic.Int64
 }
 
 // unit is the execution of one command, or of several commands that are batched.
@@ -59,16 +59,13 @@ type unit struct {
 	// barrier orders the unit after all earlier commands of its connection and before all later
 	// ones, whatever their keys.
 	barrier bool
-	// stepwise is set if Config.Timeout applies to each request of the unit instead of the whole.
-	// Its context has no deadline, so it must add one for each Client.Txn.
-	stepwise bool
-	keys     [][]byte
-	items    int
+	keys    [][]byte
+	items   int
 	// open is set while more commands may be added. Only the reading goroutine uses this field and
 	// items.
 	open     bool
 	after    []*unit
-	deadline time.Time
+	received time.Time
 	done     chan struct{}
 }
 
@@ -99,8 +96,7 @@ func (s *schedule) admit(k *call, d demand) bool {
 func (s *schedule) executed(k *call, values int) {
 	if k.weight > 0 {
 		expected := s.expected.Load()
-		failed := k.reply.isUnavailable()
-		if s.failing.Store(failed); !failed {
+		if !k.reply.isUnavailable() {
 			expected /= 4
 		}
 		s.expected.Store(min(max(expected, int64(values), int64(len(k.reply.data))), maxPipelined))
@@ -130,7 +126,7 @@ func (s *schedule) add(k *call, keys [][]byte, u *unit) {
 		defer s.drain()
 		keys = nil
 	}
-	u.calls, u.deadline, u.done = []*call{k}, s.deadline(), make(chan struct{})
+	u.calls, u.received, u.done = []*call{k}, s.received, make(chan struct{})
 	u.keys, k.done = keys, u.done
 	s.ready = append(s.ready, u)
 	s.mu.Lock()
@@ -144,14 +140,48 @@ func (s *schedule) add(k *call, keys [][]byte, u *unit) {
 	s.grown = s.grown || len(s.last) > maxIdleKeys
 }
 
-// deadline returns when a command that was just admitted times out. Its wait for admission only
-// counts during an outage, so that a long pipeline then fails together instead of a few commands at
-// a time.
-func (s *schedule) deadline() time.Time {
-	if s.failing.Load() {
-		return s.received.Add(s.conn.server.cfg.Timeout)
+// turn is one execution of commands, whose predecessors have ended.
+type turn struct {
+	keys                      [][]byte
+	received, began, deadline time.Time
+}
+
+// beginTurn starts the timeout of commands on keys. It returns an error reply if they must not be
+// executed. Any goroutine may call it.
+func (s *schedule) beginTurn(keys [][]byte, received time.Time) (t turn, errText string) {
+	t = turn{keys: keys, received: received, began: time.Now()}
+	t.deadline = s.outages.deadline(keys, received, t.began)
+	switch {
+	case s.conn.server.stopping.Load():
+		errText = unavailable + errStopping.Error()
+	case !t.deadline.After(t.began):
+		errText = unavailable + "earlier commands of the pipeline have timed out"
 	}
-	return time.Now().Add(s.conn.server.cfg.Timeout)
+	return t, errText
+}
+
+// endTurn learns from a reply whether the cluster is available. A quick failure says nothing about
+// that, and does not hold up the pipeline either.
+func (s *schedule) endTurn(t *turn, r *reply) {
+	if !r.isUnavailable() && !bytes.HasPrefix(r.data, []byte("-UNKNOWN ")) {
+		s.outages.succeeded(t.keys, t.received)
+	} else if now := time.Now(); now.Sub(t.began) > s.outages.timeout/2 {
+		s.outages.timedOut(t.keys, t.received, now)
+	}
+}
+
+// inTurn calls f with the deadline of a turn, unless it writes an error to r instead. f must write
+// its reply to r.
+func (s *schedule) inTurn(keys [][]byte, received time.Time, r *reply, f func(context.Context)) {
+	t, errText := s.beginTurn(keys, received)
+	if errText != "" {
+		r.fail(errText)
+		return
+	}
+	ctx, cancel := context.WithDeadline(context.Background(), t.deadline)
+	defer cancel()
+	f(ctx)
+	s.endTurn(&t, r)
 }
 
 // forget removes a unit that has ended from the order of its keys.
@@ -173,8 +203,11 @@ func (s *schedule) forget(u *unit) {
 func (s *schedule) start() {
 	for i, u := range s.ready {
 		s.ready[i], u.open = nil, false
-		s.slots <- struct{}{}
-		if len(u.after) == 0 && len(u.plans) == 1 && !u.stepwise && u.plans[0].isSingle() {
+		for s.running.Load() >= maxWorking {
+			s.conn.await()
+		}
+		s.running.Add(1)
+		if len(u.after) == 0 && len(u.plans) == 1 && u.plans[0].isSingle() {
 			s.send(u)
 		} else {
 			go s.run(u)
@@ -186,11 +219,8 @@ func (s *schedule) start() {
 // drain starts all units that are ready, and waits until all units have finished.
 func (s *schedule) drain() {
 	s.start()
-	for range cap(s.slots) {
-		s.slots <- struct{}{}
-	}
-	for range cap(s.slots) {
-		<-s.slots
+	for s.running.Load() > 0 {
+		s.conn.await()
 	}
 }
 
@@ -198,8 +228,16 @@ func (s *schedule) drain() {
 // takes half the CPU time of run.
 func (s *schedule) send(u *unit) {
 	p, r := u.plans[0], &u.calls[0].reply
-	s.conn.server.store.Go(p.single(), max(time.Until(u.deadline), 1), func(res client.Result, err error) {
+	t, errText := s.beginTurn(u.keys, u.received)
+	if errText != "" {
+		r.fail(errText)
+		s.executed(u.calls[0], 0)
+		s.end(u)
+		return
+	}
+	s.conn.server.store.Go(p.single(), t.deadline.Sub(t.began), func(res client.Result, err error) {
 		p.renderSingle(r, &res, err)
+		s.endTurn(&t, r)
 		s.executed(u.calls[0], len(res.Value))
 		s.end(u)
 	})
@@ -209,20 +247,16 @@ func (s *schedule) run(u *unit) {
 	for _, before := range u.after {
 		<-before.done
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), u.deadline)
-	defer cancel()
-	if u.stepwise {
-		ctx = s.conn.alive
-	}
-	if u.runExec != nil {
-		k := u.calls[0]
-		m := &meter{conn: s.conn, call: k}
-		u.runExec(ctx, m, &k.reply)
-		s.executed(k, int(m.values))
-	} else if len(u.plans) == 1 || !s.runAsBatch(ctx, u) {
+	if len(u.plans) <= 1 || !s.runAsBatch(u) {
 		for i, k := range u.calls {
 			m := &meter{conn: s.conn, call: k}
-			u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
+			s.inTurn(u.keys, u.received, &k.reply, func(ctx context.Context) {
+				if u.runExec != nil {
+					u.runExec(ctx, m, &k.reply)
+				} else {
+					u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
+				}
+			})
 			s.executed(k, int(m.values))
 		}
 	}
@@ -237,13 +271,19 @@ func (s *schedule) end(u *unit) {
 	// Later units still refer to this one while they wait.
 	u.calls, u.plans, u.runExec, u.keys, u.after = nil, nil, nil, nil, nil
 	close(u.done)
-	<-s.slots
-	s.conn.signalProgress()
+	s.running.Add(-1)
+	signal(s.conn.progress)
 }
 
 // runAsBatch executes the commands of a unit as one batch. It returns false, and has changed
 // nothing, if one of them cannot succeed. Each command must then be executed on its own.
-func (s *schedule) runAsBatch(ctx context.Context, u *unit) bool {
+func (s *schedule) runAsBatch(u *unit) bool {
+	t, errText := s.beginTurn(u.keys, u.received)
+	if errText != "" {
+		return false
+	}
+	ctx, cancel := context.WithDeadline(context.Background(), t.deadline)
+	defer cancel()
 	items := make([]client.Item, 0, u.items)
 	for _, p := range u.plans {
 		items = append(items, p.items...)
@@ -262,5 +302,6 @@ func (s *schedule) runAsBatch(ctx context.Context, u *unit) bool {
 		}
 		s.executed(u.calls[i], valueBytes(a.items))
 	}
+	s.endTurn(&t, &u.calls[0].reply)
 	return true
 }

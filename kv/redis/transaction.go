@@ -1,7 +1,10 @@
 package redis
 
 import (
+	"bytes"
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -12,9 +15,30 @@ const (
 	// maxQueued and maxQueuedBytes bound the commands between MULTI and EXEC.
 	maxQueued      = 1024
 	maxQueuedBytes = 8 << 20
-	// maxQueuedMemory also counts their plans, and the replies that are known before EXEC.
+	// maxQueuedMemory also counts their plans.
 	maxQueuedMemory = 2 * maxQueuedBytes
+	// maxWatched bounds the keys that a connection watches.
+	maxWatched = 128
 )
+
+// subcommandArities lists the subcommands that may be queued. Like an unknown command, any other
+// subcommand aborts the transaction.
+var subcommandArities = map[string]map[string]int{
+	"CLIENT":  {"ID": 2, "GETNAME": 2, "SETNAME": 3, "SETINFO": 4},
+	"COMMAND": {"COUNT": 2, "INFO": -2},
+	"CONFIG":  {"GET": -3},
+	"SCRIPT":  {"LOAD": 3, "EXISTS": -3, "FLUSH": -2, "KILL": 2},
+}
+
+// checkSubcommand returns the error reply for a subcommand that cannot be queued.
+func checkSubcommand(args [][]byte) (errText string) {
+	name := strings.ToUpper(string(args[0]))
+	if arities := subcommandArities[name]; arities != nil && len(args) > 1 &&
+		!hasArity(args, arities[strings.ToUpper(string(args[1]))]) {
+		return unknownSub(name, args[1])
+	}
+	return ""
+}
 
 // transaction holds the keys that a connection watches, and the commands that it has queued since
 // MULTI.
@@ -35,11 +59,13 @@ type transaction struct {
 	watchFailed bool
 }
 
-// queued is a command between MULTI and EXEC, with its reply if it does not need the store.
+// queued is a command between MULTI and EXEC. Once the transaction is prepared, the command has
+// either a plan or a reply.
 type queued struct {
+	cmd   *command
+	args  [][]byte
 	plan  *plan
-	keys  [][]byte
-	reply []byte
+	reply reply
 }
 
 // control executes MULTI and DISCARD, and EXEC without MULTI.
@@ -86,29 +112,20 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 		return false
 	}
 	switch {
-	case cmd.notInMulti:
-		return reject("ERR Command not allowed inside a transaction")
 	case len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory:
 		return reject("ERR the transaction is too large: the limits are 1024 commands and 8 MiB")
 	}
-	q := queued{}
-	own := c.reply()
-	if cmd.inMulti != nil {
-		var errText string
-		if q.plan, errText = cmd.inMulti(c, in.Args); errText != "" {
-			own.fail(errText)
-		}
-		t.anyKeys = true
-	} else if cmd.local != nil {
-		cmd.local(c, in.Args, &own)
-	} else {
+	if errText := checkSubcommand(in.Args); errText != "" {
+		return reject(errText)
+	}
+	q := queued{cmd: cmd, args: in.Args}
+	if cmd.plan != nil && cmd.inMulti == nil {
 		var errText string
 		if q.plan, errText = cmd.plan(in.Args); errText != "" {
-			own.fail(errText)
+			q.reply.fail(errText)
 		} else if errText = c.authorize(q.plan.checkPermissions); errText != "" {
 			return reject(errText)
 		}
-		q.keys = cmd.keys(in.Args)
 	}
 	if t.aborted { // EXEC will fail, so nothing has to be kept
 		c.resetTxn()
@@ -116,36 +133,67 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 		r.text("QUEUED")
 		return false
 	}
-	q.reply = own.data
-	if !c.reserve(int64(cap(q.reply))) {
-		return reject(unavailable + errNoMemory.Error())
-	}
 	t.queue = append(t.queue, q)
 	t.bytes += in.Size
-	t.held += size + int64(cap(q.reply))
+	t.held += size
 	r.text("QUEUED")
 	return true
 }
 
 // watch implements WATCH, which records the current versions of keys.
 func (c *conn) watch(args [][]byte, r *reply) {
-	keys := args[1:]
-	if len(c.txn.watched)+len(keys) > maxAtomic {
-		c.txn.watchFailed = true
+	keys := c.txn.unwatched(args[1:])
+	errText := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(args[1:], nil) })
+	switch {
+	case len(c.txn.watched)+len(keys) > maxWatched:
 		r.fail("ERR too many keys: at most 128 can be watched")
-		return
-	}
-	if errText := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(keys, nil) }); errText != "" {
-		c.txn.watchFailed = true
+	case errText != "":
 		r.fail(errText)
-		return
+	case len(keys) == 0:
+		r.ok()
+	default:
+		c.work.drain()
+		c.work.inTurn(keys, c.work.received, r, func(ctx context.Context) {
+			if err := c.addWatched(ctx, keys); err != nil {
+				r.outcome(err)
+			} else {
+				r.ok()
+			}
+		})
 	}
-	now, err := c.readWatched(keys)
+	c.txn.watchFailed = c.txn.watchFailed || r.data[0] == '-'
+}
+
+// unwatched returns the distinct keys that are not watched yet, but at most one more than
+// maxWatched. A key that is watched again keeps its first version.
+func (t *transaction) unwatched(keys [][]byte) (fresh [][]byte) {
+	for _, key := range keys {
+		isKey := func(other []byte) bool { return bytes.Equal(other, key) }
+		if len(fresh) <= maxWatched && !slices.ContainsFunc(fresh, isKey) &&
+			!slices.ContainsFunc(t.watched, func(it client.Item) bool { return isKey(it.Key) }) {
+			fresh = append(fresh, key)
+		}
+	}
+	return fresh
+}
+
+// addWatched makes the current versions of keys conditions of the transaction.
+func (c *conn) addWatched(ctx context.Context, keys [][]byte) error {
+	size := int64(0)
+	for _, key := range keys {
+		size += int64(len(key)) + argOverhead
+	}
+	if !c.tryHold(size, maxHeld) {
+		return errNoMemory
+	}
+	m := &meter{conn: c, call: &call{}}
+	now, err := c.server.store.MultiGet(m.limitReads(ctx, 1, func(bytes int) (int, error) { return bytes, nil }), keys)
+	c.hold(-m.call.working)
 	if err != nil {
-		c.txn.watchFailed = true
-		r.outcome(err)
-		return
+		c.hold(-size)
+		return m.explain(err)
 	}
+	c.txn.held += size
 	for i, key := range keys {
 		it := client.Item{Kind: client.KindRequireAbsent, Key: key}
 		if now[i].Found {
@@ -153,44 +201,35 @@ func (c *conn) watch(args [][]byte, r *reply) {
 		}
 		c.txn.watched = append(c.txn.watched, it)
 	}
-	r.ok()
+	return nil
 }
 
-// readWatched reads keys for WATCH, and adds their memory to that of the transaction.
-func (c *conn) readWatched(keys [][]byte) ([]client.ItemResult, error) {
-	size := int64(0)
-	for _, key := range keys {
-		size += int64(len(key)) + argOverhead
-	}
-	if !c.reserve(size) {
-		return nil, errNoMemory
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), c.server.cfg.Timeout)
-	defer cancel()
-	c.work.drain()
-	m := &meter{conn: c, call: &call{}}
-	now, err := c.server.store.MultiGet(m.limitReads(ctx, 1, func(bytes int) (int, error) { return bytes, nil }), keys)
-	c.hold(-m.call.working)
-	if err != nil {
-		c.hold(-size)
-		return nil, m.explain(err)
-	}
-	c.txn.held += size
-	return now, nil
-}
-
-// unwatch forgets the watched keys. After MULTI that has no effect, as in Redis.
+// unwatch forgets the watched keys. In a transaction that has no effect, because EXEC has already
+// taken them.
 func (c *conn) unwatch(_ [][]byte, r *reply) {
-	if !c.txn.open {
-		c.resetTxn()
-	}
+	c.resetTxn()
 	r.ok()
+}
+
+// session is the state of a connection that commands can change.
+type session struct {
+	name    string
+	version resp.Version
+	access  Access
+}
+
+func (c *conn) session() session { return session{c.name, c.version, c.access} }
+
+func (c *conn) restoreSession(s session) {
+	if c.name, c.version = s.name, s.version; c.access != s.access {
+		c.setAccess(s.access)
+	}
 }
 
 // exec closes the transaction and schedules its execution (REDIS-5). size is the memory of the EXEC
 // command itself.
 func (c *conn) exec(size int64) {
-	t := c.txn
+	t, before := c.txn, c.session()
 	c.txn = transaction{}
 	k := &call{reply: c.reply(), size: size + t.held}
 	var why string
@@ -202,23 +241,69 @@ func (c *conn) exec(size int64) {
 	default:
 		why = c.authorize(t.checkPermissions)
 	}
-	if why == "" && !c.work.admit(k, t.demand()) {
+	if why == "" && (!c.prepare(&t, k) || !c.work.admit(k, t.demand())) {
 		why = unavailable + errNoMemory.Error()
 	}
 	if why != "" {
+		c.restoreSession(before)
 		r := k.reply
 		r.fail(why)
 		c.answer(r, k.size)
 		return
 	}
-	var keys [][]byte
+	// Later commands depend on the session, so they must wait for the outcome if it has changed.
+	tentative, committed := c.session() != before, false
+	c.work.add(k, t.keys(), &unit{barrier: t.anyKeys || tentative, runExec: func(ctx context.Context, m *meter, r *reply) {
+		committed = t.run(ctx, c.server, m, r)
+	}})
+	if tentative && !committed {
+		c.restoreSession(before)
+	}
+	c.add(k)
+}
+
+// prepare runs the queued commands that need no store, and plans the others, in their order. It
+// reports whether there is memory for the replies, which it adds to the call of EXEC.
+func (c *conn) prepare(t *transaction, k *call) bool {
+	access := c.access
+	for i := range t.queue {
+		q, errText := &t.queue[i], ""
+		q.reply.version = c.version
+		switch {
+		case q.cmd.inMulti != nil:
+			q.plan, errText = q.cmd.inMulti(c, q.args)
+			t.anyKeys = true
+		case q.cmd.local != nil:
+			q.cmd.local(c, q.args, &q.reply)
+		case q.plan != nil: // the plan is made again, because an expiry time has come closer
+			if q.plan, errText = q.cmd.plan(q.args); errText == "" && c.access != access {
+				errText = c.authorize(q.plan.checkPermissions)
+			}
+		}
+		if errText != "" {
+			q.plan = nil
+			q.reply.fail(errText)
+		}
+		t.anyKeys = t.anyKeys || q.plan != nil && q.plan.keyspace
+		if size := int64(cap(q.reply.data)); size > 0 {
+			if !c.reserve(size) {
+				return false
+			}
+			k.size += size
+		}
+	}
+	return true
+}
+
+// keys returns the keys that the transaction watches or names.
+func (t *transaction) keys() (keys [][]byte) {
 	for i := range t.watched {
 		keys = append(keys, t.watched[i].Key)
 	}
 	for i := range t.queue {
-		keys = append(keys, t.queue[i].keys...)
+		if q := &t.queue[i]; q.plan != nil {
+			keys = append(keys, q.cmd.keys(q.args)...)
+		}
 	}
-	store := c.server.store
-	c.work.add(k, keys, &unit{barrier: t.anyKeys, runExec: func(ctx context.Context, m *meter, r *reply) { t.run(ctx, store, m, r) }})
-	c.add(k)
+	return keys
 }

@@ -44,6 +44,22 @@ func (t *table) layout() Layout {
 	return Layout{&table{partitions: t.partitions, seed: t.seed, tags: t.tags, cluster: t.cluster}}
 }
 
+// PartitionOf returns the partition of a key, or 0 in an unsharded cluster.
+func (l Layout) PartitionOf(key []byte) int {
+	if !l.table.sharded() {
+		return 0
+	}
+	return l.table.partitionOf(key)
+}
+
+// Layout returns the layout of the cluster, if the routing table is known.
+func (c *Core) Layout() (l Layout, known bool) {
+	if !c.routes.known {
+		return l, false
+	}
+	return c.routes.layout(), true
+}
+
 // watchContinues reports whether more responses to the current attempt will follow resp.
 func (o *op) watchContinues(resp *kvpb.Response) bool {
 	return resp.Watching && resp.Code == kvpb.Code_OK && o.spec.Kind == Watch && o.cur.id == resp.Id
