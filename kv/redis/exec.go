@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -176,18 +177,19 @@ func (t *transaction) prefetch(tx *client.Tx, keys [][]byte) (err error) {
 
 // runTxn executes the transaction as a transaction of the Go client, and returns its reply. The
 // reply is complete before the commit, so a transaction whose reply is too large has no effect.
-func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter, empty reply) (all reply, err error) {
-	keysRead, creates, charged := t.keysRead(), t.creates(), int64(0)
+func (t *transaction) runTxn(ctx context.Context, c *combiner, m *meter, empty reply) (all reply, err error) {
+	keysRead := t.keysRead()
 	switch {
 	case len(keysRead) > maxTxnKeys:
 		return empty, errTooManyKeys
-	case creates > maxTxnValues:
+	case t.creates() > maxTxnValues:
 		return empty, errTxnTooLarge
 	}
-	if err := m.raise(&charged, createdCopies*creates); err != nil {
-		return empty, err
+	shared := keysRead
+	if len(t.watched) > 0 || t.anyKeys { // its failure or its size would hold up other commands
+		shared = nil
 	}
-	err = store.Txn(ctx, func(tx *client.Tx) error {
+	err = c.transactOn(ctx, shared, m, func(tx *client.Tx) error {
 		all = empty
 		all.array(len(t.queue))
 		for _, it := range t.watched {
@@ -205,7 +207,7 @@ func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter
 					return err
 				}
 			}
-			if err := m.chargeReply(&all); err != nil {
+			if err := cmp.Or(m.chargeReply(&all), m.raise(&m.values, createdCopies*tx.Usage().Bytes)); err != nil {
 				return err
 			}
 		}
@@ -217,12 +219,11 @@ func (t *transaction) runTxn(ctx context.Context, store *client.Client, m *meter
 // run executes the transaction, and writes all replies as one. It reports whether the transaction
 // has committed.
 func (t *transaction) run(ctx context.Context, s *Server, m *meter, r *reply) bool {
-	ctx, store := m.limitTxn(ctx), s.store
-	all, err := t.runBatch(ctx, store, m, *r)
-	if errors.Is(err, errNotABatch) {
-		all, err = t.runTxn(ctx, store, m, *r)
+	all, err := t.runBatch(m.limitTxn(ctx), s.store, m, *r)
+	if err = m.explain(err); errors.Is(err, errNotABatch) {
+		all, err = t.runTxn(ctx, &s.combiner, m, *r)
 	}
-	switch err = m.explain(err); {
+	switch {
 	case err == nil:
 		*r = all
 	case errors.Is(err, client.ErrConditionFailed):

@@ -96,13 +96,13 @@ func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply
 		return
 	case p.change != nil:
 		began := len(r.data)
-		err = store.Txn(m.limitTxn(ctx), func(tx *client.Tx) error {
+		err = m.conn.server.combiner.transactOn(ctx, p.reads, m, func(tx *client.Tx) error {
 			r.data = r.data[:began]
 			return p.change(tx, r)
 		})
 		if err != nil {
 			r.data = r.data[:began]
-			r.outcome(m.explain(err))
+			r.outcome(err)
 		}
 		return
 	case len(p.items) == 0:

@@ -54,7 +54,7 @@ type unit struct {
 	plans []*plan
 	// runExec is set instead of plans for a unit that executes EXEC.
 	runExec func(context.Context, *meter, *reply)
-	// script is set if runExec executes a script. Only the reading goroutine uses it.
+	// script is set if runExec executes a script.
 	script *scriptCall
 	// barrier orders the unit after all earlier commands of its connection and before all later
 	// ones, whatever their keys.
@@ -175,6 +175,7 @@ func (s *schedule) endTurn(t *turn, r *reply) {
 func (s *schedule) inTurn(keys [][]byte, received time.Time, r *reply, f func(context.Context)) {
 	t, errText := s.beginTurn(keys, received)
 	if errText != "" {
+		r.data = nil // an attempt that did not commit may have left a reply
 		r.fail(errText)
 		return
 	}
@@ -247,20 +248,28 @@ func (s *schedule) run(u *unit) {
 	for _, before := range u.after {
 		<-before.done
 	}
-	if len(u.plans) <= 1 || !s.runAsBatch(u) {
-		for i, k := range u.calls {
-			m := &meter{conn: s.conn, call: k}
-			s.inTurn(u.keys, u.received, &k.reply, func(ctx context.Context) {
-				if u.runExec != nil {
-					u.runExec(ctx, m, &k.reply)
-				} else {
-					u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
-				}
-			})
-			s.executed(k, int(m.values))
-		}
+	switch {
+	case u.script != nil && u.script.answered: // it has run together with its predecessor
+		s.executed(u.calls[0], 0)
+	case len(u.plans) <= 1 || !s.runAsBatch(u):
+		s.runEach(u)
 	}
 	s.end(u)
+}
+
+// runEach executes the commands of a unit one after the other, each with a timeout of its own.
+func (s *schedule) runEach(u *unit) {
+	for i, k := range u.calls {
+		m := &meter{conn: s.conn, call: k}
+		s.inTurn(u.keys, u.received, &k.reply, func(ctx context.Context) {
+			if u.runExec != nil {
+				u.runExec(ctx, m, &k.reply)
+			} else {
+				u.plans[i].run(ctx, s.conn.server.store, m, &k.reply)
+			}
+		})
+		s.executed(k, int(m.values))
+	}
 }
 
 func (s *schedule) end(u *unit) {

@@ -18,7 +18,7 @@ const (
 	maxCombinedTime = 20 * time.Millisecond
 )
 
-const errNoTurn = temporaryError("the script timed out while it waited for earlier scripts on its key")
+const errNoTurn = temporaryError("the command timed out while it waited for other commands on its key")
 
 // combiner runs the jobs that wait for the same key in one transaction, one after the other
 // (REDIS-11). Separate transactions on a hot key would conflict with each other, and would each
@@ -89,6 +89,27 @@ func (c *combiner) do(ctx context.Context, key []byte, jobs ...*job) {
 	for _, j := range jobs {
 		<-j.done
 	}
+}
+
+// transactOn executes a single job that begins with reading keys. A job with few keys may share its
+// transaction with others that have the same first key.
+func (c *combiner) transactOn(ctx context.Context, keys [][]byte, m *meter, run func(*client.Tx) error) error {
+	var key []byte
+	if 0 < len(keys) && len(keys) <= maxPrefetched {
+		key = keys[0]
+	}
+	j := &job{run: run, meter: m}
+	c.do(ctx, key, j)
+	return j.outcome(m.call.readOnly)
+}
+
+// outcome returns the error of the job. A job that only reads has no effect, whatever has become of
+// its transaction.
+func (j *job) outcome(readOnly bool) error {
+	if readOnly && errors.Is(j.err, client.ErrOutcomeUnknown) {
+		return temporaryError("the outcome of other commands on the key is not known")
+	}
+	return j.err
 }
 
 // withdraw fails those of the jobs that are still waiting.

@@ -106,10 +106,6 @@ func (s *scriptCall) answer() {
 	if s.answered = true; s.err == nil {
 		return
 	}
-	r, err := &s.call.reply, s.err
-	if s.run.readOnly && errors.Is(err, client.ErrOutcomeUnknown) {
-		err = temporaryError("the outcome of other scripts on the key is not known")
-	}
-	r.data = nil
-	r.outcome(err)
+	s.call.reply.data = nil
+	s.call.reply.outcome(s.outcome(s.run.readOnly))
 }

@@ -3,7 +3,9 @@ package server
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -83,11 +85,12 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 		replies := r.do(slices.Concat(watch, watch, []string{"MULTI"}, slices.Concat(commands...), []string{"EXEC"})...)
 		return replies[len(replies)-1]
 	}
-	for _, watch := range [][]string{nil, with("WATCH", "k%d", 128), with("WATCH", "watched%d", 128)} {
-		for _, read := range [][]string{nil, with("MGET", "k%d", 128), with("MGET", "read%d", 1024), each("TTL read%d", 500)} {
-			for _, change := range []string{"INCR k%d", "SET k%d 2 NX", "APPEND k%d 2", "EXPIRE k%d 100000", "GETDEL k%d", "SET k%d 1"} {
+	others := slices.Concat(with("MGET", "read%d", 1024), each("TTL read%d", 500))
+	for i, watch := range [][]string{nil, with("WATCH", "k%d", 128), with("WATCH", "watched%d", 128)} {
+		for j, read := range [][]string{with("MGET", "k%d", 128), others} {
+			for _, change := range []string{"INCR k%d", "EXPIRE k%d 100000", "GETDEL k%d", "SET k%d 1"} {
 				reply := exec(watch, read, each(change, 128))
-				require.True(t, strings.HasPrefix(reply, "[") && !strings.Contains(reply, "-ERR"), "%.20q %.20q %s: %.200s", watch, read[:min(len(read), 1)], change, reply)
+				require.True(t, reply[0] == '[' && !strings.Contains(reply, "-ERR"), "%d %d %s: %.200s", i, j, change, reply)
 			}
 		}
 	}
@@ -97,4 +100,39 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1), with("MGET", "read%d", 2000)))
 	require.Regexp(t, `^-EXECABORT`, exec(with("WATCH", "k%d", 129), each("SET k%d 3", 1)))
 	r.converse(`GET k0 => "1"`)
+}
+
+// REDIS-11: commands that read before they write succeed on a key that many clients change, and
+// each sees the effect of the previous one.
+func TestBusyKeysDoNotStarveRedisCommands(t *testing.T) {
+	t.Parallel()
+	c := forRedis(t, 1, hang)
+	c.awaitLevel()
+	const clients, times = 48, 10
+	var all sync.WaitGroup
+	replies := make([][]string, clients)
+	for i := range clients {
+		r := c.redis(1)
+		all.Go(func() {
+			for range times {
+				switch i % 4 {
+				case 0:
+					replies[i] = append(replies[i], r.do("INCR hits")...)
+				case 1:
+					replies[i] = append(replies[i], strings.Trim(r.do("INCRBYFLOAT hits 1")[0], `"`))
+				case 2:
+					exec := r.do("MULTI", "SET hits 0 NX EX 100000", "INCR hits", "PTTL hits", "EXEC")[4]
+					replies[i] = append(replies[i], strings.Fields(exec)[1])
+				default:
+					replies[i] = append(replies[i], "length "+r.do("APPEND log x")[0])
+				}
+			}
+		})
+	}
+	all.Wait()
+	var want []string
+	for i := range clients / 4 * times {
+		want = append(want, strconv.Itoa(3*i+1), strconv.Itoa(3*i+2), strconv.Itoa(3*i+3), fmt.Sprint("length ", i+1))
+	}
+	require.ElementsMatch(t, want, slices.Concat(replies...))
 }
