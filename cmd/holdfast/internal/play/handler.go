@@ -24,6 +24,7 @@ var files = map[string]loopback.File{
 	"GET /links.js":     {Name: "page/links.js", Kind: "text/javascript; charset=utf-8"},
 	"GET /tables.js":    {Name: "page/tables.js", Kind: "text/javascript; charset=utf-8"},
 	"GET /guide.js":     {Name: "page/guide.js", Kind: "text/javascript; charset=utf-8"},
+	"GET /verdict.js":   {Name: "page/verdict.js", Kind: "text/javascript; charset=utf-8"},
 	"GET /style.css":    {Name: "page/style.css", Kind: "text/css; charset=utf-8"},
 	"GET /script.js":    {Name: "page/script.js", Kind: "text/javascript; charset=utf-8"},
 	"GET /stage.js":     {Name: "page/stage.js", Kind: "text/javascript; charset=utf-8"},

@@ -19,8 +19,8 @@ type screen struct {
 
 var screens = []screen{{1280, 720, false}, {1440, 900, false}, {390, 844, true}, {360, 640, true}}
 
-// layoutProblems lists what is wrong with the first screen. Its arguments are the width, the height,
-// and the least size of a control.
+// layoutProblems lists what is wrong with the first screen. Its arguments are the width, the
+// height, and the least size of a control.
 const layoutProblems = `{
 	const [width, height, least] = [%d, %d, %d], problems = [];
 	if (document.documentElement.scrollWidth > width) problems.push('the page scrolls sideways');
@@ -67,8 +67,9 @@ func click(b *chromium.Browser, selector string) {
 	}
 }
 
-// Goal: a visitor can take all guided steps and inject faults without scrolling, on a laptop and on a
-// phone. Method: a real browser takes the steps, and measures the page on each screen after each one.
+// Goal: a visitor can take all guided steps and inject faults without scrolling, on a laptop and on
+// a phone. Method: a real browser takes the steps, and measures the page on each screen after each
+// one.
 func TestFirstScreenHasGuideAndFaults(t *testing.T) {
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))

@@ -37,8 +37,9 @@ const linksAt = `{` + seekTo + `seek(%d);
 		l.dataset.link + ': ' + '|'.repeat(l.querySelectorAll('.bar').length) + '>'.repeat(l.querySelectorAll('.arrow').length)).join(', ');
 }`
 
-// watchMessages looks at the messages between nodes during a period. It returns, for each direction,
-// whether messages were drawn beyond the bars of the link, and whether they ended as crosses.
+// watchMessages looks at the messages between nodes during a period. It returns, for each
+// direction, whether messages were drawn beyond the bars of the link, and whether they ended as
+// crosses.
 const watchMessages = `{` + seekTo + `
 	const seen = {};
 	const centre = e => { const b = e.getBBox(); return [b.x + b.width / 2, b.y + b.height / 2]; };
@@ -58,8 +59,8 @@ const watchMessages = `{` + seekTo + `
 	seen;
 }`
 
-// Goal: the stage shows every kind of cut by its shape, and messages stop there. Method: a plan with
-// one fault after the other, in a real browser. Node 3 leads until the first fault.
+// Goal: the stage shows every kind of cut by its shape, and messages stop there. Method: a plan
+// with one fault after the other, in a real browser. Node 3 leads until the first fault.
 func TestCutLinksAreDrawnAsCut(t *testing.T) {
 	b := chromium.Open(t)
 	server := httptest.NewServer(Handler(nil))

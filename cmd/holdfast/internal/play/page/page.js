@@ -7,6 +7,7 @@ import { Recording, name } from "./recording.js";
 import * as scripts from "./script.js";
 import { Stage } from "./stage.js";
 import { drawLogs, drawPlacement } from "./tables.js";
+import { describeVerdict } from "./verdict.js";
 
 /** @import { ClientRequest, Data, RunEvent, Verdict } from "./recording.js" */
 /** @import { Action, Script } from "./script.js" */
@@ -129,8 +130,7 @@ function act(...actions) {
     return false;
   }
   clearVerdict();
-  const node = actions.findLast(a => a.node)?.node;
-  if (node) choose(node);
+  for (const { node } of actions) if (node) choose(node);
   return renew({ ...script, actions: [...past, ...actions.map((a, i) => ({ at: at + i, ...a }))] }, at + actions.length - 1);
 }
 
@@ -395,18 +395,7 @@ async function judge() {
     complain(error);
     return;
   }
-  const v = rec.data.verdict;
-  /** @type {Record<string, string>} */
-  const title = { pass: "Yes", violation: "No: a guarantee was violated", liveness: "No: it did not recover", unknown: "Not proven", vacuous: "Not proven" };
-  const parts = [make("p", { class: "outcome " + v.outcome }, title[v.outcome] || v.outcome), make("p", {}, v.meaning)];
-  if (v.reasons?.length) parts.push(make("ul", {}, ...v.reasons.map(r => make("li", {}, r))));
-  for (const bad of v.violations || []) {
-    const show = make("button", { type: "button" }, "Go to the violation");
-    show.addEventListener("click", () => stop(bad.at));
-    parts.push(make("p", {}, make("b", {}, "Guarantee: "), bad.promise), make("p", {}, make("b", {}, "Observed: "), bad.message));
-    if (bad.others) parts.push(make("p", {}, "Contradicted by:"), make("ul", {}, ...bad.others.map(o => make("li", {}, o))));
-    parts.push(make("p", {}, show));
-  }
+  const parts = describeVerdict(rec.data.verdict, stop);
   if (scripts.open(script)) parts.push(make("p", { class: "hint" }, "For the check, all faults were ended here, and clients wrote and read every key once more. Act or play to resume the original run."));
   $("verdict").replaceChildren(...parts);
 }
