@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/datadir"
@@ -14,9 +15,9 @@ import (
 // release is the version of builds without one.
 const release = "0.1.0-dev"
 
-// stamped is a version that the linker sets (-ldflags "-X PACKAGE.stamped=v1.2.3"), for sources
-// without a repository. It wins.
-var stamped string
+// stamped and stampedCommit are set by the linker (-ldflags "-X PACKAGE.stamped=v1.2.3"), as in
+// `make dist`. They take precedence over what the go command has recorded.
+var stamped, stampedCommit string
 
 // Info describes the program.
 type Info struct {
@@ -37,25 +38,33 @@ type Formats struct {
 
 // Read returns the description of the running program.
 func Read() Info {
-	i := Info{
-		Version: cmp.Or(stamped, release), Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
-		Formats: Formats{DataDirectory: datadir.IdentityFormat, PeerProtocol: peer.Protocol, History: history.Version},
-	}
 	b, ok := debug.ReadBuildInfo()
 	if !ok {
-		return i
+		b = &debug.BuildInfo{}
 	}
-	if v := b.Main.Version; stamped == "" && v != "" && v != "(devel)" {
-		i.Version = v
+	return describe(b, stamped, stampedCommit)
+}
+
+// describe combines the stamps with what the go command has recorded. `go install` records the
+// version of the module, and `go build` in a clone records the commit and a version derived from it.
+func describe(b *debug.BuildInfo, version, commit string) Info {
+	i := Info{
+		Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Formats: Formats{DataDirectory: datadir.IdentityFormat, PeerProtocol: peer.Protocol, History: history.Version},
+	}
+	if b.Main.Version != "(devel)" {
+		version = cmp.Or(version, b.Main.Version)
 	}
 	for _, s := range b.Settings {
 		switch s.Key {
 		case "vcs.revision":
-			i.Commit = s.Value[:min(len(s.Value), 12)]
+			commit = cmp.Or(commit, s.Value)
 		case "vcs.modified":
 			i.Modified = s.Value == "true"
 		}
 	}
+	i.Version, i.Commit = cmp.Or(version, release), commit[:min(len(commit), 12)]
+	i.Modified = i.Modified || strings.HasSuffix(version, "+dirty")
 	return i
 }
 

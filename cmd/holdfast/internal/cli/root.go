@@ -50,7 +50,6 @@ func (a *App) build(extra []*cobra.Command) {
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		Args:              a.unknownCommand,
-		RunE:              func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return a.resolve(c) },
 	}
 	a.root.SetIn(a.Streams.In)
@@ -61,6 +60,7 @@ func (a *App) build(extra []*cobra.Command) {
 	})
 	a.root.PersistentFlags().VarP(&a.format, "output", "o", "output format: text, json or raw")
 	a.root.PersistentFlags().StringVar(&a.file, config.FileFlag, "", "configuration file (YAML)")
+	a.addVersionFlag()
 	a.root.AddGroup(
 		&cobra.Group{ID: groupRun, Title: "Run a cluster:"},
 		&cobra.Group{ID: groupUse, Title: "Read and write data:"},
