@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -17,18 +18,20 @@ import (
 func (s *commands) deleteCommand() *cobra.Command {
 	var prefix string
 	c := &cobra.Command{
-		Use:     "delete KEY",
+		Use:     "delete KEY [KEY ...]",
 		Aliases: []string{"erase", "del"},
-		Short:   "Delete a key, or all keys with a prefix (also: erase, del)",
-		Long: "Delete a key; exits with 3 if the key does not exist.\n\n" +
+		Short:   "Delete one or more keys, or all keys with a prefix (also: erase, del)",
+		Long: "Delete a key; exits with 3 if the key does not exist. Several keys are not deleted atomically. If some of\n" +
+			"them do not exist, the others are still deleted, and the command exits with 3.\n\n" +
 			"With --prefix instead of a key, delete all keys that begin with the prefix, and print their number, which may be 0.\n" +
 			"Up to 127 keys are deleted atomically, and more in steps. If the command is interrupted, run it again.",
 		Example: "  holdfast delete user1\n" +
+			"  holdfast delete user1 user2 user3\n" +
 			"  holdfast delete --prefix session/",
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case !c.Flags().Changed("prefix"):
-				return exit.Args(1, 1)(c, args)
+				return exit.Args(1, -1)(c, args)
 			case len(args) > 0:
 				return exit.Usagef("leave out one of them", "delete takes either a key or --prefix")
 			case prefix == "":
@@ -44,24 +47,49 @@ func (s *commands) deleteCommand() *cobra.Command {
 		if len(args) == 0 {
 			return conn.WithClient(func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix)) })
 		}
-		if err := checkKey(args[0]); err != nil {
-			return err
+		for _, key := range args {
+			if err := checkKey(key); err != nil {
+				return err
+			}
 		}
 		return conn.WithClient(func(cl *client.Client) error {
-			e, err := cl.Delete(c.Context(), []byte(args[0]))
+			if len(args) > 1 {
+				return s.printDeletes(keyops.Delete(c.Context(), cl, conn, args))
+			}
+			key := []byte(args[0])
+			e, err := cl.Delete(c.Context(), key)
 			if err != nil {
-				return conn.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
+				return conn.ExplainWrite(err, "delete "+style.Bytes(key))
 			}
-			if e.Found || *s.format == style.JSON {
-				err = s.streams.Result(*s.format, "Deleted", "erased", render.DeleteJSON{Key: style.Blob(args[0]), Found: e.Found})
-			}
-			if err == nil && !e.Found {
-				err = s.notFound([]byte(args[0]))
-			}
-			return err
+			return s.printIfFound(key, e.Found, "Deleted", "erased", render.DeleteJSON{Key: key, Found: e.Found})
 		})
 	}
 	return c
+}
+
+// printDeletes prints the keys that were deleted. It returns failure if that is set, and otherwise
+// an error that names the keys that did not exist (CLI-4).
+func (s *commands) printDeletes(done []render.DeleteJSON, failure error) error {
+	var missing [][]byte
+	for _, d := range done {
+		switch {
+		case !d.Found:
+			missing = append(missing, d.Key)
+		case *s.format == style.Text:
+			s.streams.Data("Deleted %s", style.Line(d.Key))
+		case *s.format == style.Raw:
+			s.streams.Data("%s", style.Line(d.Key))
+		}
+	}
+	if *s.format == style.JSON {
+		if err := style.PrintJSON(s.streams.Out, done); err != nil {
+			return err
+		}
+	}
+	if failure == nil && len(missing) > 0 {
+		return s.notFound(missing...)
+	}
+	return failure
 }
 
 func (s *commands) deletePrefix(ctx context.Context, cl *client.Client, conn *connect.Options, prefix []byte) error {

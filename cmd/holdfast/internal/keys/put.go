@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -102,12 +102,8 @@ func (s *commands) printPuts(conn *connect.Options, pairs []client.Item, results
 	for i, r := range results {
 		key := pairs[i].Key
 		keys = append(keys, key)
-		if err := conn.Classify(r.Err); err != nil {
-			effect := "not applied"
-			if outcome.KindOf(err) == outcome.Unknown {
-				effect = "outcome unknown"
-			}
-			failed = append(failed, fmt.Sprintf("%s: %v (%s)", style.Line(key), err, effect))
+		if r.Err != nil {
+			failed = append(failed, keyops.Failure(conn, key, r.Err))
 			continue
 		}
 		stored = append(stored, render.PutJSON{Key: style.Blob(key), Version: r.Version})

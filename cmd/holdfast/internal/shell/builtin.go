@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -54,6 +55,9 @@ func (s *Session) printGet(key string, r *client.ItemResult) error {
 }
 
 func remove(ctx context.Context, s *Session, args []string) error {
+	if len(args) > 1 {
+		return removeMany(ctx, s, args)
+	}
 	e, err := s.Client.Delete(ctx, []byte(args[0]))
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "delete "+style.Bytes([]byte(args[0])))
@@ -63,6 +67,21 @@ func remove(ctx context.Context, s *Session, args []string) error {
 		text = "Deleted"
 	}
 	return s.Print(text, render.DeleteJSON{Key: style.Blob(args[0]), Found: e.Found})
+}
+
+func removeMany(ctx context.Context, s *Session, keys []string) error {
+	done, err := keyops.Delete(ctx, s.Client, &s.Cluster, keys)
+	if err != nil {
+		return err
+	}
+	lines := make([]string, len(done))
+	for i, d := range done {
+		lines[i] = "Value not found: " + style.Line(d.Key)
+		if d.Found {
+			lines[i] = "Deleted " + style.Line(d.Key)
+		}
+	}
+	return s.Print(strings.Join(lines, "\n"), done)
 }
 
 func compareAndSet(ctx context.Context, s *Session, args []string) error {

@@ -40,7 +40,10 @@ func builtin() []Command {
 	return []Command{
 		{Name: "PUT", Aliases: []string{"SET"}, Usage: "KEY VALUE", Help: "store a value", Min: 2, Max: 2, Keys: true, Run: put, InTxn: txnPut},
 		{Name: "GET", Usage: "KEY", Help: "read a value", Min: 1, Max: 1, Keys: true, Run: get, InTxn: txnGet},
-		{Name: "DELETE", Aliases: []string{"ERASE", "DEL"}, Usage: "KEY", Help: "delete a key (also ERASE, DEL)", Min: 1, Max: 1, Keys: true, Run: remove, InTxn: txnRemove},
+		{
+			Name: "DELETE", Aliases: []string{"ERASE", "DEL"}, Usage: "KEY [KEY ...]", Min: 1, Max: -1, Keys: true, Run: remove, InTxn: txnRemove,
+			Help: "delete keys (also ERASE, DEL)",
+		},
 		{
 			Name: "CAS", Usage: "KEY NEW VERSION n | VALUE old | ABSENT", Min: 3, Max: 4, Keys: true, Run: compareAndSet, InTxn: notInTxn,
 			Help: "store NEW if the key has version n, has value old, or does not exist",
@@ -49,6 +52,9 @@ func builtin() []Command {
 			Name: "INCR", Usage: "KEY [DELTA]", Min: 1, Max: 2, Keys: true, Run: increment, InTxn: txnIncrement,
 			Help: "add DELTA (default 1) to an integer",
 		},
+		{Name: "TTL", Usage: "KEY", Help: "show the time until a key expires", Min: 1, Max: 1, Keys: true, Run: showTTL, InTxn: notInTxn},
+		{Name: "EXPIRE", Usage: "KEY TTL", Help: "make a key expire after TTL, such as 30s", Min: 2, Max: 2, Keys: true, Run: expire, InTxn: notInTxn},
+		{Name: "PERSIST", Usage: "KEY", Help: "remove the TTL of a key", Min: 1, Max: 1, Keys: true, Run: persist, InTxn: notInTxn},
 		{Name: "SCAN", Usage: "[PREFIX]", Help: "list keys and values in order, optionally only keys that begin with PREFIX", Max: 1, Keys: true, Run: scan, InTxn: notInTxn},
 		{
 			Name: "WATCH", Usage: "[PREFIX]", Max: 1, Keys: true, Least: forever, Run: watch, InTxn: notInTxn,

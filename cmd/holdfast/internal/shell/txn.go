@@ -55,12 +55,20 @@ func notInTxn(context.Context, *Session, []string) error {
 	return exit.Usagef("COMMIT or ROLLBACK ends the transaction", "only GET, PUT, DELETE and INCR are allowed in a transaction")
 }
 
-// queued acknowledges a command that COMMIT will execute.
-func (s *Session) queued(key string) error {
-	return s.Print("Queued", struct {
+// queued acknowledges a command that COMMIT will execute. With several keys, the JSON is a list.
+func (s *Session) queued(keys ...string) error {
+	type queuedKey struct {
 		Key    style.Blob `json:"key"`
 		Queued bool       `json:"queued"`
-	}{style.Blob(key), true})
+	}
+	list := make([]queuedKey, len(keys))
+	for i, key := range keys {
+		list[i] = queuedKey{style.Blob(key), true}
+	}
+	if len(list) == 1 {
+		return s.Print("Queued", list[0])
+	}
+	return s.Print("Queued", list)
 }
 
 func txnPut(_ context.Context, s *Session, args []string) error {
@@ -72,11 +80,15 @@ func txnPut(_ context.Context, s *Session, args []string) error {
 }
 
 func txnRemove(_ context.Context, s *Session, args []string) error {
-	if err := s.txn.reserve(args); err != nil {
-		return err
+	for i := range args {
+		if err := s.txn.reserve(args[i : i+1]); err != nil {
+			return err
+		}
 	}
-	s.txn.Delete([]byte(args[0]))
-	return s.queued(args[0])
+	for _, key := range args {
+		s.txn.Delete([]byte(key))
+	}
+	return s.queued(args...)
 }
 
 func txnIncrement(_ context.Context, s *Session, args []string) error {
