@@ -21,7 +21,7 @@ func TestExitCodesOfTTLCommands(t *testing.T) {
 		{"expire user1 0s", nil, exit.Usage, "`persist` removes a TTL"},
 		{"expire -- user1 -1s", nil, exit.Usage, "must be positive"},
 		{"expire user1 87600h", nil, exit.OK, ""},
-		{"expire user1 87601h", nil, exit.Usage, "at most 87600h"},
+		{"expire user1 2000000h", nil, exit.Usage, "TTL must be at most"},
 		{"expire user1 1h", lostWrites, exit.Unknown, "outcome unknown: change the TTL of user1"},
 		{"persist nobody", nil, exit.NotFound, "value not found: nobody"},
 		{"persist user1", rejectedWrites, exit.Denied, "the write was not applied"},

@@ -243,7 +243,7 @@ func TestCompletionOffersCommandsAndKeys(t *testing.T) {
 	s.remember("user 2")
 	s.remember("other")
 	require.Equal(t, []string{"PUT ", "PERSIST "}, s.complete("P"))
-	require.Equal(t, []string{"erase ", "exit "}, s.complete("e"))
+	require.Equal(t, []string{"erase ", "expire ", "exit "}, s.complete("e"))
 	require.Equal(t, []string{"get user1 "}, s.complete("get u"))
 	require.Empty(t, s.complete("timing u"))
 	require.Empty(t, s.complete("nothing u"))
