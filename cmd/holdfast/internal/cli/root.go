@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keys"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/locks"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/manual"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/recovercmd"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -75,7 +76,7 @@ func (a *App) build(extra []*cobra.Command) {
 	a.add(groupUse, locks.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
 	a.add(groupUse, a.shellCommand())
 	a.add(groupTest, append([]*cobra.Command{bench.Command(a.Streams, &a.format, dev.DefaultEndpoints()), a.checkCommand()}, extra...)...)
-	a.add("", a.configCommand(), a.versionCommand())
+	a.add("", a.configCommand(), a.versionCommand(), manual.Command())
 	a.root.InitDefaultCompletionCmd()
 }
 
