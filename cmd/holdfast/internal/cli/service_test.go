@@ -14,9 +14,10 @@ import (
 
 const systemdFiles = "../../../../deploy/systemd/"
 
-// The example configuration for systemd is valid, and the service runs `server` with it.
+// The example configuration for systemd is valid once it has an ID, and the service runs `server`
+// with it.
 func TestServiceFileRunsTheServer(t *testing.T) {
-	code, shown, talk := offline(t).run("config", "show", "server", "--config", systemdFiles+"holdfast.yaml")
+	code, shown, talk := offline(t).run("config", "show", "server", "--config", systemdFiles+"holdfast.yaml", "--id", "1")
 	require.Zero(t, code, talk)
 	require.Regexp(t, `data +/var/lib/holdfast +file`, shown)
 	unit, err := os.ReadFile(systemdFiles + "holdfast.service")
