@@ -1,13 +1,16 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot gallery upgrade week
+.PHONY: help build dist test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot gallery upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
 
 build: ## build the program ./holdfast
 	go build -o holdfast ./cmd/holdfast
+
+dist: ## build archives, debs and rpms in dist/; VERSION (from git) and PLATFORMS (such as linux/amd64) are optional
+	go run -C deploy/dist -buildvcs=false . -out '$(abspath $(or $(DIST_DIR),dist))' -version '$(VERSION)' -platforms '$(PLATFORMS)'
 
 test: ## run all tests except the long ones
 	go test ./...
