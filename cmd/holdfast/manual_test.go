@@ -20,8 +20,8 @@ func TestManPagesContainTheHelp(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, man.RunE(man, []string{dir}))
 
-	// Fonts, escapes and spacing may differ.
-	layout := regexp.MustCompile("\\\\f[BIRP]|\\\\&|(?m:^\\.[A-Z]+$)|[\\\\`\\s]")
+	// Fonts, escapes, headings and spacing may differ.
+	layout := regexp.MustCompile("\\\\f[BIRP]|\\\\&|(?m:^\\.[A-Z]+\\b|^#+ )|[\\\\`\\s]")
 	plain := func(text string) string { return layout.ReplaceAllString(text, "") }
 	var check func(c *cobra.Command)
 	check = func(c *cobra.Command) {

@@ -2,13 +2,13 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 var licenseName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|notice)([-_][\w-]+)?(\.txt|\.md)?$`)
@@ -16,16 +16,9 @@ var licenseName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|notice)([-_]
 // notices returns the licenses of the libraries in the program, most of which require that a binary
 // comes with their text.
 func (b *builder) notices(p platform) ([]byte, error) {
-	const format = `{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}={{.Dir}}{{end}}{{else}}Go={{.Root}}{{end}}`
-	list, err := output(b.root, b.goEnv(p), "go", "list", "-buildvcs=false", "-deps", "-f", format, programPackage)
+	dirs, err := b.libraries(p)
 	if err != nil {
 		return nil, err
-	}
-	dirs := map[string]string{}
-	for line := range strings.Lines(string(list)) {
-		if name, dir, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
-			dirs[name] = dir
-		}
 	}
 	var text []byte
 	for _, name := range slices.Sorted(maps.Keys(dirs)) {
@@ -39,6 +32,39 @@ func (b *builder) notices(p platform) ([]byte, error) {
 		text = fmt.Appendf(text, "======== %s ========\n\n%s", name, licenses)
 	}
 	return text, nil
+}
+
+// libraries returns the directory of each library in the program, by name: Go itself, other
+// modules, and vendored files that are embedded together with a license.
+func (b *builder) libraries(p platform) (map[string]string, error) {
+	list, err := output(b.root, b.goEnv(p), "go", "list", "-buildvcs=false", "-deps", "-json=Root,Dir,Module,EmbedFiles", programPackage)
+	if err != nil {
+		return nil, err
+	}
+	dirs := map[string]string{}
+	for packages := json.NewDecoder(bytes.NewReader(list)); packages.More(); {
+		var pkg struct {
+			Root, Dir  string
+			EmbedFiles []string
+			Module     struct{ Path, Version, Dir string }
+		}
+		if err := packages.Decode(&pkg); err != nil {
+			return nil, err
+		}
+		switch m := pkg.Module; m.Path {
+		case "":
+			dirs["Go"] = pkg.Root
+		case modulePath:
+			for _, name := range pkg.EmbedFiles {
+				if dir, base := filepath.Split(filepath.Join(pkg.Dir, name)); licenseName.MatchString(base) {
+					dirs[filepath.Base(dir)] = dir
+				}
+			}
+		default:
+			dirs[m.Path+" "+m.Version] = m.Dir
+		}
+	}
+	return dirs, nil
 }
 
 func licensesIn(dir string) ([]byte, error) {
