@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-// smallLimits keep the tests short. The time limit is out of reach, so that no verdict depends on it.
+// smallLimits keep the tests short. The time limit is out of reach, so no verdict depends on it.
 var smallLimits = limits{steps: 300_000, memory: 2 << 20, reply: 1 << 20, time: time.Hour}
 
 func requireLimit(t *testing.T, err error, what, source string) {
@@ -185,6 +185,13 @@ func TestOverflowsAreOrdinaryErrors(t *testing.T) {
 func TestLongSubjectsNeedNoDeepRecursion(t *testing.T) {
 	assert.Equal(t, ":200000\r\n", eval(t, "return #(('a'):rep(2e5) .. 'b'):match('^(.-)b')", resp.V2))
 	assert.Equal(t, ":200000\r\n", eval(t, "return #('a'):rep(2e5):match('a*')", resp.V2))
+}
+
+func TestAppendingInALoopNeedsLinearMemory(t *testing.T) {
+	script := mustCompile(t, "local s = '' for i = 1, 5000 do s = s .. ('item' .. i % 10) .. ',' end return #s")
+	reply, err := script.run(t.Context(), testCall(resp.V2), smallLimits)
+	require.NoError(t, err)
+	assert.Equal(t, ":30000\r\n", string(reply))
 }
 
 func TestAnInconsistentOrderStillSorts(t *testing.T) {

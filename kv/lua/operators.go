@@ -28,8 +28,12 @@ const (
 	fieldMore  = '+' // the result is a function that takes more fields
 )
 
-// maxMetaChain is how many __newindex tables a store follows.
-const maxMetaChain = 100
+const (
+	// maxMetaChain is how many __newindex tables a store follows.
+	maxMetaChain = 100
+	// longString is the length from which a concatenation tries to append in place.
+	longString = 256
+)
 
 func operators() library {
 	return library{
@@ -132,13 +136,37 @@ func concat(f frame) int {
 }
 
 func join(f frame, first, last int) value {
-	parts, size := make([]string, 0, 8), stringCost
+	parts, size := make([]string, 0, 8), 0
 	for i := first; i <= last; i++ {
 		part := f.string(i)
 		parts, size = append(parts, part), size+len(part)
 	}
-	f.allocate(size)
+	if len(parts[0]) >= longString {
+		return f.joinLong(parts, size)
+	}
+	f.allocate(stringCost + size)
 	return str(strings.Join(parts, ""))
+}
+
+// joinLong appends in place if the first part is its previous result. A loop around "s = s .. x"
+// would otherwise allocate a quadratic amount of garbage, all of which counts against MaxMemory.
+func (s *sandbox) joinLong(parts []string, size int) value {
+	extends := s.joined != nil && s.joined.String() == parts[0]
+	if extends && size <= s.joined.Cap() {
+		s.scan(size - len(parts[0]))
+		parts = parts[1:]
+	} else {
+		if extends {
+			size += size / 2
+		}
+		s.allocate(stringCost + size)
+		s.joined = &strings.Builder{}
+		s.joined.Grow(size)
+	}
+	for _, part := range parts {
+		s.joined.WriteString(part)
+	}
+	return str(s.joined.String())
 }
 
 // binaryMetamethod calls the metamethod of either operand. If there is none, it blames the first

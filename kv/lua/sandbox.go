@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	glua "github.com/yuin/gopher-lua"
@@ -63,6 +64,8 @@ type runState struct {
 	json    jsonSettings
 	// constructedWithNil has the number of items of each constructor that had a nil among them.
 	constructedWithNil map[*table]int
+	// joined holds the latest concatenation that began with a long string.
+	joined *strings.Builder
 	// errorSource and errorLine locate the latest error.
 	errorSource string
 	errorLine   int
@@ -173,7 +176,7 @@ func (s *sandbox) stringList(items [][]byte) *table {
 }
 
 // protect calls the function that is on the stack below its nargs arguments, and leaves the results
-// in its place. It returns the error that the function raised, or Go's nil. An abort passes through.
+// in its place. It returns the error that the function raised, or Go's nil. Aborts pass through.
 func (s *sandbox) protect(L *glua.LState, nargs int) (raised value) {
 	L.Insert(s.guard, L.GetTop()-nargs)
 	// If there is no room for the guard's frame, this call raises the error outside of PCall.

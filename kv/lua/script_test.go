@@ -140,7 +140,7 @@ func FuzzLibraries(f *testing.F) {
 
 // LUA-3
 func TestNothingLeaksIntoTheNextRun(t *testing.T) {
-	// reachable lists every table that a script can get hold of, and passes each to visit.
+	// reachable passes every table that a script can get hold of to visit.
 	const walk = `local seen = {}
 		local function walk(t, visit)
 			if type(t) ~= 'table' or seen[t] then return end
