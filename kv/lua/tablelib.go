@@ -82,7 +82,7 @@ func tableSort(f frame) int {
 	for i := range items {
 		items[i] = index(t, i+1)
 	}
-	// SortFunc asks only whether the result is negative, and ends even if the order is inconsistent.
+	// SortFunc only tests for a negative result, and ends even if the order is inconsistent.
 	slices.SortFunc(items, func(a, b value) int {
 		text, _ := a.(str)
 		f.step(1 + len(text)/bytesPerStep)
