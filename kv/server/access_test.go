@@ -38,7 +38,7 @@ func newGuarded(t *testing.T, nodes int) *guarded {
 	g := &guarded{cluster: newCluster(t, nodes), keys: newKeyring(t), log: &output.Buffer{}, operators: map[env.NodeID]kvpb.ClusterClient{}}
 	g.tune = func(cfg *Config) {
 		cfg.TLSDir, cfg.Logger = g.keys.of(secure.Node, fmt.Sprint(cfg.Node)), slog.New(slog.NewTextHandler(g.log, nil))
-		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, "127.0.0.1:0", hang
+		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout, cfg.unaryTimeout = 4, "127.0.0.1:0", hang, hang
 	}
 	for id := range g.members {
 		g.start(id, true)

@@ -131,9 +131,9 @@ type Config struct {
 	// Tuning has the settings for which the program has no flags.
 	Tuning Tuning
 
-	// Only tests set these. redisAttemptTimeout is redis.Config.AttemptTimeout, and handOverTimeout
-	// replaces maxHandOver.
-	redisAttemptTimeout, handOverTimeout time.Duration
+	// Only tests set these. redisAttemptTimeout is redis.Config.AttemptTimeout, handOverTimeout
+	// replaces maxHandOver, and unaryTimeout is grpcio.KVConfig.UnaryTimeout.
+	redisAttemptTimeout, handOverTimeout, unaryTimeout time.Duration
 }
 
 // ClusterID returns the ID of the cluster with the given name.

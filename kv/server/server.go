@@ -279,7 +279,7 @@ func (s *Server) serve() {
 	s.startSampling(metrics)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
-		Watch: s.watch, List: s.list,
+		Watch: s.watch, List: s.list, UnaryTimeout: s.cfg.unaryTimeout,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
 		MaxHeld: s.cfg.Tuning.MaxHeld,

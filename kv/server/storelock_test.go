@@ -1,0 +1,228 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+)
+
+func (s storeClient) grant(ttlMs uint64) string {
+	return must(s.GrantLease(s.t.Context(), &storepb.GrantLeaseRequest{TtlMs: ttlMs})).Lease
+}
+
+func (s storeClient) keepAlive(lease string) error {
+	return errOf(s.KeepAlive(s.t.Context(), &storepb.KeepAliveRequest{Lease: lease}))
+}
+
+func (s storeClient) revoke(lease string) (*storepb.RevokeLeaseResponse, error) {
+	return s.RevokeLease(s.t.Context(), &storepb.RevokeLeaseRequest{Lease: lease})
+}
+
+func (s storeClient) lock(ctx context.Context, name, lease string, waitMs uint64) (*storepb.LockResponse, error) {
+	return s.Lock(ctx, &storepb.LockRequest{Name: name, Lease: lease, WaitMs: waitMs, Value: []byte("plain")})
+}
+
+func (s storeClient) unlock(name, lease string, token uint64) (*storepb.UnlockResponse, error) {
+	return s.Unlock(s.t.Context(), &storepb.UnlockRequest{Name: name, Lease: lease, FencingToken: token})
+}
+
+// lockLater waits for a lock in the background. The function that it returns waits for the result.
+func (s storeClient) lockLater(ctx context.Context, name, lease string) func() (*storepb.LockResponse, error) {
+	result := sync.OnceValues(func() (*storepb.LockResponse, error) { return s.lock(ctx, name, lease, hourMs) })
+	go func() { _, _ = result() }()
+	return result
+}
+
+// PLAIN-3: a lease covers keys in all partitions, whichever nodes the calls use.
+func checkStoreLease(t *testing.T, a, b storeClient) {
+	ctx, lease := t.Context(), a.grant(hourMs)
+	var puts sync.WaitGroup
+	errs := make([]error, 24)
+	for i := range errs {
+		puts.Go(func() { errs[i] = []storeClient{a, b}[i%2].put(fmt.Sprint("l/", i), "v", lease) })
+	}
+	puts.Wait()
+	require.Equal(t, make([]error, len(errs)), errs)
+	// A renewal must make up for this much time in every partition.
+	const aged = 200
+	for i := range errs {
+		eventually(t, func() bool { return a.ttl(fmt.Sprint("l/", i)) < hourMs-aged })
+	}
+	sent := time.Now()
+	require.NoError(t, b.keepAlive(lease))
+	for i := range errs {
+		ttl := a.ttl(fmt.Sprint("l/", i))
+		require.Greater(t, int64(ttl), hourMs-time.Since(sent).Milliseconds()-aged)
+	}
+	state := must(b.GetLease(ctx, &storepb.GetLeaseRequest{Lease: lease}))
+	require.EqualValues(t, hourMs, state.TtlMs)
+	require.InDelta(t, hourMs, state.RemainingMs, hourMs/2)
+
+	require.True(t, must(b.revoke(lease)).Found)
+	eventually(t, func() bool { return a.count("l/") == 0 })
+	require.False(t, must(a.revoke(lease)).Found)
+	require.False(t, must(a.GetLease(ctx, &storepb.GetLeaseRequest{Lease: lease})).Found)
+	for _, err := range []error{a.keepAlive(lease), a.put("l/0", "", lease), errOf(a.lock(ctx, "job", lease, 0))} {
+		requireRejected(t, err, codes.NotFound, "expired or was revoked")
+	}
+	require.Zero(t, a.count("_holdfast/"))
+}
+
+// A lease that is not renewed takes its keys and locks with it, and so does one that has lost a
+// part.
+func TestStoreLeasesEnd(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, nil)
+	s, ctx := via[1], t.Context()
+	eventually(t, func() bool { // on a busy machine the lease may expire too soon
+		lease := s.grant(1000)
+		resp, _ := s.lock(ctx, "job", lease, 0)
+		return resp.GetAcquired() && s.put("short", "", lease) == nil
+	})
+	lease := s.grant(hourMs)
+	require.True(t, must(s.lock(ctx, "job", lease, hourMs)).Acquired)
+	eventually(t, func() bool { return !s.get("short").Found })
+
+	require.NoError(t, s.put("k", "", lease))
+	must(c.client(client.Config{RequestTimeout: hang}).Do(ctx, client.Op{Kind: client.KindEndLease, Key: []byte("k"), Lease: must(strconv.ParseUint(lease, 16, 64))}))
+	requireRejected(t, s.keepAlive(lease), codes.NotFound, "expired or was revoked")
+	eventually(t, func() bool { return s.count("") == 0 })
+}
+
+// Locks of the service and of the Go client share one queue, one sequence of tokens, and the value
+// of the holder.
+func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, nil)
+	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	first := must(cl.Lock(ctx, "job", client.LockOptions{TTL: time.Hour, Value: []byte("go")}))
+	holder := must(s.GetLock(ctx, &storepb.GetLockRequest{Name: "job"}))
+	require.Equal(t, []any{true, first.Token(), "go"}, []any{holder.Held, holder.FencingToken, string(holder.Value)})
+
+	lease := s.grant(hourMs)
+	require.False(t, must(s.lock(ctx, "job", lease, 0)).Acquired)
+	waiting := s.lockLater(ctx, "job", lease)
+	require.True(t, core.IsLockKey(queued(t, cl, "job", 2).Key))
+	third := lockLater(t, cl, "job", client.LockOptions{TTL: time.Hour})
+	queued(t, cl, "job", 3)
+	require.NoError(t, first.Unlock(ctx))
+	second := must(waiting())
+	require.Greater(t, second.FencingToken, first.Token())
+	value, token, err := cl.Holder(ctx, "job")
+	require.Equal(t, []any{"plain", second.FencingToken, nil}, []any{string(value), token, err})
+
+	requireRejected(t, errOf(s.lock(ctx, "job", lease, hourMs)), codes.AlreadyExists, "Unlock")
+	guard := []*storepb.Condition{second.Guard}
+	require.False(t, must(s.unlock("job", lease, first.Token())).Released)
+	require.False(t, must(s.unlock("job", s.grant(hourMs), second.FencingToken)).Released)
+	require.True(t, must(s.txn(guard, putOp("k", "", ""))).Succeeded)
+	require.Empty(t, third)
+	require.True(t, must(s.unlock("job", lease, second.FencingToken)).Released)
+	require.Greater(t, (<-third).Token(), second.FencingToken)
+	require.False(t, must(s.txn(guard, putOp("k", "", ""))).Succeeded)
+	require.NoError(t, s.keepAlive(lease))
+}
+
+// PLAIN-4: however a wait ends, it leaves no key in the queue, although the lease lives on. Calls
+// that are canceled at any stage never release the lock of the holder.
+func TestStoreWaitersLeaveTheQueue(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, nil)
+	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	held, lease := must(s.lock(ctx, "job", s.grant(hourMs), 1)), s.grant(hourMs)
+	require.True(t, held.Acquired)
+
+	require.False(t, must(s.lock(ctx, "job", lease, 20)).Acquired)
+	require.Equal(t, 1, s.count("lock/"))
+
+	canceled, cancel := context.WithCancel(ctx)
+	waiting := s.lockLater(canceled, "job", lease)
+	queued(t, cl, "job", 2)
+	cancel()
+	require.Equal(t, codes.Canceled, status.Code(errOf(waiting())))
+	queued(t, cl, "job", 1)
+
+	waiting = s.lockLater(ctx, "job", lease)
+	queued(t, cl, "job", 2)
+	require.True(t, must(s.unlock("job", lease, 0)).Released)
+	requireRejected(t, errOf(waiting()), codes.Aborted, "lost its place")
+
+	waiting = s.lockLater(ctx, "job", lease)
+	queued(t, cl, "job", 2)
+	must(s.revoke(lease))
+	require.Contains(t, []codes.Code{codes.NotFound, codes.Aborted}, status.Code(errOf(waiting())))
+
+	for i := range 40 {
+		lease := s.grant(hourMs)
+		brief, cancel := context.WithTimeout(ctx, time.Duration(i*i)*20*time.Microsecond)
+		resp, _ := s.lock(brief, "job", lease, hourMs)
+		cancel()
+		require.False(t, resp.GetAcquired())
+	}
+	require.Equal(t, held.FencingToken, queued(t, cl, "job", 1).Version)
+}
+
+// PLAIN-3, PLAIN-5: a lock outlives the node that granted it, and a stopping node sends its waiters
+// to other nodes instead of waiting for them.
+func TestStoreLocksSurviveTheirNode(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 3, nil)
+	c.awaitWhole(5)
+	ctx, cl := t.Context(), c.client(client.Config{RequestTimeout: hang})
+	lease, other := via[2].grant(hourMs), via[2].grant(hourMs)
+	held := must(via[2].lock(ctx, "job", lease, 0))
+	ghost := via[2].lockLater(ctx, "job", other)
+	queued(t, cl, "job", 2)
+	c.kill(2)
+	require.False(t, errOf(ghost()).(*storeError).notApplied)
+	require.NoError(t, via[3].keepAlive(lease))
+	requireRejected(t, errOf(via[3].lock(ctx, "job", other, hourMs)), codes.AlreadyExists, "Unlock")
+	require.True(t, must(via[3].unlock("job", other, 0)).Released)
+	c.start(2, false)
+
+	waiting := via[3].lockLater(ctx, "job", other)
+	queued(t, cl, "job", 2)
+	c.stop(3)
+	// On a busy machine the node may stop before the waiter has left.
+	if err := errOf(waiting()); err.(*storeError).notApplied {
+		requireRejected(t, err, codes.Unavailable, "the node is stopping")
+		require.False(t, must(via[1].unlock("job", other, 0)).Released)
+	} else {
+		must(via[1].unlock("job", other, 0))
+	}
+	require.True(t, must(via[1].unlock("job", lease, held.FencingToken)).Released)
+	require.Greater(t, must(via[1].lock(ctx, "job", other, 0)).FencingToken, held.FencingToken)
+}
+
+// Clients of different nodes that change a counter under a lock lose no update.
+func TestStoreLocksExcludeEachOther(t *testing.T) {
+	t.Parallel()
+	_, via := storeCluster(t, 3, nil)
+	const perNode, rounds = 3, 4
+	var workers sync.WaitGroup
+	for _, s := range via {
+		for range perNode {
+			workers.Go(func() {
+				lease := s.grant(hourMs)
+				for range rounds {
+					token := must(s.lock(t.Context(), "job", lease, hourMs)).FencingToken
+					must(0, s.put("log", string(s.get("log").Value)+"x", ""))
+					must(s.unlock("job", lease, token))
+				}
+			})
+		}
+	}
+	workers.Wait()
+	require.Len(t, via[1].get("log").Value, len(via)*perNode*rounds)
+}
