@@ -145,10 +145,12 @@ func (p *Placement) replicaCells(g *PlacedGroup) []ReplicaCell {
 			continue
 		case len(g.Holds) > 0 && !slices.Contains(g.Holds, id) && id != g.Leader:
 			role = "planned"
-		case n == nil || n.troubled() && id != g.Leader || slices.Contains(g.Behind, id):
-			role = "behind"
 		case id == g.Leader:
 			role = "leader"
+		case n == nil || slices.Contains(g.Behind, id):
+			role = "behind"
+		case n.troubled() && n.Health != healthUnreachable: // Behind says which leaders cannot reach it
+			role = "behind"
 		}
 		cells = append(cells, ReplicaCell{id, role})
 	}

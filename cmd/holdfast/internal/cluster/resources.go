@@ -188,15 +188,19 @@ func certificateLevel(s *kvpb.Security, now time.Time) Level {
 	return LevelBad
 }
 
-// expiryText returns the date on which a certificate expires, with the days until then.
+// expiryText returns the date on which a certificate expires, and how soon that is if it is soon.
 func expiryText(expires, now time.Time) string {
-	left := "expired"
-	if days := int(expires.Sub(now) / (24 * time.Hour)); days > 0 {
-		left = "in " + style.Plural(days, "day", "days")
-	} else if expires.After(now) {
-		left = "within a day"
+	const day = 24 * time.Hour
+	date := expires.UTC().Format(time.DateOnly)
+	switch left := expires.Sub(now); {
+	case left >= nodestatus.RenewBefore:
+		return date
+	case left >= day:
+		return fmt.Sprintf("%s (in %s)", date, style.Plural(int(left/day), "day", "days"))
+	case left > 0:
+		return date + " (within a day)"
 	}
-	return fmt.Sprintf("%s (%s)", expires.UTC().Format(time.DateOnly), left)
+	return date + " (expired)"
 }
 
 // expiringCertificates returns one problem for all nodes, whose certificates often expire together.

@@ -85,16 +85,16 @@ func TestPageShowsAKilledNodeAndTheLoadOfTheOthers(t *testing.T) {
 	open(b, server.URL)
 	b.Await(chromium.Contains("totals", "'Keys200 with a TTL or leaseData size130 B'"))
 	b.Await("document.querySelectorAll('#partitions li:first-child .replica').length === 3 && !!document.querySelector('#partitions .leader')")
-	b.Await(`/Node 3 \d/.test(document.getElementById('requests-chart').textContent)`)
+	b.Await(`/Node 3: \d/.test(document.getElementById('requests-chart').textContent)`)
 
 	killThird()
 	// Which words depends on whether the others have a leader to say it.
 	b.Await("/node 3 (is silent|is unreachable|does not answer)/.test(document.getElementById('problems').textContent)")
 	open(b, server.URL) // the history is in the console, not in the page
-	b.Await(chromium.Contains("requests-chart", "'Node 3 no data'"))
+	b.Await(chromium.Contains("requests-chart", "'Node 3: no data'"))
 	b.Await(`!!document.querySelector('#partitions [title="node 3: down or behind"]')`)
 	b.Await(chromium.Contains("totals", "'Keys20'"))
-	require.Regexp(t, `Node 3 \d`, strings.Join(sweep(b, "requests-chart"), "\n"))
+	require.Regexp(t, `Node 3: \d`, strings.Join(sweep(b, "requests-chart"), "\n"))
 	require.Equal(t, true, b.Eval("document.documentElement.scrollWidth <= innerWidth"))
 }
 
@@ -118,7 +118,7 @@ func TestSlowDiskStandsOut(t *testing.T) {
 	server := httptest.NewServer(handlerFor(t, address))
 	defer server.Close()
 	open(b, server.URL)
-	b.Await(chromium.Contains("commit-chart", "'Node 1 slow disk'"))
+	b.Await(chromium.Contains("commit-chart", "'Node 1: slow disk'"))
 	b.Await(chromium.Contains("problems", "'slow disk: log commits take 199 ms on node 1'"))
 	require.Contains(t, b.Text("nodes"), "slow: 199 ms")
 	require.Regexp(t, `3 [A-Z]+`, b.Text("errors-table"))
@@ -154,7 +154,7 @@ func TestChartsAndPartitionsRespond(t *testing.T) {
 	resize(b, 390)
 	open(b, server.URL)
 	b.Await("document.querySelector('#requests-chart .u-over')?.offsetWidth > 100")
-	require.Contains(t, strings.Join(sweep(b, "requests-chart"), "|"), "Node 1 7/sNode 2 –|Node 1 –Node 2 –|Node 1 50/sNode 2 –")
+	require.Contains(t, strings.Join(sweep(b, "requests-chart"), "|"), "Node 1: 7/sNode 2: –|Node 1: –Node 2: –|Node 1: 50/sNode 2: –")
 	require.Contains(t, b.Text("requests-chart"), "Latest values")
 
 	b.Do("Emulation.setTouchEmulationEnabled", map[string]any{"enabled": true}, nil)

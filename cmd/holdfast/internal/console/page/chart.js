@@ -13,9 +13,20 @@ const dashes = [[], [7, 4], [2, 3]];
 
 const numbers = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 const compact = new Intl.NumberFormat('en', { maximumSignificantDigits: 3, notation: 'compact' });
+// The steps of an axis of counts.
+const wholeSteps = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7].flatMap((n) => [n, 2 * n, 5 * n]);
 
 /** @param {number} value */
 export const number = (value) => numbers.format(value);
+
+/**
+ * withUnit formats a value. Long times are given in seconds.
+ * @param {number} value
+ * @param {string} unit
+ */
+function withUnit(value, unit, format = numbers) {
+  return unit === ' ms' && value >= 1000 ? `${format.format(value / 1000)} s` : format.format(value) + unit;
+}
 
 /**
  * clock formats a time of day.
@@ -59,7 +70,7 @@ export class Chart {
 
   /**
    * @param {HTMLElement} parent
-   * @param {string} unit follows each value
+   * @param {string} unit follows each value, and is empty for counts
    */
   constructor(parent, unit) {
     this.#unit = unit;
@@ -93,7 +104,7 @@ export class Chart {
     const plot = new globalThis.uPlot(this.#options(), this.#data(), this.#area);
     this.#plot = plot;
     this.#legend.replaceChildren(...this.#lines.map((line, i) => {
-      const toggle = make('button', '', swatch(i), `Node ${line.node} `, this.#values[i]);
+      const toggle = make('button', '', swatch(i), `Node ${line.node}: `, this.#values[i]);
       toggle.ariaPressed = 'true';
       toggle.title = 'Show or hide this line';
       toggle.addEventListener('click', () => {
@@ -127,7 +138,7 @@ export class Chart {
       scales: { y: { range: (_, __, max) => [0, max > 0 ? (globalThis.uPlot.rangeNum(0, max, 0.1, true)[1] ?? max) : 1] } },
       axes: [
         { ...axis, size: 28, space: 64, incrs: [60, 120, 300, 600, 900, 1800], values: (_, ticks) => ticks.map((t) => clock(t * 1000)) },
-        { ...axis, size: 62, values: (_, ticks) => ticks.map((v) => compact.format(v) + this.#unit) },
+        { ...axis, size: 62, ...(this.#unit ? {} : { incrs: wholeSteps }), values: (_, ticks) => ticks.map((v) => withUnit(v, this.#unit, compact)) },
       ],
       series: [{}, ...this.#lines.map((line, i) => {
         const { name, dash } = styleOf(i);
@@ -153,7 +164,7 @@ export class Chart {
       // Nodes take their samples at different times, so the last slots may still be empty.
       const value = at === null ? line.values.slice(-3).findLast((v) => v !== null) : line.values[at];
       const flag = at === null ? line.flag : '';
-      const text = typeof value === 'number' ? number(value) + this.#unit : '–';
+      const text = typeof value === 'number' ? withUnit(value, this.#unit) : '–';
       this.#values[i].textContent = flag || text;
       this.#values[i].className = flag ? 'value badge bad' : 'value';
     });
