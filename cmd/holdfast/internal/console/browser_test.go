@@ -139,8 +139,8 @@ func TestSlowDiskStandsOut(t *testing.T) {
 	}
 }
 
-// CONSOLE-6. Goal: a chart has a gap where a node was down, and shows its values to a mouse and to a
-// finger. The partitions can be filtered, and nothing violates the content security policy.
+// CONSOLE-6. Goal: a chart has a gap where a node was down, and shows its values to a mouse and to
+// a finger. The partitions can be filtered, and nothing violates the content security policy.
 func TestChartsAndPartitionsRespond(t *testing.T) {
 	b := chromium.Open(t)
 	address, _ := startNode(t)

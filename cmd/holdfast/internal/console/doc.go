@@ -10,6 +10,6 @@
 //	CONSOLE-3  Queries run one at a time, and end with their HTTP request or after --timeout.
 //	CONSOLE-4  If the cluster does not respond, the page says why and what to do.
 //	CONSOLE-5  Charts can be read as tables, and no information is conveyed by colour alone.
-//	CONSOLE-6  The console collects the nodes' samples even while no page is open. The line of a node
-//	           that has died or restarted stays, with a gap where the node was down.
+//	CONSOLE-6  The console collects the nodes' samples even while no page is open. The line of a
+//	           node that has died or restarted stays, with a gap where the node was down.
 package console
