@@ -13,7 +13,7 @@ import (
 // Many clients write a whole pipeline before they read any reply. A server that stops reading when
 // it has no room for more replies would deadlock with them. A connection therefore first merges its
 // finished replies, which suits short replies, and then stores the remaining commands unparsed,
-// which suits long ones. If those do not fit either, it rejects them (REDIS-20).
+// which suits long ones. If those do not fit either, it rejects them (REDIS-12).
 const (
 	// maxBacklogs is the memory of the server beyond which no backlog grows.
 	maxBacklogs = maxHeld / 4 * 3
@@ -50,7 +50,7 @@ type chunk struct {
 // await waits until a command of the connection has been executed or answered, until there is new
 // room for replies, or until the pipeline has overflowed. Meanwhile it extends the backlog if the
 // client would otherwise block forever. It also does so during an outage, so that the timeouts of
-// the waiting commands begin (REDIS-21).
+// the waiting commands begin (REDIS-13).
 func (c *conn) await() {
 	timeout, began := c.server.cfg.Timeout, c.server.uptime()
 	for lastArrival := began; ; {

@@ -54,7 +54,7 @@ func requireHeld(t *testing.T, s *Server, bytes int64) {
 	require.Eventually(t, func() bool { return s.held.Load() == bytes }, 10*time.Minute, time.Millisecond)
 }
 
-// REDIS-20: a client may write its whole pipeline before it reads. Short replies are merged, and
+// REDIS-12: a client may write its whole pipeline before it reads. Short replies are merged, and
 // commands are stored if their replies would exceed the memory of a connection.
 func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
 	t.Parallel()
@@ -84,7 +84,7 @@ func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
 	}
 }
 
-// REDIS-20: the commands of a pipeline that does not fit are rejected from some point on. Each gets
+// REDIS-12: the commands of a pipeline that does not fit are rejected from some point on. Each gets
 // a reply, and the connection ends afterwards.
 func TestTheRestOfAnOverlongPipelineIsRejected(t *testing.T) {
 	t.Parallel()

@@ -10,7 +10,7 @@ import (
 // wholeCluster stands for a partition that every command uses.
 const wholeCluster = -1
 
-// outages decides when the commands of a connection time out (REDIS-21). The timeout of a command
+// outages decides when the commands of a connection time out (REDIS-13). The timeout of a command
 // normally begins with its turn, because waiting for earlier commands is not a failure. A long
 // pipeline would then take hours to fail, a few commands at a time. So after a command has timed
 // out, the waiting commands on its partitions share one more timeout, which is enough to survive an

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// REDIS-21: the time that a command waits for earlier ones on its key does not count.
+// REDIS-13: the time that a command waits for earlier ones on its key does not count.
 func TestTheTimeoutOfACommandBeginsWithItsTurn(t *testing.T) {
 	s := unreachable(t, 0)
 	c := newConn(s, connect(t, s), 1)
@@ -27,7 +27,7 @@ func TestTheTimeoutOfACommandBeginsWithItsTurn(t *testing.T) {
 	require.GreaterOrEqual(t, secondDeadline.Sub(firstEnded), s.cfg.Timeout)
 }
 
-// REDIS-21: during an outage, most commands of a long pipeline fail without a timeout of their own.
+// REDIS-13: during an outage, most commands of a long pipeline fail without a timeout of their own.
 func TestAnOutageFailsAPipelineTogether(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"SET k%d v", "GET k%d", "APPEND k %d", "WATCH k%d", "SCAN 0 MATCH %d"} {
@@ -52,7 +52,7 @@ func TestAnOutageFailsAPipelineTogether(t *testing.T) {
 	}
 }
 
-// REDIS-21: an outage shortens only the timeouts of waiting commands on the affected partitions.
+// REDIS-13: an outage shortens only the timeouts of waiting commands on the affected partitions.
 func TestOutagesAreTrackedForEachPartition(t *testing.T) {
 	o := outages{timeout: 10 * time.Second, partitionOf: func(key []byte) (int, bool) { return int(key[0]), true }}
 	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }

@@ -56,7 +56,7 @@ type Config struct {
 	// that the sessions of all partitions are not refreshed at once. The default is 1 minute.
 	KeepAlive time.Duration
 	// MaxKey and MaxValue are the maximum sizes of keys and values in bytes, and MaxBatch is the
-	// maximum number of items in a batch. The defaults match the servers' defaults: 4 KiB, 1 MiB
+	// maximum number of writes in a batch. The defaults match the servers' defaults: 4 KiB, 1 MiB
 	// and 128.
 	MaxKey, MaxValue, MaxBatch int
 	// MaxItems is the maximum number of items in a MultiGet or MultiPut. The default is 1024.
