@@ -33,8 +33,8 @@ type backlog struct {
 	pending chan chunk
 	// err is the error that follows the chunks.
 	err error
-	// held is the memory of the chunks. It is part of Server.held, but not of conn.held: it must not
-	// keep commands from starting, because only that frees it. Any goroutine may read it.
+	// held is the memory of the chunks. It is part of Server.held, but not of conn.held: it
+	// must not keep commands from starting, which is what frees it. Any goroutine may read it.
 	held atomic.Int64
 }
 

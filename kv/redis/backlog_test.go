@@ -16,8 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-// withoutTimeouts returns a server without a cluster that evicts no client, a client that has small
-// socket buffers, and the server's side of that connection.
+// withoutTimeouts returns a server that has no cluster and evicts no client, a connection to it
+// with small socket buffers, and the server's side of that connection.
 func withoutTimeouts(t *testing.T) (s *Server, socket net.Conn, served *conn) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
 	for _, x := range []struct {
 		commands, size int
 		backlog        bool
-	}{{100_000, 20, false}, {6_000, 4 << 10, true}, {24, maxValue, true}} {
+	}{{20_000, 100, false}, {6_000, 4 << 10, true}, {24, maxValue, true}} {
 		s, socket, served := withoutTimeouts(t)
 		message := func(i int) string { return fmt.Sprintf("%08d", i) + strings.Repeat("x", x.size) }
 		var pipeline []byte

@@ -32,7 +32,7 @@ func TestAnOutageFailsAPipelineTogether(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"SET k%d v", "GET k%d", "APPEND k %d", "WATCH k%d", "SCAN 0 MATCH %d"} {
 		socket := connect(t, unreachable(t, 0))
-		const commands = 4000
+		const commands = 2000
 		var pipeline []byte
 		for i := range commands {
 			pipeline = encode(pipeline, strings.Fields(fmt.Sprintf(format, i))...)

@@ -13,8 +13,8 @@ import (
 const (
 	// maxCombined bounds the jobs in one transaction.
 	maxCombined = 256
-	// maxCombinedTime is how long an attempt may have run before it takes no further job. It is well
-	// below the time for which a transaction reserves its keys.
+	// maxCombinedTime is how long an attempt may have run before it takes no further job. It is
+	// well below the time for which a transaction reserves its keys.
 	maxCombinedTime = 20 * time.Millisecond
 )
 
