@@ -25,6 +25,7 @@ import (
 // trio is three nodes whose ports stay reserved while they are down.
 type trio struct {
 	t       *testing.T
+	timeout time.Duration
 	members map[env.NodeID]string
 	ports   map[string]*net.TCPListener
 	nodes   [3]struct {
@@ -35,8 +36,9 @@ type trio struct {
 	isolated atomic.Uint64
 }
 
-func newTrio(t *testing.T) *trio {
-	c := &trio{t: t, members: map[env.NodeID]string{}, ports: map[string]*net.TCPListener{}}
+// newTrio starts nodes that give up on a command after timeout, or after their default if it is 0.
+func newTrio(t *testing.T, timeout time.Duration) *trio {
+	c := &trio{t: t, timeout: timeout, members: map[env.NodeID]string{}, ports: map[string]*net.TCPListener{}}
 	reserve := func() string {
 		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		require.NoError(t, err)
@@ -57,7 +59,7 @@ func (c *trio) start(i int) {
 	n, id := &c.nodes[i], env.NodeID(i+1)
 	s, err := server.Start(server.Config{
 		Node: id, ClusterName: "test", Members: c.members, Dir: n.dir, New: n.Server == nil, Partitions: 4,
-		RedisAddress: n.redis, Logger: slog.New(slog.DiscardHandler),
+		RedisAddress: n.redis, RedisTimeout: c.timeout, Logger: slog.New(slog.DiscardHandler),
 		Listen: func(_, address string) (net.Listener, error) {
 			f, err := c.ports[address].File()
 			if err != nil {
@@ -132,7 +134,7 @@ func operate(h *checker.History, c *redis.Client, random *rand.Rand, round int64
 // RCLI-3. Each node in turn is killed, and cut off with its clients; each fault lasts for a number
 // of answers.
 func TestGoRedisHistoriesAreLinearizable(t *testing.T) {
-	c, h := newTrio(t), checker.New(t)
+	c, h := newTrio(t, 0), checker.New(t)
 	var answers, failures atomic.Int64
 	var clients sync.WaitGroup
 	ctx, stop := context.WithCancel(t.Context())

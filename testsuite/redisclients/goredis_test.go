@@ -40,12 +40,8 @@ func serve(t *testing.T) string {
 	return s.RedisAddr()
 }
 
-// connect returns a client of a new cluster. It does not give up early, either.
-func connect(t *testing.T) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: serve(t), DialTimeout: hang, ReadTimeout: hang, WriteTimeout: hang, PoolTimeout: hang})
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
+// connect returns a client of a new cluster.
+func connect(t *testing.T) *redis.Client { return newClient(t, serve(t)) }
 
 // RCLI-1: commands of all kinds get the replies that go-redis expects.
 func TestGoRedisWorks(t *testing.T) {

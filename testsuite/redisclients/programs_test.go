@@ -14,9 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// install runs a command that installs the package in its last argument. If that fails, the test is
-// skipped.
-func install(t *testing.T, command ...string) {
+// install runs a command that installs what is named. If that fails, the test is skipped.
+func install(t *testing.T, name string, command ...string) {
 	t.Helper()
 	if _, err := exec.LookPath(command[0]); err != nil {
 		t.Skipf("there is no %s here", command[0])
@@ -26,22 +25,25 @@ func install(t *testing.T, command ...string) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.WaitDelay = time.Second // for processes of its own that hold its output
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Skipf("%s is not installed, because %s failed: %v\n%s", command[len(command)-1], command[0], err, out)
+		t.Skipf("%s is not installed, because %s failed: %v\n%s", name, command[0], err, out)
 	}
 }
 
-// fromCondaForge installs a package with micromamba, and returns the directory of its programs.
-func fromCondaForge(t *testing.T, name string) string {
+// fromCondaForge installs packages with micromamba, and returns the directory of their programs.
+func fromCondaForge(t *testing.T, names ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	install(t, "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--override-channels", "--channel", "conda-forge", name)
+	create := []string{"micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--override-channels", "--channel", "conda-forge"}
+	install(t, names[0], append(create, names...)...)
 	return filepath.Join(dir, "bin")
 }
 
 // run returns what a program prints. The program must succeed.
 func run(t *testing.T, input string, command ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	ctx, cancel := context.WithTimeout(t.Context(), hang)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	var messages bytes.Buffer
 	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &messages
 	out, err := cmd.Output()
@@ -65,20 +67,6 @@ func redisTool(t *testing.T, name string) string {
 		t.Skipf("there is no %s here: install Debian's package redis-server, or micromamba", name)
 	}
 	return filepath.Join(fromCondaForge(t, "redis-server"), name)
-}
-
-// pythonWithRedis returns the command for a Python that has redis-py, which it installs if
-// necessary. Versions before 5, such as that of Debian 12, do not speak RESP3.
-func pythonWithRedis(t *testing.T) []string {
-	if exec.CommandContext(t.Context(), "python3", "-c", "import redis; assert redis.VERSION[0] >= 5").Run() == nil {
-		return []string{"python3"}
-	}
-	if _, err := exec.LookPath("micromamba"); err == nil {
-		return []string{filepath.Join(fromCondaForge(t, "redis-py>=5,<9"), "python3")}
-	}
-	dir := t.TempDir()
-	install(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries=1", "--target="+dir, "redis<9")
-	return []string{"env", "PYTHONPATH=" + dir, "python3"}
 }
 
 // RCLI-2: redis-cli prints what it prints with Redis, also with --scan and --pipe.
@@ -122,18 +110,4 @@ func TestRedisBenchmarkWorks(t *testing.T) {
 	for _, name := range []string{"PING_INLINE", "PING_MBULK", "SET", "GET", "INCR", "MSET (10 keys)"} {
 		require.Regexp(t, regexp.QuoteMeta(name)+`: [0-9.]+ requests per second`, out)
 	}
-}
-
-// RCLI-2: redis-py works.
-func TestRedisPyWorks(t *testing.T) {
-	t.Parallel()
-	run(t, "", append(pythonWithRedis(t), "testdata/redis-py.py", newPort(t))...)
-}
-
-// RCLI-2: ioredis works.
-func TestIoredisWorks(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	install(t, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--loglevel=error", "--prefix="+dir, "ioredis@6")
-	run(t, "", "env", "NODE_PATH="+filepath.Join(dir, "node_modules"), "node", "testdata/ioredis.js", newPort(t))
 }

@@ -3,12 +3,8 @@ package redisclients
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -22,24 +18,6 @@ var shapes = strings.Split("GET k,SET k v,SET k v EX t,SET k v KEEPTTL,SET k v N
 	"SETEX k t v,SETNX k v,GETSET k v,GETDEL k,GETEX k EX t,GETEX k PERSIST,MSET k v k v,MSETNX k v k v,MGET k k,DEL k k,EXISTS k k,"+
 	"INCR k,DECRBY k 3,APPEND k v,SETRANGE k 1 v,STRLEN k,TTL k,TTL k,TTL k,TTL k,PERSIST k,EXPIRE k t,EXPIRE k t NX,EXPIRE k t XX,"+
 	"EXPIRE k t GT,EXPIRE k t LT,EXPIRE k t XX LT,EXPIRE k 0,EXPIRE k -1 GT,EXPIRE k -1 LT,EXPIREAT k 1 XX", ",")
-
-// startRedis returns a client of a real Redis.
-func startRedis(t *testing.T) *redis.Client {
-	dir, err := os.MkdirTemp("", "redis") // the path of a socket must be short
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	socket := filepath.Join(dir, "socket")
-	cmd := exec.CommandContext(t.Context(), redisTool(t, "redis-server"), "--port", "0", "--unixsocket", socket, "--save", "", "--dir", dir)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	c := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, ReadTimeout: hang, WriteTimeout: hang})
-	t.Cleanup(func() { _ = c.Close() })
-	require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, hang, 100*time.Millisecond)
-	if c.ExpireNX(t.Context(), "none", time.Hour).Err() != nil {
-		t.Skip("there is no redis-server of version 7 or newer here")
-	}
-	return c
-}
 
 func replies(t *testing.T, p redis.Pipeliner, commands [][]any) (all []string) {
 	for _, command := range commands {
@@ -58,7 +36,7 @@ func replies(t *testing.T, p redis.Pipeliner, commands [][]any) (all []string) {
 
 // RCLI-4: random commands go to both.
 func TestRepliesAreThoseOfRedis(t *testing.T) {
-	theirs, ours, random := startRedis(t), connect(t), rand.New(rand.NewPCG(1, 2))
+	theirs, ours, random := newClient(t, startRedis(t)), connect(t), rand.New(rand.NewPCG(1, 2))
 	days := random.Perm(3600) // no two are equal: GT and LT would then compare milliseconds
 	for round := range 1500 {
 		commands := make([][]any, 1+random.IntN(6))

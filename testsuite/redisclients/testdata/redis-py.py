@@ -1,4 +1,4 @@
-"""Does what users of redis-py do first. The argument is the server's port."""
+"""Does what users of redis-py do first. The first argument is the server's port."""
 
 import sys
 import time
@@ -6,7 +6,7 @@ import time
 import redis
 
 
-def check(r):
+def check(r: redis.Redis) -> None:
     r.delete("visits", "gone", "none")
     assert r.set("user1", "john")
     assert r.get("user1") == "john"
