@@ -15,5 +15,6 @@
 //	        median over rounds.
 //	MEAS-2  When Run returns, no server runs and no temporary file is left. If this process is
 //	        killed, the servers die with it.
-//	MEAS-3  A measurement in which an operation failed is an error, not a result.
+//	MEAS-3  A measurement in which an operation failed is an error, not a result. The exception is
+//	        a call of the rate limiter for which the server gives up: it is repeated, and reported.
 package measure

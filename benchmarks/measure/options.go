@@ -65,7 +65,7 @@ const usageText = `Measures Holdfast beside other stores on this machine.
   go run . size [FLAGS]       throughput with many keys, relative to that with few
   go run . watch [FLAGS]      what 1,000 watches cost that share the keys, and when events come
   go run . txn [FLAGS]        transactions that put two keys, beside puts
-  go run . redis [FLAGS]      the port for Redis clients beside Redis
+  go run . redis [FLAGS]      the port for Redis clients beside Redis: pipelines and a rate limiter
   go run . table FILE...      tables of the results that --json wrote, all together
 `
 

@@ -15,7 +15,8 @@ type Result struct {
 	Round string `json:"round"`
 	// Store is the name of the store.
 	Store string `json:"store"`
-	// Measured is put, get, pipelinedPut, pipelinedGet, apps, failover, growth, size, watch or txn.
+	// Measured is put, get, pipelinedPut, pipelinedGet, limiterOnOne, limiterOnAll, apps, failover,
+	// growth, size, watch or txn.
 	Measured string `json:"measured"`
 	// Workload is the name of the workload if Measured is apps.
 	Workload string `json:"workload,omitempty"`
@@ -71,6 +72,8 @@ const (
 	// waiters that got the lock before the measurement ended.
 	waiterMillis = "waiter_ms"
 	servedShare  = "served_share"
+	// failedCalls is the number of calls for which the server gave up, including the warm-up.
+	failedCalls = "failed_calls"
 )
 
 // ReadResults reads what --json wrote.

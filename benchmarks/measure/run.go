@@ -12,7 +12,18 @@ import (
 type turn func(ctx context.Context, c *cluster, o Options, report func(Result)) error
 
 var turns = map[string]turn{
-	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Watch: watch, Txn: compare, Redis: compare,
+	Compare: compare, Apps: apps, Failover: failover, Growth: growth, Size: size, Watch: watch, Txn: compare, Redis: redis,
+}
+
+// redis measures pipelines, and then a rate limiter.
+func redis(ctx context.Context, c *cluster, o Options, report func(Result)) error {
+	if err := compare(ctx, c, o, report); err != nil {
+		return err
+	}
+	if err := c.rest(ctx); err != nil {
+		return err
+	}
+	return limiter(ctx, c, o, report)
 }
 
 // Run measures the stores in turns, with their data in dir. One that fails is left out of that

@@ -11,6 +11,8 @@ type Store struct {
 	Name string
 	// GetNote is shown in tables, and says how gets differ from linearizable ones.
 	GetNote string
+	// WritesAnywhere is set if a client that is connected to any one server can write.
+	WritesAnywhere bool
 	// Command is the program and the arguments of a server, which runs until it is killed.
 	Command func(n Node) []string
 	// Open returns a client that is connected to the servers at these addresses.

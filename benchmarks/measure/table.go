@@ -32,6 +32,8 @@ var columnsOf = map[string][]column{
 
 	pipelinedPut: workloadColumns("puts/s"),
 	pipelinedGet: workloadColumns("gets/s"),
+	limiterOnOne: limiterColumns,
+	limiterOnAll: limiterColumns,
 
 	Failover: {
 		{"median ms", downMillis, 0.5, true},
@@ -63,6 +65,9 @@ var columnsOf = map[string][]column{
 		{"event ms", eventMillis, 0.5, false},
 	},
 }
+
+// limiterColumns show the failures of the worst round.
+var limiterColumns = slices.Insert(workloadColumns("calls/s"), 1, column{"failed calls", failedCalls, 1, false})
 
 func workloadColumns(perSecond string) []column {
 	return []column{
@@ -170,6 +175,9 @@ func (r Result) title() string {
 	}
 	if r.Keys > 0 && r.Measured != Growth {
 		title += fmt.Sprintf(", %s keys", thousands(r.Keys))
+	}
+	if r.Measured == limiterOnOne || r.Measured == limiterOnAll {
+		return title
 	}
 	return fmt.Sprintf("%s, values of %s B", title, thousands(r.ValueSize))
 }

@@ -47,6 +47,7 @@ func ForRedisClients(program, server string) []measure.Store {
 // at peerAddresses.
 func holdfastForRedisClients(program string) measure.Store {
 	s := holdfast("holdfast", program, 16)
+	s.WritesAnywhere = true
 	command, open := s.Command, s.Open
 	s.Command = func(n measure.Node) []string {
 		own := n.Clients[n.ID-1]
@@ -182,17 +183,23 @@ func (c *redisClient) PutAll(ctx context.Context, pairs []measure.Pair) error {
 	for _, p := range pairs {
 		commands = append(commands, []string{"SET", p.Key, string(p.Value)})
 	}
-	if c.replicas > 0 {
-		commands = append(commands, []string{"WAIT", strconv.FormatInt(c.replicas, 10), replicaTimeout})
+	_, err := c.write(ctx, commands...)
+	return err
+}
+
+// write is exec for commands that write. It also waits for the replicas.
+func (c *redisClient) write(ctx context.Context, commands ...[]string) ([]any, error) {
+	if c.replicas == 0 {
+		return c.exec(ctx, commands...)
 	}
-	replies, err := c.exec(ctx, commands...)
-	if err != nil || c.replicas == 0 {
-		return err
+	replies, err := c.exec(ctx, append(commands, []string{"WAIT", strconv.FormatInt(c.replicas, 10), replicaTimeout})...)
+	if err != nil {
+		return nil, err
 	}
-	if n, _ := replies[len(pairs)].(int64); n < c.replicas {
-		return fmt.Errorf("%d replicas have the writes, not %d", n, c.replicas)
+	if n, _ := replies[len(commands)].(int64); n < c.replicas {
+		return nil, fmt.Errorf("%d replicas have the writes, not %d", n, c.replicas)
 	}
-	return nil
+	return replies[:len(commands)], nil
 }
 
 // Get implements measure.Client.
