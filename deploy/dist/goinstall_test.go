@@ -89,7 +89,8 @@ func TestClusterRunsAfterGoInstall(t *testing.T) {
 		"GOBIN=" + bin, "GOPRIVATE=github.com/holdfastdb", "GONOPROXY=github.com/holdfastdb", "GOSUMDB=off",
 		"GOPROXY=" + strings.TrimSuffix(goEnv("GOPROXY"), ",direct"),
 	}, gitEnv...)
-	run(t, t.TempDir(), env, "go", "install", programPackage+"@"+testVersion)
+	// Only this module's packages are compiled again, and that is faster without optimization.
+	run(t, t.TempDir(), env, "go", "install", "-gcflags="+modulePath+"/...=-N -l -dwarf=false", "-ldflags=-s -w", programPackage+"@"+testVersion)
 	checkModuleZip(t, filepath.Join(cache, "cache", "download", modulePath, "@v", testVersion+".zip"), testVersion)
 
 	h := installed{t, filepath.Join(bin, "holdfast")}

@@ -11,8 +11,10 @@ import (
 // reads it as Markdown, and would drop <NAME> as HTML and join the lines of tables.
 func toMarkdown(c *cobra.Command) {
 	c.DisableAutoGenTag = true
+	c.InitDefaultHelpFlag()
 	c.Short, c.Long = escape(c.Short), paragraphs(c.Long)
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = escape(f.Usage) })
+	// As a block quote, the description is indented below the flag.
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = "\n> " + escape(f.Usage) })
 	for _, sub := range c.Commands() {
 		toMarkdown(sub)
 	}
