@@ -38,7 +38,7 @@ func linuxPackage(format string, r release, p platform, contents []file, root st
 	if format == "rpm" {
 		packager, info.Depends = rpm.DefaultRPM, []string{"/usr/sbin/groupadd", "/usr/sbin/useradd"}
 		// rpm removes only the directories that a package lists.
-		for _, dir := range []string{"/etc/holdfast", "/usr/share/doc/holdfast", "/usr/share/licenses/holdfast"} {
+		for _, dir := range []string{"/etc/holdfast", "/usr/share/holdfast", "/usr/share/doc/holdfast", "/usr/share/licenses/holdfast"} {
 			info.Contents = append(info.Contents, &files.Content{Destination: dir, Type: files.TypeDir})
 		}
 	}
