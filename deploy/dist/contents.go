@@ -124,7 +124,7 @@ func (b *builder) manPages() ([]file, error) {
 	return list, err
 }
 
-// platformFiles returns the program for a platform, and the other files that depend on the platform.
+// platformFiles returns the program for a platform, and the other files that are specific to it.
 func (b *builder) platformFiles(p platform) ([]file, error) {
 	path, err := b.program(p)
 	if err != nil {

@@ -46,7 +46,8 @@ func Read() Info {
 }
 
 // describe combines the stamps with what the go command has recorded. `go install` records the
-// version of the module, and `go build` in a clone records the commit and a version derived from it.
+// version of the module, and `go build` in a clone records the commit, and derives a version
+// from it.
 func describe(b *debug.BuildInfo, version, commit string) Info {
 	i := Info{
 		Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH,
