@@ -59,7 +59,9 @@ func (c *Caller) AdmitValues(bytes int) bool {
 	if more <= 0 {
 		return true
 	}
-	if bytes >= largeBytes && c.held.overfull() {
+	// The rest of the read may need this node's memory too. If the node were full, the read would
+	// wait for the memory that it holds itself.
+	if bytes >= largeBytes && c.held.bytes.Load()+more > c.held.limit/4*3 {
 		return false
 	}
 	c.reserved.Add(more)

@@ -24,7 +24,7 @@ func TestStoreChecksEveryKey(t *testing.T) {
 	g, ctx := newGuarded(t, 1), t.Context()
 	s := g.storeAs(t, secure.User, "app")
 	lease := s.grant(hourMs)
-	// Each call is made for the prefixes that the user may read and write, read, write, and neither.
+	// Each call is made for prefixes with both permissions, only read, only write, and neither.
 	for name, x := range map[string]struct {
 		allowed string
 		call    func(key []byte) error

@@ -94,8 +94,12 @@ func TestStoreLeasesEnd(t *testing.T) {
 	require.True(t, must(s.lock(ctx, "job", lease, hourMs)).Acquired)
 	eventually(t, func() bool { return !s.get("short").Found })
 
-	require.NoError(t, s.put("k", "", lease))
-	must(c.client(client.Config{RequestTimeout: hang}).Do(ctx, client.Op{Kind: client.KindEndLease, Key: []byte("k"), Lease: must(strconv.ParseUint(lease, 16, 64))}))
+	cl, key := c.client(client.Config{RequestTimeout: hang}), []byte("k")
+	for must(cl.Layout(ctx)).SamePartition(key, []byte("_holdfast/lease/"+lease)) {
+		key = append(key, 'k')
+	}
+	require.NoError(t, s.put(string(key), "", lease))
+	must(cl.Do(ctx, client.Op{Kind: client.KindEndLease, Key: key, Lease: must(strconv.ParseUint(lease, 16, 64))}))
 	requireRejected(t, s.keepAlive(lease), codes.NotFound, "expired or was revoked")
 	eventually(t, func() bool { return s.count("") == 0 })
 }

@@ -64,8 +64,8 @@ type Limits struct {
 	Queued int
 	// Respond, if set, may turn the error of a unary call into a response.
 	Respond func(error) (any, error)
-	// Failed, if set, is called with the error of a unary call, also if the call was rejected before
-	// it reached its handler.
+	// Failed, if set, is called with the error of a unary call, also if the call was rejected
+	// before it reached its handler.
 	Failed func(context.Context, error)
 	// End, if set, may replace the error that ends a client stream after it has begun.
 	End func(error) error

@@ -38,7 +38,7 @@ var (
 	errNoLease  = failf(codes.NotFound, "the lease has expired or was revoked: grant a new one")
 )
 
-// classify converts an error of a call (PLAIN-2). cause is why the call's context has ended, or nil.
+// classify converts an error of a call (PLAIN-2). cause is why its context has ended, or nil.
 func classify(err, cause error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f

@@ -12,7 +12,7 @@ import (
 
 // This file converts between the messages of the service and the items of a batch.
 
-// maxTxnWrites and maxTxnItems are the default limits of a batch, in the Go client and in the nodes.
+// maxTxnWrites and maxTxnItems are the default limits of a batch, in the Go client and the nodes.
 const (
 	maxTxnWrites = 128
 	maxTxnItems  = kvop.GetFactor * maxTxnWrites

@@ -60,7 +60,7 @@ func (s *Service) KeepAlive(ctx context.Context, in *storepb.KeepAliveRequest) (
 		}
 		lost, err := x.forParts(ctx, core.KeepLease, id, append(l.Keys, l.key()))
 		if lost {
-			// A lease ends with its first part. If this fails, the other parts expire by themselves.
+			// A lease ends with its first part. If this fails, the other parts expire later.
 			_ = x.revoke(ctx, l)
 			return nil, errNoLease
 		}

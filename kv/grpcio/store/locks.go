@@ -106,8 +106,8 @@ func (x *execution) newLock(ctx context.Context, in *storepb.LockRequest, id uin
 	if err := x.attach(ctx, layout, id, queue); err != nil {
 		return nil, err
 	}
-	// This only reports a mistake, which would make the lease wait for itself. Concurrent calls that
-	// both pass it exclude each other like any two waiters.
+	// This only reports a mistake, which would make the lease wait for itself. Concurrent calls
+	// that both pass it exclude each other like any two waiters.
 	switch entries, err := x.queueEntries(ctx, queue, id); {
 	case err != nil:
 		return nil, err

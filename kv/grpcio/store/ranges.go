@@ -37,8 +37,8 @@ func (s *Service) List(ctx context.Context, in *storepb.ListRequest) (*storepb.L
 }
 
 const (
-	// maxRangeDeletes bounds the calls of DeleteRange that are executed at a time, each of which may
-	// hold a few MiB of keys. The others wait.
+	// maxRangeDeletes bounds the calls of DeleteRange that are executed at a time, each of which
+	// may hold a few MiB of keys. The others wait.
 	maxRangeDeletes = 16
 	// maxRangeDeleteTime bounds a call of DeleteRange.
 	maxRangeDeleteTime = 10 * time.Minute
@@ -48,7 +48,7 @@ const (
 func (s *Service) DeleteRange(ctx context.Context, in *storepb.DeleteRangeRequest) (*storepb.DeleteRangeResponse, error) {
 	spec := client.ListSpec{Prefix: in.Prefix, From: in.Start, To: in.End}
 	keys := spec.Range()
-	// Permissions are granted for prefixes, so deleting the common prefix stands for the whole range.
+	// Permissions are granted for prefixes, so the common prefix stands for the whole range.
 	c := call{in: in, wait: maxRangeDeleteTime, request: &kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{
 		{Kind: kvpb.OpKind_CHECK_RANGE, Key: keys.From, RangeEnd: keys.To}, {Kind: kvpb.OpKind_ERASE, Key: keys.CommonPrefix()},
 	}}}

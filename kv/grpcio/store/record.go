@@ -96,8 +96,8 @@ func (x *execution) attachAll(ctx context.Context, items []core.Item) error {
 	return nil
 }
 
-// attach makes sure that a lease has a part in the partition of key. It creates the part and adds it
-// to the record in one transaction (PLAIN-3).
+// attach makes sure that a lease has a part in the partition of key. It creates the part and adds
+// it to the record in one transaction (PLAIN-3).
 func (x *execution) attach(ctx context.Context, layout core.Layout, id uint64, key []byte) error {
 	for {
 		l, err := x.readLease(ctx, id)
