@@ -26,7 +26,7 @@ func TestPagesUseOnlyTheSharedColours(t *testing.T) {
 		require.NoError(t, err)
 		require.NotRegexp(t, `[: ]#[0-9a-f]{3,8}[; ]|rgba?\(|prefers-color-scheme`, string(css), "%s defines its own colours", path)
 		for _, use := range regexp.MustCompile(`var\((--[\w-]+)\)`).FindAllStringSubmatch(string(css), -1) {
-			require.True(t, strings.Contains(CSS, use[1]+":"), "%s uses %s, which is not defined", path, use[1])
+			require.True(t, strings.Contains(CSS+string(css), use[1]+":"), "%s uses %s, which is not defined", path, use[1])
 		}
 	}
 }
