@@ -59,6 +59,17 @@ provide_for_tests() {
 	[[ $OSTYPE == linux* ]] || return 0
 	[[ -n ${HOLDFAST_CHROMIUM-} ]] || have chromium-browser || have google-chrome || provide chromium chromium || true
 	provide systemd-analyze systemd || true
+	provide_for_languages
+}
+
+# Debian's gRPC packages are for Debian's Python, which the test finds even if it is not first in PATH.
+provide_for_languages() {
+	provide grpcurl '' grpcurl || true
+	provide npm npm nodejs || true
+	/usr/bin/python3 -c 'import grpc, grpc_tools.protoc' 2>/dev/null && return
+	in_ci && have apt-get || return 0
+	echo "installing Debian's packages python3-grpcio and python3-grpc-tools"
+	apt_install python3-grpcio python3-grpc-tools python3-protobuf >"$STEP_DIR/apt.log" 2>&1 || cat "$STEP_DIR/apt.log"
 }
 
 # The solvers come from Debian only: what they prove within their limits depends on their versions.
