@@ -182,19 +182,17 @@ func (c *conn) serve() {
 	if !c.admit() {
 		return
 	}
-	var writing, discarding sync.WaitGroup
+	var writing sync.WaitGroup
 	writing.Go(c.write)
 	c.read()
-	c.dropBacklog()
+	// After QUIT or a protocol error, the client may not read before it has sent the rest.
+	discarded := c.discardInput()
 	c.work.start()
 	c.out.close()
-	// After QUIT or a protocol error, the client may not read before it has sent the rest.
-	discarding.Go(func() { _, _ = io.Copy(io.Discard, c.stream) })
 	writing.Wait()
 	c.work.drain()
 	c.resetTxn()
-	c.hangUp()
-	discarding.Wait()
+	c.hangUp(discarded)
 }
 
 // admit runs Config.Admit, and reports whether the client may send commands. If it may not, admit
@@ -212,20 +210,37 @@ func (c *conn) admit() bool {
 		if stream != nil {
 			_, _ = stream.Write(resp.AppendError(nil, err.Error()))
 		}
-		c.hangUp()
+		c.hangUp(c.discardInput())
 		return false
 	}
 	c.setAccess(access)
 	return true
 }
 
-// hangUp closes the connection after the client has had a chance to read everything.
-func (c *conn) hangUp() {
+// discardInput drops all input that has not been parsed, and all that still arrives. The result is
+// closed when the input has ended. The stream never has two readers at a time.
+func (c *conn) discardInput() <-chan struct{} {
+	pending, discarded := c.backlog.pending, make(chan struct{})
+	c.dropBacklog()
+	go func() {
+		defer close(discarded)
+		if pending != nil {
+			<-pending
+		}
+		_, _ = io.Copy(io.Discard, c.stream) // a deadline or Close is expected to end this
+	}()
+	return discarded
+}
+
+// hangUp closes the connection after the client has had a chance to read everything. discarded is
+// the result of discardInput.
+func (c *conn) hangUp(discarded <-chan struct{}) {
 	if half, ok := c.stream.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = c.raw.SetReadDeadline(time.Now().Add(lingerTimeout))
-		_, _ = io.Copy(io.Discard, c.stream) // the deadline is expected to end this
+		<-discarded
 	}
 	_ = c.stream.Close()
+	<-discarded
 }
 
 // read handles commands until the client closes the connection, sends QUIT, violates the
