@@ -163,10 +163,11 @@ func planFlush(a [][]byte) (*plan, string) {
 }
 
 // flushItems returns the deletes that flush a page. They omit the keys of distributed locks:
-// deleting one would grant the lock to a second client while the first one still holds it.
+// deleting one would grant the lock to a second client while the first one still holds it. They
+// also omit the records of leases, without which a holder could not keep its lock.
 func flushItems(page []client.Pair) (items []client.Item) {
 	for i := range page {
-		if !core.IsLockKey(page[i].Key) {
+		if key := page[i].Key; !core.IsLockKey(key) && !core.IsLeaseRecord(key) {
 			items = append(items, client.Item{Kind: client.KindDelete, Key: page[i].Key})
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
@@ -59,12 +60,15 @@ func TestRedisFlushKeepsDistributedLocks(t *testing.T) {
 	store := c.connect()
 	_, err := store.Lock(t.Context(), "job", client.LockOptions{TTL: time.Hour})
 	require.NoError(t, err)
+	_, err = storepb.NewStoreClient(dialNode(t, c.servers[1].Addr(), nil)).GrantLease(t.Context(), &storepb.GrantLeaseRequest{TtlMs: 3_600_000})
+	require.NoError(t, err)
 	for _, keys := range []int{2, 200} {
 		require.Equal(t, []string{"OK", "OK"}, c.redis(1).do("MSET"+numberedWords(keys, " lock/%d v"), "FLUSHDB"))
 		left, err := store.List(t.Context(), client.ListSpec{})
 		require.NoError(t, err)
-		require.Len(t, left.Pairs, 1)
-		require.True(t, core.IsLockKey(left.Pairs[0].Key))
+		require.Len(t, left.Pairs, 2)
+		require.True(t, core.IsLeaseRecord(left.Pairs[0].Key))
+		require.True(t, core.IsLockKey(left.Pairs[1].Key))
 	}
 }
 

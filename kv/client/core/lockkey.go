@@ -6,14 +6,13 @@ import "bytes"
 // "lock/{NAME}/", the lease ID in hexadecimal, and possibly the suffix that Layout.Near adds.
 // Writing such a key changes its version, and thus the order of the queue.
 func IsLockKey(key []byte) bool {
-	const idDigits = 16
 	rest, found := bytes.CutPrefix(key, []byte("lock/{"))
 	nameEnd := bytes.LastIndex(rest, []byte("}/"))
 	if !found || nameEnd < 1 {
 		return false
 	}
 	id, suffix, hasSuffix := bytes.Cut(rest[nameEnd+len("}/"):], []byte("."))
-	if len(id) != idDigits || len(bytes.Trim(id, "0123456789abcdef")) > 0 {
+	if !isLeaseID(id) {
 		return false
 	}
 	return !hasSuffix || len(suffix) > 0 && len(bytes.Trim(suffix, "0123456789abcdefghijklmnopqrstuvwxyz")) == 0

@@ -14,9 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
-// recordPrefix, followed by the ID of a lease, is the key of the lease's record.
-const recordPrefix = "_holdfast/lease/"
-
 // record is the stored description of a lease (PLAIN-3), in JSON. Nodes of all versions share this
 // format.
 type record struct {
@@ -36,7 +33,7 @@ type lease struct {
 	remaining time.Duration
 }
 
-func (l *lease) key() []byte { return []byte(recordPrefix + formatLease(l.id)) }
+func (l *lease) key() []byte { return []byte(core.LeaseRecordPrefix + formatLease(l.id)) }
 
 func (l *lease) ttl() time.Duration { return time.Duration(l.TTLMs) * time.Millisecond }
 

@@ -23,6 +23,7 @@ func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 	const holder = "lock/{boss}/80000000000000ab.3"
 	p := newProgram(t)
 	p.succeed(t, "put", holder, "80000000000000ab a")
+	p.succeed(t, "put", "_holdfast/lease/80000000000000ab", `{"ttl_ms":1000}`)
 	p.succeed(t, "put", "lock/{boss}/config", "1")
 	out, talk := p.succeed(t, "export")
 	require.Equal(t, p.Versions(`{"key":"lock/{boss}/config","value":"1","version":<lock/{boss}/config>}`)+"\n", out)
@@ -30,6 +31,7 @@ func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 
 	before, _ := p.succeed(t, "scan", "--sorted", "-o", "json")
 	p.input = `{"key":"` + holder + `","value":"80000000000000ab a","version":1}` + "\n" +
+		`{"key":"_holdfast/lease/80000000000000cd","value":"{}","version":1}` + "\n" +
 		`{"key":"lock/{boss}/80000000000000cd","value":"80000000000000cd b","version":2}`
 	out, talk = p.succeed(t, "import", "-")
 	require.Equal(t, "imported 0 keys\n", out)

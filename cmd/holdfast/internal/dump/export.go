@@ -57,6 +57,9 @@ func (s *commands) export(ctx context.Context, cl *client.Client, conn *connect.
 			}
 			return outcome.Explain(outcome.ClassifyRead(err, conn.Timeout), what)
 		}
+		if core.IsLeaseRecord(p.Key) {
+			continue
+		}
 		if core.IsLockKey(p.Key) {
 			locks++
 			continue

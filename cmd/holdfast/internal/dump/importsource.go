@@ -57,6 +57,8 @@ func (s importSource) admit(p *pairfile.Pair, summary *importSummary) bool {
 		p.TTL = cmp.Or(p.TTL, s.leaseTTL)
 	}
 	switch {
+	case core.IsLeaseRecord(p.Key):
+		return false
 	case core.IsLockKey(p.Key):
 		summary.locks++
 		return false
