@@ -43,7 +43,9 @@ func (redisFront) supports(op *client.Op) bool {
 }
 
 func (f redisFront) do(ctx context.Context, s *rand.Rand, op *client.Op) reply {
-	if op.Kind == client.KindCASValue {
+	if op.Kind == client.KindCASValue && s.IntN(2) == 0 {
+		return f.compareAndSetInLua(ctx, op)
+	} else if op.Kind == client.KindCASValue {
 		return f.compareAndSet(ctx, op)
 	}
 	conn, err := f.redis.to(ctx, f.node)
@@ -60,6 +62,8 @@ func (f redisFront) do(ctx context.Context, s *rand.Rand, op *client.Op) reply {
 	case merged != nil && s.IntN(2) == 0:
 		replies = spread(conn.send(ctx, merged)[0], len(items))
 		commands = slices.Repeat([]command{{merged[0][1:]}}, len(items)) // GET or SET
+	case (op.Kind == client.KindBatch || len(op.Items) == 0) && s.IntN(4) == 0:
+		replies = sendInLua(ctx, conn, items, commands)
 	case op.Kind == client.KindBatch || len(op.Items) == 0 && s.IntN(8) == 0:
 		replies = spread(last(conn.send(ctx, inMulti(commands...)...)), len(items))
 	default:
@@ -73,7 +77,7 @@ func mergeCommands(op *client.Op) command {
 	gets, puts := command{"MGET"}, command{"MSET"}
 	for i := range op.Items {
 		switch it := &op.Items[i]; {
-		case it.Kind == client.KindGet && op.Kind == client.KindMultiGet: // MGET is not atomic
+		case it.Kind == client.KindGet && op.Kind == client.KindMultiGet: // a large MGET is not atomic
 			gets = append(gets, string(it.Key))
 		case it.Kind == client.KindPut && it.TTL == 0 && !it.KeepTTL:
 			puts = append(puts, string(it.Key), string(it.Value))
