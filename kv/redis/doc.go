@@ -1,30 +1,33 @@
-// Package redis serves Redis clients. It implements the Redis commands for strings, counters, TTLs
-// and transactions on top of the Go client, so every node can serve every key.
+// Package redis serves Redis clients. It implements the Redis commands for strings, counters, TTLs,
+// transactions and scripts on top of the Go client, so every node can serve every key.
 //
 // Each connection has two goroutines. One reads commands and starts their execution, and the other
 // writes the replies in the order of the commands. A command on keys is translated into a plan:
 // either a list of operations of the store, or a function that reads before it writes. The same
-// plan serves a command on its own and between MULTI and EXEC, where it runs in a transaction of
-// the Go client. docs/redis.md lists the commands.
+// plan serves a command on its own, between MULTI and EXEC, and in a script, where it runs in a
+// transaction of the Go client. docs/redis.md lists the commands.
 //
-// Limits: there are at most Config.MaxConns connections. Nothing more is read from a connection
-// that has 1,024 unanswered commands, 16 MiB of commands and replies, or 64 reads in progress. A
-// command has up to 4 MiB and 2,050 arguments, a transaction 1,024 commands, and a reply 16 MiB of
-// values. A client that reads no replies for a minute is disconnected.
+// Limits: there are at most Config.MaxConns connections. A connection starts no further command
+// while it has 1,024 commands in progress, 16 MiB of commands and replies, or 64 reads in progress.
+// A command has up to 32 MiB and 262,146 arguments, a transaction 1,024 commands, and a reply
+// 16 MiB of values. A client that neither reads replies nor extends its pipeline for a minute is
+// disconnected.
 //
 // # Invariants
 //
-//	REDIS-1  Each command gets exactly one reply, in order, within Config.Timeout of being
-//	         admitted.
-//	REDIS-2  The reply to a write whose outcome is unknown begins with UNKNOWN. UNAVAILABLE and ERR
-//	         mean that the write was certainly not applied. Client libraries retry none of these on
-//	         their own. They would retry after TRYAGAIN, together with the whole pipeline that the
-//	         command began, and likewise if the connection ended without a reply.
+//	REDIS-1  Each command gets exactly one reply, in order, within Config.Timeout of its turn. A
+//	         command that runs in steps has Config.Timeout for each step.
+//	REDIS-2  The reply to a write whose outcome is unknown, or that failed after one of its steps,
+//	         begins with UNKNOWN. UNAVAILABLE and ERR mean that the write was certainly not applied,
+//	         unless a script raised the error. Client libraries retry none of these on their own.
+//	         They would retry after TRYAGAIN, together with the whole pipeline that the command
+//	         began, and likewise if the connection ended without a reply.
 //	REDIS-3  The commands of one connection on the same key take effect in their order. Commands on
-//	         different keys may overlap.
+//	         different keys may overlap. Commands on the whole keyspace are ordered with all others.
 //	REDIS-4  An option that cannot be implemented exactly is rejected, never ignored.
 //	REDIS-5  EXEC runs one transaction. It changes nothing if the version of a watched key has
-//	         changed since WATCH, or if WATCH failed.
+//	         changed since WATCH, or if WATCH failed. Commands that change the connection are
+//	         queued too, and take effect only if the transaction commits.
 //	REDIS-6  Stop closes each connection once its client has paused and all its commands have a
 //	         reply. Commands that arrive after Stop has begun are rejected.
 //	REDIS-7  In a secure cluster, each command is authorized with the client's current permissions
@@ -37,4 +40,13 @@
 //	         clients that hold it but neither send nor read are disconnected.
 //	REDIS-9  A SCAN cursor is random, and only valid for the user who received it. No user can use,
 //	         advance or evict the cursor of another user.
+//	REDIS-10 A script runs in one transaction, and each of its commands is authorized for the
+//	         client that sent it. A script that exceeds a limit has no effect.
+//	REDIS-11 Scripts, read-modify-write commands and transactions without WATCH that wait for the
+//	         same key may share one transaction. Each takes effect at most once, and none is
+//	         rejected because of another.
+//	REDIS-12 A client may write its whole pipeline before it reads. If the pipeline does not fit
+//	         into memory, all commands from some point on are rejected, and the connection ends.
+//	REDIS-13 Waiting for earlier commands does not count against a timeout. After a command has
+//	         timed out, the waiting commands on its partitions share one more timeout.
 package redis

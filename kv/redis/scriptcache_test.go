@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
-// REDIS-8: a client that puts its data into the text of its scripts does not grow the node, and does
-// not evict a script that is in use.
+// REDIS-8: a client that puts its data into the text of its scripts does not grow the node, and
+// does not evict a script that is in use.
 func TestScriptCacheEvictsTheLeastRecentlyUsed(t *testing.T) {
 	var cache scriptCache
 	user, padding := secure.Identity{Name: "app"}, strings.Repeat("x", lua.MaxSource/2)
