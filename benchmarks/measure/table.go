@@ -94,6 +94,9 @@ func (c column) cell(results, references []Result) string {
 		}
 		return strings.Join(all, " ")
 	}
+	if c.value == failedCalls {
+		return thousands(int(quantile(found, c.share)))
+	}
 	text := number(quantile(found, c.share))
 	if found := ratios(results, references, c.value); c.ratio && len(found) > 0 {
 		text += " ×" + number(quantile(found, c.share))

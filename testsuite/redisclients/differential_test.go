@@ -17,16 +17,30 @@ var (
 	sequences = flag.Int("sequences", 0, "the number of its sequences (default 100, or 20,000 with HOLDFAST_LONG)")
 )
 
-// knownDifferences are the differences that docs/redis.md lists. A sequence ends at such a
-// difference, because the servers may have different data after it.
+// knownDifferences are not failures. A sequence ends at such a difference, because the servers may
+// have different data after it.
 //
-// The generator avoids the others: it stays within the size limits, sends no inline commands, and
-// creates a key before it watches it, since Holdfast does not notice that a missing key was created
-// and deleted again.
-var knownDifferences = map[string]func(difference) bool{}
+// The generator avoids the other differences that docs/redis.md lists: it stays within the size
+// limits, sends no inline commands, and creates a key before it watches it, since Holdfast does not
+// notice that a missing key was created and deleted again.
+var knownDifferences = map[string]func(difference) bool{
+	"DBSIZE of Redis counts keys that have expired but are not deleted yet": func(d difference) bool {
+		theirs, _ := strconv.Atoi(d.redis.text)
+		ours, err := strconv.Atoi(d.holdfast.text)
+		return d.step.like == "DBSIZE" && d.sequence.pastDeadline && err == nil && ours < theirs
+	},
+	"Holdfast updates its script cache even if WATCH aborts the transaction": func(d difference) bool {
+		return usesScriptCache(d.step) && slices.ContainsFunc(d.aborted, usesScriptCache)
+	},
+}
+
+func usesScriptCache(s step) bool { return s.like == "SCRIPT" }
 
 // difference is the first reply in a sequence that differs.
 type difference struct {
+	sequence sequence
+	// aborted are the commands of the earlier transactions that WATCH aborted.
+	aborted         []step
 	step            step
 	redis, holdfast reply
 }
@@ -128,6 +142,7 @@ func (s sequence) compare(t *testing.T, redis, holdfast string) *difference {
 	steps := s.withInspection()
 	theirs, ours := s.play(t, redis, steps), s.play(t, holdfast, steps)
 	var queued [2][]step
+	var aborted []step
 	for i, st := range steps {
 		// The reply to EXEC is compared as the replies to the commands that it executes.
 		parts, want, got := []step{st}, theirs[i:i+1], ours[i:i+1]
@@ -136,12 +151,15 @@ func (s sequence) compare(t *testing.T, redis, holdfast string) *difference {
 		}
 		for j, part := range parts {
 			if canonical(want[j], part.like).String() != canonical(got[j], part.like).String() {
-				return &difference{part, want[j], got[j]}
+				return &difference{s, aborted, part, want[j], got[j]}
 			}
 		}
-		if st.like == "MULTI" && theirs[i].kind == '+' {
+		switch r := theirs[i]; {
+		case st.like == "MULTI" && r.kind == '+':
 			queued[st.conn] = nil
-		} else if theirs[i].String() == "+QUEUED" {
+		case st.like == "EXEC" && (r.null || r.kind == '_'):
+			aborted = append(aborted, queued[st.conn]...)
+		case r.String() == "+QUEUED":
 			queued[st.conn] = append(queued[st.conn], st)
 		}
 	}

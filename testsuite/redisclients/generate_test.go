@@ -14,7 +14,8 @@ import (
 type step struct {
 	conn int
 	args []string
-	// like is the command whose reply this step returns, which differs from args[0] for scripts.
+	// like is the command whose reply this step returns. For a script that is the command which it
+	// calls last, if any, or SCRIPT if the step is about the script cache.
 	like string
 }
 
@@ -24,6 +25,8 @@ type sequence struct {
 	// pipelined sends all steps at once on one connection. Otherwise two connections take turns.
 	pipelined bool
 	steps     []step
+	// pastDeadline is set if a step has an absolute expiry time that has passed.
+	pastDeadline bool
 }
 
 // keys are the keys of all sequences. They are few, so that commands meet.
@@ -75,6 +78,8 @@ type generator struct {
 	// neither a rounded TTL nor the outcome of GT and LT.
 	days []int
 	now  int64
+	// pastDeadline becomes sequence.pastDeadline.
+	pastDeadline bool
 }
 
 func newSequence(seed uint64, now time.Time) sequence {
@@ -88,6 +93,7 @@ func newSequence(seed uint64, now time.Time) sequence {
 			s.steps = append(s.steps, g.step(g.IntN(2)))
 		}
 	}
+	s.pastDeadline = g.pastDeadline
 	return s
 }
 
@@ -125,6 +131,7 @@ func (g *generator) expiry(unit string) string {
 		n = -n
 	}
 	if strings.HasPrefix(unit, "unix-") {
+		g.pastDeadline = g.pastDeadline || n < 0
 		n += g.now
 	}
 	if strings.HasSuffix(unit, "millis") {

@@ -34,12 +34,17 @@ var errNotHeld = errors.New("the lock is not held by this token")
 // heldLock is a lock that a library has acquired.
 type heldLock struct{ extend, release func(context.Context) error }
 
-// lockLibrary tries once to acquire a lock with a token. It returns errNotHeld if the lock is taken.
+// lockLibrary tries once to acquire a lock with a token. It returns errNotHeld if it is taken.
 type lockLibrary func(ctx context.Context, c *redis.Client, key, token string) (*heldLock, error)
+
+// notHeld reports whether an error of redsync means errNotHeld.
+func notHeld(err error) bool {
+	return errors.As(err, new(*redsync.ErrTaken)) || errors.Is(err, redsync.ErrLockAlreadyExpired)
+}
 
 func withRedsync(ctx context.Context, c *redis.Client, key, token string) (*heldLock, error) {
 	translate := func(_ bool, err error) error {
-		if errors.As(err, new(*redsync.ErrTaken)) || errors.Is(err, redsync.ErrLockAlreadyExpired) {
+		if notHeld(err) {
 			return errNotHeld
 		}
 		return err
@@ -69,13 +74,17 @@ func withRedislock(ctx context.Context, c *redis.Client, key, token string) (*he
 //
 // A lock that expires while its holder is stalled has two holders, by no fault of the server. The
 // locks therefore outlive the test. In place of expiry, any client releases a lock whose token has
-// been abandoned: its acquire or release returned an error, so its owner will never use it again.
+// been abandoned: its acquire failed or its release returned, so its owner will not use it again.
 type lockDriver struct {
-	abandoned sync.Map
+	// abandoned and released are sets of tokens. The server has acknowledged the release of the
+	// tokens in released.
+	abandoned, released sync.Map
 	// acquired counts the locks that redsync and redislock have acquired, without probes.
 	acquired [2]atomic.Int64
 	// lost counts the locks that the server no longer knew when their holders released them.
 	lost atomic.Int64
+	// revived counts the locks that were held again after their release.
+	revived atomic.Int64
 }
 
 // Open implements driver.Driver.
@@ -134,9 +143,10 @@ func (c *lockClient) release(ctx context.Context, key string) error {
 	if err == nil {
 		err = c.held.release(ctx)
 	}
-	if c.held = nil; err != nil {
-		c.abandoned.Store(c.token, true)
+	if c.held = nil; err == nil {
+		c.released.Store(c.token, true)
 	}
+	c.abandoned.Store(c.token, true)
 	if errors.Is(err, errNotHeld) {
 		c.lost.Add(1)
 	}
@@ -146,9 +156,13 @@ func (c *lockClient) release(ctx context.Context, key string) error {
 func (c *lockClient) releaseAbandoned(ctx context.Context, key string) error {
 	token, err := c.redis.Get(ctx, key).Result()
 	if _, abandoned := c.abandoned.Load(token); abandoned {
-		_, err = newMutex(c.redis, key, redsync.WithValue(token)).UnlockContext(ctx)
+		_, released := c.released.Load(token)
+		var deleted bool
+		if deleted, err = newMutex(c.redis, key, redsync.WithValue(token)).UnlockContext(ctx); deleted && released {
+			c.revived.Add(1)
+		}
 	}
-	if errors.Is(err, redis.Nil) {
+	if errors.Is(err, redis.Nil) || notHeld(err) {
 		return nil
 	}
 	return err
@@ -221,6 +235,7 @@ func TestLocksOfLibrariesSurviveFaults(t *testing.T) {
 		t.Log(summary)
 		require.Contains(t, []verdict.Outcome{verdict.Pass, verdict.Vacuous}, res.Verdict.Outcome, summary)
 		require.Zero(t, d.lost.Load(), "locks that were lost while they were held")
+		require.Zero(t, d.revived.Load(), "locks that came back after their release")
 		if res.Verdict.Outcome == verdict.Pass && min(byRedsync, byRedislock) >= enough && res.Failed+res.Unknown > 0 {
 			return
 		}
