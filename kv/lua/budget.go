@@ -33,6 +33,8 @@ const (
 	bytesPerStep = 16
 	// checkInterval is the largest number of steps between checks of the context and the clock.
 	checkInterval = 1024
+	// slowSteps is the number of steps after which Call.Slow is called.
+	slowSteps = 100_000
 )
 
 // What values cost in bytes, including the spare capacity of slices and maps.
@@ -62,6 +64,7 @@ var defaultLimits = limits{steps: MaxSteps, memory: MaxMemory, reply: MaxReply, 
 type budget struct {
 	ctx     context.Context
 	reserve func(bytes int) error
+	slow    func() error
 	limits  limits
 
 	steps, nextCheck    int
@@ -105,6 +108,10 @@ func (b *budget) check() {
 	}
 	if b.steps > b.limits.steps {
 		b.exceed("the script exceeded the limit of %d instructions", b.limits.steps)
+	}
+	if slow := b.slow; slow != nil && b.steps > slowSteps {
+		b.slow = nil
+		b.outside(slow)
 	}
 	if b.deadline.IsZero() {
 		b.deadline = time.Now().Add(b.limits.time)

@@ -134,7 +134,7 @@ func undefinedGlobal(f frame) int {
 
 func (s *sandbox) run(ctx context.Context, script *Script, c Call, l limits) (reply []byte, err error) {
 	s.runState = runState{
-		budget:  budget{ctx: ctx, reserve: c.Reserve, limits: l, nextCheck: checkInterval},
+		budget:  budget{ctx: ctx, reserve: c.Reserve, slow: c.Slow, limits: l, nextCheck: checkInterval},
 		command: c.Command, version: resp.V2, random: c.Seed * 0x9e3779b97f4a7c15 >> 16, json: defaultJSON,
 	}
 	defer func() {

@@ -97,13 +97,16 @@ type Call struct {
 	// Reserve, if not nil, is asked for that many more bytes whenever the script outgrows a small
 	// allowance plus its earlier reservations. An error aborts the script.
 	Reserve func(bytes int) error
+	// Slow, if not nil, is called once when the script has computed for a few milliseconds. It may
+	// block, to let other work go first. An error aborts the script.
+	Slow func() error
 	// Seed seeds math.random.
 	Seed uint64
 }
 
 // Run runs the script and returns its encoded reply, which is an error reply if the script raised
 // an error. If the script is aborted, Run returns the reason instead: a *LimitError, the error of
-// ctx, or the error that Command or Reserve returned.
+// ctx, or the error that a function of the Call returned.
 func (s *Script) Run(ctx context.Context, c Call) (reply []byte, err error) {
 	return s.run(ctx, c, defaultLimits)
 }

@@ -9,8 +9,12 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// compileOverhead estimates the memory that the compiler needs for each byte of a script.
-const compileOverhead = 64
+const (
+	// compileOverhead estimates the memory that the compiler needs for each byte of a script.
+	compileOverhead = 64
+	// maxQuickSource is the size of a script that compiles within a few milliseconds.
+	maxQuickSource = 32 << 10
+)
 
 const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
 
@@ -70,10 +74,14 @@ func (c *conn) loadScript(source []byte) (script *lua.Script, errText string) {
 		return nil, unavailable + errNoMemory.Error()
 	}
 	defer c.hold(-memory)
-	if err := c.server.interpreters.acquire(c.alive); err != nil {
+	interpreters := c.server.interpreters
+	if len(source) > maxQuickSource {
+		interpreters = c.server.slowInterpreters
+	}
+	if err := interpreters.acquire(c.alive); err != nil {
 		return nil, unavailable + err.Error()
 	}
-	defer c.server.interpreters.release()
+	defer interpreters.release()
 	script, err := lua.Compile(source)
 	if err != nil {
 		return nil, err.Error()

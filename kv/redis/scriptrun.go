@@ -91,13 +91,14 @@ func (s *scriptRun) execute(tx *client.Tx, r *reply) error {
 			return err
 		}
 	}
-	e := &scriptExecution{scriptRun: s, tx: tx, charged: tx.Usage().Bytes}
+	e := &scriptExecution{scriptRun: s, tx: tx, interpreters: s.conn.server.interpreters, charged: tx.Usage().Bytes}
 	defer e.end()
 	if err := e.resume(); err != nil {
 		return err
 	}
 	data, err := s.script.Run(tx.Context(), lua.Call{
-		Keys: s.keys, Args: s.args, Version: r.version, Command: e.command, Reserve: e.reserve, Seed: rand.Uint64(),
+		Keys: s.keys, Args: s.args, Version: r.version, Seed: rand.Uint64(),
+		Command: e.command, Reserve: e.reserve, Slow: e.demote,
 	})
 	if _, exceeded := errors.AsType[*lua.LimitError](err); exceeded {
 		return jobError{fmt.Errorf("%w: nothing was changed", err)}
@@ -113,17 +114,18 @@ func (s *scriptRun) execute(tx *client.Tx, r *reply) error {
 type scriptExecution struct {
 	*scriptRun
 	tx *client.Tx
-	// computing is set while the execution holds one of the server's interpreters.
-	computing bool
+	// computing is set while the execution holds one of the interpreters.
+	interpreters semaphore
+	computing    bool
 	// held is the memory that the execution has reserved. charged is the size of the transaction
 	// that is covered by it, or was covered before the script began.
 	held    int64
 	charged int
 }
 
-// resume waits until the script may use a CPU, so that many slow scripts cannot starve the node.
+// resume waits until the script may use a CPU.
 func (e *scriptExecution) resume() error {
-	err := e.conn.server.interpreters.acquire(e.tx.Context())
+	err := e.interpreters.acquire(e.tx.Context())
 	e.computing = err == nil
 	return err
 }
@@ -131,8 +133,16 @@ func (e *scriptExecution) resume() error {
 func (e *scriptExecution) suspend() {
 	if e.computing {
 		e.computing = false
-		e.conn.server.interpreters.release()
+		e.interpreters.release()
 	}
+}
+
+// demote makes a slow script compete only with other slow scripts from now on, so that they cannot
+// starve the quick ones or the rest of the node.
+func (e *scriptExecution) demote() error {
+	e.suspend()
+	e.interpreters = e.conn.server.slowInterpreters
+	return e.resume()
 }
 
 func (e *scriptExecution) end() {

@@ -60,9 +60,10 @@ type Server struct {
 	// keyCounter caches the numbers for INFO.
 	keyCounter keyCounter
 	scripts    scriptCache
-	// interpreters bounds the scripts that use a CPU at the same time.
-	interpreters semaphore
-	combiner     combiner
+	// interpreters bounds the scripts that use a CPU at the same time. Scripts that turn out to be
+	// slow move to slowInterpreters, which leaves half of the CPUs to everything else.
+	interpreters, slowInterpreters semaphore
+	combiner                       combiner
 	// held is the memory of all connections.
 	held atomic.Int64
 	// stopping is set when no more commands are executed.
@@ -89,6 +90,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, store: store, started: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
 	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
+	s.slowInterpreters = make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1))
 	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, queues: map[string]*jobQueue{}}
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)
