@@ -124,7 +124,8 @@ func testRedislock(t *testing.T, clients []*redis.Client) {
 	require.NoError(t, lock.Release(ctx))
 	require.ErrorIs(t, lock.Release(ctx), redislock.ErrLockNotHeld)
 
-	// A lock that has expired goes to the next client, and its former holder cannot disturb that one.
+	// A lock that has expired goes to the next client, and its former holder cannot disturb that
+	// one.
 	expired, err := obtain(clients[0], "lock")
 	require.NoError(t, err)
 	require.NoError(t, expired.Refresh(ctx, 50*time.Millisecond, nil))
