@@ -13,8 +13,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
-	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // numberedWords returns format once for each number below n.
