@@ -21,7 +21,7 @@ type embeddedClient struct {
 }
 
 // embeddedConfig returns the configuration of an embedded client, which connects with the node's
-// own credentials.
+// own credentials. Its first endpoint is the node itself.
 func (s *Server) embeddedConfig() client.Config {
 	own, open := s.cfg.Members[s.cfg.Node], s.cfg.Dial
 	if open == nil {

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"github.com/holdfastdb/holdfast/kv/server/usage"
 )
 
 const (
@@ -22,9 +20,6 @@ const (
 // probes serves /livez and /readyz (SRV-10) without waiting for the event loop. The zero value
 // describes a node that is starting.
 type probes struct {
-	// usage measures the keys and the disk for status requests.
-	usage *usage.Meter
-
 	mu sync.Mutex
 	// beat is when the event loop last responded, or zero if it is not running yet.
 	beat time.Time

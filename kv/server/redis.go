@@ -7,8 +7,6 @@ import (
 	"net"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
-	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/redis"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -46,16 +44,8 @@ func (s *Server) serveRedis() (err error) {
 	if s.redisListener == nil {
 		return nil
 	}
-	own, open := s.cfg.Members[s.cfg.Node], s.cfg.Dial
-	if open == nil {
-		open = dial.TCP
-	}
-	direct := func(ctx context.Context, address string) (net.Conn, error) {
-		if address == own { // other machines may know this one by an address that it cannot use
-			address = s.Addr()
-		}
-		return open(ctx, address)
-	}
+	store := s.embeddedConfig()
+	store.Endpoints = store.Endpoints[:1] // this node
 	var admit func(net.Conn) (net.Conn, redis.Access, error)
 	if s.secure != nil {
 		admit = s.admitRedisClient
@@ -63,7 +53,7 @@ func (s *Server) serveRedis() (err error) {
 	s.redis, err = redis.Start(redis.Config{
 		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
 		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis,
-		Client: client.Config{Endpoints: []string{own}, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)},
+		Client: store,
 	})
 	if err == nil {
 		s.registry.MustRegister(clientMemory("redis", s.redis.HeldBytes))

@@ -31,6 +31,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/redis"
 	"github.com/holdfastdb/holdfast/kv/server/recent"
+	"github.com/holdfastdb/holdfast/kv/server/usage"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -80,6 +81,8 @@ type Server struct {
 	endRefresh             context.CancelFunc
 	recent                 *recent.Samples
 	endRecent              context.CancelFunc
+	// usage measures the keys and the disk for status requests.
+	usage *usage.Meter
 
 	// violation is when a violation was last logged; owned by the loop.
 	violation time.Time

@@ -16,8 +16,8 @@ import (
 
 // startUsage starts measuring the node's keys and disk on demand, until ctx ends.
 func (s *Server) startUsage(ctx context.Context) {
-	s.probes.usage = usage.New(usage.Sources{CountKeys: s.countKeys, MeasureDisk: s.measureDisk})
-	s.running.Go(func() { s.probes.usage.Run(ctx) })
+	s.usage = usage.New(usage.Sources{CountKeys: s.countKeys, MeasureDisk: s.measureDisk})
+	s.running.Go(func() { s.usage.Run(ctx) })
 }
 
 func (s *Server) countKeys(ctx context.Context, partition uint64) (machine.KeyCount, error) {
@@ -43,7 +43,7 @@ func (s *Server) measureDisk() (*kvpb.DiskUsage, error) {
 
 // AddUsage implements grpcio.UsageReporter.
 func (b *backend) AddUsage(ctx context.Context, status *kvpb.NodeStatus) {
-	b.server.probes.usage.Add(ctx, status)
+	b.server.usage.Add(ctx, status)
 }
 
 // usageTimeout bounds how long KeyTotals waits for another node.
@@ -72,7 +72,7 @@ func (s *Server) KeyTotals(ctx context.Context) (usage.Totals, error) {
 			go func() { responses <- s.askForUsage(ctx, m) }()
 		}
 	}
-	s.probes.usage.Add(ctx, own)
+	s.usage.Add(ctx, own)
 	statuses := []*kvpb.NodeStatus{own}
 	for ; asked > 0 && usage.CountedByLeaders(statuses) < partitions; asked-- {
 		statuses = append(statuses, <-responses)
