@@ -92,11 +92,15 @@ var settingRows = map[string]func(*settingTest){
 		t.withRedis().start()
 		t.cluster.redis(1).do("GET k")
 		require.True(t, dialed.Load(), "the Redis service connects with Dial")
-		t.withWatches().expect(reaches{"peers.cfg.Dial": t.Dial, "kv.cfg.Dial": t.Dial, "embedded.client.cfg.Dialer": t.Dial})
+		dialed.Store(false)
+		t.readWithEmbeddedClient()
+		require.True(t, dialed.Load(), "the embedded client connects with Dial")
+		t.expect(reaches{"peers.cfg.Dial": t.Dial, "kv.cfg.Dial": t.Dial})
 	},
 	"TLSDir": func(t *settingTest) {
-		t.withTLS().withRedis().withWatches().expect(reaches{
-			"peers.cfg.Secure.Credentials.dir": t.TLSDir, "kv.cfg.Secure.Credentials.dir": t.TLSDir, "embedded.client.cfg.TLSDir": t.TLSDir,
+		t.withTLS().withRedis().readWithEmbeddedClient() // which needs the certificate
+		t.expect(reaches{
+			"peers.cfg.Secure.Credentials.dir": t.TLSDir, "kv.cfg.Secure.Credentials.dir": t.TLSDir,
 			"secure.Optional": false,
 		})
 		require.NotNil(t, t.server.guard)
@@ -286,7 +290,7 @@ var settingRows = map[string]func(*settingTest){
 	},
 	"Tuning.WatchResponseBytes": func(t *settingTest) {
 		t.Tuning.WatchResponseBytes = 77
-		t.expect(reaches{"embedded.cfg.Tuning.WatchResponseBytes": 77})
+		t.expect(reaches{"cfg.Tuning.WatchResponseBytes": 77})
 	},
 	"Tuning.MaxLevel": func(t *settingTest) {
 		t.Tuning.MaxLevel = 3
@@ -422,9 +426,12 @@ func (t *settingTest) withTLS() *settingTest {
 	return t
 }
 
-// withWatches starts the node and the client that serves its watches.
-func (t *settingTest) withWatches() *settingTest {
-	_, err := t.start().embedded.open()
+// readWithEmbeddedClient starts the node, and reads a key with the client that serves its watches.
+func (t *settingTest) readWithEmbeddedClient() {
+	store, err := t.start().embedded.open()
 	require.NoError(t, err)
-	return t
+	eventually(t, func() bool {
+		_, err := store.Get(t.Context(), []byte("k"))
+		return err == nil
+	})
 }
