@@ -30,6 +30,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -110,7 +111,10 @@ func newRun(t *testing.T, seed uint64, partitions int, tls bool) *run {
 		r.clients[role] = r.connect(role, name)
 	}
 	r.operator = kvpb.NewKVClient(r.connect(secure.Operator, "test"))
-	files := []protoreflect.FileDescriptor{kvpb.Code_OK.Descriptor().ParentFile(), healthpb.File_grpc_health_v1_health_proto, reflectionpb.File_grpc_reflection_v1_reflection_proto}
+	files := []protoreflect.FileDescriptor{
+		kvpb.Code_OK.Descriptor().ParentFile(), storepb.Event_PUT.Descriptor().ParentFile(),
+		healthpb.File_grpc_health_v1_health_proto, reflectionpb.File_grpc_reflection_v1_reflection_proto,
+	}
 	for _, file := range files {
 		for i := range file.Services().Len() {
 			for j := range file.Services().Get(i).Methods().Len() {
@@ -127,6 +131,9 @@ func newRun(t *testing.T, seed uint64, partitions int, tls bool) *run {
 		require.Contains(t, r.redisNames, "set", "%.200q", table)
 		slices.Sort(r.redisNames)
 	}
+	// Valid calls of these would delete the values that must survive the run.
+	r.redisNames = slices.DeleteFunc(r.redisNames, func(name string) bool { return name == "flushdb" || name == "flushall" })
+	r.methods = slices.DeleteFunc(r.methods, func(m protoreflect.MethodDescriptor) bool { return m.Name() == "DeleteRange" })
 	return r
 }
 
