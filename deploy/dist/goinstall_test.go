@@ -88,6 +88,9 @@ func TestClusterRunsAfterGoInstall(t *testing.T) {
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + modulePath,
 		"GOBIN=" + bin, "GOPRIVATE=github.com/holdfastdb", "GONOPROXY=github.com/holdfastdb", "GOSUMDB=off",
 		"GOPROXY=" + strings.TrimSuffix(goEnv("GOPROXY"), ",direct"),
+		// The go command would cache the list of each package's files for testVersion, and use it
+		// again after a file has been added to the source tree.
+		"GODEBUG=goindex=0",
 	}, gitEnv...)
 	// Only this module's packages are compiled again, and that is faster without optimization.
 	run(t, t.TempDir(), env, "go", "install", "-gcflags="+modulePath+"/...=-N -l -dwarf=false", "-ldflags=-s -w", programPackage+"@"+testVersion)
