@@ -46,10 +46,14 @@ func TestRedisKeyspaceCommands(t *testing.T) {
 		r.do("MULTI", "SET y v", "KEYS ?", "SCAN 0 MATCH y*", "DBSIZE", "FLUSHALL SYNC", "SET x v EX 100000", "DBSIZE", "EXEC")[8])
 	r.converse(`
 		SET w v => OK
-		FLUSHDB now => -ERR syntax
-		INFO keyspace => "# Keyspace\r\ndb0:keys=2,expires=1,avg_ttl=0\r\n"
-		FLUSHALL ASYNC => OK
-		INFO keyspace => "# Keyspace\r\n"`)
+		FLUSHDB now => -ERR syntax`)
+	// The counts are not linearizable: partitions may apply a transaction after its reply.
+	awaitKeyspace := func(want string) {
+		eventually(t, func() bool { return r.do("INFO keyspace")[0] == strconv.Quote("# Keyspace\r\n"+want) }, want)
+	}
+	awaitKeyspace("db0:keys=2,expires=1,avg_ttl=0\r\n")
+	r.converse("FLUSHALL ASYNC => OK")
+	awaitKeyspace("")
 	require.Regexp(t, `^\["\d{10}" "\d{1,6}"\]$`, r.do("TIME")[0])
 }
 
