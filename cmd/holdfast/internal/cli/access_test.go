@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/cli"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
@@ -59,11 +60,19 @@ func TestDevServesRedisClientsAndTheConsole(t *testing.T) {
 	conn, err := net.Dial("tcp", "127.0.0.1:"+regexp.MustCompile(`redis-cli .* -p (\d+)`).FindStringSubmatch(welcome)[1])
 	require.NoError(t, err)
 	defer conn.Close()
-	for reply, in := "", bufio.NewReader(conn); reply != "+OK\r\n"; {
+	in := bufio.NewReader(conn)
+	for reply := ""; reply != "+OK\r\n"; {
 		fmt.Fprint(conn, "*3\r\n$3\r\nSET\r\n$5\r\nuser1\r\n$4\r\njohn\r\n")
 		reply, err = in.ReadString('\n')
 		require.NoError(t, err)
 		require.Regexp(t, `^(\+OK|-UNAVAILABLE|-UNKNOWN)`, reply) // on a busy machine it takes too long
+	}
+	for info := ""; !strings.Contains(info, "db0:keys=1,"); time.Sleep(10 * time.Millisecond) { // the count may lag
+		fmt.Fprint(conn, "*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n")
+		reply, err := resp.ReadReply(in)
+		require.NoError(t, err)
+		info = fmt.Sprintf("%s", reply)
+		require.NotContains(t, info, "does not count keys")
 	}
 	browser := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	page, err := browser.Get(regexp.MustCompile(`http://\S+`).FindString(welcome))

@@ -56,7 +56,9 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	if err != nil {
 		return err
 	}
-	server, err := redis.Start(redis.Config{Listener: l, Version: build.Version(), Logger: c.log, Client: client.Config{Endpoints: c.Endpoints()}})
+	server, err := redis.Start(redis.Config{
+		Listener: l, Version: build.Version(), Logger: c.log, CountKeys: c.keyCounter(), Client: client.Config{Endpoints: c.Endpoints()},
+	})
 	if err != nil {
 		_ = l.Close()
 		return err
