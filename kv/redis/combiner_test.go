@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -31,7 +30,7 @@ type fakeTxns struct {
 
 func newFakeTxns(t *testing.T, commit func(jobs string) error) *fakeTxns {
 	// A transaction that neither reads nor writes needs no cluster.
-	store, err := client.Dial(t.Context(), client.Config{Endpoints: []string{"node"}, Dialer: neverConnect})
+	store, err := client.Dial(t.Context(), client.Config{Endpoints: []string{"node"}, Dialer: dialNowhere})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = store.Close() })
 	f := &fakeTxns{commit: commit}
@@ -122,9 +121,4 @@ func TestCombinedJobsKeepTheirOwnDeadlines(t *testing.T) {
 		require.Equal(t, map[string]string{"b": errNoTurn.Error()}, f.failures())
 		require.Equal(t, []string{"a", "cd", "e"}, f.log)
 	})
-}
-
-func neverConnect(ctx context.Context, _ string) (net.Conn, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
 }

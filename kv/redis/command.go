@@ -26,8 +26,6 @@ type command struct {
 	// inMulti replaces plan and local between MULTI and EXEC. It runs at EXEC, on the reading
 	// goroutine, and must authorize the command. The change of its plan may use any keys.
 	inMulti func(c *conn, args [][]byte) (*plan, string)
-	// noScript is set if scripts may not call the command.
-	noScript bool
 }
 
 func reads(arity, last int, f func([][]byte) (*plan, string)) *command {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -140,7 +139,7 @@ func planDBSize([][]byte) (*plan, string) {
 // planFlush plans FLUSHDB and FLUSHALL. ASYNC changes nothing: in Redis, too, the keys are gone
 // when the command replies.
 func planFlush(a [][]byte) (*plan, string) {
-	if len(a) > 2 || len(a) == 2 && !strings.EqualFold(string(a[1]), "SYNC") && !strings.EqualFold(string(a[1]), "ASYNC") {
+	if len(a) > 2 || len(a) == 2 && !isSyncOrAsync(a[1]) {
 		return nil, errSyntax
 	}
 	return &plan{

@@ -20,11 +20,11 @@ const errNoScript = "NOSCRIPT No matching script. Please use EVAL."
 
 func init() {
 	eval := func(writes bool) *command {
-		return &command{arity: -3, writes: writes, submit: (*conn).submitScript, inMulti: (*conn).planScript, noScript: true}
+		return &command{arity: -3, writes: writes, submit: (*conn).submitScript, inMulti: (*conn).planScript}
 	}
 	register(map[string]*command{
 		"eval": eval(true), "evalsha": eval(true), "eval_ro": eval(false), "evalsha_ro": eval(false),
-		"script": {arity: -2, local: (*conn).manageScripts, noScript: true},
+		"script": {arity: -2, local: (*conn).manageScripts},
 	})
 }
 

@@ -199,7 +199,7 @@ func (e *scriptExecution) plan(args [][]byte, r *reply) (p *plan, errText string
 	case cmd.plan == nil && localInScripts[strings.ToLower(string(args[0]))]:
 		cmd.local(e.conn, args, r)
 		return nil, ""
-	case cmd.plan == nil || cmd.noScript:
+	case cmd.plan == nil:
 		return nil, "ERR This Redis command is not allowed from script"
 	case cmd.writes && e.readOnly:
 		return nil, "ERR Write commands are not allowed from read-only scripts."

@@ -14,7 +14,7 @@ import (
 
 func TestSlowScriptsDoNotHoldUpQuickOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, err := client.Dial(t.Context(), client.Config{Endpoints: []string{"node"}, Dialer: neverConnect})
+		store, err := client.Dial(t.Context(), client.Config{Endpoints: []string{"node"}, Dialer: dialNowhere})
 		require.NoError(t, err)
 		defer func() { _ = store.Close() }()
 		server := &Server{interpreters: make(semaphore, 1), slowInterpreters: make(semaphore, 1)}
