@@ -65,8 +65,8 @@ func (s *Server) serveRedis() (err error) {
 // countForRedis returns the key counts for INFO, unless they would be too low.
 func (s *Server) countForRedis(ctx context.Context) (redis.KeyCount, error) {
 	totals, err := s.KeyTotals(ctx)
-	if err == nil && totals.Missing > 0 {
-		err = fmt.Errorf("%d partitions have not reported their keys", totals.Missing)
+	if err == nil {
+		err = totals.Err()
 	}
 	return redis.KeyCount{Keys: totals.Keys, Expiring: totals.Expiring}, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
+	"github.com/holdfastdb/holdfast/raft"
 )
 
 const (
@@ -62,7 +63,7 @@ func (k *keyMeter) setReplicas(groups []*kvpb.GroupStatus) {
 	var leaders, followers []replicaState
 	held := map[replicaID]bool{}
 	for _, g := range groups {
-		r := replicaState{id: replicaID{g.Group, g.Replica}, applied: g.Applied, leads: g.LeaderNode == g.Replica&nodeMask}
+		r := replicaState{id: replicaID{g.Group, g.Replica}, applied: g.Applied, leads: g.LeaderNode == raft.ReplicaID(g.Replica).Node()}
 		switch held[r.id] = true; {
 		case g.Group == placement.MetaGroup || g.Replica == 0:
 		case r.leads:
@@ -76,9 +77,6 @@ func (k *keyMeter) setReplicas(groups []*kvpb.GroupStatus) {
 	k.replicas = slices.Concat(leaders, followers)
 	maps.DeleteFunc(k.counts, func(id replicaID, _ count) bool { return !held[id] })
 }
-
-// nodeMask selects the node in the ID of a replica.
-const nodeMask = 1<<32 - 1
 
 // refresh makes one pass over the replicas. A pass that starts with credit counts all leaders, even
 // if that overdraws the budget, so that rare requests still renew the totals of a large cluster.

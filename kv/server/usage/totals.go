@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -16,6 +17,14 @@ type Totals struct {
 	Missing int
 	// Age is the age of the oldest count whose replica has applied entries since.
 	Age time.Duration
+}
+
+// Err returns an error if the totals are too low, because partitions are missing.
+func (t Totals) Err() error {
+	if t.Missing > 0 {
+		return fmt.Errorf("%d partitions have not reported their keys", t.Missing)
+	}
+	return nil
 }
 
 // Newest returns the newest count of each partition among the statuses, some of which may be nil.

@@ -2,7 +2,6 @@ package dev
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -20,9 +19,6 @@ func (c *Cluster) keyCounter() func(context.Context) (redis.KeyCount, error) {
 			statuses = append(statuses, r.Status)
 		}
 		totals := usage.Sum(statuses, partitions)
-		if totals.Missing > 0 {
-			return redis.KeyCount{}, fmt.Errorf("%d partitions have not reported their keys", totals.Missing)
-		}
-		return redis.KeyCount{Keys: totals.Keys, Expiring: totals.Expiring}, nil
+		return redis.KeyCount{Keys: totals.Keys, Expiring: totals.Expiring}, totals.Err()
 	}
 }
