@@ -21,6 +21,9 @@ const (
 	// base, makes the condition of a lease operation wait for key locks, adds range checks, and
 	// allows keys a TTL of more than 10 years. It also lets a command have further gets.
 	LevelBounds = 7
+	// LevelDeletion deletes a range of keys atomically, lets a transaction have more writes, and
+	// deletes all keys of a lease at the moment at which it ends.
+	LevelDeletion = 8
 	// MaxLevel is the highest level that this program supports.
-	MaxLevel = LevelBounds
+	MaxLevel = LevelDeletion
 )
