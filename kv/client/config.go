@@ -45,8 +45,8 @@ type Config struct {
 	// minute.
 	KeepAlive time.Duration
 	// MaxKey, MaxValue and MaxBatch should match the servers' limits on the size of a key, the size
-	// of a value, and the writes of a batch. The defaults are 4 KiB, 1 MiB and 128. With its gets
-	// and conditions, a batch may have 16 times MaxBatch items.
+	// of a value, and the writes of a batch. The defaults are 4 KiB, 1 MiB and 1,024. With its gets
+	// and conditions, a batch may have 16 times MaxBatch items, but at most 4,096.
 	MaxKey, MaxValue, MaxBatch int
 	// MaxItems is the maximum number of items in a MultiGet or MultiPut. The default is 1024.
 	MaxItems int

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -13,7 +14,7 @@ const (
 	// deleteStep is the number of keys that DeleteRange deletes at a time.
 	deleteStep = 1000
 	// defaultMaxBatch is the default of Config.MaxBatch.
-	defaultMaxBatch = 128
+	defaultMaxBatch = kvop.PortableOps
 )
 
 var errNotAtomic = errors.New("the range cannot be deleted in one transaction")

@@ -41,9 +41,9 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // are locked while f runs, however, so an attempt that is later retried may read inconsistent
 // values. Its writes and its error are discarded, but f must not loop forever or panic on them.
 //
-// A transaction may have Config.MaxBatch writes, and 16 times as many reads, conditions and writes
-// in total; a key that is read and then put counts once. Below feature level 7, Config.MaxBatch
-// also bounds that total. A read-only transaction normally writes nothing in the cluster.
+// A transaction may have 1,024 writes, and 4,096 reads, conditions and writes in total; a key that
+// is read and then put counts once. The limits are 128 and 2,048 at feature level 7, and both 128
+// below it. A read-only transaction normally writes nothing in the cluster.
 func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
 	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64(), Reserve: true, WallTime: time.Now().UnixNano()}) // ctx provides the deadline
 	for step := run.Begin(c.now()); ; {

@@ -20,10 +20,6 @@ const (
 	LeaseBit = 1 << 63
 	// MaxLeaseUser is the maximum length of Op.User in bytes.
 	MaxLeaseUser = 128
-	// GetFactor times the limit on the operations of a command bounds its size if the additional
-	// operations are Gets. They let a transaction depend on more keys than it may write, and
-	// require feature.LevelBounds.
-	GetFactor = 16
 )
 
 // Limits are the maximum sizes of keys and values in bytes.

@@ -132,7 +132,7 @@ func (m *Machine) dispatch(c *Command, res *Result) error {
 		m.sessions.evictLargeResults()
 	}
 	switch {
-	case m.limits.Check(c) != nil, len(c.Ops) > m.limits.MaxOps && m.Level() < feature.LevelBounds:
+	case m.limits.Check(c) != nil, !m.limits.allowsOpCount(c, m.Level()):
 		res.Status = StatusInvalid
 	case m.Restoring() && !spec.duringRestore:
 		res.Status = StatusRestoring

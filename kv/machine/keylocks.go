@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
@@ -38,18 +37,18 @@ type lock struct {
 // update acquires or releases the locks for a prepared transaction's operations: one lock for each
 // key, which is exclusive if any operation writes the key, and one for each checked range.
 func (locks keyLocks) update(e evaluated, acquire bool) {
+	written := make(map[string]bool, len(e.ops))
 	for i := range e.ops {
-		if e.effect(i) == checksRange {
-			locks.updateRange(rangeLockOf(e.ops[i].Range()), acquire)
-			continue
+		if op := &e.ops[i]; e.effect(i) == checksRange {
+			locks.updateRange(rangeLockOf(op.Range()), acquire)
+		} else if !written[string(op.Key)] {
+			written[string(op.Key)] = e.writes(i)
 		}
-		key := e.ops[i].Key
-		if slices.ContainsFunc(e.ops[:i], func(op kvop.Op) bool { return op.Kind != kvop.CheckRange && bytes.Equal(op.Key, key) }) {
-			continue
-		}
-		l := locks.byKey[string(key)]
+	}
+	for key, exclusive := range written { // the order does not matter
+		l := locks.byKey[key]
 		switch {
-		case e.lastWrite(key) >= 0:
+		case exclusive:
 			l.written = acquire
 		case acquire:
 			l.readers++
@@ -57,9 +56,9 @@ func (locks keyLocks) update(e evaluated, acquire bool) {
 			l.readers--
 		}
 		if l == (lock{}) {
-			delete(locks.byKey, string(key))
+			delete(locks.byKey, key)
 		} else {
-			locks.byKey[string(key)] = l
+			locks.byKey[key] = l
 		}
 	}
 }

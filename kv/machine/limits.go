@@ -18,8 +18,8 @@ type Limits struct {
 	// MaxKey and MaxValue bound keys and values, in bytes.
 	MaxKey   int
 	MaxValue int
-	// MaxOps bounds the operations of one command. From LevelBounds on, it may have further Gets,
-	// up to kvop.GetFactor times MaxOps operations in total.
+	// MaxOps is the number of operations that a command may have at every feature level. Higher
+	// levels allow multiples of it (kvop.OpLimit).
 	MaxOps int
 	// SessionTTL is how much log time a session may be inactive before it expires.
 	SessionTTL time.Duration
@@ -80,7 +80,7 @@ func DefaultLimits() Limits {
 	return Limits{
 		MaxKey:          4 << 10,
 		MaxValue:        1 << 20,
-		MaxOps:          128,
+		MaxOps:          kvop.PortableOps,
 		SessionTTL:      10 * time.Minute,
 		MaxSessions:     1 << 16,
 		SessionWindow:   1024,
@@ -149,29 +149,32 @@ func (l *Limits) Check(c *Command) error {
 		return nil
 	case len(c.Ops) == 0:
 		return errNoOps
-	case len(c.Ops) > kvop.GetFactor*l.MaxOps:
-		return fmt.Errorf("the command has %d operations, the limit is %d", len(c.Ops), kvop.GetFactor*l.MaxOps)
+	case !l.allowsOpCount(c, l.MaxLevel):
+		most := kvop.OpLimit(l.MaxLevel, l.MaxOps)
+		return fmt.Errorf("the command has %d operations, the limit is %d, of which %d may be other than gets", len(c.Ops), most.Total, most.Writes)
 	}
 	var rangeKeys uint64
-	gets := 0
 	for i := range c.Ops {
 		if err := c.Ops[i].Check(l.OpLimits()); err != nil {
 			return err
-		}
-		if c.Ops[i].Kind == kvop.Get {
-			gets++
 		}
 		if c.Ops[i].Kind == kvop.CheckRange {
 			rangeKeys += c.Ops[i].RangeArgs.Expect.Count
 		}
 	}
-	if others := len(c.Ops) - gets; others > l.MaxOps {
-		return fmt.Errorf("the command has %d operations other than gets, the limit is %d", others, l.MaxOps)
-	}
 	if rangeKeys > kvop.MaxRangeKeys {
 		return kvop.TooManyRangeKeys(rangeKeys)
 	}
 	return nil
+}
+
+// allowsOpCount reports whether a feature level allows as many operations as a command has.
+func (l *Limits) allowsOpCount(c *Command, level uint64) bool {
+	var count kvop.OpCount
+	for i := range c.Ops {
+		count.Add(c.Ops[i].Kind)
+	}
+	return count.Within(kvop.OpLimit(level, l.MaxOps))
 }
 
 // OpLimits returns the limits that apply to each operation.

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// Gets may exceed MaxOps from LevelBounds on. Below that level, older releases reject the command,
-// so this one must reject it too.
-func TestGetsBeyondMaxOpsRequireTheirLevel(t *testing.T) {
+// Gets may exceed MaxOps from LevelBounds on, and writes from LevelDeletion on. Below these levels,
+// older releases reject the command, so this one must reject it too.
+func TestOperationsBeyondMaxOpsRequireTheirLevel(t *testing.T) {
 	limits := tinyLimits()
 	r := newRig(t, limits)
 	status := func(puts, gets int) machine.Status {
@@ -31,4 +31,9 @@ func TestGetsBeyondMaxOpsRequireTheirLevel(t *testing.T) {
 	require.Equal(t, machine.StatusOK, status(limits.MaxOps, mostGets))
 	require.Equal(t, machine.StatusInvalid, status(limits.MaxOps, mostGets+1))
 	require.Equal(t, machine.StatusInvalid, status(limits.MaxOps+1, 1))
+
+	require.Equal(t, machine.StatusOK, r.do(raise(feature.LevelDeletion, 9)).Status)
+	require.Equal(t, machine.StatusOK, status(8*limits.MaxOps, 24*limits.MaxOps))
+	require.Equal(t, machine.StatusInvalid, status(8*limits.MaxOps, 24*limits.MaxOps+1))
+	require.Equal(t, machine.StatusInvalid, status(8*limits.MaxOps+1, 0))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 const (
@@ -193,8 +194,9 @@ func (c *combiner) execute(q *jobQueue, first *job) {
 	c.conclude(q, ran, first.meter.explain(err))
 }
 
-// isHalfFull reports whether another job would risk exceeding the limits of a transaction.
-func isHalfFull(u client.TxUsage) bool { return u.Keys >= maxAtomic/2 || u.Bytes >= maxValue }
+// isHalfFull reports whether another job would risk exceeding the limits that a transaction has at
+// every feature level.
+func isHalfFull(u client.TxUsage) bool { return u.Keys >= kvop.PortableOps/2 || u.Bytes >= maxValue }
 
 // conclude ends the jobs that the last attempt of a transaction ran, or leaves them in the queue if
 // the transaction had no effect and they may succeed in another one.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -153,7 +154,7 @@ func (t *transaction) runBatch(ctx context.Context, store *client.Client, m *met
 // maxTxnKeys bounds the keys that a transaction reads. That includes most keys that it changes.
 const maxTxnKeys = 1024 + maxAtomic
 
-var errTooManyKeys = errors.New("the transaction has too many keys: it may change 128, and read 1024 others")
+var errTooManyKeys = fmt.Errorf("the transaction has too many keys: it may change %d, and read 1024 others", maxAtomic)
 
 // prefetch reads keys in as few round trips as possible, with their TTLs if a command needs one.
 func (t *transaction) prefetch(tx *client.Tx, keys [][]byte) (err error) {

@@ -208,10 +208,11 @@ func putItems(a [][]byte, template client.Item) (items []client.Item, errText st
 	return items, ""
 }
 
-// inStepsIfLarge makes a plan of puts or deletes run in steps if it does not fit into one batch.
-// Its items are then validated first, so that an invalid command has no effect.
+// inStepsIfLarge makes a plan of puts or deletes run in steps if it does not fit into one batch,
+// which depends on the feature level and on its size in bytes. The items of a plan that may not fit
+// are validated first, so that an invalid command has no effect.
 func inStepsIfLarge(p *plan, render func(r *reply, found int)) (*plan, string) {
-	if len(p.items) <= maxAtomic {
+	if len(p.items) <= kvop.PortableOps {
 		return p, ""
 	}
 	for i := range p.items {
@@ -221,12 +222,23 @@ func inStepsIfLarge(p *plan, render func(r *reply, found int)) (*plan, string) {
 		}
 	}
 	p.batchable = false
-	p.direct = func(_ context.Context, m *meter, r *reply) error {
-		found, err := newSteps(m).write(p.items)
+	p.direct = func(ctx context.Context, m *meter, r *reply) error {
+		found, err := writeMany(ctx, m, p.items)
 		if err == nil {
 			render(r, found)
 		}
 		return err
 	}
 	return p, ""
+}
+
+// writeMany applies puts or deletes of distinct keys, atomically if the store accepts them as one
+// batch, and returns how many of the keys existed.
+func writeMany(ctx context.Context, m *meter, items []client.Item) (found int, err error) {
+	if len(items) <= maxAtomic {
+		if res, err := m.conn.server.store.Batch(ctx, items); !isInvalid(err) {
+			return numFound(res.Items), err
+		}
+	}
+	return newSteps(m).write(items)
 }

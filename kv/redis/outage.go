@@ -10,6 +10,9 @@ import (
 // wholeCluster stands for a partition that every command uses.
 const wholeCluster = -1
 
+// judgedKeys is the number of keys from which the partitions of a command are derived.
+const judgedKeys = 128
+
 // outages decides when the commands of a connection time out (REDIS-13). The timeout of a command
 // normally begins with its turn, because waiting for earlier commands is not a failure. A long
 // pipeline would then take hours to fail, a few commands at a time. So after a command has timed
@@ -30,7 +33,7 @@ type outages struct {
 // partitions returns the partitions of a command, judging a large command by its first keys.
 func (o *outages) partitions(keys [][]byte) []int {
 	all := []int{wholeCluster}
-	for _, key := range keys[:min(len(keys), maxAtomic)] {
+	for _, key := range keys[:min(len(keys), judgedKeys)] {
 		if p, known := o.partitionOf(key); known {
 			all = append(all, p)
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// maxAtomic is the maximum number of operations in a transaction of the store.
-const maxAtomic = 128
+// maxAtomic is the maximum number of writes in a transaction of the store. Below feature level 8,
+// the store rejects more than kvop.PortableOps as invalid.
+const maxAtomic = kvop.MaxWrites
 
 // plan describes what a command does with the store. At most one of items and change is set.
 type plan struct {

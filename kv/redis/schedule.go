@@ -13,7 +13,7 @@ import (
 const (
 	// maxWorking bounds the units of a connection that are executed concurrently.
 	maxWorking = 64
-	// maxBatched bounds the operations of one unit, below the 128 of a batch.
+	// maxBatched bounds the operations of one unit, below the limit of a batch at any feature level.
 	maxBatched = 64
 	// maxReading bounds the weight of a connection's commands whose values have not arrived. A
 	// command weighs as much as the keys that it reads, up to maxWeight.

@@ -21,7 +21,7 @@ const (
 	// starts. A script with more keys probably does not read them all.
 	maxPrefetched = 32
 	// maxScriptKeys bounds the keys that a script reads or writes.
-	maxScriptKeys = kvop.GetFactor * maxAtomic
+	maxScriptKeys = kvop.MaxOps
 )
 
 var (

@@ -3,22 +3,24 @@ package redis
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
 const (
 	// maxQueued and maxQueuedBytes bound the commands between MULTI and EXEC.
-	maxQueued      = 1024
+	maxQueued      = kvop.MaxOps
 	maxQueuedBytes = 8 << 20
 	// maxQueuedMemory also counts their plans.
 	maxQueuedMemory = 2 * maxQueuedBytes
 	// maxWatched bounds the keys that a connection watches.
-	maxWatched = 128
+	maxWatched = maxAtomic
 )
 
 // subcommandArities lists the subcommands that may be queued. Like an unknown command, any other
@@ -113,7 +115,7 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 	}
 	switch {
 	case len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory:
-		return reject("ERR the transaction is too large: the limits are 1024 commands and 8 MiB")
+		return reject(fmt.Sprintf("ERR the transaction is too large: the limits are %d commands and %d MiB", maxQueued, maxQueuedBytes>>20))
 	}
 	if errText := checkSubcommand(in.Args); errText != "" {
 		return reject(errText)
@@ -146,7 +148,7 @@ func (c *conn) watch(args [][]byte, r *reply) {
 	errText := c.authorize(func(p *auth.Permit) error { return p.CheckWatch(args[1:], nil) })
 	switch {
 	case len(c.txn.watched)+len(keys) > maxWatched:
-		r.fail("ERR too many keys: at most 128 can be watched")
+		r.fail(fmt.Sprintf("ERR too many keys: at most %d can be watched", maxWatched))
 	case errText != "":
 		r.fail(errText)
 	case len(keys) == 0:

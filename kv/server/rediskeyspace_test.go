@@ -87,7 +87,7 @@ func TestRedisCommandsWithThousandsOfKeys(t *testing.T) {
 	require.Equal(t, []string{"0", "OK", list(` "v%d"`), list(` "k%05d"`), "10500", "1501", "1500", "9000"},
 		r.do("DBSIZE", "MSET k00000 overwritten"+pairs, "MGET"+keys, "KEYS k*", "DBSIZE",
 			"EXISTS none k00001"+keys[:1500*7], "DEL none k00001"+keys[:1500*7], "DBSIZE"))
-	require.Regexp(t, "^-ERR .* at most 127 keys", r.do("MULTI", "FLUSHDB", "EXEC")[2])
+	require.Regexp(t, "^-ERR .* at most 1023 keys", r.do("MULTI", "FLUSHDB", "EXEC")[2])
 	require.Equal(t, []string{"9000", "OK", "0"}, r.do("DBSIZE", "FLUSHDB", "DBSIZE"))
 
 	for i := range 17 { // EXISTS does not return the values, so their size does not matter

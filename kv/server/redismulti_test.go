@@ -66,7 +66,7 @@ func TestEveryRedisCommandIsQueued(t *testing.T) {
 	}
 }
 
-// A transaction may watch 128 keys, change 128 and read 1,024, whether or not they are the same.
+// A transaction may watch, change and read 1,024 keys each, whether or not they are the same.
 func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 	t.Parallel()
 	c := forRedis(t, 1, hang)
@@ -96,9 +96,12 @@ func TestRedisTransactionsReachTheirLimits(t *testing.T) {
 	}
 	require.Equal(t, "["+strings.Repeat("(nil) ", 1023)+"(nil)]", exec(with("WATCH", "k%d", 128), each("GET read%d", 1024)))
 
-	require.Regexp(t, `^-ERR .*128`, exec(nil, each("SET k%d 3", 129)))
-	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1), with("MGET", "read%d", 2000)))
-	require.Regexp(t, `^-EXECABORT`, exec(with("WATCH", "k%d", 129), each("SET k%d 3", 1)))
+	full := exec(with("WATCH", "watched%d", 1024), with("MGET", "read%d", 1024), each("INCR n%d", 1024))
+	require.True(t, strings.HasSuffix(full, strings.Repeat(" 1", 1024)+"]"), "%.200s", full)
+
+	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1025)))
+	require.Regexp(t, `^-ERR .*1024`, exec(nil, each("SET k%d 3", 1), with("MGET", "read%d", 2049)))
+	require.Regexp(t, `^-EXECABORT`, exec(with("WATCH", "k%d", 1025), each("SET k%d 3", 1)))
 	r.converse(`GET k0 => "1"`)
 }
 

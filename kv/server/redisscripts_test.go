@@ -44,11 +44,11 @@ func TestRedisScriptsRunAsTransactions(t *testing.T) {
 
 		// A script that exceeds a limit has no effect, even if it catches errors.
 		{eval("redis.call('del', 'c') pcall(string.rep, 'x', 1e9)", "0"), "-ERR"},
-		{eval("redis.call('del', 'c') for i = 1, 1e6 do pcall(redis.call, 'set', i, i) end", "0"), "-ERR a script may change 128 keys"},
+		{eval("redis.call('del', 'c') for i = 1, 1e6 do pcall(redis.call, 'set', i, i) end", "0"), "-ERR a script may change 1024 keys"},
 		{eval("redis.call('del', 'c') for i = 1, 99 do redis.call('setrange', i, 1e6, 'x') end", "0"), "-ERR a script may read and create 32 MiB"},
 		{eval("redis.call('del', 'c') redis.call('set', 'd', string.rep('x', 2^20 + 1))", "0"), "-ERR"},
 		{"MGET c 1 d", `["x" (nil) (nil)]`},
-		{eval("for i = 1, 128 do redis.call('set', i, i) end return redis.call('del', 1, 2)", "0"), "2"},
+		{eval("for i = 1, 1024 do redis.call('set', i, i) end return redis.call('del', 1, 2)", "0"), "2"},
 
 		{"EVAL return(1) 1", "-ERR Number of keys can't be greater"},
 		{"EVAL return(1) -1", "-ERR Number of keys can't be negative"},

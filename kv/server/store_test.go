@@ -218,7 +218,7 @@ func TestStoreRejectsBadRequests(t *testing.T) {
 	lease, unknown := s.grant(hourMs), putOp("k", "v", "")
 	unknown.GetPut().ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1})
 	var writes, leased []*storepb.Operation
-	for i := range 129 {
+	for i := range 1025 {
 		writes, leased = append(writes, putOp(fmt.Sprint("k", i), "", "")), append(leased, putOp(fmt.Sprint("k", i), "", lease))
 	}
 	for text, err := range map[string]error{
@@ -229,8 +229,8 @@ func TestStoreRejectsBadRequests(t *testing.T) {
 		"at most one of":             errOf(s.Put(ctx, &storepb.PutRequest{Key: key, TtlMs: 1, KeepTtl: true})),
 		"ttl_ms must be between 0":   errOf(s.SetTTL(ctx, &storepb.SetTTLRequest{Key: key, TtlMs: 1 << 63})),
 		"must be between 1000":       errOf(s.GrantLease(ctx, &storepb.GrantLeaseRequest{})),
-		"must have 1 to 2048":        errOf(s.txn(nil)),
-		"128":                        errOf(s.txn(nil, writes...)),
+		"must have 1 to 4096":        errOf(s.txn(nil)),
+		"1024":                       errOf(s.txn(nil, writes...)),
 		"both use a lease":           errOf(s.txn(nil, leased[:50]...)),
 		"condition 0: set version":   errOf(s.txn([]*storepb.Condition{{Key: key}}, writes[0])),
 		"operation 1: set one of":    errOf(s.txn(nil, writes[0], &storepb.Operation{})),

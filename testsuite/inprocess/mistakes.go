@@ -137,7 +137,7 @@ func (m *mistakes) request() *kvpb.Request {
 	if h := m.run.Plan.Sharding; h != nil {
 		partition = uint64(1 + s.IntN(h.Partitions))
 	}
-	many := make([]*kvpb.Op, 129)
+	many := make([]*kvpb.Op, kvop.MaxWrites+1)
 	for i := range many {
 		many[i] = put[0]
 	}

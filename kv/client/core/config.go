@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 // Config configures a Core. Only Endpoints is required; other fields that are zero get their
@@ -57,7 +59,7 @@ type Config struct {
 	KeepAlive time.Duration
 	// MaxKey and MaxValue are the maximum sizes of keys and values in bytes, and MaxBatch is the
 	// maximum number of writes in a batch. The defaults match the servers' defaults: 4 KiB, 1 MiB
-	// and 128.
+	// and 1,024.
 	MaxKey, MaxValue, MaxBatch int
 	// MaxItems is the maximum number of items in a MultiGet or MultiPut. The default is 1024.
 	MaxItems int
@@ -79,7 +81,7 @@ func (cfg Config) withDefaults() (Config, error) {
 	cfg.KeepAlive = cmp.Or(cfg.KeepAlive, time.Minute)
 	cfg.MaxKey = cmp.Or(cfg.MaxKey, 4<<10)
 	cfg.MaxValue = cmp.Or(cfg.MaxValue, 1<<20)
-	cfg.MaxBatch = cmp.Or(cfg.MaxBatch, 128)
+	cfg.MaxBatch = cmp.Or(cfg.MaxBatch, kvop.MaxWrites)
 	cfg.MaxItems = cmp.Or(cfg.MaxItems, 1024)
 	cfg.LargeBytes = cmp.Or(cfg.LargeBytes, 64<<10)
 	cfg.EndpointIdle = cmp.Or(cfg.EndpointIdle, 5*time.Minute)
@@ -120,6 +122,10 @@ func (cfg Config) Check() error {
 	_, err := cfg.withDefaults()
 	return err
 }
+
+// maxPart is the maximum number of items in a read request, and in one request of a MultiPut, which
+// must work at every feature level.
+func (cfg Config) maxPart() int { return min(cfg.MaxBatch, kvop.PortableOps) }
 
 func (cfg Config) internalOps() int {
 	if !cfg.Sharded {

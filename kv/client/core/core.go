@@ -66,7 +66,7 @@ func New(cfg Config, now env.Instant) *Core {
 		all: configuredEndpoints(config), idleAt: env.Never,
 	}
 	c.windows = sendWindows{cfg: config, endpoints: endpoints}
-	c.router = router{routes: &c.routes, groups: groups, endpoints: endpoints, maxBatch: c.cfg.MaxBatch, next: start, nextForTable: start}
+	c.router = router{routes: &c.routes, groups: groups, endpoints: endpoints, maxBatch: c.cfg.maxPart(), next: start, nextForTable: start}
 	c.identity = identity{cfg: config, routes: &c.routes, endpoints: endpoints, ops: ops, out: out, handler: c, failAt: env.Never}
 	c.sessions = sessions{cfg: config, table: table, groups: groups, endpoints: endpoints, windows: &c.windows, ops: ops, out: out, dispatcher: c}
 	c.pacer = pacer{endpoints: endpoints, windows: &c.windows, sessions: &c.sessions, ops: ops, dispatcher: c}

@@ -71,7 +71,7 @@ func (sp *splitter) shares(now env.Instant, o *op, items []Item) []share {
 		groups[i], order[i] = sp.router.itemGroup(now, &items[i]), i
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(groups[a].id, groups[b].id) })
-	limit := sp.cfg.MaxBatch
+	limit := sp.cfg.maxPart()
 	if o.read && sp.cfg.MaxValue > 0 {
 		limit = min(limit, max(maxReadBytes/sp.cfg.MaxValue, 1))
 	}

@@ -25,12 +25,12 @@ const (
 // validator checks operations before they are sent, against the limits that servers apply too. Its
 // methods return a message that explains why an operation is invalid, or "" if it is valid.
 type validator struct {
-	limits             kvop.Limits
-	maxBatch, maxItems int
+	limits                      kvop.Limits
+	maxBatch, maxPart, maxItems int
 }
 
 func newValidator(cfg *Config) validator {
-	return validator{kvop.Limits{MaxKey: cfg.MaxKey, MaxValue: cfg.MaxValue}, cfg.MaxBatch, cfg.MaxItems}
+	return validator{kvop.Limits{MaxKey: cfg.MaxKey, MaxValue: cfg.MaxValue}, cfg.MaxBatch, cfg.maxPart(), cfg.MaxItems}
 }
 
 func (v *validator) check(o *Op) string {
@@ -80,19 +80,20 @@ func (v *validator) checkBatch(o *Op) string {
 
 // checkBatchLength checks the number of items, of which gets and conditions have a higher limit.
 func (v *validator) checkBatchLength(o *Op) string {
-	n, gets := len(o.Items), 0
+	var count kvop.OpCount
 	for i := range o.Items {
-		if o.Items[i].Kind.traits().op == kvop.Get {
-			gets++
-		}
+		count.Add(o.Items[i].Kind.traits().op)
 	}
-	switch {
-	case n == 0 || n > v.maxBatch && (gets == 0 || o.Stale || o.NoSession && o.isRead()):
+	most := min(kvop.GetFactor*v.maxBatch, kvop.MaxOps)
+	switch n := count.Total; {
+	case n > v.maxPart && (o.Stale || o.NoSession) && o.isRead(): // it cannot fall back on key locks
+		return fmt.Sprintf("a batch must have 1 to %d items if it is a stale read or a read without a session, got %d", v.maxPart, n)
+	case n == 0 || n > v.maxBatch && count.Writes == n:
 		return fmt.Sprintf("a batch must have 1 to %d items, got %d", v.maxBatch, n)
-	case n-gets > v.maxBatch:
-		return fmt.Sprintf("a batch may have %d writes and ranges, got %d", v.maxBatch, n-gets)
-	case n > kvop.GetFactor*v.maxBatch:
-		return fmt.Sprintf("a batch may have %d reads, conditions and writes in total, got %d", kvop.GetFactor*v.maxBatch, n)
+	case count.Writes > v.maxBatch:
+		return fmt.Sprintf("a batch may have %d writes and ranges, got %d", v.maxBatch, count.Writes)
+	case n > most:
+		return fmt.Sprintf("a batch may have %d reads, conditions and writes in total, got %d", most, n)
 	}
 	return ""
 }

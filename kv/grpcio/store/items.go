@@ -12,17 +12,11 @@ import (
 
 // This file converts between the messages of the service and the items of a batch.
 
-// maxTxnWrites and maxTxnItems are the default limits of a batch, in the Go client and the nodes.
-const (
-	maxTxnWrites = 128
-	maxTxnItems  = kvop.GetFactor * maxTxnWrites
-)
-
 // txnItems converts a transaction. Its conditions come first.
 func txnItems(in *storepb.TxnRequest) ([]core.Item, error) {
 	n := len(in.Conditions) + len(in.Operations)
-	if n == 0 || n > maxTxnItems {
-		return nil, invalidf("a transaction must have 1 to %d conditions and operations in total, got %d", maxTxnItems, n)
+	if n == 0 || n > kvop.MaxOps {
+		return nil, invalidf("a transaction must have 1 to %d conditions and operations in total, got %d", kvop.MaxOps, n)
 	}
 	items := make([]core.Item, 0, n)
 	for i, c := range in.Conditions {

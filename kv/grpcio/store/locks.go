@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
@@ -148,7 +149,7 @@ func (x *execution) queueEntries(ctx context.Context, queue []byte, id uint64) (
 				entries = append(entries, core.Pair{Key: p.Key, Version: p.Version})
 			}
 		}
-		if op.Cursor = res.Cursor; op.Cursor == nil || len(entries) >= maxTxnWrites {
+		if op.Cursor = res.Cursor; op.Cursor == nil || len(entries) >= kvop.PortableOps {
 			return entries, nil
 		}
 	}
@@ -223,7 +224,7 @@ func (s *Service) Unlock(ctx context.Context, in *storepb.UnlockRequest) (*store
 		}
 		entries, err := x.queueEntries(ctx, core.QueueOf(in.Name), id)
 		var deletes []core.Item
-		for _, p := range entries[:min(len(entries), maxTxnWrites)] {
+		for _, p := range entries[:min(len(entries), kvop.PortableOps)] {
 			if in.FencingToken == 0 || in.FencingToken == p.Version {
 				deletes = append(deletes, core.Item{Kind: core.Delete, Key: p.Key})
 			}

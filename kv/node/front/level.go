@@ -47,9 +47,19 @@ func opsRequire(req *kvpb.Request) (need requirement) {
 
 // checkOpCountLevel is checkLevel for a request that may have more than MaxOps operations.
 func (q *request) checkOpCountLevel() bool {
-	limit := q.cfg.Limits.MaxOps
-	return len(q.req.Ops) <= limit ||
-		q.checkLevel(requirement{feature.LevelBounds, fmt.Sprintf("a transaction with more than %d reads, conditions and writes", limit)})
+	portable := q.cfg.Limits.MaxOps
+	if len(q.req.Ops) <= portable {
+		return true
+	}
+	const format = "a transaction with more than %d reads, conditions and writes"
+	need := requirement{feature.LevelBounds, fmt.Sprintf(format, portable)}
+	switch count, older := countOps(q.req), kvop.OpLimit(feature.LevelBounds, portable); {
+	case count.Writes > older.Writes:
+		need = requirement{feature.LevelDeletion, fmt.Sprintf("a transaction with more than %d writes", older.Writes)}
+	case count.Total > older.Total:
+		need = requirement{feature.LevelDeletion, fmt.Sprintf(format, older.Total)}
+	}
+	return q.checkLevel(need)
 }
 
 // checkLevel reports whether the group will have the required level when a command that is proposed

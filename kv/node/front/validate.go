@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -54,24 +55,26 @@ func checkWrite(req *kvpb.Request, limits *machine.Limits) error {
 	return checkOps(req, limits)
 }
 
-// checkOpCount checks the number of operations. A write may have additional gets, because the
-// machine bounds the size of its result. A read has no such bound.
-func checkOpCount(req *kvpb.Request, limit int) error {
-	n, gets := len(req.Ops), 0
-	if n > limit && req.Kind != kvpb.RequestKind_READ {
-		for _, op := range req.Ops {
-			if kind, _ := kvop.KindOf(op.GetKind()); kind == kvop.Get {
-				gets++
-			}
-		}
+func countOps(req *kvpb.Request) (count kvop.OpCount) {
+	for _, op := range req.Ops {
+		kind, _ := kvop.KindOf(op.GetKind())
+		count.Add(kind)
 	}
-	switch {
-	case n == 0 || n > limit && gets == 0:
-		return fmt.Errorf("a request must have 1 to %d operations, got %d", limit, n)
-	case n-gets > limit:
-		return fmt.Errorf("a request may have %d operations other than gets, got %d", limit, n-gets)
-	case n > kvop.GetFactor*limit:
-		return fmt.Errorf("a request may have %d operations including gets, got %d", kvop.GetFactor*limit, n)
+	return count
+}
+
+// checkOpCount checks the number of operations against the limits of the highest feature level. A
+// write may have more of them than a read, because the machine bounds the size of its result.
+func checkOpCount(req *kvpb.Request, portable int) error {
+	most := kvop.OpLimit(feature.MaxLevel, portable)
+	if req.Kind == kvpb.RequestKind_READ {
+		most.Total = portable
+	}
+	switch count := countOps(req); {
+	case count.Total == 0 || count.Total > most.Total:
+		return fmt.Errorf("a request must have 1 to %d operations, got %d", most.Total, count.Total)
+	case count.Writes > most.Writes:
+		return fmt.Errorf("a request may have %d operations other than gets, got %d", most.Writes, count.Writes)
 	}
 	return nil
 }
