@@ -12,5 +12,5 @@ specification:
 edits:
   - package: kv/machine
     func: keyLocks.update
-    old: 'e.lastWrite(key) >= 0'
-    new: 'e.writes(i)'
+    old: '!written[string(op.Key)]'
+    new: '_, seen := written[string(op.Key)]; !seen'
