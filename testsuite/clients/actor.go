@@ -19,11 +19,11 @@ type actor struct {
 	run    *Run
 	number int
 	config client.Config
-	// grpcShare and redisShare are the fractions of operations for those front ends, and hasty is
-	// the fraction that is given up early.
-	grpcShare, redisShare, hasty float64
-	grpc                         grpcConns
-	redis                        redisConns
+	// grpcShare and redisShare are the fractions of operations for those front ends, and storeShare
+	// is the fraction of the rest for Store. hasty is the fraction that is given up early.
+	grpcShare, redisShare, storeShare, hasty float64
+	grpc                                     grpcConns
+	redis                                    redisConns
 
 	mu      sync.Mutex
 	current *client.Client
@@ -35,6 +35,7 @@ func newActor(r *Run, number int) (*actor, error) {
 	a := &actor{
 		run: r, number: number, config: r.cfg.Connect(number),
 		grpcShare: plan.Pick(s, 0, 0.2, 0.4), redisShare: plan.Pick(s, 0, 0.2, 0.4), hasty: plan.Pick(s, 0, 0.03, 0.15),
+		storeShare: plan.Pick(s, 0, 0.2, 0.5),
 	}
 	a.grpc.actor, a.redis.actor = a, a
 	a.config.RequestTimeout = cmp.Or(a.config.RequestTimeout, r.scaled(r.plan.Settings.OperationTimeout))
@@ -120,7 +121,7 @@ type frontEnd interface {
 	do(ctx context.Context, s *rand.Rand, op *client.Op) reply
 }
 
-// pick draws a front end, and for gRPC and Redis a node.
+// pick draws a front end, and a node unless it is the Go client.
 func (a *actor) pick(s *rand.Rand) frontEnd {
 	p, cfg := a.run.plan, &a.run.cfg
 	node := 1 + s.IntN(plan.Pick(s, p.Nodes, p.Nodes, p.Nodes, p.Machines()))
@@ -129,6 +130,8 @@ func (a *actor) pick(s *rand.Rand) frontEnd {
 		return grpcFront{a, node}
 	case x > 1-a.redisShare && cfg.DialRedis != nil:
 		return redisFront{a, node}
+	case s.Float64() < a.storeShare && cfg.DialGRPC != nil:
+		return storeFront{a, node}
 	}
 	return goFront{a}
 }

@@ -117,7 +117,7 @@ func (d *churnDriver) burst(s *rand.Rand) {
 	a, node := d.actor(1+s.IntN(d.plan.Clients)), 1+s.IntN(d.plan.Nodes)
 	fronts := []frontEnd{goFront{a}}
 	if d.cfg.DialGRPC != nil {
-		fronts = append(fronts, grpcFront{a, node})
+		fronts = append(fronts, grpcFront{a, node}, storeFront{a, node})
 	}
 	if d.cfg.DialRedis != nil {
 		fronts = append(fronts, redisFront{a, node})

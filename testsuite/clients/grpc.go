@@ -27,6 +27,11 @@ type grpcConns struct {
 
 // to returns the KV service of a node.
 func (g *grpcConns) to(node int) (kvpb.KVClient, error) {
+	conn, err := g.conn(node)
+	return kvpb.NewKVClient(conn), err
+}
+
+func (g *grpcConns) conn(node int) (*grpc.ClientConn, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r := g.actor.run
@@ -43,7 +48,7 @@ func (g *grpcConns) to(node int) (kvpb.KVClient, error) {
 		}
 		g.conns[node] = conn
 	}
-	return kvpb.NewKVClient(g.conns[node]), nil
+	return g.conns[node], nil
 }
 
 func (g *grpcConns) disconnect() {

@@ -53,7 +53,7 @@ func (d *mixedDriver) start() {
 		case mixed.Scan:
 			got = a.scan(ctx, s, d.op(c))
 		case mixed.List:
-			got = a.list(ctx, *c.ListSpec(), mixed.Keys(d.calls))
+			got = a.list(ctx, a.pick(s), *c.ListSpec(), mixed.Keys(d.calls))
 		case mixed.Txn:
 			got = d.txn(ctx, a, c)
 		case mixed.Request:

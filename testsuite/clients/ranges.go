@@ -38,7 +38,7 @@ func (d *rangeDriver) start() {
 		case c.Txn:
 			d.txn(ctx, a, c)
 		case c.IsList():
-			d.list(ctx, a, c)
+			d.list(ctx, a, a.pick(s), c)
 		default:
 			d.batch(ctx, s, a, c)
 		}
@@ -55,7 +55,7 @@ func (d *rangeDriver) finish(ctx context.Context) error {
 		a := d.actor(c.Client)
 		ctx, cancel := context.WithTimeout(ctx, a.config.RequestTimeout)
 		defer cancel()
-		if err := d.list(ctx, a, c).err; !needsUpgrade(err) {
+		if err := d.list(ctx, a, goFront{a}, c).err; !needsUpgrade(err) {
 			return err
 		}
 		return nil
@@ -97,9 +97,9 @@ func (x *rangeAttempt) complete(got *reply, items []client.Item) {
 	}
 }
 
-func (d *rangeDriver) list(ctx context.Context, a *actor, c *ranges.Call) reply {
+func (d *rangeDriver) list(ctx context.Context, a *actor, f frontEnd, c *ranges.Call) reply {
 	x := d.invoke(c, 1)
-	got := a.list(ctx, c.Steps[0].Spec(), ranges.Keys(d.calls))
+	got := a.list(ctx, f, c.Steps[0].Spec(), ranges.Keys(d.calls))
 	if got.outcome == history.OK {
 		x.listed(&c.Steps[0], &got.Result)
 	}
@@ -107,16 +107,21 @@ func (d *rangeDriver) list(ctx context.Context, a *actor, c *ranges.Call) reply 
 	return got
 }
 
-// list calls Client.List, and records in the ledger what the result shows of some keys.
-func (a *actor) list(ctx context.Context, spec client.ListSpec, keys []string) reply {
+// list calls Store.List if f is Store, and otherwise Client.List. It records in the ledger what the
+// result shows of some keys.
+func (a *actor) list(ctx context.Context, f frontEnd, spec client.ListSpec, keys []string) reply {
 	read := ledger.Read{By: fmt.Sprintf("a list of client %d", a.number), Call: a.run.ledger.Now(), Atomic: true}
-	got := a.counted("Client.List", func() reply {
+	name, list := "Client.List", func() reply {
 		res, err := a.client().List(ctx, spec)
 		if err != nil {
 			return failure(goFront{a}.outcomeOf(err), err)
 		}
 		return reply{Result: res, outcome: history.OK}
-	})
+	}
+	if store, isStore := f.(storeFront); isStore && spec.MaxBytes == 0 {
+		name, list = "Store.List", func() reply { return store.list(ctx, &spec, nil) }
+	}
+	got := a.counted(name, list)
 	switch got.outcome {
 	case history.Unknown:
 		a.run.violate(OracleOutcomes, "unknown-read", "client %d: the outcome of a list is unknown: %v", a.number, got.err)

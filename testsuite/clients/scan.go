@@ -22,7 +22,11 @@ const repeatEvery = 5
 func (a *actor) scan(ctx context.Context, s *rand.Rand, op client.Op) reply {
 	var got reply
 	call := a.run.ledger.Now()
-	switch f, isRedis := a.pick(s).(redisFront); {
+	front := a.pick(s)
+	store, isStore := front.(storeFront)
+	switch f, isRedis := front.(redisFront); {
+	case isStore && !op.Stale:
+		got = a.observe(store, &op, func() reply { return store.scanKeys(ctx, s, &op) })
 	case isRedis && !op.Stale && !bytes.ContainsAny(op.Prefix, `*?[\`):
 		got = a.observe(f, &op, func() reply { return f.scanKeys(ctx, s, &op) })
 	case s.IntN(2) == 0:

@@ -51,7 +51,7 @@ func TestAllWorkloadsPassOnRealServers(t *testing.T) {
 		})
 	}
 	for _, counter := range []string{
-		"Go client calls ok", "gRPC calls ok", "Redis calls ok", CounterFinal, "increments acknowledged", "keys expired",
+		"Go client calls ok", "gRPC calls ok", "Store calls ok", "Redis calls ok", CounterFinal, "increments acknowledged", "keys expired",
 		"transactions acknowledged", "cluster snapshots read", "events of watches", "locks taken", "backups restored",
 		"mixed calls acknowledged", "reads checked against the ledger",
 	} {

@@ -14,7 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/watches"
@@ -97,7 +96,7 @@ func (d *watchDriver) check() {
 }
 
 // watcher is one watch. Each time that it restarts from its token, it may change between the Go
-// client and the gRPC call of any node.
+// client and the gRPC calls of any node.
 type watcher struct {
 	watches.Watch
 	*actor
@@ -127,8 +126,8 @@ func (w *watcher) follow() {
 	r := w.run
 	for running := r.until(w.At); running; running = r.ctx.Err() == nil {
 		var err error
-		if r.cfg.DialGRPC != nil && w.random.IntN(3) == 0 {
-			err = w.overGRPC(1 + w.random.IntN(r.plan.Nodes))
+		if r.cfg.DialGRPC != nil && w.random.IntN(2) == 0 {
+			err = w.overGRPC(1+w.random.IntN(r.plan.Nodes), plan.Pick(w.random, watchCalls...))
 		} else {
 			err = w.withClient()
 			w.requireDocumented(err)
@@ -179,43 +178,35 @@ func (b *budget) Reserve(bytes int) bool {
 
 func (b *budget) Release(bytes int) { b.held.Add(-int64(bytes)) }
 
-var eventKinds = map[kvpb.WatchEventKind]client.EventKind{
-	kvpb.WatchEventKind_CHANGED: client.EventPut, kvpb.WatchEventKind_ERASED: client.EventDelete,
-	kvpb.WatchEventKind_RESET: client.EventReset, kvpb.WatchEventKind_SYNCED: client.EventSynced,
-}
-
-// overGRPC watches with KV.Watch. The call has a deadline, because the node may be cut off.
-func (w *watcher) overGRPC(node int) error {
+// overGRPC watches with a gRPC call. The call has a deadline, because the node may be cut off.
+func (w *watcher) overGRPC(node int, call watchCall) error {
 	const longest = 5 * time.Second
 	ctx, cancel := context.WithTimeout(w.run.ctx, longest)
 	defer cancel()
-	kv, err := w.grpc.to(node)
+	conn, err := w.grpc.conn(node)
 	if err != nil {
 		return err
 	}
 	spec := w.spec()
-	stream, err := kv.Watch(ctx, &kvpb.WatchRequest{Keys: spec.Keys, Prefix: spec.Prefix, State: spec.State, Token: w.token})
+	spec.Token = w.token
+	receive, err := call.open(ctx, conn, &spec)
 	if err != nil {
 		return err
 	}
-	for changes := (&client.Changes{}); ; {
-		resp, err := stream.Recv()
+	for events := []client.Event(nil); ; {
+		changes, err := receive()
 		if err != nil {
 			return err
 		}
-		w.run.count("gRPC watch responses", 1)
-		for _, e := range resp.Events {
-			changes.Events = append(changes.Events, client.Event{Kind: eventKinds[e.Kind], Partition: int(e.Partition), Key: e.Key, Value: e.Value, Version: e.Version})
-		}
+		w.run.count(call.name+" watch responses", 1)
 		// A response that repeats the token is part of a larger batch, which a restart would
 		// repeat.
-		if bytes.Equal(resp.Token, w.token) && !resp.Synced {
+		if events = append(events, changes.Events...); bytes.Equal(changes.Token, w.token) && !changes.Synced {
 			continue
 		}
-		if changes.Token, changes.Synced = resp.Token, resp.Synced; !w.take(changes) || w.random.IntN(4) == 0 {
+		if changes.Events, events = events, nil; !w.take(changes) || w.random.IntN(4) == 0 {
 			return nil // any token of a call must be a valid place to resume
 		}
-		changes = &client.Changes{}
 	}
 }
 
