@@ -133,19 +133,20 @@ func (x *keyIndex) remove(w *Watch) {
 func (x *keyIndex) match(changes []machine.Change) (matched []*Watch) {
 	for i := range changes {
 		c := &changes[i]
-		matched = x.matchList(x.keys, c.Key, c, matched)
+		matched = x.matchList(x.keys, c.Key, changes[i:], matched)
 		for length, watches := range x.lengths[:min(len(x.lengths), len(c.Key)+1)] {
 			if watches > 0 {
-				matched = x.matchList(x.prefixes, c.Key[:length], c, matched)
+				matched = x.matchList(x.prefixes, c.Key[:length], changes[i:], matched)
 			}
 		}
 	}
 	return matched
 }
 
-// matchList adds a change to the watches of one key or prefix. It appends a watch to matched when
-// it gets its first change.
-func (x *keyIndex) matchList(lists map[uint64]linkID, key []byte, c *machine.Change, matched []*Watch) []*Watch {
+// matchList adds the first of the changes to the watches of one key or prefix. It appends a watch to
+// matched when it gets its first change.
+func (x *keyIndex) matchList(lists map[uint64]linkID, key []byte, changes []machine.Change, matched []*Watch) []*Watch {
+	c := &changes[0]
 	for id := lists[xxhash.Sum64(key)]; id != 0; id = x.link(id).next {
 		w := x.link(id).watch
 		if c.Index <= w.After { // the watch has already seen this change
@@ -157,7 +158,7 @@ func (x *keyIndex) matchList(lists map[uint64]linkID, key []byte, c *machine.Cha
 		if w.found == nil {
 			matched = append(matched, w)
 		}
-		w.found = append(w.found, *c)
+		w.addFound(changes)
 	}
 	return matched
 }

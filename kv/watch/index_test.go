@@ -46,9 +46,8 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 					want = append(want, c)
 				}
 			}
-			require.Equal(t, want, w.found, "step %d", step)
+			require.Equal(t, want, w.takeFound(), "step %d", step)
 			require.Equal(t, want != nil, slices.Contains(matched, w))
-			w.found = nil
 		}
 	}
 	for _, w := range all {
@@ -58,4 +57,17 @@ func TestIndexFindsTheWatchesOfAKey(t *testing.T) {
 	require.Empty(t, x.keys)
 	require.Empty(t, x.prefixes)
 	require.Less(t, len(x.links), len(original)/2, "links are reused")
+}
+
+// Goal: the watches of a prefix share the changes of a range delete, instead of each having a copy.
+func TestWatchesShareConsecutiveChanges(t *testing.T) {
+	changes := []machine.Change{{Index: 1, Key: []byte("a")}, {Index: 1, Key: []byte("b1")}, {Index: 1, Key: []byte("b2")}}
+	var x keyIndex
+	w := &Watch{Prefix: []byte("b")}
+	w.pack()
+	x.add(w)
+	x.match(changes)
+	found := w.takeFound()
+	require.Equal(t, changes[1:], found)
+	require.Same(t, &changes[1], &found[0])
 }

@@ -1,6 +1,8 @@
 package watch
 
 import (
+	"slices"
+
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -24,8 +26,9 @@ type Watch struct {
 	// packed holds the keys or, if byPrefix is set, the prefix.
 	packed   []byte
 	byPrefix bool
-	// found are the matching changes that have not been delivered yet.
-	found []machine.Change
+	// found are the matching changes that have not been delivered yet, as runs of the slice that was
+	// matched. However many watches a range delete concerns, they thus share its changes.
+	found [][]machine.Change
 	// at is the watch's position in keyIndex.all, and links is the first of its links there.
 	at    int
 	links linkID
@@ -56,11 +59,32 @@ const (
 	Stopped
 )
 
+// addFound adds the first of the changes to those found.
+func (w *Watch) addFound(changes []machine.Change) {
+	if n := len(w.found); n > 0 {
+		if last := w.found[n-1]; len(last) < cap(last) && &last[:len(last)+1][len(last)] == &changes[0] {
+			w.found[n-1] = last[:len(last)+1]
+			return
+		}
+	}
+	w.found = append(w.found, changes[:1])
+}
+
+// takeFound returns the changes found, and forgets them.
+func (w *Watch) takeFound() []machine.Change {
+	runs := w.found
+	w.found = nil
+	if len(runs) == 1 {
+		return slices.Clip(runs[0])
+	}
+	return slices.Concat(runs...)
+}
+
 // deliver passes the changes found up to index to the watcher, and reports whether the watch
 // continues (HUB-3).
 func (w *Watch) deliver(index uint64) bool {
-	found := w.found
-	w.found, w.After = nil, index
+	found := w.takeFound()
+	w.After = index
 	for i := range found {
 		w.Credit -= len(found[i].Key) + len(found[i].Value)
 	}
