@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/internal/yamlsyntax"
 )
 
 // maxValues bounds the values of a file, with its aliases expanded (YAMLFILE-2).
@@ -69,7 +70,7 @@ func Decode(text []byte, to any, variants Variants) (Lines, error) {
 	}
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
-		return d.lines, syntaxError(err)
+		return d.lines, syntaxError(text)
 	case len(second.Content) > 0 && second.Content[0].ShortTag() != "!!null":
 		return d.lines, errorf(&second, nil, "a second document begins here: use one file for each test")
 	case root.Content[0].Kind != yaml.MappingNode:
@@ -78,18 +79,10 @@ func Decode(text []byte, to any, variants Variants) (Lines, error) {
 	return d.lines, d.value(root.Content[0], reflect.ValueOf(to).Elem(), nil)
 }
 
-// The parser reports the line only in the text of its error.
-var syntaxPrefix = regexp.MustCompile(`^yaml: (?:line ([0-9]+): )?`)
-
-func syntaxError(err error) error {
-	e, text := &Error{}, err.Error()
-	if m := syntaxPrefix.FindStringSubmatch(text); m != nil {
-		e.Line, _ = strconv.Atoi(m[1])
-		text = text[len(m[0]):]
-	}
-	e.Err = fmt.Errorf("invalid YAML at or after this place: %.200s. Indent with spaces, and write a command that contains \": \" or begins "+
-		"with a brace or a quote as a block, after `>`", text)
-	return e
+func syntaxError(text []byte) error {
+	line, problem := yamlsyntax.Locate(text)
+	return &Error{Line: line, Err: fmt.Errorf("invalid YAML: %.200s. Indent with spaces, and write a command that contains \": \" or begins "+
+		"with a brace or a quote as a block, after `>`", problem)}
 }
 
 func errorf(n *yaml.Node, path []string, format string, args ...any) error {
@@ -226,9 +219,15 @@ func (d *decoder) variant(n *yaml.Node, to reflect.Value, path []string) error {
 	return d.fields(n, chosen.Elem(), path, what)
 }
 
+// padded matches a number with leading zeros, which the library would read as octal.
+var padded = regexp.MustCompile(`^([+-]?)0+([0-9]+)$`)
+
 func scalar(n *yaml.Node, to reflect.Value, path []string) error {
 	var err error
 	want := "a number"
+	if to.Kind() != reflect.String && n.Style == 0 && padded.MatchString(n.Value) {
+		n = &yaml.Node{Kind: n.Kind, Line: n.Line, Value: padded.ReplaceAllString(n.Value, "$1$2")}
+	}
 	switch {
 	case to.Kind() == reflect.String:
 		return text(n, to, path)
