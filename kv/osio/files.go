@@ -14,7 +14,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
-// RealFS is the file system of the operating system.
+// RealFS is the file system of the operating system. It creates files and directories for the owners
+// that OpenFile selects.
 func RealFS() env.FS { return storage.Files(realFS{vfs.Default}) }
 
 // realFS retries calls that a signal interrupted, as the os package does with most of them:
@@ -26,8 +27,15 @@ func (f realFS) Unwrap() vfs.FS { return f.FS }
 
 // Create implements vfs.FS.
 func (f realFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	return withRetries(f.FS.Create(name, category))
+	file, err := f.FS.Create(name, category)
+	if err == nil {
+		inherit(name, file.Fd())
+	}
+	return withRetries(file, err)
 }
+
+// MkdirAll implements vfs.FS.
+func (realFS) MkdirAll(dir string, perm fs.FileMode) error { return MkdirAll(dir, perm) }
 
 // Open implements vfs.FS.
 func (f realFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -36,6 +44,7 @@ func (f realFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 
 // OpenReadWrite implements vfs.FS.
 func (f realFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+	touch(name)
 	return withRetries(f.FS.OpenReadWrite(name, category, opts...))
 }
 
@@ -52,6 +61,7 @@ func (f realFS) Lock(name string) (lock io.Closer, err error) {
 	if err != nil {
 		return nil, err
 	}
+	touch(name)
 	err = retryOnEINTR(func() error {
 		lock, err = f.FS.Lock(filepath.Join(dir, filepath.Base(name)))
 		return err

@@ -26,7 +26,7 @@ func (privateFS) Create(name string) (env.File, error) {
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := osio.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +71,10 @@ const lockName = "LOCK"
 // lock keeps other backups from writing to the same destination.
 func lock(name, place string) (io.Closer, error) {
 	l, err := files.Lock(name)
+	if _, opening := errors.AsType[*fs.PathError](err); opening && errors.Is(err, fs.ErrPermission) {
+		return nil, exit.With(exit.Failure, fmt.Errorf("cannot lock %s: %w", place, err),
+			"run the command as the owner of the directory; if another user has left files in it, give them to the owner with chown")
+	}
 	if err != nil {
 		return nil, exit.With(exit.Failure, fmt.Errorf("cannot lock %s: %w", place, err), "wait if another backup is being made there")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/osio"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
@@ -90,7 +91,7 @@ func (s *command) bench(ctx context.Context, conn *connect.Options, o Options, c
 	var file *os.File
 	if record != "" {
 		var err error
-		if file, err = os.Create(record); err != nil {
+		if file, err = osio.Create(record); err != nil {
 			return exit.Usagef("use another path", "cannot write the history: %w", err)
 		}
 		defer file.Close()

@@ -135,7 +135,7 @@ func Create(o Options, now time.Time) (made []Made, first bool, err error) {
 		}
 	}
 	if first {
-		if err := createDir(o.CADir, file{secure.CAKeyFile, ca.key, 0o600}, file{secure.CAFile, ca.Certificate, 0o600}); err != nil {
+		if err := createDir(o.CADir, false, file{secure.CAKeyFile, ca.key, 0o600}, file{secure.CAFile, ca.Certificate, 0o600}); err != nil {
 			return nil, false, notWritten(err)
 		}
 	}
@@ -268,9 +268,11 @@ func (o *Options) named(cluster string) (all []order, err error) {
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h // as in --peers
 		}
-		if _, err := strconv.ParseUint(id, 10, 32); !found || host == "" || err != nil {
+		n, err := strconv.ParseUint(id, 10, 32)
+		if !found || host == "" || err != nil {
 			return nil, exit.Usagef(nodesExample, "--nodes: %q is not of the form ID=HOST", pair)
 		}
+		id = strconv.FormatUint(n, 10)
 		if err := add(secure.Node, id, "node-"+id, host, "localhost", "127.0.0.1", "::1"); err != nil {
 			return nil, err
 		}

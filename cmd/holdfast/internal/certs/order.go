@@ -114,7 +114,7 @@ func (x *order) authorities(o *Options, ca issuer, old *directory, ours director
 
 func (x *order) write() error {
 	if !x.renewal {
-		return createDir(x.dir, x.files...)
+		return createDir(x.dir, true, x.files...)
 	}
 	for _, f := range x.files {
 		if err := f.replace(x.dir); err != nil {

@@ -17,8 +17,9 @@ type file struct {
 }
 
 // createDir atomically creates a directory with files. If the directory already exists, as a mount
-// point may, the files are added one by one. It never replaces a file.
-func createDir(dir string, files ...file) error {
+// point may, the files are added one by one. It never replaces a file. With inherit, a
+// directory that root creates belongs to the owner of its parent.
+func createDir(dir string, inherit bool, files ...file) error {
 	dir = filepath.Clean(dir)
 	if _, err := os.Stat(dir); err == nil {
 		return createFiles(dir, files)
@@ -32,6 +33,9 @@ func createDir(dir string, files ...file) error {
 		return err
 	}
 	defer os.RemoveAll(temporary)
+	if inherit {
+		osio.OwnLike(temporary, parent)
+	}
 	if err := createFiles(temporary, files); err != nil {
 		return err
 	}
@@ -43,7 +47,7 @@ func createDir(dir string, files ...file) error {
 
 func createFiles(dir string, files []file) error {
 	for _, f := range files {
-		out, err := os.OpenFile(filepath.Join(dir, f.name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
+		out, err := osio.OpenFile(filepath.Join(dir, f.name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
 		if err != nil {
 			return err
 		}
@@ -65,6 +69,8 @@ func (f file) replace(dir string) error {
 	defer os.Remove(out.Name())
 	if previous, statErr := os.Stat(path); statErr == nil {
 		f.mode, err = previous.Mode().Perm(), keepOwner(out, previous)
+	} else if parent, statErr := os.Stat(dir); statErr == nil && os.Geteuid() == 0 {
+		_ = keepOwner(out, parent) // as osio.OpenFile does
 	}
 	if err := errors.Join(err, out.Chmod(f.mode), f.fill(out)); err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/jepsen"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 type exportOptions struct {
@@ -91,7 +91,7 @@ func byKey(h *history.History) (keys []string, parts map[string]*history.History
 }
 
 func writeKeys(dir string, keys []string, parts map[string]*history.History, form jepsen.Form) (sum jepsen.Dropped, err error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := osio.MkdirAll(dir, 0o755); err != nil {
 		return sum, err
 	}
 	for i, key := range keys {
@@ -105,7 +105,7 @@ func writeKeys(dir string, keys []string, parts map[string]*history.History, for
 }
 
 func writeKey(path string, h *history.History, form jepsen.Form) (dropped jepsen.Dropped, err error) {
-	f, err := os.Create(path)
+	f, err := osio.Create(path)
 	if err != nil {
 		return dropped, err
 	}

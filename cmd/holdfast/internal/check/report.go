@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 // reportHead is the part of a report that does not depend on the checker.
@@ -115,7 +115,7 @@ func replayCommand(path string, o *historyOptions) string {
 
 // writePictures writes a page for each of the first violations into dir, and returns the paths.
 func writePictures(ctx context.Context, dir string, violations int, name func(i int) string, write func(w io.Writer, i int) error) ([]string, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := osio.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("cannot create the directory for the pictures: %w", err)
 	}
 	var paths []string
@@ -138,7 +138,7 @@ func writePage(ctx context.Context, name string, write func(io.Writer) error) er
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	return os.WriteFile(name, b.Bytes(), 0o644)
+	return osio.WriteFile(name, b.Bytes(), 0o644)
 }
 
 // data returns the report on a history with the given number of entries, which are operations or

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 // firstLeader bounds the wait for the first leader.
@@ -114,10 +115,10 @@ func run(ctx context.Context, streams *style.Streams, format style.Format, o opt
 		defer func() { err = errors.Join(err, os.RemoveAll(o.data)) }()
 	}
 	logPath := filepath.Join(o.data, "dev.log")
-	if err := os.MkdirAll(o.data, 0o755); err != nil {
+	if err := osio.MkdirAll(o.data, 0o755); err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot create the data directory: %w", err), "use another one with --data, or --ephemeral")
 	}
-	logFile, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	logFile, err := osio.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot write the log: %w", err), "use another directory with --data, or --ephemeral")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 const (
@@ -98,10 +99,10 @@ func readMarker(dir string) (marker, error) {
 func writeMarker(dir string, m marker) error {
 	data, err := json.Marshal(m)
 	if err == nil {
-		err = os.MkdirAll(dir, 0o755)
+		err = osio.MkdirAll(dir, 0o755)
 	}
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, markerFile), append(data, '\n'), 0o644)
+		err = osio.WriteFile(filepath.Join(dir, markerFile), append(data, '\n'), 0o644)
 	}
 	if err != nil {
 		return exit.With(exit.Failure, fmt.Errorf("cannot write to the data directory %s: %w", dir, err), "use another directory with --data, or --ephemeral")

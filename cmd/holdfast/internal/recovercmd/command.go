@@ -128,6 +128,7 @@ func applyCommand(streams *style.Streams) *cobra.Command {
 				streams.Talk("\nNothing was changed. To continue, repeat the command with --accept-data-loss.")
 				return nil
 			}
+			osio.MkdirLike(made, 0o700, old)
 			err = recovery.Apply(c.Context(), p, recovery.Paths{FS: osio.RealFS(), From: old, To: made, ClusterID: server.ClusterID(p.Cluster), Now: time.Now()})
 			if err != nil && !errors.Is(err, recovery.ErrDone) {
 				return explain(err)

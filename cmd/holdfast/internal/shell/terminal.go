@@ -11,6 +11,7 @@ import (
 	"github.com/peterh/liner"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
 // interactive is the shell on a terminal, with editing, history and completion.
@@ -131,7 +132,7 @@ func (s *Session) saveHistory(line *liner.State, path string) {
 	if path == "" {
 		return
 	}
-	err := os.MkdirAll(filepath.Dir(path), 0o700)
+	err := osio.MkdirAll(filepath.Dir(path), 0o700)
 	if err == nil {
 		err = writeHistory(line, path)
 	}
@@ -142,7 +143,7 @@ func (s *Session) saveHistory(line *liner.State, path string) {
 
 // writeHistory replaces the file. Only the user may read it, since commands hold values.
 func writeHistory(line *liner.State, path string) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	f, err := osio.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
