@@ -95,9 +95,13 @@ func (s *commands) open(ctx context.Context, place string, c choice) (*source, e
 	}
 	from, err := open(place)
 	if err != nil {
-		return nil, fmt.Errorf("cannot restore %s: %w (nothing was written)", displayName(place), err)
+		err = fmt.Errorf("cannot restore %s: %w (nothing was written)", displayName(place), err)
 	}
-	return from, nil
+	if errors.Is(err, backup.ErrNotBackup) {
+		err = exit.With(exit.Code(err), err, "`holdfast import` reads exports and CSV; from etcd it reads the output of "+
+			"`etcdctl get --prefix \"\" -w json`, but no snapshot")
+	}
+	return from, err
 }
 
 func (s *commands) openStream(ctx context.Context, place string) (*source, error) {

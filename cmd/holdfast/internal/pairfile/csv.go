@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -125,7 +126,7 @@ func (f *csvFile) checkColumns(r record) error {
 	if needed := max(c.key, c.value) + 1; len(r.fields) < needed {
 		return &AmbiguityError{
 			Line: r.line, Problem: fmt.Sprintf("it has %s instead of %d, with the separator %s", style.Plural(len(r.fields), "column", "columns"), needed, separator),
-			Fix: "put values with line breaks in quotes, set another --separator, or skip a title with --skip-lines",
+			Fix: "put values with line breaks in quotes, set another --separator, or skip a title with --skip-lines; if etcdctl wrote the file, " + useEtcdJSON,
 		}
 	}
 	for i := range r.fields {
@@ -139,6 +140,9 @@ func (f *csvFile) checkColumns(r record) error {
 	return nil
 }
 
+// databaseEscape matches the escapes in the tab-separated files of MySQL and PostgreSQL.
+var databaseEscape = regexp.MustCompile(`\\[nrt0N\\]`)
+
 // content returns the bytes that a field stands for.
 func (f *csvFile) content(line int, x field) ([]byte, error) {
 	if e := f.layout.Encoding; e != textfile.Binary && !utf8.Valid(x.text) {
@@ -147,6 +151,9 @@ func (f *csvFile) content(line int, x field) ([]byte, error) {
 			Fix: "name the file's encoding, such as --encoding windows-1252 for Excel in Western Europe and the Americas, " +
 				"or use --encoding binary to import the bytes as they are",
 		}
+	}
+	if !x.quoted && f.syntax.separator == '\t' && f.options.Escapes == EscapesUnknown && databaseEscape.Match(x.text) {
+		f.layout.note(`backslashes are kept as they are; if the file is from mysql or COPY, where \n, \t, \\ and \N are escapes, export it as CSV instead`)
 	}
 	if !x.quoted || f.options.Escapes == EscapesNone || bytes.IndexByte(x.text, '\\') < 0 {
 		return x.text, nil

@@ -96,6 +96,8 @@ func TestInvalidTextIsRejected(t *testing.T) {
 func TestDoubtsAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
 		"fruit,weight\napple,1\npear,2\n":  "use --header",
+		"country,capital\nFrance,Paris\n":  "use --header",
+		"1\ta\\nb\n2\t\\N\n":               "backslashes are kept",
 		"a,1\nkey,value\n":                 "line 2 looks like a header",
 		"Report,\n,\na,x\n":                "use --skip-lines 1",
 		"a, 1\nb, 2\n":                     "--trim-spaces removes it",
@@ -108,6 +110,22 @@ func TestDoubtsAreNoted(t *testing.T) {
 		}
 		require.Len(t, r.Layout.Notes, 1, text)
 		require.Contains(t, r.Layout.Notes[0], want)
+	}
+}
+
+func TestOtherOutputOfEtcdNamesTheFormatToUse(t *testing.T) {
+	for _, text := range []string{
+		strings.Repeat("\x00", 8) + "\x04" + strings.Repeat("\x00", 7) + "\xed\xda\x0c\xed\x02\x00\x00\x00",
+		"\"ClusterID\" : 14841639068965178418\n\"MemberID\" : 10276657743932975437\n",
+		"svc/a\n{\"host\":\"a\",\"port\":1}\nsvc/b\n2\n",
+	} {
+		_, err := read(text, Options{})
+		require.Error(t, err, text)
+		advice := err.Error()
+		if ambiguity, is := errors.AsType[*AmbiguityError](err); is {
+			advice = ambiguity.Fix
+		}
+		require.Contains(t, advice, "-w json", text)
 	}
 }
 

@@ -97,6 +97,14 @@ func resemblesHeader(r record, c columns) bool {
 	return mentions(key, keyWords) && (mentions(value, valueWords) || mentions(value, contentWords))
 }
 
+// onlyWords reports whether the key and the value of a row could be any names of columns.
+func onlyWords(r record, c columns) bool {
+	isName := func(i int) bool {
+		return i < len(r.fields) && title.MatchString(columnName(r.fields[i])) && !bytes.ContainsAny(r.fields[i].text, "0123456789")
+	}
+	return isName(c.key) && isName(c.value)
+}
+
 // standsOut reports whether the value of the first row is a word and all other values are numbers.
 func standsOut(rows []record, c columns) bool {
 	matches := func(r record, re *regexp.Regexp) bool {
@@ -137,7 +145,7 @@ func inferHeader(rows []record, o Options, layout *Layout) (header bool, c colum
 			Problem: fmt.Sprintf("%s and %s may be the names of the columns, or a key and its value", excerpt(first.fields[c.key].text), excerpt(first.fields[c.value].text)),
 			Fix:     "use --header to skip this line, or --no-header to import it",
 		}
-	case standsOut(rows, c):
+	case standsOut(rows, c), len(rows) > 1 && onlyWords(first, c):
 		layout.note("line %d is read as a key and its value; if it names the columns, use --header", first.line)
 	case len(rows) > 1 && first.width() == 1 && !slices.ContainsFunc(rows[1:], func(r record) bool { return r.width() < 2 }):
 		layout.note("line %d is read as a key with an empty value; if it is a title, use --skip-lines %[1]d", first.line)

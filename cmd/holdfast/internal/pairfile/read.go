@@ -206,7 +206,11 @@ var otherFormats = []struct{ magic, what string }{
 	{"\xd0\xcf\x11\xe0", "this is an Excel workbook (.xls): save the sheet as CSV"},
 	{"\x28\xb5\x2f\xfd", "this is compressed with zstd: unpack it with zstd -d"},
 	{"\xfd7zXZ\x00", "this is compressed with xz: unpack it with xz -d"},
+	{"\x00\x00\x00\x00\x00\x00\x00\x00\x04\x00\x00\x00\x00\x00\x00\x00\xed\xda\x0c\xed", "this is a snapshot of etcd: restore it with etcdutl, start etcd on it, and " + useEtcdJSON},
+	{`"ClusterID" : `, "this is the output of etcdctl with -w fields: " + useEtcdJSON},
 }
+
+const useEtcdJSON = "import the output of `etcdctl get --prefix \"\" -w json`"
 
 // checkText rejects a file that is not text.
 func checkText(sample []byte, e textfile.Encoding) error {
