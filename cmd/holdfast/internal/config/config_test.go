@@ -130,8 +130,9 @@ func TestMistakesInSettingsAreExplained(t *testing.T) {
 		"server:\n  id: 1\nserver:\n  listen: a:1\n": `line 3: "server" is set twice, first in line 1`,
 		"peers:\n  1: a:1\n  1: b:1\n":               `line 3: "1" is set twice, first in line 2`,
 		"id: 1\n---\nid: 2\n":                        "line 3: the file must be one YAML document",
-		"server:\n\tid: 1\n":                         "line 2 is indented with a tab",
-		"listen: Z\xfcrich:1\n":                      "line 1 is not UTF-8",
+		"server:\n\tid: 1\n":                         "line 2: not valid YAML: the line is indented with a tab",
+		"listen: Z\xfcrich:1\n":                      "line 1: not valid YAML: the line is not UTF-8",
+		"id: 1\nlisten: [a:1, b:1]\n":                "f.yaml:2 takes one value",
 		"server:\n  id: # which?\n":                  `invalid value "" of id in `,
 		"peers: [a:1, \"\", b:1]\n":                  "value 2 of the list is empty",
 	} {

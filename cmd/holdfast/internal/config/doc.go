@@ -20,4 +20,9 @@
 //	CFG-4   Flags that apply to one invocation (see Argument) come only from the command line.
 //	CFG-5   Lists are split at commas, spaces and line breaks, whatever their origin; an empty value
 //	        between two commas is an error.
+//	CFG-6   Leading zeros do not make an integer octal. Only 0x, 0o and 0b select another base.
+//	CFG-7   A repeated flag replaces its earlier value, unless that would drop a selection of keys
+//	        or data.
+//	CFG-8   ~ and variables in a path are expanded, unless the path exists as it is written. A
+//	        variable without a value is an error.
 package config

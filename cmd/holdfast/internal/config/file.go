@@ -9,13 +9,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/internal/bounded"
 	"github.com/holdfastdb/holdfast/internal/suggest"
+	"github.com/holdfastdb/holdfast/internal/yamlsyntax"
 )
 
 // Known lists the names that a configuration file may use.
@@ -40,6 +40,8 @@ func (k Known) settings() []string {
 type entry struct {
 	value string
 	line  int
+	// several is set for a mapping, or a list with more than one element.
+	several bool
 }
 
 // file is a configuration file that has been read.
@@ -95,7 +97,8 @@ func parse(data []byte) (*yaml.Node, error) {
 		case errors.Is(err, io.EOF):
 			return root, nil
 		case err != nil:
-			return nil, fmt.Errorf("not valid YAML: %w%s", err, suspect(data))
+			line, problem := yamlsyntax.Locate(data)
+			return nil, fmt.Errorf("line %d: not valid YAML: %s", line, problem)
 		case isNull(doc.Content[0]):
 		case root != nil:
 			return nil, fmt.Errorf("line %d: the file must be one YAML document: remove the --- before this line", doc.Content[0].Line)
@@ -103,26 +106,6 @@ func parse(data []byte) (*yaml.Node, error) {
 			root = doc.Content[0]
 		}
 	}
-}
-
-// suspect looks for a common reason why a file is not valid YAML, and returns it with its line
-// number. The YAML parser reports the preceding line, or no line at all.
-func suspect(data []byte) string {
-	for i, line := range bytes.Split(data, []byte("\n")) {
-		reason := ""
-		switch {
-		case !utf8.Valid(line):
-			reason = "is not UTF-8"
-		case bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t")):
-			reason = "is indented with a tab: use spaces"
-		case bytes.ContainsRune(line, '\u00a0'):
-			reason = "has a no-break space: replace it by a space"
-		default:
-			continue
-		}
-		return fmt.Sprintf(" (line %d %s)", i+1, reason)
-	}
-	return ""
 }
 
 // isNull reports whether a node has no value.
@@ -218,7 +201,10 @@ func loadSetting(name, value *yaml.Node, names []string, of string) (entry, erro
 	if err != nil {
 		return entry{}, fmt.Errorf("line %d: %s: %w", value.Line, name.Value, err)
 	}
-	return entry{value: text, line: name.Line}, nil
+	if value.Kind == yaml.AliasNode {
+		value = value.Alias
+	}
+	return entry{value: text, line: name.Line, several: len(value.Content) > 1}, nil
 }
 
 // flat formats a YAML value as its flag accepts it, with commas between the elements of lists and

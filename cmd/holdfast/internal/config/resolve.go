@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -131,6 +132,9 @@ func resolve(flag *pflag.Flag, e entry, where string, inFile bool, lookup func(s
 	} else if inFile {
 		s.Source, s.Where, value = FromFile, where, e.value
 	}
+	if s.Source == FromFile && e.several && !takesList(flag) {
+		return s, exit.Usagef("put the value in quotes if it begins with a bracket or a brace", "%s in %s takes one value, not a list or a mapping", flag.Name, s.Where)
+	}
 	if s.Source == FromEnv || s.Source == FromFile {
 		if err := flag.Value.Set(written(flag, value)); err != nil {
 			return s, exit.Usagef("correct it, or set --"+flag.Name, "invalid value %q of %s in %s: %w", value, flag.Name, s.Where, err)
@@ -149,13 +153,8 @@ func resolve(flag *pflag.Flag, e entry, where string, inFile bool, lookup func(s
 // false.
 func written(flag *pflag.Flag, value string) string {
 	value = strings.TrimSpace(value)
-	if flag.Value.Type() == "bool" {
-		switch strings.ToLower(value) {
-		case "yes", "on":
-			return "true"
-		case "no", "off":
-			return "false"
-		}
+	if b, ok := Bool(value); ok && flag.Value.Type() == "bool" {
+		return strconv.FormatBool(b)
 	}
 	return value
 }

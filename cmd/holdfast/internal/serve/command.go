@@ -133,7 +133,8 @@ func (o *options) addTo(f *pflag.FlagSet) {
 	f.BoolVar(&o.rejoin, "rejoin", false, "rejoin with an empty data directory after data loss; replicas are restored from the other nodes")
 	f.StringVar(&o.data, "data", "", "data directory")
 	f.StringVar(&o.cluster, "cluster", "holdfast", "cluster name")
-	f.StringVar(&o.fresh, "new", freshAuto, "allow an empty data directory: yes, no or auto (if no reachable node knows this one)")
+	o.fresh = freshAuto
+	f.Var((*freshValue)(&o.fresh), "new", "allow an empty data directory: yes, no or auto (if no reachable node knows this one)")
 	f.Lookup("new").NoOptDefVal = freshYes
 	f.IntVar(&o.partitions, "partitions", DefaultPartitions, "number of partitions of a new cluster, 1 to 1024 (0 = unsharded); cannot be changed; same on all nodes")
 	f.IntVar(&o.replicas, "replicas", 3, "replicas of each partition of a new cluster; same on all nodes")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -18,6 +19,28 @@ const (
 	freshYes  = "yes"
 	freshNo   = "no"
 )
+
+// freshValue is --new. Tools that rewrite a YAML file may replace yes and no by true and false.
+type freshValue string
+
+// Set implements pflag.Value.
+func (v *freshValue) Set(text string) error {
+	switch yes, ok := config.Bool(text); {
+	case !ok:
+		*v = freshValue(text)
+	case yes:
+		*v = freshYes
+	default:
+		*v = freshNo
+	}
+	return nil
+}
+
+// String implements pflag.Value.
+func (v *freshValue) String() string { return string(*v) }
+
+// Type implements pflag.Value.
+func (v *freshValue) Type() string { return "string" }
 
 // mayBeEmpty reports whether the data directory is allowed to be empty (SERVE-2). If it is empty,
 // the other members are consulted. If the cluster was created without this node, the node joins it
