@@ -22,6 +22,7 @@ type App struct {
 	root     *cobra.Command
 	format   style.Format
 	file     string
+	reader   config.Reader
 	settings []config.Setting
 }
 

@@ -2,10 +2,14 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"log/slog"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/bench"
@@ -18,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dev"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/dump"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keys"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/locks"
@@ -48,10 +53,18 @@ func (a *App) build(extra []*cobra.Command) {
 			"  holdfast put user1 john           # from another terminal\n" +
 			"  holdfast get user1\n" +
 			"  holdfast bench --duration 5s",
-		SilenceErrors:     true,
-		SilenceUsage:      true,
-		Args:              a.unknownCommand,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return a.resolve(c) },
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args:          a.unknownCommand,
+		PersistentPreRunE: func(c *cobra.Command, args []string) error {
+			if err := a.resolve(c); err != nil {
+				return err
+			}
+			if prefix, err := c.Flags().GetString("prefix"); err == nil {
+				keyops.NotePattern(a.Streams, prefix)
+			}
+			return a.expandPaths(c, args)
+		},
 	}
 	a.root.SetIn(a.Streams.In)
 	a.root.SetOut(a.Streams.Out)
@@ -78,6 +91,36 @@ func (a *App) build(extra []*cobra.Command) {
 	a.add(groupTest, append([]*cobra.Command{bench.Command(a.Streams, &a.format, dev.DefaultEndpoints()), a.checkCommand()}, extra...)...)
 	a.add("", a.configCommand(), a.versionCommand(), manual.Command())
 	a.root.InitDefaultCompletionCmd()
+	a.reader = config.Reader{LookupEnv: a.Streams.LookupEnv, Warn: func(text string) { a.Streams.Report(slog.LevelWarn, "warning: "+text) }}
+	a.attachReader(a.root)
+}
+
+// attachReader makes the reader interpret the flags of a command and of those below it.
+func (a *App) attachReader(c *cobra.Command) {
+	a.reader.Attach(c.Flags())
+	a.reader.Attach(c.PersistentFlags())
+	for _, sub := range c.Commands() {
+		a.attachReader(sub)
+	}
+}
+
+// takesPaths matches the usage line of a command whose arguments are files or directories.
+var takesPaths = regexp.MustCompile(`\b(DIR|FILE|RUN)\b`)
+
+// expandPaths expands the arguments of such a command in place. No shell has done that if the
+// command comes from a service file or a container's manifest.
+func (a *App) expandPaths(c *cobra.Command, args []string) error {
+	if !takesPaths.MatchString(c.Use) {
+		return nil
+	}
+	for i, arg := range args {
+		path, err := a.reader.Path(arg)
+		if err != nil {
+			return exit.Usagef("", "invalid path %q: %w", arg, err)
+		}
+		args[i] = path
+	}
+	return nil
 }
 
 func (a *App) add(group string, commands ...*cobra.Command) {
@@ -130,6 +173,14 @@ func (a *App) checkCommand() *cobra.Command {
 	return c
 }
 
+// synonyms maps commands of etcdctl and redis-cli to the commands that do the same here.
+var synonyms = map[string]string{
+	"set": "put", "mset": "put", "setex": "put --ttl", "setnx": "cas --expect-absent", "mget": "get", "exists": "get",
+	"list": "scan", "ls": "scan", "keys": "scan", "range": "scan", "dbsize": "scan --count", "rm": "delete", "unlink": "delete",
+	"incrby": "incr", "decr": "incr", "multi": "txn", "snapshot": "backup", "restore": "backup restore", "member": "cluster nodes",
+	"endpoint": "status", "ping": "status", "info": "cluster status", "health": "check cluster", "user": "access", "role": "access",
+}
+
 // unknownCommand rejects an argument that is not a subcommand, and suggests the nearest one.
 func (a *App) unknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
@@ -140,7 +191,11 @@ func (a *App) unknownCommand(c *cobra.Command, args []string) error {
 		names = append(names, sub.Name())
 	}
 	next := "`" + c.CommandPath() + " --help` lists the commands"
-	if near := suggest.Nearest(args[0], names); near != "" {
+	near := suggest.Nearest(args[0], names)
+	if synonym := synonyms[strings.ToLower(args[0])]; slices.Contains(names, strings.Split(synonym, " ")[0]) {
+		near = synonym
+	}
+	if near != "" {
 		next = "did you mean `" + c.CommandPath() + " " + near + "`? " + next
 	}
 	return exit.Usagef(next, "unknown command %q", args[0])
@@ -151,12 +206,23 @@ func flagHint(c *cobra.Command, err error) string {
 	if strings.Contains(err.Error(), "unknown shorthand flag") && strings.Contains(c.Use, " ") {
 		return `to pass an argument that starts with "-", put -- before it: ` + c.CommandPath() + " -- ARGUMENTS"
 	}
+	if missing, is := errors.AsType[*pflag.ValueRequiredError](err); is && missing.GetFlag().Name == "prefix" {
+		return "the prefix follows the flag: " + c.CommandPath() + " --prefix " + cmp.Or(c.Flags().Arg(0), "PREFIX")
+	}
 	next := "`" + c.CommandPath() + " --help` lists the flags"
 	_, name, found := strings.Cut(err.Error(), "unknown flag: --")
 	if !found {
 		return next
 	}
-	names := append(config.Names(c.Flags()), config.Names(c.InheritedFlags())...)
+	if commandName(c) == "get" && slices.Contains([]string{"prefix", "from-key", "keys-only", "count-only", "limit"}, name) {
+		return "`holdfast scan --prefix PREFIX` lists keys and values"
+	}
+	var names []string
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
 	if near := suggest.Nearest(name, names); near != "" {
 		next = "did you mean --" + near + "? " + next
 	}

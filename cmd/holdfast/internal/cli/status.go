@@ -21,7 +21,7 @@ func (a *App) statusCommand() *cobra.Command {
 		Short: "Show which nodes are reachable and what each one leads",
 		Long: "Show the status of the endpoints and of the nodes that they know. In a sharded cluster each node is one line;\n" +
 			"-o json lists every Raft group. A node is \"unreachable\" if leaders do not hear from it, and \"behind\" while it\n" +
-			"catches up. Exits with 4 if no node responds, and, with --exit-code, with 8 if a node is not \"up\".",
+			"catches up. Exits with 4 if no node responds, and, with --exit-code, with 8 if a node is not \"up\"." + nodestatus.WhichCommand,
 		Example: "  holdfast status\n  holdfast status -o json --endpoints 10.0.0.1:7001",
 		Args:    exit.Args(0, 0),
 	}

@@ -28,7 +28,7 @@ func TestTransactionsFromTheCommandLine(t *testing.T) {
 		{[]string{"if none version 1", "if k1 = a", "put k1 x"}, nil, exit.ConditionFailed, "", "none or k1 does not exist"},
 		{[]string{"put k1 x"}, lostWrites, exit.Unknown, "", "outcome unknown: execute the transaction"},
 		{[]string{"put k1 x"}, unreachable, exit.NotApplied, "", "the write was not applied"},
-		{[]string{"put", "k1", "x"}, nil, exit.Usage, "", "usage: put KEY VALUE; the whole operation is one argument"},
+		{[]string{"put", "k1", "x"}, nil, exit.Usage, "", "usage: put KEY VALUE [--ttl TTL | --keep-ttl]; the whole operation is one argument"},
 		{[]string{"scan k1"}, nil, exit.Usage, "", `unknown operation "scan"`},
 		{[]string{"put k1 x", "if k1 > 3"}, nil, exit.Usage, "", "the condition must be"},
 		{[]string{"put k1 x", "if k1 version 0"}, nil, exit.Usage, "", "is not a version"},

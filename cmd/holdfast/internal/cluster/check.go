@@ -22,7 +22,7 @@ func CheckCommand(streams *style.Streams, format *style.Format, endpoints []stri
 		Use:   "cluster",
 		Short: "Check a running cluster, in one line for cron and monitoring",
 		Long: "Print one line that says whether a cluster is healthy, with the problems that `holdfast cluster status` lists.\n\n" +
-			"Exit codes: 0 healthy, 10 problems, 11 no node responds.",
+			"Exit codes: 0 healthy, 10 problems, 11 no node responds." + nodestatus.WhichCommand,
 		Example: "  holdfast check cluster --endpoints 10.0.0.1:7001,10.0.0.2:7001\n" +
 			"  */5 * * * *  holdfast check cluster >/tmp/state || mail -s holdfast admin </tmp/state     # in a crontab",
 		Args: exit.Args(0, 0),

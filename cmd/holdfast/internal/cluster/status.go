@@ -64,7 +64,7 @@ func (s showCommands) status() *cobra.Command {
 		Short: "Show cluster health, problems first",
 		Long: "Show problems, nodes, partitions and the progress of rebalancing. `cluster nodes` and `cluster partitions` have the\n" +
 			"details. For an unsharded cluster, show its members. Exits with 4 if there is no leader (of the metadata group, or of\n" +
-			"the unsharded cluster).",
+			"the unsharded cluster)." + nodestatus.WhichCommand,
 		Example: "  holdfast cluster status\n  holdfast cluster status -o json",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
 
@@ -29,7 +30,7 @@ func Command(streams *style.Streams, endpoints []string) *cobra.Command {
 		Short: "Show a cluster in a browser, problems first",
 		Long: "Serve a page that shows the problems, totals, nodes, partitions and replica moves of a sharded cluster, with charts\n" +
 			"of the last hour. The page refreshes itself, changes nothing, and shows no keys or values. It is reachable only from\n" +
-			"this machine. The command runs until it is interrupted.",
+			"this machine. The command runs until it is interrupted." + nodestatus.WhichCommand,
 		Example: "  holdfast console\n  holdfast console --endpoints 10.0.0.1:7001,10.0.0.2:7001 --listen 127.0.0.1:8080",
 		Args:    exit.Args(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -37,6 +38,7 @@ func (s *commands) importCommand() *cobra.Command {
 	}
 	conn := s.addConnectionFlags(c)
 	flags := addImportFlags(c)
+	expiry := keyops.ExpiryFlags(c, "keys without a TTL in the file")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
@@ -44,6 +46,7 @@ func (s *commands) importCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		source.expiry = *expiry
 		in := s.streams.In
 		if args[0] != "-" {
 			f, err := os.Open(args[0])
@@ -62,7 +65,7 @@ func (s *commands) importCommand() *cobra.Command {
 }
 
 func (s *commands) importFrom(ctx context.Context, cl *client.Client, conn *connect.Options, source importSource, in io.Reader) error {
-	w := &importWriter{client: cl, conn: conn, streams: s.streams, progress: s.counted("imported"), name: source.name}
+	w := &importWriter{client: cl, conn: conn, streams: s.streams, progress: s.counted("imported"), name: source.name, keepTTL: source.expiry.Keep}
 	defer w.progress.End()
 	in, checked, err := checkImport(ctx, source, in)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -20,6 +21,8 @@ type importSource struct {
 	options pairfile.Options
 	// leaseTTL is given to leased keys whose TTL is unknown. If it is 0, they are left out.
 	leaseTTL time.Duration
+	// expiry applies to the keys that have neither a TTL nor a lease in the file.
+	expiry keyops.Expiry
 }
 
 // importSummary describes the part of a file that has been read.
@@ -55,6 +58,8 @@ func (s importSource) admit(p *pairfile.Pair, summary *importSummary) bool {
 	summary.newest = max(summary.newest, p.Version)
 	if p.Lease != pairfile.NoLease {
 		p.TTL = cmp.Or(p.TTL, s.leaseTTL)
+	} else {
+		p.TTL = cmp.Or(p.TTL, s.expiry.TTL)
 	}
 	switch {
 	case core.IsLeaseRecord(p.Key):

@@ -31,6 +31,8 @@ type importWriter struct {
 	streams  *style.Streams
 	progress *counter
 	name     string
+	// keepTTL makes a pair without a TTL keep the TTL of the key that it replaces.
+	keepTTL bool
 	// keys counts the keys that were written, and existing the leased keys that were left alone.
 	keys, existing int
 	// newest is the highest version seen in the input. The versions of the cluster have been raised
@@ -113,7 +115,7 @@ func (w *importWriter) put(ctx context.Context, pairs []pairfile.Pair) error {
 	}
 	puts := make([]client.Item, len(pairs))
 	for i, p := range pairs {
-		puts[i] = client.Item{Kind: client.KindPut, Key: p.Key, Value: p.Value, TTL: p.TTL}
+		puts[i] = client.Item{Kind: client.KindPut, Key: p.Key, Value: p.Value, TTL: p.TTL, KeepTTL: w.keepTTL && p.TTL == 0}
 	}
 	results, err := w.client.MultiPut(ctx, puts)
 	if err != nil {

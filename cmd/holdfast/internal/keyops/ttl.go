@@ -15,15 +15,20 @@ import (
 // ParseTTL parses a positive duration, such as "30s".
 func ParseTTL(arg string) (time.Duration, error) {
 	ttl, err := time.ParseDuration(arg)
-	switch {
-	case err != nil:
+	if err != nil {
 		return 0, exit.Usagef("examples: 500ms, 30s, 15m, 24h", "TTL must be a number with a unit (ms, s, m or h), got %.100q", arg)
-	case ttl <= 0:
-		return 0, exit.Usagef("`persist` removes a TTL, and `delete` removes a key", "TTL must be positive, got %v", ttl)
-	case ttl > kvop.MaxTTL:
-		return 0, exit.Usagef("`persist` keeps a key permanently", "TTL must be at most %.0fh, got %v", kvop.MaxTTL.Hours(), ttl)
 	}
-	return ttl, nil
+	return ttl, checkTTL(ttl)
+}
+
+func checkTTL(ttl time.Duration) error {
+	switch {
+	case ttl <= 0:
+		return exit.Usagef("`persist` removes a TTL, and `delete` removes a key", "TTL must be positive, got %v", ttl)
+	case ttl > kvop.MaxTTL:
+		return exit.Usagef("`persist` keeps a key permanently", "TTL must be at most %.0fh, got %v", kvop.MaxTTL.Hours(), ttl)
+	}
+	return nil
 }
 
 // TTL is the remaining TTL of a key, in the form of the JSON output.

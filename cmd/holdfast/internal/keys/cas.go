@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -24,7 +25,7 @@ func (s *commands) casCommand() *cobra.Command {
 		Long: "Store NEW if the key has version N, has value V, or does not exist. Otherwise nothing is written, the key's\n" +
 			"current version and value are printed, and the command exits with 7.\n\n" + valueHelp,
 		Example: "  holdfast cas user1 jane --expect-value john\n" +
-			"  holdfast cas lock me --expect-absent",
+			"  holdfast cas lock me --expect-absent --ttl 30s",
 		Args: exit.Args(2, 2),
 	}
 	conn := connect.Flags(c, s.endpoints)
@@ -33,12 +34,13 @@ func (s *commands) casCommand() *cobra.Command {
 	c.Flags().BoolVar(&absent, "expect-absent", false, "expect that the key does not exist")
 	c.Flags().BoolVar(&literal, "literal", false, "use NEW as given, even - and @FILE")
 	config.Argument(c.Flags(), "expect-version", "expect-value", "expect-absent", "literal")
+	expiry := keyops.ExpiryFlags(c, "the key")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		op, err := conditionalPut(c, version, value, absent)
 		if err := errors.Join(err, checkKey(args[0])); err != nil {
 			return err
 		}
-		op.Key = []byte(args[0])
+		op.Key, op.TTL, op.KeepTTL = []byte(args[0]), expiry.TTL, expiry.Keep
 		if op.Value, err = s.value(args[1], literal); err != nil {
 			return err
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +18,6 @@ import (
 
 func (s *commands) putCommand() *cobra.Command {
 	var literal bool
-	var ttl time.Duration
 	c := &cobra.Command{
 		Use:   "put KEY VALUE [KEY VALUE ...]",
 		Short: "Store one or more values",
@@ -29,7 +27,8 @@ func (s *commands) putCommand() *cobra.Command {
 			"  holdfast put logo @logo.png\n" +
 			"  date | holdfast put now -\n" +
 			"  holdfast put user1 john user2 jane\n" +
-			"  holdfast put --ttl 30s session7 john",
+			"  holdfast put --ttl 30s session7 john\n" +
+			"  holdfast put --keep-ttl session7 jane",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 2 && len(args)%2 != 0 {
 				return exit.Usagef("usage: "+c.UseLine(), "odd number of arguments: key %q is missing its value", args[len(args)-1])
@@ -39,15 +38,12 @@ func (s *commands) putCommand() *cobra.Command {
 	}
 	conn := connect.Flags(c, s.endpoints)
 	c.Flags().BoolVar(&literal, "literal", false, "use VALUE as given, even - and @FILE")
-	c.Flags().DurationVar(&ttl, "ttl", 0, "time after which the key expires, such as 30s (default: no expiry)")
-	config.Argument(c.Flags(), "literal", "ttl")
+	config.Argument(c.Flags(), "literal")
+	expiry := keyops.ExpiryFlags(c, "the keys")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		pairs, err := s.pairs(args, literal)
+		pairs, err := s.pairs(args, literal, *expiry)
 		if err != nil {
 			return err
-		}
-		if c.Flags().Changed("ttl") && (ttl <= 0 || len(pairs) > 1) {
-			return exit.Usagef("example: holdfast put --ttl 30s KEY VALUE", "--ttl requires a positive duration and a single key")
 		}
 		return conn.WithClient(func(cl *client.Client) error {
 			ctx := c.Context()
@@ -56,7 +52,7 @@ func (s *commands) putCommand() *cobra.Command {
 				return s.printPuts(conn, pairs, results, err)
 			}
 			p := pairs[0]
-			w, err := cl.Do(ctx, client.Op{Kind: client.KindPut, Key: p.Key, Value: p.Value, TTL: ttl})
+			w, err := cl.Do(ctx, client.Op{Kind: client.KindPut, Key: p.Key, Value: p.Value, TTL: p.TTL, KeepTTL: p.KeepTTL})
 			if err != nil {
 				return conn.ExplainWrite(err, "put "+style.Bytes(p.Key))
 			}
@@ -67,7 +63,7 @@ func (s *commands) putCommand() *cobra.Command {
 }
 
 // pairs parses the arguments KEY VALUE KEY VALUE ... into puts.
-func (s *commands) pairs(args []string, literal bool) ([]client.Item, error) {
+func (s *commands) pairs(args []string, literal bool, expiry keyops.Expiry) ([]client.Item, error) {
 	var pairs []client.Item
 	seen := map[string]bool{}
 	piped := false
@@ -88,7 +84,7 @@ func (s *commands) pairs(args []string, literal bool) ([]client.Item, error) {
 		if err != nil {
 			return nil, err
 		}
-		pairs = append(pairs, client.Item{Kind: client.KindPut, Key: []byte(key), Value: value})
+		pairs = expiry.Append(pairs, client.Item{Kind: client.KindPut, Key: []byte(key), Value: value})
 	}
 	return pairs, nil
 }

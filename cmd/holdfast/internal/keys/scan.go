@@ -1,10 +1,12 @@
 package keys
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -38,9 +40,10 @@ func (s *commands) scanCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scan",
 		Short: "List keys and values",
-		Long: "List the keys that begin with --prefix and their values, separated by a tab. Results are not globally sorted and\n" +
-			"are not a snapshot: each page is a consistent read of one partition. A key that exists during the whole scan is\n" +
-			"listed exactly once. If there are more than --limit keys, a cursor is printed from which the scan can resume.\n\n" +
+		Long: "List the keys that begin with --prefix and their values, separated by a tab. The result is in order if it is\n" +
+			"complete and has at most 1,000 keys. It is not a snapshot: each page is a consistent read of one partition. A key that\n" +
+			"exists during the whole scan is listed exactly once. If there are more than --limit keys, a cursor is printed from\n" +
+			"which the scan can resume.\n\n" +
 			"With --sorted the keys are in order, and show one point in time. --reverse, --from, --to, --keys-only and --count\n" +
 			"imply --sorted.",
 		Example: "  holdfast scan --prefix user\n" +
@@ -101,28 +104,57 @@ func (s *commands) scan(ctx context.Context, cl *client.Client, conn *connect.Op
 	if len(cursor) == 0 {
 		cursor = nil
 	}
+	short := shortResult{out: out}
 	for {
 		limit := scanPage
 		if o.limit > 0 {
-			limit = min(limit, o.limit-out.count)
+			limit = min(limit, o.limit-short.count)
 		}
 		page, err := cl.ScanPage(ctx, []byte(o.prefix), cursor, limit, opts...)
-		for _, p := range page.Pairs {
-			out.add(p)
-		}
-		switch cursor = page.Next; {
+		cursor = page.Next
+		done := cursor == nil || o.limit > 0 && short.count+len(page.Pairs) >= o.limit
+		short.add(page.Pairs, done || err != nil)
+		switch {
 		case err != nil:
 			out.end(nil)
 			return conn.Explain(err, fmt.Sprintf("continue the scan after %d keys", out.count))
 		case out.err != nil:
 			return out.err
-		case cursor == nil || o.limit > 0 && out.count >= o.limit:
+		case done:
 			if cursor != nil {
 				s.streams.Talk("more keys available; continue with --cursor %s", cursorText(cursor))
+			}
+			if s.streams.OutTerminal && (cursor != nil || short.streaming) {
+				s.streams.Talk("use --sorted to list all keys in order")
 			}
 			return out.end(cursor)
 		}
 	}
+}
+
+// shortResult holds back the beginning of a scan, so that a short result can be printed in order.
+type shortResult struct {
+	out          *pairList
+	held         []client.Pair
+	count, bytes int
+	// streaming is set once the result is too long for that.
+	streaming bool
+}
+
+func (r *shortResult) add(page []client.Pair, last bool) {
+	for i := range page {
+		r.bytes += pairMemory(&page[i])
+	}
+	r.held, r.count = append(r.held, page...), r.count+len(page)
+	r.streaming = r.count > scanPage || r.bytes > listBytes
+	if !r.streaming && !last {
+		return
+	}
+	slices.SortFunc(r.held, func(a, b client.Pair) int { return bytes.Compare(a.Key, b.Key) })
+	for _, p := range r.held {
+		r.out.add(p)
+	}
+	r.held = nil
 }
 
 func cursorText(cursor []byte) string { return base64.RawURLEncoding.EncodeToString(cursor) }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
@@ -30,7 +31,8 @@ func (s *commands) txnCommand() *cobra.Command {
 			"  put KEY VALUE        get KEY        delete KEY        incr KEY [DELTA]\n" +
 			"  if KEY = VALUE       if KEY version N                 if KEY absent\n\n" +
 			"If a condition does not hold, nothing is written, and the command exits with 7. Conditions are evaluated against\n" +
-			"the state before the transaction. Quote keys and values that contain spaces, as in `holdfast shell`.",
+			"the state before the transaction. Quote keys and values that contain spaces, as in `holdfast shell`.\n\n" +
+			"A put or incr may end with its own --ttl TTL or --keep-ttl, which takes precedence over the flags.",
 		Example: "  holdfast txn 'if stock = 3' 'put stock 2' 'put order:7 john'\n" +
 			"  holdfast txn 'incr account:john -50' 'incr account:jane 50'\n" +
 			"  holdfast txn 'put greeting \"hello world\"' 'get user1'\n" +
@@ -38,6 +40,7 @@ func (s *commands) txnCommand() *cobra.Command {
 		Args: exit.Args(1, -1),
 	}
 	conn := connect.Flags(c, s.endpoints)
+	expiry := keyops.ExpiryFlags(c, "the keys of put and incr")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if *s.format == style.Raw {
 			return exit.Usagef("use -o json", "-o raw prints one value, and a transaction has several")
@@ -50,7 +53,7 @@ func (s *commands) txnCommand() *cobra.Command {
 			}
 			lines = strings.SplitSeq(string(text), "\n")
 		}
-		items, err := transaction(lines)
+		items, err := transaction(lines, *expiry)
 		if err != nil {
 			return err
 		}
@@ -72,7 +75,7 @@ var operations = []struct {
 	min, max int
 	read     func(it *client.Item, args []string) error
 }{
-	{[]string{"put", "set"}, "put KEY VALUE", 2, 2, func(it *client.Item, args []string) error {
+	{[]string{"put", "set"}, "put KEY VALUE " + shell.ExpiryUsage, 2, 2, func(it *client.Item, args []string) error {
 		it.Kind, it.Value = client.KindPut, []byte(args[0])
 		return nil
 	}},
@@ -84,7 +87,7 @@ var operations = []struct {
 		it.Kind = client.KindDelete
 		return nil
 	}},
-	{[]string{"incr"}, "incr KEY [DELTA]", 1, 2, func(it *client.Item, args []string) (err error) {
+	{[]string{"incr"}, "incr KEY [DELTA] " + shell.ExpiryUsage, 1, 2, func(it *client.Item, args []string) (err error) {
 		it.Kind = client.KindIncrement
 		it.Delta, err = shell.ParseDelta(args)
 		return err
@@ -115,7 +118,7 @@ func requirement(it *client.Item, args []string) error {
 const maxOperations = 10_000
 
 // transaction parses the operations. Lines may be empty or comments.
-func transaction(lines iter.Seq[string]) ([]client.Item, error) {
+func transaction(lines iter.Seq[string], fallback keyops.Expiry) ([]client.Item, error) {
 	var items []client.Item
 	for line := range lines {
 		words, err := shell.Words(line)
@@ -125,11 +128,11 @@ func transaction(lines iter.Seq[string]) ([]client.Item, error) {
 		if len(words) == 0 {
 			continue
 		}
-		it, err := operation(words[0], words[1:])
+		it, expiry, err := operation(words[0], words[1:], fallback)
 		if err != nil {
 			return nil, err
 		}
-		if items = append(items, it); len(items) > maxOperations {
+		if items = expiry.Append(items, it); len(items) > maxOperations {
 			return nil, exit.With(exit.Denied, fmt.Errorf("the transaction has more than %d operations (nothing was written)", maxOperations),
 				"split the transaction, or use `holdfast import` to write many keys")
 		}
@@ -140,19 +143,24 @@ func transaction(lines iter.Seq[string]) ([]client.Item, error) {
 	return items, nil
 }
 
-func operation(name string, args []string) (it client.Item, err error) {
+func operation(name string, args []string, fallback keyops.Expiry) (it client.Item, expiry keyops.Expiry, err error) {
 	for _, o := range operations {
 		if !slices.Contains(o.names, strings.ToLower(name)) {
 			continue
 		}
+		if strings.HasSuffix(o.usage, shell.ExpiryUsage) {
+			if args, expiry, err = shell.CutExpiry(args, o.min, fallback); err != nil {
+				return it, expiry, err
+			}
+		}
 		if err := exit.CheckCount(name, o.min, o.max, len(args)); err != nil {
-			return it, exit.Usagef("usage: "+o.usage+"; the whole operation is one argument, in quotes", "%w", err)
+			return it, expiry, exit.Usagef("usage: "+o.usage+"; the whole operation is one argument, in quotes", "%w", err)
 		}
 		it.Key = []byte(args[0])
 		err = errors.Join(checkKey(args[0]), o.read(&it, args[1:]))
-		return it, err
+		return it, expiry, err
 	}
-	return it, exit.Usagef("operations are put, get, delete, incr and if; each is one argument: holdfast txn 'put KEY VALUE' 'get KEY'",
+	return it, expiry, exit.Usagef("operations are put, get, delete, incr and if; each is one argument: holdfast txn 'put KEY VALUE' 'get KEY'",
 		"unknown operation %.40q", name)
 }
 

@@ -31,7 +31,7 @@ func (s *Session) Print(text string, object any) error {
 }
 
 func put(ctx context.Context, s *Session, args []string) error {
-	w, err := s.Client.Put(ctx, []byte(args[0]), []byte(args[1]))
+	w, err := s.Client.Do(ctx, client.Op{Kind: client.KindPut, Key: []byte(args[0]), Value: []byte(args[1]), TTL: s.expiry.TTL, KeepTTL: s.expiry.Keep})
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "put "+style.Bytes([]byte(args[0])))
 	}
@@ -89,7 +89,7 @@ func compareAndSet(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return err
 	}
-	op.Key, op.Value = []byte(args[0]), []byte(args[1])
+	op.Key, op.Value, op.TTL, op.KeepTTL = []byte(args[0]), []byte(args[1]), s.expiry.TTL, s.expiry.Keep
 	res, err := s.Client.Do(ctx, op)
 	if err != nil {
 		return s.Cluster.ExplainWrite(err, "compare-and-set "+style.Bytes([]byte(args[0])))
@@ -106,11 +106,11 @@ func increment(ctx context.Context, s *Session, args []string) error {
 	if err != nil {
 		return err
 	}
-	sum, version, err := s.Client.Increment(ctx, []byte(args[0]), delta)
+	sum, err := keyops.Increment(ctx, s.Client, &s.Cluster, []byte(args[0]), delta, s.expiry)
 	if err != nil {
-		return s.Cluster.ExplainWrite(err, "increment "+style.Bytes([]byte(args[0])))
+		return err
 	}
-	return s.Print(strconv.FormatInt(sum, 10), render.IncrementJSON{Key: style.Blob(args[0]), Value: sum, Version: version})
+	return s.Print(strconv.FormatInt(sum.Value, 10), sum)
 }
 
 // conditionalPut returns the operation that the condition of a CAS selects, without key and value.
@@ -136,6 +136,7 @@ const scanMost = 100
 
 func scan(ctx context.Context, s *Session, args []string) error {
 	prefix := strings.Join(args, "")
+	keyops.NotePattern(s.Streams, prefix)
 	spec := client.ListSpec{Prefix: []byte(prefix), Limit: scanMost}
 	res, err := s.Client.List(ctx, spec)
 	if errors.Is(err, client.ErrAccessDenied) {
@@ -189,6 +190,7 @@ func watch(ctx context.Context, s *Session, args []string) error {
 		return exit.Usagef("use `holdfast watch`", "WATCH runs until Ctrl-C, so it needs a terminal")
 	}
 	spec := client.WatchSpec{Prefix: []byte(strings.Join(args, ""))}
+	keyops.NotePattern(s.Streams, string(spec.Prefix))
 	printer := render.NewEventPrinter(s.Streams, s.Format, spec)
 	for changes, err := range s.Client.Watch(ctx, spec) {
 		if ctx.Err() != nil {
@@ -230,7 +232,7 @@ func help(_ context.Context, s *Session, args []string) error {
 		if c == nil {
 			return s.unknown(args[0])
 		}
-		s.Streams.Data("%s: %s", c.signature(), c.Help)
+		s.Streams.Data("%s: %s", c.usage(), c.Help)
 		return nil
 	}
 	for _, c := range s.commands {
@@ -239,7 +241,8 @@ func help(_ context.Context, s *Session, args []string) error {
 		}
 		s.Streams.Data("  %-46s %s", c.signature(), c.Help)
 	}
-	s.Streams.Data("\nCommands are case-insensitive. Quote arguments that contain spaces: PUT greeting 'hello world'.")
+	s.Streams.Data("\nPUT, CAS and INCR remove the key's TTL, unless they end with --ttl 30s or --keep-ttl.")
+	s.Streams.Data("Commands are case-insensitive. Quote arguments that contain spaces: PUT greeting 'hello world'.")
 	s.Streams.Data(`Double quotes allow escapes: PUT key "two\nlines and a byte \xff".`)
 	return nil
 }

@@ -24,6 +24,8 @@ type Command struct {
 	Least time.Duration
 	// Keys is set if the first argument is a key, which completion can offer.
 	Keys bool
+	// Writes is set if it stores a value, and therefore takes the options of CutExpiry.
+	Writes bool
 	// Run executes it. InTxn does so between BEGIN and COMMIT, if that differs.
 	Run, InTxn func(ctx context.Context, s *Session, args []string) error
 }
@@ -33,23 +35,39 @@ func (c *Command) named(name string) bool {
 	return is(c.Name) || slices.ContainsFunc(c.Aliases, is)
 }
 
+// usage is the signature with the command's options.
+func (c *Command) usage() string {
+	if c.Writes {
+		return c.signature() + " " + ExpiryUsage
+	}
+	return c.signature()
+}
+
+// least returns the number of arguments that cannot be options.
+func (c *Command) least(args []string) int {
+	if c.Name == "CAS" && len(args) > 2 && strings.EqualFold(args[2], "VALUE") {
+		return c.Max
+	}
+	return c.Min
+}
+
 func (c *Command) signature() string { return strings.TrimSpace(c.Name + " " + c.Usage) }
 
 // builtin are the commands of every session.
 func builtin() []Command {
 	return []Command{
-		{Name: "PUT", Aliases: []string{"SET"}, Usage: "KEY VALUE", Help: "store a value", Min: 2, Max: 2, Keys: true, Run: put, InTxn: txnPut},
+		{Name: "PUT", Aliases: []string{"SET"}, Usage: "KEY VALUE", Help: "store a value", Min: 2, Max: 2, Keys: true, Writes: true, Run: put, InTxn: txnPut},
 		{Name: "GET", Usage: "KEY", Help: "read a value", Min: 1, Max: 1, Keys: true, Run: get, InTxn: txnGet},
 		{
 			Name: "DELETE", Aliases: []string{"ERASE", "DEL"}, Usage: "KEY [KEY ...]", Min: 1, Max: -1, Keys: true, Run: remove, InTxn: txnRemove,
 			Help: "delete keys (also ERASE, DEL)",
 		},
 		{
-			Name: "CAS", Usage: "KEY NEW VERSION n | VALUE old | ABSENT", Min: 3, Max: 4, Keys: true, Run: compareAndSet, InTxn: notInTxn,
+			Name: "CAS", Usage: "KEY NEW VERSION n | VALUE old | ABSENT", Min: 3, Max: 4, Keys: true, Writes: true, Run: compareAndSet, InTxn: notInTxn,
 			Help: "store NEW if the key has version n, has value old, or does not exist",
 		},
 		{
-			Name: "INCR", Usage: "KEY [DELTA]", Min: 1, Max: 2, Keys: true, Run: increment, InTxn: txnIncrement,
+			Name: "INCR", Usage: "KEY [DELTA]", Min: 1, Max: 2, Keys: true, Writes: true, Run: increment, InTxn: txnIncrement,
 			Help: "add DELTA (default 1) to an integer",
 		},
 		{Name: "TTL", Usage: "KEY", Help: "show the time until a key expires", Min: 1, Max: 1, Keys: true, Run: showTTL, InTxn: notInTxn},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/suggest"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -30,12 +31,15 @@ type Session struct {
 	Cluster connect.Options
 	// Timing shows how long each command took.
 	Timing bool
+	// Expiry applies to the writes that have no option for their TTL.
+	Expiry keyops.Expiry
 	// Extra are commands in addition to the built-in ones.
 	Extra []Command
 
 	commands []Command
-	keys     []string // recent ones, for completion
-	txn      *txn     // between BEGIN and COMMIT
+	keys     []string      // recent ones, for completion
+	txn      *txn          // between BEGIN and COMMIT
+	expiry   keyops.Expiry // of the current command
 	over     bool
 	first    error // the first failure
 }
@@ -147,8 +151,13 @@ func (s *Session) execute(ctx context.Context, line string) (bool, error) {
 	if c == nil {
 		return false, s.unknown(words[0])
 	}
+	if c.Writes {
+		if args, s.expiry, err = CutExpiry(args, c.least(args), s.Expiry); err != nil {
+			return false, err
+		}
+	}
 	if err := exit.CheckCount(c.Name, c.Min, c.Max, len(args)); err != nil {
-		next := "usage: " + c.signature()
+		next := "usage: " + c.usage()
 		if len(args) > c.Max && c.Max > 1 {
 			next += "; quote arguments that contain spaces, e.g. PUT greeting 'hello world'"
 		}

@@ -232,7 +232,7 @@ func TestHelpAndTiming(t *testing.T) {
 	for _, c := range builtin() {
 		require.Contains(t, out, c.signature())
 	}
-	require.Contains(t, out, "PUT KEY VALUE: store a value\n")
+	require.Contains(t, out, "PUT KEY VALUE [--ttl TTL | --keep-ttl]: store a value\n")
 	require.Regexp(t, `^\(\S+\)\n\(\S+\)\n$`, talked)
 }
 

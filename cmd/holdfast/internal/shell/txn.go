@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -20,6 +21,8 @@ type txn struct {
 	failed bool
 	// writes and bytes measure what has been queued.
 	writes, bytes int
+	// expiry has the combined effect of the queued writes on the TTL of each key.
+	expiry map[string]keyops.Expiry
 }
 
 // The bounds of the memory for a transaction. The limits of the cluster are much lower.
@@ -40,8 +43,23 @@ func (t *txn) reserve(args []string) error {
 	return nil
 }
 
+// expire records the effect of a write on the TTL of its key.
+func (t *txn) expire(key string, e keyops.Expiry) {
+	if _, written := t.expiry[key]; !written || !e.Keep {
+		t.expiry[key] = e
+	}
+}
+
+// items returns the batch that commits the transaction, or nil if it writes nothing.
+func (t *txn) items() (batch []client.Item) {
+	for _, it := range t.Items() {
+		batch = t.expiry[string(it.Key)].Append(batch, it)
+	}
+	return batch
+}
+
 func begin(_ context.Context, s *Session, _ []string) error {
-	s.txn = &txn{}
+	s.txn = &txn{expiry: map[string]keyops.Expiry{}}
 	return s.Print("Transaction begun", struct {
 		Begun bool `json:"begun"`
 	}{true})
@@ -76,6 +94,7 @@ func txnPut(_ context.Context, s *Session, args []string) error {
 		return err
 	}
 	s.txn.Put([]byte(args[0]), []byte(args[1]), 0)
+	s.txn.expire(args[0], s.expiry)
 	return s.queued(args[0])
 }
 
@@ -87,6 +106,7 @@ func txnRemove(_ context.Context, s *Session, args []string) error {
 	}
 	for _, key := range args {
 		s.txn.Delete([]byte(key))
+		s.txn.expire(key, keyops.Expiry{})
 	}
 	return s.queued(args...)
 }
@@ -100,6 +120,7 @@ func txnIncrement(_ context.Context, s *Session, args []string) error {
 		return err
 	}
 	s.txn.Increment([]byte(args[0]), delta)
+	s.txn.expire(args[0], s.expiry)
 	return s.queued(args[0])
 }
 
@@ -133,7 +154,7 @@ func commit(ctx context.Context, s *Session, _ []string) error {
 	if t.failed && !s.Streams.Interactive {
 		return exit.Usagef("correct the command", "the transaction was not applied, since a command in it failed")
 	}
-	items := t.Items()
+	items := t.items()
 	reads := items == nil
 	if reads {
 		items = t.Gets(false)
