@@ -44,6 +44,7 @@ func compile(source, name string) (proto *glua.FunctionProto, size int, err erro
 }
 
 func parseChunk(source string) []ast.Stmt {
+	source = respell(source)
 	countTokens(source)
 	chunk, err := parse.Parse(strings.NewReader(source), "")
 	if err != nil {
@@ -83,7 +84,7 @@ func describeParseError(err error, source string) syntaxError {
 	if !ok {
 		return syntaxError{1, err.Error()}
 	}
-	line, token, message := e.Pos.Line, e.Token, e.Message
+	line, token, message := e.Pos.Line, realName(e.Token), e.Message
 	if line == parse.EOF {
 		line, token = 1+strings.Count(source, "\n"), "<eof>"
 	}

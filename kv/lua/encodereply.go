@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -125,7 +126,7 @@ func (e *replyEncoder) tagged(t *table) bool {
 	} else if text, ok := stringField(t, "ok"); ok {
 		e.line('+', cString(text))
 	} else if n, ok := t.RawGetString("double").(number); ok {
-		e.scalar(',', strings.Replace(formatNumber(float64(n), redisDigits), "-nan", "nan", 1))
+		e.scalar(',', formatDouble(float64(n)))
 	} else if text, ok := stringField(t, "big_number"); ok {
 		e.scalar('(', strings.ReplaceAll(strings.ReplaceAll(text, "\r", " "), "\n", " "))
 	} else if text, ok := stringField(verbatim, "string"); ok && hasFormat {
@@ -134,6 +135,17 @@ func (e *replyEncoder) tagged(t *table) bool {
 		return false
 	}
 	return true
+}
+
+// formatDouble formats a double of a reply, where zero has a sign and NaN has none.
+func formatDouble(n float64) string {
+	switch {
+	case math.IsNaN(n):
+		return "nan"
+	case n == 0 && math.Signbit(n):
+		return "-0"
+	}
+	return formatForRedis(n)
 }
 
 func (e *replyEncoder) verbatim(format, text string) {

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"strconv"
 	"fmt"
 	"strings"
 )
@@ -67,17 +68,10 @@ func (c conversion) has(flag string) bool { return strings.Contains(c.flags, fla
 func (c conversion) write(f frame, arg int, out *buffer) {
 	switch c.verb {
 	case 'd', 'i':
-		out.add(c.sprintf('d', toInt64(f.number(arg))))
+		digits, negative := strings.CutPrefix(strconv.FormatInt(toInt64(f.number(arg)), 10), "-")
+		c.writeInteger(c.sign(negative), digits, out)
 	case 'u', 'o', 'x', 'X':
-		n := toUint64(f.number(arg))
-		c.flags = strings.NewReplacer("+", "", " ", "").Replace(c.flags)
-		if n == 0 {
-			c.flags = strings.ReplaceAll(c.flags, "#", "")
-		}
-		if c.verb == 'u' {
-			c.verb = 'd'
-		}
-		out.add(c.sprintf(c.verb, n))
+		c.writeUnsigned(toUint64(f.number(arg)), out)
 	case 'e', 'E', 'f', 'g', 'G':
 		f.step(20)
 		c.writeFloat(f.number(arg), out)
@@ -96,11 +90,48 @@ func (c conversion) write(f frame, arg int, out *buffer) {
 	}
 }
 
-func (c conversion) sprintf(verb byte, n any) string {
-	if c.precision < 0 {
-		return fmt.Sprintf("%"+c.flags+"*"+string(verb), c.width, n)
+// sign returns what precedes the digits of a signed number.
+func (c conversion) sign(negative bool) string {
+	switch {
+	case negative:
+		return "-"
+	case c.has("+"):
+		return "+"
+	case c.has(" "):
+		return " "
 	}
-	return fmt.Sprintf("%"+c.flags+"*.*"+string(verb), c.width, c.precision, n)
+	return ""
+}
+
+func (c conversion) writeUnsigned(n uint64, out *buffer) {
+	prefix, digits := "", strconv.FormatUint(n, 16)
+	switch c.verb {
+	case 'u':
+		digits = strconv.FormatUint(n, 10)
+	case 'o':
+		digits = strconv.FormatUint(n, 8)
+	case 'X':
+		digits = strings.ToUpper(digits)
+	}
+	if c.has("#") && n != 0 && c.verb|0x20 == 'x' {
+		prefix = "0" + string(c.verb)
+	}
+	c.writeInteger(prefix, digits, out)
+}
+
+// writeInteger follows C, from which package fmt differs for zero and for a prefix such as 0x.
+func (c conversion) writeInteger(prefix, digits string, out *buffer) {
+	least := c.precision
+	if least < 0 && c.has("0") && !c.has("-") {
+		least = c.width - len(prefix)
+	}
+	if c.precision == 0 && digits == "0" {
+		digits = ""
+	}
+	if c.verb == 'o' && c.has("#") && digits != "0" {
+		least = max(least, len(digits)+1)
+	}
+	c.pad(prefix+strings.Repeat("0", max(least-len(digits), 0))+digits, out)
 }
 
 func (c conversion) writeFloat(n float64, out *buffer) {
@@ -108,17 +139,14 @@ func (c conversion) writeFloat(n float64, out *buffer) {
 		if c.precision < 0 {
 			c.precision = 6
 		}
-		out.add(c.sprintf(c.verb, n))
+		out.add(fmt.Sprintf("%"+c.flags+"*.*"+string(c.verb), c.width, c.precision, n))
 		return
 	}
-	text := formatNumber(n, luaDigits)
+	text, negative := strings.CutPrefix(formatNumber(n, luaDigits), "-")
 	if c.verb < 'a' {
 		text = strings.ToUpper(text)
 	}
-	if text[0] != '-' && c.has("+") {
-		text = "+" + text
-	}
-	c.pad(text, out)
+	c.pad(c.sign(negative)+text, out)
 }
 
 // pad counts bytes, where package fmt would count runes.

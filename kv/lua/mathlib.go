@@ -28,7 +28,7 @@ func (s *sandbox) openMath() *table {
 		lib[name] = func(f frame) int { return f.push(number(compute(f.number(1)))) }
 	}
 	for name, compute := range map[string]func(a, b float64) float64{
-		"pow": math.Pow, "atan2": math.Atan2, "fmod": math.Mod, "mod": math.Mod,
+		"pow": power, "atan2": math.Atan2, "fmod": math.Mod, "mod": math.Mod,
 	} {
 		lib[name] = func(f frame) int { return f.push(number(compute(f.number(1), f.number(2)))) }
 	}

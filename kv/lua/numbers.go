@@ -10,15 +10,15 @@ import (
 // spaces are the characters that C's isspace accepts.
 const spaces = " \t\n\v\f\r"
 
-// The significant digits of a number in Lua's own conversions, and in those of Redis.
-const (
-	luaDigits   = 14
-	redisDigits = 17
-)
+// luaDigits is the number of significant digits in Lua's own conversions.
+const luaDigits = 14
 
 // parseNumber converts a string as Lua does, which is with C's strtod.
 func parseNumber(s string) (float64, bool) {
-	s = strings.Trim(s, spaces)
+	s = strings.Trim(cString(s), spaces)
+	if strings.EqualFold(s, "-nan") { // which is how tostring writes 0/0
+		return math.Copysign(math.NaN(), -1), true
+	}
 	if strings.Contains(s, "_") {
 		return 0, false
 	}
@@ -45,6 +45,51 @@ func formatNumber(n float64, digits int) string {
 		return "-" + name
 	}
 	return name
+}
+
+// formatForRedis formats an argument of a command, or a double in a reply, as Redis 7.2 does: with
+// the fewest digits that identify the number, and with an exponent only if that saves many zeros.
+func formatForRedis(n float64) string {
+	switch {
+	case !isFinite(n):
+		return formatNumber(n, luaDigits)
+	case n == math.Trunc(n) && math.Abs(n) <= 1<<62:
+		return strconv.FormatInt(int64(n), 10)
+	}
+	mantissa, suffix, _ := strings.Cut(strconv.FormatFloat(n, 'e', -1, 64), "e")
+	exponent, _ := strconv.Atoi(suffix)
+	digits := len(strings.Replace(strings.TrimPrefix(mantissa, "-"), ".", "", 1))
+	decimals := digits - 1 - exponent
+	if decimals <= 0 && decimals > -8 || decimals > 0 && (decimals < 7 || max(exponent, -exponent) < 4) {
+		return strconv.FormatFloat(n, 'f', -1, 64)
+	}
+	return mantissa + "e" + suffix[:1] + strings.TrimPrefix(suffix[1:], "0")
+}
+
+// power is C's pow. With a whole exponent, as in compound interest, math.Pow would round after each
+// multiplication, so the product is kept as the sum of two numbers.
+func power(x, y float64) float64 {
+	rough := math.Pow(x, y)
+	if size := math.Abs(rough); y != math.Trunc(y) || math.Abs(y) > 1<<20 || !(size > 1e-280 && size < 1e280) {
+		return rough
+	}
+	multiply := func(a, b [2]float64) [2]float64 {
+		high := float64(a[0] * b[0])
+		low := math.FMA(a[0], b[0], -high) + a[0]*b[1] + a[1]*b[0]
+		sum := high + low
+		return [2]float64{sum, low - (sum - high)}
+	}
+	product, square := [2]float64{1}, [2]float64{x}
+	for n := int(math.Abs(y)); n > 0; n, square = n/2, multiply(square, square) {
+		if n%2 == 1 {
+			product = multiply(product, square)
+		}
+	}
+	if y >= 0 {
+		return product[0]
+	}
+	inverse := 1 / product[0]
+	return inverse + inverse*(math.FMA(-inverse, product[0], 1)-inverse*product[1])
 }
 
 func isFinite(n float64) bool { return !math.IsNaN(n) && !math.IsInf(n, 0) }

@@ -14,6 +14,8 @@ const (
 	opConcat    = "(concat)"
 	opLength    = "(length)"
 	opModulo    = "(modulo)"
+	opPower     = "(power)"
+	opArg       = "(arg)"
 	opClosure   = "(closure)"
 	opForValue  = "(for)"
 	opNextItem  = "(ipairs)"
@@ -31,6 +33,8 @@ const (
 const (
 	// maxMetaChain is how many __newindex tables a store follows.
 	maxMetaChain = 100
+	// itemsPerBatch is how many items of a constructor Lua stores at once.
+	itemsPerBatch = 50
 	// longString is the length from which a concatenation tries to append in place.
 	longString = 256
 )
@@ -39,6 +43,7 @@ func operators() library {
 	return library{
 		opTable: construct, opStore: store, opConcat: concat, opLength: lengthOperator,
 		opModulo: arithmetic("__mod", modulo), opClosure: closure, opForValue: forValue, opNextItem: nextItem,
+		opPower: arithmetic("__pow", power), opArg: argTable,
 	}
 }
 
@@ -65,7 +70,10 @@ func fill(f frame, t *table, n int) int {
 			item()
 		case fieldKeyed:
 			f.checkKey(f.arg(next))
-			f.set(t, f.arg(next), f.arg(next+1))
+			// Lua stores items in batches, after the keyed fields between them.
+			if key, ok := f.arg(next).(number); !ok || key != number(int(key)) || key <= number(n-n%itemsPerBatch) || key > number(n) {
+				f.set(t, f.arg(next), f.arg(next+1))
+			}
 			next += 2
 		case fieldRest:
 			for next <= f.count() {
@@ -205,6 +213,19 @@ func closure(f frame) int {
 	return 1
 }
 
+// argTable returns the table arg of a function that does not use its "...".
+func argTable(f frame) int {
+	t := f.newTable(f.count(), 1)
+	for i := range f.count() {
+		f.setIndex(t, i+1, f.arg(i+1))
+		if f.absent(i + 1) {
+			f.noteConstructedWithNil(t, f.count())
+		}
+	}
+	f.set(t, str("n"), number(f.count()))
+	return f.push(t)
+}
+
 func forValue(f frame) int {
 	n, ok := f.toNumber(f.arg(1))
 	if !ok {
@@ -242,7 +263,6 @@ func (s *sandbox) setTypeMetatables(stringLib *table) {
 		"__mul": func(a, b float64) float64 { return a * b },
 		"__div": func(a, b float64) float64 { return a / b },
 		"__unm": func(a, _ float64) float64 { return -a },
-		"__pow": math.Pow,
 	} {
 		events[event] = arithmetic(event, compute)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
-var record = flag.String("record", "", "rewrite testdata/*.txt with the replies of the empty Redis 7 at this `address`")
+var record = flag.String("record", "", "rewrite testdata/*.txt with the replies of the empty Redis 7.2 at this `address`")
 
 // emptyStore answers a few commands as an empty Redis does.
 func emptyStore(args [][]byte, v resp.Version) ([]byte, error) {
@@ -115,7 +115,7 @@ func transcript(source string, eval func(v resp.Version) string) string {
 	return v2 + v3
 }
 
-// The replies in testdata were recorded from Redis 7.0.15 on amd64.
+// The replies in testdata were recorded from Redis 7.2.11 on amd64.
 func TestRepliesMatchRedis(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.txt")
 	require.NoError(t, err)

@@ -61,7 +61,7 @@ func execute(f frame) (reply value, failed bool) {
 		case str:
 			text = string(v)
 		case number:
-			text = formatNumber(float64(v), redisDigits)
+			text = formatForRedis(float64(v))
 		default:
 			return f.errorTable("Lua redis lib command arguments must be strings or integers"), true
 		}

@@ -36,14 +36,16 @@ type rewriter struct {
 	// level is the nesting of functions, and constants has the constants of the current one.
 	level     int
 	constants map[string]bool
+	// varargs is set if the current function has used "...".
+	varargs bool
 
 	line, depth, functions, work int
 }
 
 type variable struct {
-	name                      string
-	level                     int
-	captured, assigned, boxed bool
+	name                            string
+	level                           int
+	used, captured, assigned, boxed bool
 }
 
 func rewrite(chunk []ast.Stmt) []ast.Stmt {
@@ -113,6 +115,7 @@ func (r *rewriter) declare(names ...string) (boxing []ast.Stmt) {
 func (r *rewriter) resolve(name string) *variable {
 	for _, v := range slices.Backward(r.scope) {
 		if v.name == name {
+			v.used = true
 			v.captured = v.captured || v.level != r.level
 			return v
 		}

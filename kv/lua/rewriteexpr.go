@@ -2,6 +2,7 @@ package lua
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/yuin/gopher-lua/ast"
@@ -33,15 +34,19 @@ func (r *rewriter) expr(expr ast.Expr) ast.Expr {
 	case *ast.NumberExpr:
 		return r.number(e.Value)
 	case *ast.IdentExpr:
-		if v := r.resolve(e.Value); v != nil && v.boxed {
+		if v := r.resolve(e.Value); v == nil {
+			return r.name(realName(e.Value))
+		} else if v.boxed {
 			return at(r, &ast.AttrGetExpr{Object: e, Key: r.one()})
 		}
+	case *ast.Comma3Expr:
+		r.varargs = true
 	case *ast.AttrGetExpr:
 		return at(r, &ast.AttrGetExpr{Object: r.expr(e.Object), Key: r.expr(e.Key)})
 	case *ast.FuncCallExpr:
 		r.constants[e.Method] = true
 		return at(r, &ast.FuncCallExpr{
-			Func: r.expr(e.Func), Receiver: r.expr(e.Receiver), Method: e.Method,
+			Func: r.expr(e.Func), Receiver: r.expr(e.Receiver), Method: realName(e.Method),
 			Args: r.exprs(e.Args), AdjustRet: e.AdjustRet,
 		})
 	case *ast.LogicalOpExpr:
@@ -49,8 +54,11 @@ func (r *rewriter) expr(expr ast.Expr) ast.Expr {
 	case *ast.RelationalOpExpr:
 		return at(r, &ast.RelationalOpExpr{Operator: e.Operator, Lhs: r.expr(e.Lhs), Rhs: r.expr(e.Rhs)})
 	case *ast.ArithmeticOpExpr:
-		if e.Operator == "%" {
+		switch e.Operator {
+		case "%":
 			return r.operator(opModulo, r.expr(e.Lhs), single(r.expr(e.Rhs)))
+		case "^":
+			return r.operator(opPower, r.expr(e.Lhs), single(r.expr(e.Rhs)))
 		}
 		return at(r, &ast.ArithmeticOpExpr{Operator: e.Operator, Lhs: r.expr(e.Lhs), Rhs: r.expr(e.Rhs)})
 	case *ast.UnaryMinusOpExpr:
@@ -128,11 +136,30 @@ func (r *rewriter) function(e *ast.FunctionExpr) ast.Expr {
 	if r.functions++; r.functions > maxFunctions {
 		r.fail("the script has more than %d functions", maxFunctions)
 	}
-	outer := r.constants
-	r.level, r.constants = r.level+1, map[string]bool{}
-	out := at(r, &ast.FunctionExpr{ParList: e.ParList, Stmts: r.block(e.Stmts, e.ParList.Names...)})
-	r.level, r.constants = r.level-1, outer
+	outerConstants, outerVarargs := r.constants, r.varargs
+	r.level, r.constants, r.varargs = r.level+1, map[string]bool{}, false
+	out := at(r, &ast.FunctionExpr{ParList: e.ParList, Stmts: r.functionBody(e)})
+	r.level, r.constants, r.varargs = r.level-1, outerConstants, outerVarargs
 	return out
+}
+
+// functionBody rewrites the statements of a function. As in Lua 5.1, a function with "..." has a
+// variable arg, which holds those arguments unless the function uses "..." itself.
+func (r *rewriter) functionBody(e *ast.FunctionExpr) []ast.Stmt {
+	names := e.ParList.Names
+	if !e.ParList.HasVargs {
+		return r.block(e.Stmts, names...)
+	}
+	position := r.declared + len(names)
+	body := r.block(e.Stmts, append(slices.Clip(names), "arg")...)
+	if !r.variables[position].used {
+		return body
+	}
+	declaration := at(r, &ast.LocalAssignStmt{Names: []string{"arg"}})
+	if !r.varargs {
+		declaration.Exprs = []ast.Expr{r.operator(opArg, at(r, &ast.Comma3Expr{}))}
+	}
+	return slices.Insert(body, 0, ast.Stmt(declaration))
 }
 
 // single limits a rewritten expression to one value, as parentheses do.
@@ -152,7 +179,7 @@ func (r *rewriter) one() ast.Expr { return at(r, &ast.NumberExpr{Value: "1"}) }
 
 func (r *rewriter) text(s string) ast.Expr {
 	r.constants[s] = true
-	return at(r, &ast.StringExpr{Value: s})
+	return at(r, &ast.StringExpr{Value: realName(s)})
 }
 
 // operator returns a call of an operator as an expression with one value.

@@ -34,7 +34,7 @@ const (
 func init() {
 	// A store into a table fills the array part up to the index, so larger indexes are hashed.
 	glua.MaxArrayIndex = maxArray + 1
-	// The implicit table "arg" of Lua 5.0 would be allocated without being charged.
+	// The implicit table "arg" would be allocated without being charged, so the rewriter creates it.
 	glua.CompatVarArg = false
 }
 

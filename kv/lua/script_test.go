@@ -54,7 +54,7 @@ func TestHostileSourcesAreRejected(t *testing.T) {
 				"return function() " + repeated("f(a#, b#) ", 150) + "end end",
 			"user_script:",
 		},
-		"goto":     {"::a:: goto a", "no goto"},
+		"goto":     {"::a::", "no goto"},
 		"bytecode": {"\x1bLuaQ", "unexpected symbol"},
 	} {
 		_, err := Compile([]byte(c.source))

@@ -1,8 +1,6 @@
 package lua
 
 import (
-	"slices"
-
 	glua "github.com/yuin/gopher-lua"
 )
 
@@ -67,34 +65,6 @@ func tableConcat(f frame) int {
 		}
 	}
 	return f.push(out.value())
-}
-
-func tableSort(f frame) int {
-	t := f.writable(1)
-	less := f.L.LessThan
-	if !f.absent(2) {
-		order := f.function(2)
-		less = func(a, b value) bool { return glua.LVAsBool(f.call(order, a, b)) }
-	}
-	n := f.length(t)
-	f.allocate(16 * n)
-	items := make([]value, n)
-	for i := range items {
-		items[i] = index(t, i+1)
-	}
-	// SortFunc only tests for a negative result, and ends even if the order is inconsistent.
-	slices.SortFunc(items, func(a, b value) int {
-		text, _ := a.(str)
-		f.step(1 + len(text)/bytesPerStep)
-		if less(a, b) {
-			return -1
-		}
-		return 1
-	})
-	for i, item := range items {
-		f.setIndex(t, i+1, item)
-	}
-	return 0
 }
 
 func tableMaxn(f frame) int {
