@@ -78,7 +78,14 @@ provide_for_proofs() {
 	provide cvc5 cvc5 || true
 }
 
+# Nodes call themselves Redis 7.2, and other versions format numbers differently.
 provide_for_redis() {
+	local dir=$PROGRAMS/redis-server-7.2
+	if [[ ! -x $dir/bin/redis-server && $(redis-server --version 2>/dev/null) != *v=7.2.* ]] && have micromamba; then
+		echo "installing redis-server 7.2 from conda-forge"
+		micromamba create --yes --quiet --prefix "$dir" --override-channels --channel conda-forge redis-server=7.2 || true
+	fi
+	PATH=$dir/bin:$PATH
 	provide redis-server redis-server redis-server || true
 	provide npm npm nodejs || true
 }

@@ -190,6 +190,7 @@ var luaScalars = []string{
 	"{verbatim_string={format='txt', string='text'}}", "tostring(1/3)", "tostring(1e15)", "10/4 .. ''", "'10' + 1", "tonumber(ARGV[1])",
 	"string.format('%d %5.2f %s', 7, 1/3, 'x')", "redis.sha1hex('text')", "cjson.encode({1, 'two', {k=0.5}})", `cjson.decode('[1, "x", [2.5]]')`,
 	"math.floor(-2.5)", "-7 % 3", "type(redis.call)",
+	"{double=19.99}", "redis.call('ECHO', 0.1 + 0.2)", "redis.call('ECHO', 1e17)", "redis.call('ECHO', 1.05^12)", "({goto = 1}).goto",
 }
 
 // luaFailures are statements that fail.
