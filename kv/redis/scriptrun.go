@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -121,6 +122,8 @@ type scriptExecution struct {
 	// that is covered by it, or was covered before the script began.
 	held    int64
 	charged int
+	// time is the reply to the first TIME. As in Redis, the clock stands still during a script.
+	time []byte
 }
 
 // resume waits until the script may use a CPU.
@@ -172,6 +175,13 @@ func (e *scriptExecution) command(args [][]byte, version resp.Version) ([]byte, 
 	}
 	if p == nil {
 		return r.data, nil
+	}
+	if bytes.EqualFold(args[0], []byte("time")) {
+		if e.time == nil {
+			p.render(&r, nil)
+			e.time = r.data
+		}
+		return e.time, nil
 	}
 	e.suspend() // the command may wait for the store
 	if err := p.runInTxn(e.tx, &r); err != nil {

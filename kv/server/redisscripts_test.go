@@ -31,6 +31,7 @@ func TestRedisScriptsRunAsTransactions(t *testing.T) {
 		{eval("return {redis.call('get', 'a'), redis.call('ttl', 'a') > 0, redis.call('ping')}", "0"), `["7" 1 PONG]`},
 		{eval("redis.call('rename', KEYS[1], KEYS[2]) return redis.call('keys', '*')", "2 a b"), `["b"]`},
 		{eval("return #redis.call('time')", "0"), "2"},
+		{eval("local t = redis.call('time') for i = 1, 1e5 do end return redis.call('TIME')[2] - t[2]", "0"), "0"},
 
 		// As in Redis, the writes before an error stay.
 		{eval("redis.call('set', 'c', 'x') redis.call('incr', 'c') redis.call('del', 'c')", "0"), "-ERR value is not an integer"},
