@@ -66,7 +66,7 @@ func redisTool(t *testing.T, name string) string {
 	if _, err := exec.LookPath("micromamba"); err != nil {
 		t.Skipf("there is no %s here: install Debian's package redis-server, or micromamba", name)
 	}
-	return filepath.Join(fromCondaForge(t, "redis-server"), name)
+	return filepath.Join(fromCondaForge(t, "redis-server=7.2"), name)
 }
 
 // RCLI-2: redis-cli prints what it prints with Redis, also with --scan and --pipe.
