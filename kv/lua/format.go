@@ -1,8 +1,8 @@
 package lua
 
 import (
-	"strconv"
 	"fmt"
+	"strconv"
 	"strings"
 )
 

@@ -16,8 +16,8 @@ func realName(name string) string {
 	return name
 }
 
-// respell rewrites the tokens of Lua 5.1 that gopher-lua's scanner would reject. It keeps the lines,
-// and leaves all errors to the parser.
+// respell rewrites the tokens of Lua 5.1 that gopher-lua's scanner would reject. It keeps the
+// lines, and leaves all errors to the parser.
 func respell(source string) string {
 	var out strings.Builder
 	for source != "" {

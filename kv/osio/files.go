@@ -14,8 +14,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/storage"
 )
 
-// RealFS is the file system of the operating system. It creates files and directories for the owners
-// that OpenFile selects.
+// RealFS is the file system of the operating system. It creates files and directories for the
+// owners that OpenFile selects.
 func RealFS() env.FS { return storage.Files(realFS{vfs.Default}) }
 
 // realFS retries calls that a signal interrupted, as the os package does with most of them:

@@ -103,8 +103,12 @@ func TestEveryWriteSetsKeepsOrRemovesTheTTL(t *testing.T) {
 	for option, hours := range map[string]int{"": 0, "--ttl 50h": 50, "--ttl=50h": 50, "--keep-ttl": 100} {
 		flags := strings.Fields(option)
 		for _, args := range [][]string{
-			{"put", "k", "2"}, {"put", "other", "1", "k", "2"}, {"cas", "k", "2", "--expect-value", "1"}, {"incr", "k"},
-			{"txn", "if k = 1", "put k 2", "delete other"}, {"txn", "incr k", "incr other", "get k"},
+			{"put", "k", "2"},
+			{"put", "other", "1", "k", "2"},
+			{"cas", "k", "2", "--expect-value", "1"},
+			{"incr", "k"},
+			{"txn", "if k = 1", "put k 2", "delete other"},
+			{"txn", "incr k", "incr other", "get k"},
 		} {
 			check(hours, "", append(args, flags...)...)
 		}
