@@ -52,10 +52,9 @@ type Changes struct {
 //		for _, e := range changes.Events { … }
 //	}
 //
-// If the nodes no longer have all changes, because the watch has fallen far behind or they have
-// restarted, the watch skips those changes and restarts from the partition's current state: it
-// delivers EventReset, an EventPut for each existing key, and EventSynced. WatchMap handles such
-// resets for you.
+// If the nodes no longer have all changes, because the watch has fallen far behind, the watch skips
+// those changes and restarts from the partition's current state: it delivers EventReset, an
+// EventPut for each existing key, and EventSynced. WatchMap handles such resets for you.
 //
 // The client fetches only a limited amount ahead of the loop (WatchSpec.Buffer), so a slow consumer
 // needs little memory.

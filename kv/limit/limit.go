@@ -42,6 +42,7 @@ const (
 	PreparedBytes       Name = "prepared_bytes"
 	LockQueues          Name = "lock_queues"
 	LockQueueBytes      Name = "lock_queue_bytes"
+	JournalBytes        Name = "journal_bytes"
 )
 
 // The limits of a replica (replica.Config, replica.Limits).

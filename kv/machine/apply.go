@@ -76,6 +76,7 @@ func (m *Machine) checkOrder(entries []raft.Entry) {
 // memory only until then.
 func (m *Machine) commit() error {
 	m.sessions.writeDirty()
+	m.journal.writeHead(m.store)
 	err := m.store.commit(m.keepWritten)
 	m.sessions.endBatch()
 	m.participant.releaseValues()
@@ -98,6 +99,7 @@ func (m *Machine) applyEntry(e *raft.Entry, res *Result) error {
 			res.Changes = noChanges
 		}
 	}
+	m.journal.add(m.store, res, m.limits)
 	hasher.addResult(res)
 	meta.index, meta.term, meta.hash = e.Index, e.Term, hasher.sum()
 	if m.observer != nil {

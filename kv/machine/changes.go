@@ -46,7 +46,9 @@ func (r *ChangeReader) Append(out []Change, e *raft.Entry) (changes []Change, kn
 		}
 		// Evaluation would not change the remaining kinds of operations.
 		return appendChanges(out, e.Index, e.Index+r.Base, evaluated{ops: r.command.Ops}), true
-	case CmdBeginRestore, CmdRestore, CmdEndRestore, CmdCommitPrepared:
+	case CmdBeginRestore:
+		return out, r.command.Seq == 0 // a dry run changes nothing
+	case CmdRestore, CmdEndRestore, CmdCommitPrepared:
 		return out, false
 	}
 	return out, true

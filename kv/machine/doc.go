@@ -177,6 +177,9 @@
 //	        coordinator partition has the decision to commit it. Without that view it is Tentative.
 //	MACH-25 A LockQueue has exactly the keys of its queue at the applied index, in the order of
 //	        their versions. The index of these queues is bounded by Limits, and affects no command.
+//	MACH-26 From LevelDeletion on, the journal has the Result.Changes of every applied entry from
+//	        its first index on, even after a crash. It is bounded by the log and by Limits, and
+//	        affects no command.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

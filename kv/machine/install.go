@@ -44,6 +44,7 @@ func (m *Machine) Install(s *Stage, mark raft.Mark) error {
 		next.store.rows = m.cache.View()
 	}
 	m.state, m.stage = next, nil
+	m.journal = journal{}
 	m.installed = raft.Mark{Index: mark.Index, Term: mark.Term, Config: bytes.Clone(mark.Config)}
 	if m.observer != nil {
 		m.observer.Loaded(m)
@@ -89,6 +90,7 @@ func (m *Machine) swapImages(s *Stage, mark *raft.Mark) error {
 	b.Set(m.store.keys.outside(kindOwner), (&ownerRecord{owner: m.owner, image: s.keys.image, installed: *mark}).append(nil))
 	b.DeleteRange(m.store.keys.bounds())
 	b.Delete(m.store.keys.outside(kindStage))
+	b.DeleteRange(m.store.keys.outside(kindJournal), m.store.keys.outside(kindJournal+1))
 	if err := m.engine.Apply(b); err != nil {
 		return err
 	}

@@ -28,8 +28,9 @@ const (
 	imageEnd       byte = 0x40
 
 	// These records belong to the replica, and are outside both images.
-	kindOwner byte = 0x70 // ownerRecord
-	kindStage byte = 0x71 // stageRecord
+	kindOwner   byte = 0x70 // ownerRecord
+	kindStage   byte = 0x71 // stageRecord
+	kindJournal byte = 0x72 // an Effect, by index; the record without an index is the journalHead
 
 	imageBit byte = 0x80
 )

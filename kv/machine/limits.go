@@ -57,6 +57,9 @@ type Limits struct {
 	// MaxLockQueues and MaxLockQueueBytes bound the index of the queues of distributed locks. They
 	// do not affect the results of commands, so they may differ between replicas.
 	MaxLockQueues, MaxLockQueueBytes int
+	// MaxJournalBytes is how much of its newest changes the journal keeps for watches, unless the log
+	// is compacted earlier. It holds up to twice as much. This limit may differ between replicas.
+	MaxJournalBytes int
 	// MaxLevel is the highest supported feature level. It is feature.MaxLevel, except in tests that
 	// simulate older versions of the program.
 	MaxLevel uint64
@@ -98,6 +101,7 @@ func DefaultLimits() Limits {
 		MaxPreparedBytes:    64 << 20,
 		MaxLockQueues:       1024,
 		MaxLockQueueBytes:   8 << 20,
+		MaxJournalBytes:     32 << 20,
 	}
 }
 

@@ -23,6 +23,8 @@ type Machine struct {
 	installed raft.Mark
 	// stage is the most recent Stage, which may have ended.
 	stage *Stage
+	// journal records the changes that the log does not reveal.
+	journal journal
 	// cache is nil unless UseCache was called. keepWritten is set by KeepWritten.
 	cache       env.RowCache
 	keepWritten bool
@@ -55,6 +57,9 @@ func Open(group raft.GroupID, owner raft.ReplicaID, engine env.Engine, limits Li
 	}
 	m := &Machine{engine: engine, owner: owner, installed: record.installed}
 	if m.state, err = loadState(engine, layout{group, record.image}, &limits); err != nil {
+		return nil, fmt.Errorf("machine: open partition %d: %w", group, err)
+	}
+	if m.journal.journalHead, err = readJournalHead(engine, m.store.keys); err != nil {
 		return nil, fmt.Errorf("machine: open partition %d: %w", group, err)
 	}
 	if m.store.meta.index < m.installed.Index {

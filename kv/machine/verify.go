@@ -116,6 +116,10 @@ func (v *verifier) run() error {
 			if len(key) != kindLen {
 				v.problem("key % x is too long", key)
 			}
+		case kind == kindJournal:
+			if err := checkJournalRecord(key[kindLen:], value); err != nil {
+				v.problem("%v", err)
+			}
 		case kind^current.image < imageEnd:
 			v.checkCurrent(record{kind: kind ^ current.image, rest: key[kindLen:], value: value})
 		case kind^spare.image < imageEnd:

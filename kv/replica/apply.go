@@ -23,6 +23,8 @@ type applyJob struct {
 	install *installation
 	// leads is set on a leader, where clients are likely to read what the entries write.
 	leads bool
+	// firstIndex is where the log began when the job was submitted.
+	firstIndex uint64
 	// served is the number of readers that were called, and blocked are those that returned
 	// Blocked.
 	served  int
@@ -49,6 +51,7 @@ func (j *applyJob) Run() {
 	}
 	if len(j.entries) > 0 {
 		m.KeepWritten(j.leads)
+		m.LogCompacted(j.firstIndex)
 		j.results, j.err = m.ApplyUpTo(producedPerApplied*j.replica.cfg.MaxApplyBytes, j.entries, j.results)
 		if j.err != nil {
 			return
@@ -249,6 +252,7 @@ func (r *Replica) startApply(now env.Instant) {
 		j.entries = r.takeEntries(j.entries)
 	}
 	j.leads = r.raft.Role() == raft.Leader
+	j.firstIndex = r.raft.FirstIndex()
 	last := r.applied
 	if n := len(j.entries); n > 0 {
 		last = j.entries[n-1].Index

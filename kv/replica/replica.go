@@ -134,7 +134,7 @@ func (r *Replica) connectParts(tail []raft.Entry) {
 		interval: cfg.CompactBytes, sharedFlush: cfg.SharedFlush,
 		logUsage: newLogUsage(r.raft.FirstIndex()-1, r.applied, tail, cfg.CompactBytes),
 	}
-	source := &watchSource{core: c, state: state, log: r.log, host: host}
+	source := &watchSource{core: c, Journal: r.machine.Journal(), state: state, usage: &r.compactor.logUsage, log: r.log, host: host}
 	r.watches = watch.NewHub(source, source, cfg.Watch)
 }
 

@@ -10,12 +10,15 @@ import (
 // watchSource implements watch.Log and watch.Host for a replica.
 type watchSource struct {
 	*core
+	machine.Journal
 	state *machineState
+	usage *logUsage
 	log   LogReader
 	host  jobHost
 }
 
 func (s *watchSource) FirstIndex() uint64                 { return s.raft.FirstIndex() }
+func (s *watchSource) Flushed() uint64                    { return s.usage.lastFlush().index }
 func (s *watchSource) Applied() uint64                    { return s.state.applied }
 func (s *watchSource) VersionBases() machine.VersionBases { return s.state.bases }
 func (s *watchSource) IsLeader() bool                     { return s.raft.Role() == raft.Leader }

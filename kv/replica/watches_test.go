@@ -122,6 +122,7 @@ func TestWatchesLearnWhatWasForgotten(t *testing.T) {
 	h.r.watches.ForgetThrough(h.r.applied)
 	require.True(t, h.run(env.LaneFetch))
 	require.Equal(t, []string{"1"}, one.values)
+	require.True(t, h.run(env.LaneFetch), "it looks for a journal, which this feature level lacks")
 	require.True(t, two.gone)
 }
 

@@ -18,14 +18,14 @@ type catchUpJob struct {
 	lo, hi  uint64
 	// entries is nil until Run if they have to be read from disk.
 	entries []raft.Entry
-	effects []actualEffect
-	bases   machine.VersionBases
+	// effects are read from disk by Run unless remembered is set.
+	effects    []machine.Effect
+	remembered bool
+	bases      machine.VersionBases
 
-	// last is the index of the last entry that Run decoded. known is false if the entries do not
-	// reveal what they changed.
-	last  uint64
-	known bool
-	err   error
+	// last is the index of the last entry that Run decoded.
+	last uint64
+	err  error
 }
 
 // startCatchUp submits a job for some of the lagging watches. Watches whose next entry is in memory
@@ -33,9 +33,9 @@ type catchUpJob struct {
 func (h *Hub) startCatchUp() {
 	var inMemory, onDisk []*Watch
 	for _, w := range h.lagging {
-		if w.After+1 < h.history.since {
+		if w.After+1 < h.log.FirstIndex() {
 			w.Watcher.HistoryGone()
-		} else if _, cached := h.log.Cached(w.After+1, w.After+1, 0); cached {
+		} else if _, cached := h.log.Cached(w.After+1, w.After+1, 0); cached && w.After+1 >= h.history.since {
 			inMemory = append(inMemory, w)
 		} else {
 			onDisk = append(onDisk, w)
@@ -58,7 +58,9 @@ func (h *Hub) startCatchUp() {
 	for _, w := range j.watches {
 		j.lo = min(j.lo, w.After+1)
 	}
-	j.effects = slices.Clone(h.history.between(j.lo, j.hi))
+	if j.remembered = j.lo >= h.history.since; j.remembered {
+		j.effects = slices.Clone(h.history.between(j.lo, j.hi))
+	}
 	j.entries, _ = h.log.Cached(j.lo, j.hi, h.limits.ReadBytes)
 	h.host.Submit(j)
 }
@@ -75,8 +77,16 @@ func (j *catchUpJob) Run() {
 		return
 	}
 	j.last = j.entries[len(j.entries)-1].Index
-	var changes []machine.Change
-	changes, j.known = changesIn(j.entries, j.effects, j.bases)
+	if !j.remembered {
+		if j.effects, j.last, j.err = j.hub.log.Effects(j.lo, j.last, j.hub.limits.ReadBytes); j.err != nil {
+			return
+		}
+	}
+	changes, known := changesIn(j.entries[:j.last-j.lo+1], j.effects, j.bases)
+	if !known {
+		j.err = machine.ErrEffectsUnknown
+		return
+	}
 	var index keyIndex
 	for _, w := range j.watches {
 		index.add(w)
@@ -95,9 +105,11 @@ func (j *catchUpJob) Done() {
 	h.limits.Observer.If(limit.WatchReadBytes, j.err == nil && j.last < j.hi)
 	for _, w := range j.watches {
 		switch {
-		case j.err != nil, !j.known && w.After < j.hi:
+		case j.err != nil && w.After < j.lo:
 			// Most likely the log was compacted meanwhile. The client reads the current state.
 			w.Watcher.HistoryGone()
+		case j.err != nil:
+			h.place(w) // it may not need the entries that are gone
 		case len(w.found) > 0:
 			if w.deliver(j.last) {
 				h.place(w)

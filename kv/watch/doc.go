@@ -3,7 +3,8 @@
 //
 // Changes are not stored a second time: a Hub decodes them from the Raft log. Most entries change
 // exactly what their command says. For the few that do not, such as a write whose condition failed,
-// the Hub keeps the actual effect in a bounded history in memory.
+// the state machine stores the actual effect in its journal, and the Hub keeps the newest effects
+// in a bounded history in memory.
 //
 // A watch is either live or lagging. Live watches have seen every change up to one common index, so
 // each new entry is decoded once for all of them. Lagging watches catch up in jobs that read older
@@ -22,4 +23,7 @@
 //	HUB-4  Every watch ends exactly once: when its credit is used up, its time is over, its history
 //	       is gone, or the replica stops or loses the leadership.
 //	HUB-5  The history is bounded in entries and in bytes, and knows what it has forgotten.
+//	HUB-6  A watch is only told that the history is gone if the log or the journal lacks an entry
+//	       after its position, or the partition was restored there. The position of a live watch
+//	       with credit keeps ahead of compaction, and is current when the watch is dropped.
 package watch

@@ -13,29 +13,23 @@ import (
 // history stores the actual effect of the few entries whose effect differs from their command, such
 // as a write whose condition failed. The changes of all other entries are read from the Raft log.
 //
-// The history is kept only in memory. So nothing is known about the entries that were applied
-// before the replica started, or that a Raft snapshot replaced.
+// The history is kept in memory, for the watches that keep up. The effects of older entries, such
+// as those that were applied before the replica started, come from Log.Effects.
 type history struct {
 	// since is the first entry whose effect is known.
 	since uint64
 	// effects is sorted by index.
-	effects []actualEffect
+	effects []machine.Effect
 	// bytes is the total size of effects.
 	bytes int
-}
-
-// actualEffect is what the entry at index really changed.
-type actualEffect struct {
-	index   uint64
-	changes []machine.Change
 }
 
 // changeOverhead is roughly the size of a machine.Change without its key and value.
 const changeOverhead = 88
 
-func (e *actualEffect) size() (bytes int) {
-	for i := range e.changes {
-		bytes += changeOverhead + len(e.changes[i].Key) + len(e.changes[i].Value)
+func sizeOf(changes []machine.Change) (bytes int) {
+	for i := range changes {
+		bytes += changeOverhead + len(changes[i].Key) + len(changes[i].Value)
 	}
 	return bytes
 }
@@ -49,23 +43,23 @@ func (h *history) add(res *machine.Result, l *Limits) {
 	if res.Changes == nil {
 		return
 	}
-	effect := actualEffect{res.Index, *res.Changes}
+	effect := machine.Effect{Index: res.Index, Changes: *res.Changes}
 	h.effects = append(h.effects, effect)
-	h.bytes += effect.size()
+	h.bytes += sizeOf(effect.Changes)
 	for l.Observer.If(limit.WatchHistoryEntries, len(h.effects) > l.HistoryEntries) || l.Observer.If(limit.WatchHistoryBytes, h.bytes > l.HistoryBytes) {
 		old := h.effects[:(len(h.effects)+1)/2]
 		for _, e := range old {
-			h.bytes -= e.size()
+			h.bytes -= sizeOf(e.Changes)
 		}
-		h.since = old[len(old)-1].index + 1
+		h.since = old[len(old)-1].Index + 1
 		h.effects = slices.Clone(h.effects[len(old):])
 	}
 }
 
 // between returns the recorded effects of the entries from lo to hi, inclusive.
-func (h *history) between(lo, hi uint64) []actualEffect {
+func (h *history) between(lo, hi uint64) []machine.Effect {
 	at := func(index uint64) int {
-		i, _ := slices.BinarySearchFunc(h.effects, index, func(e actualEffect, index uint64) int { return cmp.Compare(e.index, index) })
+		i, _ := slices.BinarySearchFunc(h.effects, index, func(e machine.Effect, index uint64) int { return cmp.Compare(e.Index, index) })
 		return i
 	}
 	return h.effects[at(lo):at(hi+1)]
@@ -73,13 +67,13 @@ func (h *history) between(lo, hi uint64) []actualEffect {
 
 // changesIn returns the changes that the entries made, given the recorded effects among them. known
 // is false if an entry's changes cannot be derived from either.
-func changesIn(entries []raft.Entry, effects []actualEffect, bases machine.VersionBases) (changes []machine.Change, known bool) {
+func changesIn(entries []raft.Entry, effects []machine.Effect, bases machine.VersionBases) (changes []machine.Change, known bool) {
 	var reader machine.ChangeReader
 	changes = make([]machine.Change, 0, len(entries))
 	for i := range entries {
 		e := &entries[i]
-		if len(effects) > 0 && effects[0].index == e.Index {
-			changes = append(changes, effects[0].changes...)
+		if len(effects) > 0 && effects[0].Index == e.Index {
+			changes = append(changes, effects[0].Changes...)
 			effects = effects[1:]
 			continue
 		}

@@ -14,6 +14,8 @@ import (
 type Log interface {
 	// FirstIndex returns the index of the oldest entry that has not been compacted.
 	FirstIndex() uint64
+	// Flushed returns the index up to which the log will be compacted next.
+	Flushed() uint64
 	// Applied returns the index of the last applied entry.
 	Applied() uint64
 	// VersionBases returns the mapping from the indexes of applied entries to versions of keys.
@@ -21,9 +23,11 @@ type Log interface {
 	// Cached returns the entries from lo to hi, inclusive, from memory: as many as fit in maxBytes,
 	// but at least one. It returns false if entry lo is not in memory.
 	Cached(lo, hi uint64, maxBytes int) ([]raft.Entry, bool)
-	// Read is like Cached, but reads from disk. It is the only method that is called off the event
-	// loop.
+	// Read is like Cached, but reads from disk. It is called off the event loop.
 	Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error)
+	// Effects reads the effects of entries from disk, as machine.Journal does. It is called off the
+	// event loop.
+	Effects(lo, hi uint64, maxBytes int) (effects []machine.Effect, last uint64, err error)
 }
 
 // Host is the replica that drives a Hub.
@@ -45,6 +49,8 @@ type Hub struct {
 	host    Host
 	limits  Limits
 	history history
+	// flushed is the last value of Log.Flushed that the live watches were advanced to.
+	flushed uint64
 	stopped bool
 	// jobs counts the catch-up jobs in progress, including those whose watches were dropped.
 	jobs int
@@ -89,7 +95,7 @@ func (h *Hub) Add(w *Watch) {
 		w.Watcher.WatchDropped(NotReady)
 	case w.After == 0:
 		w.Watcher.Changed(applied, nil, false)
-	case w.After+1 < max(h.history.since, h.log.FirstIndex()):
+	case w.After+1 < h.log.FirstIndex():
 		w.Watcher.HistoryGone()
 	default:
 		w.pack()
@@ -106,11 +112,12 @@ func (h *Hub) Add(w *Watch) {
 	}
 }
 
-// cachedFrom reports whether the applied entries from index on are in memory and fit in one read.
+// cachedFrom reports whether the applied entries from index on and their effects are in memory, and
+// fit in one read.
 func (h *Hub) cachedFrom(index uint64) bool {
 	applied := h.log.Applied()
 	entries, cached := h.log.Cached(index, applied, h.limits.ReadBytes)
-	return cached && entries[len(entries)-1].Index == applied
+	return index >= h.history.since && cached && entries[len(entries)-1].Index == applied
 }
 
 // place registers a watch as live or as lagging, depending on its position.
@@ -151,6 +158,10 @@ func (h *Hub) Turn(now env.Instant) {
 		return
 	}
 	h.deliverApplied()
+	if flushed := h.log.Flushed(); flushed > h.flushed {
+		h.flushed = flushed
+		h.live.advance(flushed)
+	}
 	if now >= h.expireAt {
 		h.expire(now)
 	}
@@ -192,6 +203,16 @@ func (l *liveWatches) notify(changes []machine.Change) {
 	}
 }
 
+// advance tells the watches whose position is before index that they have missed nothing (HUB-6).
+// It skips those without credit, which get only one result.
+func (l *liveWatches) advance(index uint64) {
+	for _, w := range l.all {
+		if w.After < min(index, l.next-1) && w.Credit > 0 {
+			w.deliver(l.next - 1)
+		}
+	}
+}
+
 // expire ends the live watches whose time is over. A lagging watch expires only after a catch-up
 // job has advanced it.
 func (h *Hub) expire(now env.Instant) {
@@ -218,8 +239,10 @@ func (h *Hub) Stop() {
 	h.dropAll(Stopped)
 }
 
-// dropAll ends all watches without a result.
+// dropAll ends all watches without a result. The live ones first get their current position,
+// because the next leader may have a shorter log.
 func (h *Hub) dropAll(why Reason) {
+	h.live.advance(h.live.next - 1)
 	all := append(h.live.all, h.lagging...)
 	if h.catchUp != nil {
 		all = append(all, h.catchUp.watches...)

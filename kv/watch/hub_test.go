@@ -24,8 +24,12 @@ type fakeLog struct {
 	entries []raft.Entry
 	// Entries up to compacted are gone, and entries up to evicted are only on disk.
 	compacted, evicted uint64
-	readErr            error
-	diskReads          int
+	flushed            uint64
+	// journal has the effects of the entries from journalSince on, or of none if that is 0.
+	journal      []machine.Effect
+	journalSince uint64
+	readErr      error
+	diskReads    int
 
 	follower bool
 	now      env.Instant
@@ -40,6 +44,7 @@ func newFakeLog(t *testing.T) *fakeLog {
 }
 
 func (l *fakeLog) FirstIndex() uint64                 { return l.compacted + 1 }
+func (l *fakeLog) Flushed() uint64                    { return l.flushed }
 func (l *fakeLog) Applied() uint64                    { return uint64(len(l.entries)) }
 func (l *fakeLog) VersionBases() machine.VersionBases { return machine.VersionBases{} }
 func (l *fakeLog) IsLeader() bool                     { return !l.follower }
@@ -61,6 +66,17 @@ func (l *fakeLog) Read(lo, hi uint64, maxBytes int) ([]raft.Entry, error) {
 	return l.slice(lo, hi, maxBytes), l.readErr
 }
 
+func (l *fakeLog) Effects(lo, hi uint64, _ int) ([]machine.Effect, uint64, error) {
+	if l.journalSince == 0 || lo < l.journalSince {
+		return nil, 0, machine.ErrEffectsUnknown
+	}
+	effects := (&history{effects: l.journal}).between(lo, hi)
+	if len(effects) > 1 {
+		return effects[:1], effects[0].Index, nil
+	}
+	return effects, hi, nil
+}
+
 func (l *fakeLog) slice(lo, hi uint64, maxBytes int) []raft.Entry {
 	end, size := lo, l.entries[lo-1].Size()
 	for ; end < hi && size+l.entries[end].Size() <= maxBytes; end++ {
@@ -75,6 +91,9 @@ func (l *fakeLog) apply(key, value string, effect *[]machine.Change) {
 	l.entries = append(l.entries, raft.Entry{Index: index, Kind: raft.EntryNormal, Data: machine.AppendCommand(nil, &machine.Command{
 		Kind: machine.CmdApply, Time: 1, Ops: []kvop.Op{{Kind: kvop.Put, Key: []byte(key), Value: []byte(value)}},
 	})})
+	if effect != nil {
+		l.journal = append(l.journal, machine.Effect{Index: index, Changes: *effect})
+	}
 	l.hub.Record(&machine.Result{Index: index, Changes: effect})
 }
 
@@ -320,4 +339,55 @@ func TestAllWatchesAreDroppedOnce(t *testing.T) {
 	empty := newFakeLog(t)
 	empty.entries = nil
 	require.Equal(t, NotReady, empty.watch("k", 0).reason)
+}
+
+// Goal: HUB-6, a restarted replica serves a watch from its log and its journal, and a watch that is
+// too old for them does not take others with it.
+func TestWatchesResumeAfterARestart(t *testing.T) {
+	l := newFakeLog(t)
+	l.put("k", "lost")
+	l.journalSince = l.Applied() + 1
+	l.put("k", "1")
+	l.apply("k", "rejected", &[]machine.Change{})
+	l.apply("k", "increment", &[]machine.Change{{Index: l.Applied() + 1, Key: []byte("k"), Value: []byte("2")}})
+	l.put("k", "3")
+	l.hub = NewHub(l, l, DefaultLimits())
+	l.watch("other", 4) // occupies the job, so that the next two share one
+	tooOld, w := l.watch("k", 1), l.watch("k", 2)
+	for l.runJob() {
+	}
+	l.put("k", "4")
+	l.turn()
+	require.True(t, tooOld.gone)
+	require.Equal(t, recorder{t: t, index: l.Applied(), values: []string{"1", "2", "3", "4"}}, *w)
+}
+
+// Goal: a live watch gets the changes of an entry that are too large for the history.
+func TestLargeEffectsComeFromTheJournal(t *testing.T) {
+	l := newFakeLog(t)
+	l.journalSince = 1
+	w := l.watch("k", 1)
+	l.apply("k", "", &[]machine.Change{{Index: 2, Key: []byte("k"), Value: make([]byte, 2*DefaultLimits().HistoryBytes)}})
+	l.turn()
+	require.True(t, l.runJob())
+	require.False(t, w.ended)
+	require.Len(t, w.values, 1)
+}
+
+// Goal: HUB-6, a watch without changes gets a new position before the log is compacted past it, and
+// before it has to move to another leader.
+func TestIdleWatchesAreAdvanced(t *testing.T) {
+	l := newFakeLog(t)
+	w := l.watch("k", 1)
+	l.put("other", "1")
+	l.turn()
+	require.Zero(t, w.index)
+	l.flushed = 2
+	l.turn()
+	require.Equal(t, recorder{t: t, index: 2}, *w)
+	l.put("other", "2")
+	l.turn()
+	l.follower = true
+	l.turn()
+	require.Equal(t, recorder{t: t, index: 3, ended: true, reason: NotLeader}, *w)
 }

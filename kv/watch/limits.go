@@ -36,8 +36,8 @@ func (h *Hub) Usage() Usage {
 		u.Watches += len(h.catchUp.watches)
 	}
 	for _, e := range h.history.effects {
-		for i := range e.changes {
-			u.HistoryBytes += len(e.changes[i].Key) + len(e.changes[i].Value)
+		for i := range e.Changes {
+			u.HistoryBytes += len(e.Changes[i].Key) + len(e.Changes[i].Value)
 		}
 	}
 	return u

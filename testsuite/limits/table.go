@@ -311,4 +311,8 @@ var Table = []Limit{
 		Name: limit.LockQueueBytes, Values: []int{1, 700, 1000},
 		node: func(c *node.Config, v int) { c.Limits.MaxLockQueueBytes = v },
 	},
+	{
+		Name: limit.JournalBytes, Values: []int{1, 200},
+		node: func(c *node.Config, v int) { c.Limits.MaxJournalBytes = v },
+	},
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 	"github.com/holdfastdb/holdfast/testsuite/rules/storage"
 	"github.com/holdfastdb/holdfast/testsuite/rules/timers"
+	"github.com/holdfastdb/holdfast/testsuite/rules/watches"
 )
 
 // addRules adds the checkers of package rules. They cost nothing while their oracle is muted.
@@ -24,4 +25,5 @@ func (r *runner) addRules(w *rules.Watcher) {
 	w.Add(expiry.New(e))
 	w.Add(control.New(e))
 	w.Add(commit.New(e))
+	w.Add(watches.New(e))
 }

@@ -24,9 +24,10 @@ type WatchSpec struct {
 	// Buffer is roughly how many bytes of keys and values each partition may send before the events
 	// are consumed. The default is 64 KiB.
 	Buffer int
-	// Progress makes the watch report a token without events in two more cases: when a resumed
-	// watch has started, and about once per Wait if writes to other keys have advanced its
-	// position. A watch that is resumed from a recent position is less likely to need a reset.
+	// Progress makes the watch report a token without events in more cases: when a resumed watch
+	// has started, about once per Wait if writes to other keys have advanced its position, and
+	// before the log is compacted past the last token. A watch that is resumed from a recent
+	// position is less likely to need a reset.
 	Progress bool
 	// StateKeys is the number of Keys that one request reads when the watch fetches a state. The
 	// default is 100, and it must not exceed Config.MaxBatch.
@@ -398,7 +399,11 @@ func (p *watchedPart) follow(r *Result) {
 			p.put(c.Key, c.Value, c.Version)
 		}
 	}
-	if p.after > 0 && len(r.Watched.Changes) == 0 {
+	switch {
+	case len(r.Watched.Changes) > 0 || p.after == 0:
+	case r.Watched.More: // the node expects the old position to become useless
+		p.watcher.renewals = len(p.watcher.parts)
+	default:
 		p.wait = min(2*p.wait, p.watcher.spec.Wait)
 		p.watcher.renewals++
 	}

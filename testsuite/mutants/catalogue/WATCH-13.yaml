@@ -10,5 +10,5 @@ specification:
 edits:
   - package: kv/watch
     func: history.add
-    old: 'old[len(old)-1].index + 1'
-    new: 'old[0].index + 1'
+    old: 'old[len(old)-1].Index + 1'
+    new: 'old[0].Index + 1'
