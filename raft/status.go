@@ -142,3 +142,9 @@ func (r *Raft) PeerMatch(id ReplicaID) uint64 {
 	}
 	return p.progress.Match()
 }
+
+// InTouch reports whether the replica leads, or has heard from its leader within two election
+// timeouts. Leader alone does not tell, because a learner never campaigns.
+func (r *Raft) InTouch(now time.Duration) bool {
+	return r.role == Leader || r.leader != 0 && (r.Quiescent() || now-r.election.lastContact < 2*r.cfg.ElectionTimeout)
+}

@@ -24,7 +24,7 @@ type Delegated struct {
 	// call's context is canceled with a *DeniedError as soon as the client loses its permissions.
 	Wait time.Duration
 	// Execute runs the call once it has been authorized and admitted. Its response must include the
-	// values that the client will receive.
+	// values that the client will receive. ctx ends with the cause ErrCutOff if the node is cut off.
 	Execute func(ctx context.Context, from *Caller) *kvpb.Response
 }
 
@@ -72,6 +72,8 @@ func (c *Caller) AdmitValues(bytes int) bool {
 // Delegate authorizes, admits, executes and counts a call. It returns the gRPC error for the
 // outcome, which is nil for OK and CONDITION_FAILED.
 func (k *KV) Delegate(ctx context.Context, d Delegated) error {
+	ctx, cancel := k.cfg.Diversion.untilCutOff(ctx)
+	defer cancel()
 	timeout := k.cfg.UnaryTimeout + d.Wait
 	resp := k.executeWithin(ctx, d.Request, timeout, func(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 		from, size := &Caller{call: authenticatedCall(ctx), held: k.held}, requestBytes(req)

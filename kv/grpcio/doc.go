@@ -35,4 +35,9 @@
 //	GRPC-14 Calls, received bytes and decoded messages are bounded for each group of methods,
 //	        before a service sees them (package intake). A message that is rejected there is not
 //	        applied.
+//	GRPC-15 While the node is cut off, its watches and delegated calls end with UNAVAILABLE, it is
+//	        not healthy, and standard clients with another address move there. Every client can
+//	        still connect, and other nodes, the Go client and the command line are not delayed.
+//	GRPC-16 A native connection is closed if it does not respond to a ping within dial.DeadAfter.
+//	        That of a standard client is kept for maxClientPause, unless its machine is gone.
 package grpcio

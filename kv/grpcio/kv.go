@@ -44,6 +44,8 @@ type KVConfig struct {
 	MaxBatchBytes int
 	// Conns are the connections that carry the calls; nil means that they are not bounded.
 	Conns *Conns
+	// Diversion ends watches and delegated calls while the node is cut off; nil never does.
+	Diversion *Diversion
 	// MaxHeld bounds the bytes held for all clients together. Above it large requests are rejected.
 	// 0 means 256 MiB.
 	MaxHeld int
@@ -147,7 +149,9 @@ func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
 		}
 		stream = authorized
 	}
-	return k.cfg.Watch(k.stopping, in, &WatchCall{KV_WatchServer: stream, kv: k, conn: connOf(stream.Context())})
+	ctx, cancel := k.cfg.Diversion.untilCutOff(stream.Context())
+	defer cancel()
+	return k.cfg.Watch(k.stopping, in, &WatchCall{KV_WatchServer: stream, ctx: ctx, kv: k, conn: connOf(ctx)})
 }
 
 // Do implements the KV service. Unlike the other calls it reports every outcome in the response.

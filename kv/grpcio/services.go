@@ -23,6 +23,8 @@ type Services struct {
 	Store storepb.StoreServer
 	// Health is set to SERVING by NewServer. Its owner changes that when the node stops serving.
 	Health *Health
+	// Diversion sends clients to other nodes; nil never does.
+	Diversion *Diversion
 	// Gate authorizes calls; nil allows all calls.
 	Gate *Gate
 }
@@ -35,6 +37,10 @@ func NewServer(s Services) *grpc.Server {
 	}
 	cfg := intake.Config{
 		Credentials: &handshaker{secure: gate.Secure}, Untrusted: unauthenticated, Limits: methodLimits(), Status: statusOf, ReadBuffer: dial.BufferBytes,
+		Connected: func(l *intake.Link) error {
+			superviseLink(l)
+			return s.Diversion.admit(l)
+		},
 	}
 	options := append(ServerOptions(), grpc.ChainStreamInterceptor(s.Health.reflection), grpc.ChainUnaryInterceptor(chargeLargeResponses))
 	if gate.Secure != nil {
@@ -77,7 +83,7 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.MaxConcurrentStreams(1 << 14),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 5 * time.Second, Timeout: dial.DeadAfter}),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingAfter, Timeout: maxClientPause}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPingInterval, PermitWithoutStream: true}),
 	}
 }

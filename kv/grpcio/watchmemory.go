@@ -1,6 +1,7 @@
 package grpcio
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -17,11 +18,15 @@ const watchAllowance = 16 << 10
 // all clients (GRPC-10), like the responses on a Stream.
 type WatchCall struct {
 	kvpb.KV_WatchServer
+	ctx  context.Context
 	kv   *KV
 	conn *conn
 	// reserved is the size of the events that the call holds.
 	reserved atomic.Int64
 }
+
+// Context implements grpc.ServerStream. It ends with the cause ErrCutOff if the node is cut off.
+func (c *WatchCall) Context() context.Context { return c.ctx }
 
 // Reserve reports whether the call may hold that many more bytes of events, and if so counts them.
 func (c *WatchCall) Reserve(bytes int) bool {

@@ -80,4 +80,7 @@
 //	NODE-30 A node that the table lists as removed gets no log entries, Raft snapshots or secrets of
 //	        users, and its messages have no effect. It still learns of its removal. Only members of
 //	        the cluster take part in transactions.
+//	NODE-31 A node reports that it is cut off after a few election timeouts in which it has heard
+//	        neither from the metadata group nor from the leaders of many of its replicas. Time in
+//	        which the node did not run is not counted, and the report affects no group.
 package node

@@ -68,6 +68,7 @@ type Server struct {
 	node      *node.Node
 	kv        *grpcio.KV
 	health    *grpcio.Health
+	diversion *grpcio.Diversion
 	grpc      *grpc.Server
 	// conns are the incoming connections.
 	conns *grpcio.Conns
@@ -280,9 +281,11 @@ func (s *Server) serve() {
 	s.registry.MustRegister(s.peers.Collector())
 	metrics := grpcio.NewMetrics(s.registry)
 	s.startSampling(metrics)
+	s.health = grpcio.NewHealth()
+	s.diversion = grpcio.NewDiversion(s.health)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
-		Watch: s.watch, List: s.list, UnaryTimeout: s.cfg.unaryTimeout,
+		Watch: s.watch, List: s.list, UnaryTimeout: s.cfg.unaryTimeout, Diversion: s.diversion,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
 		MaxHeld: s.cfg.Tuning.MaxHeld,
@@ -290,9 +293,9 @@ func (s *Server) serve() {
 	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
 	s.registerNode()
 	s.store = store.New(store.Config{KV: s.kv, Data: s.embedded.open, Coordination: s.coordination.open})
-	s.health = grpcio.NewHealth()
 	s.grpc = grpcio.NewServer(grpcio.Services{
 		KV: s.kv, Store: s.store, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.newGate(),
+		Diversion: s.diversion,
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)
@@ -307,6 +310,7 @@ func (s *Server) serve() {
 		}
 	})
 	s.probes.watch(s)
+	s.watchIsolation()
 }
 
 // nodeFailed reports a failure (SRV-4).

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -36,7 +37,7 @@ func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *
 		case <-ctx.Done():
 		}
 	}()
-	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token}
+	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token, Progress: true}
 	token := in.Token
 	if len(token) == 0 {
 		token = core.ResetToken(spec)
@@ -44,6 +45,9 @@ func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *
 	for changes, err := range c.WatchWithin(ctx, spec, stream) {
 		if err != nil {
 			return watchStatus(context.Cause(ctx), err)
+		}
+		if len(changes.Events) == 0 && bytes.Equal(changes.Token, in.Token) {
+			continue // the watch has resumed, and has nothing new
 		}
 		for _, resp := range watchResponses(changes, token, cmp.Or(s.cfg.Tuning.WatchResponseBytes, maxWatchResponse)) {
 			if err := stream.Send(resp); err != nil {
@@ -81,7 +85,7 @@ func watchResponses(changes *client.Changes, previous []byte, maxBytes int) []*k
 // ended, nil if it did not.
 func watchStatus(cause, err error) error {
 	switch {
-	case errors.Is(cause, errStopping):
+	case errors.Is(cause, errStopping), errors.Is(cause, grpcio.ErrCutOff):
 		return status.Error(codes.Unavailable, cause.Error())
 	case cause != nil:
 		return status.FromContextError(cause).Err()

@@ -210,11 +210,12 @@ func (m *monitoring) checkPlacement(n *Node, resp *kvpb.PlacementResponse) {
 }
 
 // watchHealth keeps a watch of the health service open, which must not hold up a graceful stop. A
-// process must not serve again once it has stopped serving.
+// process must not serve operators again once it has stopped serving them. Being cut off only
+// affects the health of the other services.
 func (m *monitoring) watchHealth(ctx context.Context, o *operator, n *Node) {
 	conn, err := o.connect(n)
 	for ; err == nil && ctx.Err() == nil; sleep.For(ctx, m.run.Plan.Settings.ElectionTimeout) {
-		stream, err := healthpb.NewHealthClient(conn).Watch(ctx, &healthpb.HealthCheckRequest{})
+		stream, err := healthpb.NewHealthClient(conn).Watch(ctx, &healthpb.HealthCheckRequest{Service: kvpb.Cluster_ServiceDesc.ServiceName})
 		for served, ended := false, false; err == nil; {
 			var resp *healthpb.HealthCheckResponse
 			if resp, err = stream.Recv(); err != nil {

@@ -20,3 +20,19 @@ func SetUserTimeout(c net.Conn, d time.Duration) {
 		})
 	}
 }
+
+// Retransmitting reports whether the other side's kernel has failed to acknowledge data several
+// times in a row. That is not the case if only its program has stopped reading.
+func Retransmitting(c net.Conn) (retransmitting bool) {
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return false
+	}
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) {
+			info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+			retransmitting = err == nil && info.Retransmits >= 3 && info.Last_ack_recv >= uint32(DeadAfter.Milliseconds())
+		})
+	}
+	return retransmitting
+}

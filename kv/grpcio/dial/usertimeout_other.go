@@ -8,3 +8,6 @@ import (
 )
 
 func SetUserTimeout(net.Conn, time.Duration) {}
+
+// Retransmitting reports false, because only Linux is asked about the state of a connection.
+func Retransmitting(net.Conn) bool { return false }

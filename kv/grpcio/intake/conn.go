@@ -2,6 +2,7 @@ package intake
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"net"
 	"slices"
@@ -50,6 +51,7 @@ type conn struct {
 	net.Conn
 	intake *Intake
 	local  localAddr
+	link   Link
 
 	// These fields belong to the goroutine that reads. toRead is the rest of the current frame, and
 	// newest the stream of the last HEADERS frame.
@@ -83,6 +85,8 @@ func (in *Intake) newConn(raw net.Conn) *conn {
 		reader: bufio.NewReaderSize(raw, in.cfg.ReadBuffer), toRead: len(http2.ClientPreface),
 	}
 	n.local = localAddr{Addr: raw.LocalAddr(), conn: n}
+	n.link.conn = n
+	n.link.closed, n.link.close = context.WithCancel(context.Background())
 	return n
 }
 
@@ -108,6 +112,7 @@ func (n *conn) beginFrame() error {
 	if err != nil {
 		return err
 	}
+	n.link.frames.Add(1)
 	h := frameHeader(peeked)
 	switch h.kind() {
 	case http2.FrameHeaders:
@@ -199,9 +204,14 @@ func (n *conn) Write(b []byte) (int, error) {
 			if n.outHeader.endsStream() {
 				n.closeCall(n.outHeader.stream())
 			}
+			n.link.sending(&n.outHeader)
 		}
 	}
-	return n.Conn.Write(b)
+	size, err := n.Conn.Write(b)
+	if err == nil {
+		err = n.link.writeGoAway()
+	}
+	return size, err
 }
 
 func (n *conn) closeCall(stream uint32) {
@@ -219,6 +229,7 @@ func (n *conn) closeCall(stream uint32) {
 // Close implements net.Conn.
 func (n *conn) Close() error {
 	err := n.Conn.Close()
+	n.link.close()
 	n.intake.mu.Lock()
 	defer n.intake.mu.Unlock()
 	for _, c := range n.calls {

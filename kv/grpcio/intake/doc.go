@@ -8,7 +8,8 @@
 //
 // So the package reads the HTTP/2 frame headers of each connection on their way to gRPC, and
 // charges every call to the Budget of its method. It also walks over each message before it is
-// decoded.
+// decoded. Since it knows where the frames begin, it also gives the server control over single
+// connections (Link), which gRPC does not.
 //
 // # Invariants
 //

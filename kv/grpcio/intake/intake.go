@@ -26,6 +26,9 @@ type Config struct {
 	Authorize tap.ServerInHandle
 	// Untrusted reports whether the client of a connection from Credentials is unauthenticated.
 	Untrusted func(net.Conn) bool
+	// Connected is called for each connection before gRPC responds to its preface. It may block, and
+	// an error closes the connection. It may be nil.
+	Connected func(*Link) error
 	// Limits returns the limits of a method, also of one that does not exist.
 	Limits func(fullMethod string) *Limits
 	// Status returns the gRPC error for a rejection.
@@ -71,7 +74,14 @@ func (h handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 	if err != nil {
 		return nil, nil, err
 	}
-	return h.intake.newConn(conn), info, nil
+	n := h.intake.newConn(conn)
+	if connected := h.intake.cfg.Connected; connected != nil {
+		if err := n.announce(connected); err != nil {
+			_ = n.Close() // the first error says more
+			return nil, nil, err
+		}
+	}
+	return n, info, nil
 }
 
 type callKey struct{}

@@ -2,9 +2,11 @@ package store
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -130,7 +132,12 @@ func serve[R any](ctx context.Context, s *Service, c call, run func(context.Cont
 		}
 		if err != nil {
 			failed = classify(err, context.Cause(ctx))
-			return failed.response()
+			resp := failed.response()
+			if failed.code == codes.Unknown && errors.Is(context.Cause(ctx), grpcio.ErrCutOff) {
+				// The client must try another node. The response keeps the outcome unknown.
+				failed = &failure{code: codes.Unavailable}
+			}
+			return resp
 		}
 		return &x.response
 	}

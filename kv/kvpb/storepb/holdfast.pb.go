@@ -1657,6 +1657,7 @@ func (x *WatchRequest) GetResumeToken() []byte {
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// events has the changes of each key in order. There is no order between different keys.
+	// It is empty if only resume_token is new.
 	Events      []*Event `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
 	ResumeToken []byte   `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	// synced is set once the watch has started, unless a RESET still lacks its SYNCED. Every write

@@ -26,7 +26,9 @@ type Agent struct {
 	attempts int
 	// driverHeard is when the driver last responded.
 	driverHeard env.Instant
-	nextReport  env.Instant
+	// responses counts the responses of drivers.
+	responses  uint64
+	nextReport env.Instant
 	// nextAdvance is when to compare the groups that this node leads with the table again.
 	nextAdvance env.Instant
 }
@@ -71,6 +73,7 @@ func (a *Agent) receiveResponse(now env.Instant, from env.NodeID, resp *envelope
 	case 0:
 	case from:
 		dir.driverNode, dir.driverAddress, a.driverHeard = from, resp.Address, now
+		a.responses++
 	case dir.driverNode: // This driver is already known, but has not responded yet.
 	default:
 		dir.driverNode, dir.driverAddress, a.driverHeard = resp.Leader, resp.Address, now

@@ -84,6 +84,7 @@ type Plane struct {
 	Rejoiner  *Rejoiner
 	Operator  *Operator
 	Startup   *Startup
+	Isolation *Isolation
 }
 
 // New returns a control plane that starts from the partition table stored in the engine, if any.
@@ -101,8 +102,9 @@ func New(cfg Config, deps Deps) (*Plane, error) {
 	rejoiner := &Rejoiner{local: l, dir: dir, levels: levels}
 	return &Plane{
 		Directory: dir, Levels: levels, Driver: driver, Agent: agent, Rejoiner: rejoiner,
-		Upgrader: &Upgrader{local: l, dir: dir, levels: levels, driver: driver},
-		Operator: &Operator{local: l, dir: dir, levels: levels, driver: driver},
-		Startup:  &Startup{local: l, dir: dir, rejoiner: rejoiner},
+		Upgrader:  &Upgrader{local: l, dir: dir, levels: levels, driver: driver},
+		Operator:  &Operator{local: l, dir: dir, levels: levels, driver: driver},
+		Startup:   &Startup{local: l, dir: dir, rejoiner: rejoiner},
+		Isolation: &Isolation{local: l, agent: agent, polled: deps.Host.Now()},
 	}, dir.load(deps.Engine)
 }
