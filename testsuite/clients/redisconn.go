@@ -208,6 +208,9 @@ func (c *redisConn) read() {
 				return
 			}
 		}
+		if replied := c.run.cfg.RedisReplied; replied != nil {
+			replied(x.commands[len(x.commands)-missing][0], reply)
+		}
 		x.replies <- reply
 	}
 }

@@ -2,25 +2,30 @@ package clients
 
 import (
 	"context"
-	"slices"
+	"crypto/sha1"
+	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
 const (
-	// luaCommands executes commands, and returns their replies. In ARGV, each command follows the
-	// number of its words. The sum of an increment is returned as a string, because Lua would round
-	// it to 53 bits.
-	luaCommands = `local replies, at = {}, 1
+	// luaCommands executes commands, and returns their replies. ARGV has a scriptEnding, and then each
+	// command after the number of its words. The sum of an increment is returned as a string, because
+	// Lua would round it to 53 bits.
+	luaCommands = `local replies, at = {}, 2
 while at <= #ARGV do
 	local last = at + ARGV[at]
 	local reply = redis.pcall(unpack(ARGV, at + 1, last))
 	if type(reply) == 'number' and ARGV[at + 1]:find('CR') then reply = redis.call('GET', ARGV[at + 2]) end
+	if ARGV[1] == 'stop' and type(reply) == 'table' and reply.err then error({err = 'STOPPED ' .. #replies}) end
 	replies[#replies + 1] = reply
 	at = last + 1
 end
+if ARGV[1] == 'exceed' then pcall(string.rep, 'x', 1e8) end
 return replies`
 
 	// luaCompareAndSet returns the value of its key. If that is ARGV[1], it also executes the
@@ -30,14 +35,57 @@ if value == ARGV[1] then redis.call(unpack(ARGV, 2)) end
 return value`
 )
 
+// scriptEnding says how luaCommands ends.
+type scriptEnding string
+
+const (
+	// catchErrors returns the errors of commands among their replies.
+	catchErrors scriptEnding = "catch"
+	// stopAtError raises an error at the first command that fails. The earlier writes stay.
+	stopAtError scriptEnding = "stop"
+	// exceedLimit asks for too much memory after the commands, which undoes them.
+	exceedLimit scriptEnding = "exceed"
+)
+
+// stoppedAtError reports whether a reply is the error that stopAtError raises.
+func stoppedAtError(reply any) bool {
+	text, _ := reply.(resp.Error)
+	return strings.HasPrefix(string(text), "STOPPED ")
+}
+
+// luaCommandsSHA is the name of luaCommands in EVALSHA.
+var luaCommandsSHA = fmt.Sprintf("%x", sha1.Sum([]byte(luaCommands)))
+
+// evalSteps returns EVAL or one of its variants, with a script that executes commands.
+func evalSteps(name string, declared []string, ending scriptEnding, steps []command) command {
+	eval := command{name, luaCommands, strconv.Itoa(len(declared))}
+	if strings.HasPrefix(name, "EVALSHA") {
+		eval[1] = luaCommandsSHA
+	}
+	eval = append(append(eval, declared...), string(ending))
+	for _, step := range steps {
+		eval = append(append(eval, strconv.Itoa(len(step))), step...)
+	}
+	return eval
+}
+
+// stepsOf is the inverse of evalSteps.
+func stepsOf(eval command) (ending scriptEnding, steps []command) {
+	declared, _ := strconv.Atoi(eval[2])
+	for rest := eval[4+declared:]; len(rest) > 0; {
+		words, _ := strconv.Atoi(rest[0])
+		steps, rest = append(steps, rest[1:1+words]), rest[1+words:]
+	}
+	return scriptEnding(eval[3+declared]), steps
+}
+
 // sendInLua executes the commands of items in one script, and returns their replies.
 func sendInLua(ctx context.Context, conn *redisConn, items []client.Item, commands []command) []any {
-	var keys, args command
+	var keys []string
 	for _, cmd := range commands {
-		keys, args = append(keys, cmd[1]), slices.Concat(args, command{strconv.Itoa(len(cmd))}, cmd)
+		keys = append(keys, cmd[1])
 	}
-	eval := slices.Concat(command{"EVAL", luaCommands, strconv.Itoa(len(keys))}, keys, args)
-	replies := spread(conn.send(ctx, eval)[0], len(items))
+	replies := spread(conn.send(ctx, evalSteps("EVAL", keys, catchErrors, commands))[0], len(items))
 	for i, reply := range replies {
 		if text, ok := reply.([]byte); ok && items[i].Kind == client.KindIncrement {
 			if sum, err := strconv.ParseInt(string(text), 10, 64); err == nil {

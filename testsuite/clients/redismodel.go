@@ -1,6 +1,8 @@
 package clients
 
 import (
+	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,8 +80,11 @@ func boolNumber(b bool) int64 {
 }
 
 func (m redisModel) execute(cmd command) any {
-	if cmd[0] == "PING" {
+	switch {
+	case cmd[0] == "PING":
 		return "PONG"
+	case strings.HasPrefix(cmd[0], "EVAL"):
+		return m.eval(cmd)
 	}
 	key := cmd[1]
 	v, found := m[key]
@@ -90,7 +95,24 @@ func (m redisModel) execute(cmd command) any {
 		return m.get(key)
 	case "MGET":
 		return []any{m.get(key), m.get(cmd[2])}
-	case "EXISTS":
+	case "KEYS":
+		keys := []any{}
+		for _, other := range slices.Sorted(maps.Keys(m)) {
+			if matched, _ := path.Match(key, other); matched {
+				keys = append(keys, other)
+			}
+		}
+		return keys
+	case "RENAME", "RENAMENX", "COPY":
+		return m.copy(cmd)
+	case "INCRBYFLOAT":
+		sum, _ := strconv.ParseFloat(v.text, 64)
+		delta, _ := strconv.ParseFloat(cmd[2], 64)
+		m[key] = redisValue{text: strconv.FormatFloat(sum+delta, 'f', -1, 64)}
+		return m[key].text
+	case "PEXPIRE", "PEXPIREAT":
+		return m.expire(command{cmd[0][1:], key, strings.TrimSuffix(cmd[2], "000")})
+	case "EXISTS", "TOUCH":
 		return m.count(cmd[1:])
 	case "STRLEN":
 		return int64(len(v.text))
@@ -115,6 +137,50 @@ func (m redisModel) execute(cmd command) any {
 	return m.replace(cmd)
 }
 
+// readCommands are the commands of drawCommand that a read-only script may call.
+var readCommands = []string{"GET", "MGET", "EXISTS", "TOUCH", "STRLEN", "TYPE", "GETRANGE", "TTL", "PTTL", "KEYS", "PING", "ECHO"}
+
+// eval executes a script of evalSteps.
+func (m redisModel) eval(cmd command) any {
+	ending, steps := stepsOf(cmd)
+	if ending == exceedLimit {
+		return mustFail{}
+	}
+	var replies []any
+	for _, step := range steps {
+		var reply any = anyError{}
+		if !strings.HasSuffix(cmd[0], "_RO") || slices.Contains(readCommands, step[0]) {
+			reply = m.execute(step)
+		}
+		if _, failed := reply.(anyError); failed && ending == stopAtError {
+			return stoppedAfter(len(replies))
+		}
+		if sum, isNumber := reply.(int64); isNumber && strings.Contains(step[0], "CR") {
+			reply = strconv.FormatInt(sum, 10)
+		}
+		replies = append(replies, reply)
+	}
+	return replies
+}
+
+// copy executes the commands that give the value and the TTL of a key to another key.
+func (m redisModel) copy(cmd command) any {
+	v, found := m[cmd[1]]
+	copies := found && (m.get(cmd[2]) == nil || cmd[0] == "RENAME" || len(cmd) > 3)
+	if copies {
+		if m[cmd[2]] = v; cmd[0] != "COPY" {
+			delete(m, cmd[1])
+		}
+	}
+	switch {
+	case !found && cmd[0] != "COPY":
+		return anyError{}
+	case cmd[0] == "RENAME":
+		return "OK"
+	}
+	return boolNumber(copies)
+}
+
 // replace executes the commands that store or delete whole values.
 func (m redisModel) replace(cmd command) any {
 	key := cmd[1]
@@ -122,14 +188,14 @@ func (m redisModel) replace(cmd command) any {
 	switch cmd[0] {
 	case "SETNX":
 		return boolNumber(m.replace(command{"SET", key, cmd[2], "NX"}) != nil)
-	case "SETEX":
-		return m.replace(command{"SET", key, cmd[3], "EX", cmd[2]})
+	case "SETEX", "PSETEX":
+		return m.replace(command{"SET", key, cmd[3], "EX"})
 	case "GETSET":
 		return m.replace(command{"SET", key, cmd[2], "GET"})
 	case "GETDEL":
 		delete(m, key)
 		return old
-	case "DEL":
+	case "DEL", "UNLINK":
 		n := m.count(cmd[1:])
 		delete(m, key)
 		delete(m, cmd[2])

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
@@ -45,20 +46,24 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 		script = append(script, drawSteps(s, keys)...)
 	}
 	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
-	all := append(slices.Concat(script...), command{"DEL", keys[0], keys[1]})
+	all := slices.Concat([]command{{"SCRIPT", "LOAD", luaCommands}}, slices.Concat(script...), []command{{"DEL", keys[0], keys[1]}})
 	send := plan.Pick(s, d.sendAtOnce, d.trickle)
 	replies, err := send(ctx, s, f, all)
 	if err != nil {
 		return
 	}
 	model := &redisSession{keys: redisModel{}}
+	if _, err := replyError(replies[0]); err != nil {
+		return
+	}
+	replies = replies[1:]
 	for _, step := range script {
 		got := replies[len(step)-1]
 		replies = replies[len(step):]
-		switch outcome, _ := replyError(got); outcome {
-		case history.Unknown:
+		switch outcome, _ := replyError(got); {
+		case outcome == history.Unknown && !stoppedAtError(got):
 			return
-		case history.OK:
+		case outcome != history.Failed:
 			before := maps.Clone(model.keys)
 			if want := model.step(step); !sameReply(printable(got), want) {
 				d.violate(OracleRedis, "script", "node %d replied %v to %q, but the keys were %v, so the reply is %v", f.node, printable(got), step, before, want)
@@ -107,11 +112,20 @@ func (d scriptDriver) trickle(ctx context.Context, s *rand.Rand, f redisFront, c
 
 // drawSteps returns a command, a transaction, or a transaction after WATCH and another command.
 func drawSteps(s *rand.Rand, keys [2]string) [][]command {
-	step := []command{drawCommand(s, keys)}
+	draw := func() command {
+		switch s.IntN(20) {
+		case 0: // its key holds only multiples of 0.25, which have no rounding errors
+			return command{"INCRBYFLOAT", keys[0] + "/float", plan.Pick(s, "0.25", "1.5", "3")}
+		case 1, 2, 3, 4, 5:
+			return drawScript(s, keys)
+		}
+		return drawCommand(s, keys)
+	}
+	step := []command{draw()}
 	if s.IntN(3) > 0 {
 		return [][]command{step}
 	}
-	step = inMulti(step[0], drawCommand(s, keys), drawCommand(s, keys))
+	step = inMulti(step[0], draw(), draw())
 	if s.IntN(2) == 0 {
 		return [][]command{step}
 	}
@@ -121,6 +135,21 @@ func drawSteps(s *rand.Rand, keys [2]string) [][]command {
 		{"GET", k}, {"SET", k, unique}, {"SETNX", k, unique}, {"APPEND", k, "0"}, {"GETDEL", k}, {"DEL", keys[0], keys[1]}, {"EXPIRE", k, "0"},
 	}...)
 	return [][]command{{{"WATCH", plan.Pick(s, k, keys[0])}}, {between}, step}
+}
+
+// drawScript returns a script with a few commands. It declares both keys or none, since only then is
+// it ordered with the other commands on them.
+func drawScript(s *rand.Rand, keys [2]string) command {
+	steps := make([]command, 1+s.IntN(4))
+	for i := range steps {
+		steps[i] = drawCommand(s, keys)
+	}
+	ending := plan.Pick(s, catchErrors, catchErrors, catchErrors, stopAtError, stopAtError, exceedLimit)
+	if ending == stopAtError {
+		steps = slices.Insert(steps, s.IntN(len(steps)+1), command{"RENAME", keys[0] + "/missing", keys[0]})
+	}
+	name := plan.Pick(s, "EVAL", "EVAL", "EVALSHA", "EVALSHA", "EVAL_RO", "EVALSHA_RO")
+	return evalSteps(name, plan.Pick(s, keys[:], keys[:], []string{keys[1], keys[0]}, nil), ending, steps)
 }
 
 // The TTLs of scripts do not pass during a run, and are far enough apart for GT and LT.
@@ -174,6 +203,16 @@ func drawCommand(s *rand.Rand, keys [2]string) command {
 		{"EXPIRE", k, "0", "GT"},
 		{"EXPIRE", k, "0", "LT"},
 		{"EXPIREAT", k, strconv.FormatInt(longAt.Unix(), 10)},
+		{"PEXPIRE", k, short + "000"},
+		{"PEXPIREAT", k, strconv.FormatInt(longAt.UnixMilli(), 10)},
+		{"PSETEX", k, short + "000", v},
+		{"TOUCH", k, other},
+		{"UNLINK", k, other},
+		{"RENAME", k, other},
+		{"RENAMENX", k, other},
+		{"COPY", k, other},
+		{"COPY", k, other, "REPLACE"},
+		{"KEYS", k[:len(k)-1] + "?"},
 		{"PING"},
 		{"ECHO", v},
 	}...)
@@ -183,6 +222,10 @@ func drawCommand(s *rand.Rand, keys [2]string) command {
 type (
 	// anyError is any error reply.
 	anyError struct{}
+	// stoppedAfter is the error of a script that stopped after that many commands.
+	stoppedAfter int
+	// mustFail matches no reply, because the command must be rejected together with its transaction.
+	mustFail struct{}
 	// about is a number that is at most a tenth lower or higher.
 	about int64
 )
@@ -193,6 +236,8 @@ func sameReply(got, want any) bool {
 	case anyError:
 		_, err := replyError(got)
 		return err != nil
+	case stoppedAfter:
+		return stoppedAtError(got) && strings.Fields(fmt.Sprint(got))[1] == fmt.Sprint(want)
 	case about:
 		n, _ := got.(int64)
 		return n >= int64(want-want/10) && n <= int64(want+want/10)

@@ -39,6 +39,8 @@ type Config struct {
 	// Acknowledged is called, from any goroutine, whenever an operation has succeeded. It may be
 	// nil.
 	Acknowledged func()
+	// RedisReplied is called, from any goroutine, with each reply to a Redis command. It may be nil.
+	RedisReplied func(command string, reply any)
 	// UnderFault reports whether a fault is active, for CounterUnderFault. It may be nil.
 	UnderFault func() bool
 	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
@@ -108,8 +110,9 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 		}
 	}
 	if cfg.DialRedis != nil {
-		r.drivers = append(r.drivers, scriptDriver{r})
+		r.drivers = append(r.drivers, scriptDriver{r}, newHotKeys(r))
 	}
+	r.drivers = append(r.drivers, newRangeDeletes(r))
 	if d := newChurn(r); d != nil {
 		r.drivers = append(r.drivers, d)
 	}
