@@ -69,4 +69,6 @@ func (c *Client) Dial(ctx context.Context, address string) (net.Conn, error) {
 }
 
 // DialGRPC returns a connection to a node, which the caller must close.
-func (c *Client) DialGRPC(n *Node) (*grpc.ClientConn, error) { return dial.Node(n.Address(), c.Dial) }
+func (c *Client) DialGRPC(n *Node) (*grpc.ClientConn, error) {
+	return dial.Node(n.Address(), c.Dial, c.cluster.run.notingCalls()...)
+}

@@ -3,6 +3,7 @@ package inprocess
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -54,6 +55,9 @@ type Result struct {
 	Virtual time.Duration
 	// Skipped describes the parts of the plan that were not executed.
 	Skipped []string
+	// Calls says whether a gRPC method or a Redis command has succeeded at least once. It has the
+	// full name of each method that was called, and "Redis NAME" for each command that is known.
+	Calls map[string]bool
 	// Course has the states of the nodes and the faults, for a report.
 	Course *events.Log
 	// Log has the logs of all nodes, the faults and the violations, in the order of virtual time.
@@ -71,6 +75,9 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 	res, _ := executeOne(t, p.Restored, o, backup)
 	res.Plan, res.Restored, res.Virtual = p, p.Restored, first.Virtual+res.Virtual
 	res.Skipped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(first.Skipped, res.Skipped))))
+	for name, succeeded := range first.Calls {
+		res.Calls[name] = res.Calls[name] || succeeded
+	}
 	res.Verdict = run.WithRestored(&first.Verdict, &res.Verdict)
 	return res
 }
@@ -80,6 +87,7 @@ func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
 func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) (*Result, *clients.Backup) {
 	for attempt := 1; ; attempt++ {
 		e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o, restore: restore}
+		e.calls = map[string]bool{}
 		if o.Variant != nil {
 			e.Variant = *o.Variant
 		}
@@ -197,7 +205,7 @@ func (e *execution) prepare(abort context.CancelFunc) {
 
 func (e *execution) clientsConfig(n *nemesis) clients.Config {
 	return clients.Config{
-		Plan: e.Plan, UnderFault: n.underFault, Header: history.Header{Source: "in-process", Clock: "virtual"},
+		Plan: e.Plan, UnderFault: n.underFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
 		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
 		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
 			return e.Clients[client-1].Dial(ctx, e.Cluster.Node(node).RedisAddress())
@@ -341,11 +349,11 @@ func (e *execution) frozenResult(f freeze) *Result {
 	} else {
 		found.Violations = append(found.Violations, *verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", f))
 	}
-	return &Result{Plan: e.Plan, Variant: e.Variant, Verdict: verdict.Judge(found), Course: e.course, Log: e.journal.String()}
+	return &Result{Plan: e.Plan, Variant: e.Variant, Verdict: verdict.Judge(found), Course: e.course, Log: e.journal.String(), Calls: maps.Clone(e.calls)}
 }
 
 func (e *execution) result() *Result {
-	res := &Result{Plan: e.Plan, Variant: e.Variant, Virtual: e.virtual, Course: e.course, Log: e.journal.String(), Skipped: e.skipped}
+	res := &Result{Plan: e.Plan, Variant: e.Variant, Virtual: e.virtual, Course: e.course, Log: e.journal.String(), Skipped: e.skipped, Calls: e.calls}
 	slices.Sort(res.Skipped)
 	all := e.found
 	if e.workloads != nil {

@@ -51,6 +51,7 @@ func newRedisDialog(r *Run) *Activity {
 		}
 		defer conn.Close()
 		d := &redisDialog{node: n, random: s, conn: conn, in: bufio.NewReader(conn), name: "nil", value: "text"}
+		r.noteRedisCommands(d.send("COMMAND"))
 		d.expect("OK", "SET", dialogKey, d.value)
 		for range 40 {
 			plan.Pick(s, d.connection, d.connection, d.invalid, d.invalid, d.invalid, d.transaction)()
@@ -88,7 +89,11 @@ func (d *redisDialog) send(args ...string) any {
 	for _, arg := range args {
 		data = resp.AppendBulk(data, arg)
 	}
-	return d.exchange(data)
+	reply := d.exchange(data)
+	if !d.ended {
+		d.node.cluster.run.noteRedisReply(args[0], reply)
+	}
+	return reply
 }
 
 // replyText formats a reply. Of an error, it keeps only the code.
@@ -147,6 +152,7 @@ func (d *redisDialog) connection() {
 		{"~[mset -3 [write] 1 -1 2]", "COMMAND"},
 		{"[[get 2 [readonly] 1 1 1] nil]", "COMMAND", "INFO", "GET", name},
 		{"OK", "UNWATCH"},
+		{"~[9", "TIME"}, // virtual time begins in the year 2000
 	}...)
 	if d.expect(c[0], c[1:]...); slices.Contains(c, "SETNAME") {
 		d.name = name

@@ -62,6 +62,7 @@ type Run struct {
 	course   *events.Log
 	skipped  []string
 	tempDirs []string
+	calls    map[string]bool
 }
 
 // ClientName returns the name in the certificate of one of the plan's clients.

@@ -1,0 +1,66 @@
+package inprocess
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+
+	"github.com/holdfastdb/holdfast/kv/resp"
+)
+
+// noteCall records in Result.Calls that the nodes offer a call, and whether it has succeeded.
+func (r *Run) noteCall(name string, succeeded bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.calls[name] = r.calls[name] || succeeded
+}
+
+// noteRedisReply records the reply to a Redis command.
+func (r *Run) noteRedisReply(command string, reply any) {
+	switch reply.(type) {
+	case resp.Error, error:
+	default:
+		r.noteCall("Redis "+strings.ToUpper(command), reply != "QUEUED")
+	}
+}
+
+// noteRedisCommands records the commands in the reply to COMMAND.
+func (r *Run) noteRedisCommands(reply any) {
+	commands, _ := reply.([]any)
+	for _, c := range commands {
+		if fields, _ := c.([]any); len(fields) > 0 {
+			r.noteCall("Redis "+strings.ToUpper(replyText(fields[0])), false)
+		}
+	}
+}
+
+// notingCalls returns the options with which a gRPC connection records its calls.
+func (r *Run) notingCalls() []grpc.DialOption {
+	unary := func(ctx context.Context, method string, in, out any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		err := invoke(ctx, method, in, out, conn, opts...)
+		r.noteCall(method, err == nil)
+		return err
+	}
+	stream := func(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		s, err := open(ctx, desc, conn, method, opts...)
+		if err != nil {
+			return nil, err
+		}
+		return notingStream{s, r, method}, nil
+	}
+	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)}
+}
+
+// notingStream counts as a success once it has received a message.
+type notingStream struct {
+	grpc.ClientStream
+	run    *Run
+	method string
+}
+
+func (s notingStream) RecvMsg(m any) error {
+	err := s.ClientStream.RecvMsg(m)
+	s.run.noteCall(s.method, err == nil)
+	return err
+}
