@@ -23,11 +23,11 @@ import (
 const OraclePermissions = "permissions"
 
 const (
-	// guardedKeys begins the keys that visitors write, and guardedLock is their lock.
-	guardedKeys = "guarded/"
-	guardedLock = "guarded"
+	// guardedKeys begins the keys that visitors write, and the names of their locks. lockRoot
+	// precedes the name in the keys of a lock.
+	guardedKeys, lockRoot = "guarded/", "lock/{"
 	// visitorsAtOnce clients each make about callsPerVisitor calls until healing.
-	visitorsAtOnce, callsPerVisitor = 6, 60
+	visitorsAtOnce, callsPerVisitor = 8, 50
 )
 
 // guardedZones are the prefixes of those keys. They nest, and one extends another without a slash.
@@ -49,8 +49,8 @@ type permissions struct {
 	writes map[string]*guardedCall
 	// secrets has all tokens and passwords that were issued.
 	secrets []access.Principal
-	// session is the last session that a visitor has opened.
-	session openedSession
+	// left has the last thing of each kind that a visitor has created, such as a session.
+	left map[string]leftBehind
 	// reliance is what the administrator is asked to withdraw next, or nil.
 	reliance *reliance
 }
@@ -61,7 +61,9 @@ type guardedCall struct {
 	who   access.Principal
 	node  int
 	needs []access.Need
-	began access.Mark
+	// mayNeed has the permissions for whose lack the call may be denied, but need not be.
+	mayNeed []access.Need
+	began   access.Mark
 	// connected is when the client was created, if it may remember that it was locked out.
 	connected *access.Mark
 	denied    bool
@@ -96,7 +98,10 @@ func newPermissions(r *Run) *Activity {
 	if r.Cluster.PKI == nil {
 		return nil
 	}
-	p := &permissions{run: r, line: access.NewTimeline(len(r.Cluster.Nodes)), writes: map[string]*guardedCall{}, removals: planHas(r.Plan, plan.Retire)}
+	p := &permissions{
+		run: r, line: access.NewTimeline(len(r.Cluster.Nodes)), removals: planHas(r.Plan, plan.Retire),
+		writes: map[string]*guardedCall{}, left: map[string]leftBehind{},
+	}
 	p.admin = newAdministrator(p)
 	p.passwordLogins.Store(maxPasswordLogins)
 	r.Cluster.Configure = append(r.Cluster.Configure, func(n *Node, _ *server.Config) {
@@ -164,7 +169,7 @@ func (p *permissions) judge(c *guardedCall, got admission) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	lists := p.line.Since(c.began, c.node)
-	mayAllow, mayDeny := lists.MayAllow(c.who, c.needs...), lists.MayDeny(c.who, c.needs...)
+	mayAllow, mayDeny := lists.MayAllow(c.who, c.needs...), lists.MayDeny(c.who, slices.Concat(c.needs, c.mayNeed)...)
 	lockedOut := c.connected != nil && p.line.Since(*c.connected, c.node).MayDeny(c.who, access.Need{})
 	switch c.denied = got == denied; {
 	case got == undetermined:
@@ -185,6 +190,9 @@ func (p *permissions) judge(c *guardedCall, got admission) {
 // key before it was written, however long ago it began. A scan is authorized only when it arrives,
 // and may then wait for a leader while the permission is withdrawn and the key is written.
 func (p *permissions) received(c *guardedCall, key []byte) {
+	if len(key) == 0 { // an event that concerns a whole watch
+		return
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	need := access.Need{Permission: access.Read, Key: string(key)}
@@ -200,14 +208,12 @@ func (p *permissions) finish(ctx context.Context) error {
 	if planHas(p.run.Plan, plan.HangDisk) {
 		return nil
 	}
-	if p.run.Plan.Upgrade == nil { // the feature level may be too low otherwise
-		if !p.admin.complete(ctx) {
-			return errors.New("the last change of permissions was not confirmed")
+	if p.run.Plan.Upgrade == nil || p.admin.version > 0 { // the feature level may be too low otherwise
+		if err := p.settle(ctx); err != nil {
+			return err
 		}
-		for lagging := p.observe(); len(lagging) > 0 && !p.removals; lagging = p.observe() {
-			if !sleep.For(ctx, p.run.Plan.Settings.ElectionTimeout) {
-				return fmt.Errorf("%v lacks the newest list of users", lagging[0])
-			}
+		if err := p.tour(ctx); err != nil {
+			return err
 		}
 	}
 	s := p.run.Stream("visitor/healed")
@@ -223,6 +229,19 @@ func (p *permissions) finish(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// settle waits until all members enforce the newest list.
+func (p *permissions) settle(ctx context.Context) error {
+	if !p.admin.complete(ctx) {
+		return errors.New("the last change of permissions was not confirmed")
+	}
+	for lagging := p.observe(); len(lagging) > 0 && !p.removals; lagging = p.observe() {
+		if !sleep.For(ctx, p.run.Plan.Settings.ElectionTimeout) {
+			return fmt.Errorf("%v lacks the newest list of users", lagging[0])
+		}
+	}
+	return nil
 }
 
 // restart cuts the power of all nodes, and checks that a node which starts alone has its list.

@@ -7,8 +7,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -18,9 +22,6 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/access"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
-
-// lockKeys is the prefix that guardedLock requires.
-const lockKeys = "lock/{" + guardedLock + "}/"
 
 // visitor is a client that makes random calls over one connection, whatever its permissions are.
 type visitor struct {
@@ -39,13 +40,41 @@ type visitor struct {
 	leave      context.CancelFunc
 	background sync.WaitGroup
 	watching   bool
+	// flaw counts down the permissions that the current action needs. The visitor tries to lack the
+	// one at which it reaches 0, and to have all others.
+	flaw int
+	// tour is nil unless the visitor is part of a tour. It then calls arrived when it waits for a
+	// withdrawal.
+	tour    *tour
+	arrived func()
 }
 
-// frontEnd connects a visitor, and returns a function that makes one call. The connection must
-// close when visitor.lasts ends.
-type frontEnd func(*visitor) (call func(context.Context), err error)
+// action is one kind of call, with one way to name its keys.
+type action struct {
+	do func(context.Context)
+	// waits is set if the action relies on a permission while it calls awaitWithdrawal.
+	waits bool
+	// shares is set if the action leaves something behind, and uses what another client has left.
+	shares bool
+}
 
-var frontEnds = []frontEnd{connectGo, connectGRPC, connectRedis}
+// actionsOf returns a plain action for each of the forms of a call.
+func actionsOf[F any](forms []F, do func(context.Context, F)) (actions []action) {
+	for _, form := range forms {
+		actions = append(actions, action{do: func(ctx context.Context) { do(ctx, form) }})
+	}
+	return actions
+}
+
+func waitingActions(actions []action) []action {
+	return slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !a.waits })
+}
+
+// frontEnd connects a visitor, and returns its actions, which are the same for all visitors. The
+// connection must close when visitor.lasts ends.
+type frontEnd func(*visitor) ([]action, error)
+
+var frontEnds = []frontEnd{connectGo, connectGRPC, connectRedis, connectStore}
 
 // visit lets a new visitor make some calls.
 func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd, n *Node, calls int, pause time.Duration) {
@@ -61,10 +90,12 @@ func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd,
 	v.lasts, v.leave = context.WithCancel(ctx)
 	defer v.background.Wait()
 	defer v.leave()
-	call, err := connect(v)
+	actions, err := connect(v)
+	waiting := waitingActions(actions)
 	for ; err == nil && calls > 0 && sleep.For(v.lasts, time.Duration(s.Int64N(int64(2*pause)+1))); calls-- {
 		attempt, cancel := context.WithTimeout(v.lasts, 100*time.Millisecond+p.run.Plan.Settings.ElectionTimeout)
-		call(attempt)
+		v.flaw = s.IntN(4)
+		plan.Pick(s, plan.Pick(s, actions, actions, actions, waiting)...).do(attempt)
 		cancel()
 		p.locked(func() {
 			if !p.line.Newest().Allows(v.who, access.Need{}) { // the calls of a client without access are all alike
@@ -126,187 +157,95 @@ func (v *visitor) begin(what string, needs ...access.Need) *guardedCall {
 	return c
 }
 
-// newKey returns a key that no call has used, and oldKey returns a key that may exist.
-func (v *visitor) newKey() string { return guardedKey(v.keys.Add(1)) }
-func (v *visitor) oldKey() string { return guardedKey(v.random.Int64N(v.keys.Load() + 1)) }
-
-func guardedKey(n int64) string {
-	return fmt.Sprint(guardedZones[uint64(n)*0x9e3779b97f4a7c15>>32%uint64(len(guardedZones))], n)
+// call makes a gRPC call or a call of the Go client, and checks whether it was allowed.
+func (v *visitor) call(what string, do func(*guardedCall) error, needs ...access.Need) error {
+	c := v.begin(what, needs...)
+	err := do(c)
+	v.judge(c, admissionOf(err))
+	return err
 }
 
-func (v *visitor) prefix() string {
-	return plan.Pick(v.random, append([]string{guardedKeys, guardedKeys + "a"}, guardedZones...)...)
+func admissionOf(err error) admission {
+	switch code := status.Code(err); {
+	case err == nil:
+		return admitted
+	case errors.Is(err, client.ErrAccessDenied) && errors.Is(err, client.ErrOutcomeUnknown):
+		return deniedRetry
+	case errors.Is(err, client.ErrAccessDenied):
+		return denied
+	case errors.As(err, new(*client.Error)): // its cause may be the status of an earlier attempt
+	case code == codes.PermissionDenied, code == codes.Unauthenticated:
+		return denied
+	}
+	return undetermined
 }
 
-// leaves reports whether the plan has the default for a limit. A small limit leaves only room for
-// the plan's own clients.
-func (v *visitor) leaves(name limit.Name) bool { return v.run.Plan.Limits[name] == 0 }
+// leftBehind is something that only the client that created it may use, such as a session.
+type leftBehind struct {
+	owner access.Name
+	node  *Node
+	value any
+}
 
-// watch starts the visitor's only watch.
-func (v *visitor) watch(what string, run func(c *guardedCall, keys [][]byte, prefix []byte)) {
-	if v.watching || !v.leaves(limit.Watches) {
+// leaveBehind offers something to the other visitors.
+func (v *visitor) leaveBehind(kind string, value any) {
+	v.locked(func() { v.left[kind] = leftBehind{v.who.Name, v.node, value} })
+}
+
+// foreign returns the last thing of a kind that was left behind, unless it is the visitor's own.
+func (v *visitor) foreign(kind string) (thing leftBehind, found bool) {
+	v.locked(func() { thing, found = v.left[kind] })
+	return thing, found && thing.owner != v.who.Name
+}
+
+// leaves reports whether the visitor may use what a limit bounds. A small limit leaves only room
+// for the plan's own clients, which have finished before a tour.
+func (v *visitor) leaves(name limit.Name) bool { return v.run.Plan.Limits[name] == 0 || v.tour != nil }
+
+// watchSpec is what a visitor watches.
+type watchSpec struct {
+	keys   [][]byte
+	prefix []byte
+	state  bool
+}
+
+// watchActions returns the actions that start a watch, which follow runs until its context ends.
+func (v *visitor) watchActions(what string, follow func(context.Context, *guardedCall, watchSpec)) []action {
+	actions := actionsOf(append([]prefixForm{nil}, prefixForms...), func(ctx context.Context, form prefixForm) {
+		if !v.watching && v.leaves(limit.Watches) {
+			v.watch(ctx, what, form, follow)
+		}
+	})
+	actions[0].waits, actions[1].waits = true, true
+	return actions
+}
+
+// watch watches a prefix, or two keys if form is nil. Outside a tour it is the visitor's only watch.
+func (v *visitor) watch(ctx context.Context, what string, form prefixForm, follow func(context.Context, *guardedCall, watchSpec)) {
+	var spec watchSpec
+	var needs []access.Need
+	var key string
+	if form == nil {
+		if key = v.key(access.Read); v.tour == nil { // a key that may soon be written
+			key = fmt.Sprint(v.zone("", access.Read), v.keys.Load()+5)
+		}
+		needs = []access.Need{mayRead(key), mayRead(v.key(access.Read))}
+		spec.keys = [][]byte{[]byte(needs[0].Key), []byte(needs[1].Key)}
+	} else {
+		zone := v.zone("", access.Read)
+		key, spec.prefix = fmt.Sprint(zone, v.keys.Add(1)), []byte(form(zone))
+		needs = []access.Need{mayRead(form(zone))}
+	}
+	spec.state = needs[0].Key != "" && v.random.IntN(2) == 0
+	c := v.begin(what, needs...)
+	c.isWatch = true
+	if v.tour != nil {
+		v.tour.watch(ctx, v, key, func(ctx context.Context) { follow(ctx, c, spec) })
 		return
 	}
 	v.watching = true
-	var keys [][]byte
-	prefix := v.prefix()
-	needs := []access.Need{mayRead(prefix)}
-	if v.random.IntN(3) == 0 { // a key that will soon be written, and an old key
-		needs, prefix = []access.Need{mayRead(guardedKey(v.keys.Load() + 5)), mayRead(v.oldKey())}, ""
-		keys = [][]byte{[]byte(needs[0].Key), []byte(needs[1].Key)}
-	}
-	c := v.begin(what, needs...)
-	c.isWatch = true
-	v.background.Go(func() { run(c, keys, []byte(prefix)) })
+	v.background.Go(func() { follow(v.lasts, c, spec) })
 	if v.awaitWithdrawal(needs[0]) { // other visitors write keys meanwhile
 		sleep.For(v.lasts, v.run.Plan.HealAt/20)
-	}
-}
-
-func mayRead(key string) access.Need   { return access.Need{Permission: access.Read, Key: key} }
-func mayWrite(key string) access.Need  { return access.Need{Permission: access.Write, Key: key} }
-func mayUpdate(key string) access.Need { return access.Need{Permission: access.ReadWrite, Key: key} }
-
-// goVisitor calls through the Go client.
-type goVisitor struct {
-	*visitor
-	client *client.Client
-}
-
-func connectGo(v *visitor) (func(context.Context), error) {
-	if v.node = nil; v.hasPassword() {
-		v.who.Secret = ""
-	}
-	v.locked(func() { v.connected = new(v.line.Mark()) })
-	if err := v.install(); err != nil {
-		return nil, err
-	}
-	c, err := dialUnlimited(v.lasts, v.machine, v.tokenFile)
-	if err != nil {
-		return nil, err
-	}
-	v.closeOnLeaving(c.Close)
-	g := &goVisitor{v, c}
-	return func(ctx context.Context) { plan.Pick(v.random, g.single, g.single, g.several, g.several, g.other)(ctx) }, nil
-}
-
-func goAdmission(err error) admission {
-	switch {
-	case err == nil:
-		return admitted
-	case !errors.Is(err, client.ErrAccessDenied):
-		return undetermined
-	case errors.Is(err, client.ErrOutcomeUnknown):
-		return deniedRetry
-	}
-	return denied
-}
-
-// item draws an operation on one key.
-func (g *goVisitor) item() (client.Item, access.Need) {
-	value := []byte("1")
-	kinds := []struct {
-		item client.Item
-		need func(string) access.Need
-	}{
-		{client.Item{Kind: client.KindGet}, mayRead},
-		{client.Item{Kind: client.KindGet, ReadTTL: true}, mayRead},
-		{client.Item{Kind: client.KindPut, Value: value}, mayWrite},
-		{client.Item{Kind: client.KindPut, Value: value, TTL: time.Hour}, mayWrite},
-		{client.Item{Kind: client.KindDelete}, mayWrite},
-		{client.Item{Kind: client.KindPutIfAbsent, Value: value}, mayUpdate},
-		{client.Item{Kind: client.KindCASValue, Value: value, ExpectValue: value}, mayUpdate},
-		{client.Item{Kind: client.KindCASVersion, Value: value, ExpectVersion: 1}, mayUpdate},
-		{client.Item{Kind: client.KindIncrement, Delta: 1}, mayUpdate},
-		{client.Item{Kind: client.KindExpire, TTL: time.Hour}, mayUpdate},
-	}
-	k, key := plan.Pick(g.random, kinds...), g.newKey()
-	k.item.Key = []byte(key)
-	return k.item, k.need(key)
-}
-
-func (g *goVisitor) single(ctx context.Context) {
-	it, need := g.item()
-	op := client.Op{
-		Kind: it.Kind, Key: it.Key, Value: it.Value, ExpectValue: it.ExpectValue, ExpectVersion: it.ExpectVersion, Delta: it.Delta, TTL: it.TTL, ReadTTL: it.ReadTTL,
-	}
-	c := g.begin(fmt.Sprint("Client.Do of kind ", it.Kind), need)
-	_, err := g.client.Do(ctx, op)
-	g.judge(c, goAdmission(err))
-}
-
-func (g *goVisitor) several(ctx context.Context) {
-	var c *guardedCall
-	var err error
-	old, key := g.oldKey(), g.newKey()
-	switch g.random.IntN(5) {
-	case 0:
-		first, firstNeed := g.item()
-		second, secondNeed := g.item()
-		c = g.begin("Client.Batch", firstNeed, secondNeed)
-		_, err = g.client.Batch(ctx, []client.Item{first, second})
-	case 1:
-		c = g.begin("Client.Batch with a condition on another key", mayWrite(key), mayRead(old+"-"))
-		_, err = g.client.Batch(ctx, []client.Item{
-			{Kind: client.KindPut, Key: []byte(key), Value: []byte("1")}, {Kind: client.KindRequireAbsent, Key: []byte(old + "-")},
-		})
-	case 2:
-		c = g.begin("Client.Txn", mayRead(old), mayWrite(key))
-		err = g.client.Txn(ctx, func(tx *client.Tx) error {
-			_, err := tx.Get([]byte(old))
-			tx.Put([]byte(key), []byte("1"))
-			return err
-		})
-	case 3:
-		c = g.begin("a stale or follower Client.Get", mayRead(old))
-		_, err = g.client.Get(ctx, []byte(old), plan.Pick(g.random, client.WithStale(), client.WithFollower()))
-	default:
-		prefix := g.prefix()
-		c = g.begin("Client.ScanPage", mayRead(prefix))
-		var page client.Page
-		page, err = g.client.ScanPage(ctx, []byte(prefix), nil, 10)
-		for _, pair := range page.Pairs {
-			g.received(c, pair.Key)
-		}
-	}
-	g.judge(c, goAdmission(err))
-}
-
-func (g *goVisitor) other(ctx context.Context) {
-	switch n := g.random.IntN(6); {
-	case n == 0 && g.leaves(limit.ClusterSnapshots):
-		c := g.begin("Client.Snapshot", mayRead(""))
-		snapshot, err := g.client.Snapshot(ctx)
-		if g.judge(c, goAdmission(err)); err == nil {
-			_ = snapshot.Close() // the nodes drop it after a while anyway
-		}
-	case n == 1 && g.leaves(limit.Leases):
-		c := g.begin("Client.TryLock", mayUpdate(lockKeys))
-		lock, err := g.client.TryLock(ctx, guardedLock, client.LockOptions{TTL: 2 * time.Second})
-		if g.judge(c, goAdmission(err)); err == nil {
-			_ = lock.Unlock(ctx) // the lock expires otherwise
-		}
-	case n == 2 && g.leaves(limit.Leases):
-		if lease, err := g.client.Lease(2 * time.Second); err == nil {
-			key := g.newKey()
-			c := g.begin("Lease.Put", mayUpdate(key))
-			_, err := lease.Put(ctx, []byte(key), []byte("1"))
-			g.judge(c, goAdmission(err))
-			_ = lease.Close(ctx) // the lease expires otherwise
-		}
-	default:
-		g.watch("Client.Watch", func(c *guardedCall, keys [][]byte, prefix []byte) {
-			for changes, err := range g.client.Watch(g.lasts, client.WatchSpec{Keys: keys, Prefix: prefix}) {
-				if err != nil {
-					g.judge(c, goAdmission(err))
-					return
-				}
-				for _, e := range changes.Events {
-					if len(e.Key) > 0 {
-						g.received(c, e.Key)
-					}
-				}
-			}
-		})
 	}
 }

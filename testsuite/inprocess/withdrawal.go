@@ -21,6 +21,9 @@ type reliance struct {
 // awaitWithdrawal sometimes asks the administrator to withdraw a permission, and then sends nothing
 // until the visitor's node must enforce that. It reports whether the permission is gone.
 func (v *visitor) awaitWithdrawal(need access.Need) (gone bool) {
+	if v.tour != nil {
+		return v.tour.awaitWithdrawal(v, need)
+	}
 	const maxPauses = 12
 	p, node, asked := v.run.Plan, access.AnyNode, false
 	pause := p.HealAt / callsPerVisitor

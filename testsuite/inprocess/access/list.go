@@ -27,13 +27,15 @@ const (
 	Operate
 	// LogIn only requires a valid token or password.
 	LogIn
+	// Leases allows using leases, which requires permission to read and write some keys.
+	Leases
 
 	ReadWrite = Read | Write
 )
 
 func (p Permission) String() string {
 	var names []string
-	for i, name := range []string{"read", "write", "sessions", "view", "operate", "login"} {
+	for i, name := range []string{"read", "write", "sessions", "view", "operate", "login", "leases"} {
 		if p&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -147,11 +149,21 @@ func (l List) Allows(who Principal, n Need) bool {
 	case !l.Restricted:
 		return n.Permission&(View|Operate) == 0
 	}
-	has := Sessions
-	for prefix, p := range e.Grants {
-		if strings.HasPrefix(n.Key, prefix) {
-			has |= p
+	has := Sessions | e.On(n.Key)
+	for prefix := range e.Grants {
+		if e.On(prefix) == ReadWrite {
+			has |= Leases
 		}
 	}
 	return len(e.Grants) > 0 && n.Permission&^has == 0
+}
+
+// On returns what the grants allow for a key, or for all keys with a prefix.
+func (e Entry) On(key string) (has Permission) {
+	for prefix, p := range e.Grants {
+		if strings.HasPrefix(key, prefix) {
+			has |= p
+		}
+	}
+	return has
 }
