@@ -47,5 +47,6 @@ var activities = []struct {
 	{"offline-check", newOfflineCheck},
 	{"archive", newArchive},
 	{"permissions", newPermissions},
+	{"keyspace", newKeyspace},
 	{"recovery", newLostMajority},
 }
