@@ -2,20 +2,28 @@ package testsuite_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
+
+// gateSeeds is the number of seeds that run by default.
+const gateSeeds = 24
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
 func inProcessSeeds(t *testing.T) (first, last uint64) {
@@ -27,7 +35,7 @@ func inProcessSeeds(t *testing.T) (first, last uint64) {
 	case os.Getenv("HOLDFAST_LONG") != "":
 		return 1, 500
 	default:
-		return 1, 24
+		return 1, gateSeeds
 	}
 	from, to, isRange := strings.Cut(text, "-")
 	if !isRange {
@@ -47,11 +55,15 @@ func TestChaosInProcess(t *testing.T) {
 		mu       sync.Mutex
 		evidence verdict.Evidence
 		outcomes = map[verdict.Outcome]int{}
+		seeds    = map[uint64]map[string]bool{}
 	)
 	t.Cleanup(func() { // after the subtests
 		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
 		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
+		}
+		if !t.Failed() {
+			requireAllCallsExercised(t, seeds)
 		}
 	})
 	for seed, last := inProcessSeeds(t); seed <= last; seed++ {
@@ -67,8 +79,36 @@ func TestChaosInProcess(t *testing.T) {
 			defer mu.Unlock()
 			evidence.Merge(&r.Verdict.Evidence)
 			outcomes[r.Verdict.Outcome]++
+			seeds[seed] = r.Calls
 		})
 	}
+}
+
+// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none of
+// the runs. seeds has Result.Calls for each seed. It does nothing unless the default seeds have run.
+func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
+	for seed := range uint64(gateSeeds) {
+		if seeds[seed+1] == nil {
+			return
+		}
+	}
+	succeeded := map[string]bool{}
+	for _, file := range []protoreflect.FileDescriptor{kvpb.File_kv_kvpb_kvpb_proto, storepb.File_kv_kvpb_storepb_holdfast_proto} {
+		for i := range file.Services().Len() {
+			service := file.Services().Get(i)
+			for j := 0; j < service.Methods().Len() && service.Name() != "Peer"; j++ { // only nodes call Peer
+				succeeded[fmt.Sprintf("/%s/%s", service.FullName(), service.Methods().Get(j).Name())] = false
+			}
+		}
+	}
+	for _, calls := range seeds {
+		for name, ok := range calls {
+			succeeded[name] = succeeded[name] || ok
+		}
+	}
+	require.Contains(t, succeeded, "Redis COMMAND", "no run has listed the Redis commands")
+	maps.DeleteFunc(succeeded, func(_ string, ok bool) bool { return ok })
+	require.Empty(t, slices.Sorted(maps.Keys(succeeded)), "no run has exercised these calls: add them to a workload or an activity")
 }
 
 // explainInProcess saves a failed run, and prints what is needed to look at it.
