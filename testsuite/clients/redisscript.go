@@ -30,13 +30,22 @@ func (d scriptDriver) start() {
 	offset := plan.Between(s, 0, d.plan.HealAt/scripts)
 	d.schedule(scripts, func(i int) time.Duration { return offset + d.plan.HealAt*time.Duration(i)/scripts }, func(i int) {
 		s := d.stream("scripts", 1+i)
-		d.execute(s, redisFront{d.actor(1 + s.IntN(d.plan.Clients)), 1 + s.IntN(d.plan.Nodes)})
+		d.execute(s, false)
 	})
 }
 
+// finish sends a pipeline with every command in half of the runs.
+func (d scriptDriver) finish(context.Context) error {
+	if s := d.stream("scripts/final", 0); s.IntN(2) == 0 {
+		d.execute(s, true)
+	}
+	return nil
+}
+
 // execute sends one pipeline, and compares its replies up to the first unknown outcome.
-func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
+func (d scriptDriver) execute(s *rand.Rand, everyCommand bool) {
 	const steps = 14
+	f := redisFront{d.actor(1 + s.IntN(d.plan.Clients)), 1 + s.IntN(d.plan.Nodes)}
 	ctx, cancel := f.context(s)
 	defer cancel()
 	prefix := fmt.Sprintf("script/%x/", s.Uint64())
@@ -44,6 +53,15 @@ func (d scriptDriver) execute(s *rand.Rand, f redisFront) {
 	var script [][]command // each step is one command, or a transaction
 	for range steps {
 		script = append(script, drawSteps(s, keys)...)
+	}
+	if everyCommand {
+		commands := append(allCommands(s, keys), addFloat(s, keys))
+		for _, i := range s.Perm(len(commands)) {
+			script = append(script, []command{commands[i]})
+			if i%4 == 0 {
+				script = append(script, []command{drawScript(s, keys)})
+			}
+		}
 	}
 	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
 	all := slices.Concat([]command{{"SCRIPT", "LOAD", luaCommands}}, slices.Concat(script...), []command{{"DEL", keys[0], keys[1]}})
@@ -114,8 +132,8 @@ func (d scriptDriver) trickle(ctx context.Context, s *rand.Rand, f redisFront, c
 func drawSteps(s *rand.Rand, keys [2]string) [][]command {
 	draw := func() command {
 		switch s.IntN(20) {
-		case 0: // its key holds only multiples of 0.25, which have no rounding errors
-			return command{"INCRBYFLOAT", keys[0] + "/float", plan.Pick(s, "0.25", "1.5", "3")}
+		case 0:
+			return addFloat(s, keys)
 		case 1, 2, 3, 4, 5:
 			return drawScript(s, keys)
 		}
@@ -137,6 +155,11 @@ func drawSteps(s *rand.Rand, keys [2]string) [][]command {
 	return [][]command{{{"WATCH", plan.Pick(s, k, keys[0])}}, {between}, step}
 }
 
+// addFloat uses a third key, which holds only multiples of 0.25. These have no rounding errors.
+func addFloat(s *rand.Rand, keys [2]string) command {
+	return command{"INCRBYFLOAT", keys[0] + "/float", plan.Pick(s, "0.25", "1.5", "3")}
+}
+
 // drawScript returns a script with a few commands. It declares both keys or none, since only then is
 // it ordered with the other commands on them.
 func drawScript(s *rand.Rand, keys [2]string) command {
@@ -156,12 +179,15 @@ func drawScript(s *rand.Rand, keys [2]string) command {
 const shortTTL, longTTL = 10_000, 1_000_000
 
 // drawCommand returns a random command on the keys.
-func drawCommand(s *rand.Rand, keys [2]string) command {
+func drawCommand(s *rand.Rand, keys [2]string) command { return plan.Pick(s, allCommands(s, keys)...) }
+
+// allCommands returns each form of each command, with random arguments.
+func allCommands(s *rand.Rand, keys [2]string) []command {
 	first := s.IntN(2)
 	k, other, v, n := keys[first], keys[1-first], strconv.Itoa(1+s.IntN(999)), strconv.Itoa(s.IntN(4))
 	short, long := strconv.Itoa(shortTTL), strconv.Itoa(longTTL)
 	longAt := time.Now().Add(longTTL * time.Second)
-	return plan.Pick(s, []command{
+	return []command{
 		{"GET", k},
 		{"STRLEN", k},
 		{"TYPE", k},
@@ -215,7 +241,7 @@ func drawCommand(s *rand.Rand, keys [2]string) command {
 		{"KEYS", k[:len(k)-1] + "?"},
 		{"PING"},
 		{"ECHO", v},
-	}...)
+	}
 }
 
 // Expected replies that match several real ones.

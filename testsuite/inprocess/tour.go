@@ -137,7 +137,11 @@ func (v *visitor) depart() {
 // perform executes an action that lacks the permission with the number flaw. It reports whether the
 // action needs that many.
 func (v *visitor) perform(a action, flaw int) bool {
-	ctx, cancel := context.WithCancel(v.lasts)
+	timeout := 2 * time.Second
+	if v.tour.withdrawn != nil {
+		timeout = v.run.RecoveryBound()
+	}
+	ctx, cancel := context.WithTimeout(v.lasts, timeout)
 	defer cancel()
 	v.flaw = flaw
 	a.do(ctx)
