@@ -274,6 +274,36 @@ func TestOldEntriesAreFetched(t *testing.T) {
 	s.Fetched(99, 4, es)
 }
 
+// Claim (PROG-6): an entry that does not fit in the follower's window is not fetched again until it
+// does. Method: a window for two small entries, and a large third entry.
+func TestFullWindowStopsFetching(t *testing.T) {
+	s := newSolo(t, 3, func(c *Config) {
+		c.MaxCacheBytes, c.MaxAppendBytes, c.MaxInflightBytes = 1, entryOverhead+1, 2*entryOverhead+10
+	}, 5, 5, 5, 5, 5, 5)
+	s.lead()
+	s.flush()
+	answer := func(index uint64, size int) {
+		t.Helper()
+		fetches := s.out().Fetches
+		require.Len(t, fetches, 1)
+		require.Equal(t, index, fetches[0].Lo)
+		s.Fetched(2, index, []Entry{{Index: index, Term: 5, Data: make([]byte, size)}})
+	}
+	ack := func(index uint64) { s.get(Message{Type: MsgAppendResp, From: 2, Term: 6, LogIndex: index}) }
+	s.get(Message{Type: MsgAppendResp, From: 2, Term: 6, Reject: true, LogIndex: 5})
+	answer(1, 1)
+	ack(1)
+	answer(2, 1)
+	answer(3, 1)
+	answer(4, 100)
+	require.Empty(t, s.out().Fetches, "the window is full")
+	ack(2)
+	require.Empty(t, s.out().Fetches, "there is room, but not enough")
+	ack(3)
+	answer(4, 100)
+	require.Equal(t, uint64(4), only(t, to(s.flush(), 2), MsgAppend).Entries[0].Index)
+}
+
 // Claim: a follower that needs a snapshot only gets heartbeats. Method: a log that starts at a
 // snapshot.
 func TestFollowerBelowSnapshotWaits(t *testing.T) {

@@ -18,4 +18,6 @@
 //	PROG-3 Appends in flight are ascending, within (match, next), and only in Replicate.
 //	PROG-4 At most MaxAppends of them, and at most MaxBytes bytes unless it is a single one.
 //	PROG-5 While paused, waiting for a fetch, or in Snapshot nothing is sent.
+//	PROG-6 After AwaitRoom the follower is not ready until there is that much room, so an entry
+//	       that does not fit is not fetched again and again.
 package progress

@@ -43,7 +43,9 @@ type Progress struct {
 	paused bool
 	// fetchLo is the first index of the outstanding fetch, 0 if there is none.
 	fetchLo uint64
-	flight  inflights
+	// needed is the room in bytes that the next append is known to need, or 0.
+	needed int
+	flight inflights
 }
 
 // New returns the progress of a follower that is assumed to lack the entries from next on (§5.3).
@@ -82,7 +84,7 @@ func (p *Progress) Ready(last uint64) bool {
 	if p.state == Probe {
 		return true
 	}
-	return p.next <= last && p.flight.count < p.limits.MaxAppends
+	return p.next <= last && p.flight.count < p.limits.MaxAppends && p.Fits(p.needed)
 }
 
 // Fits reports whether an append of this size stays within the limit. The first one in flight
@@ -90,6 +92,10 @@ func (p *Progress) Ready(last uint64) bool {
 func (p *Progress) Fits(bytes int) bool {
 	return p.flight.count == 0 || p.flight.bytes+bytes <= p.limits.MaxBytes
 }
+
+// AwaitRoom records that the next append has this size, and does not fit. Ready is false until it
+// does (PROG-6).
+func (p *Progress) AwaitRoom(bytes int) { p.needed = bytes }
 
 // Room returns how many more bytes may be in flight.
 func (p *Progress) Room() int { return max(0, p.limits.MaxBytes-p.flight.bytes) }
@@ -107,7 +113,7 @@ func (p *Progress) Sent(last uint64, bytes int) {
 		panic(fmt.Sprintf("progress: append to %d (%d bytes) sent against the rules: %v", last, bytes, p))
 	}
 	p.flight.add(flight{last: last, bytes: bytes})
-	p.next = last + 1
+	p.next, p.needed = last+1, 0
 }
 
 // Ack records that the follower has durably stored all entries up to index, and reports whether
@@ -196,7 +202,7 @@ func (p *Progress) transition(to State) {
 		panic(fmt.Sprintf("progress: illegal transition from %v to %v", p.state, to))
 	}
 	p.state = to
-	p.paused = false
+	p.paused, p.needed = false, 0
 	p.flight.reset()
 	if to == Replicate {
 		p.next = p.match + 1
