@@ -71,3 +71,23 @@ func TestASnapshotIsTakenAgainUntilItIsConfirmed(t *testing.T) {
 	require.Equal(t, kvpb.Code_INVALID, ask(kvpb.RequestKind_SNAPSHOT_TAKE, 0).Code)
 	require.Equal(t, second.Index, ask(kvpb.RequestKind_SNAPSHOT_SCAN, 0).Index)
 }
+
+// NODE-20: the limit also holds if several partitions take their views for different cluster
+// snapshots at the same time.
+func TestConcurrentSnapshotsStayWithinTheLimit(t *testing.T) {
+	r := formed(t, front.MaxSnapshots+2)
+	var calls []*call
+	for i := range uint64(front.MaxSnapshots + 2) {
+		calls = append(calls, r.call(&kvpb.Request{Kind: kvpb.RequestKind_SNAPSHOT_TAKE, Partition: i + 1, Snapshot: i + 1}))
+	}
+	r.settle()
+	codes := map[kvpb.Code]int{}
+	for i, c := range calls {
+		codes[c.code()]++
+		if partition := uint64(i + 1); c.code() != kvpb.Code_OK {
+			require.Equal(t, kvpb.Code_OK, r.in(partition, putting(r.keyOf(partition), "v")).Code, "writes are not paused")
+		}
+	}
+	require.Equal(t, map[kvpb.Code]int{kvpb.Code_OK: front.MaxSnapshots, kvpb.Code_OVERLOADED: 2}, codes)
+	require.Equal(t, front.MaxSnapshots, r.n.front.Usage().SnapshotViews)
+}

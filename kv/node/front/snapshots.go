@@ -88,6 +88,12 @@ func (t *takeRequest) ReadDone(uint64) {
 	if t.readFailed() {
 		return
 	}
+	// Other partitions may have taken views for other cluster snapshots since the request arrived.
+	if !t.snapshots.makeRoom(t.req.Snapshot) {
+		t.use().Barrier().Lift(t.req.Snapshot)
+		t.ReadDropped(replica.Overloaded)
+		return
+	}
 	t.snapshots.add(&snapshotView{snapshot: t.req.Snapshot, partition: t.replica.Group(), view: t.view, lastUsed: t.Host.Now()})
 	t.respond(&kvpb.Response{Code: kvpb.Code_OK, Index: t.view.Index(), Newest: t.view.Newest(), HasTtls: true})
 }
@@ -95,7 +101,7 @@ func (t *takeRequest) ReadDone(uint64) {
 // ReadDropped implements replica.Reader.
 func (t *takeRequest) ReadDropped(why replica.Drop) {
 	if t.view != nil {
-		_ = t.view.Close() // An error does not matter, since the engine is being closed too.
+		_ = t.view.Close() // Nothing has read the view.
 	}
 	t.dropped(why)
 }
