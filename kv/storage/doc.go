@@ -40,4 +40,7 @@
 //	       rest, in about half of the cases without an error, and may lose everything. So the
 //	       engine's owner must compare the applied index with the start of its log, and reject a gap
 //	       (mutant SNAP-15).
+//	STO-5  A scan that steps over many deleted or overwritten entries in a row leaves a gap, which
+//	       later scans skip with one seek (gaps.go). A gap has no live key in the state that is
+//	       read with it. Gaps are only kept in memory.
 package storage

@@ -38,6 +38,7 @@ type Pebble struct {
 	reclaimer *reclaimer
 	pacer     pacer
 	huge      hugeValues
+	gaps      gapIndex
 
 	// applied counts the applied batches, and flushed counts those that are known to be durable.
 	applied, flushed atomic.Uint64
@@ -214,50 +215,7 @@ func (p *Pebble) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	if err := p.drain(); err != nil {
 		return err
 	}
-	return pebbleScan(p.db, lo, hi, false, fn)
-}
-
-func pebbleScan(r pebble.Reader, lo, hi []byte, back bool, fn func(key, value []byte) bool) error {
-	if bytes.Compare(lo, hi) >= 0 {
-		return nil
-	}
-	it, err := r.NewIter(iterBounds(lo, hi))
-	if err == nil {
-		err = errors.Join(iterate(it, back, fn), it.Close())
-	}
-	return scanError(lo, hi, err)
-}
-
-func iterBounds(lo, hi []byte) *pebble.IterOptions {
-	if len(lo) == 0 {
-		lo = nil // Pebble's own keys have at least one byte
-	}
-	return &pebble.IterOptions{LowerBound: lo, UpperBound: hi}
-}
-
-func scanError(lo, hi []byte, err error) error {
-	if err == nil {
-		return nil
-	}
-	return fmt.Errorf("storage: scan [%x, %x): %w", lo, hi, readError(err))
-}
-
-// iterate calls fn for the pairs within the iterator's bounds until it returns false.
-func iterate(it *pebble.Iterator, back bool, fn func(key, value []byte) bool) error {
-	first, next := it.First, it.Next
-	if back {
-		first, next = it.Last, it.Prev
-	}
-	for ok := first(); ok; ok = next() {
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return err
-		}
-		if !fn(it.Key(), value) {
-			return nil
-		}
-	}
-	return it.Error()
+	return p.scanNewest(lo, hi, false, fn)
 }
 
 // NewBatch implements env.Engine.
@@ -301,7 +259,7 @@ func (p *Pebble) commit(b *pebble.Batch) error {
 	if err := p.failure(); err != nil {
 		return err
 	}
-	if err := p.db.Apply(b, pebble.NoSync); err != nil {
+	if err := p.gaps.apply(p.db, b); err != nil {
 		return p.fail(fmt.Errorf("apply a batch of %d writes: %w", b.Count(), err))
 	}
 	return nil
@@ -320,7 +278,9 @@ func (p *Pebble) Snapshot() (env.Snapshot, error) {
 	if err := p.drain(); err != nil {
 		return nil, err
 	}
-	return &pebbleSnapshot{s: p.db.NewSnapshot(), spares: &p.spares}, nil
+	s := &pebbleSnapshot{engine: p}
+	s.gaps = p.gaps.at(func() { s.s = p.db.NewSnapshot() })
+	return s, nil
 }
 
 // Flush implements env.Engine.

@@ -27,9 +27,11 @@ func (r *spareIterators) closeAll() {
 // than a short scan, and a list scans one snapshot for each partition.
 type pebbleSnapshot struct {
 	s      *pebble.Snapshot
-	spares *spareIterators
+	engine *Pebble
 
 	mu sync.Mutex
+	// gaps are those of the engine when the snapshot was taken, and those found in it since.
+	gaps gapSet
 	// spare is an iterator that no scan is using, or nil. expiry closes it, and is nil unless it is
 	// armed.
 	spare  *pebble.Iterator
@@ -61,17 +63,34 @@ func (s *pebbleSnapshot) scan(lo, hi []byte, back bool, fn func(key, value []byt
 	if bytes.Compare(lo, hi) >= 0 {
 		return nil
 	}
-	bounds := iterBounds(lo, hi)
 	it, expiry := s.takeSpare()
-	if it != nil {
-		it.SetBounds(bounds.LowerBound, bounds.UpperBound)
-	} else if it, err = s.s.NewIter(bounds); err != nil {
-		return scanError(lo, hi, err)
+	if it == nil {
+		if it, err = s.s.NewIter(iterBounds(lo, hi)); err != nil {
+			return scanError(lo, hi, err)
+		}
 	}
-	if err = iterate(it, back, fn); err != nil || !s.keep(it, expiry) {
+	scan := scanner{it: it, known: s.addGaps(nil), back: back, fn: fn}
+	if err = scan.scan(lo, hi); err != nil || !s.keep(it, expiry) {
 		err = errors.Join(err, it.Close())
 	}
+	if err == nil {
+		s.addGaps(scan.found)
+		err = s.engine.gaps.learn(s.engine.db, &scan)
+	}
 	return scanError(lo, hi, err)
+}
+
+// addGaps adds gaps to those of the snapshot, and returns all of them.
+func (s *pebbleSnapshot) addGaps(found []foundGap) gapSet {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(found) > 0 {
+		s.gaps = s.gaps.clone()
+	}
+	for _, f := range found {
+		s.gaps.add(f.gap)
+	}
+	return s.gaps
 }
 
 // takeSpare returns the spare iterator, which may be nil, and the timer that is to end its life.
@@ -93,7 +112,7 @@ func (s *pebbleSnapshot) keep(it *pebble.Iterator, expiry *time.Timer) bool {
 	}
 	if s.spare = it; s.expiry == nil {
 		s.expiry = time.AfterFunc(keepIteratorFor, s.closeSpare)
-		s.spares.owners.Store(s, nil)
+		s.engine.spares.owners.Store(s, nil)
 	}
 	return true
 }
@@ -103,7 +122,7 @@ func (s *pebbleSnapshot) closeSpare() {
 	defer s.mu.Unlock()
 	if s.expiry != nil {
 		s.expiry.Stop()
-		defer s.spares.owners.Delete(s)
+		defer s.engine.spares.owners.Delete(s)
 	}
 	if s.spare != nil {
 		_ = s.spare.Close() // an iterator is kept only if it has no error

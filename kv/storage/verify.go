@@ -37,7 +37,7 @@ func (r pebbleReadOnly) Scan(lo, hi []byte, fn func(key, value []byte) bool) err
 
 // ScanBack implements env.Snapshot.
 func (r pebbleReadOnly) ScanBack(lo, hi []byte, fn func(key, value []byte) bool) error {
-	return pebbleScan(r.p.db, lo, hi, true, fn)
+	return r.p.scanNewest(lo, hi, true, fn)
 }
 
 // Close implements env.Snapshot.
