@@ -18,6 +18,7 @@ type host struct {
 	env.Host
 	process *process
 	ticks   tickCheck
+	spins   spinCheck
 }
 
 // Now implements env.Clock. It is also where a pause stops the loop, in the middle of a turn.
@@ -44,6 +45,7 @@ func (h *host) WallNow() int64 {
 // Arm implements env.Timer.
 func (h *host) Arm(at env.Instant) {
 	h.ticks.cancel()
+	h.countWork()
 	if at != env.Never {
 		wait := h.process.node.clock.trueDuration(at.Sub(h.Now()))
 		at = h.Host.Now().Add(wait)
@@ -59,6 +61,7 @@ func (h *host) SendLate(to env.NodeID, channel env.Channel, size int, encode fun
 
 // Submit implements env.Executor.
 func (h *host) Submit(lane env.Lane, job env.Job) {
+	h.countWork()
 	h.Host.Submit(lane, &slowJob{job, h, lane.Kind()})
 }
 

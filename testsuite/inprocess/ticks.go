@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// OracleTimer requires that the event loop takes a turn when the node's timer is due. Under load a
-// lost timer does no visible harm, because other events wake the loop soon enough.
+// OracleTimer requires that the event loop takes a turn when the node's timer is due, and that it
+// does not spin. Under load a lost timer does no visible harm, because other events wake the loop
+// soon enough.
 const OracleTimer = "timer"
 
 // tickTolerance is how late a turn may be. Computing takes no virtual time.

@@ -18,6 +18,7 @@ type checker struct {
 	// overdue has the replicas whose deadline had passed at their last tick, and was still set after
 	// the turn.
 	overdue map[*replica.Replica]overdue
+	jobs    map[*cluster.Member]*idleJobs
 }
 
 type overdue struct {
@@ -27,11 +28,12 @@ type overdue struct {
 
 // New returns the checker for a run.
 func New(e *rules.Env) rules.Checker {
-	return &checker{env: e, overdue: map[*replica.Replica]overdue{}}
+	return &checker{env: e, overdue: map[*replica.Replica]overdue{}, jobs: map[*cluster.Member]*idleJobs{}}
 }
 
 // AfterTurn implements rules.TurnHook.
 func (c *checker) AfterTurn(m *cluster.Member) {
+	c.checkJobs(m)
 	tick, ticked := m.Ticked()
 	if !ticked || m.Failed() != nil {
 		return

@@ -1,3 +1,3 @@
-// Package timers checks that a tick handles what is due. A replica whose deadline stays in the past
-// makes its node's event loop spin, which no client notices but which occupies a processor.
+// Package timers checks that no node spins, which no client notices but which occupies a processor.
+// A tick must handle what is due, and a node must not run job after job without making progress.
 package timers

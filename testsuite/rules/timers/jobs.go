@@ -1,0 +1,68 @@
+package timers
+
+import (
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/replica"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
+)
+
+// A node may run maxIdleJobs jobs within idleWindow without making progress: without applying an
+// entry, responding to a client, or sending anything but votes and heartbeats.
+const (
+	maxIdleJobs = 200
+	idleWindow  = time.Second
+)
+
+// idleJobs is what a node has run since its last progress.
+type idleJobs struct {
+	since env.Instant
+	// before is the number of jobs up to then.
+	before uint64
+	// progressed is set if the current turn has made progress.
+	progressed bool
+	applied    map[*replica.Replica]uint64
+}
+
+func (c *checker) jobsOf(m *cluster.Member) *idleJobs {
+	j := c.jobs[m]
+	if j == nil {
+		j = &idleJobs{progressed: true, applied: map[*replica.Replica]uint64{}}
+		c.jobs[m] = j
+	}
+	return j
+}
+
+// Sending implements rules.SendHook.
+func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, _ []byte) {
+	if channel != env.ChannelControl {
+		c.jobsOf(m).progressed = true
+	}
+}
+
+// Responding implements rules.ResponseHook.
+func (c *checker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Request, _ *kvpb.Response) {
+	c.jobsOf(m).progressed = true
+}
+
+func (c *checker) checkJobs(m *cluster.Member) {
+	j, now := c.jobsOf(m), c.env.Cluster.World.Now()
+	for group := range m.Turned() {
+		if rep := m.Replica(group); rep != nil {
+			index, _ := rep.Applied()
+			j.progressed, j.applied[rep] = j.progressed || index != j.applied[rep], index
+		}
+	}
+	var jobs uint64
+	for lane := range env.NumLanes {
+		jobs += m.Process.LaneStats(lane).Run
+	}
+	switch {
+	case j.progressed || now.Sub(j.since) > idleWindow:
+		j.since, j.before, j.progressed = now, jobs, false
+	case jobs-j.before > maxIdleJobs:
+		c.env.Broken("idle-jobs", 0, m.Number, "the node has run %d jobs in %v without any progress", jobs-j.before, now.Sub(j.since))
+	}
+}
