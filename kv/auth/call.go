@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/secure"
 )
@@ -89,6 +90,7 @@ func (c *Call) AuthorizeRequest(req *kvpb.Request) *kvpb.Response {
 		return &kvpb.Response{Id: req.Id, Code: kvpb.Code_OVERLOADED, Message: c.who.String() + " is opening sessions too quickly: reuse one client"}
 	}
 	c.setUser(req)
+	c.shareReservation(req)
 	return nil
 }
 
@@ -101,6 +103,20 @@ func (c *Call) setUser(req *kvpb.Request) {
 	req.User = ""
 	if c.who.Role == secure.User && slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.GetKind() == kvpb.OpKind_LEASE }) {
 		req.User = c.who.Name
+	}
+}
+
+// shareReservation marks the reservation of a user as a reader's, unless the user may write what it
+// reserves. Such a user then cannot use up the turns of transactions that write (RES-7).
+func (c *Call) shareReservation(req *kvpb.Request) {
+	if req.Reservation == 0 || c.who.Role != secure.User {
+		return
+	}
+	writable := func(prefix []byte) bool { return c.permit.missing(prefix, Write) == 0 }
+	if r := req.Range; r != nil {
+		req.ReservationShared = req.ReservationShared || !writable(kvop.Range{From: r.From, To: r.To}.CommonPrefix())
+	} else if !slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return writable(op.GetKey()) }) {
+		req.ReservationShared = true
 	}
 }
 

@@ -101,3 +101,17 @@ func TestNewSessionsAreBounded(t *testing.T) {
 	require.True(t, g.mayOpenSession(app, 2, now))
 	require.True(t, g.mayOpenSession(app, 1, now.Add(time.Second)))
 }
+
+// RES-7: a user who may not write what it reserves counts as a reader, whatever it claims.
+func TestReservationsOfReadersAreShared(t *testing.T) {
+	c := &Call{guard: newGuard(), who: app, permit: *permitOf(t)}
+	for key, shared := range map[string]bool{"r": true, "x": false} {
+		for _, req := range []*kvpb.Request{
+			{Kind: kvpb.RequestKind_READ, Reservation: 1, Ops: []*kvpb.Op{{Kind: kvpb.OpKind_GET, Key: []byte(key)}}},
+			{Kind: kvpb.RequestKind_RANGE, Reservation: 1, Range: &kvpb.RangeRead{From: []byte(key), To: []byte(key + "z")}},
+		} {
+			require.Nil(t, c.AuthorizeRequest(req))
+			require.Equal(t, shared, req.ReservationShared, "%v", req)
+		}
+	}
+}

@@ -43,6 +43,10 @@ func (ops usedKeys) Key(i int) []byte {
 	return ops[i].Key
 }
 
+func (ops usedKeys) written() bool {
+	return slices.ContainsFunc(ops, func(op kvop.Op) bool { return op.Kind.Writes() })
+}
+
 // UsedKeys returns the keys that the part reads or writes.
 func (p Part) UsedKeys() (keys []string) {
 	for i := range p.Ops {
@@ -79,6 +83,7 @@ func (c *coordination) mustReserve() bool {
 // admitOwnPart starts the coordinator partition's part, unless its keys are reserved for another.
 func (c *coordination) admitOwnPart() bool {
 	c.ownPart = reserve.Write{Group: c.id.Coordinator, Reservation: c.Ticket.ID, Ops: usedKeys(c.Parts[0].Ops)}
+	c.ownPart.ReadOnly = !slices.ContainsFunc(c.Parts, func(p Part) bool { return usedKeys(p.Ops).written() })
 	return c.manager.reservations.Admit(&c.ownPart)
 }
 
@@ -184,7 +189,7 @@ func (m *Manager) proposePrepare(key proposalKey, msg *message, command *machine
 	if out.proposed[key] {
 		return
 	}
-	w := &reserve.Write{Group: msg.group, Reservation: msg.index, Ops: usedKeys(command.Ops)}
+	w := &reserve.Write{Group: msg.group, Reservation: msg.index, Ops: usedKeys(command.Ops), ReadOnly: !usedKeys(command.Ops).written()}
 	if !m.reservations.Admit(w) {
 		vote(&machine.Result{Status: machine.StatusBlocked})
 		return

@@ -96,7 +96,7 @@ func (v *reservations) reserveKeys(q *request, read func()) {
 	case q.req.ReservationRelease:
 		v.release(q.req.Reservation)
 	case len(keys) > 0:
-		v.claim(ticketOf(q.req), q.replica, reserve.Span{Keys: keys}, read)
+		v.claim(ticketOf(q.req), q.replica, reserve.Span{Keys: keys, Shared: q.req.ReservationShared}, read)
 		return
 	}
 	read()

@@ -13,7 +13,7 @@ type Span struct {
 	// From is the first key of the range, and To is the first key after it. An empty To means that
 	// the range has no end.
 	From, To string
-	// Shared lets the range overlap with other shared ranges. Keys are never shared.
+	// Shared says that no write will follow. Shared ranges may overlap, but keys never do.
 	Shared bool
 }
 

@@ -107,6 +107,7 @@ func TestAWriteIsDelayedForABoundedTime(t *testing.T) {
 	for id := uint64(2); id < 22; id++ {
 		r.claim(id, keys(fmt.Sprint("own", id)))
 		r.Turn(r.now)
+		r.Admit(&Write{Reservation: id, Ops: keyList{fmt.Sprint("own", id)}}) // so that it runs up no debt
 		r.claim(id, keys([]string{"a", "b"}[id%2]))
 		r.Turn(r.now)
 		r.Release(previous)

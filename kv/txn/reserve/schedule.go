@@ -22,6 +22,7 @@ func (t *Table) Turn(now env.Instant) {
 		if t.changed || t.next <= now {
 			t.next = env.Never
 			t.expire(now)
+			t.debts.settle(now)
 			t.changed = false
 			t.resumeWrites(now)
 			t.grant(now)
@@ -60,6 +61,9 @@ func (t *Table) grant(now env.Instant) {
 		holder, wanted := r.obstacles()
 		until := r.since.Add(t.limits.Wait)
 		switch {
+		case t.limits.Observer.If(limit.ReservationRevoked, len(r.granted) == 0 && t.debts.forbid(now, r, t.limits.Hold/briefDivisor)):
+			t.dropPending(r)
+			return true
 		case holder == nil && !wanted:
 			t.grantPending(now, r)
 			return true
@@ -67,6 +71,9 @@ func (t *Table) grant(now env.Instant) {
 			t.dropPending(r)
 			return true
 		case holder != nil:
+			if !r.class.shared {
+				holder.noteWaiter(now)
+			}
 			t.breakDeadlock(now, r, holder, r.since)
 		}
 		if !overtake || t.limits.Observer.If(limit.ReservationPatience, now.Sub(r.since) >= t.limits.Patience) {

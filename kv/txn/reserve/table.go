@@ -32,6 +32,7 @@ type Table struct {
 	holders, queue []*reservation
 	delayed        []*delayedWrite
 	arrivals       uint64
+	debts          debts
 
 	claims, claimBytes, delayedBytes int
 
@@ -69,6 +70,13 @@ type reservation struct {
 	grantedAt env.Instant
 	// commitDelayed is set once a write of the transaction has had to wait for another reservation.
 	commitDelayed bool
+
+	class class
+	// wrote is set once the transaction has tried to write on this node.
+	wrote bool
+	// awaited is set if a writer has waited for the granted claims, first at awaitedSince.
+	awaited      bool
+	awaitedSince env.Instant
 }
 
 func (r *reservation) olderThan(o *reservation) bool {
@@ -92,6 +100,7 @@ func (c *claim) reported() bool { return c.ready == nil }
 func New(limits Limits, alone func() bool) *Table {
 	return &Table{
 		limits: limits, alone: alone, partitions: map[raft.GroupID]*partition{}, byID: map[uint64]*reservation{}, next: env.Never,
+		debts: debts{paidAt: map[class]env.Instant{}},
 	}
 }
 
@@ -120,6 +129,7 @@ func (t *Table) Reserve(now env.Instant, ticket Ticket, span Span, ready func())
 	if r == nil {
 		r = &reservation{Ticket: ticket}
 		r.Hold = min(r.Hold, t.limits.Hold)
+		r.class = class{shared: span.Shared, brief: r.Hold <= t.limits.Hold/briefDivisor}
 		t.byID[r.ID] = r
 	}
 	if len(r.pending) == 0 {
@@ -214,6 +224,7 @@ func (t *Table) revoke(r *reservation) {
 		t.count(c, -1)
 		t.report(c)
 	}
+	t.debts.end(r)
 	r.granted, t.holders, t.changed = nil, remove(t.holders, r), true
 	if len(r.pending) == 0 {
 		delete(t.byID, r.ID)

@@ -24,12 +24,23 @@ type Write struct {
 	// Reservation is the ID of the writer's own reservation, or 0.
 	Reservation uint64
 	Ops         Operations
+	// ReadOnly is set if the keys are only locked and read.
+	ReadOnly bool
 
 	// partition is set while the write is in flight, in the list that prev and next belong to.
 	partition  *partition
 	prev, next *Write
 	// awaitedBy are the claims that wait for the end of the write.
 	awaitedBy []*claim
+}
+
+func (w *Write) writes() bool {
+	for i := 0; i < w.Ops.Len() && !w.ReadOnly; i++ {
+		if w.Ops.Key(i) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // delayedWrite is a write that waits for a reservation.
@@ -43,6 +54,9 @@ type delayedWrite struct {
 // Admit starts a write and returns true, unless another reservation holds one of its keys (RES-1).
 func (t *Table) Admit(w *Write) bool {
 	p := t.partition(w.Group)
+	if own := t.byID[w.Reservation]; own != nil && w.writes() {
+		own.wrote = true
+	}
 	if t.holderOf(p, w) != nil {
 		return false
 	}
@@ -144,6 +158,7 @@ func (t *Table) resumeWrites(now env.Instant) {
 	t.delayed = slices.DeleteFunc(t.delayed, func(w *delayedWrite) bool {
 		p, until := t.partition(w.Group), w.since.Add(t.limits.Hold)
 		if holder := t.holderOf(p, w.Write); holder != nil && !t.limits.Observer.If(limit.ReservationRevoked, now >= until) {
+			holder.noteWaiter(now)
 			if own := t.byID[w.Reservation]; own != nil {
 				t.breakDeadlock(now, own, holder, w.since)
 			}

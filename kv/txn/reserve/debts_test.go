@@ -1,0 +1,99 @@
+package reserve
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// holder is a client that reserves a span again and again.
+type holder struct {
+	span Span
+	// It asks for hold, and ends the reservation after works, with a write if writes is set.
+	hold, works time.Duration
+	writes      bool
+
+	id           uint64
+	granted      bool
+	left         time.Duration
+	turns, tries int
+}
+
+// contend runs holders for five minutes against a writer of the key "k", and returns the share of
+// the time for which that writer has waited.
+func contend(t *testing.T, holders ...*holder) float64 {
+	const step, total = 5 * time.Millisecond, 5 * time.Minute
+	r, random := newRig(t, DefaultLimits()), rand.New(rand.NewPCG(1, 2))
+	waiting, waited := false, time.Duration(0)
+	for range total / step {
+		for _, h := range holders {
+			if h.granted {
+				h.left -= step
+			}
+			if h.granted && h.left <= 0 {
+				if h.writes {
+					r.End(r.write("commit", h.id, "own"))
+				}
+				r.Release(h.id)
+				h.id, h.granted = 0, false
+			}
+			if h.id == 0 {
+				h.id, h.left = random.Uint64()|1, h.works
+				r.Reserve(r.now, Ticket{ID: h.id, Hold: h.hold}, h.span, func() {
+					h.granted = true
+					if h.tries++; r.byID[h.id] != nil {
+						h.turns++
+					}
+				})
+			}
+		}
+		r.Turn(r.now)
+		if w := (&Write{Ops: keyList{"k"}}); !waiting && r.Admit(w) {
+			r.End(w)
+		} else if !waiting {
+			waiting = r.Delay(r.now, w, 1, func() { waiting = false; r.End(w) })
+		}
+		if r.Turn(r.now); waiting {
+			waited += step
+		}
+		r.now = r.now.Add(step)
+	}
+	return waited.Seconds() / total.Seconds()
+}
+
+// RES-7: however readers reserve, writers keep most of the time, and each reader gets turns.
+func TestReadersDelayWritersForABoundedShareOfTheTime(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		holder
+		most float64
+	}{
+		"slow, with a range":    {holder{span: Span{Shared: true}, hold: time.Second, works: 700 * ms}, 0.06},
+		"slow, and not shared":  {holder{span: keys("k"), hold: time.Second, works: 700 * ms}, 0.06},
+		"outlasting its hold":   {holder{span: Span{}, hold: time.Hour, works: 1100 * ms}, 0.06},
+		"brief, with a range":   {holder{span: Span{Shared: true}, hold: 100 * ms, works: 30 * ms}, 0.21},
+		"brief, and not shared": {holder{span: keys("k"), hold: 100 * ms, works: 30 * ms}, 0.21},
+	} {
+		one, two := c.holder, c.holder
+		two.works += 15 * ms
+		require.Less(t, contend(t, &one, &two), c.most, name)
+		require.Greater(t, one.turns+two.turns, 10, name)
+		require.Positive(t, min(one.turns, two.turns), name)
+	}
+}
+
+// RES-7: readers cost neither transactions that write nor quicker readers their turns.
+func TestDebtsAreKeptApart(t *testing.T) {
+	const ms = time.Millisecond
+	slow := &holder{span: Span{Shared: true}, hold: time.Second, works: 900 * ms}
+	list := &holder{span: Span{Shared: true}, hold: 100 * ms, works: 10 * ms}
+	writer := &holder{span: keys("k"), hold: time.Second, works: 20 * ms, writes: true}
+	undecided := &holder{span: keys("k"), hold: time.Second, works: 10 * ms}
+	contend(t, slow, list, writer, undecided)
+	require.Equal(t, writer.tries, writer.turns)
+	require.Greater(t, writer.turns, 2000)
+	require.Greater(t, list.turns, 2000)
+	require.Greater(t, slow.turns, 10)
+}
