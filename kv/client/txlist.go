@@ -22,8 +22,8 @@ const MaxTxnListKeys = core.MaxTxnListKeys
 // requires feature level 7. List fails with ErrInvalid if the transaction's lists would cover more
 // than MaxTxnListKeys keys, or if it would have to return a value that Increment has changed.
 func (tx *Tx) List(spec ListSpec) (Result, error) {
-	if tx.run == nil {
-		return Result{}, errTxFinished
+	if err := tx.beforeRead(); err != nil {
+		return Result{}, err
 	}
 	for {
 		res, known, err := tx.state.List(&spec)

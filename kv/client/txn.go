@@ -33,6 +33,9 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // to those keys then wait until it commits, for at most a second. An attempt that takes longer than
 // that may keep conflicting. f should not write these keys other than through tx.
 //
+// A transaction that only reads is retried on a consistent copy of what it has read before. It then
+// ends however long f takes, and no write waits for f.
+//
 // If f returns an error, the transaction has no effect and Txn returns that error unchanged. Errors
 // from the cluster are of type *Error, as for other writes. After ErrOutcomeUnknown the transaction
 // may have been applied, and Txn does not retry it.
@@ -45,7 +48,13 @@ func (c *Client) TxnOnce(ctx context.Context, items []Item, opts ...Option) (Res
 // is read and then put counts once. The limits are 128 and 2,048 at feature level 7, and both 128
 // below it. A read-only transaction normally writes nothing in the cluster.
 func (c *Client) Txn(ctx context.Context, f func(tx *Tx) error) error {
-	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64(), Reserve: true, WallTime: time.Now().UnixNano()}) // ctx provides the deadline
+	return c.runTxn(ctx, true, f)
+}
+
+// runTxn runs a transaction. mayCopy is core.TxnSpec.Copy.
+func (c *Client) runTxn(ctx context.Context, mayCopy bool, f func(tx *Tx) error) error {
+	// ctx provides the deadline.
+	run := core.NewTxnRun(core.TxnSpec{Seed: rand.Uint64(), Reserve: true, WallTime: time.Now().UnixNano(), Copy: mayCopy})
 	for step := run.Begin(c.now()); ; {
 		switch step.Action {
 		case core.TxnExecute:
@@ -130,8 +139,8 @@ func (tx *Tx) Get(key []byte) ([]byte, error) {
 
 // MultiGet is like Get for several keys, which it reads in parallel.
 func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
-	if tx.run == nil {
-		return nil, errTxFinished
+	if err := tx.beforeRead(); err != nil {
+		return nil, err
 	}
 	step, err := tx.run.Read(keys...)
 	if err != nil {
@@ -150,8 +159,8 @@ func (tx *Tx) MultiGet(keys [][]byte) ([][]byte, error) {
 // PrefetchWithTTL reads the values and TTLs of keys in parallel, so that Get and TTL need no
 // further requests for them. The keys count as read.
 func (tx *Tx) PrefetchWithTTL(keys [][]byte) error {
-	if tx.run == nil {
-		return errTxFinished
+	if err := tx.beforeRead(); err != nil {
+		return err
 	}
 	step, err := tx.run.ReadWithTTL(keys...)
 	if err != nil {
@@ -162,8 +171,8 @@ func (tx *Tx) PrefetchWithTTL(keys [][]byte) error {
 
 // TTL returns the remaining TTL of key, or 0 if the key does not exist or does not expire.
 func (tx *Tx) TTL(key []byte) (time.Duration, error) {
-	if tx.run == nil {
-		return 0, errTxFinished
+	if err := tx.beforeRead(); err != nil {
+		return 0, err
 	}
 	step := tx.run.ReadTTL(key)
 	if err := tx.fetch(&step); err != nil {

@@ -194,4 +194,7 @@
 //	CORE-40 With TxnSpec.Reserve, each attempt after the second conflict, or after a read has met
 //	        another transaction's reservation, reserves what it reads. Its first read also claims
 //	        the keys of the previous attempt. The commit has the same conditions either way.
+//	CORE-41 With TxnSpec.Copy, a transaction that has not written retries on a copy: its previous
+//	        reads, repeated and validated after the attempt has begun. An attempt that only reads
+//	        from the copy needs no validation, and holds no reservation while its function runs.
 package core

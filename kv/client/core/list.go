@@ -3,19 +3,14 @@ package core
 import (
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-const (
-	// optimisticRounds is how often a List is read before it reserves its range.
-	optimisticRounds = 2
-	// The reservation of a List is for firstListHold, and doubles with each further round.
-	firstListHold, maxListHold = 100 * time.Millisecond, time.Second
-)
+// optimisticRounds is how often a List is read before it reserves its range.
+const optimisticRounds = 2
 
 // lister executes List operations (CORE-28). A List consists of rounds, and a round has up to three
 // phases, whose requests are the parts of the operation.
@@ -50,7 +45,9 @@ type listRun struct {
 	keys kvop.Range
 	// partitions are those that can have keys in the range, in ascending order.
 	partitions []uint64
-	rounds     int
+	// rounds counts the rounds that have sent a request, the last of them first at began.
+	rounds int
+	began  env.Instant
 	// reservation is the List's own, once it has had too many conflicts.
 	reservation *Reservation
 	open        []*op
@@ -61,7 +58,8 @@ type listRun struct {
 
 // listRound is the state of one attempt to read the range.
 type listRound struct {
-	phase listPhase
+	phase   listPhase
+	counted bool
 	// unasked are the partitions, and unread the sources, for which the phase has to start a part.
 	unasked []uint64
 	unread  []*listSource
@@ -114,12 +112,18 @@ func (l *lister) start(o *op) {
 
 func (l *lister) beginRound(o *op) {
 	run := o.list
-	if run.rounds++; run.rounds > optimisticRounds && o.spec.Reservation == nil {
-		hold := min(firstListHold<<min(run.rounds-optimisticRounds-1, maxDoublings), maxListHold)
-		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: hold, Shared: true}
-	}
 	run.listRound = listRound{unasked: slices.Clone(run.partitions), indexes: make([]uint64, len(run.partitions))}
 	l.ops.hold(o, splitting)
+}
+
+// countRound is called before the first request of a round, and gives it a reservation if it is
+// time for one.
+func (l *lister) countRound(now env.Instant, o *op) {
+	run := o.list
+	if run.rounds++; run.rounds > optimisticRounds && o.spec.Reservation == nil {
+		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: holdFor(now.Sub(run.began)), Shared: true}
+	}
+	run.began, run.counted = now, true
 }
 
 // group returns the group of one of a List's partitions.
@@ -137,6 +141,9 @@ func (l *lister) startPart(now env.Instant, parent *op) {
 	o.spec, o.read, o.deadline, o.parent = Op{Kind: List}, true, parent.deadline, parent
 	switch run.phase {
 	case listReading:
+		if !run.counted {
+			l.countRound(now, parent)
+		}
 		o.listCall = run.readCall(l.takeShare(now, run))
 		if o.spec.Reservation = run.reservation; run.reservation == nil {
 			o.spec.Reservation = parent.spec.Reservation

@@ -32,6 +32,8 @@ type fetchedRange struct {
 type seenRange struct {
 	keys   kvop.Range
 	source *fetchedRange
+	// spec is the function's list.
+	spec *ListSpec
 }
 
 // within returns the pairs in a range.
@@ -182,7 +184,7 @@ func (t *Tx) listFrom(f *fetchedRange, spec *ListSpec) (r Result, known bool, er
 		}
 		r.Pairs = append(r.Pairs, Pair{Key: bytes.Clone(p.Key), Value: bytes.Clone(p.Value), Version: p.Version})
 	}
-	if err := t.lists.protect(seenRange{keys, f}); err != nil {
+	if err := t.lists.protect(seenRange{keys, f, spec}); err != nil {
 		return Result{}, false, err
 	}
 	return r, true, nil

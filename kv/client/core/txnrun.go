@@ -28,6 +28,9 @@ type TxnSpec struct {
 	// The caller should then use TxnRun.Release, and Seed must differ between transactions.
 	Reserve  bool
 	WallTime int64
+	// Copy lets a transaction that only reads retry on a copy of its reads, instead of reserving them
+	// while its function runs. The caller must then use TxnRun.ToCopy.
+	Copy bool
 }
 
 // TxnAction is what the caller of a TxnRun must do next.
@@ -127,6 +130,10 @@ type txnAttempt struct {
 	tx *Tx
 	// requested is the number of keys in the current read that the function has asked for.
 	requested int
+	// copy is a finished transaction whose reads serve those of the attempt, or nil. usedCluster is
+	// set once the attempt has submitted an operation.
+	copy        *Tx
+	usedCluster bool
 	// void is set if the attempt must be repeated without a reservation.
 	void bool
 	// readErr is the error of the first read that failed.
@@ -143,7 +150,7 @@ type txnAttempt struct {
 // NewTxnRun returns a transaction that has not begun.
 func NewTxnRun(spec TxnSpec) *TxnRun {
 	r := &TxnRun{deadline: spec.Deadline, backoff: minConflictBackoff, step: TxnStep{Action: TxnBackOff}}
-	r.turn = txnTurn{allowed: spec.Reserve, since: spec.WallTime}
+	r.turn = txnTurn{allowed: spec.Reserve, mayCopy: spec.Copy, since: spec.WallTime}
 	r.random.Seed(spec.Seed, 0x74786e72756e)
 	return r
 }
@@ -195,7 +202,7 @@ func (r *TxnRun) read(keys [][]byte, withTTL bool) (TxnStep, error) {
 		if withTTL {
 			_, known = r.attempt.tx.TTL(key)
 		}
-		if !known {
+		if !known && !r.attempt.readFromCopy(key, withTTL) {
 			items = append(items, Item{Kind: Get, Key: key, ReadTTL: withTTL})
 		}
 	}
@@ -209,7 +216,7 @@ func (r *TxnRun) read(keys [][]byte, withTTL bool) (TxnStep, error) {
 // ReadTTL makes the TTL of key available to Tx.TTL, and fetches it if necessary.
 func (r *TxnRun) ReadTTL(key []byte) TxnStep {
 	r.expect("ReadTTL", TxnExecute, TxnResume)
-	if _, known := r.attempt.tx.TTL(key); known {
+	if _, known := r.attempt.tx.TTL(key); known || r.attempt.readFromCopy(key, true) {
 		return r.next(TxnStep{Action: TxnResume})
 	}
 	return r.submit(TxnRead, Op{Kind: Get, Key: key, ReadTTL: true})
@@ -242,6 +249,7 @@ func (r *TxnRun) Finish(funcErr error) TxnStep {
 // Completed reports the completion of the operation of the last step.
 func (r *TxnRun) Completed(now env.Instant, done *Completion) TxnStep {
 	r.expect("Completed", TxnRead, TxnCommit, TxnValidate)
+	r.turn.lastRead = now
 	if r.turn.completed(&r.step, done) {
 		r.attempt.void = true
 	}
@@ -301,7 +309,7 @@ func (r *TxnRun) committed(now env.Instant, res *Result) TxnStep {
 
 // validate reads the attempt's keys again, unless its reads cannot be inconsistent.
 func (r *TxnRun) validate() TxnStep {
-	if gets := r.attempt.tx.Gets(r.attempt.commitFailed); gets != nil {
+	if gets := r.attempt.tx.Gets(r.attempt.commitFailed); gets != nil && !r.attempt.onlyUsedCopy() {
 		return r.submit(TxnValidate, Op{Kind: Batch, Items: gets})
 	}
 	return r.conclude(nil)
@@ -368,7 +376,7 @@ func (r *TxnRun) end(result TxnResult) TxnStep {
 }
 
 func (r *TxnRun) submit(action TxnAction, op Op) TxnStep {
-	op.Deadline = r.deadline
+	op.Deadline, r.attempt.usedCluster = r.deadline, true
 	r.turn.attach(action, &op)
 	return r.next(TxnStep{Action: action, Op: op})
 }

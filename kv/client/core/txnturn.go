@@ -14,7 +14,7 @@ const (
 	// reserveAfter is the number of conflicts after which a transaction reserves its keys.
 	reserveAfter = 2
 	// minHold and maxHold bound the time for which an attempt asks. Between them it asks for twice
-	// as long as the previous attempt took, or had asked for.
+	// as long as the previous attempt took or, in a transaction that writes, had asked for.
 	minHold = 100 * time.Millisecond
 	maxHold = time.Second
 	// maxReservedAtOnce is the default of Config.MaxItems, which bounds the keys of one read.
@@ -32,9 +32,16 @@ type txnTurn struct {
 	// another transaction.
 	conflicts int
 	contended bool
-	// began is when the current attempt began, and current is its reservation, or nil.
-	began   env.Instant
-	current *Reservation
+	// writes is set once an attempt has had a write.
+	writes bool
+	// mayCopy is TxnSpec.Copy, and copies is set if the current attempt runs on a copy. toCopy is
+	// what it needs for that, until the caller has asked.
+	mayCopy, copies bool
+	toCopy          *ReadSet
+	// began is when the current attempt began, and lastRead when its latest operation ended. current
+	// is its reservation, or nil.
+	began, lastRead env.Instant
+	current         *Reservation
 	// expected are the keys that the previous attempt read, until this attempt has claimed them.
 	expected [][]byte
 	// claimed are the reads whose keys may still be reserved.
@@ -51,20 +58,33 @@ func (t *txnTurn) due() bool { return t.current == nil && t.wanted() }
 // begin starts an attempt. previous is the state of the last attempt, or nil.
 func (t *txnTurn) begin(now env.Instant, random *rand.PCG, previous *Tx) {
 	last := now.Sub(t.began)
-	if t.current != nil {
+	t.writes = t.writes || previous != nil && previous.Usage().Writes > 0
+	if !t.writes { // a reader must not ask for more because a node has denied it a reservation
+		last = t.lastRead.Sub(t.began)
+	} else if t.current != nil {
 		last = max(last, t.current.Hold)
 	}
-	t.began, t.current, t.expected, t.claimed = now, nil, nil, nil
-	if !t.wanted() {
+	t.began, t.current, t.expected, t.claimed, t.toCopy = now, nil, nil, nil, nil
+	// If a copy has not sufficed, what the function reads depends on keys that keep changing.
+	t.copies = t.mayCopy && previous != nil && len(previous.required) == 0 && !t.writes && !t.copies
+	if t.copies {
+		t.toCopy = previous.readSet()
 		return
 	}
-	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: min(max(2*last, minHold), maxHold)}
+	// A reader that outlasts its reservation would delay writers for nothing.
+	if !t.wanted() || !t.writes && last > maxHold {
+		return
+	}
+	t.current = &Reservation{ID: random.Uint64() | 1, Since: t.since, Hold: holdFor(last), Shared: !t.writes}
 	for _, k := range previous.keys {
 		if k.read.Kind != 0 {
 			t.expected = append(t.expected, k.key)
 		}
 	}
 }
+
+// holdFor returns how long to reserve keys for an attempt, given the duration of the last one.
+func holdFor(last time.Duration) time.Duration { return min(max(2*last, minHold), maxHold) }
 
 // withExpected appends the other keys of the previous attempt to the first read of an attempt.
 // Transactions that claim all their keys at once rarely wait for each other.
