@@ -27,7 +27,7 @@ var rewriteAPI = flag.Bool("rewrite-api", false, "write "+releasedAPI+" with tod
 // releasedPackages may be imported by anyone.
 var releasedPackages = []string{
 	"checker", "checker/history", "checker/jepsen", "checker/linear", "checker/objects", "checker/txn", "checker/verdict",
-	"hashing", "kv/client", "kv/client/core", "kv/kvpb", "raft", "raft/confchange", "testsuite/live/target",
+	"hashing", "kv/client", "kv/client/core", "kv/kvpb", "kv/kvpb/storepb", "raft", "raft/confchange", "testsuite/live/target",
 	"attack", "attack/driver", "attack/driver/etcd", "attack/driver/exec", "attack/driver/http", "attack/driver/redis",
 	// Implementations of target.Store import it for the type of their network.
 	"testsuite/live/proxy",

@@ -12,11 +12,16 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
-const releasedWire = "testdata/wire.txt"
+// releasedWire maps each list of released messages to today's definitions.
+var releasedWire = map[string]protoreflect.FileDescriptor{
+	"testdata/wire.txt":  kvpb.File_kv_kvpb_kvpb_proto,
+	"testdata/store.txt": storepb.File_kv_kvpb_storepb_holdfast_proto,
+}
 
-var rewriteWire = flag.Bool("rewrite-wire", false, "write "+releasedWire+" with today's messages; only for a release")
+var rewriteWire = flag.Bool("rewrite-wire", false, "write the lists in testdata with today's messages; only for a release")
 
 // wire lists what programs of different versions must agree on.
 func wire(f protoreflect.FileDescriptor) []string {
@@ -57,14 +62,16 @@ func wire(f protoreflect.FileDescriptor) []string {
 // Method: methods, enum values and fields with their numbers and types are compared with the
 // released ones; more is fine.
 func TestReleasedMessagesStay(t *testing.T) {
-	today := wire(kvpb.File_kv_kvpb_kvpb_proto)
-	if *rewriteWire {
-		require.NoError(t, os.WriteFile(releasedWire, []byte(strings.Join(today, "\n")+"\n"), 0o644))
+	for list, file := range releasedWire {
+		today := wire(file)
+		if *rewriteWire {
+			require.NoError(t, os.WriteFile(list, []byte(strings.Join(today, "\n")+"\n"), 0o644))
+		}
+		content, err := os.ReadFile(list)
+		require.NoError(t, err)
+		lost := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(content)), "\n"), func(line string) bool {
+			return slices.Contains(today, line)
+		})
+		require.Empty(t, lost, "released programs send and expect these: keep them, and add fields and methods with new numbers and names")
 	}
-	content, err := os.ReadFile(releasedWire)
-	require.NoError(t, err)
-	lost := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(content)), "\n"), func(line string) bool {
-		return slices.Contains(today, line)
-	})
-	require.Empty(t, lost, "released programs send and expect these: keep them, and add fields and methods with new numbers and names")
 }
