@@ -16,9 +16,9 @@ import (
 )
 
 // The commits of the released versions.
-const firstRelease, secondRelease = "5506c95", "ec1f492"
+const firstRelease, secondRelease, thirdRelease = "5506c95", "ec1f492", "edcdb9d7"
 
-var releases = []string{firstRelease, secondRelease}
+var releases = []string{firstRelease, secondRelease, thirdRelease}
 
 // set is the data of one released cluster of three nodes.
 type set struct {
@@ -51,6 +51,8 @@ var (
 		shardedSet,
 		{commit: secondRelease, name: "onegroup", partitions: 0, erased: erased, killed: true},
 		{commit: secondRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
+		{commit: thirdRelease, name: "sharded", partitions: 4, flags: compactSoon, erased: erased},
+		{commit: thirdRelease, name: "secure", partitions: 4, erased: erased, killed: true, secure: true},
 	}
 )
 
@@ -58,6 +60,12 @@ func (s set) String() string { return s.commit + "-" + s.name }
 
 // hasFeatures reports whether the set has TTLs, leases, counters, a watch position and backups.
 func (s set) hasFeatures() bool { return s.commit != firstRelease }
+
+// hasFullBackups reports whether the backups of the set have its TTLs and users.
+func (s set) hasFullBackups() bool { return s.hasFeatures() && s.commit != secondRelease }
+
+// hasStoreLease reports whether the set has a lease and a lock of the gRPC service Store.
+func (s set) hasStoreLease() bool { return s.hasFullBackups() && !s.secure }
 
 // entry is what a key has.
 type entry struct {

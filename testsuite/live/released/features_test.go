@@ -112,26 +112,37 @@ func requireUsers(ctx context.Context, t *testing.T, c *site) {
 	}
 }
 
-// Goal: a released chain of a full and an incremental backup is restored whole, with a warning
-// about what such backups lack. Method: restore it into a new node, and compare all values.
+// Goal: a released chain of a full and an incremental backup is restored whole: with its TTLs and
+// users, or with a warning if it is too old to have them. Method: restore it into a new node, and
+// compare all values.
 func TestReleasedBackupsAreRestored(t *testing.T) {
 	binary := today(t)
 	for _, s := range sets {
-		if !s.hasFeatures() || s.secure {
+		if !s.hasFeatures() || s.secure && !s.hasFullBackups() {
 			continue
 		}
 		t.Run(s.String(), func(t *testing.T) {
 			t.Parallel()
-			ctx, from := patience(t, 5*time.Minute), t.TempDir()
-			want := s.unpack(t, from)
+			ctx, dir := patience(t, 5*time.Minute), t.TempDir()
+			want := s.unpack(t, dir)
 			// The lock was taken after the last backup.
 			maps.DeleteFunc(want, func(key string, _ entry) bool { return strings.Contains(key, lockName) })
 			s.flags = []string{"--replicas", "1"}
-			c := s.newSite(t, binary, t.TempDir(), 1)
+			c := s.newSite(t, binary, dir, 1)
+			require.NoError(t, os.RemoveAll(c.Data(1)))
 			require.NoError(t, c.StartAll(ctx, 1))
-			restored := c.run(ctx, t, "backup", "restore", filepath.Join(from, "backups"))
-			require.Contains(t, restored.Stderr, "warning")
-			requireKeys(ctx, t, c.dial(ctx, t, ""), want, s.erased)
+			restored, user := c.run(ctx, t, "backup", "restore", c.path("backups")), c.dial(ctx, t, c.operator)
+			requireKeys(ctx, t, user, want, s.erased)
+			if !s.hasFullBackups() {
+				require.Contains(t, restored.Stderr, "warning")
+				return
+			}
+			r, err := user.TTL(ctx, []byte(ttlKey))
+			require.NoError(t, err)
+			require.InDelta(t, longTTL.Hours(), r.TTL.Hours(), 100)
+			if s.secure {
+				requireUsers(ctx, t, c)
+			}
 		})
 	}
 }

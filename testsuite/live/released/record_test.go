@@ -23,8 +23,8 @@ import (
 
 var record = flag.String("record", "", "write testdata/COMMIT.tar.zst with the program of this released commit")
 
-// TestRecordRelease has a released program write its sets. Only that program's commands touch the
-// data.
+// TestRecordRelease has a released program write its sets. Only that program's commands and
+// its gRPC service touch the data.
 func TestRecordRelease(t *testing.T) {
 	if *record == "" {
 		t.Skip("only for a release: see CONTRIBUTING.md")
@@ -69,6 +69,12 @@ func (s set) record(t *testing.T, binary, root string) {
 	run("put", ttlKey, "expires", "--ttl", longTTL.String())
 	run("incr", counterKey, "40")
 	run("txn", "put account/a 100", "put account/b 100", "put account/c 100", "put account/d 100")
+	if s.secure {
+		recordUsers(ctx, t, c)
+	}
+	if s.hasStoreLease() {
+		recordStoreLease(ctx, t, c)
+	}
 	require.NoError(t, os.Mkdir(c.path("backups"), 0o700))
 	run("backup", "create", c.path("backups"), "--rate", "0")
 
@@ -85,9 +91,6 @@ func (s set) record(t *testing.T, binary, root string) {
 	kill := c.background(ctx, t, output, "lock", lockName, "--ttl", longTTL.String(), "--", "sh", "-c", "echo holding; cat")
 	awaitText(ctx, t, output, "holding")
 	kill()
-	if s.secure {
-		recordUsers(ctx, t, c)
-	}
 	keys := c.run(ctx, t, "scan", "--limit", "0", "-o", "json")
 	require.NoError(t, os.WriteFile(dir+".keys.json", []byte(keys.Stdout), 0o600))
 	end := c.Stop
