@@ -92,7 +92,7 @@ const (
 	ReservationWait     Name = "reservation_wait_ms"
 	ReservationPatience Name = "reservation_patience_ms"
 	// ReservationRevoked reports that a reservation has lost its protection before its time: to an
-	// older reservation, or to a write that had waited for too long.
+	// older reservation, to a write that had waited for too long, or to the debt of its class.
 	ReservationRevoked Name = "reservation_revoked"
 )
 
