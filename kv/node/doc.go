@@ -83,4 +83,5 @@
 //	NODE-31 A node reports that it is cut off after a few election timeouts in which it has heard
 //	        neither from the metadata group nor from the leaders of many of its replicas. Time in
 //	        which the node did not run is not counted, and the report affects no group.
+//	NODE-35 The writes that a node has started are bounded, and lease renewals overtake all others.
 package node

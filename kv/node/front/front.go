@@ -86,10 +86,11 @@ type backend struct {
 // Front serves the requests of clients.
 type Front struct {
 	backend
-	large     largeWrites
-	snapshots snapshots
-	ranges    rangeReads
-	watches   watches
+	large        largeWrites
+	writes, txns backlog
+	snapshots    snapshots
+	ranges       rangeReads
+	watches      watches
 	// Transactions is a component of the node in its own right, since it exchanges messages with
 	// other nodes.
 	Transactions *Transactions
@@ -99,6 +100,7 @@ type Front struct {
 func New(cfg Config, deps Deps) *Front {
 	f := &Front{backend: backend{cfg: cfg, Deps: deps}}
 	f.large.backend, f.snapshots.backend = &f.backend, &f.backend
+	f.writes, f.txns = newBacklog(&f.backend), newBacklog(&f.backend)
 	f.ranges.init(&f.backend)
 	f.reservations = newReservations(&f.backend)
 	f.Transactions = newTransactions(&f.backend)
@@ -139,6 +141,8 @@ func (f *Front) Request(req *kvpb.Request, reply func(*kvpb.Response)) {
 func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 	f.reservations.Turn(now)
 	f.large.admit(now)
+	f.writes.turn()
+	f.txns.turn()
 	f.ranges.beginCuts()
 	return env.Never
 }
@@ -146,13 +150,19 @@ func (f *Front) BeforeGroups(now env.Instant) env.Instant {
 // AfterGroups starts to read ranges, releases idle views, and returns when the front needs
 // another turn.
 func (f *Front) AfterGroups(now env.Instant) env.Instant {
-	return min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
+	due := min(f.reservations.Due(now), f.large.due(now), f.snapshots.expire(now), f.ranges.turn(now))
+	if f.writes.due() || f.txns.due() {
+		return now
+	}
+	return due
 }
 
 // Stop rejects the requests that have not reached a replica, and releases all cluster snapshots.
 func (f *Front) Stop() {
 	f.reservations.Stop()
 	f.large.stop()
+	f.writes.stop()
+	f.txns.stop()
 	f.snapshots.stop()
 	f.ranges.stop()
 }
@@ -165,7 +175,7 @@ type Usage struct {
 	// RangeReads counts the range reads without a response, and KeptCuts the cuts that are kept for
 	// further pages.
 	RangeReads, KeptCuts int
-	// LargeBytes is the size of the large writes that have no response yet.
+	// LargeBytes is the size of the large writes that have no response yet, and of the backlogs.
 	LargeBytes int
 	// Transactions counts the transactions that the node coordinates.
 	Transactions int
@@ -177,7 +187,7 @@ func (f *Front) Usage() Usage {
 	return Usage{
 		Watches: f.watches.count, SnapshotViews: len(f.snapshots.views),
 		RangeReads: f.ranges.pending, KeptCuts: len(f.ranges.pager.kept),
-		LargeBytes: f.large.waitingBytes + f.large.admittedBytes, Transactions: f.Transactions.manager.Running(),
+		LargeBytes: f.large.waitingBytes + f.large.admittedBytes + f.writes.waiting + f.txns.waiting, Transactions: f.Transactions.manager.Running(),
 		Reservations: f.reservations.Usage(),
 	}
 }

@@ -16,7 +16,8 @@ type Large struct {
 	// Bytes is the size from which a write is large. 0 disables admission control.
 	Bytes int
 	// Alone limits the bytes in flight while there are no small writes, and Shared while there are.
-	// One write is always admitted, whatever its size.
+	// One write is always admitted, whatever its size. Alone also limits all other writes in
+	// flight, and Waiting their backlog.
 	Alone, Shared int
 	// Pause is the delay between two batches while there are small writes, as a multiple of the
 	// duration of the last batch. Large writes thus get 1/(1+Pause) of the node's time.

@@ -34,6 +34,10 @@ type request struct {
 	size int
 	// admittedBy is set from the admission of a large write until its response.
 	admittedBy *largeWrites
+	// startedBy is set from the start of any other write until its response, and cost is its share
+	// of the backlog.
+	startedBy *backlogQueue
+	cost      int
 	// write lets reservations delay a write, or wait for it.
 	write reserve.Write
 }
@@ -50,6 +54,9 @@ func (q *request) use() *replica.Replica { return q.Replicas.Use(q.replica) }
 func (q *request) respond(resp *kvpb.Response) {
 	if q.admittedBy != nil {
 		q.admittedBy.finished(q)
+	}
+	if q.startedBy != nil {
+		q.startedBy.finished(q)
 	}
 	q.reservations.responded(q, resp.Code)
 	resp.Id = q.id

@@ -82,9 +82,9 @@ func (q *request) place() (placed []placedOp, err error) {
 			first = uint64(q.Directory.Table().Cluster.Partition(op.Key))
 			last = first
 		}
-		if kind, _ := kvop.KindOf(op.Kind); kind.UsesLease() && op.Lease != 0 && first != uint64(coordinator) {
-			return nil, fmt.Errorf("key %q uses a lease, so it must be in the transaction's coordinator partition (%d), but it is in partition %d",
-				op.Key, coordinator, first)
+		if kind, _ := kvop.KindOf(op.Kind); kind.UsesLease() && !kind.Writes() && first != uint64(coordinator) {
+			return nil, fmt.Errorf("key %q is for a %v, so it must be in the transaction's coordinator partition (%d), but it is in partition %d",
+				op.Key, kind, coordinator, first)
 		}
 		for g := first; g <= last; g++ {
 			placed = append(placed, placedOp{raft.GroupID(g), i})

@@ -33,12 +33,18 @@ func (f *Front) write(q *request) {
 
 // admitted proposes a write that no reservation delays any longer.
 func (f *Front) admitted(q *request) {
-	if f.Run.Stopped() {
+	switch {
+	case f.Run.Stopped():
 		q.rejectStopped()
-	} else if !f.large.handle(q) {
-		q.propose(q.encode(f.Host.WallNow()))
+	case f.large.handle(q):
+	case f.writes.admit(q):
+		q.encodeAndPropose()
+	default:
+		f.writes.delay(q, q.encodeAndPropose)
 	}
 }
+
+func (q *request) encodeAndPropose() { q.propose(q.encode(q.Host.WallNow())) }
 
 // encode returns the encoded command of a write. The leader's wall clock is only a proposal for the
 // log time, and applying the entry reads no clock (mutant COMM-16).
