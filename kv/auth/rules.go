@@ -53,7 +53,7 @@ var rules = buildRules(map[Permissions]string{
 	View: `Cluster.Status Cluster.Placement Cluster.Recent`,
 	Operate: `
 		Cluster.ChangeMembers Cluster.TransferLeader Cluster.ManageNode Cluster.Upgrade Cluster.Access
-		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version
+		RESTORE_BEGIN RESTORE_PUT RESTORE_END Request.restore Request.restore_base Op.version Op.restored_lease
 		LIST_LEASES Request.lease_after`,
 	Peer: `
 		Peer.Connect PeerFrame.hello PeerFrame.payloads

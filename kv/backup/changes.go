@@ -55,7 +55,7 @@ func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[E
 			case !known || was.Version != e.Version || was.TTL != 0 && e.TTL == 0:
 				yield(Entry{}, ChainError{errDiverged})
 				return
-			case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased:
+			case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased || was.Lease != e.Lease:
 				if e.Value, e.ttlOnly = nil, true; !yield(e, nil) {
 					return
 				}

@@ -233,7 +233,10 @@ func (r *reader) ttl(e *Entry) bool {
 	r.block = r.block[2:]
 	millis, ok := r.number()
 	e.TTL, e.Leased, e.ttlOnly = time.Duration(millis)*time.Millisecond, flags&flagLeased != 0, flags&flagTTLOnly != 0
-	return ok && millis > 0 && millis <= uint64(math.MaxInt64/time.Millisecond) && flags <= flagLeased|flagTTLOnly
+	if ok && flags&flagLeaseID != 0 {
+		e.Lease, ok = r.number()
+	}
+	return ok && millis > 0 && millis <= uint64(math.MaxInt64/time.Millisecond) && flags <= flagLeased|flagTTLOnly|flagLeaseID
 }
 
 func (r *reader) number() (uint64, bool) {

@@ -14,8 +14,9 @@ import (
 
 const (
 	magic = "HOLDFBAK"
-	// version is the format that is written. Version 1 is the same without TTLs and users.
-	version = 2
+	// version is the format that is written. Version 2 is the same without the IDs of leases, and
+	// version 1 also lacks TTLs and users.
+	version = 3
 
 	// blockSize is the size at which a block ends.
 	blockSize = 256 << 10
@@ -41,6 +42,7 @@ const (
 const (
 	flagLeased  = 1
 	flagTTLOnly = 2
+	flagLeaseID = 4
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -54,9 +56,10 @@ type Entry struct {
 	// Version is 0 if the key was deleted since the parent of an incremental backup.
 	Version uint64
 	// TTL is how long the key has left, or 0 if it does not expire. Leased reports whether it
-	// expires with a lease.
+	// expires with a lease. Lease is the ID of that lease, or 0 if it was not recorded.
 	TTL    time.Duration
 	Leased bool
+	Lease  uint64
 	// ttlOnly marks an entry of an incremental backup that leaves the value to an earlier backup.
 	ttlOnly bool
 }
@@ -200,7 +203,14 @@ func appendTTL(dst []byte, e *Entry) []byte {
 	if e.ttlOnly {
 		flags |= flagTTLOnly
 	}
-	return binary.AppendUvarint(append(dst, 0, flags), uint64((e.TTL-1)/time.Millisecond+1))
+	if e.Lease != 0 {
+		flags |= flagLeaseID
+	}
+	dst = binary.AppendUvarint(append(dst, 0, flags), uint64((e.TTL-1)/time.Millisecond+1))
+	if e.Lease != 0 {
+		dst = binary.AppendUvarint(dst, e.Lease)
+	}
+	return dst
 }
 
 func (b *writer) flush() error {

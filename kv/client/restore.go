@@ -91,8 +91,10 @@ func (c *Client) newRestore(id uint64, op, hint string) *Restore {
 // Put is efficient with thousands of them at once. If it returns nil, they are durable; after an
 // error, put all of them again.
 //
-// A pair with a TTL expires that long after Put, even if it belonged to a lease. TTLs require
-// feature level 7; otherwise the error is ErrInvalid.
+// A pair with a TTL expires that long after Put. TTLs require feature level 7; otherwise the error
+// is ErrInvalid. From level 8 on, the pairs of a lease stay attached to it, and those in one
+// partition expire together with the last of them. Put skips the keys of locks and the records of
+// leases (core.IsLockKey, core.IsLeaseRecord), so every lock is free in the new cluster.
 func (r *Restore) Put(ctx context.Context, pairs []RestoredPair) error {
 	ops := make([]*kvpb.Op, len(pairs))
 	for i := range pairs {

@@ -290,7 +290,7 @@ func (s *Snapshot) Page(ctx context.Context, p SnapshotPage) (pairs []Pair, more
 	}
 	for _, x := range resp.Pairs {
 		pairs = append(pairs, Pair{
-			Key: x.Key, Value: x.Value, Version: x.Version, TTL: time.Duration(x.TtlMs) * time.Millisecond, Leased: x.Leased,
+			Key: x.Key, Value: x.Value, Version: x.Version, TTL: time.Duration(x.TtlMs) * time.Millisecond, Leased: x.Leased, Lease: x.Lease,
 		})
 	}
 	return pairs, resp.More, nil

@@ -23,7 +23,7 @@ type Op struct {
 	Version uint64
 	// Delta is the amount that Increment adds.
 	Delta int64
-	// Lease is the ID of the lease that LeasedPut and the lease operations use.
+	// Lease is the ID of the lease that LeasedPut, Restore and the lease operations use.
 	Lease uint64
 	// TTL is an argument of LeasedPut, GrantLease, Expire and Restore.
 	TTL time.Duration
@@ -42,6 +42,9 @@ func (op *Op) HasUser() bool { return op.Kind == GrantLease && len(op.User) > 0 
 // RestoresTTL reports whether the operation restores a key that expires.
 func (op *Op) RestoresTTL() bool { return op.Kind == Restore && op.TTL != 0 }
 
+// RestoresLease reports whether the operation restores a key together with its lease.
+func (op *Op) RestoresLease() bool { return op.RestoresTTL() && op.Lease != 0 }
+
 // HasLongTTL reports whether the operation gives a key a TTL beyond MaxPortableTTL.
 func (op *Op) HasLongTTL() bool {
 	return op.TTL > MaxPortableTTL && (op.Kind == LeasedPut || op.Kind == Expire)
@@ -50,6 +53,8 @@ func (op *Op) HasLongTTL() bool {
 // Level returns the lowest feature level that supports the operation with its arguments.
 func (op *Op) Level() uint64 {
 	switch {
+	case op.RestoresLease():
+		return feature.LevelDeletion
 	case op.HasUser(), op.RestoresTTL(), op.HasLongTTL():
 		return feature.LevelBounds
 	case op.Expiry:

@@ -818,6 +818,9 @@ type Op struct {
 	CondValue   []byte                 `protobuf:"bytes,6,opt,name=cond_value,json=condValue,proto3" json:"cond_value,omitempty"`
 	// version, for RESTORE_PUT, is the version that the key has in the backup.
 	Version uint64 `protobuf:"varint,20,opt,name=version,proto3" json:"version,omitempty"`
+	// restored_lease, for a LEASED_PUT in RESTORE_PUT, is the lease that the key has in the backup.
+	// The lease is created, and lasts for at least ttl_ms. This requires feature level 8.
+	RestoredLease uint64 `protobuf:"fixed64,21,opt,name=restored_lease,json=restoredLease,proto3" json:"restored_lease,omitempty"`
 	// delta is the amount that INCREMENT adds.
 	Delta int64 `protobuf:"zigzag64,40,opt,name=delta,proto3" json:"delta,omitempty"`
 	// lease is the ID of a lease. The client chooses it at random, and sets its highest bit.
@@ -912,6 +915,13 @@ func (x *Op) GetCondValue() []byte {
 func (x *Op) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
+	}
+	return 0
+}
+
+func (x *Op) GetRestoredLease() uint64 {
+	if x != nil {
+		return x.RestoredLease
 	}
 	return 0
 }
@@ -1026,7 +1036,9 @@ func (x *RangeDigest) GetSum() uint64 {
 type OpResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// found reports whether the key existed. For a put or a delete, it refers to the state before the
-	// op. It is only set for gets, deletes and ops with a condition.
+	// op. It is only set for gets, deletes and ops with a condition. For END_LEASE, from feature
+	// level 8 on, it reports that the lease or some of its keys were still there: repeat the op until
+	// it is false, and they are gone.
 	Found bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	// version of the value that was read or written or, if the condition failed, of the actual value.
 	Version uint64 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
@@ -2735,8 +2747,10 @@ type Pair struct {
 	Version uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// ttl_ms, with scan_ttl, is the key's remaining TTL, or 0 if the key does not expire. leased is
 	// set if the key expires with a lease, and ttl_ms is then the remaining TTL of that lease.
-	TtlMs         uint64 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	Leased        bool   `protobuf:"varint,5,opt,name=leased,proto3" json:"leased,omitempty"`
+	TtlMs  uint64 `protobuf:"varint,4,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	Leased bool   `protobuf:"varint,5,opt,name=leased,proto3" json:"leased,omitempty"`
+	// lease is the ID of that lease. Nodes of older versions do not set it.
+	Lease         uint64 `protobuf:"fixed64,6,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2804,6 +2818,13 @@ func (x *Pair) GetLeased() bool {
 		return x.Leased
 	}
 	return false
+}
+
+func (x *Pair) GetLease() uint64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
 }
 
 // RoutingTable maps keys to partitions, and partitions to nodes. The first mapping never changes in
@@ -7001,7 +7022,7 @@ var File_kv_kvpb_kvpb_proto protoreflect.FileDescriptor
 
 const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\n" +
-	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\x99\x03\n" +
+	"\x12kv/kvpb/kvpb.proto\x12\vholdfast.v1\"\xc0\x03\n" +
 	"\x02Op\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.holdfast.v1.OpKindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -7010,7 +7031,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\fcond_version\x18\x05 \x01(\x04R\vcondVersion\x12\x1d\n" +
 	"\n" +
 	"cond_value\x18\x06 \x01(\fR\tcondValue\x12\x18\n" +
-	"\aversion\x18\x14 \x01(\x04R\aversion\x12\x14\n" +
+	"\aversion\x18\x14 \x01(\x04R\aversion\x12%\n" +
+	"\x0erestored_lease\x18\x15 \x01(\x06R\rrestoredLease\x12\x14\n" +
 	"\x05delta\x18( \x01(\x12R\x05delta\x12\x14\n" +
 	"\x05lease\x18) \x01(\x06R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18* \x01(\x04R\x05ttlMs\x12\x1b\n" +
@@ -7183,13 +7205,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x16\n" +
 	"\x06erased\x18\x04 \x01(\bR\x06erased\x12\x14\n" +
-	"\x05index\x18\x05 \x01(\x04R\x05index\"w\n" +
+	"\x05index\x18\x05 \x01(\x04R\x05index\"\x8d\x01\n" +
 	"\x04Pair\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x15\n" +
 	"\x06ttl_ms\x18\x04 \x01(\x04R\x05ttlMs\x12\x16\n" +
-	"\x06leased\x18\x05 \x01(\bR\x06leased\"\xfd\x01\n" +
+	"\x06leased\x18\x05 \x01(\bR\x06leased\x12\x14\n" +
+	"\x05lease\x18\x06 \x01(\x06R\x05lease\"\xfd\x01\n" +
 	"\fRoutingTable\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x1e\n" +
 	"\n" +

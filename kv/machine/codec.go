@@ -43,6 +43,9 @@ const (
 	tagUser   = 0x80
 )
 
+// tagLease says that a lease follows the TTL of a kvop.Restore. It takes the place of the condition.
+const tagLease = 0x10
+
 func appendOp(dst []byte, op *kvop.Op) []byte {
 	tag := byte(op.Kind) | byte(op.Cond)<<4
 	if op.Expiry || op.RestoresTTL() {
@@ -50,6 +53,9 @@ func appendOp(dst []byte, op *kvop.Op) []byte {
 	}
 	if op.HasUser() {
 		tag |= tagUser
+	}
+	if op.RestoresLease() {
+		tag |= tagLease
 	}
 	dst = canon.AppendString(append(dst, tag), op.Key)
 	switch op.Kind {
@@ -59,6 +65,9 @@ func appendOp(dst []byte, op *kvop.Op) []byte {
 		dst = binary.AppendUvarint(canon.AppendString(dst, op.Value), op.Version)
 		if op.RestoresTTL() {
 			dst = binary.AppendUvarint(dst, uint64(op.TTL))
+		}
+		if op.RestoresLease() {
+			dst = binary.AppendUvarint(dst, op.Lease)
 		}
 	case kvop.Increment:
 		dst = binary.AppendVarint(dst, op.Delta)
@@ -147,6 +156,10 @@ func decodeOp(op *kvop.Op, r *canon.Reader) error {
 		if op.Expiry {
 			op.TTL = time.Duration(r.Uvarint())
 			op.Expiry = op.TTL == 0 // rejected below
+		}
+		if op.TTL != 0 && op.Cond == tagLease>>4 {
+			op.Lease, op.Cond = r.Uvarint(), kvop.CondNone
+			op.Expiry = op.Lease < kvop.LeaseBit // rejected below
 		}
 	case kvop.Increment:
 		delta := r.Uvarint()

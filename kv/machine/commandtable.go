@@ -142,6 +142,9 @@ func (c *Command) Level() uint64 {
 		level = max(level, op.Level())
 		if c.Kind == CmdPrepare && op.Kind == kvop.LeasedPut {
 			level = max(level, feature.LevelExpiry)
+			if op.Lease != 0 {
+				level = max(level, feature.LevelDeletion)
+			}
 		}
 	}
 	return level
@@ -152,7 +155,7 @@ var (
 	errSeqNoSession  = errors.New("a sequence number needs a session")
 	errRestoreZero   = errors.New("a restore needs an ID of at least 1")
 	errTxnID         = errors.New("the ID of the transaction is incomplete")
-	errPreparedLease = errors.New("only the coordinator partition of a transaction can use a lease")
+	errPreparedLease = errors.New("only the coordinator partition of a transaction can grant, renew or revoke a lease")
 	errQueryRefs     = errors.New("a query for a decision must name exactly one prepared transaction")
 )
 
@@ -191,7 +194,7 @@ func checkPrepare(c *Command) error {
 	switch {
 	case c.Txn.Coordinator == 0 || c.Session == 0 || c.Seq == 0:
 		return errTxnID
-	case slices.ContainsFunc(c.Ops, func(op kvop.Op) bool { return op.Lease != 0 }):
+	case slices.ContainsFunc(c.Ops, func(op kvop.Op) bool { return op.Lease != 0 && op.Kind != kvop.LeasedPut }):
 		return errPreparedLease
 	}
 	return nil

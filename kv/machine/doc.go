@@ -180,6 +180,9 @@
 //	MACH-26 From LevelDeletion on, the journal has the Result.Changes of every applied entry from
 //	        its first index on, even after a crash. It is bounded by the log and by Limits, and
 //	        affects no command.
+//	MACH-30 From LevelDeletion on, a participant can put keys with a lease. A lease that has ended is
+//	        kept until it has no keys and no prepared transaction uses it, and until then a
+//	        revocation reports it as found.
 //
 // A leader whose wall clock is far ahead advances the log time, and thereby expires sessions. Their
 // clients get StatusSessionUnknown, and nothing is executed twice.

@@ -219,7 +219,7 @@ func (x *executor) apply(e evaluated, i int, version uint64) error {
 		current.TTL = res.TTL // set by evaluateGet
 		*res = current
 	case updatesLease:
-		x.leases.apply(op)
+		x.leases.apply(op, res)
 	case checksRange:
 	}
 	res.Applied = true

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/raft/canon"
 )
@@ -20,6 +21,8 @@ type leaseTable struct {
 	queue leaseQueue
 	// byUser counts the leases of each user who has any.
 	byUser map[string]int
+	// pinned counts the prepared operations that will attach a key to each lease (MACH-30).
+	pinned map[uint64]int
 	// overdue is set if a lease or a key has expired but has not been deleted yet.
 	overdue bool
 }
@@ -45,7 +48,7 @@ type LeaseState struct {
 }
 
 func newLeaseTable(store *store, limits *Limits) *leaseTable {
-	return &leaseTable{store: store, limits: limits, clock: 1, byID: map[uint64]lease{}, byUser: map[string]int{}}
+	return &leaseTable{store: store, limits: limits, clock: 1, byID: map[uint64]lease{}, byUser: map[string]int{}, pinned: map[uint64]int{}}
 }
 
 func (t *leaseTable) load() error {
@@ -112,14 +115,16 @@ func (t *leaseTable) allows(earlier evaluated, op *kvop.Op) bool {
 }
 
 // apply grants, renews or revokes a lease. Revoking only makes the lease expire now: a later
-// CmdAdvanceLeaseTime deletes it and its keys.
-func (t *leaseTable) apply(op *kvop.Op) {
+// CmdAdvanceLeaseTime deletes it and its keys. From LevelDeletion on, the result of a revocation
+// shows whether that is still to come (MACH-30).
+func (t *leaseTable) apply(op *kvop.Op, res *OpResult) {
 	l := t.byID[op.Lease]
 	if op.Kind == kvop.RevokeLease {
 		if l.deadline == 0 {
 			return
 		}
 		t.overdue = true
+		res.Found = t.store.atLeast(feature.LevelDeletion)
 	}
 	if l.deadline == 0 && op.HasUser() {
 		l.user = string(op.User)
@@ -127,6 +132,33 @@ func (t *leaseTable) apply(op *kvop.Op) {
 		t.store.hasher.addBytes(op.User)
 	}
 	t.set(op.Lease, t.updated(l, op))
+}
+
+// restore makes the lease of a restored key last at least as long as the key, and reports whether
+// there is room for the lease.
+func (t *leaseTable) restore(op *kvop.Op) bool {
+	l, exists := t.byID[op.Lease]
+	if !exists && !t.hasRoomFor(nil) {
+		return false
+	}
+	if deadline := t.deadlineFor(int64(op.TTL)); deadline > l.deadline {
+		t.set(op.Lease, lease{ttl: max(l.ttl, int64(op.TTL)), deadline: deadline, user: l.user})
+	}
+	return true
+}
+
+// pin adds delta to the pins of the leases that the operations of a prepared transaction use.
+func (t *leaseTable) pin(ops []kvop.Op, delta int) {
+	for i := range ops {
+		id := ops[i].Lease
+		if id == 0 {
+			continue
+		}
+		t.pinned[id] += delta
+		if t.pinned[id] == 0 {
+			delete(t.pinned, id)
+		}
+	}
 }
 
 // updated returns a lease as a grant, a renewal or a revocation leaves it.

@@ -84,3 +84,23 @@ func TestManyKeysExpireInSteps(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, reports[0].Problems)
 }
+
+// Goal: a restored lease lasts as long as the last of its keys, and can be revoked.
+func TestRestoredKeysKeepTheirLease(t *testing.T) {
+	r := newTxnRig(t)
+	r.do(begin(7, 100))
+	for i, key := range []string{"a", "b", "c"} {
+		c := restored(7, key, "", 1)
+		c.Ops[0].Lease, c.Ops[0].TTL = lease, []time.Duration{time.Second, time.Hour, time.Second}[i]
+		require.Equal(t, machine.StatusOK, r.do(c).Status)
+	}
+	r.do(end(7))
+	r.reopen(tinyLimits())
+	r.pass(3 * time.Second)
+	require.True(t, r.get("b").Found)
+	r.do(apply(0, 0, onLease(kvop.RevokeLease, "a", lease, 0)))
+	r.pass(time.Second)
+	for _, key := range []string{"a", "b", "c"} {
+		require.False(t, r.get(key).Found, key)
+	}
+}

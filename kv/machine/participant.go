@@ -168,6 +168,7 @@ func (p *participant) add(txn *prepared) {
 		p.unreleased = append(p.unreleased, txn)
 	}
 	p.locks.update(txn.evaluated, true)
+	p.executor.leases.pin(txn.ops, 1)
 }
 
 // remove is the inverse of add.
@@ -178,6 +179,7 @@ func (p *participant) remove(txn *prepared) {
 	p.readBytes -= txn.readBytes
 	p.ended++
 	p.locks.update(txn.evaluated, false)
+	p.executor.leases.pin(txn.ops, -1)
 }
 
 func (p *participant) deleteRecord(txn *prepared) {

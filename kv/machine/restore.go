@@ -99,6 +99,9 @@ func (r *restorer) writeKey(op *kvop.Op) error {
 		if err != nil || current.Version == op.Version {
 			return err
 		}
+		if op.Lease != 0 && !r.expiries.leases.restore(op) {
+			op.Lease = 0 // the key still expires on time
+		}
 		r.expiries.set(op.Key, expiry{version: op.Version, trigger: r.expiries.triggerOf(op)})
 	}
 	r.store.put(op.Key, op.Value, op.Version)

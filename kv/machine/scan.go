@@ -10,10 +10,10 @@ import (
 type Pair struct {
 	Key, Value []byte
 	Version    uint64
-	// TTL is the key's remaining TTL, or 0 if it does not expire. Leased is set if the key is
-	// attached to a lease. Both are set only if Page.TTLs asks for them.
-	TTL    time.Duration
-	Leased bool
+	// TTL is the key's remaining TTL, or 0 if it does not expire. Lease is the lease that the key
+	// is attached to, or 0. Both are set only if Page.TTLs asks for them.
+	TTL   time.Duration
+	Lease uint64
 }
 
 // Page describes one page of a scan.

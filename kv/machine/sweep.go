@@ -13,7 +13,7 @@ type sweep struct {
 	index uint64
 	// budget is the number of attachments that it may still process.
 	budget int
-	// skipped is set if it has left a key for later because the key is locked.
+	// skipped is set if it has left a key or a lease for later because of a prepared transaction.
 	skipped bool
 	deleted []Change
 }
@@ -47,14 +47,17 @@ func (t *expiryTable) advance(c *Command, res *Result) error {
 	return err
 }
 
-// sweepLeases deletes the keys of expired leases, and each such lease once it has no keys left.
+// sweepLeases deletes the keys of expired leases, and each such lease once it has no keys left and
+// no prepared transaction can give it another one.
 func (t *expiryTable) sweepLeases(s *sweep) error {
 	for _, id := range t.leases.queue.due(t.leases.clock) {
 		complete, err := t.sweepRange(s, &t.leaseCursor, trigger(id), trigger(id)+1)
 		if err != nil || s.budget == 0 {
 			return err
 		}
-		if complete {
+		if t.leases.pinned[id] > 0 {
+			s.skipped = true
+		} else if complete {
 			t.leases.remove(id)
 		}
 	}

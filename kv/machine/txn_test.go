@@ -2,6 +2,7 @@ package machine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -264,4 +265,27 @@ func TestTransactionsSurviveRestarts(t *testing.T) {
 		require.NoError(rt, err)
 		require.Empty(rt, reports[0].Problems)
 	})
+}
+
+// Goal: MACH-30, a prepared put does not outlive a lease that ends before it commits, and the
+// revocation reports that something is left until then.
+func TestAPreparedPutPinsItsLease(t *testing.T) {
+	r := newTxnRig(t)
+	revoke := apply(0, 0, onLease(kvop.RevokeLease, "a", lease, 0))
+	require.Equal(t, machine.StatusConditionFailed, r.do(prepare(1, 1, onLease(kvop.LeasedPut, "a", lease, 0))).Status)
+	r.do(apply(0, 0, onLease(kvop.GrantLease, "a", lease, time.Hour)))
+	require.Equal(t, machine.StatusInvalid, r.do(prepare(2, 1, onLease(kvop.RenewLease, "a", lease, 0))).Status)
+	p := r.do(prepare(3, 1, onLease(kvop.LeasedPut, "a", lease, 0)))
+	require.Equal(t, machine.StatusOK, p.Status)
+
+	require.True(t, r.do(revoke).Ops[0].Found)
+	r.reopen(tinyLimits())
+	r.pass(time.Second)
+	require.True(t, r.do(revoke).Ops[0].Found)
+	r.do(commitPrepared(p.Index))
+	require.True(t, r.do(revoke).Ops[0].Found)
+	r.pass(time.Second)
+	require.False(t, r.do(revoke).Ops[0].Found)
+	require.False(t, r.get("a").Found)
+	require.Equal(t, machine.LeaseState{}, r.m.Leases())
 }

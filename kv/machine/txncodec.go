@@ -75,7 +75,7 @@ func cloneOps(ops []kvop.Op) []kvop.Op {
 	out := make([]kvop.Op, len(ops))
 	for i := range ops {
 		op := &ops[i]
-		out[i] = kvop.Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL}
+		out[i] = kvop.Op{Kind: op.Kind, Expiry: op.Expiry, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value), Delta: op.Delta, TTL: op.TTL, Lease: op.Lease}
 		if op.RangeArgs != nil {
 			out[i].RangeArgs = &kvop.RangeArgs{To: bytes.Clone(op.RangeArgs.To)}
 		}

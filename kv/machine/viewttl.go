@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/feature"
 )
 
-// addTTLs sets TTL and Leased for those pairs of a page that expire. The page may be in ascending
+// addTTLs sets TTL and Lease for those pairs of a page that expire. The page may be in ascending
 // or descending order.
 func (v *View) addTTLs(pairs []Pair) error {
 	if !v.anyExpiry || len(pairs) == 0 {
@@ -36,7 +36,10 @@ func (v *View) addTTLs(pairs []Pair) error {
 		if err != nil {
 			return err
 		}
-		pairs[i].TTL, pairs[i].Leased = remainingTTL(deadline, v.leaseTime, v.level), to.isLease()
+		pairs[i].TTL = remainingTTL(deadline, v.leaseTime, v.level)
+		if to.isLease() {
+			pairs[i].Lease = uint64(to)
+		}
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func remainingIn(t *testing.T, v *machine.View, page machine.Page) map[string]re
 		pairs, more, err := v.Scan(&page)
 		require.NoError(t, err)
 		for _, p := range pairs {
-			all[string(p.Key)], page.From = remaining{p.TTL, p.Leased}, p.Key
+			all[string(p.Key)], page.From = remaining{p.TTL, p.Lease != 0}, p.Key
 		}
 		if !more {
 			return all

@@ -17,9 +17,8 @@ func restoreInto(ctx context.Context, t *testing.T, c *client.Client, pairs []cl
 	require.NoError(t, r.Finish(ctx))
 }
 
-// A restore keeps TTLs, and the place of an old lock holder stays until its lease would have
-// expired. Fencing tokens grow from each cluster to the next, also if both start from the same
-// backup.
+// A restore keeps TTLs, but no lock. Fencing tokens grow from each cluster to the next, also if both
+// start from the same backup.
 func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)
@@ -40,8 +39,8 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 		_, c := found(t, 1, partitions, client.Config{})
 		restoreInto(ctx, t, c, backup, base)
 		pairs, _ := backupOf(ctx, t, c)
-		require.Len(t, pairs, 3)
-		for i, want := range []time.Duration{2 * time.Hour, time.Hour, 0} {
+		require.Len(t, pairs, 2)
+		for i, want := range []time.Duration{time.Hour, 0} {
 			require.LessOrEqual(t, pairs[i].TTL, want, "%s", pairs[i].Key)
 			require.GreaterOrEqual(t, pairs[i].TTL, want/2, "%s", pairs[i].Key)
 			require.False(t, pairs[i].Leased)
@@ -53,11 +52,9 @@ func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 			last = l.Token()
 			require.NoError(t, l.Unlock(ctx))
 		}
-		if partitions == 0 {
-			_, token, err := c.Holder(ctx, "busy")
-			require.NoError(t, err)
-			require.Equal(t, held.Token(), token)
-		}
+		_, token, err := c.Holder(ctx, "busy")
+		require.NoError(t, err)
+		require.Zero(t, token)
 	}
 }
 

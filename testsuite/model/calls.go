@@ -108,7 +108,7 @@ func (s *step) contradicts(r *core.ItemResult) (want string) {
 	case kvop.Expire:
 		ok = s.changed && written || !s.changed && !r.Applied
 	default:
-		ok = r.Applied
+		ok = r.Applied && (r.Found || !s.leaseRemained)
 	}
 	if ok {
 		return ""

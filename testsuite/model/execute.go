@@ -40,6 +40,8 @@ type step struct {
 	existed, changed bool
 	left             time.Duration
 	failed           bool
+	// leaseRemained is set if a revocation must report that something was left of its lease.
+	leaseRemained bool
 	// claimed is set once a recorded call accounts for the step.
 	claimed bool
 }
@@ -134,6 +136,7 @@ func (p *partition) run(x *execution, s *step) bool {
 	case kvop.CheckRange:
 		return true
 	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
+		s.leaseRemained = op.Kind == kvop.RevokeLease && p.level >= 8 && p.leases[op.Lease] != nil
 		return p.runOnLease(x, op)
 	case kvop.Delete:
 		next.found = false

@@ -82,9 +82,9 @@ func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.V
 	return nil
 }
 
-// forgetLeases frees the IDs of the leases that have ended and have no keys left. A locked key
-// delays that even if it has been overwritten, which needs no prediction if the store reports its
-// choices.
+// forgetLeases frees the IDs of the leases that have ended, have no keys left, and will get none
+// from a prepared transaction. A locked key delays that even if it has been overwritten, which needs
+// no prediction if the store reports its choices.
 func (p *partition) forgetLeases(reported bool) {
 	for id, l := range p.leases {
 		if !l.terms.now().over(p.leaseTime.now()) {
@@ -94,7 +94,8 @@ func (p *partition) forgetLeases(reported bool) {
 			s := k.states.now()
 			return (!s.found || s.lease != l) && (reported || !p.lockedKey(k.name, true, nil))
 		})
-		if len(l.keys) == 0 {
+		usesLease := func(s step) bool { return s.op.Lease == id }
+		if len(l.keys) == 0 && !slices.ContainsFunc(p.prepared, func(x *execution) bool { return slices.ContainsFunc(x.steps, usesLease) }) {
 			delete(p.leases, id)
 		}
 	}

@@ -139,6 +139,8 @@ func levelOf(c *machine.Command) uint64 {
 		op := &c.Ops[i]
 		level = max(level, operationLevels[op.Kind])
 		switch {
+		case c.Kind == machine.CmdPrepare && op.Lease != 0:
+			level = max(level, 8)
 		case len(op.User) > 0, op.Kind == kvop.Restore && op.TTL != 0:
 			level = max(level, 7)
 		case op.Expiry:

@@ -105,7 +105,7 @@ func (m *Model) checkPage(s *Scan, page *Page, p *partition, covered []*key) (ob
 		case !o.matches(want):
 			return nil, violationf(what+"/pairs", "the %s of %v has %s for %q, but after entry %d the key was %v",
 				what, span, describeResult(&r), k.name, page.Index, want)
-		case s.Snapshot && (!sameTTL(got.TTL, left) || got.Leased != (want.lease != nil)):
+		case s.Snapshot && (!sameTTL(got.TTL, left) || got.Leased != (want.lease != nil) || got.Leased && got.Lease != 0 && got.Lease != want.lease.id):
 			return nil, violationf("snapshot/ttl", "the snapshot of %v gives %q a TTL of %v (lease: %t), but after entry %d it had %v (lease: %t)",
 				span, k.name, got.TTL, got.Leased, page.Index, left, want.lease != nil)
 		case !s.Stale && len(m.possible(o, span.interval())) == 0:

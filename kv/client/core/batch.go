@@ -3,14 +3,16 @@ package core
 import "github.com/holdfastdb/holdfast/kv/env"
 
 // coordinatorOf returns the coordinator partition of a transaction: the partition with the most
-// writes, or the lowest such partition (CORE-25). Leases take precedence over TTLs, and TTLs over
-// other writes, because only the coordinator partition can use a lease or, below feature level 6,
-// set a TTL.
+// writes, or the lowest such partition (CORE-25). What only the coordinator partition can do takes
+// precedence: operations on a lease, then puts with a lease (below feature level 8), then puts with
+// a TTL (below level 6).
 func (t *table) coordinatorOf(items []Item) int {
 	partitions, weights := make([]int, len(items)), make(map[int]int)
 	for i := range items {
 		partitions[i] = t.partitionOf(items[i].Key)
 		switch it := &items[i]; {
+		case it.Lease != 0 && !it.Kind.traits().op.Writes():
+			return partitions[i]
 		case it.Lease != 0:
 			weights[partitions[i]] += len(items) * len(items)
 		case it.TTL != 0:

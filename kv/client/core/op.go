@@ -113,7 +113,7 @@ type Op struct {
 	// lockQuery, in a Batch or a Scan, asks about the queue of the lock whose keys begin with
 	// Prefix.
 	lockQuery *kvpb.LockQuery
-	// renewal is set in an operation from Lease.Ops.
+	// renewal is set in an operation from Renewal.
 	renewal bool
 }
 
@@ -191,10 +191,11 @@ type Pair struct {
 	Key, Value []byte
 	Version    uint64
 	// TTL is the key's remaining TTL, or 0 if it does not expire. Leased reports whether the key
-	// belongs to a lease, in which case TTL is the lease's remaining time. Only cluster snapshots
-	// set these two fields.
+	// belongs to a lease, in which case TTL is the lease's remaining time. Lease is the ID of that
+	// lease, or 0 if the node is too old to report it. Only cluster snapshots set these fields.
 	TTL    time.Duration
 	Leased bool
+	Lease  uint64
 }
 
 // Result is the result of an operation whose outcome is OK.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -111,17 +112,27 @@ func (r *Restorer) request(p *restorePart, req *kvpb.Request) *RestoreRequest {
 }
 
 // RestoreOp returns the operation that restores a pair. A key that belonged to a lease gets the
-// remaining time of that lease as a plain TTL, since nobody can renew the lease in the new cluster.
+// remaining time of that lease. It stays attached to the lease, so that the lease can be revoked.
 func RestoreOp(p *Pair) *kvpb.Op {
 	op := &kvpb.Op{Kind: kvpb.OpKind_PUT, Key: p.Key, Value: p.Value, Version: p.Version}
 	setExpiry(op, 0, p.TTL)
+	if p.TTL != 0 {
+		op.RestoredLease = p.Lease
+	}
 	return op
 }
 
 // Put returns the requests that write pairs, each of which comes from RestoreOp.
+//
+// It leaves out the store's own records, so no lock is held in the new cluster. The keys of a lock
+// are placed for the partitions of the old cluster: in the new one, waiters would not see them, but
+// the guard of the former holder would hold.
 func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 	waiting := make([][]*kvpb.Op, len(r.parts))
 	for _, p := range pairs {
+		if kvop.IsReserved(p.Key) {
+			continue
+		}
 		at := 0
 		if r.table.Partitions > 0 {
 			at = PartitionOf(r.table, p.Key) - 1
@@ -211,6 +222,12 @@ func (r *Restorer) executor(resp *kvpb.Response, asked string) string {
 func (q *RestoreRequest) rejected(resp *kvpb.Response) (done bool, reason Reason, message string) {
 	const tooOld = " requires feature level 7, which this node does not support: update all nodes, and run `holdfast cluster upgrade`"
 	switch req, rejection := q.request, resp.RejectionReason(); {
+	case slices.ContainsFunc(req.Ops, func(op *kvpb.Op) bool { return op.RestoredLease != 0 }):
+		// Below feature level 8, the keys of leases can only get plain TTLs.
+		for _, op := range req.Ops {
+			op.RestoredLease = 0
+		}
+		return false, 0, resp.Message
 	case resp.Denied:
 		return true, ReasonRefused, resp.Message
 	case req.RestoreBase != 0 && rejection == kvpb.Reason_OTHER_RESTORE:

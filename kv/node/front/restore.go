@@ -47,6 +47,9 @@ func checkRestorePut(req *kvpb.Request, limits *machine.Limits) error {
 			return reasonf(kvpb.Reason_UNSUPPORTED_RESTORE_OP,
 				"a restore only accepts PUT and LEASED_PUT operations with a version, and without a condition or a lease")
 		}
+		if op.RestoredLease != 0 && op.RestoredLease < kvop.LeaseBit {
+			return fmt.Errorf("%016x is not the ID of a lease", op.RestoredLease)
+		}
 	}
 	return nil
 }
@@ -56,12 +59,16 @@ func restoreRequires(*kvpb.Request) requirement {
 }
 
 func restorePutRequires(req *kvpb.Request) requirement {
+	need := restoreRequires(req)
 	for _, wire := range req.Ops {
-		if op := restoreOp(wire); op.RestoresTTL() {
-			return requirement{op.Level(), "restoring keys with a TTL"}
+		switch op := restoreOp(wire); {
+		case op.RestoresLease():
+			return requirement{op.Level(), "restoring keys with their lease"}
+		case op.RestoresTTL():
+			need = requirement{op.Level(), "restoring keys with a TTL"}
 		}
 	}
-	return restoreRequires(req)
+	return need
 }
 
 func raiseVersionsRequires(*kvpb.Request) requirement {
@@ -95,7 +102,7 @@ func raiseVersionsCommand(req *kvpb.Request) machine.Command {
 func restoreOp(wire *kvpb.Op) kvop.Op {
 	op := kvop.Op{Kind: kvop.Restore, Key: wire.Key, Value: wire.Value, Version: wire.Version}
 	if wire.Kind == kvpb.OpKind_LEASED_PUT {
-		op.TTL = time.Duration(wire.TtlMs) * time.Millisecond
+		op.TTL, op.Lease = time.Duration(wire.TtlMs)*time.Millisecond, wire.RestoredLease
 	}
 	return op
 }

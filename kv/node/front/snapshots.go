@@ -181,7 +181,7 @@ func (j *scanJob) Done() {
 	}
 	pairs := wirePairs(q.pairs)
 	for i, p := range pairs {
-		p.TtlMs, p.Leased = uint64(q.pairs[i].TTL/time.Millisecond), q.pairs[i].Leased
+		p.TtlMs, p.Leased, p.Lease = uint64(q.pairs[i].TTL/time.Millisecond), q.pairs[i].Lease != 0, q.pairs[i].Lease
 	}
 	q.respond(&kvpb.Response{
 		Code: kvpb.Code_OK, Partition: uint64(v.partition), Index: v.view.Index(), Pairs: pairs, More: q.more, HasTtls: q.req.ScanTtl,

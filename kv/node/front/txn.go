@@ -48,13 +48,18 @@ func (f *Front) transact(q *request) {
 		if i == 0 {
 			c.Kind = machine.CmdCommit
 		}
-		need := requirement{c.Level(), "a transaction that uses TTLs across partitions"}
+		need := requirement{c.Level(), "a transaction that uses TTLs or leases across partitions"}
 		if need.level > feature.LevelTxn && !q.checkLevel(need) {
 			return
 		}
 	}
 	t := txn.Txn{Session: q.req.Session, Seq: q.req.Seq, Acked: q.req.Acked, Parts: parts, Ticket: ticketOf(q.req)}
-	f.Transactions.manager.Begin(t, &txnWriter{q, order})
+	begin := func() { f.Transactions.manager.Begin(t, &txnWriter{q, order}) }
+	if f.txns.admit(q) {
+		begin()
+	} else {
+		f.txns.delay(q, begin)
+	}
 }
 
 // placedOp is an operation of a transaction in its partition. A range check becomes one such

@@ -6,5 +6,5 @@ oracles: [snapshot/backup]
 edits:
   - package: kv/backup
     func: Changes
-    old: 'case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased:'
-    new: 'case was.Leased != e.Leased:'
+    old: 'case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased ||'
+    new: 'case was.Leased != e.Leased ||'

@@ -69,6 +69,12 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	if s.IntN(2) == 0 {
 		d.useLease(d.calmInstant(), roundTrip)
 	}
+	if scene := netsim.NewStream(p.Seed, "plan/mixed/shared-lease"); p.Sharded() && scene.IntN(2) == 0 {
+		before := len(d.drawn)
+		d.Rand = scene // the other calls keep their draws
+		d.shareLease(d.calmInstant(), roundTrip)
+		d.Rand, n = s, n+len(d.drawn)-before
+	}
 	for len(d.drawn) < n {
 		at, gap := plan.Pick(s, d.instant(), d.calmInstant(), d.calmInstant()), plan.Pick[time.Duration](s, 1, 4, 16)*roundTrip
 		if len(p.Faults) > 0 && s.IntN(4) == 0 {

@@ -122,7 +122,7 @@ func (d *driver) snapshotRead(s *snapshots.Contents) {
 func pairsOf(wire []*kvpb.Pair) []core.Pair {
 	pairs := make([]core.Pair, len(wire))
 	for i, p := range wire {
-		pairs[i] = core.Pair{Key: p.Key, Value: p.Value, Version: p.Version, TTL: time.Duration(p.TtlMs) * time.Millisecond, Leased: p.Leased}
+		pairs[i] = core.Pair{Key: p.Key, Value: p.Value, Version: p.Version, TTL: time.Duration(p.TtlMs) * time.Millisecond, Leased: p.Leased, Lease: p.Lease}
 	}
 	return pairs
 }

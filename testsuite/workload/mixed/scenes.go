@@ -133,6 +133,25 @@ func (d *drawer) useLease(at, roundTrip time.Duration) {
 	}
 }
 
+// shareLease puts all keys under one lease in a transaction, while the lease is being revoked. The
+// partitions then have a prepared put of a lease that has ended.
+func (d *drawer) shareLease(at, roundTrip time.Duration) {
+	for range 1 + d.IntN(3) {
+		lease, ttl, puts := d.lease(), d.ttl(), Call{Op: Batch}
+		for _, key := range d.shuffledKeys() {
+			d.add(at, d.client(), Call{Op: Single, Steps: []Step{{Op: GrantLease, Key: key, Lease: lease, TTL: ttl}}})
+			puts.Steps = append(puts.Steps, Step{Op: Put, Key: key, Value: d.value(), Lease: lease})
+		}
+		at += plan.Between(d.Rand, 2*roundTrip, 6*roundTrip)
+		d.add(at, d.client(), puts)
+		for _, put := range puts.Steps {
+			revoke := Call{Op: Single, Steps: []Step{{Op: RevokeLease, Key: put.Key, Lease: lease}}}
+			d.add(at+plan.Between(d.Rand, 0, 2*roundTrip), d.client(), revoke)
+		}
+		at += plan.Between(d.Rand, 4*roundTrip, 200*time.Millisecond+4*roundTrip)
+	}
+}
+
 // upgradesTTLs reports whether a plan raises the feature level from one that already has TTLs.
 func upgradesTTLs(p *plan.Plan) bool { return p.OldLevel() >= feature.LevelLeases }
 

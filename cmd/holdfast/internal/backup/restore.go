@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 const (
@@ -230,6 +231,9 @@ func (r *restoration) measure(ctx context.Context) (found contents, err error) {
 		if err != nil {
 			return found, unusable{err}
 		}
+		if kvop.IsReserved(e.Key) { // it is not restored
+			continue
+		}
 		found.keys++
 		found.bytes += int64(len(e.Key) + len(e.Value))
 		if e.TTL != 0 {
@@ -307,7 +311,7 @@ func (r *restoration) sendBatches(ctx context.Context, to chan<- []client.Restor
 		}
 		pair := client.RestoredPair{Key: e.Key, Value: e.Value, Version: e.Version}
 		if !r.skipTTLs {
-			pair.TTL, pair.Leased = e.TTL, e.Leased
+			pair.TTL, pair.Leased, pair.Lease = e.TTL, e.Leased, e.Lease
 		}
 		batch, size = append(batch, pair), size+len(e.Key)+len(e.Value)
 		if len(batch) == restoreKeys || size >= restoreBytes {

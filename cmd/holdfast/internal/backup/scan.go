@@ -67,7 +67,7 @@ func (s *scan) entries(ctx context.Context) iter.Seq2[backup.Entry, error] {
 				for _, x := range p.pairs {
 					e := backup.Entry{Partition: parts[i].Partition, Key: x.Key, Value: x.Value, Version: x.Version}
 					if s.ttls {
-						e.TTL, e.Leased = x.TTL, x.Leased
+						e.TTL, e.Leased, e.Lease = x.TTL, x.Leased, x.Lease
 					}
 					if !yield(e, nil) {
 						return

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 )
 
 const (
@@ -187,7 +189,9 @@ func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, err
 		if err != nil {
 			return err
 		}
-		if wanted != nil && !wanted(&e) {
+		// As in a restore, the old cluster's locks and lease records are left out. Those of this
+		// cluster are in use.
+		if kvop.IsReserved(e.Key) || wanted != nil && !wanted(&e) {
 			continue
 		}
 		// Without copies, each entry could keep a whole block of the file in memory.
@@ -206,13 +210,13 @@ func (u *updater) apply(ctx context.Context, entries iter.Seq2[backup.Entry, err
 // write updates a batch of distinct keys.
 func (u *updater) write(ctx context.Context, batch []backup.Entry) error {
 	changes, err := u.changes(ctx, batch)
+	changes = u.putLeased(ctx, changes)
 	if err == nil && len(changes) > 0 {
 		var results []client.ItemResult
 		results, err = u.client.MultiPut(ctx, changes)
 		for i, item := range changes {
 			if item.Kind == client.KindPut || results[i].Found {
-				u.keys++
-				u.bytes += int64(len(item.Key) + len(item.Value))
+				u.count(item)
 			}
 		}
 	}
@@ -220,6 +224,40 @@ func (u *updater) write(ctx context.Context, batch []backup.Entry) error {
 		u.live.Show("", "compared "+countKeys(uint64(u.compared))+", updated "+style.Count(int64(u.keys)))
 	}
 	return err
+}
+
+// putLeased executes the puts that have a lease, each together with the creation of that lease. It
+// returns the other changes, including the puts that have to make do with a plain TTL.
+func (u *updater) putLeased(ctx context.Context, changes []client.Item) (rest []client.Item) {
+	done := make([]bool, len(changes))
+	var putting sync.WaitGroup
+	for i, put := range changes {
+		if put.Lease != 0 {
+			putting.Go(func() {
+				res, err := u.client.Batch(ctx, []client.Item{
+					{Kind: client.KindBeginLease, Key: put.Key, Lease: put.Lease, TTL: put.TTL},
+					{Kind: client.KindPut, Key: put.Key, Value: put.Value, Lease: put.Lease},
+				})
+				done[i] = err == nil && !res.ConditionFailed
+			})
+		}
+	}
+	putting.Wait()
+	for i, item := range changes {
+		if done[i] {
+			u.count(item)
+		} else {
+			item.Lease = 0
+			rest = append(rest, item)
+		}
+	}
+	return rest
+}
+
+// count adds a change to the totals.
+func (u *updater) count(item client.Item) {
+	u.keys++
+	u.bytes += int64(len(item.Key) + len(item.Value))
 }
 
 // changes returns the writes that make the cluster agree with a batch.
@@ -231,10 +269,10 @@ func (u *updater) changes(ctx context.Context, batch []backup.Entry) (changes []
 			continue
 		}
 		if !u.ttls {
-			e.TTL = 0
+			e.TTL, e.Lease = 0, 0
 		}
 		gets = append(gets, client.Item{Kind: client.KindGet, Key: e.Key, ReadTTL: u.ttls})
-		puts = append(puts, client.Item{Kind: client.KindPut, Key: e.Key, Value: e.Value, TTL: e.TTL})
+		puts = append(puts, client.Item{Kind: client.KindPut, Key: e.Key, Value: e.Value, TTL: e.TTL, Lease: e.Lease})
 	}
 	if len(gets) == 0 {
 		return changes, nil
