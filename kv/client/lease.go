@@ -24,6 +24,10 @@ var ErrLeaseLost = core.ErrLeaseLost
 type Lease struct {
 	*keeper
 	core *core.Lease
+	id   uint64
+	// unsure has the keys of the writes that are in progress or have an unknown outcome. They may
+	// create parts that core does not know. keeper.mu guards it.
+	unsure map[string]int
 }
 
 // minTTL leaves enough time for several attempts to renew a lease.
@@ -37,14 +41,15 @@ func (c *Client) Lease(ttl time.Duration) (*Lease, error) {
 		return nil, err
 	}
 	l := core.NewLease(spec)
-	return &Lease{c.keep(l), l}, nil
+	return &Lease{keeper: c.keep(l), core: l, id: spec.ID, unsure: map[string]int{}}, nil
 }
 
 func (c *Client) leaseSpec(ttl time.Duration) (core.LeaseSpec, error) {
 	if ttl < minTTL {
 		return core.LeaseSpec{}, fmt.Errorf("client: the TTL of a lease must be at least %v, got %v", minTTL, ttl)
 	}
-	return core.LeaseSpec{ID: rand.Uint64() | kvop.LeaseBit, TTL: ttl, MaxClockDrift: c.cfg.MaxClockDrift}, nil
+	// The second-highest bit stays clear, so that the Store service never takes the lease for its own.
+	return core.LeaseSpec{ID: rand.Uint64()>>2 | kvop.LeaseBit, TTL: ttl, MaxClockDrift: c.cfg.MaxClockDrift}, nil
 }
 
 // Lost returns a channel that is closed when the lease has ended or may have ended. The client
@@ -64,22 +69,34 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	l.mu.Lock()
 	now := l.client.now()
 	op := l.core.Store(now, item)
-	ended := l.core.Ended(now)
+	ended := l.core.Ended(now) || l.held.Err() != nil
+	if !ended {
+		l.unsure[string(item.Key)]++
+	}
 	l.mu.Unlock()
-	if ended || l.held.Err() != nil {
+	if ended {
 		l.lose()
 		return Result{}, ErrLeaseLost
 	}
 	res, err := l.client.Do(ctx, op)
+	l.mu.Lock()
+	if err == nil {
+		now = l.client.now()
+		l.core.Done(now, op.Tag, &res, nil)
+		ended = l.core.Ended(now)
+	}
+	if !ended && !errors.Is(err, ErrOutcomeUnknown) {
+		l.settle(item.Key)
+	}
+	l.mu.Unlock()
 	if err != nil {
 		return Result{}, err
 	}
-	l.mu.Lock()
-	now = l.client.now()
-	l.core.Done(now, op.Tag, &res, nil)
-	ended = l.core.Ended(now)
-	l.mu.Unlock()
 	signal(l.changed)
+	if ended && !res.ConditionFailed {
+		// Close may have returned already. If this fails too, the key expires.
+		_, _ = l.client.RevokeLease(ctx, l.id, [][]byte{item.Key})
+	}
 	switch {
 	case !ended && l.held.Err() == nil:
 		res.ItemResult, res.Items = res.Items[1], nil
@@ -93,17 +110,28 @@ func (l *Lease) Store(ctx context.Context, item Item) (Result, error) {
 	return Result{}, err
 }
 
-// Close revokes the lease, and the cluster deletes its keys soon afterwards. If the cluster cannot
-// be reached, the keys are deleted when the lease expires.
+// settle removes a write from l.unsure.
+func (l *Lease) settle(key []byte) {
+	l.unsure[string(key)]--
+	if l.unsure[string(key)] == 0 {
+		delete(l.unsure, string(key))
+	}
+}
+
+// Close revokes the lease. If it returns nil, the keys of the lease are gone; below feature level 8,
+// they are deleted soon afterwards. If the cluster cannot be reached, the keys are deleted when the
+// lease expires.
 func (l *Lease) Close(ctx context.Context) error {
 	l.mu.Lock()
-	ops := l.core.End()
+	var keys [][]byte
+	for _, op := range l.core.End() {
+		keys = append(keys, op.Key)
+	}
+	for key := range l.unsure {
+		keys = append(keys, []byte(key))
+	}
 	l.mu.Unlock()
 	l.lose()
-	var errs []error
-	for _, op := range ops {
-		_, err := l.client.Do(ctx, op)
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	_, err := l.client.RevokeLease(ctx, l.id, keys)
+	return err
 }

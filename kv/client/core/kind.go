@@ -24,7 +24,7 @@ const (
 	PutIfAbsent
 	// Batch executes Items atomically, in any partitions: either all conditions hold and all writes
 	// are applied, or nothing changes. A batch that writes and spans partitions requires a session
-	// and feature level 5, and all of its keys that use a lease must be in one partition. A
+	// and feature level 5, and the keys of its operations on leases must be in one partition. A
 	// read-only batch that spans partitions cannot be Stale.
 	Batch
 	// MultiGet reads the keys of Items, in any partitions. Each read is linearizable unless Stale
@@ -46,7 +46,8 @@ const (
 	// KeepLease renews Lease. Like every operation that needs an existing lease, it sets
 	// Result.ConditionFailed and Result.Message if the lease has expired.
 	KeepLease
-	// EndLease revokes Lease. The keys of the lease are deleted soon afterwards.
+	// EndLease revokes Lease. The keys of the lease are deleted soon afterwards. From feature level 8
+	// on, Result.Found is set unless the lease and its keys were already gone.
 	EndLease
 	// RequireVersion makes a batch fail unless the key's version is ExpectVersion. It writes
 	// nothing.

@@ -129,16 +129,21 @@ func (l *Lease) Ops(now env.Instant) (ops []Op) {
 	for _, p := range l.parts {
 		if !p.busy && now >= p.next {
 			p.busy = true
-			ops = append(ops, Op{
-				Kind: KeepLease, Key: p.key, Lease: l.spec.ID, Deadline: p.renewed.Add(l.term), Tag: &leaseCall{sent: now, part: p},
-				renewal: true,
-			})
+			op := Renewal(l.spec.ID, p.key)
+			op.Deadline, op.Tag = p.renewed.Add(l.term), &leaseCall{sent: now, part: p}
+			ops = append(ops, op)
 		}
 	}
 	return ops
 }
 
-// IsRenewal reports whether the operation came from Lease.Ops. A late renewal loses its lease, so a
+// Renewal returns the operation that renews a lease in the partition of key, with the priority that
+// IsRenewal describes.
+func Renewal(lease uint64, key []byte) Op {
+	return Op{Kind: KeepLease, Key: key, Lease: lease, renewal: true}
+}
+
+// IsRenewal reports whether the operation came from Renewal. A late renewal loses its lease, so a
 // Core starts renewals ahead of its queue. It also sends and retries them without a session, whose
 // window other writes may have filled: a renewal that is executed twice only makes the lease last
 // longer than the client relies on.

@@ -30,6 +30,8 @@ type LockSpec struct {
 	// already exists in the queue's partition, and the Lock neither renews nor ends it. Lease.TTL
 	// then only sets the Lock's timeouts, and Held only says that the key was first in the queue.
 	Key []byte
+	// Token, if set together with Key, is the version with which that key is already in the queue.
+	Token uint64
 }
 
 var (
@@ -42,6 +44,17 @@ var (
 	// ErrLocked means that another client holds the lock, or is ahead in its queue.
 	ErrLocked = errors.New("the lock is held by another client")
 )
+
+// placeLostError ends a waiter whose key was removed. It is both ErrLockKeyLost and ErrLeaseLost,
+// because programs take either as the sign to join the queue again.
+type placeLostError struct{}
+
+func (placeLostError) Error() string { return ErrLockKeyLost.Error() }
+
+func (placeLostError) Unwrap() []error { return []error{ErrLockKeyLost, ErrLeaseLost} }
+
+// QueueValue returns the value of a client's key in the queue of a lock.
+func QueueValue(lease uint64, value []byte) []byte { return fmt.Appendf(nil, "%016x %s", lease, value) }
 
 // Lock is the state machine that acquires and holds a distributed lock (CORE-24). It returns
 // operations to submit to a Core, and consumes their results. Like Core, it is single-threaded and
@@ -121,6 +134,10 @@ func NewLock(spec LockSpec) *Lock {
 	l := &Lock{spec: spec, queue: QueueOf(spec.Name), lease: NewLease(spec.Lease)}
 	if l.key = spec.Key; !l.borrowed() {
 		l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
+	} else if spec.Token != 0 {
+		l.token, l.enqueued = spec.Token, true
+		l.enter(lockWaiting, env.Never)
+		l.startRead(1) // at once
 	}
 	return l
 }
@@ -144,6 +161,24 @@ func (l Layout) Near(key, other []byte) []byte {
 	return key
 }
 
+// KeyOfEachPartition returns one key for each partition, by which to send it an operation on a
+// lease.
+func (l Layout) KeyOfEachPartition() [][]byte {
+	keys := make([][]byte, max(l.table.partitions, 1))
+	for n, missing := uint64(0), len(keys); missing > 0; n++ {
+		key := strconv.AppendUint([]byte("lease-"), n, 10)
+		if at := max(l.PartitionOf(key)-1, 0); keys[at] == nil {
+			keys[at] = key
+			missing--
+		}
+	}
+	return keys
+}
+
+// ClusterID returns the ID of the cluster, or 0 if it has none. A cluster that was restored or
+// recovered has another ID than the original.
+func (l Layout) ClusterID() uint64 { return l.table.cluster }
+
 // SamePartition reports whether two keys are in the same partition.
 func (l Layout) SamePartition(a, b []byte) bool {
 	return l.table.partitions == 0 || l.table.partitionOf(a) == l.table.partitionOf(b)
@@ -161,8 +196,9 @@ func (l *Lock) Ended(now env.Instant) bool {
 	return l.phase == lockEnded
 }
 
-// Err returns why the lock has ended: an *Error, ErrLeaseLost, ErrLockKeyLost or ErrLocked. It
-// returns nil if Leave was called first.
+// Err returns why the lock has ended: an *Error, ErrLeaseLost, ErrLockKeyLost or ErrLocked. For a
+// waiter whose key was removed, errors.Is matches both ErrLeaseLost and ErrLockKeyLost. Err returns
+// nil if Leave was called first.
 func (l *Lock) Err() error { return l.err }
 
 // Blocked reports whether the client has found another client ahead of it in the queue.
@@ -228,7 +264,7 @@ func (l *Lock) nextOp(now env.Instant) Op {
 	switch {
 	case l.phase == lockJoining:
 		l.enqueued = true
-		value := fmt.Appendf(nil, "%016x %s", l.spec.Lease.ID, l.spec.Value)
+		value := QueueValue(l.spec.Lease.ID, l.spec.Value)
 		op := l.lease.Store(now, Item{Kind: PutIfAbsent, Key: l.key, Value: value})
 		if l.borrowed() {
 			op.Items[0].Kind, op.Items[0].TTL = KeepLease, 0
@@ -463,6 +499,9 @@ func (l *Lock) enter(phase lockPhase, next env.Instant) {
 }
 
 func (l *Lock) fail(err error) {
+	if err == ErrLockKeyLost && l.phase == lockWaiting {
+		err = placeLostError{}
+	}
 	l.enter(lockEnded, env.Never)
 	l.err = err
 }

@@ -211,6 +211,7 @@ func TestClientsWithoutAQueueKeyGetNoLock(t *testing.T) {
 	for _, q := range []*queueTest{scanned, joinQueue(t, false, 8)} {
 		require.True(t, q.l.Ended(q.now))
 		require.ErrorIs(t, q.l.Err(), ErrLockKeyLost)
+		require.ErrorIs(t, q.l.Err(), ErrLeaseLost, "released programs join the queue again after this error")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/hashing"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -127,11 +128,22 @@ func (c *cluster) revoke(ctx context.Context, partition uint64, leases []*kvpb.L
 		for _, l := range some {
 			req.Ops = append(req.Ops, &kvpb.Op{Kind: kvpb.OpKind_END_LEASE, Key: key, Lease: l.Id})
 		}
-		if _, err := c.do(ctx, req); err != nil {
+		if err := c.repeatWhileFound(ctx, req); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// repeatWhileFound repeats the revocations in a request until the keys of their leases are gone.
+func (c *cluster) repeatWhileFound(ctx context.Context, req *kvpb.Request) error {
+	for {
+		resp, err := c.do(ctx, req)
+		if err != nil || !slices.ContainsFunc(resp.Results, (*kvpb.OpResult).GetFound) {
+			return err
+		}
+		sleep.For(ctx, machine.LeaseResolution) // if ctx has ended, the next attempt reports that
+	}
 }
 
 // keyIn returns some key of a partition. An operation on a lease uses its key only for routing.
