@@ -66,14 +66,19 @@ func parseLeaseID(text []byte) (id uint64, ok bool) {
 
 // CheckRecordWrites rejects a request that would damage the record or a claim of a lease. The Store
 // service of every release writes a record only together with a grant or a revocation of its lease,
-// and a claim only together with the lease's key in a queue. No other request may write them.
+// or conditionally and under that lease. It writes a claim only together with the lease's key in a
+// queue. No other request may write them.
 //
 // This guards against accidents, such as a program that rewrites all keys. Permissions guard
 // against malice.
 func CheckRecordWrites(ops []*kvpb.Op) error {
 	for _, op := range ops {
 		lease, isClaim, isRecord := parseLeaseRecord(op.Key)
-		if kind, _ := KindOf(op.Kind); isRecord && kind.Writes() && !maintainsLease(ops, lease, isClaim) {
+		kind, _ := KindOf(op.Kind)
+		if !isRecord || !kind.Writes() || op.Lease == lease && op.Cond == kvpb.Condition_VERSION_IS {
+			continue
+		}
+		if !maintainsLease(ops, lease, isClaim) {
 			return fmt.Errorf("the key %.100q is the store's own record of a lease, and cannot be written or deleted: "+
 				"leave it out, or end the lease with `holdfast lease revoke %016x`", op.Key, lease)
 		}

@@ -49,6 +49,7 @@ func register(more map[string]*command) {
 	for name, cmd := range more {
 		if cmd.first > 0 {
 			cmd.acceptEmptyKey()
+			cmd.spareReservedKeys()
 		}
 		commands[name] = cmd
 	}

@@ -39,7 +39,8 @@ func readsPrefix(prefix []byte) *plan {
 	return &plan{keyspace: true, readOnly: true, permit: func(p *auth.Permit) error { return p.CheckPrefix(prefix) }}
 }
 
-// keyList collects the keys that match a pattern.
+// keyList collects the keys that match a pattern. It omits the store's own records, because cache
+// libraries delete whatever they have listed.
 type keyList struct {
 	pattern []byte
 	encoded reply
@@ -48,7 +49,7 @@ type keyList struct {
 
 func (l *keyList) add(pairs []client.Pair) {
 	for i := range pairs {
-		if key := redisKey(pairs[i].Key); matchesKey(l.pattern, key) {
+		if key := redisKey(pairs[i].Key); !kvop.IsReserved(key) && matchesKey(l.pattern, key) {
 			l.encoded.bulk(key)
 			l.count++
 		}

@@ -73,6 +73,12 @@ func TestRedisFlushKeepsDistributedLocks(t *testing.T) {
 		require.Len(t, left.Pairs, 2)
 		require.True(t, core.IsLeaseRecord(left.Pairs[0].Key))
 		require.True(t, core.IsLockKey(left.Pairs[1].Key))
+		require.Equal(t, []string{"[]"}, c.redis(1).do("KEYS *"))
+		for _, p := range left.Pairs {
+			for _, reply := range c.redis(1).do("DEL k "+string(p.Key), "EXPIRE "+string(p.Key)+" 1", "SET "+string(p.Key)+" v") {
+				require.Contains(t, reply, "the store's own record")
+			}
+		}
 	}
 }
 

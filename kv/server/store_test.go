@@ -217,9 +217,9 @@ func TestStoreRejectsBadRequests(t *testing.T) {
 	s, ctx, key := via[1], t.Context(), []byte("k")
 	lease, unknown := s.grant(hourMs), putOp("k", "v", "")
 	unknown.GetPut().ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1})
-	var writes, leased []*storepb.Operation
+	var writes []*storepb.Operation
 	for i := range 1025 {
-		writes, leased = append(writes, putOp(fmt.Sprint("k", i), "", "")), append(leased, putOp(fmt.Sprint("k", i), "", lease))
+		writes = append(writes, putOp(fmt.Sprint("k", i), "", ""))
 	}
 	for text, err := range map[string]error{
 		"the key is empty":           s.put("", "v", ""),
@@ -231,7 +231,6 @@ func TestStoreRejectsBadRequests(t *testing.T) {
 		"must be between 1000":       errOf(s.GrantLease(ctx, &storepb.GrantLeaseRequest{})),
 		"must have 1 to 4096":        errOf(s.txn(nil)),
 		"1024":                       errOf(s.txn(nil, writes...)),
-		"both use a lease":           errOf(s.txn(nil, leased[:50]...)),
 		"condition 0: set version":   errOf(s.txn([]*storepb.Condition{{Key: key}}, writes[0])),
 		"operation 1: set one of":    errOf(s.txn(nil, writes[0], &storepb.Operation{})),
 		"PutRequest has a field":     errOf(s.txn(nil, unknown)),

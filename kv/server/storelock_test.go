@@ -70,7 +70,7 @@ func checkStoreLease(t *testing.T, a, b storeClient) {
 	require.InDelta(t, hourMs, state.RemainingMs, hourMs/2)
 
 	require.True(t, must(b.revoke(lease)).Found)
-	eventually(t, func() bool { return a.count("l/") == 0 })
+	require.Zero(t, a.count("l/"))
 	require.False(t, must(a.revoke(lease)).Found)
 	require.False(t, must(a.GetLease(ctx, &storepb.GetLeaseRequest{Lease: lease})).Found)
 	for _, err := range []error{a.keepAlive(lease), a.put("l/0", "", lease), errOf(a.lock(ctx, "job", lease, 0))} {
@@ -101,7 +101,7 @@ func TestStoreLeasesEnd(t *testing.T) {
 	require.NoError(t, s.put(string(key), "", lease))
 	must(cl.Do(ctx, client.Op{Kind: client.KindEndLease, Key: key, Lease: must(strconv.ParseUint(lease, 16, 64))}))
 	requireRejected(t, s.keepAlive(lease), codes.NotFound, "expired or was revoked")
-	eventually(t, func() bool { return s.count("") == 0 })
+	require.Zero(t, s.count(""))
 }
 
 // Locks of the service and of the Go client share one queue, one sequence of tokens, and the value
@@ -126,7 +126,7 @@ func TestStoreLocksShareTheQueueWithTheGoClient(t *testing.T) {
 	value, token, err := cl.Holder(ctx, "job")
 	require.Equal(t, []any{"plain", second.FencingToken, nil}, []any{string(value), token, err})
 
-	requireRejected(t, errOf(s.lock(ctx, "job", lease, hourMs)), codes.AlreadyExists, "Unlock")
+	require.Equal(t, second.FencingToken, must(s.lock(ctx, "job", lease, 0)).FencingToken)
 	guard := []*storepb.Condition{second.Guard}
 	require.False(t, must(s.unlock("job", lease, first.Token())).Released)
 	require.False(t, must(s.unlock("job", s.grant(hourMs), second.FencingToken)).Released)
@@ -191,8 +191,8 @@ func TestStoreLocksSurviveTheirNode(t *testing.T) {
 	c.kill(2)
 	require.False(t, errOf(ghost()).(*storeError).notApplied)
 	require.NoError(t, via[3].keepAlive(lease))
-	requireRejected(t, errOf(via[3].lock(ctx, "job", other, hourMs)), codes.AlreadyExists, "Unlock")
-	require.True(t, must(via[3].unlock("job", other, 0)).Released)
+	require.False(t, must(via[3].lock(ctx, "job", other, 0)).Acquired)
+	queued(t, cl, "job", 1)
 	c.start(2, false)
 
 	waiting := via[3].lockLater(ctx, "job", other)
@@ -207,6 +207,56 @@ func TestStoreLocksSurviveTheirNode(t *testing.T) {
 	}
 	require.True(t, must(via[1].unlock("job", lease, held.FencingToken)).Released)
 	require.Greater(t, must(via[1].lock(ctx, "job", other, 0)).FencingToken, held.FencingToken)
+}
+
+// PLAIN-4: a repeated call keeps the place and the token of its lease, whatever becomes of the
+// earlier calls.
+func TestRepeatedLockCallsKeepTheirPlace(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, nil)
+	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	holder, lease := s.grant(hourMs), s.grant(hourMs)
+	must(s.lock(ctx, "job", holder, 0))
+	claimed := func() uint64 {
+		return must(cl.List(ctx, client.ListSpec{Prefix: []byte(core.LeaseRecordPrefix + lease + "/")})).Pairs[0].Version
+	}
+	repeat := func() func() (*storepb.LockResponse, error) {
+		before, waiting := claimed(), s.lockLater(ctx, "job", lease)
+		eventually(t, func() bool { return claimed() != before })
+		return waiting
+	}
+	canceled, cancel := context.WithCancel(ctx)
+	first := s.lockLater(canceled, "job", lease)
+	place := queued(t, cl, "job", 2).Version
+	behind := s.lockLater(ctx, "job", s.grant(hourMs))
+	queued(t, cl, "job", 3)
+
+	second := repeat()
+	cancel()
+	require.Error(t, errOf(first()))
+	third := repeat()
+	must(s.unlock("job", holder, 0))
+	require.Equal(t, place, must(second()).FencingToken)
+	require.Equal(t, place, must(third()).FencingToken)
+
+	// A repeated call that is canceled at any stage does not release the lock.
+	for i := range 20 {
+		brief, cancel := context.WithTimeout(ctx, time.Duration(i*i)*50*time.Microsecond)
+		_, _ = s.lock(brief, "job", lease, hourMs)
+		cancel()
+	}
+	require.Equal(t, place, must(s.lock(ctx, "job", lease, 0)).FencingToken)
+	require.True(t, must(s.unlock("job", lease, place)).Released)
+	require.True(t, must(behind()).Acquired)
+
+	// Calls that begin together get one place.
+	var calls []func() (*storepb.LockResponse, error)
+	for range 8 {
+		calls = append(calls, s.lockLater(ctx, "other", lease))
+	}
+	for _, call := range calls {
+		require.Equal(t, queued(t, cl, "other", 1).Version, must(call()).FencingToken)
+	}
 }
 
 // Clients of different nodes that change a counter under a lock lose no update.

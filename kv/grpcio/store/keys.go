@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
@@ -69,8 +70,17 @@ func (s *Service) single(ctx context.Context, op *storepb.Operation) (*storepb.R
 func (s *Service) batch(ctx context.Context, in proto.Message, items []core.Item, conditions int, invalid error) (*storepb.TxnResponse, error) {
 	c := call{in: in, invalid: invalid, request: batchRequest(items)}
 	return serve(ctx, s, c, func(ctx context.Context, x *execution) (*storepb.TxnResponse, error) {
-		if err := x.attachAll(ctx, items); err != nil {
+		if err := checkNotReserved(c.request.Ops); err != nil {
 			return nil, err
+		}
+		leases, err := x.leasesOf(ctx, items)
+		if err != nil {
+			return nil, err
+		}
+		for _, l := range leases {
+			if err := x.attach(ctx, l.id, l.keys...); err != nil {
+				return nil, err
+			}
 		}
 		res, err := x.client.Batch(client.WithReadLimit(ctx, x.from.AdmitValues), items)
 		switch {
@@ -80,7 +90,7 @@ func (s *Service) batch(ctx context.Context, in proto.Message, items []core.Item
 			x.response.Code = kvpb.Code_CONDITION_FAILED
 			return &storepb.TxnResponse{}, nil
 		case res.ConditionFailed:
-			return nil, x.whyImpossible(ctx, items, res.Message)
+			return nil, x.whyImpossible(ctx, leases, res.Message)
 		}
 		out := &storepb.TxnResponse{Succeeded: true}
 		for i := conditions; i < len(items); i++ {
@@ -104,15 +114,23 @@ func batchRequest(items []core.Item) *kvpb.Request {
 }
 
 // whyImpossible returns the error for a batch that has failed because of a lease or an increment.
-// The node's message is only for people, so if both are possible, the lease is read again.
-func (x *execution) whyImpossible(ctx context.Context, items []core.Item, message string) error {
-	increments := slices.ContainsFunc(items, func(it core.Item) bool { return it.Kind == core.Increment })
-	for i := range items {
-		if id := items[i].Lease; id != 0 {
-			if _, err := x.readLease(ctx, id); !increments || err == errNoLease {
-				return errNoLease
-			}
+// The node's message is only for people, so the leases are checked.
+func (x *execution) whyImpossible(ctx context.Context, leases []leasedKeys, message string) error {
+	for _, l := range leases {
+		if err := x.checkParts(ctx, l.id, l.keys); err != nil {
+			return err
 		}
 	}
 	return failf(codes.FailedPrecondition, "%s", message)
+}
+
+// checkNotReserved rejects writes of the store's own records, which would break a lease or a lock.
+func checkNotReserved(ops []*kvpb.Op) error {
+	for _, op := range ops {
+		if kind, _ := kvop.KindOf(op.Kind); kind.Writes() && kvop.IsReserved(op.Key) {
+			return invalidf("the key %.100q is the store's own record of a lease or a lock, and cannot be written or deleted: "+
+				"leave it out, or call Unlock or RevokeLease", op.Key)
+		}
+	}
+	return nil
 }

@@ -3,15 +3,14 @@ package store
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
-	"strconv"
 	"time"
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
-	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
@@ -23,12 +22,13 @@ const (
 	// maxLockCalls bounds the calls of Lock, including those that have returned but still have to
 	// leave their queue.
 	maxLockCalls = 16 << 10
-	// lockTimeout is the time within which a waiter must have joined the queue. It also determines
-	// how soon a waiter removes a key whose lease does not exist.
+	// lockTimeout determines how soon a waiter removes a key whose lease does not exist.
 	lockTimeout = 10 * time.Second
 	// leaveWait is how long a call of Lock waits for its key to be removed before it reports an
 	// unknown outcome. leaveRetry is the pause between attempts to remove it.
 	leaveWait, leaveRetry = 5 * time.Second, time.Second
+	// reconnectWait is how long a waiter that has lost its connection keeps its place.
+	reconnectWait = 5 * time.Second
 )
 
 func checkLockName(name string) error {
@@ -71,23 +71,23 @@ func (s *Service) Lock(ctx context.Context, in *storepb.LockRequest) (*storepb.L
 		deadline, _ := ctx.Deadline()
 		waiting, cancel := context.WithTimeout(context.Background(), min(wait, time.Until(beforeDeadline(deadline))))
 		defer cancel()
-		lock, err := x.newLock(withoutDeadline{ctx}, in, id)
-		if err != nil {
-			return nil, err
-		}
 		select {
 		case s.lockCalls <- struct{}{}:
 		default:
 			return nil, failf(codes.ResourceExhausted, "too many calls wait for locks on this node: retry later, or use another node")
 		}
-		if err = x.acquire(ctx, lock, id, waiting.Done(), wait > 0); err == nil {
+		p, leaves, err := x.acquire(ctx, in, id, waiting.Done())
+		if err == nil {
 			<-s.lockCalls
-			guard := &storepb.Condition{Key: lock.Guard().Key, Expect: &storepb.Condition_Version{Version: lock.Token()}}
-			return &storepb.LockResponse{Acquired: true, FencingToken: lock.Token(), Guard: guard}, nil
+			guard := &storepb.Condition{Key: p.key, Expect: &storepb.Condition_Version{Version: p.token}}
+			return &storepb.LockResponse{Acquired: true, FencingToken: p.token, Guard: guard}, nil
 		}
 		err = notApplied(ctx, err)
-		if !s.leave(x.client, lock) {
-			return nil, failf(codes.Unknown, "the lease may still be in the queue of the lock, so call Unlock: %s", describe(err, context.Cause(ctx)))
+		if !leaves {
+			<-s.lockCalls
+		} else if !s.leave(x.client, p, grpcio.Disconnected(ctx)) {
+			return nil, failf(codes.Unknown, "the lease may still be in the queue of the lock, so repeat the call or call Unlock: %s",
+				describe(err, context.Cause(ctx)))
 		}
 		if errors.Is(err, client.ErrLocked) {
 			x.response.Code = kvpb.Code_CONDITION_FAILED
@@ -97,111 +97,73 @@ func (s *Service) Lock(ctx context.Context, in *storepb.LockRequest) (*storepb.L
 	})
 }
 
-// newLock prepares the lease for a lock, and returns the state machine that acquires it.
-func (x *execution) newLock(ctx context.Context, in *storepb.LockRequest, id uint64) (*core.Lock, error) {
-	layout, err := x.client.Layout(ctx)
-	if err != nil {
-		return nil, err
-	}
-	queue := core.QueueOf(in.Name)
-	if err := x.attach(ctx, layout, id, queue); err != nil {
-		return nil, err
-	}
-	// This only reports a mistake, which would make the lease wait for itself. Concurrent calls
-	// that both pass it exclude each other like any two waiters.
-	switch entries, err := x.queueEntries(ctx, queue, id); {
-	case err != nil:
-		return nil, err
-	case len(entries) > 0:
-		return nil, failf(codes.AlreadyExists, "the lease already holds this lock or waits for it: call Unlock first, or use another lease")
-	}
-	return core.NewLock(core.LockSpec{
-		Name: in.Name, Value: in.Value, Layout: layout, Try: in.WaitMs == 0,
-		Lease: core.LeaseSpec{ID: id, TTL: lockTimeout}, Key: newQueueKey(layout, queue, id),
-	}), nil
-}
-
-// entryPrefix returns the prefix of a lease's keys in a queue.
-func entryPrefix(queue []byte, id uint64) []byte {
-	return []byte(string(queue) + formatLease(id) + ".")
-}
-
-// newQueueKey returns a key in the partition of a queue that no other call uses (PLAIN-4). It has
-// the form that core.IsLockKey recognizes.
-func newQueueKey(layout core.Layout, queue []byte, id uint64) []byte {
-	for prefix := entryPrefix(queue, id); ; {
-		if key := strconv.AppendUint(prefix, rand.Uint64(), 36); layout.SamePartition(key, queue) {
-			return key
-		}
-	}
-}
-
-// queueEntries returns the keys that a lease has in a queue. Normally there is at most one.
-func (x *execution) queueEntries(ctx context.Context, queue []byte, id uint64) (entries []core.Pair, err error) {
-	const page = 16
-	for op := (core.Op{Kind: core.Scan, Prefix: entryPrefix(queue, id), Key: queue, Limit: page}); ; {
-		res, err := x.client.Do(ctx, op)
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range res.Pairs {
-			if core.InQueue(queue, p.Key) {
-				entries = append(entries, core.Pair{Key: p.Key, Version: p.Version})
-			}
-		}
-		if op.Cursor = res.Cursor; op.Cursor == nil || len(entries) >= kvop.PortableOps {
-			return entries, nil
-		}
-	}
-}
-
 // acquire joins the queue and waits until the lock is held. A call that waits gives up when giveUp
-// is closed.
-func (x *execution) acquire(ctx context.Context, lock *core.Lock, id uint64, giveUp <-chan struct{}, waits bool) error {
-	if !waits {
+// is closed. After an error, leaves reports whether the call has to give up its place. It must not
+// if an earlier call may have returned the lock to the client (PLAIN-4).
+func (x *execution) acquire(ctx context.Context, in *storepb.LockRequest, id uint64, giveUp <-chan struct{}) (p *place, leaves bool, err error) {
+	step := withoutDeadline{ctx} // each step gets the client's request timeout instead
+	layout, err := x.client.Layout(step)
+	if err != nil {
+		return nil, false, err
+	}
+	p = newPlace(layout, in.Name, id)
+	if err := x.attach(step, id, p.queue); err != nil {
+		return nil, false, err
+	}
+	if err := x.join(step, p, in.Value); err != nil {
+		return p, p.key != nil && !p.adopted, err
+	}
+	lock := core.NewLock(core.LockSpec{
+		Name: in.Name, Layout: layout, Try: in.WaitMs == 0,
+		Lease: core.LeaseSpec{ID: id, TTL: lockTimeout}, Key: p.key, Token: p.token,
+	})
+	if in.WaitMs == 0 {
 		giveUp = nil // the lock itself gives up, after it has checked the holder's lease
 	}
-	err := x.client.AwaitLock(ctx, lock, giveUp)
-	switch {
-	case errors.Is(err, client.ErrLeaseLost):
-		return errNoLease
-	case err != nil && !errors.Is(err, client.ErrLockKeyLost):
-		return err
+	err = x.client.AwaitLock(ctx, lock, giveUp)
+	if err != nil && !errors.Is(err, client.ErrLockKeyLost) {
+		return p, !p.adopted || lock.Blocked() || errors.Is(err, client.ErrLocked), err
+	}
+	held := err == nil
+	if held {
+		if held, err = x.confirm(step, p); err != nil {
+			return p, !p.adopted, err
+		}
 	}
 	// During the wait the lease may have ended, or the client may have lost its permissions.
-	l, failed := x.readLease(withoutDeadline{ctx}, id)
-	if failed != nil {
-		return failed
+	l, err := x.readLease(step, id)
+	switch {
+	case err != nil:
+	case held:
+		err = x.from.AuthorizeLease(l.Owner, [][]byte{p.key})
+	default:
+		err = failf(codes.Aborted, "the lease has lost its place in the queue, because it has ended or its key was deleted")
 	}
-	if err == nil {
-		return x.from.AuthorizeLease(l.Owner, [][]byte{lock.Guard().Key})
-	}
-	return failf(codes.Aborted, "the lease has lost its place in the queue, because it has ended or its key was deleted")
+	return p, !p.adopted || !held, err
 }
 
-// leave removes a lock's key from its queue in the background (PLAIN-4), and then frees the call's
-// element of lockCalls. It reports whether the key is gone after a short wait.
-func (s *Service) leave(c *client.Client, lock *core.Lock) bool {
-	op, needed := lock.Leave()
-	if !needed {
-		<-s.lockCalls
-		return true
-	}
+// leave gives up a place in the background (PLAIN-4), and then frees the call's element of
+// lockCalls. It reports whether the place is gone after a short wait. A client that has lost its
+// connection first gets the time to repeat its call.
+func (s *Service) leave(c *client.Client, p *place, disconnected bool) bool {
 	left := make(chan bool, 1)
 	s.running.Go(func() { // the call itself still counts as running
 		defer func() { <-s.lockCalls }()
+		if disconnected {
+			sleep.For(s.stopping, reconnectWait)
+		}
 		for {
-			_, err := c.Do(s.closed, op)
+			_, err := c.Batch(s.closed, p.leaveItems())
 			if err == nil || s.closed.Err() != nil || errors.Is(err, client.ErrInvalid) {
 				left <- err == nil
 				return
 			}
-			select {
-			case <-time.After(leaveRetry):
-			case <-s.closed.Done():
-			}
+			sleep.For(s.closed, leaveRetry)
 		}
 	})
+	if disconnected {
+		return false
+	}
 	select {
 	case gone := <-left:
 		return gone
@@ -222,19 +184,29 @@ func (s *Service) Unlock(ctx context.Context, in *storepb.UnlockRequest) (*store
 		if _, err := x.readLease(ctx, id); err != nil {
 			return out, unlessEnded(err)
 		}
-		entries, err := x.queueEntries(ctx, core.QueueOf(in.Name), id)
-		var deletes []core.Item
-		for _, p := range entries[:min(len(entries), kvop.PortableOps)] {
-			if in.FencingToken == 0 || in.FencingToken == p.Version {
-				deletes = append(deletes, core.Item{Kind: core.Delete, Key: p.Key})
+		layout, err := x.client.Layout(ctx)
+		if err != nil {
+			return nil, err
+		}
+		p := newPlace(layout, in.Name, id)
+		entries, err := x.entries(ctx, p)
+		for _, entry := range entries {
+			if in.FencingToken != 0 && in.FencingToken != entry.Version {
+				continue
 			}
-		}
-		if len(deletes) == 0 {
-			return out, err
-		}
-		res, err := x.client.Batch(ctx, deletes)
-		for i := range res.Items {
-			out.Released = out.Released || res.Items[i].Found
+			// The condition keeps a delayed call from deleting the claim of a later place.
+			res, err := x.client.Batch(ctx, []core.Item{
+				{Kind: core.RequireVersion, Key: entry.Key, ExpectVersion: entry.Version},
+				{Kind: core.Delete, Key: entry.Key},
+				{Kind: core.Delete, Key: p.claim},
+			})
+			if err != nil && out.Released {
+				return nil, failf(codes.Unknown, "the lease may still be in the queue of the lock, so repeat the call: %s", describe(err, context.Cause(ctx)))
+			}
+			if err != nil {
+				return nil, err
+			}
+			out.Released = out.Released || !res.ConditionFailed
 		}
 		return out, err
 	})

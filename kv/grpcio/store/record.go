@@ -1,8 +1,10 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -19,6 +21,8 @@ import (
 type record struct {
 	TTLMs uint64          `json:"ttl_ms"`
 	Owner auth.LeaseOwner `json:"owner,omitzero"`
+	// Cluster is the ID of the cluster that granted the lease, or 0 if that is unknown.
+	Cluster uint64 `json:"cluster,omitempty"`
 	// Keys has the first key that was attached in each partition. It routes the operations on that
 	// part of the lease, and the client needs permission for it. The key itself may be gone.
 	Keys [][]byte `json:"keys,omitempty"`
@@ -33,7 +37,9 @@ type lease struct {
 	remaining time.Duration
 }
 
-func (l *lease) key() []byte { return []byte(core.LeaseRecordPrefix + formatLease(l.id)) }
+func recordKey(id uint64) []byte { return []byte(core.LeaseRecordPrefix + formatLease(id)) }
+
+func (l *lease) key() []byte { return recordKey(l.id) }
 
 func (l *lease) ttl() time.Duration { return time.Duration(l.TTLMs) * time.Millisecond }
 
@@ -42,86 +48,141 @@ func (r *record) encode() []byte {
 	return data
 }
 
-// decode reports whether data is a valid record. Clients that may write all keys can overwrite one.
+// belongsTo reports whether the lease was granted by this cluster. Otherwise the cluster was started
+// from old data, which may lack keys and locks that the client relies on, so the lease has ended.
+func (r *record) belongsTo(layout core.Layout) bool {
+	return r.Cluster == 0 || layout.ClusterID() == 0 || r.Cluster == layout.ClusterID()
+}
+
+// decode reports whether data is a valid record. Nodes of older versions let clients overwrite one.
 func (r *record) decode(data []byte) bool {
 	return json.Unmarshal(data, r) == nil && r.TTLMs > 0 && r.TTLMs <= milliseconds(kvop.MaxLeaseTTL) && len(r.Keys) <= placement.MaxPartitions
 }
 
-// readLease reads the record of a lease, and checks that the client may use the lease. It returns
-// errNoLease if the lease has ended.
-func (x *execution) readLease(ctx context.Context, id uint64) (*lease, error) {
+// errLeaseRemains means that a lease has ended, but that some of its keys may still exist.
+var errLeaseRemains = errors.New("the lease has ended, and is being deleted")
+
+// findLease reads the record of a lease, and checks that the client may use the lease. If the lease
+// has ended, it returns errLeaseRemains or errNoLease.
+func (x *execution) findLease(ctx context.Context, id uint64) (*lease, error) {
+	layout, err := x.client.Layout(ctx)
+	if err != nil {
+		return nil, err
+	}
 	l := &lease{id: id}
 	res, err := x.client.TTL(ctx, l.key())
 	if err != nil {
 		return nil, err
 	}
-	if !res.Found || res.TTL == 0 || !l.decode(res.Value) {
+	valid := res.TTL != 0 && l.decode(res.Value)
+	if !valid && id&leaseTag != leaseTag {
 		return nil, errNoLease
 	}
-	l.version, l.remaining = res.Version, res.TTL
 	if err := x.from.AuthorizeLease(l.Owner, l.Keys); err != nil {
 		return nil, err
 	}
+	if !valid || !l.belongsTo(layout) {
+		return nil, errLeaseRemains
+	}
+	l.version, l.remaining = res.Version, res.TTL
 	return l, nil
 }
 
-// attachAll prepares the leases that the items of a batch use.
-func (x *execution) attachAll(ctx context.Context, items []core.Item) error {
-	first := slices.IndexFunc(items, func(it core.Item) bool { return it.Lease != 0 })
-	if first < 0 {
-		return nil
+// readLease is like findLease, but deletes what remains of a lease that has ended, and then returns
+// errNoLease (PLAIN-7).
+func (x *execution) readLease(ctx context.Context, id uint64) (*lease, error) {
+	l, err := x.findLease(ctx, id)
+	if err == errLeaseRemains {
+		err = x.ended(ctx, id)
 	}
+	return l, err
+}
+
+// leasedKeys is a lease that a batch uses, with one of its keys for each partition.
+type leasedKeys struct {
+	id   uint64
+	keys [][]byte
+}
+
+// leasesOf returns the leases that the items of a batch use.
+func (x *execution) leasesOf(ctx context.Context, items []core.Item) (leases []leasedKeys, err error) {
+	if !slices.ContainsFunc(items, func(it core.Item) bool { return it.Lease != 0 }) {
+		return nil, nil
+	}
+	layout, err := x.client.Layout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	type part struct {
+		lease     uint64
+		partition int
+	}
+	seen := map[part]bool{}
+	for _, it := range items {
+		p := part{it.Lease, layout.PartitionOf(it.Key)}
+		if it.Lease == 0 || seen[p] {
+			continue
+		}
+		seen[p] = true
+		at := slices.IndexFunc(leases, func(l leasedKeys) bool { return l.id == it.Lease })
+		if at < 0 {
+			at, leases = len(leases), append(leases, leasedKeys{id: it.Lease})
+		}
+		leases[at].keys = append(leases[at].keys, it.Key)
+	}
+	return leases, nil
+}
+
+// attach makes sure that a lease has a part in the partition of each key. It creates a part and
+// adds it to the record in one transaction (PLAIN-3).
+func (x *execution) attach(ctx context.Context, id uint64, keys ...[]byte) error {
 	layout, err := x.client.Layout(ctx)
 	if err != nil {
 		return err
 	}
-	key, ids := items[first].Key, []uint64{}
-	for _, it := range items[first:] {
-		if it.Lease != 0 && !layout.SamePartition(key, it.Key) {
-			return invalidf("keys %.100q and %.100q both use a lease, but are in different partitions: "+
-				"put them in separate calls or, in a cluster with key tags, give them the same {tag}", key, it.Key)
-		}
-		if it.Lease != 0 && !slices.Contains(ids, it.Lease) {
-			ids = append(ids, it.Lease)
-		}
-	}
-	for _, id := range ids {
-		if err := x.attach(ctx, layout, id, key); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// attach makes sure that a lease has a part in the partition of key. It creates the part and adds
-// it to the record in one transaction (PLAIN-3).
-func (x *execution) attach(ctx context.Context, layout core.Layout, id uint64, key []byte) error {
 	for {
 		l, err := x.readLease(ctx, id)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(l.Keys, func(other []byte) bool { return layout.SamePartition(key, other) }) {
+		hasPart := map[int]bool{}
+		for _, key := range l.Keys {
+			hasPart[layout.PartitionOf(key)] = true
+		}
+		missing := slices.IndexFunc(keys, func(key []byte) bool { return !hasPart[layout.PartitionOf(key)] })
+		if missing < 0 {
 			return nil
 		}
+		key := keys[missing]
 		l.Keys = append(l.Keys, key)
 		value := l.encode()
 		if len(value) > limits.MaxValue {
 			return failf(codes.FailedPrecondition, "the lease has too many long keys: use another lease for this key")
 		}
-		res, err := x.client.Do(ctx, core.Op{Kind: core.Batch, LeaseUser: l.Owner.QuotaUser(), Items: []core.Item{
-			{Kind: core.BeginLease, Key: key, Lease: id, TTL: l.ttl()},
-			{Kind: core.CASVersion, Key: l.key(), ExpectVersion: l.version, Value: value, KeepTTL: true},
-		}})
+		items := []core.Item{{Kind: core.CASVersion, Key: l.key(), ExpectVersion: l.version, Value: value, Lease: id}}
+		// The part with the record exists already, and to begin it again would renew it.
+		isNew := !layout.SamePartition(key, l.key())
+		if isNew {
+			items = []core.Item{
+				{Kind: core.BeginLease, Key: key, Lease: id, TTL: l.ttl()},
+				{Kind: core.CASVersion, Key: l.key(), ExpectVersion: l.version, Value: value, KeepTTL: true},
+			}
+		}
+		res, err := x.client.Do(ctx, core.Op{Kind: core.Batch, LeaseUser: l.Owner.QuotaUser(), Items: items})
 		switch {
 		case err != nil:
 			return notApplied(ctx, err)
 		case !res.ConditionFailed:
-			return nil
+			if isNew {
+				x.service.late.add(l)
+			}
+			if missing == len(keys)-1 {
+				return nil
+			}
 		case res.Message != "":
 			return x.whyNotAttached(ctx, l)
+		default: // Another call has changed the record.
 		}
-		// Another call has changed the record.
 	}
 }
 
@@ -130,12 +191,15 @@ var errTooManyLeases = failf(codes.ResourceExhausted, "the cluster or this user 
 // whyNotAttached returns the error for a part that could not be created. Either the lease is just
 // being deleted, or there is no room for another lease.
 func (x *execution) whyNotAttached(ctx context.Context, l *lease) error {
-	res, err := x.client.Do(ctx, core.Op{Kind: core.KeepLease, Key: l.key(), Lease: l.id})
-	switch {
-	case err != nil:
-		return notApplied(ctx, err)
-	case res.ConditionFailed:
-		return errNoLease
+	return cmp.Or[error](x.checkParts(ctx, l.id, [][]byte{l.key()}), errTooManyLeases)
+}
+
+// checkParts returns errNoLease if a lease has ended in the partition of one of the keys. Only a
+// renewal can find that out, so it is for calls that have already failed.
+func (x *execution) checkParts(ctx context.Context, id uint64, keys [][]byte) error {
+	lost, err := x.client.RenewLease(ctx, id, keys)
+	if lost {
+		return x.ended(ctx, id)
 	}
-	return errTooManyLeases
+	return notApplied(ctx, err)
 }

@@ -30,6 +30,7 @@ type Service struct {
 	cfg Config
 	// rangeDeletes and lockCalls have one element for each such call in progress.
 	rangeDeletes, lockCalls chan struct{}
+	late                    lateParts
 
 	// stopping ends the calls that wait, and closed ends all work.
 	stopping, closed context.Context
@@ -42,6 +43,7 @@ type Service struct {
 // New returns the service; Close releases it.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, rangeDeletes: make(chan struct{}, maxRangeDeletes), lockCalls: make(chan struct{}, maxLockCalls)}
+	s.late.service, s.late.byLease = s, map[uint64]*latePart{}
 	s.closed, s.close = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.closed)
 	return s
@@ -70,6 +72,7 @@ func (s *Service) drain() {
 	s.stop()
 	s.mu.Unlock()
 	s.running.Wait()
+	s.late.stop()
 }
 
 // enter counts a call as running, unless the service is stopping.
@@ -98,8 +101,9 @@ type call struct {
 
 // execution is a call that has been authorized.
 type execution struct {
-	client *client.Client
-	from   *grpcio.Caller
+	service *Service
+	client  *client.Client
+	from    *grpcio.Caller
 	// response describes the result for the metrics and the memory limits.
 	response kvpb.Response
 }
@@ -124,7 +128,7 @@ func serve[R any](ctx context.Context, s *Service, c call, run func(context.Cont
 	}
 	var failed *failure
 	execute := func(ctx context.Context, from *grpcio.Caller) *kvpb.Response {
-		x := &execution{from: from}
+		x := &execution{service: s, from: from}
 		var err error
 		if x.client, err = open(); err == nil {
 			x.response.Code = kvpb.Code_OK

@@ -733,9 +733,7 @@ type TxnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// conditions refer to the state before the transaction.
 	Conditions []*Condition `protobuf:"bytes,1,rep,name=conditions,proto3" json:"conditions,omitempty"`
-	// operations are executed in order, and each one sees the effects of the earlier ones. If several
-	// of them put a key with a lease, those keys must be in one partition, as keys with the same
-	// {tag} are in a cluster with key tags.
+	// operations are executed in order, and each one sees the effects of the earlier ones.
 	Operations    []*Operation `protobuf:"bytes,2,rep,name=operations,proto3" json:"operations,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2125,7 +2123,7 @@ func (x *RevokeLeaseRequest) GetLease() string {
 
 type RevokeLeaseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// found is false if the lease had already ended.
+	// found is false if nothing was left of the lease.
 	Found         bool `protobuf:"varint,1,opt,name=found,proto3" json:"found,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

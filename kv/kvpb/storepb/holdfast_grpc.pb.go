@@ -85,24 +85,25 @@ type StoreClient interface {
 	// any node with the last resume_token.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// GrantLease creates a lease. When a lease expires or is revoked, its keys are deleted and its
-	// locks are released. Calls that need the lease then fail with NOT_FOUND. In a secure cluster,
-	// only the user who created a lease, or an operator, can use it.
+	// locks are released. Calls that need the lease then fail with NOT_FOUND. Nothing is left of a
+	// lease once any call has reported its end. In a secure cluster, only the user who created a
+	// lease, or an operator, can use it.
 	GrantLease(ctx context.Context, in *GrantLeaseRequest, opts ...grpc.CallOption) (*GrantLeaseResponse, error)
 	// KeepAlive renews a lease. If it succeeds, the lease lasts for at least its TTL, counted from
 	// when the call was sent. Call it about three times per TTL.
 	KeepAlive(ctx context.Context, in *KeepAliveRequest, opts ...grpc.CallOption) (*KeepAliveResponse, error)
 	// GetLease returns the state of a lease without renewing it.
 	GetLease(ctx context.Context, in *GetLeaseRequest, opts ...grpc.CallOption) (*GetLeaseResponse, error)
-	// RevokeLease ends a lease. Its keys and locks disappear shortly afterwards.
+	// RevokeLease ends a lease. When it returns, the keys and locks of the lease are gone.
 	RevokeLease(ctx context.Context, in *RevokeLeaseRequest, opts ...grpc.CallOption) (*RevokeLeaseResponse, error)
 	// Lock acquires a distributed lock for a lease, which the client must keep alive both while it
 	// waits and while it holds the lock. Waiters get the lock in order of arrival. These are the same
 	// locks as those of the Go client and of `holdfast lock`.
 	//
 	// A call that is canceled, or that does not get the lock, leaves the queue. But a response can be
-	// lost, and a node can die: after an error without "not-applied", call Unlock or revoke the
-	// lease. Locks are not reentrant: Lock fails with ALREADY_EXISTS if the lease already holds the
-	// lock or waits for it.
+	// lost, and a node can die: after an error without "not-applied", repeat the call, call Unlock,
+	// or revoke the lease. Lock is idempotent: if the lease already holds the lock or waits for it,
+	// the call continues with that place and its fencing token.
 	Lock(ctx context.Context, in *LockRequest, opts ...grpc.CallOption) (*LockResponse, error)
 	// Unlock releases a lock, or gives up the lease's place in its queue. The lease stays alive.
 	Unlock(ctx context.Context, in *UnlockRequest, opts ...grpc.CallOption) (*UnlockResponse, error)
@@ -340,24 +341,25 @@ type StoreServer interface {
 	// any node with the last resume_token.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// GrantLease creates a lease. When a lease expires or is revoked, its keys are deleted and its
-	// locks are released. Calls that need the lease then fail with NOT_FOUND. In a secure cluster,
-	// only the user who created a lease, or an operator, can use it.
+	// locks are released. Calls that need the lease then fail with NOT_FOUND. Nothing is left of a
+	// lease once any call has reported its end. In a secure cluster, only the user who created a
+	// lease, or an operator, can use it.
 	GrantLease(context.Context, *GrantLeaseRequest) (*GrantLeaseResponse, error)
 	// KeepAlive renews a lease. If it succeeds, the lease lasts for at least its TTL, counted from
 	// when the call was sent. Call it about three times per TTL.
 	KeepAlive(context.Context, *KeepAliveRequest) (*KeepAliveResponse, error)
 	// GetLease returns the state of a lease without renewing it.
 	GetLease(context.Context, *GetLeaseRequest) (*GetLeaseResponse, error)
-	// RevokeLease ends a lease. Its keys and locks disappear shortly afterwards.
+	// RevokeLease ends a lease. When it returns, the keys and locks of the lease are gone.
 	RevokeLease(context.Context, *RevokeLeaseRequest) (*RevokeLeaseResponse, error)
 	// Lock acquires a distributed lock for a lease, which the client must keep alive both while it
 	// waits and while it holds the lock. Waiters get the lock in order of arrival. These are the same
 	// locks as those of the Go client and of `holdfast lock`.
 	//
 	// A call that is canceled, or that does not get the lock, leaves the queue. But a response can be
-	// lost, and a node can die: after an error without "not-applied", call Unlock or revoke the
-	// lease. Locks are not reentrant: Lock fails with ALREADY_EXISTS if the lease already holds the
-	// lock or waits for it.
+	// lost, and a node can die: after an error without "not-applied", repeat the call, call Unlock,
+	// or revoke the lease. Lock is idempotent: if the lease already holds the lock or waits for it,
+	// the call continues with that place and its fencing token.
 	Lock(context.Context, *LockRequest) (*LockResponse, error)
 	// Unlock releases a lock, or gives up the lease's place in its queue. The lease stays alive.
 	Unlock(context.Context, *UnlockRequest) (*UnlockResponse, error)

@@ -92,5 +92,10 @@ func checkOps(req *kvpb.Request, limits *machine.Limits) error {
 			return opError(op, err)
 		}
 	}
+	if req.Kind != kvpb.RequestKind_RESTORE_PUT { // released programs restore the records
+		if err := kvop.CheckRecordWrites(req.Ops); err != nil {
+			return err
+		}
+	}
 	return checkRangeKeys(req.Ops)
 }

@@ -4,10 +4,12 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -23,7 +25,12 @@ func TestExportAndImportLeaveLocksAlone(t *testing.T) {
 	const holder = "lock/{boss}/80000000000000ab.3"
 	p := newProgram(t)
 	p.succeed(t, "put", holder, "80000000000000ab a")
-	p.succeed(t, "put", "_holdfast/lease/80000000000000ab", `{"ttl_ms":1000}`)
+	record := []byte("_holdfast/lease/80000000000000ab")
+	_, err := p.Client.Batch(t.Context(), []client.Item{
+		{Kind: client.KindBeginLease, Key: record, Lease: 0x80000000000000ab, TTL: time.Hour},
+		{Kind: client.KindPut, Key: record, Value: []byte(`{"ttl_ms":3600000}`), Lease: 0x80000000000000ab},
+	})
+	require.NoError(t, err)
 	p.succeed(t, "put", "lock/{boss}/config", "1")
 	out, talk := p.succeed(t, "export")
 	require.Equal(t, p.Versions(`{"key":"lock/{boss}/config","value":"1","version":<lock/{boss}/config>}`)+"\n", out)
