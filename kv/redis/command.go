@@ -121,7 +121,7 @@ func check(args [][]byte) (*command, string) {
 		if why := unsupportedCommands[string(bytes.ToLower(name))]; why != "" {
 			return nil, fmt.Sprintf("ERR %s is not supported, as %s", bytes.ToUpper(name), why)
 		}
-		return nil, fmt.Sprintf("ERR unknown command '%.128s'", name)
+		return nil, unknownCommand(name)
 	}
 	switch {
 	case hasArity(args, c.arity):

@@ -175,7 +175,7 @@ func TestRedisClientsIntroduceThemselves(t *testing.T) {
 	t.Parallel()
 	c := forRedis(t, 1, hang)
 	c.redis(1).converse(`
-		LPUSH q 1 => -ERR unknown command 'LPUSH'
+		LPUSH q 1 => -ERR unknown command 'LPUSH': Holdfast stores only strings, and has no lists
 		GET => -ERR wrong number of arguments for 'get' command
 		SELECT 0 => OK
 		SELECT 1 => -ERR DB index is out of range

@@ -85,7 +85,7 @@ func TestRedisCLIWorks(t *testing.T) {
 		{"GET user1", "QUEUED"},
 		{"EXEC", "2\njohn"},
 		{"SCAN 0 MATCH user* COUNT 1000", "0\nuser1"},
-		{"LPUSH jobs 1", "ERR unknown command 'LPUSH'\n"},
+		{"LPUSH jobs 1", "ERR unknown command 'LPUSH': Holdfast stores only strings, and has no lists\n"},
 		{"SET code 1234 PX 100", "OK"},
 	} {
 		commands.WriteString(x[0] + "\n")
