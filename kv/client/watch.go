@@ -60,7 +60,7 @@ type Changes struct {
 // needs little memory.
 //
 // An error ends the watch. It is the context's error, ErrClosed, ErrInvalid, ErrWrongCluster or
-// ErrAccessDenied.
+// ErrAccessDenied, unless WatchSpec.Patience is set and runs out.
 func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, error] {
 	return c.WatchWithin(ctx, spec, nil)
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -38,6 +39,7 @@ func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *
 		}
 	}()
 	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token, Progress: true}
+	spec.Patience = cmp.Or(s.cfg.unaryTimeout, watchPatience)
 	token := in.Token
 	if len(token) == 0 {
 		token = core.ResetToken(spec)
@@ -58,6 +60,10 @@ func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *
 	}
 	return nil
 }
+
+// watchPatience is how long a watch looks for the leader of a partition. A node may be unable to
+// reach one leader without being cut off, and another node may do better.
+const watchPatience = 10 * time.Second
 
 // maxWatchResponse is the size at which a response takes no further events. Together with one
 // large value it stays below the 4 MiB that gRPC clients accept by default.
@@ -84,11 +90,14 @@ func watchResponses(changes *client.Changes, previous []byte, maxBytes int) []*k
 // watchStatus returns the status of a watch that ended with an error. cause is why its context
 // ended, nil if it did not.
 func watchStatus(cause, err error) error {
+	detail, _ := errors.AsType[*core.Error](err)
 	switch {
 	case errors.Is(cause, errStopping), errors.Is(cause, grpcio.ErrCutOff):
 		return status.Error(codes.Unavailable, cause.Error())
 	case cause != nil:
 		return status.FromContextError(cause).Err()
+	case detail != nil && detail.Reason == core.ReasonDeadline:
+		return status.Error(codes.Unavailable, "this node cannot reach the leader of a watched partition: resume from the last token, preferably on another node")
 	case errors.Is(err, client.ErrOverloaded):
 		return status.Error(codes.Unavailable, "the node has no memory for the events of this watch: read them faster, and resume from the last token")
 	case errors.Is(err, client.ErrInvalid):

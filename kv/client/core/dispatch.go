@@ -47,6 +47,7 @@ func (c *Core) route(now env.Instant, o *op) {
 // dispatch sends the operation, or moves it to the state in which it has to wait.
 func (c *Core) dispatch(now env.Instant, o *op) {
 	g := o.group
+	o.limitWatchRetries(now)
 	if o.sessionLost() {
 		if o.unsettled() > 0 && !o.read {
 			c.giveUp(now, o, ReasonSessionLost, "")

@@ -24,6 +24,9 @@ type WatchOp struct {
 	// Credit is how many bytes of keys and values the node may send during Wait without another
 	// request. If it is 0, the first changes end the operation.
 	Credit int
+	// Patience is how long the operation is retried after its first attempt has failed, or 0 for no
+	// limit. These retries do not wait for changes.
+	Patience time.Duration
 }
 
 // Watched is the result of a watch.
@@ -58,6 +61,14 @@ func (c *Core) Layout() (l Layout, known bool) {
 		return l, false
 	}
 	return c.routes.layout(), true
+}
+
+// limitWatchRetries starts the patience of a watch that is about to be retried. The retry asks for
+// an immediate response, because a node that waits for changes cannot be told from a silent one.
+func (o *op) limitWatchRetries(now env.Instant) {
+	if w := o.spec.Watch; o.spec.Kind == Watch && w.Patience > 0 && o.attempts > 0 && o.deadline == 0 {
+		o.deadline, w.Wait = now.Add(w.Patience), 0
+	}
 }
 
 // watchContinues reports whether more responses to the current attempt will follow resp.

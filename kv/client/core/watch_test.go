@@ -117,3 +117,25 @@ func TestWatchStaysWithALeaderThatResponds(t *testing.T) {
 	s.wait(s.c.cfg.AttemptTimeout / 2)
 	require.Equal(t, sent.Endpoint, s.next().Endpoint)
 }
+
+// A watch with patience survives a change of leaders, but not a leader that stays silent.
+func TestWatchGivesUpWhenItsPatienceEnds(t *testing.T) {
+	for _, responds := range []bool{true, false} {
+		s := newScript(t, 3, nil)
+		s.submit(Op{Kind: Watch, Watch: &WatchOp{After: 5, Wait: time.Minute, Patience: 10 * time.Second}})
+		sent := s.next()
+		s.wait(30 * time.Second)
+		require.Empty(t, s.done, "waiting for changes needs no patience")
+		s.code(sent, kvpb.Code_NOT_LEADER)
+		again, _ := s.until(time.Second)
+		require.Zero(t, again.Request.WatchWaitMs)
+		if responds {
+			s.answer(again, changesUpTo(5, 6, false))
+			indexes, _ := s.results()
+			require.Equal(t, []uint64{6}, indexes)
+		} else {
+			s.wait(10 * time.Second)
+			s.ended(Failed, ReasonDeadline)
+		}
+	}
+}

@@ -29,6 +29,9 @@ type WatchSpec struct {
 	// before the log is compacted past the last token. A watch that is resumed from a recent
 	// position is less likely to need a reset.
 	Progress bool
+	// Patience ends the watch with an error once it has tried for that long to find the leader of
+	// one of its partitions. By default it keeps trying.
+	Patience time.Duration
 	// StateKeys is the number of Keys that one request reads when the watch fetches a state. The
 	// default is 100, and it must not exceed Config.MaxBatch.
 	StateKeys int
@@ -218,7 +221,7 @@ func (p *watchedPart) next() Op {
 	case p.reading:
 		return Op{Kind: Scan, Prefix: spec.Prefix, Cursor: p.cursor}
 	}
-	op := WatchOp{Partition: p.number, Keys: p.keys, After: p.after, Wait: p.wait, Credit: spec.Buffer}
+	op := WatchOp{Partition: p.number, Keys: p.keys, After: p.after, Wait: p.wait, Credit: spec.Buffer, Patience: spec.Patience}
 	if len(p.keys) == 0 {
 		op.Prefix = spec.Prefix
 	}
