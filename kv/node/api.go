@@ -88,8 +88,8 @@ func (n *Node) PeerRefused(id env.NodeID) {
 // then (NODE-21).
 func (n *Node) WaitsFor() string { return n.control.Startup.WaitsFor() }
 
-// CutOff reports whether the node has lost touch with the majority of its cluster (NODE-31). It must
-// be polled every control.IsolationPoll.
+// CutOff reports whether the node has lost touch with the majority of its cluster (NODE-31). It
+// must be polled every control.IsolationPoll.
 func (n *Node) CutOff() bool { return n.control.Isolation.CutOff() }
 
 // Rejoining reports whether the node lost its data and is not yet a member again (NODE-7).

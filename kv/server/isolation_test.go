@@ -16,8 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
-// Goal: GRPC-15, a node without a majority ends the calls that would stay silent, still serves stale
-// reads, and recovers with the cluster. Method: the two other nodes are killed.
+// Goal: GRPC-15, a node without a majority ends the calls that would stay silent, still serves
+// stale reads, and recovers with the cluster. Method: the two other nodes are killed.
 func TestANodeWithoutAMajoritySaysSo(t *testing.T) {
 	t.Parallel()
 	c, clients := storeCluster(t, 3, nil)
