@@ -124,7 +124,7 @@ type frontEnd interface {
 // pick draws a front end, and a node unless it is the Go client.
 func (a *actor) pick(s *rand.Rand) frontEnd {
 	p, cfg := a.run.plan, &a.run.cfg
-	node := 1 + s.IntN(plan.Pick(s, p.Nodes, p.Nodes, p.Nodes, p.Machines()))
+	node := a.run.serving.pick(s, plan.Pick(s, p.Nodes, p.Nodes, p.Nodes, p.Machines()))
 	switch x := s.Float64(); {
 	case x < a.grpcShare && cfg.DialGRPC != nil:
 		return grpcFront{a, node}
@@ -136,11 +136,11 @@ func (a *actor) pick(s *rand.Rand) frontEnd {
 	return goFront{a}
 }
 
-// context returns the context of a planned operation. Some operations are given up early, by a
+// context returns the context of a planned operation. Until healing some are given up early, by a
 // deadline or by cancellation, which may happen at any stage of the operation.
 func (a *actor) context(s *rand.Rand) (context.Context, context.CancelFunc) {
 	timeout := a.config.RequestTimeout
-	if s.Float64() >= a.hasty {
+	if s.Float64() >= a.hasty || a.run.serving.known() {
 		return context.WithTimeout(a.run.ctx, timeout)
 	}
 	timeout = plan.Between(s, 0, plan.Pick(s, time.Millisecond, 10*time.Millisecond, 100*time.Millisecond))

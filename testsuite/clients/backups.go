@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/clients/ledger"
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
@@ -21,6 +22,10 @@ import (
 type Backup struct {
 	id, newest uint64
 	pairs      []client.Pair
+	// reached is the highest version that the clients of the old cluster ever saw, and leases are all
+	// the leases that Store granted to them.
+	reached uint64
+	leases  []*storeLease
 }
 
 const backupDir = "backups"
@@ -32,9 +37,9 @@ type backupDriver struct {
 	// turn is held by the snapshot that uses the disk, and guards the other fields.
 	turn chan struct{}
 	disk *netsim.Disk
-	// chosen is a random one of the backups so far.
+	// chosen is a random one of the backups so far, whose weights add up to weights.
 	chosen  *Backup
-	written int
+	weights int
 }
 
 func newBackups(r *Run) driver {
@@ -61,6 +66,10 @@ func (r *Run) Export() *Backup {
 	}
 	b := *d.chosen
 	b.pairs = slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return !r.ledger.Knows(string(p.Key)) })
+	b.reached = r.ledger.Newest()
+	if tenants, ok := driverOf[*tenantDriver](r); ok {
+		b.leases = tenants.leases()
+	}
 	return &b
 }
 
@@ -98,10 +107,28 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 		return nil
 	}
 	d.count(kind, 1)
-	if d.written++; s.IntN(d.written) == 0 {
+	if r.snapshot.HasTTLs() {
+		d.checkTTLs(got)
+	}
+	weight := 1
+	if slices.ContainsFunc(got, func(p client.Pair) bool { return core.IsLockKey(p.Key) }) {
+		weight = 10
+	}
+	if d.weights += weight; s.IntN(d.weights) < weight {
 		d.chosen = &Backup{id: uint64(h.ID), newest: h.Newest(), pairs: got}
 	}
 	return nil
+}
+
+// checkTTLs compares the TTLs of a backup with the writes that have set them.
+func (d *backupDriver) checkTTLs(pairs []client.Pair) {
+	for _, p := range pairs {
+		w, called := d.ledger.Source(string(p.Key), p.Version)
+		if w != nil && !w.KeepsTTL && (w.Expires != (p.TTL != 0) || p.TTL < w.Lifetime-time.Since(called)-ttlSlack) {
+			d.violate(snapshots.Oracle, "backup", "key %q has a TTL of %v in a backup, %v after %s (expires: %t, after at least %v)",
+				p.Key, p.TTL, time.Since(called), w, w.Expires, w.Lifetime)
+		}
+	}
 }
 
 func headerOf(s *client.Snapshot, id backup.ID) *backup.Header {
@@ -121,7 +148,7 @@ func (d *backupDriver) save(dir *backup.Directory, h *backup.Header, chain []*ba
 	entries := func(yield func(backup.Entry, error) bool) {
 		for i, pairs := range parts {
 			for _, p := range pairs {
-				if !yield(backup.Entry{Partition: h.Parts[i].Partition, Key: p.Key, Value: p.Value, Version: p.Version, TTL: p.TTL, Leased: p.Leased}, nil) {
+				if !yield(backup.Entry{Partition: h.Parts[i].Partition, Key: p.Key, Value: p.Value, Version: p.Version, TTL: p.TTL, Leased: p.Leased, Lease: p.Lease}, nil) {
 					return
 				}
 			}
@@ -172,7 +199,7 @@ func (d *backupDriver) load(id backup.ID) (pairs []client.Pair, err error) {
 		if err != nil {
 			return nil, err
 		}
-		pairs = append(pairs, client.Pair{Key: slices.Clone(e.Key), Value: slices.Clone(e.Value), Version: e.Version, TTL: e.TTL, Leased: e.Leased})
+		pairs = append(pairs, client.Pair{Key: slices.Clone(e.Key), Value: slices.Clone(e.Value), Version: e.Version, TTL: e.TTL, Leased: e.Leased, Lease: e.Lease})
 	}
 	return pairs, nil
 }
@@ -183,6 +210,9 @@ func sameContent(got, want []client.Pair) error {
 		return errors.New(diff)
 	}
 	for i, p := range got {
+		if p.Leased != want[i].Leased || p.Lease != want[i].Lease {
+			return fmt.Errorf("key %q has the lease %x (leased: %t) in place of %x", p.Key, p.Lease, p.Leased, want[i].Lease)
+		}
 		if p.TTL < want[i].TTL || p.TTL != 0 && want[i].TTL == 0 {
 			return fmt.Errorf("key %q has a TTL of %v in place of %v", p.Key, p.TTL, want[i].TTL)
 		}
@@ -194,7 +224,8 @@ func sameContent(got, want []client.Pair) error {
 // it between New and Begin. It resumes the restore after each error, until ctx ends.
 func (r *Run) Restore(ctx context.Context, b *Backup) error {
 	s, a := r.stream("restore", 0), r.actor(1)
-	r.versionBase = b.newest
+	r.versionBase = max(b.newest, b.reached)
+	r.drivers = append(r.drivers, &heir{actor: a, backup: b, random: r.stream("heir", 0), restoredAt: time.Now(), done: make(chan error, 1)})
 	r.recordRestored(b)
 	// Even a rejection is retried, because a new cluster may not have its feature level yet.
 	if err := insist(ctx, "the restore", func(int) error { return restoreOnce(ctx, s, a.client(), b) }); err != nil {
@@ -202,12 +233,18 @@ func (r *Run) Restore(ctx context.Context, b *Backup) error {
 	}
 	r.count("backups restored", 1)
 	return insist(ctx, "a scan of the restored cluster", func(int) error {
+		read := ledger.Read{By: "a scan of the restored cluster", Call: r.ledger.Now(), Complete: true}
 		got := a.scanAll(ctx, s)
 		if got.err != nil {
 			return got.err
 		}
+		read.States, read.Return = statesOf(got.Pairs), r.ledger.Now()
+		r.ledger.Add(read)
 		found := resultsByKey(got.Pairs)
-		want := slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return p.TTL != 0 && !found[string(p.Key)].Found })
+		// The ledger checks that no key has expired early, and the heir checks locks and leases.
+		foreign := func(p client.Pair) bool { return isForeign(string(p.Key)) }
+		want := slices.DeleteFunc(slices.Clone(b.pairs), func(p client.Pair) bool { return foreign(p) || p.TTL != 0 && !found[string(p.Key)].Found })
+		got.Pairs = slices.DeleteFunc(got.Pairs, foreign)
 		slices.SortFunc(want, byKey)
 		slices.SortFunc(got.Pairs, byKey)
 		if diff := difference(got.Pairs, want); diff != "" {
@@ -243,7 +280,7 @@ func (r *Run) recordRestored(b *Backup) {
 	registers := r.plan.Keys()
 	for _, p := range b.pairs {
 		key := string(p.Key)
-		w := r.ledger.Begin(ledger.Write{Key: key, Value: ledger.ValueOf(p.Value), Expires: p.TTL != 0, Lifetime: r.minLifetime(p.TTL), By: "the restore"})
+		w := r.ledger.Begin(ledger.Write{Key: key, Value: ledger.ValueOf(p.Value), Expires: p.TTL != 0, Lifetime: r.minLifetime(b.lifetime(&p)), By: "the restore"})
 		r.ledger.End(w, ledger.Applied, p.Version, nil)
 		if slices.Contains(registers, key) {
 			id := r.recorder.Invoke(1, history.Input{Kind: history.Put, Key: key, Value: string(p.Value)}, r.now())

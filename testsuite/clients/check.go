@@ -27,6 +27,8 @@ const (
 	OracleScans = "scans"
 	// OracleRedis requires that Redis commands have their documented replies.
 	OracleRedis = "redis"
+	// OracleStore requires that calls of Store have the responses that a model predicts.
+	OracleStore = "store"
 )
 
 // Result is what the clients saw, and what the checks found.

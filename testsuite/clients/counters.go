@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/status"
+
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -90,9 +92,14 @@ func (d *counterDriver) check() {
 	d.report(violation)
 }
 
-// needsUpgrade reports whether the Go client's request was rejected because the cluster's feature
-// level is too low.
+// needsUpgrade reports whether a request was rejected because the cluster's feature level is too
+// low.
 func needsUpgrade(err error) bool {
+	for _, detail := range status.Convert(err).Details() {
+		if resp, ok := detail.(*kvpb.Response); ok && resp.Reason == kvpb.Reason_FEATURE_LEVEL_TOO_LOW {
+			return true
+		}
+	}
 	e, ok := errors.AsType[*core.Error](err)
 	return ok && e.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW
 }

@@ -20,29 +20,24 @@ import (
 type lockDriver struct {
 	*Run
 	clients []*lockClient
-
-	holdersMu sync.Mutex
-	// holders has the locks that their clients have not begun to release.
-	holders map[*lockClient]*client.Lock
-	// tokens has the highest token with which each lock was held.
-	tokens map[string]uint64
 }
 
 // lockClient is a dedicated client that acquires one lock repeatedly.
 type lockClient struct {
 	locks.Client
 	*actor
-	driver *lockDriver
 	random *rand.Rand
+	// holding is the latest acquisition.
+	holding *holding
 	// acquisitions counts how often the client got the lock.
 	acquisitions int
 }
 
 func newLocks(r *Run) driver {
-	d := &lockDriver{Run: r, holders: map[*lockClient]*client.Lock{}, tokens: map[string]uint64{}}
+	d := &lockDriver{Run: r}
 	for i, spec := range locks.Workload.Of(r.plan) {
 		spec.TTL = max(spec.TTL, time.Second) // the Go client accepts no shorter TTL
-		d.clients = append(d.clients, &lockClient{Client: spec, actor: r.actor(r.plan.FirstClient(locks.Workload) + i), driver: d, random: r.stream("locks", i)})
+		d.clients = append(d.clients, &lockClient{Client: spec, actor: r.actor(r.plan.FirstClient(locks.Workload) + i), random: r.stream("locks", i)})
 	}
 	return d
 }
@@ -116,7 +111,8 @@ func (l *lockClient) acquire(ctx context.Context, final bool) error {
 		}
 		return err
 	}
-	l.driver.acquired(l, lock)
+	l.holding = l.holdingOf(l.Name, lock)
+	l.holding.acquired()
 	if !final {
 		l.hold(ctx, lock)
 	}
@@ -128,24 +124,6 @@ func (l *lockClient) acquire(ctx context.Context, final bool) error {
 func expired(ctx context.Context) bool {
 	deadline, has := ctx.Deadline()
 	return has && !time.Now().Before(deadline)
-}
-
-// acquired requires that no other client holds the lock, and that the token has grown. A lock that
-// was lost is never held again, so if it is held last, it was held while the others were examined.
-func (d *lockDriver) acquired(l *lockClient, lock *client.Lock) {
-	d.count("locks taken", 1)
-	d.holdersMu.Lock()
-	defer d.holdersMu.Unlock()
-	for other, theirs := range d.holders {
-		if other.Name == l.Name && theirs.Err() == nil && lock.Err() == nil {
-			l.wrong("two-holders", "it got the lock with token %d, and client %d still holds it with token %d", lock.Token(), other.number, theirs.Token())
-		}
-	}
-	last := max(d.tokens[l.Name], d.versionBase)
-	if lock.Token() <= last && lock.Err() == nil {
-		l.wrong("token", "it got the lock with token %d after token %d", lock.Token(), last)
-	}
-	d.holders[l], d.tokens[l.Name] = lock, max(last, lock.Token())
 }
 
 // hold works under the lock until its time is up or the lock is lost.
@@ -173,7 +151,7 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 		}
 		select {
 		case <-write:
-			l.write(lock)
+			l.write()
 		case <-holding.Done():
 			return
 		case <-lock.Lost():
@@ -184,7 +162,7 @@ func (l *lockClient) hold(ctx context.Context, lock *client.Lock) {
 			case errors.Is(err, client.ErrLockKeyLost) && !evicted:
 				l.wrong("lost-early", "its key was gone while it could rely on its lease")
 			}
-			l.write(lock) // the guard decides, whatever the client believes
+			l.write() // the guard decides, whatever the client believes
 			return
 		}
 	}
@@ -198,35 +176,27 @@ func (l *lockClient) evict(lock *client.Lock) {
 	if !key.Found {
 		return
 	}
-	l.driver.released(l)
+	l.holding.releasing()
 	if got := l.attempt(l.run.ctx, locks.Eviction(l.random, guard, key.Value)); got.outcome == history.OK {
-		if l.run.count("holders evicted", 1); l.write(lock) {
+		if l.run.count("holders evicted", 1); l.write() {
 			l.wrong("unguarded-write", "a write with the guard of token %d succeeded after its key had changed", lock.Token())
 		}
 	}
 }
 
-func (d *lockDriver) released(l *lockClient) {
-	d.holdersMu.Lock()
-	defer d.holdersMu.Unlock()
-	delete(d.holders, l)
-}
-
 // release unlocks, after which the guard must fail.
 func (l *lockClient) release(lock *client.Lock) {
-	l.driver.released(l)
+	l.holding.releasing()
 	ctx, cancel := l.context(l.random)
 	defer cancel()
-	if lock.Unlock(ctx) == nil && l.WriteEvery > 0 && l.random.IntN(4) == 0 && l.write(lock) {
+	if lock.Unlock(ctx) == nil && l.WriteEvery > 0 && l.random.IntN(4) == 0 && l.write() {
 		l.wrong("unguarded-write", "a write with the guard of token %d succeeded after Unlock", lock.Token())
 	}
 }
 
-// write replaces the token in the guarded key under the lock's guard, and reports whether that
-// succeeded. The previous token must not be higher.
-func (l *lockClient) write(lock *client.Lock) bool {
-	key, token := []byte("guarded/{"+l.Name+"}"), strconv.AppendUint(nil, lock.Token(), 10)
-	op := client.Op{Kind: client.KindBatch, Items: []client.Item{{Kind: client.KindGet, Key: key}, lock.Guard(), {Kind: client.KindPut, Key: key, Value: token}}}
+// write writes under the lock's guard, and reports whether that succeeded.
+func (l *lockClient) write() bool {
+	op := l.holding.guardedWrite()
 	var got reply
 	if l.random.IntN(3) != 0 {
 		got = l.do(l.random, op)
@@ -237,10 +207,7 @@ func (l *lockClient) write(lock *client.Lock) bool {
 	case got.ConditionFailed || errors.Is(got.err, client.ErrConditionFailed):
 		l.run.count("guarded writes refused", 1)
 	case got.outcome == history.OK:
-		l.run.count("guarded writes", 1)
-		if previous, _ := strconv.ParseUint(string(got.Value), 10, 64); previous > lock.Token() {
-			l.wrong("unguarded-write", "it wrote with token %d after a write with token %d", lock.Token(), previous)
-		}
+		l.holding.wrote(got.Value)
 		return true
 	}
 	return false

@@ -131,5 +131,8 @@ func statesOf(pairs []client.Pair) (states []ledger.State) {
 	return states
 }
 
-// isLockKey reports whether a key is in the queue of a lock, which the Go client writes by itself.
-func isLockKey(key string) bool { return strings.HasPrefix(key, "lock/{") }
+// isForeign reports whether a key is in the queue of a lock or describes a lease. The Go client and
+// Store write these by themselves.
+func isForeign(key string) bool {
+	return strings.HasPrefix(key, "lock/{") || strings.HasPrefix(key, reservedPrefix)
+}

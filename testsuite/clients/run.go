@@ -46,6 +46,11 @@ type Config struct {
 	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
 	// may be nil.
 	Restore *Backup
+	// Upgraded reports whether the whole cluster has reached the highest feature level. It is needed
+	// only if the plan has an upgrade.
+	Upgraded func() bool
+	// Backups makes the run take backups even if its plan has none.
+	Backups bool
 	// Header is the header of the history. Its Seed is taken from the plan.
 	Header history.Header
 }
@@ -63,8 +68,10 @@ type Run struct {
 	drivers  []driver
 	recorder *history.SyncRecorder
 	// ledger has the writes and reads of all workloads.
-	ledger ledger.Ledger
-	// versionBase is the highest version of the backup that was restored, or 0.
+	ledger  ledger.Ledger
+	holders holders
+	serving servingNodes
+	// versionBase is the highest known version of the cluster whose backup was restored, or 0.
 	versionBase uint64
 	// planned counts the goroutines that Wait waits for, and background those that may run until
 	// Close.
@@ -95,7 +102,8 @@ func Start(ctx context.Context, cfg Config) (*Run, error) {
 func New(ctx context.Context, cfg Config) (*Run, error) {
 	cfg.Scale = cmp.Or(cfg.Scale, 1)
 	r := &Run{cfg: cfg, plan: cfg.Plan, recorder: history.NewSyncRecorder()}
-	r.ledger.Foreign = isLockKey
+	r.ledger.Foreign = isForeign
+	r.holders.current, r.holders.newest = map[*holding]bool{}, map[string]*holding{}
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	for number := 1; number <= r.plan.AllClients(); number++ {
 		a, err := newActor(r, number)
@@ -108,6 +116,12 @@ func New(ctx context.Context, cfg Config) (*Run, error) {
 		if d.workload.In(r.plan) {
 			r.drivers = append(r.drivers, d.new(r))
 		}
+	}
+	if _, planned := driverOf[*backupDriver](r); cfg.Backups && !planned {
+		r.drivers = append(r.drivers, newBackups(r))
+	}
+	if d := newTenants(r); d != nil {
+		r.drivers = append(r.drivers, d)
 	}
 	if cfg.DialRedis != nil {
 		r.drivers = append(r.drivers, scriptDriver{r}, newHotKeys(r))
@@ -145,6 +159,7 @@ func (r *Run) Wait() { r.planned.Wait() }
 // succeeded, which is a violation of liveness if ctx allowed enough time.
 func (r *Run) Finish(ctx context.Context) error {
 	r.Wait()
+	defer r.serving.follow(ctx, r.actor(1))()
 	err := inParallel(r.drivers, func(d driver) error {
 		if f, ok := d.(finisher); ok {
 			return f.finish(ctx)
@@ -236,6 +251,19 @@ func (r *Run) report(v *verdict.Violation) {
 		}
 	}
 	r.violations = append(r.violations, *v)
+}
+
+// upgraded reports whether the cluster is known to have the highest feature level, if it has any
+// level with leases.
+func (r *Run) upgraded() bool {
+	return r.plan.Upgrade == nil || r.cfg.Upgraded != nil && r.cfg.Upgraded()
+}
+
+// violated reports whether a violation has been found so far.
+func (r *Run) violated() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.violations) > 0
 }
 
 // writeTime returns about how long a write takes at most while the plan has no fault.

@@ -27,8 +27,10 @@ type storeFront struct {
 	node int
 }
 
-// anyStore returns the Store service of one of the initial members.
-func (a *actor) anyStore(s *rand.Rand) storeFront { return storeFront{a, 1 + s.IntN(a.run.plan.Nodes)} }
+// anyStore returns the Store service of any node.
+func (a *actor) anyStore(s *rand.Rand) storeFront {
+	return storeFront{a, a.run.serving.pick(s, a.run.plan.Nodes)}
+}
 
 func (storeFront) name() string { return "Store" }
 

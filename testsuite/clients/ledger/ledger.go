@@ -197,6 +197,31 @@ func (l *Ledger) Knows(key string) bool {
 	return l.writes[key] != nil || l.Foreign != nil && l.Foreign(key)
 }
 
+// Source returns a copy of the write that is known to have produced a version of a key, and the time
+// of its call. It returns nil if there is none.
+func (l *Ledger) Source(key string, version uint64) (*Write, time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, w := range l.writes[key] {
+		if w.version == version {
+			return new(*w), w.call.Time
+		}
+	}
+	return nil, time.Time{}
+}
+
+// Newest returns the highest version that a write is known to have produced.
+func (l *Ledger) Newest() (version uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, writes := range l.writes {
+		for _, w := range writes {
+			version = max(version, w.version)
+		}
+	}
+	return version
+}
+
 // Add records a read.
 func (l *Ledger) Add(r Read) {
 	l.mu.Lock()
