@@ -40,6 +40,8 @@ var activities = []struct {
 	{"monitoring", newMonitoring},
 	{"mistakes", newMistakes},
 	{"redis-dialog", newRedisDialog},
+	{"cut-off", newCutOff},
+	{"restoration", newRestoration},
 	{"revocation", newRevocation},
 	{"restart", newRestart},
 	{"relocation", newRelocation},

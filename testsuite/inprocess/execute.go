@@ -124,9 +124,9 @@ type execution struct {
 	options    Options
 	activities []namedActivity
 	workloads  *clients.Run
-	// restore is the backup to restore at the beginning, and backup is one that the run has taken.
-	restore, backup *clients.Backup
-	virtual         time.Duration
+	// restore is the backup to restore at the beginning.
+	restore *clients.Backup
+	virtual time.Duration
 	// leftovers has the stacks of the goroutines that remained after the shutdown.
 	leftovers string
 }
@@ -206,6 +206,7 @@ func (e *execution) prepare(abort context.CancelFunc) {
 func (e *execution) clientsConfig(n *nemesis) clients.Config {
 	return clients.Config{
 		Plan: e.Plan, UnderFault: n.underFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
+		Backups: endsWithRestore(e.Run), Upgraded: e.upgraded.Load,
 		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
 		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
 			return e.Clients[client-1].Dial(ctx, e.Cluster.Node(node).RedisAddress())

@@ -37,6 +37,7 @@ type lostMajority struct {
 	terms map[uint64]uint64
 	// committed has the highest index in each group that a survivor knew to be committed.
 	committed map[uint64]uint64
+	lease     doomedLease
 
 	// confirmed counts the writes that are known to be applied.
 	confirmed atomic.Int64
@@ -86,6 +87,7 @@ func (l *lostMajority) play(ctx context.Context) (err error) {
 		return err
 	}
 	defer l.client.Close()
+	l.holdLocks(ctx, survivors[0])
 	l.lose(ctx, survivors)
 	inspections, p := l.decide(survivors)
 	if p == nil || ctx.Err() != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/recovery"
@@ -33,6 +34,7 @@ type recovered struct {
 	client    *client.Client
 	kv        kvpb.KVClient
 	admin     kvpb.ClusterClient
+	store     storepb.StoreClient
 }
 
 func newRecovered(l *lostMajority, p *recovery.Plan, inspections []recovery.Inspection) *recovered {
@@ -75,13 +77,13 @@ func (c *recovered) check(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	c.kv, c.admin = kvpb.NewKVClient(conn), kvpb.NewClusterClient(conn)
+	c.kv, c.admin, c.store = kvpb.NewKVClient(conn), kvpb.NewClusterClient(conn), storepb.NewStoreClient(conn)
 	if c.client, err = client.Dial(ctx, cfg); err != nil {
 		return err
 	}
 	defer c.client.Close()
 	c.checkUsers(ctx)
-	steps := []func(context.Context) error{c.checkOldClient, c.checkKeys, c.checkVersions, c.checkSessions, c.checkLock}
+	steps := []func(context.Context) error{c.checkOldClient, c.checkHeldLocks, c.checkKeys, c.checkVersions, c.checkSessions, c.checkLock}
 	for _, step := range []func(context.Context) error{c.checkRaises, c.grow} {
 		if c.old.random.IntN(2) == 0 {
 			steps = append(steps, step)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
+	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -49,12 +50,16 @@ type Run struct {
 	// Operator is a machine without network faults, with an operator's certificate.
 	Operator *Client
 
+	// backup is one that the clients have taken, or nil. It is set when they are closed.
+	backup  *clients.Backup
 	began   time.Time
 	journal journal
 	// abort ends the run early, after a violation.
 	abort context.CancelFunc
 	// processes counts the servers whose goroutines have not ended.
 	processes, clientMachines atomic.Int64
+	// upgraded is set once the plan's upgrade is in effect on the whole cluster.
+	upgraded atomic.Bool
 
 	mu       sync.Mutex
 	clusters []*Cluster

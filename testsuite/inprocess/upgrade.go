@@ -57,6 +57,7 @@ func newUpgrade(r *Run) *Activity {
 					if level > feature.LevelFirst {
 						if resp, err := c.Upgrade(ctx, &kvpb.UpgradeRequest{Level: uint32(level)}); err == nil && resp.Done {
 							r.Count("upgrades confirmed", 1)
+							r.upgraded.Store(level == feature.MaxLevel)
 						}
 					}
 					return true
