@@ -130,7 +130,7 @@ func (p *Permit) checkOps(ops []*kvpb.Op) error {
 		case op.GetCond() != kvpb.Condition_NONE, op.GetLease() != 0:
 			required |= Read // if the condition fails or the lease is gone, the response has the value (ACCESS-2)
 		}
-		if kind == kvop.CheckRange {
+		if kind.UsesRange() {
 			if err := p.CheckRange(kvop.WireRange(op), required); err != nil {
 				return err
 			}

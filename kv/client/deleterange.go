@@ -11,77 +11,114 @@ import (
 )
 
 const (
-	// deleteStep is the number of keys that DeleteRange deletes at a time.
+	// MaxDeleteRangeKeys is the most keys that DeleteRange deletes.
+	MaxDeleteRangeKeys = kvop.MaxDeletedKeys
+	// deleteStep is the number of keys that DeleteRangeInSteps deletes at a time.
 	deleteStep = 1000
-	// defaultMaxBatch is the default of Config.MaxBatch.
-	defaultMaxBatch = kvop.PortableOps
 )
+
+// ErrRangeTooLarge means that DeleteRange has deleted nothing, because the range is too large to
+// delete atomically. Such an error also matches ErrInvalid.
+var ErrRangeTooLarge = errors.New("the range is too large to delete atomically")
+
+// rangeTooLarge is a node's explanation of ErrRangeTooLarge.
+type rangeTooLarge string
+
+func (e rangeTooLarge) Error() string { return string(e) }
+
+func (rangeTooLarge) Is(target error) bool { return target == ErrRangeTooLarge }
+
+// DeleteRange atomically deletes the keys that the Prefix, From and To of keys select, and returns
+// their number. It needs permission to read and write the range. The store's own records of leases
+// and locks are never deleted.
+//
+// It fails with ErrRangeTooLarge if there are more than MaxDeleteRangeKeys keys, or if one partition
+// has more than 64 MiB of these keys or 512 MiB of their values.
+//
+// A cluster below feature level 8 can delete only 127 keys atomically, and none below level 7. For
+// larger ranges, DeleteRange then works like DeleteRangeInSteps.
+func (c *Client) DeleteRange(ctx context.Context, keys ListSpec) (deleted int, err error) {
+	keys = ListSpec{Prefix: keys.Prefix, From: keys.From, To: keys.To}
+	res, err := c.Do(ctx, Op{Kind: core.DeleteRange, List: &keys})
+	switch {
+	case errors.Is(err, ErrInvalid), listUnsupported(err) && !errors.Is(err, ErrOutcomeUnknown):
+		// Older nodes reject the operation in various ways. All nodes reject a range that is empty
+		// or invalid, and a list tells the two apart.
+		return c.deleteListed(ctx, keys)
+	case err == nil && res.ConditionFailed:
+		return 0, &Error{
+			Outcome: Failed, Op: core.DeleteRange.String(), Cause: rangeTooLarge(res.Message),
+			Hint: "nothing was deleted: delete narrower ranges, or use DeleteRangeInSteps", reason: core.ReasonInvalid,
+		}
+	}
+	return res.Count, err
+}
 
 var errNotAtomic = errors.New("the range cannot be deleted in one transaction")
 
-// DeleteRange deletes the keys that the Prefix, From and To of keys select, and returns their
-// number. It needs permission to read and write the range.
-//
-// From feature level 7 on, fewer than Config.MaxBatch keys are deleted atomically. Otherwise
-// DeleteRange works in steps, in ascending order. Other clients may then see a part of the keys
-// deleted, and keys that are inserted meanwhile may remain. After an error, call it again to delete
-// the rest. If ctx has no deadline, Config.RequestTimeout applies to each step.
-func (c *Client) DeleteRange(ctx context.Context, keys ListSpec) (deleted int, err error) {
-	keys = ListSpec{Prefix: keys.Prefix, From: keys.From, To: keys.To, KeysOnly: true}
-	if deleted, err = c.deleteAtomically(ctx, keys); !errors.Is(err, errNotAtomic) {
-		return deleted, err
-	}
-	return c.deleteInSteps(ctx, keys)
-}
-
-// deleteAtomically returns errNotAtomic if there are too many keys, or the cluster is too old.
-func (c *Client) deleteAtomically(ctx context.Context, keys ListSpec) (deleted int, err error) {
+// deleteListed is DeleteRange for clusters below feature level 8.
+func (c *Client) deleteListed(ctx context.Context, keys ListSpec) (deleted int, err error) {
 	// The range itself is one item of the transaction.
-	if keys.Limit = cmp.Or(c.cfg.MaxBatch, defaultMaxBatch) - 1; keys.Limit == 0 {
-		return 0, errNotAtomic
+	keys.KeysOnly, keys.Limit = true, min(cmp.Or(c.cfg.MaxBatch, kvop.PortableOps), kvop.PortableOps)-1
+	if keys.Limit == 0 {
+		return c.DeleteRangeInSteps(ctx, keys)
 	}
-	ctx, cancel := c.bounded(ctx)
+	bounded, cancel := c.bounded(ctx)
 	defer cancel()
-	err = c.Txn(ctx, func(tx *Tx) error {
+	err = c.Txn(bounded, func(tx *Tx) error {
 		listed, err := tx.List(keys)
 		if listed.More {
 			return errNotAtomic
 		}
-		for _, p := range listed.Pairs {
-			tx.Delete(p.Key)
+		items := DeleteItems(listed.Pairs)
+		for _, it := range items {
+			tx.Delete(it.Key)
 		}
-		deleted = listed.Count
+		deleted = len(items)
 		return err
 	})
-	if failed, ok := errors.AsType[*core.Error](err); ok && failed.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW || listUnsupported(err) {
-		return 0, errNotAtomic
-	}
-	if err != nil {
+	failed, ok := errors.AsType[*core.Error](err)
+	switch {
+	case errors.Is(err, errNotAtomic), ok && failed.Rejection == kvpb.Reason_FEATURE_LEVEL_TOO_LOW, listUnsupported(err):
+		return c.DeleteRangeInSteps(ctx, keys)
+	case err != nil:
 		return 0, err
 	}
 	return deleted, nil
 }
 
-func (c *Client) deleteInSteps(ctx context.Context, step ListSpec) (deleted int, err error) {
-	step.Limit, step.Relaxed = min(cmp.Or(c.cfg.MaxItems, deleteStep), deleteStep), true
+// DeleteRangeInSteps is DeleteRange for a range of any size. It is not atomic: it deletes 1,000 keys
+// at a time, in ascending order. Other clients may see a part of the keys deleted, and keys that are
+// inserted meanwhile may remain. After an error, call it again to delete the rest. If ctx has no
+// deadline, Config.RequestTimeout applies to each step.
+func (c *Client) DeleteRangeInSteps(ctx context.Context, keys ListSpec) (deleted int, err error) {
+	step := ListSpec{Prefix: keys.Prefix, From: keys.From, To: keys.To, KeysOnly: true, Relaxed: true}
+	step.Limit = min(cmp.Or(c.cfg.MaxItems, deleteStep), deleteStep)
 	for {
 		listed, err := c.List(ctx, step)
-		if err != nil || len(listed.Pairs) == 0 {
-			return deleted, err
-		}
-		items := make([]Item, len(listed.Pairs))
-		for i, p := range listed.Pairs {
-			items[i] = Item{Kind: KindDelete, Key: p.Key}
-		}
-		results, err := c.MultiPut(ctx, items)
-		for i := range results {
-			if results[i].Found {
-				deleted++
+		if items := DeleteItems(listed.Pairs); err == nil && len(items) > 0 {
+			var results []ItemResult
+			results, err = c.MultiPut(ctx, items)
+			for i := range results {
+				if results[i].Found {
+					deleted++
+				}
 			}
 		}
 		if err != nil || !listed.More {
 			return deleted, err
 		}
-		step.From = After(items[len(items)-1].Key)
+		step.From = After(listed.Pairs[len(listed.Pairs)-1].Key)
 	}
+}
+
+// DeleteItems returns the items that delete listed keys. It leaves out the store's own records of
+// leases and locks, because deleting one could give a lock a second holder.
+func DeleteItems(listed []Pair) (items []Item) {
+	for i := range listed {
+		if key := listed[i].Key; !kvop.IsReserved(key) {
+			items = append(items, Item{Kind: KindDelete, Key: key})
+		}
+	}
+	return items
 }

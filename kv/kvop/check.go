@@ -37,7 +37,7 @@ var (
 
 // Check returns an error that explains why the operation is invalid, or nil (KVOP-2).
 func (op *Op) Check(limits Limits) error {
-	if op.Kind == CheckRange {
+	if op.Kind.UsesRange() {
 		return op.checkRange(limits)
 	}
 	if err := op.CheckKeyAndValue(limits); err != nil {

@@ -40,6 +40,9 @@ const (
 	// CheckRange is a condition on the keys of one partition from Key up to RangeArgs.To. The
 	// command fails unless they and their versions have the expected digest before the command.
 	CheckRange Kind = 11
+	// DeleteRange deletes the keys of one partition from Key up to RangeArgs.To, except for those
+	// that IsReserved. It is the only operation of its command, which fails if the keys are too many.
+	DeleteRange Kind = 12
 )
 
 // Permission is the set of permissions that an operation requires on its key.
@@ -62,6 +65,8 @@ const (
 	ignoresKey
 	// readsRange reads all keys of a range, which only begins at the operation's key.
 	readsRange
+	// writesRange may change all keys of such a range.
+	writesRange
 )
 
 // traits is one row of the table of operations.
@@ -127,6 +132,10 @@ var table = [...]traits{
 		name: "range check", effect: readsRange, permission: Read, level: feature.LevelBounds,
 		wire: kvpb.OpKind_CHECK_RANGE,
 	},
+	DeleteRange: {
+		name: "range delete", effect: writesRange, permission: Read | Write, level: feature.LevelDeletion,
+		wire: kvpb.OpKind_DELETE_RANGE,
+	},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.
@@ -157,8 +166,13 @@ func (k Kind) ReadOnly() bool {
 func (k Kind) Writes() bool { return k.traits().effect == writesKey }
 
 // UsesKey reports whether the operation reads or writes just its key. Lease operations and
-// CheckRange do not.
+// operations on ranges do not.
 func (k Kind) UsesKey() bool { return k.traits().effect == readsKey || k.Writes() }
+
+// UsesRange reports whether the operation applies to a range, of which its key is only the start.
+func (k Kind) UsesRange() bool {
+	return k.traits().effect == readsRange || k.traits().effect == writesRange
+}
 
 // UsesValue reports whether Op.Value is an argument of the operation.
 func (k Kind) UsesValue() bool { return k.traits().usesValue }

@@ -42,6 +42,7 @@ func TestEachWireKindHasItsRow(t *testing.T) {
 		kvpb.OpKind_GET_TTL:            {3, false, true, kvop.Read, 6},
 		kvpb.OpKind_EXPIRE:             {10, true, false, readWrite, 6},
 		kvpb.OpKind_CHECK_RANGE:        {11, false, true, kvop.Read, 7},
+		kvpb.OpKind_DELETE_RANGE:       {12, false, false, readWrite, 8},
 	}
 	require.Len(t, rows, len(kvpb.OpKind_name)-1, "add the new kind to the table of operations, and to this list")
 	for wire, want := range rows {
@@ -104,6 +105,10 @@ func TestValidationKeepsItsBoundaries(t *testing.T) {
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, TtlMs: wraps}, "the TTL must be"},
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, ExpireIf: 256}, "expire_if must be between 0 and 15"},
 		{&kvpb.Op{Kind: kvpb.OpKind_EXPIRE, Lease: lease}, "cannot attach a key to a lease"},
+		{&kvpb.Op{Kind: kvpb.OpKind_DELETE_RANGE}, ""},
+		{&kvpb.Op{Kind: kvpb.OpKind_DELETE_RANGE, RangeEnd: []byte("k")}, "the range is empty"},
+		{&kvpb.Op{Kind: kvpb.OpKind_DELETE_RANGE, Cond: kvpb.Condition_ABSENT}, "cannot have"},
+		{&kvpb.Op{Kind: kvpb.OpKind_DELETE_RANGE, RangeDigests: []*kvpb.RangeDigest{{}}}, "cannot have"},
 		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, Key: []byte{}}, ""},
 		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeEnd: []byte("k234\x00")}, ""},
 		{&kvpb.Op{Kind: kvpb.OpKind_CHECK_RANGE, RangeEnd: []byte("k23456")}, "has 6 bytes"},

@@ -32,7 +32,7 @@ type Op struct {
 	// CondVersion and CondValue are the arguments of the conditions with the same names.
 	CondVersion uint64
 	CondValue   []byte
-	// RangeArgs is set for CheckRange.
+	// RangeArgs is set for CheckRange and DeleteRange.
 	RangeArgs *RangeArgs
 }
 

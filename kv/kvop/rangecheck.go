@@ -38,18 +38,21 @@ func (d *Digest) Add(key []byte, version uint64) {
 	d.Sum += h.Sum64()
 }
 
-// RangeArgs are the arguments of CheckRange other than Op.Key, at which the range begins.
+// RangeArgs are the arguments of CheckRange and DeleteRange other than Op.Key, at which the range
+// begins.
 type RangeArgs struct {
 	// To is the end of the range, as in Range.
 	To []byte
-	// Expect describes the keys that the range must have in the partition.
+	// Expect describes the keys that the range of a CheckRange must have in the partition.
 	Expect Digest
+	// FewerThan makes a DeleteRange fail unless it deletes fewer keys than this in the partition.
+	FewerThan uint64
 }
 
-// Range returns the range of a CheckRange.
+// Range returns the range of a CheckRange or a DeleteRange.
 func (op *Op) Range() Range { return Range{From: op.Key, To: op.RangeArgs.To} }
 
-// WireRange returns the range of a CHECK_RANGE.
+// WireRange returns the range of a CHECK_RANGE or a DELETE_RANGE.
 func WireRange(w *kvpb.Op) Range { return Range{From: w.Key, To: w.RangeEnd} }
 
 // RangePart returns the part of a valid CHECK_RANGE that applies to one partition.
@@ -74,12 +77,13 @@ func rangeArgsOf(w *kvpb.Op) *RangeArgs {
 }
 
 var (
-	errEmptyRange   = errors.New("the range is empty: it must end after its first key")
-	errRangeArgs    = errors.New("a range check cannot have a value, a condition, a TTL or a lease")
-	errRangeDigests = errors.New("the digests of a range must be in ascending order of their partitions")
+	errEmptyRange    = errors.New("the range is empty: it must end after its first key")
+	errRangeArgs     = errors.New("a range check or range delete cannot have a value, a condition, a TTL or a lease")
+	errDeleteDigests = errors.New("a range delete cannot have digests")
+	errRangeDigests  = errors.New("the digests of a range must be in ascending order of their partitions")
 )
 
-// checkRange is Check for a CheckRange, whose key may be empty.
+// checkRange is Check for an operation on a range, whose key may be empty.
 func (op *Op) checkRange(limits Limits) error {
 	switch r := op.Range(); {
 	case op.Cond != CondNone || len(op.Value) > 0 || op.TTL != 0 || op.Lease != 0:
@@ -88,6 +92,8 @@ func (op *Op) checkRange(limits Limits) error {
 		return errEmptyRange
 	case op.RangeArgs.Expect.Count > MaxRangeKeys:
 		return TooManyRangeKeys(op.RangeArgs.Expect.Count)
+	case op.RangeArgs.FewerThan > MaxDeletedKeys+1:
+		return errors.New(TooManyDeletedKeys(MaxDeletedKeys))
 	default:
 		return r.Check(limits)
 	}

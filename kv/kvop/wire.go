@@ -58,7 +58,7 @@ func FromWire(w *kvpb.Op) Op {
 		Lease: w.Lease, TTL: time.Duration(w.TtlMs) * time.Millisecond, If: ExpireIf(w.ExpireIf),
 		Cond: conditions[w.Cond], CondVersion: w.CondVersion, CondValue: w.CondValue,
 	}
-	if kind == CheckRange {
+	if kind.UsesRange() {
 		op.RangeArgs = rangeArgsOf(w)
 	}
 	return op
@@ -82,6 +82,8 @@ func CheckWire(w *kvpb.Op, limits Limits) error {
 	case w.TtlMs > uint64(MaxTTL.Milliseconds()) && (expiry || kind.traits().check != nil):
 		// The conversion to a time.Duration could overflow.
 		return fmt.Errorf("the TTL must be between 1 and %d ms, got %d", MaxTTL.Milliseconds(), w.TtlMs)
+	case kind == DeleteRange && len(w.RangeDigests) > 0:
+		return errDeleteDigests
 	case kind == CheckRange:
 		if err := checkDigests(w.RangeDigests); err != nil {
 			return err

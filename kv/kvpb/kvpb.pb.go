@@ -388,6 +388,12 @@ const (
 	// In a TXN it covers all partitions. In a WRITE the range must lie within the request's
 	// partition. Both require feature level 7. In a READ it covers only the request's partition.
 	OpKind_CHECK_RANGE OpKind = 13
+	// DELETE_RANGE atomically deletes all keys from key up to, but not including, range_end, except
+	// for the store's own records of leases and locks. It must be the only operation of its request,
+	// which fails with CONDITION_FAILED if the range has more than 200,000 keys. In a TXN it covers
+	// all partitions. In a WRITE the range must lie within the request's partition. It requires
+	// feature level 8.
+	OpKind_DELETE_RANGE OpKind = 14
 )
 
 // Enum value maps for OpKind.
@@ -407,6 +413,7 @@ var (
 		11: "GET_TTL",
 		12: "EXPIRE",
 		13: "CHECK_RANGE",
+		14: "DELETE_RANGE",
 	}
 	OpKind_value = map[string]int32{
 		"OP_UNSPECIFIED":     0,
@@ -423,6 +430,7 @@ var (
 		"GET_TTL":            11,
 		"EXPIRE":             12,
 		"CHECK_RANGE":        13,
+		"DELETE_RANGE":       14,
 	}
 )
 
@@ -831,7 +839,8 @@ type Op struct {
 	// 2: the key has a TTL. 4: the new TTL is longer than the remaining TTL. 8: the new TTL is
 	// shorter.
 	ExpireIf uint32 `protobuf:"varint,43,opt,name=expire_if,json=expireIf,proto3" json:"expire_if,omitempty"`
-	// range_end, for CHECK_RANGE, is the first key after the range, or empty if the range has no end.
+	// range_end, for CHECK_RANGE and DELETE_RANGE, is the first key after the range, or empty if the
+	// range has no end.
 	RangeEnd []byte `protobuf:"bytes,50,opt,name=range_end,json=rangeEnd,proto3" json:"range_end,omitempty"`
 	// range_digests, for CHECK_RANGE, describes the keys that the range is expected to have, in
 	// ascending order of partitions. A partition that is left out is expected to have none.
@@ -1046,7 +1055,9 @@ type OpResult struct {
 	// applied is set if the op changed the store.
 	Applied bool `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
 	// ttl_ms, for GET_TTL, is the key's remaining TTL. It is 0 if the key does not expire.
-	TtlMs         uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	TtlMs uint64 `protobuf:"varint,5,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	// count, for DELETE_RANGE, is the number of deleted keys.
+	Count         uint64 `protobuf:"varint,6,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1112,6 +1123,13 @@ func (x *OpResult) GetApplied() bool {
 func (x *OpResult) GetTtlMs() uint64 {
 	if x != nil {
 		return x.TtlMs
+	}
+	return 0
+}
+
+func (x *OpResult) GetCount() uint64 {
+	if x != nil {
+		return x.Count
 	}
 	return 0
 }
@@ -7042,13 +7060,14 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\vRangeDigest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\x04R\tpartition\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x10\n" +
-	"\x03sum\x18\x03 \x01(\x06R\x03sum\"\x81\x01\n" +
+	"\x03sum\x18\x03 \x01(\x06R\x03sum\"\x97\x01\n" +
 	"\bOpResult\x12\x14\n" +
 	"\x05found\x18\x01 \x01(\bR\x05found\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
 	"\x05value\x18\x03 \x01(\fR\x05value\x12\x18\n" +
 	"\aapplied\x18\x04 \x01(\bR\aapplied\x12\x15\n" +
-	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\"\x92\t\n" +
+	"\x06ttl_ms\x18\x05 \x01(\x04R\x05ttlMs\x12\x14\n" +
+	"\x05count\x18\x06 \x01(\x04R\x05count\"\x92\t\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.holdfast.v1.RequestKindR\x04kind\x12\x1c\n" +
@@ -7624,7 +7643,7 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\x05RANGE\x10\x1f\x12\x0e\n" +
 	"\n" +
 	"RANGE_NEXT\x10 \x12\x0f\n" +
-	"\vRANGE_CHECK\x10!*\xd6\x01\n" +
+	"\vRANGE_CHECK\x10!*\xe8\x01\n" +
 	"\x06OpKind\x12\x12\n" +
 	"\x0eOP_UNSPECIFIED\x10\x00\x12\a\n" +
 	"\x03PUT\x10\x01\x12\t\n" +
@@ -7643,7 +7662,8 @@ const file_kv_kvpb_kvpb_proto_rawDesc = "" +
 	"\aGET_TTL\x10\v\x12\n" +
 	"\n" +
 	"\x06EXPIRE\x10\f\x12\x0f\n" +
-	"\vCHECK_RANGE\x10\r*?\n" +
+	"\vCHECK_RANGE\x10\r\x12\x10\n" +
+	"\fDELETE_RANGE\x10\x0e*?\n" +
 	"\tCondition\x12\b\n" +
 	"\x04NONE\x10\x00\x12\n" +
 	"\n" +

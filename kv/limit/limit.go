@@ -72,6 +72,7 @@ const (
 // The limits of two-phase commit (txn.Limits).
 const (
 	TxnRunning    Name = "txn_running"
+	DeletedKeys   Name = "deleted_keys"
 	TxnWaiters    Name = "txn_waiters"
 	TxnReadBytes  Name = "txn_read_bytes"
 	TxnHeavyBytes Name = "txn_heavy_bytes"

@@ -84,6 +84,8 @@ func appendOp(dst []byte, op *kvop.Op) []byte {
 	case kvop.CheckRange:
 		dst = binary.AppendUvarint(canon.AppendString(dst, op.RangeArgs.To), op.RangeArgs.Expect.Count)
 		dst = binary.BigEndian.AppendUint64(dst, op.RangeArgs.Expect.Sum)
+	case kvop.DeleteRange:
+		dst = binary.AppendUvarint(canon.AppendString(dst, op.RangeArgs.To), op.RangeArgs.FewerThan)
 	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {
@@ -176,6 +178,8 @@ func decodeOp(op *kvop.Op, r *canon.Reader) error {
 		op.If, op.TTL = kvop.ExpireIf(r.Byte()), time.Duration(r.Uvarint())
 	case kvop.CheckRange:
 		op.RangeArgs = &kvop.RangeArgs{To: readBytes(r), Expect: kvop.Digest{Count: r.Uvarint(), Sum: r.Uint64(binary.BigEndian)}}
+	case kvop.DeleteRange:
+		op.RangeArgs = &kvop.RangeArgs{To: readBytes(r), FewerThan: r.Uvarint()}
 	case kvop.Delete, kvop.Get:
 	}
 	switch op.Cond {

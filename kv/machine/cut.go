@@ -139,17 +139,20 @@ func (c Cut) Tentative(r kvop.Range) bool {
 
 // committedWrites returns the writes in a range that are prepared in a view, and whose transactions
 // are known to have committed.
-func (c Cut) committedWrites(v *RangeView, r kvop.Range) (writes []write) {
+func (c Cut) committedWrites(v *RangeView, r kvop.Range) (pending pendingWrites) {
 	for _, txn := range v.prepared {
 		if !txn.writesIn(r) {
 			continue
 		}
 		coordinator, ref := c.view(txn.id.Coordinator), PreparedRef{Group: v.keys.group, Index: txn.index}
 		if coordinator != nil && indexOfRef(coordinator.committed, ref) >= 0 {
-			writes = txn.appendWrites(writes, r, v.versions.at(txn.index))
+			pending.writes = txn.appendWrites(pending.writes, r, v.versions.at(txn.index))
+			if op := kvop.RangeDelete(txn.ops); op != nil {
+				pending.deleted = append(pending.deleted, op.Range())
+			}
 		}
 	}
-	return writes
+	return pending
 }
 
 // view returns the view of a partition, or nil.

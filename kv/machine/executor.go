@@ -37,6 +37,10 @@ func (x *executor) execute(c *Command, res *Result) error {
 		return err
 	}
 	e, version := evaluated{c.Ops, res.Ops}, x.versions.at(res.Index)
+	if op := kvop.RangeDelete(c.Ops); op != nil {
+		res.Ops[0].Applied = true
+		return x.deleteRange(op, version, res)
+	}
 	transient, err := transientKeys(x.store, e)
 	if err != nil {
 		return err
@@ -220,7 +224,7 @@ func (x *executor) apply(e evaluated, i int, version uint64) error {
 		*res = current
 	case updatesLease:
 		x.leases.apply(op, res)
-	case checksRange:
+	case checksRange, deletesRange:
 	}
 	res.Applied = true
 	return nil
@@ -258,6 +262,9 @@ func (x *executor) predictResults(e evaluated, version uint64) error {
 // applyPredicted performs the writes of operations whose results predictResults has completed. It
 // sets only res.Changes.
 func (x *executor) applyPredicted(e evaluated, version uint64, res *Result) error {
+	if op := kvop.RangeDelete(e.ops); op != nil {
+		return x.deleteRange(op, version, res)
+	}
 	transient, err := transientKeys(x.store, e)
 	if err != nil {
 		return err

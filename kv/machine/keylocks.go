@@ -11,19 +11,32 @@ import (
 type keyLocks struct {
 	// byKey has no entry for a key without a lock of its own.
 	byKey map[string]lock
-	// ranges counts the shared locks on each range. A range lock covers absent keys too, so nothing
-	// may insert, change or delete a key in it.
+	// ranges counts the locks on each range. A range lock covers absent keys too, so nothing may
+	// insert, change or delete a key in it.
 	ranges map[RangeLock]int
 }
 
 func newKeyLocks() keyLocks { return keyLocks{byKey: map[string]lock{}, ranges: map[RangeLock]int{}} }
 
-// RangeLock is a shared lock on a range of keys. Its bounds are as in kvop.Range.
-type RangeLock struct{ From, To string }
+// RangeLock is a lock on a range of keys. Its bounds are as in kvop.Range.
+type RangeLock struct {
+	From, To string
+	// Exclusive is set for the lock of a range delete, which does not cover the reserved keys. Only
+	// stale reads may read the keys that it covers.
+	Exclusive bool
+}
 
-func (l RangeLock) contains(key string) bool { return key >= l.From && (l.To == "" || key < l.To) }
+func (l RangeLock) contains(key string) bool {
+	return key >= l.From && (l.To == "" || key < l.To) && !(l.Exclusive && kvop.IsReserved([]byte(key)))
+}
 
-func rangeLockOf(r kvop.Range) RangeLock { return RangeLock{string(r.From), string(r.To)} }
+func (l RangeLock) overlaps(other RangeLock) bool {
+	return (l.To == "" || other.From < l.To) && (other.To == "" || l.From < other.To)
+}
+
+func rangeLockOf(r kvop.Range, exclusive bool) RangeLock {
+	return RangeLock{string(r.From), string(r.To), exclusive}
+}
 
 // lock is the exclusive lock, or the shared locks, on one key.
 type lock struct {
@@ -35,12 +48,12 @@ type lock struct {
 }
 
 // update acquires or releases the locks for a prepared transaction's operations: one lock for each
-// key, which is exclusive if any operation writes the key, and one for each checked range.
+// key, which is exclusive if any operation writes the key, and one for each range.
 func (locks keyLocks) update(e evaluated, acquire bool) {
 	written := make(map[string]bool, len(e.ops))
 	for i := range e.ops {
-		if op := &e.ops[i]; e.effect(i) == checksRange {
-			locks.updateRange(rangeLockOf(op.Range()), acquire)
+		if op := &e.ops[i]; op.Kind.UsesRange() {
+			locks.updateRange(rangeLockOf(op.Range(), e.effect(i) == deletesRange), acquire)
 		} else if !written[string(op.Key)] {
 			written[string(op.Key)] = e.writes(i)
 		}
@@ -80,7 +93,18 @@ func (locks keyLocks) isLocked(key []byte) bool {
 }
 
 // isWritten reports whether a prepared transaction will write a key.
-func (locks keyLocks) isWritten(key []byte) bool { return locks.byKey[string(key)].written }
+func (locks keyLocks) isWritten(key []byte) bool {
+	return locks.byKey[string(key)].written || locks.inDeletedRange(key)
+}
+
+func (locks keyLocks) inDeletedRange(key []byte) bool {
+	for l := range locks.ranges {
+		if l.Exclusive && l.contains(string(key)) {
+			return true
+		}
+	}
+	return false
+}
 
 func (locks keyLocks) inLockedRange(key []byte) bool {
 	for l := range locks.ranges {
@@ -105,6 +129,9 @@ func (locks keyLocks) blocks(ops []kvop.Op) bool {
 		if op.Kind.Writes() && locks.inLockedRange(op.Key) || op.Kind == kvop.CheckRange && locks.blocksRange(op.Range()) {
 			return true
 		}
+		if op.Kind.UsesKey() && locks.inDeletedRange(op.Key) || op.Kind == kvop.DeleteRange && locks.blocksDelete(op.Range()) {
+			return true
+		}
 	}
 	return false
 }
@@ -112,7 +139,7 @@ func (locks keyLocks) blocks(ops []kvop.Op) bool {
 // blocksConditions reports whether a prepared transaction will write the key of any condition. It
 // differs from blocks only for lease operations, which use their key only if they have a condition.
 func (locks keyLocks) blocksConditions(ops []kvop.Op) bool {
-	return len(locks.byKey) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
+	return len(locks.byKey)+len(locks.ranges) > 0 && slices.ContainsFunc(ops, func(op kvop.Op) bool {
 		return op.Cond != kvop.CondNone && locks.isWritten(op.Key)
 	})
 }
@@ -124,9 +151,31 @@ func (locks keyLocks) blocksScan(prefix []byte) bool {
 
 // blocksRange reports whether a prepared transaction will write any key in the range.
 func (locks keyLocks) blocksRange(r kvop.Range) bool {
-	bounds := rangeLockOf(r)
+	bounds := rangeLockOf(r, false)
 	for key, l := range locks.byKey {
 		if l.written && bounds.contains(key) {
+			return true
+		}
+	}
+	for l := range locks.ranges {
+		if l.Exclusive && l.overlaps(bounds) {
+			return true
+		}
+	}
+	return false
+}
+
+// blocksDelete reports whether a prepared transaction uses a key that deleting the range would
+// delete, or has locked a range that overlaps it.
+func (locks keyLocks) blocksDelete(r kvop.Range) bool {
+	wanted := rangeLockOf(r, true)
+	for key := range locks.byKey {
+		if wanted.contains(key) {
+			return true
+		}
+	}
+	for l := range locks.ranges {
+		if l.overlaps(wanted) {
 			return true
 		}
 	}

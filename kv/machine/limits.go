@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -77,6 +78,11 @@ func (l *Limits) maxRewritten() int { return l.MaxResult / 2 }
 
 // maxRangeBytes bounds the total size of the values that the range checks of one command scan.
 func (l *Limits) maxRangeBytes() int { return 4 * l.MaxResult }
+
+// maxDeletedKeyBytes bounds the total size of the keys that a range delete deletes in a partition,
+// and maxDeleteScan that of the keys and values that it scans.
+func (l *Limits) maxDeletedKeyBytes() int { return 2 * l.MaxResult }
+func (l *Limits) maxDeleteScan() int      { return 16 * l.MaxResult }
 
 // DefaultLimits returns the default limits of a partition.
 func DefaultLimits() Limits {
@@ -159,7 +165,7 @@ func (l *Limits) Check(c *Command) error {
 	}
 	var rangeKeys uint64
 	for i := range c.Ops {
-		if err := c.Ops[i].Check(l.OpLimits()); err != nil {
+		if err := cmp.Or(c.Ops[i].Check(l.OpLimits()), c.Ops[i].Kind.CheckAlone(len(c.Ops))); err != nil {
 			return err
 		}
 		if c.Ops[i].Kind == kvop.CheckRange {

@@ -31,6 +31,8 @@ const (
 	updatesLease
 	// checksRange is only a condition, and returns nothing.
 	checksRange
+	// deletesRange deletes the keys of a range. No other operation is in the same command.
+	deletesRange
 )
 
 // opSpec is one row of the table of operations.
@@ -66,7 +68,8 @@ var opTable = [...]opSpec{
 	// nothing.
 	kvop.Expire: {effect: noEffect, computed: true, evaluate: evaluateExpire},
 	// Like all conditions, a range is checked before any operation is evaluated.
-	kvop.CheckRange: {effect: checksRange},
+	kvop.CheckRange:  {effect: checksRange},
+	kvop.DeleteRange: {effect: deletesRange, computed: true, evaluate: evaluateDeleteRange},
 }
 
 // evaluateGet looks up the TTL if the operation asks for it. The value is read when it is applied.

@@ -30,6 +30,16 @@ func (o *overlay) reset() {
 	clear(o.newest)
 }
 
+// maxIdleWrites is the number of writes for which an empty overlay keeps its memory.
+const maxIdleWrites = 1 << 14
+
+// shrink frees the memory of an empty overlay that a range delete has enlarged.
+func (o *overlay) shrink() {
+	if cap(o.writes) > maxIdleWrites {
+		*o = overlay{newest: map[uint64]int32{}}
+	}
+}
+
 func (o *overlay) add(key, value []byte, version uint64) {
 	h := xxhash.Sum64(key)
 	o.writes = append(o.writes, write{key, value, version, o.newest[h]})

@@ -1,10 +1,7 @@
 package machine
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
-	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/kvop"
 )
@@ -23,60 +20,40 @@ type rangeChecker struct {
 
 // holds reports whether the range of an operation has the expected keys and versions, including the
 // writes of the current batch. It fails with ErrRangeTooLarge once the budget is exceeded.
-//
-// The writes of the batch are merged into the scan in key order. Which bound a scan reaches first
-// thus does not depend on how the entries were divided into batches (MACH-8).
 func (c *rangeChecker) holds(op *kvop.Op) (bool, error) {
-	r, want := op.Range(), op.RangeArgs.Expect
+	want := op.RangeArgs.Expect
 	var got kvop.Digest
-	within := func() bool { return got.Count <= want.Count && c.budget >= 0 }
-	add := func(key, value []byte, version uint64) {
-		if version != 0 && within() {
-			got.Add(key, version)
-			c.budget -= len(value)
-		}
-	}
-	written := c.writtenIn(r)
-	var damaged error
-	lo, hi := c.store.keys.dataRange(r)
-	err := c.store.scanRecords(lo, hi, func(engineKey, record []byte) bool {
-		key, replaced := engineKey[kindLen:], false
-		for ; len(written) > 0 && bytes.Compare(written[0].key, key) <= 0; written = written[1:] {
-			add(written[0].key, written[0].value, written[0].version)
-			replaced = bytes.Equal(written[0].key, key)
-		}
-		if !replaced {
-			version, value, err := decodeValue(record)
-			if err != nil {
-				damaged = damagef("key %q is damaged: %w", key, err)
-				return false
-			}
-			add(key, value, version)
-		}
-		return within()
+	err := c.store.eachKey(op.Range(), func(key, value []byte, version uint64) bool {
+		got.Add(key, version)
+		c.budget -= len(value)
+		return got.Count <= want.Count && c.budget >= 0
 	})
-	if err = errors.Join(err, damaged); err != nil {
-		return false, fmt.Errorf("machine: partition %d: check %v: %w", c.store.keys.group, r, err)
-	}
-	for _, w := range written {
-		add(w.key, w.value, w.version)
-	}
-	if c.budget < 0 {
+	switch {
+	case err != nil:
+		return false, err
+	case c.budget < 0:
 		return false, ErrRangeTooLarge
 	}
 	return got == want, nil
 }
 
-// writtenIn returns the newest write of each key in a range that the current batch has put or
-// deleted, in ascending order.
-func (c *rangeChecker) writtenIn(r kvop.Range) (written []*write) {
-	o := &c.store.overlay
+// eachKey calls fn for the keys in a range, in ascending order, until it returns false. Its arguments
+// are only valid during the call.
+//
+// The writes of the current batch are merged into the scan in key order. Which bound a scan reaches
+// first thus does not depend on how the entries were divided into batches (MACH-8).
+func (s *store) eachKey(r kvop.Range, fn func(key, value []byte, version uint64) bool) error {
+	pending := s.overlay.writtenIn(r)
+	return eachMerged(s.keys, s.engine.Scan, r, keyOrder{}, pending, fn)
+}
+
+// writtenIn returns the newest write of each key in a range.
+func (o *overlay) writtenIn(r kvop.Range) (written []write) {
 	for i := range o.writes {
 		if w := &o.writes[i]; r.Contains(w.key) && o.find(w.key) == w {
-			written = append(written, w)
+			written = append(written, *w)
 		}
 	}
-	slices.SortFunc(written, func(a, b *write) int { return bytes.Compare(a.key, b.key) })
 	return written
 }
 
@@ -94,5 +71,5 @@ func (m *Machine) CheckRanges(ops []kvop.Op, results []OpResult) error {
 func (m *Machine) RangeBlocked(r kvop.Range) bool { return m.participant.locks.blocksRange(r) }
 
 // RangeLocks returns the ranges that prepared transactions have locked, in ascending order, with
-// one element for each operation that checks a range.
+// one element for each operation on a range.
 func (m *Machine) RangeLocks() []RangeLock { return m.participant.locks.listRanges() }

@@ -55,6 +55,9 @@ func (v *RangeView) Close() error { return v.snapshot.Close() }
 
 // writesIn reports whether any operation writes a key in the range.
 func (e evaluated) writesIn(r kvop.Range) bool {
+	if op := kvop.RangeDelete(e.ops); op != nil {
+		return op.Range().Overlaps(r)
+	}
 	for i := range e.ops {
 		if e.writes(i) && r.Contains(e.ops[i].Key) {
 			return true
@@ -88,9 +91,36 @@ func (o keyOrder) compare(a, b []byte) int {
 	return bytes.Compare(a, b)
 }
 
-// each calls fn for the keys in a range, in order, until it returns false. pending are writes in
-// the range that the engine does not have yet. The arguments of fn are only valid during the call.
-func (v *RangeView) each(r kvop.Range, order keyOrder, pending []write, fn func(key, value []byte, version uint64) bool) error {
+// pendingWrites are the writes of committed transactions that a view does not have yet.
+type pendingWrites struct {
+	writes []write
+	// deleted are the ranges that are to be deleted. Only reserved keys are written in them.
+	deleted []kvop.Range
+}
+
+// each calls fn for the keys in a range, in order, until it returns false. The arguments of fn are
+// only valid during the call.
+func (v *RangeView) each(r kvop.Range, order keyOrder, pending pendingWrites, fn func(key, value []byte, version uint64) bool) error {
+	scan := v.snapshot.Scan
+	if order.reverse {
+		scan = v.snapshot.ScanBack
+	}
+	return eachMerged(v.keys, scan, r, order, pending.writes, func(key, value []byte, version uint64) bool {
+		for _, deleted := range pending.deleted {
+			if deleted.Deletes(key) {
+				return true
+			}
+		}
+		return fn(key, value, version)
+	})
+}
+
+// eachMerged calls fn for the keys in a range until it returns false. scan reads the engine in the
+// given order, and pending are the writes in the range that the engine does not have yet.
+func eachMerged(
+	keys layout, scan func(lo, hi []byte, fn func(key, value []byte) bool) error,
+	r kvop.Range, order keyOrder, pending []write, fn func(key, value []byte, version uint64) bool,
+) error {
 	slices.SortFunc(pending, func(a, b write) int { return order.compare(a.key, b.key) })
 	wanted := true
 	nextPending := func() {
@@ -116,17 +146,13 @@ func (v *RangeView) each(r kvop.Range, order keyOrder, pending []write, fn func(
 		wanted = fn(key, value, version)
 		return wanted
 	}
-	var err error
-	if lo, hi := v.keys.dataRange(r); order.reverse {
-		err = v.snapshot.ScanBack(lo, hi, stored)
-	} else {
-		err = v.snapshot.Scan(lo, hi, stored)
-	}
+	lo, hi := keys.dataRange(r)
+	err := scan(lo, hi, stored)
 	if err == nil {
 		err = damaged
 	}
 	if err != nil {
-		return fmt.Errorf("machine: partition %d: read %v: %w", v.keys.group, r, err)
+		return fmt.Errorf("machine: partition %d: read %v: %w", keys.group, r, err)
 	}
 	for wanted && len(pending) > 0 {
 		nextPending()

@@ -100,6 +100,8 @@ type OpResult struct {
 	Value []byte
 	// TTL is the key's remaining TTL, for kvop.Get with Expiry. It is 0 if the key does not expire.
 	TTL time.Duration
+	// Count is the number of keys that a kvop.DeleteRange deletes.
+	Count uint64
 }
 
 // Result is the result of one log entry.

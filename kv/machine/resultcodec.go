@@ -9,7 +9,7 @@ import (
 
 // This file encodes results, for sessions, prepared transactions and messages between nodes. The
 // encoding is the status and the number of operations. Each operation follows with a byte of flags
-// and, if the flags say so, its version, value and TTL.
+// and, if the flags say so, its version, value, TTL and count.
 
 const (
 	flagFound byte = 1 << iota
@@ -20,6 +20,7 @@ const (
 	flagVersion
 	flagValue
 	flagTTL
+	flagCount
 )
 
 // maxInlineResult is the maximum size of a saved result that is kept in memory and in its session's
@@ -73,6 +74,9 @@ func appendResult(dst []byte, res *Result, ownVersion uint64) []byte {
 		if op.TTL != 0 {
 			f |= flagTTL
 		}
+		if op.Count != 0 {
+			f |= flagCount
+		}
 		dst = append(dst, f)
 		if f&flagVersion != 0 {
 			dst = binary.AppendUvarint(dst, op.Version)
@@ -82,6 +86,9 @@ func appendResult(dst []byte, res *Result, ownVersion uint64) []byte {
 		}
 		if f&flagTTL != 0 {
 			dst = binary.AppendUvarint(dst, uint64(op.TTL))
+		}
+		if f&flagCount != 0 {
+			dst = binary.AppendUvarint(dst, op.Count)
 		}
 	}
 	return dst
@@ -112,6 +119,9 @@ func decodeResult(res *Result, b []byte, ownVersion uint64) error {
 		}
 		if f&flagTTL != 0 {
 			op.TTL = time.Duration(r.Uvarint())
+		}
+		if f&flagCount != 0 {
+			op.Count = r.Uvarint()
 		}
 	}
 	return r.Done()

@@ -245,4 +245,5 @@ func (s *store) releaseScratch() {
 	if cap(s.valBuf) > maxScratch {
 		s.valBuf = nil
 	}
+	s.overlay.shrink()
 }

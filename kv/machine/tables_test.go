@@ -19,7 +19,8 @@ func TestEveryOperationHasARow(t *testing.T) {
 			row := operations[kind]
 			require.True(t, row.effect != noEffect || row.evaluate != nil, "%v", kind)
 			require.Equal(t, kind.ReadOnly(), row.effect == readsKey || row.effect == checksRange, "%v", kind)
-			require.Equal(t, kind.UsesKey(), row.effect != updatesLease && row.effect != checksRange, "%v", kind)
+			require.Equal(t, kind.UsesRange(), row.effect == checksRange || row.effect == deletesRange, "%v", kind)
+			require.Equal(t, kind.UsesKey(), row.effect != updatesLease && !kind.UsesRange(), "%v", kind)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/node/control"
 	"github.com/holdfastdb/holdfast/kv/node/front"
@@ -49,7 +50,7 @@ func (c *Config) validateTuning() error {
 	lowest := slices.Min([]int{
 		r.ReadJobBytes, r.BatchEntries, r.BatchBytes, r.PinnedIntervals, r.HashEvery, r.OutgoingSnapshots, r.LockWaitTimeouts,
 		w.HistoryEntries, w.HistoryBytes, w.ReadBytes, w.DiskWatches,
-		x.Running, x.Waiters, x.ReadBytes, x.HeavyBytes, x.HeldBytes, x.Admitted, x.Hops, x.Forget,
+		x.Running, x.Waiters, x.ReadBytes, x.HeavyBytes, x.HeldBytes, x.Admitted, x.Hops, x.Forget, x.DeletedKeys,
 		q.PagePairs, q.PageBytes, q.Watches, q.WatchCredit, q.Snapshots,
 		q.RangeReads, q.KeptCuts, q.RecentWriteBytes,
 		t.Control.PendingChanges, t.Control.Conflicts, t.Control.PageBytes,
@@ -57,6 +58,9 @@ func (c *Config) validateTuning() error {
 	})
 	if lowest <= 0 || min(x.Timeout, x.ScanEvery, x.QueryAfter) <= 0 || !x.Reservations.Valid() {
 		return fmt.Errorf("all limits in Tuning must be positive (start from DefaultConfig), got %+v", *t)
+	}
+	if x.DeletedKeys > kvop.MaxDeletedKeys {
+		return fmt.Errorf("Tuning.Txn.DeletedKeys is %d, must be at most %d", x.DeletedKeys, kvop.MaxDeletedKeys)
 	}
 	if x.ReadBytes > c.Limits.MaxTxnRead() {
 		return fmt.Errorf("Tuning.Txn.ReadBytes is %d, must be at most half of Limits.MaxResult (%d)", x.ReadBytes, c.Limits.MaxResult)

@@ -162,18 +162,6 @@ func planFlush(a [][]byte) (*plan, string) {
 	}, ""
 }
 
-// flushItems returns the deletes that flush a page. They omit the keys of distributed locks:
-// deleting one would grant the lock to a second client while the first one still holds it. They
-// also omit the records of leases, without which a holder could not keep its lock.
-func flushItems(page []client.Pair) (items []client.Item) {
-	for i := range page {
-		if key := page[i].Key; !core.IsLockKey(key) && !core.IsLeaseRecord(key) {
-			items = append(items, client.Item{Kind: client.KindDelete, Key: page[i].Key})
-		}
-	}
-	return items
-}
-
 func flushInTxn(tx *client.Tx) error {
 	res, err := tx.List(client.ListSpec{KeysOnly: true, Limit: maxAtomicFlush})
 	switch {
@@ -182,20 +170,25 @@ func flushInTxn(tx *client.Tx) error {
 	case res.More:
 		return errFlushTooLarge
 	}
-	for _, it := range flushItems(res.Pairs) {
+	for _, it := range client.DeleteItems(res.Pairs) {
 		tx.Delete(it.Key)
 	}
 	return nil
 }
 
-// flush deletes all keys, in one transaction if they are few and the cluster supports that.
+// flush deletes all keys, atomically if they are not too many. Redis has no way to ask for steps,
+// and its clients expect that a database of any size can be flushed.
 func flush(ctx context.Context, m *meter) error {
 	s := newSteps(m)
-	if err := s.server.store.Txn(ctx, flushInTxn); !errors.Is(err, errFlushTooLarge) && !isInvalid(err) {
+	res, err := s.server.store.Do(ctx, client.Op{Kind: core.DeleteRange, List: &client.ListSpec{}})
+	if isInvalid(err) { // The cluster is below feature level 8.
+		err = s.server.store.Txn(ctx, flushInTxn)
+	}
+	if !res.ConditionFailed && !errors.Is(err, errFlushTooLarge) && !isInvalid(err) {
 		return err
 	}
 	return s.eachPage(nil, func(page []client.Pair) error {
-		_, err := s.write(flushItems(page))
+		_, err := s.write(client.DeleteItems(page))
 		return err
 	})
 }

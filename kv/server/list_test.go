@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/feature"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -172,10 +173,13 @@ func TestEveryNodeServesAPlainListCall(t *testing.T) {
 	}
 }
 
-// A reader that runs next to DeleteRange sees all keys of a small range, or none.
+// Below feature level 8, a reader that runs next to DeleteRange sees all keys of a small range, or
+// none.
 func TestSmallRangeIsDeletedAtomically(t *testing.T) {
 	t.Parallel()
-	_, cl := foundWith(t, listLayouts["all leaders"])
+	_, cl := foundWith(t, func(cfg *Config) {
+		cfg.Partitions, cfg.SpreadLeaders, cfg.Tuning.MaxLevel = 8, true, feature.LevelBounds
+	})
 	const keys = 127
 	spec := client.ListSpec{Prefix: []byte("k"), CountOnly: true}
 	var items []client.Item

@@ -233,7 +233,7 @@ func (c *coordination) decide(status machine.Status, rejected *vote) {
 	c.releaseResults()
 	node := c.manager.outbox.node
 	node.Write(c.id.Coordinator, machine.AppendCommand(nil, &machine.Command{
-		Kind: machine.CmdCommit, Time: node.WallNow(), Session: c.Session, Seq: c.Seq, Acked: c.Acked, Ops: c.Parts[0].Ops, Txn: t,
+		Kind: machine.CmdCommit, Time: node.WallNow(), Session: c.Session, Seq: c.Seq, Acked: c.Acked, Ops: c.ownOps(t.Results), Txn: t,
 	}), (*decision)(c))
 }
 

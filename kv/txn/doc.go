@@ -59,5 +59,6 @@
 //	TPC-8 A coordinator holds a bounded amount of values that participants have read. Transactions
 //	      that read large values still complete when they do not all fit at once.
 //	TPC-9 A transaction that has run into a key lock or a reservation reserves its keys before its
-//	      next attempt. No step of an attempt waits for a reservation.
+//	      next attempt, and a range delete before every attempt. No step of an attempt waits for a
+//	      reservation.
 package txn

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/kv/txn/reserve"
@@ -31,6 +32,8 @@ type Limits struct {
 	// Forget is the number of acknowledged commits that are removed from their decisions without
 	// waiting for more.
 	Forget int
+	// DeletedKeys bounds the keys of a range delete. It must not exceed kvop.MaxDeletedKeys.
+	DeletedKeys int
 	// Timeout is how long a coordinator keeps retrying a transaction.
 	Timeout time.Duration
 	// ScanEvery is how often a leader scans its partition for pending transactions.
@@ -49,7 +52,7 @@ func DefaultLimits() Limits {
 	return Limits{
 		Running: 1 << 14, Waiters: 4, ReadBytes: state.MaxTxnRead(), HeavyBytes: 32 << 10, HeldBytes: 4 * state.MaxTxnRead(),
 		Admitted: 4, Hops: 3, Forget: 256, Timeout: 10 * time.Second, ScanEvery: 250 * time.Millisecond, QueryAfter: time.Second,
-		Reservations: reserve.DefaultLimits(),
+		DeletedKeys: kvop.MaxDeletedKeys, Reservations: reserve.DefaultLimits(),
 	}
 }
 

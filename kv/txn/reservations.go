@@ -72,6 +72,9 @@ type turnTaking struct {
 // mustReserve reports whether the next attempt reserves its keys first. A client has only reserved
 // the keys that it has read, and its other keys must not cost it that reservation.
 func (c *coordination) mustReserve() bool {
+	if c.deletesRange() {
+		return true
+	}
 	if c.retries > 0 || c.Ticket.ID == 0 {
 		return c.retries > 0
 	}
@@ -95,6 +98,9 @@ func (c *coordination) reserve() {
 		c.Ticket.ID, c.Ticket.Since, c.ownTicket = m.rng.Uint64()|1, cmp.Or(c.Ticket.Since, m.outbox.node.WallNow()), true
 	}
 	c.Ticket.Hold = max(c.Ticket.Hold, firstHold<<min(max(c.retries-1, 0), 4))
+	if c.deletesRange() {
+		c.Ticket.Hold = RangeDeleteHold
+	}
 	c.phase, c.sends, c.awaited = reserving, 0, c.awaited[:0]
 	for _, p := range c.Parts {
 		c.awaited = append(c.awaited, p.Group)
@@ -156,9 +162,12 @@ func (c *coordination) leaveTurn() {
 }
 
 // reserveMessage returns the request to reserve the keys of a part. Its body is a command that
-// reads those keys, and that is never proposed.
+// reads those keys or deletes their range, and that is never proposed.
 func reserveMessage(id machine.TxnID, ticket reserve.Ticket, p Part) *message {
 	command := machine.Command{Kind: machine.CmdApply, Time: ticket.Since}
+	if kvop.RangeDelete(p.Ops) != nil {
+		command.Ops = p.Ops
+	}
 	for _, key := range p.UsedKeys() {
 		command.Ops = append(command.Ops, kvop.Op{Kind: kvop.Get, Key: []byte(key)})
 	}

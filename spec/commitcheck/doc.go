@@ -8,8 +8,8 @@
 // replica is first. They are derived from the entry's effects: the keys that it wrote, and the
 // prepared parts and commit decisions that appeared or disappeared.
 //
-// A part that checks a range uses every key in the range. The checker adds such a key to the part
-// when a step first concerns it.
+// A part that checks a range uses every key in the range, and one that deletes a range also writes
+// them. The checker adds such a key to the part when a step first concerns it.
 //
 // A read is checked if no part was prepared or released in its partition after the applied index of
 // the replica that serves it, because the specification has only the newest locks.

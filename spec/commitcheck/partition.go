@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/spec/interp"
@@ -221,11 +220,11 @@ func (a *application) readKeys() {
 	}
 	about := a.about()
 	for i := range a.Command.Ops {
-		if op := &a.Command.Ops[i]; op.Kind == kvop.CheckRange {
-			a.readRange(about, op.Range())
+		if op := &a.Command.Ops[i]; op.Kind.UsesRange() {
+			a.readRange(about, lockOf(op))
 		} else if readsKey(op) {
 			about.key = op.Key
-			a.take(readKey, about, keyValue(about.partition, op.Key))
+			a.take(readKey, about, a.partition.cover(string(op.Key)))
 		}
 	}
 }
@@ -234,9 +233,9 @@ func (a *application) readKeys() {
 func (a *application) writeKeys() {
 	about := a.about()
 	for _, about.key = range a.Written {
-		key := keyValue(about.partition, about.key)
-		for _, holder := range a.partition.prepared {
-			holder.cover(string(about.key), key)
+		key := a.partition.cover(string(about.key))
+		if a.finished != nil {
+			a.finished.cover(string(about.key), key)
 		}
 		switch {
 		case a.finished != nil && a.finished.writes(key):

@@ -18,7 +18,7 @@ func (c *Checker) aboutRead(m *machine.Machine) (about subject, current bool) {
 func (c *Checker) KeyRead(m *machine.Machine, key []byte) {
 	if about, current := c.aboutRead(m); current {
 		about.key = key
-		c.take(readKey, about, keyValue(about.partition, key))
+		c.take(readKey, about, c.partition(about.partition).cover(string(key)))
 	}
 }
 
@@ -30,19 +30,19 @@ func (c *Checker) PrefixRead(m *machine.Machine, prefix []byte) {
 // RangeRead reports that a linearizable read has read the keys in a range.
 func (c *Checker) RangeRead(m *machine.Machine, r kvop.Range) {
 	if about, current := c.aboutRead(m); current {
-		c.readRange(about, r)
+		c.readRange(about, boundsOf(r))
 	}
 }
 
 // readRange reads all keys in a range, including the absent ones. Only keys that a prepared part
-// names can fail the guard, so only those take a step.
-func (c *Checker) readRange(about subject, r kvop.Range) {
-	bounds := boundsOf(r)
-	for _, p := range c.partition(about.partition).prepared {
-		for i, name := range p.names {
+// uses can fail the guard, so only their witnesses take a step.
+func (c *Checker) readRange(about subject, bounds machine.RangeLock) {
+	partition := c.partition(about.partition)
+	for _, p := range partition.prepared {
+		for _, name := range p.witnesses(bounds) {
 			if inRange(bounds, name) {
 				about.key = []byte(name)
-				c.take(readKey, about, p.keys[i])
+				c.take(readKey, about, partition.cover(name))
 			}
 		}
 	}

@@ -69,7 +69,7 @@ type part struct {
 	// written has the values of the keys that it writes.
 	names         []string
 	keys, written []interp.Value
-	// ranges are the ranges that the part checks. It uses every key in them, but the interpreter
+	// ranges are the ranges that the part locks. It uses every key in them, but the interpreter
 	// needs a finite set. covered therefore lists those keys in the ranges that any step has
 	// concerned while the part was prepared. No other key can make a guard false.
 	ranges  []machine.RangeLock
@@ -81,15 +81,46 @@ func (p *part) cover(name string, key interp.Value) {
 	contains := func(r machine.RangeLock) bool { return inRange(r, name) }
 	if slices.ContainsFunc(p.ranges, contains) && !p.uses(key) {
 		p.covered = append(p.covered, key)
+		if p.ranges[0].Exclusive { // the part has no other operation
+			p.written = append(p.written, key)
+		}
 	}
 }
 
 func inRange(r machine.RangeLock, key string) bool {
-	return r.From <= key && (key < r.To || r.To == "")
+	return r.From <= key && (key < r.To || r.To == "") && !(r.Exclusive && kvop.IsReserved([]byte(key)))
 }
 
 func boundsOf(r kvop.Range) machine.RangeLock {
 	return machine.RangeLock{From: string(r.From), To: string(r.To)}
+}
+
+// lockOf returns the keys that an operation on a range uses.
+func lockOf(op *kvop.Op) machine.RangeLock {
+	bounds := boundsOf(op.Range())
+	bounds.Exclusive = op.Kind == kvop.DeleteRange
+	return bounds
+}
+
+// cover records that a step concerns a key of the partition, and returns its value.
+func (p *partition) cover(name string) interp.Value {
+	key := keyValue(p.id, []byte(name))
+	for _, holder := range p.prepared {
+		holder.cover(name, key)
+	}
+	return key
+}
+
+// witnesses returns the keys that the part names, and one key from the overlap of each of its
+// ranges with bounds, if there is one. Other keys conflict with the part only if these do.
+func (p *part) witnesses(bounds ...machine.RangeLock) []string {
+	names := slices.Clip(p.names)
+	for _, own := range p.ranges {
+		for _, other := range bounds {
+			names = append(names, max(own.From, other.From))
+		}
+	}
+	return names
 }
 
 func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command) *part {
@@ -100,8 +131,8 @@ func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command
 	}
 	for i := range command.Ops {
 		op := &command.Ops[i]
-		if op.Kind == kvop.CheckRange {
-			p.ranges = append(p.ranges, boundsOf(op.Range()))
+		if op.Kind.UsesRange() {
+			p.ranges = append(p.ranges, lockOf(op))
 			continue
 		}
 		key := keyValue(g, op.Key)
@@ -113,11 +144,10 @@ func (c *Checker) newPart(g raft.GroupID, index uint64, command *machine.Command
 		}
 	}
 	for _, other := range c.partition(g).prepared {
-		for i, name := range other.names {
-			p.cover(name, other.keys[i])
-		}
-		for i, name := range p.names {
-			other.cover(name, p.keys[i])
+		for _, name := range slices.Concat(p.names, other.witnesses(p.ranges...)) {
+			key := keyValue(g, []byte(name))
+			p.cover(name, key)
+			other.cover(name, key)
 		}
 	}
 	c.parts[p.entry] = p

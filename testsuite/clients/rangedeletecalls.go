@@ -6,6 +6,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/limit"
 )
 
 // rangeDelete is one way to delete a range. Its reply has the number of keys in Count.
@@ -15,14 +17,38 @@ type rangeDelete struct {
 	do      func(context.Context, client.ListSpec) reply
 }
 
+// drawRangeDelete picks the Go client or Store. Before an upgrade, every call may work in steps.
 func (a *actor) drawRangeDelete(s *rand.Rand) rangeDelete {
-	return rangeDelete{inSteps: true, do: func(ctx context.Context, r client.ListSpec) reply {
+	_, limited := a.run.plan.Limits[limit.DeletedKeys]
+	asked := s.IntN(4) == 0 || limited && s.IntN(2) == 0
+	d := rangeDelete{inSteps: asked || a.run.plan.Upgrade != nil}
+	if f, isStore := a.pick(s).(storeFront); isStore {
+		d.do = func(ctx context.Context, r client.ListSpec) reply {
+			return a.counted("Store.DeleteRange", func() reply {
+				out, got := callStore(ctx, f, storepb.StoreClient.DeleteRange, &storepb.DeleteRangeRequest{
+					Prefix: r.Prefix, Start: r.From, End: r.To, InSteps: asked,
+				})
+				got.Count = int(out.GetDeleted())
+				return got
+			})
+		}
+		return d
+	}
+	d.do = func(ctx context.Context, r client.ListSpec) reply {
 		return a.counted("Client.DeleteRange", func() reply {
-			deleted, err := a.client().DeleteRange(ctx, r)
-			if err != nil {
-				return failure(history.Unknown, err)
+			call := a.client().DeleteRange
+			if asked {
+				call = a.client().DeleteRangeInSteps
 			}
-			return reply{Result: client.Result{Count: deleted}, outcome: history.OK}
+			switch deleted, err := call(ctx, r); {
+			case err == nil:
+				return reply{Result: client.Result{Count: deleted}, outcome: history.OK}
+			case d.inSteps:
+				return failure(history.Unknown, err)
+			default:
+				return failure(goFront{a}.outcomeOf(err), err)
+			}
 		})
-	}}
+	}
+	return d
 }

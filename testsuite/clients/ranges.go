@@ -37,6 +37,7 @@ func (d *rangeDriver) start() {
 		switch {
 		case c.Txn:
 			d.txn(ctx, a, c)
+		case c.IsRangeDelete(): // rangeDeleteDriver has its own, which need not be atomic before an upgrade.
 		case c.IsList():
 			d.list(ctx, a, a.pick(s), c)
 		default:

@@ -315,4 +315,8 @@ var Table = []Limit{
 		Name: limit.JournalBytes, Values: []int{1, 200},
 		node: func(c *node.Config, v int) { c.Limits.MaxJournalBytes = v },
 	},
+	{
+		Name: limit.DeletedKeys, Values: []int{1, 2, 4},
+		node: func(c *node.Config, v int) { c.Tuning.Txn.DeletedKeys = v },
+	},
 }

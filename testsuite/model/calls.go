@@ -213,7 +213,7 @@ func (m *Model) checkUnclaimed() *verdict.Violation {
 			}
 			for i := 0; i < len(x.steps) && x.succeeded(); i++ {
 				s := &x.steps[i]
-				if s.claimed || s.op.Kind == kvop.Get || checksRange(s.op) || !slices.Contains(m.cfg.Keys, string(s.op.Key)) {
+				if s.claimed || s.op.Kind == kvop.Get || onRange(s.op) || !slices.Contains(m.cfg.Keys, string(s.op.Key)) {
 					continue
 				}
 				effect := effectOf(s.op)

@@ -97,6 +97,10 @@ func (p *partition) locked(ops []kvop.Op, except *execution) bool {
 			if p.lockedRange(op, except) {
 				return true
 			}
+		} else if deletesRange(op) {
+			if p.lockedForDelete(op, except) {
+				return true
+			}
 		} else if (!onLease(op) || op.Cond != kvop.CondNone && p.level >= 7) && p.lockedKey(string(op.Key), writesKey(op), except) {
 			return true
 		}
@@ -108,7 +112,7 @@ func (p *partition) lockedKey(key string, write bool, except *execution) bool {
 	for _, x := range p.prepared {
 		for i := range x.steps {
 			s := &x.steps[i]
-			if uses := inRange(s.op, key) || !checksRange(s.op) && string(s.op.Key) == key; x != except && uses && (write || s.changed) {
+			if uses := inRange(s.op, key) || !onRange(s.op) && string(s.op.Key) == key; x != except && uses && (write || s.changed) {
 				return true
 			}
 		}

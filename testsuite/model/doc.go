@@ -42,4 +42,6 @@
 //	         least recently used one of a full table. Only large results may end it sooner.
 //	MODEL-8  A list shows the keys that its range had at one point in time between its call and its
 //	         response, in order, up to its limits. A count is their number at such a point.
+//	MODEL-9  A range delete deletes the keys of its range in all partitions, except for the reserved
+//	         ones, and returns their number. It deletes none if they exceed the limit.
 package model

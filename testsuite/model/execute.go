@@ -61,6 +61,8 @@ func (p *partition) evaluate(index uint64, c *machine.Command) *execution {
 		op := &c.Ops[i]
 		if checksRange(op) {
 			x.steps = append(x.steps, step{op: op, failed: !p.rangeHolds(op)})
+		} else if deletesRange(op) {
+			x.steps = append(x.steps, step{op: op})
 		} else {
 			before := p.key(string(op.Key)).states.now()
 			x.steps = append(x.steps, step{op: op, before: before, failed: !holds(op, before)})
@@ -135,6 +137,8 @@ func (p *partition) run(x *execution, s *step) bool {
 		return true
 	case kvop.CheckRange:
 		return true
+	case kvop.DeleteRange:
+		return p.runRangeDelete(x, s)
 	case kvop.GrantLease, kvop.RenewLease, kvop.RevokeLease:
 		s.leaseRemained = op.Kind == kvop.RevokeLease && p.level >= 8 && p.leases[op.Lease] != nil
 		return p.runOnLease(x, op)

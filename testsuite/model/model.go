@@ -62,12 +62,13 @@ type Model struct {
 	// violation is the first violation in the logs. The model stops at that entry.
 	violation *verdict.Violation
 
-	calls   []*call
-	txns    []Txn
-	scans   []Scan
-	lists   []List
-	watches []*Watch
-	counts  Counts
+	calls        []*call
+	txns         []Txn
+	scans        []Scan
+	lists        []List
+	rangeDeletes []RangeDelete
+	watches      []*Watch
+	counts       Counts
 }
 
 // Counts says how much a Model has checked.
@@ -116,7 +117,8 @@ func (m *Model) Check() *verdict.Violation {
 	}
 	m.narrowTimes()
 	for _, check := range []func() *verdict.Violation{
-		m.checkAtomicity, m.checkCalls, m.checkTxns, m.checkUnclaimed, m.checkScans, m.checkLists, m.checkExpiries, m.checkWatches,
+		m.checkAtomicity, m.checkCalls, m.checkTxns, m.checkRangeDeletes, m.checkUnclaimed,
+		m.checkScans, m.checkLists, m.checkExpiries, m.checkWatches,
 	} {
 		if v := check(); v != nil {
 			return v

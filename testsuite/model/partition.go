@@ -62,7 +62,7 @@ func (p *partition) key(name string) *key {
 // apply executes a command.
 func (p *partition) apply(e *Entry, c *machine.Command) *verdict.Violation {
 	for i := range c.Ops {
-		if checksRange(&c.Ops[i]) { // Its key is only a bound.
+		if onRange(&c.Ops[i]) { // Its key is only a bound.
 			continue
 		}
 		if k := p.key(string(c.Ops[i].Key)); k.partition != p {
@@ -129,7 +129,7 @@ var (
 	}
 	operationLevels = map[kvop.Kind]uint64{
 		kvop.Increment: 4, kvop.LeasedPut: 4, kvop.GrantLease: 4, kvop.RenewLease: 4, kvop.RevokeLease: 4, kvop.Expire: 6,
-		kvop.CheckRange: 7,
+		kvop.CheckRange: 7, kvop.DeleteRange: 8,
 	}
 )
 

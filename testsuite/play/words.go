@@ -61,6 +61,8 @@ func describeEntry(group raft.GroupID, e *raft.Entry) (text string, client bool)
 			ops = append(ops, show(op.Key)+" = "+show(op.Value))
 		case kvop.Delete:
 			ops = append(ops, "delete "+show(op.Key))
+		case kvop.DeleteRange:
+			ops = append(ops, "delete "+op.Range().String())
 		default:
 			ops = append(ops, "read "+show(op.Key))
 		}

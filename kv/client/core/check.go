@@ -146,7 +146,7 @@ func (r *router) check(o *op) error {
 			return err
 		}
 	}
-	if o.txn {
+	if o.txn && o.spec.Kind == Batch {
 		if g, _ := r.batchGroup(0, o); g != o.group {
 			return fmt.Errorf("CORE-25: transaction %d is routed to group %d, which is not its coordinator partition", o.id, o.group.id)
 		}

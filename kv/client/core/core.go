@@ -93,6 +93,9 @@ func (c *Core) Submit(now env.Instant, spec Op) OpID {
 	o := c.ops.newOp(roleUser)
 	id := o.id // the operation may end, and its memory be reused, before Submit returns
 	o.spec, o.read, o.deadline = spec, spec.isRead(), spec.Deadline
+	if spec.Kind == DeleteRange {
+		o.placeRangeDelete(c.cfg.Sharded)
+	}
 	o.measure(c.cfg.LargeBytes)
 	switch {
 	case spec.Kind == Watch: // a watch may wait for a long time, so it must not hold up others

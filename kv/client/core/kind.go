@@ -67,6 +67,10 @@ const (
 	// transaction has listed. Only a Tx creates such items. It requires feature level 7, except in
 	// a batch that is served by reads alone.
 	RequireRange
+	// DeleteRange atomically deletes the range of Op.List, except for the store's own records of
+	// leases and locks. Result.Count is the number of deleted keys. If the range is too large,
+	// Result.ConditionFailed is set and Result.Message explains why. It requires feature level 8.
+	DeleteRange
 )
 
 // Erase is an alias of Delete.
@@ -104,6 +108,7 @@ var kinds = [...]kindTraits{
 	Expire:         {name: "expire", op: kvop.Expire},
 	List:           {name: "list"},
 	RequireRange:   {name: "range check", op: kvop.CheckRange},
+	DeleteRange:    {name: "range delete"},
 }
 
 // traits returns the row of a kind, or an empty row if the kind is unknown.

@@ -82,7 +82,7 @@ type Op struct {
 	// Cursor is empty for the first page of a Scan. For later pages it is Result.Cursor of the
 	// previous page with the same Prefix.
 	Cursor []byte
-	// List holds the arguments of a List operation.
+	// List holds the arguments of a List operation, and the range of a DeleteRange.
 	List *ListSpec
 	// Watch holds the arguments of a Watch operation.
 	Watch *WatchOp
@@ -211,8 +211,8 @@ type Result struct {
 	// Pairs is the page of a scan in ascending key order, as of Index in Partition. A page may be
 	// empty even though more pages follow. For a List, Pairs is the whole result.
 	Pairs []Pair
-	// Count is the number of keys that a List has returned or counted. More reports that its range
-	// has further keys beyond its limit.
+	// Count is the number of keys that a List has returned or counted, or that a DeleteRange has
+	// deleted. More reports that the range of a List has further keys beyond its limit.
 	Count int
 	More  bool
 	// Cursor is where the next page of a scan starts, or nil after the last page.

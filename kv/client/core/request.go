@@ -66,6 +66,9 @@ func (o *op) request(cluster uint64) *kvpb.Request {
 		m.op.Delta, m.op.ExpireIf = s.Delta, uint32(s.ExpireIf)
 		setExpiry(&m.op, s.Lease, s.TTL)
 		selectTTLVariant(&m.op, s.KeepTTL, s.ReadTTL)
+		if s.Kind == DeleteRange {
+			fillRangeDelete(&m.op, s.List)
+		}
 		m.ops[0] = &m.op
 		r.Ops = m.ops[:]
 		return r

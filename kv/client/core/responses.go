@@ -143,7 +143,7 @@ func resultOf(ep int, o *op, resp *kvpb.Response) Result {
 		}
 	}
 	if len(resp.Results) > 0 {
-		r.ItemResult = itemResult(resp.Results[0])
+		r.ItemResult, r.Count = itemResult(resp.Results[0]), int(resp.Results[0].GetCount())
 	}
 	return r
 }

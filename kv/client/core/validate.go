@@ -46,6 +46,8 @@ func (v *validator) check(o *Op) string {
 		return v.checkScan(o)
 	case List:
 		return v.checkList(o.List)
+	case DeleteRange:
+		return v.checkRangeDelete(o)
 	case Watch:
 		return v.checkWatch(o)
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -48,9 +49,8 @@ const (
 func (s *Service) DeleteRange(ctx context.Context, in *storepb.DeleteRangeRequest) (*storepb.DeleteRangeResponse, error) {
 	spec := client.ListSpec{Prefix: in.Prefix, From: in.Start, To: in.End}
 	keys := spec.Range()
-	// Permissions are granted for prefixes, so the common prefix stands for the whole range.
 	c := call{in: in, wait: maxRangeDeleteTime, request: &kvpb.Request{Kind: kvpb.RequestKind_TXN, Ops: []*kvpb.Op{
-		{Kind: kvpb.OpKind_CHECK_RANGE, Key: keys.From, RangeEnd: keys.To}, {Kind: kvpb.OpKind_ERASE, Key: keys.CommonPrefix()},
+		{Kind: kvpb.OpKind_DELETE_RANGE, Key: keys.From, RangeEnd: keys.To},
 	}}}
 	if unrestricted := len(in.Prefix)+len(in.Start)+len(in.End) == 0; unrestricted != in.AllKeys {
 		c.invalid = invalidf("select the keys with prefix, start or end, or else set all_keys")
@@ -62,7 +62,14 @@ func (s *Service) DeleteRange(ctx context.Context, in *storepb.DeleteRangeReques
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		deleted, err := x.client.DeleteRange(withoutDeadline{ctx}, spec)
+		deleteRange := x.client.DeleteRange
+		if in.InSteps {
+			deleteRange = x.client.DeleteRangeInSteps
+		}
+		deleted, err := deleteRange(withoutDeadline{ctx}, spec)
+		if errors.Is(err, client.ErrRangeTooLarge) {
+			return nil, failf(codes.FailedPrecondition, "%v; nothing was deleted: delete narrower ranges, or set in_steps", errors.Unwrap(err))
+		}
 		if err != nil && deleted > 0 {
 			return nil, failf(codes.Unknown, "at least %d keys were deleted, and others may remain: %s", deleted, describe(err, context.Cause(ctx)))
 		}

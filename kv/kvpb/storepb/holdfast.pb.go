@@ -728,7 +728,7 @@ func (x *SetTTLResponse) GetChanged() bool {
 	return false
 }
 
-// A transaction has up to 2,048 conditions and operations in total, of which 128 may write.
+// A transaction has up to 4,096 conditions and operations in total, of which 1,024 may write.
 type TxnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// conditions refer to the state before the transaction.
@@ -1474,7 +1474,10 @@ type DeleteRangeRequest struct {
 	Start  []byte                 `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
 	End    []byte                 `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
 	// all_keys must be set if the other fields are empty, to confirm that every key is to be deleted.
-	AllKeys       bool `protobuf:"varint,4,opt,name=all_keys,json=allKeys,proto3" json:"all_keys,omitempty"`
+	AllKeys bool `protobuf:"varint,4,opt,name=all_keys,json=allKeys,proto3" json:"all_keys,omitempty"`
+	// in_steps deletes a range of any size, but not atomically. The call then runs for up to 10
+	// minutes. After an error, repeat it to delete the rest.
+	InSteps       bool `protobuf:"varint,5,opt,name=in_steps,json=inSteps,proto3" json:"in_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1533,6 +1536,13 @@ func (x *DeleteRangeRequest) GetEnd() []byte {
 func (x *DeleteRangeRequest) GetAllKeys() bool {
 	if x != nil {
 		return x.AllKeys
+	}
+	return false
+}
+
+func (x *DeleteRangeRequest) GetInSteps() bool {
+	if x != nil {
+		return x.InSteps
 	}
 	return false
 }
@@ -2608,12 +2618,13 @@ const file_kv_kvpb_storepb_holdfast_proto_rawDesc = "" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"o\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\x8a\x01\n" +
 	"\x12DeleteRangeRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\fR\x06prefix\x12\x14\n" +
 	"\x05start\x18\x02 \x01(\fR\x05start\x12\x10\n" +
 	"\x03end\x18\x03 \x01(\fR\x03end\x12\x19\n" +
-	"\ball_keys\x18\x04 \x01(\bR\aallKeys\"/\n" +
+	"\ball_keys\x18\x04 \x01(\bR\aallKeys\x12\x19\n" +
+	"\bin_steps\x18\x05 \x01(\bR\ainSteps\"/\n" +
 	"\x13DeleteRangeResponse\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\x04R\adeleted\"\x82\x01\n" +
 	"\fWatchRequest\x12\x12\n" +

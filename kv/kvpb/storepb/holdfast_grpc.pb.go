@@ -78,8 +78,9 @@ type StoreClient interface {
 	Txn(ctx context.Context, in *TxnRequest, opts ...grpc.CallOption) (*TxnResponse, error)
 	// List returns the keys of a range in order. Each response is a consistent snapshot.
 	List(ctx context.Context, in *ListRequest, opts ...grpc.CallOption) (*ListResponse, error)
-	// DeleteRange deletes the keys of a range. It deletes up to 127 keys atomically, and more keys in
-	// steps. It runs for up to 10 minutes. After an error, call it again to delete the rest.
+	// DeleteRange deletes the keys of a range. It is atomic, and fails with FAILED_PRECONDITION if
+	// the range has more than 200,000 keys, unless in_steps is set. Below feature level 8, it deletes
+	// more than 127 keys in steps. The records of leases and locks are never deleted.
 	DeleteRange(ctx context.Context, in *DeleteRangeRequest, opts ...grpc.CallOption) (*DeleteRangeResponse, error)
 	// Watch streams the changes of keys until the client cancels it. After UNAVAILABLE, resume it on
 	// any node with the last resume_token.
@@ -334,8 +335,9 @@ type StoreServer interface {
 	Txn(context.Context, *TxnRequest) (*TxnResponse, error)
 	// List returns the keys of a range in order. Each response is a consistent snapshot.
 	List(context.Context, *ListRequest) (*ListResponse, error)
-	// DeleteRange deletes the keys of a range. It deletes up to 127 keys atomically, and more keys in
-	// steps. It runs for up to 10 minutes. After an error, call it again to delete the rest.
+	// DeleteRange deletes the keys of a range. It is atomic, and fails with FAILED_PRECONDITION if
+	// the range has more than 200,000 keys, unless in_steps is set. Below feature level 8, it deletes
+	// more than 127 keys in steps. The records of leases and locks are never deleted.
 	DeleteRange(context.Context, *DeleteRangeRequest) (*DeleteRangeResponse, error)
 	// Watch streams the changes of keys until the client cancels it. After UNAVAILABLE, resume it on
 	// any node with the last resume_token.

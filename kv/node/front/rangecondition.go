@@ -17,6 +17,11 @@ import (
 
 func isRangeCheck(op *kvpb.Op) bool { return op.GetKind() == kvpb.OpKind_CHECK_RANGE }
 
+func usesRange(op *kvpb.Op) bool {
+	kind, _ := kvop.KindOf(op.GetKind())
+	return kind.UsesRange()
+}
+
 // rangePartitions returns the first and the last partition that can have keys of a range. They are
 // equal if the whole range has one key tag.
 func rangePartitions(c *placement.Cluster, r kvop.Range) (first, last uint64) {
@@ -40,11 +45,12 @@ func checkDigestsWithin(op *kvpb.Op, first, last uint64) error {
 	return nil
 }
 
-// checkRangeRoute returns an error unless a request for one partition can execute a CHECK_RANGE.
+// checkRangeRoute returns an error unless a request for one partition can execute an operation on
+// a range.
 func checkRangeRoute(c *placement.Cluster, partition uint64, req *kvpb.Request, op *kvpb.Op) error {
 	first, last := rangePartitions(c, kvop.WireRange(op))
 	if partition < first || partition > last || first != last && req.Kind != kvpb.RequestKind_READ {
-		return reasonf(kvpb.Reason_KEY_IN_OTHER_PARTITION, "partition %d does not have %v: check the range in a request of kind TXN",
+		return reasonf(kvpb.Reason_KEY_IN_OTHER_PARTITION, "partition %d does not have %v: use a request of kind TXN",
 			partition, kvop.WireRange(op))
 	}
 	return checkDigestsWithin(op, partition, partition)

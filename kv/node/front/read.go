@@ -162,7 +162,7 @@ func wireResults(ops []machine.OpResult) []*kvpb.OpResult {
 	for i := range ops {
 		b := &backing[i]
 		b.Found, b.Applied, b.Version, b.Value = ops[i].Found, ops[i].Applied, ops[i].Version, ops[i].Value
-		b.TtlMs = uint64(ops[i].TTL / time.Millisecond)
+		b.TtlMs, b.Count = uint64(ops[i].TTL/time.Millisecond), ops[i].Count
 		out[i] = b
 	}
 	return out

@@ -23,6 +23,8 @@ type reservations struct {
 	// leadsAll caches whether the node leads all partitions, until recheckAt.
 	leadsAll  bool
 	recheckAt env.Instant
+	// rangeDeletes counts the reservations that the node has made for range deletes.
+	rangeDeletes uint64
 }
 
 // recheckLeadersEvery is how long reservations.leadsAll is used. A wrong value only costs time.
@@ -127,10 +129,10 @@ func (v *reservations) admit(f *Front, q *request) bool {
 }
 
 // responded ends the write of a request. A commit that was executed also ends its reservation; any
-// other commit will be sent again.
+// other commit will be sent again. The reservation of a range delete belongs to one request.
 func (v *reservations) responded(q *request, code kvpb.Code) {
 	v.End(&q.write)
-	if q.kind.command != nil && (code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED) {
+	if q.kind.command != nil && (code == kvpb.Code_OK || code == kvpb.Code_CONDITION_FAILED || q.deletesRange()) {
 		v.release(q.req.Reservation)
 	}
 }
@@ -145,16 +147,26 @@ func (v *reservations) afterReplicaTurn(r *replica.Replica) {
 // Reserve implements txn.Reservations.
 func (v *reservations) Reserve(ticket reserve.Ticket, part txn.Part, ready func()) {
 	r, keys := v.node.Replicas.Replica(part.Group), part.UsedKeys()
-	if len(keys) == 0 {
+	switch op := kvop.RangeDelete(part.Ops); {
+	case op != nil:
+		v.reserveUnlocked(ticket, r, op.Range(), ready)
+	case len(keys) == 0:
 		ready()
-		return
+	default:
+		v.claimUnlocked(ticket, r, reserve.Span{Keys: keys}, &unlockWaiter{done: ready, locked: func(m *machine.Machine) bool {
+			return slices.ContainsFunc(keys, func(key string) bool { return m.WriteBlocked([]byte(key)) })
+		}})
 	}
-	v.claim(ticket, r, reserve.Span{Keys: keys}, func() {
+}
+
+// claimUnlocked reserves a span, and then lets w wait for the locks on it.
+func (v *reservations) claimUnlocked(ticket reserve.Ticket, r *replica.Replica, span reserve.Span, w *unlockWaiter) {
+	v.claim(ticket, r, span, func() {
 		if !leads(r) {
-			ready()
+			w.done()
 			return
 		}
-		v.node.Replicas.Use(r).ReadStale(&unlockWaiter{keys, ready})
+		v.node.Replicas.Use(r).ReadStale(w)
 	})
 }
 
@@ -165,13 +177,13 @@ func (v *reservations) CanReserveRemotely() bool {
 
 // unlockWaiter is a replica.Reader that waits until no prepared transaction has locked its keys.
 type unlockWaiter struct {
-	keys []string
-	done func()
+	locked func(*machine.Machine) bool
+	done   func()
 }
 
 // Read implements replica.Reader.
 func (u *unlockWaiter) Read(m *machine.Machine) int {
-	if slices.ContainsFunc(u.keys, func(key string) bool { return m.WriteBlocked([]byte(key)) }) {
+	if u.locked(m) {
 		return replica.Blocked
 	}
 	return 0

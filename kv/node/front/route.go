@@ -98,7 +98,7 @@ func checkKeys(c *placement.Cluster, partition uint64, req *kvpb.Request) (err e
 	for _, op := range req.Ops {
 		switch {
 		case op == nil: // Validation rejects the request.
-		case isRangeCheck(op):
+		case usesRange(op):
 			err = checkRangeRoute(c, partition, req, op)
 		default:
 			err = checkKey(c, partition, op.Key)

@@ -38,7 +38,7 @@ func (f *Front) transact(q *request) {
 		return
 	case !q.checkOpCountLevel():
 		return
-	case slices.ContainsFunc(q.req.Ops, isRangeCheck) && !q.checkLevel(opsRequire(q.req)):
+	case slices.ContainsFunc(q.req.Ops, usesRange) && !q.checkLevel(opsRequire(q.req)):
 		return
 	case !q.checkLevel(requirement{feature.LevelTxn, "a transaction that spans partitions"}):
 		return
@@ -62,8 +62,8 @@ func (f *Front) transact(q *request) {
 	}
 }
 
-// placedOp is an operation of a transaction in its partition. A range check becomes one such
-// operation in each partition that can have keys of the range.
+// placedOp is an operation of a transaction in its partition. An operation on a range becomes one
+// such operation in each partition that can have keys of the range.
 type placedOp struct {
 	group raft.GroupID
 	// position is the position of the operation in the request.
@@ -77,7 +77,7 @@ func (q *request) place() (placed []placedOp, err error) {
 		first, last := uint64(coordinator), uint64(coordinator)
 		switch {
 		case !q.cfg.sharded():
-		case isRangeCheck(op):
+		case usesRange(op):
 			first, last = rangePartitions(&q.Directory.Table().Cluster, kvop.WireRange(op))
 			if err := checkDigestsWithin(op, first, last); err != nil {
 				return nil, err
@@ -119,6 +119,7 @@ func (q *request) split() (parts []txn.Part, order []placedOp, err error) {
 		return nil, nil, fmt.Errorf("no key of the transaction is in its coordinator partition (%d)", coordinator)
 	}
 	ops := opsOf(q.req)
+	q.limitRangeDelete(ops)
 	for _, at := range order {
 		if len(parts) == 0 || parts[len(parts)-1].Group != at.group {
 			parts = append(parts, txn.Part{Group: at.group})
@@ -133,7 +134,7 @@ func (q *request) split() (parts []txn.Part, order []placedOp, err error) {
 }
 
 // txnWriter receives the outcome of a transaction, and puts its results back into the order of the
-// request. A range check fails if it fails in any partition.
+// request. An operation on a range fails if it fails in any partition, and its counts are added up.
 type txnWriter struct {
 	q     *request
 	order []placedOp
@@ -145,8 +146,9 @@ func (w *txnWriter) Written(res *machine.Result) {
 	if len(res.Ops) == len(w.order) {
 		out.Ops = make([]machine.OpResult, len(w.q.req.Ops))
 		for i, at := range w.order {
-			if !out.Ops[at.position].CondFailed {
+			if earlier := out.Ops[at.position]; !earlier.CondFailed {
 				out.Ops[at.position] = res.Ops[i]
+				out.Ops[at.position].Count += earlier.Count
 			}
 		}
 	}

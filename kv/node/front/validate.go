@@ -91,6 +91,10 @@ func checkOps(req *kvpb.Request, limits *machine.Limits) error {
 		if err := kvop.CheckWire(op, limits.OpLimits()); err != nil {
 			return opError(op, err)
 		}
+		kind, _ := kvop.KindOf(op.Kind)
+		if err := kind.CheckAlone(len(req.Ops)); err != nil {
+			return err
+		}
 	}
 	if req.Kind != kvpb.RequestKind_RESTORE_PUT { // released programs restore the records
 		if err := kvop.CheckRecordWrites(req.Ops); err != nil {

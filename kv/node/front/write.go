@@ -26,7 +26,9 @@ func (f *Front) write(q *request) {
 		}
 	}
 	q.dropUserBelowQuotas()
-	if f.reservations.admit(f, q) {
+	if q.deletesRange() {
+		f.reservations.reserveForDelete(q, func() { f.admitted(q) })
+	} else if f.reservations.admit(f, q) {
 		f.admitted(q)
 	}
 }
@@ -51,6 +53,7 @@ func (q *request) encodeAndPropose() { q.propose(q.encode(q.Host.WallNow())) }
 func (q *request) encode(wall int64) []byte {
 	cmd := q.kind.command(q.req)
 	cmd.Time = wall
+	q.limitRangeDelete(cmd.Ops)
 	// The capacity is large enough that the slice does not grow.
 	return machine.AppendCommand(make([]byte, 0, 64+q.size+48*len(q.req.Ops)), &cmd)
 }
@@ -117,6 +120,9 @@ func (q *request) Written(res *machine.Result) {
 	default:
 		resp.Code = kvpb.Code_INVALID
 		resp.Message = "the request or its result exceeds a limit of the cluster: split it into several requests"
+	}
+	if q.deletesRange() {
+		q.explainRangeDelete(resp)
 	}
 	resp.Results = wireResults(res.Ops)
 	if q.req.LockQuery != nil && resp.Code == kvpb.Code_OK {

@@ -15,6 +15,9 @@ type Span struct {
 	From, To string
 	// Shared says that no write will follow. Shared ranges may overlap, but keys never do.
 	Shared bool
+	// Deleted says that the range is about to be deleted. The table cannot see that write, because it
+	// names no keys.
+	Deleted bool
 }
 
 func (s *Span) isRange() bool { return len(s.Keys) == 0 }

@@ -132,6 +132,7 @@ func (t *Table) Reserve(now env.Instant, ticket Ticket, span Span, ready func())
 		r.class = class{shared: span.Shared, brief: r.Hold <= t.limits.Hold/briefDivisor}
 		t.byID[r.ID] = r
 	}
+	r.wrote = r.wrote || span.Deleted
 	if len(r.pending) == 0 {
 		r.waiting = t.arrive(now)
 		t.queue = append(t.queue, r)

@@ -187,6 +187,11 @@ func (g *generator) request() *kvpb.Request {
 	}
 	g.mutate(req, pick(g, 0, 0, 0, 1, 2, 8))
 	g.spareSessions(req)
+	for _, op := range req.Ops {
+		if op.GetKind() == kvpb.OpKind_DELETE_RANGE { // A wider range may have the values that must survive.
+			op.RangeEnd = append(op.Key[:len(op.Key):len(op.Key)], 0)
+		}
+	}
 	return req
 }
 

@@ -5,6 +5,6 @@ source: "package kv/machine, MACH-8 and MACH-21"
 oracles: [serializability, model, state-hash]
 edits:
   - package: kv/machine
-    func: rangeChecker.holds
-    old: 'written := c.writtenIn(r)'
-    new: 'written := c.writtenIn(r)[:0]'
+    func: store.eachKey
+    old: 'pending := s.overlay.writtenIn(r)'
+    new: 'pending := s.overlay.writtenIn(r)[:0]'

@@ -11,5 +11,5 @@ specification:
 edits:
   - package: kv/machine
     func: keyLocks.blocksConditions
-    old: 'len(locks.byKey) > 0'
+    old: 'len(locks.byKey)+len(locks.ranges) > 0'
     new: 'false'

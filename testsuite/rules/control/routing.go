@@ -55,7 +55,7 @@ func checkRouting(s *subject, req *kvpb.Request, resp *kvpb.Response) {
 	}
 	if req.Kind == kvpb.RequestKind_READ || req.Kind == kvpb.RequestKind_WRITE {
 		for _, op := range req.Ops {
-			if op.Kind != kvpb.OpKind_CHECK_RANGE { // Its key is only a bound.
+			if op.Kind != kvpb.OpKind_CHECK_RANGE && op.Kind != kvpb.OpKind_DELETE_RANGE { // Its key is only a bound.
 				check(op.Key)
 			}
 		}

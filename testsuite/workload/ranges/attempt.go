@@ -67,6 +67,13 @@ func (a *Attempt) Writes() (ops []history.TxnOp) {
 	for i, s := range a.call.Steps {
 		switch {
 		case slices.ContainsFunc(a.call.Steps[i+1:], func(later Step) bool { return later.Writes() && later.Key == s.Key }):
+		case s.Op == DeleteRange:
+			keys := model.List{Spec: s.Spec()}
+			for _, key := range a.memory.keys {
+				if keys.Selects(key) {
+					ops = append(ops, history.TxnOp{Kind: history.Erase, Key: key})
+				}
+			}
 		case s.Op == Put:
 			ops = append(ops, history.TxnOp{Kind: history.Put, Key: s.Key, Value: a.value(i)})
 		case s.Op == Delete:

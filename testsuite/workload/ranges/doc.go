@@ -1,5 +1,5 @@
 // Package ranges is the workload of lists, and of transactions that list ranges, while other
-// clients insert, move and delete the keys in those ranges.
+// clients insert, move and delete the keys in those ranges, or delete whole ranges.
 //
 // The history records a list as a read of every key that it shows as present or absent, so a
 // phantom is a cycle for checker/txn. Counts, and lists without values, do not fit into a history.

@@ -74,6 +74,7 @@ func (w definition) draw(p *plan.Plan, s *rand.Rand) {
 	if p.Sharded() && p.Sharding.GatherAfter > 0 && s.IntN(2) == 0 {
 		p.Sharding.Busy = 0 // One node then leads all partitions, as it does by default.
 	}
+	d.addRangeDeletes()
 	w.Add(p, d.drawn...)
 }
 

@@ -22,7 +22,7 @@ type driver struct {
 	memory *Memory
 	model  *model.Model
 	// The counters are evidence.
-	lists, commits, validations, conflicts int64
+	lists, commits, validations, conflicts, deletedKeys int64
 }
 
 func (w definition) NewDriver(r *workload.Run) workload.Driver {
@@ -37,7 +37,9 @@ func (d *driver) Start() {
 	for i := range d.calls {
 		c := &d.calls[i]
 		begin := (&operation{recording: recording{driver: d, call: c}}).begin
-		if c.Txn {
+		if c.IsRangeDelete() {
+			begin = (&rangeDelete{recording{driver: d, call: c}}).begin
+		} else if c.Txn {
 			spec := core.TxnSpec{Seed: netsim.Derive(d.run.Plan.Seed, "ranges/txn", uint64(i)), Reserve: true, WallTime: int64(c.At)}
 			begin = (&txn{recording: recording{driver: d, call: c}, run: core.NewTxnRun(spec)}).begin
 		}
@@ -59,6 +61,7 @@ func (d *driver) Check(evidence *verdict.Evidence) *verdict.Violation {
 		evidence.Add("range transactions committed", d.commits)
 		evidence.Add("range transactions validated", d.validations)
 		evidence.Add("range transactions retried", d.conflicts)
+		evidence.Add("keys deleted by range", d.deletedKeys)
 	}
 	return nil
 }

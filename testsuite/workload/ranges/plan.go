@@ -10,12 +10,13 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Call is one call of a client: a list, a batch of writes, or an interactive transaction.
+// Call is one call of a client: a list, a range delete, a batch of writes, or an interactive
+// transaction.
 type Call struct {
 	At     time.Duration `json:"at"`
 	Client int           `json:"client"`
-	// Txn executes the steps in an interactive transaction. Otherwise they are either one list, or
-	// the writes of one batch.
+	// Txn executes the steps in an interactive transaction. Otherwise they are one list, one range
+	// delete, or the writes of one batch.
 	Txn   bool   `json:"txn,omitempty"`
 	Steps []Step `json:"steps"`
 	// Value is the prefix of all values that the call writes. It is unique in the plan.
@@ -26,9 +27,9 @@ type Call struct {
 
 // Step is one operation of a call.
 type Step struct {
-	// Op is List, Get, Put or Delete.
+	// Op is List, Get, Put, Delete or DeleteRange.
 	Op string `json:"op"`
-	// Key is the key of any step but a list.
+	// Key is the key of any step but a list or a range delete.
 	Key string `json:"key,omitempty"`
 	// The other fields are those of core.ListSpec. A list has a prefix, or both bounds, so that it
 	// sees no keys of other workloads.
@@ -44,16 +45,20 @@ type Step struct {
 
 // The values of Step.Op.
 const (
-	List   = "list"
-	Get    = "get"
-	Put    = "put"
-	Delete = "delete"
+	List        = "list"
+	Get         = "get"
+	Put         = "put"
+	Delete      = "delete"
+	DeleteRange = "delete-range"
 )
 
 // Writes reports whether the step is a put or a delete.
 func (s *Step) Writes() bool { return s.Op == Put || s.Op == Delete }
 
-// Spec returns the arguments of a list.
+// onRange reports whether the step has a range instead of a key.
+func (s *Step) onRange() bool { return s.Op == List || s.Op == DeleteRange }
+
+// Spec returns the arguments of a list or a range delete.
 func (s *Step) Spec() core.ListSpec {
 	return core.ListSpec{
 		Prefix: []byte(s.Prefix), From: []byte(s.From), To: []byte(s.To), Limit: s.Limit, MaxBytes: s.MaxBytes,
@@ -63,6 +68,9 @@ func (s *Step) Spec() core.ListSpec {
 
 // IsList reports whether the call is a list outside a transaction.
 func (c *Call) IsList() bool { return !c.Txn && c.Steps[0].Op == List }
+
+// IsRangeDelete reports whether the call deletes a range.
+func (c *Call) IsRangeDelete() bool { return c.Steps[0].Op == DeleteRange }
 
 // Workload is the workload of lists and range transactions.
 var Workload = definition{plan.Section[Call]{
@@ -82,7 +90,7 @@ func (definition) Stage() plan.Stage { return plan.SwarmOnly }
 func Keys(calls []Call) (keys []string) {
 	for i := range calls {
 		for _, s := range calls[i].Steps {
-			if s.Op != List {
+			if !s.onRange() {
 				keys = append(keys, s.Key)
 			}
 		}
@@ -128,16 +136,18 @@ func (c *Call) validate(registers []string) error {
 	}
 	for i, s := range c.Steps {
 		switch {
-		case s.Op != List && s.Op != Get && !s.Writes():
+		case !s.onRange() && s.Op != Get && !s.Writes():
 			return fmt.Errorf("unknown op %q", s.Op)
+		case s.Op == DeleteRange && (c.Txn || len(c.Steps) > 1):
+			return errors.New("a range delete must be the only step of its call, and not in a transaction")
 		case !c.Txn && !s.Writes() && (s.Op == Get || len(c.Steps) > 1):
 			return errors.New("only a transaction can get a key, or combine a list with other steps")
 		case !c.Txn && s.Writes() && slices.ContainsFunc(c.Steps[:i], func(x Step) bool { return x.Key == s.Key }):
 			return fmt.Errorf("a batch writes key %q twice", s.Key)
-		case s.Op != List && (s.Key == "" || slices.Contains(registers, s.Key)):
+		case !s.onRange() && (s.Key == "" || slices.Contains(registers, s.Key)):
 			return fmt.Errorf("key %q is empty, or is also used by operations", s.Key)
-		case s.Op == List && s.Prefix == "" && (s.From == "" || s.To == ""):
-			return errors.New("a list needs a prefix, or both from and to")
+		case s.onRange() && s.Prefix == "" && (s.From == "" || s.To == ""):
+			return errors.New("a range needs a prefix, or both from and to")
 		case s.To != "" && s.From > s.To || s.Limit < 0 || s.MaxBytes < 0:
 			return errors.New("from must not be after to, and limits must not be negative")
 		}

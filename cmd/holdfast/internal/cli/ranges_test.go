@@ -40,13 +40,13 @@ func TestDeleteRemovesAPrefix(t *testing.T) {
 	}
 	p.input = rows.String() + "few/1,x\nfew/2,x\nfew,x\nmany0,x\n"
 	p.succeed(t, "import", "-")
-	for _, args := range [][]string{{"delete"}, {"delete", "--prefix", ""}, {"delete", "few", "--prefix", "few/"}} {
+	for _, args := range [][]string{{"delete"}, {"delete", "--prefix", ""}, {"delete", "few", "--prefix", "few/"}, {"delete", "few", "--in-steps"}} {
 		code, _, _ := p.run(args...)
 		require.Equal(t, exit.Usage, code, args)
 	}
 	out, _ := p.succeed(t, "delete", "--prefix", "many/")
 	require.Equal(t, "Deleted 2500 keys\n", out)
-	out, _ = p.succeed(t, "delete", "--prefix", "few/", "-o", "json")
+	out, _ = p.succeed(t, "delete", "--prefix", "few/", "--in-steps", "-o", "json")
 	require.JSONEq(t, `{"prefix":"few/","deleted":2}`, out)
 	out, _ = p.succeed(t, "delete", "--prefix", "few/")
 	require.Equal(t, "Deleted 0 keys\n", out)

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 
 func (s *commands) deleteCommand() *cobra.Command {
 	var prefix string
+	var inSteps bool
 	c := &cobra.Command{
 		Use:     "delete KEY [KEY ...]",
 		Aliases: []string{"erase", "del"},
@@ -24,12 +26,16 @@ func (s *commands) deleteCommand() *cobra.Command {
 		Long: "Delete a key; exits with 3 if the key does not exist. Several keys are not deleted atomically. If some of\n" +
 			"them do not exist, the others are still deleted, and the command exits with 3.\n\n" +
 			"With --prefix instead of a key, delete all keys that begin with the prefix, and print their number, which may be 0.\n" +
-			"Up to 127 keys are deleted atomically, and more in steps. If the command is interrupted, run it again.",
+			"That is atomic, and fails without deleting anything if there are more than 200,000 keys. With --in-steps, any number\n" +
+			"of keys is deleted, but not atomically; if the command is interrupted, run it again. Below feature level 8, more\n" +
+			"than 127 keys are always deleted in steps. The records of leases and locks are never deleted.",
 		Example: "  holdfast delete user1\n" +
 			"  holdfast delete user1 user2 user3\n" +
 			"  holdfast delete --prefix session/",
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
+			case inSteps && !c.Flags().Changed("prefix"):
+				return exit.Usagef("add --prefix, or leave out --in-steps", "--in-steps applies only to --prefix")
 			case !c.Flags().Changed("prefix"):
 				return exit.Args(1, -1)(c, args)
 			case len(args) > 0:
@@ -42,10 +48,12 @@ func (s *commands) deleteCommand() *cobra.Command {
 	}
 	conn := connect.Flags(c, s.endpoints)
 	c.Flags().StringVar(&prefix, "prefix", "", "delete all keys with this prefix")
+	c.Flags().BoolVar(&inSteps, "in-steps", false, "with --prefix, delete any number of keys, but not atomically")
 	config.Argument(c.Flags(), "prefix")
+	config.Argument(c.Flags(), "in-steps")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return conn.WithClient(func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix)) })
+			return conn.WithClient(func(cl *client.Client) error { return s.deletePrefix(c.Context(), cl, conn, []byte(prefix), inSteps) })
 		}
 		for _, key := range args {
 			if err := checkKey(key); err != nil {
@@ -92,8 +100,16 @@ func (s *commands) printDeletes(done []render.DeleteJSON, failure error) error {
 	return failure
 }
 
-func (s *commands) deletePrefix(ctx context.Context, cl *client.Client, conn *connect.Options, prefix []byte) error {
-	n, err := cl.DeleteRange(ctx, client.ListSpec{Prefix: prefix})
+func (s *commands) deletePrefix(ctx context.Context, cl *client.Client, conn *connect.Options, prefix []byte, inSteps bool) error {
+	deleteRange := cl.DeleteRange
+	if inSteps {
+		deleteRange = cl.DeleteRangeInSteps
+	}
+	n, err := deleteRange(ctx, client.ListSpec{Prefix: prefix})
+	if errors.Is(err, client.ErrRangeTooLarge) {
+		why := fmt.Errorf("cannot delete the keys that begin with %s: %w (nothing was deleted)", style.Bytes(prefix), errors.Unwrap(err))
+		return exit.With(exit.Denied, why, "delete longer prefixes, or add --in-steps if other clients may see a part of the keys deleted")
+	}
 	text := fmt.Sprintf("Deleted %d keys", n)
 	if n == 1 {
 		text = "Deleted 1 key"
