@@ -32,8 +32,8 @@ func (rangeTooLarge) Is(target error) bool { return target == ErrRangeTooLarge }
 // their number. It needs permission to read and write the range. The store's own records of leases
 // and locks are never deleted.
 //
-// It fails with ErrRangeTooLarge if there are more than MaxDeleteRangeKeys keys, or if one partition
-// has more than 64 MiB of these keys or 512 MiB of their values.
+// It fails with ErrRangeTooLarge if there are more than MaxDeleteRangeKeys keys, or if one
+// partition has more than 64 MiB of these keys or 512 MiB of their values.
 //
 // A cluster below feature level 8 can delete only 127 keys atomically, and none below level 7. For
 // larger ranges, DeleteRange then works like DeleteRangeInSteps.
@@ -87,10 +87,10 @@ func (c *Client) deleteListed(ctx context.Context, keys ListSpec) (deleted int, 
 	return deleted, nil
 }
 
-// DeleteRangeInSteps is DeleteRange for a range of any size. It is not atomic: it deletes 1,000 keys
-// at a time, in ascending order. Other clients may see a part of the keys deleted, and keys that are
-// inserted meanwhile may remain. After an error, call it again to delete the rest. If ctx has no
-// deadline, Config.RequestTimeout applies to each step.
+// DeleteRangeInSteps is DeleteRange for a range of any size. It is not atomic: it deletes 1,000
+// keys at a time, in ascending order. Other clients may see a part of the keys deleted, and keys
+// that are inserted meanwhile may remain. After an error, call it again to delete the rest. If ctx
+// has no deadline, Config.RequestTimeout applies to each step.
 func (c *Client) DeleteRangeInSteps(ctx context.Context, keys ListSpec) (deleted int, err error) {
 	step := ListSpec{Prefix: keys.Prefix, From: keys.From, To: keys.To, KeysOnly: true, Relaxed: true}
 	step.Limit = min(cmp.Or(c.cfg.MaxItems, deleteStep), deleteStep)

@@ -43,4 +43,6 @@ func (c *OpCount) Add(kind Kind) {
 }
 
 // Within reports whether a command of this size does not exceed the limit.
-func (c OpCount) Within(limit OpCount) bool { return c.Writes <= limit.Writes && c.Total <= limit.Total }
+func (c OpCount) Within(limit OpCount) bool {
+	return c.Writes <= limit.Writes && c.Total <= limit.Total
+}

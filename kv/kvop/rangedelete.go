@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// MaxDeletedKeys is the most keys that one DeleteRange may delete, in all partitions together. Every
-// replica deletes its share in one step, and holds these keys in memory meanwhile.
+// MaxDeletedKeys is the most keys that one DeleteRange may delete, in all partitions together.
+// Every replica deletes its share in one step, and holds these keys in memory meanwhile.
 const MaxDeletedKeys = 200_000
 
 var errDeleteNotAlone = errors.New("a range delete must be the only operation of its request")

@@ -96,8 +96,8 @@
 //
 // From LevelBounds on, a command can check a range: it fails unless the keys in the range and their
 // versions have the expected digest. A prepared transaction holds a shared lock on each range that
-// it has checked, which also covers the keys that do not exist. From LevelDeletion on, a command can
-// delete a range. If it is prepared, it holds an exclusive lock on that range.
+// it has checked, which also covers the keys that do not exist. From LevelDeletion on, a command
+// can delete a range. If it is prepared, it holds an exclusive lock on that range.
 //
 // spec/commit.spec specifies these rules, and tests check each entry against it through an
 // Observer.
@@ -176,8 +176,8 @@
 //	        inserted, changed or deleted, not even by expiry.
 //	MACH-22 A Cut contains the writes of a prepared transaction exactly if the view of its
 //	        coordinator partition has the decision to commit it. Without that view it is Tentative.
-//	MACH-23 A range delete deletes all keys of its range but the reserved ones, or none if they exceed
-//	        its limits. While it is prepared, nothing else reads or writes the keys that it covers.
+//	MACH-23 A range delete deletes all keys of its range but the reserved ones, or none if they
+//	        exceed its limits. While it is prepared, nothing else reads or writes these keys.
 //	MACH-25 A LockQueue has exactly the keys of its queue at the applied index, in the order of
 //	        their versions. The index of these queues is bounded by Limits, and affects no command.
 //	MACH-26 From LevelDeletion on, the journal has the Result.Changes of every applied entry from

@@ -37,8 +37,8 @@ func (c *rangeChecker) holds(op *kvop.Op) (bool, error) {
 	return got == want, nil
 }
 
-// eachKey calls fn for the keys in a range, in ascending order, until it returns false. Its arguments
-// are only valid during the call.
+// eachKey calls fn for the keys in a range, in ascending order, until it returns false. Its
+// arguments are only valid during the call.
 //
 // The writes of the current batch are merged into the scan in key order. Which bound a scan reaches
 // first thus does not depend on how the entries were divided into batches (MACH-8).

@@ -55,5 +55,6 @@ func (x *executor) deleteRange(op *kvop.Op, version uint64, res *Result) error {
 	return nil
 }
 
-// RangeDeleteBlocked reports whether deleting a range would have to wait for a prepared transaction.
+// RangeDeleteBlocked reports whether deleting a range would have to wait for a prepared
+// transaction.
 func (m *Machine) RangeDeleteBlocked(r kvop.Range) bool { return m.participant.locks.blocksDelete(r) }

@@ -15,9 +15,9 @@ const RangeDeleteHold = time.Second
 // operation.
 func (t *Txn) deletesRange() bool { return kvop.RangeDelete(t.Parts[0].Ops) != nil }
 
-// ownOps returns the operations of the coordinator partition, given the results of the participants.
-// The limit of a range delete applies to all partitions together, so the coordinator partition gets
-// what the participants have left of it.
+// ownOps returns the operations of the coordinator partition, given the results of the
+// participants. The limit of a range delete applies to all partitions together, so the coordinator
+// partition gets what the participants have left of it.
 func (t *Txn) ownOps(others []machine.OpResult) []kvop.Op {
 	if !t.deletesRange() {
 		return t.Parts[0].Ops

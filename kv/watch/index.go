@@ -143,8 +143,8 @@ func (x *keyIndex) match(changes []machine.Change) (matched []*Watch) {
 	return matched
 }
 
-// matchList adds the first of the changes to the watches of one key or prefix. It appends a watch to
-// matched when it gets its first change.
+// matchList adds the first of the changes to the watches of one key or prefix. It appends a watch
+// to matched when it gets its first change.
 func (x *keyIndex) matchList(lists map[uint64]linkID, key []byte, changes []machine.Change, matched []*Watch) []*Watch {
 	c := &changes[0]
 	for id := lists[xxhash.Sum64(key)]; id != 0; id = x.link(id).next {
