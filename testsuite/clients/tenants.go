@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
@@ -206,7 +207,8 @@ func (d *tenantDriver) contend(l *storeLease, s *rand.Rand) (err error) {
 // reservedPrefix begins the keys in which the store keeps its own records.
 const reservedPrefix = "_holdfast/"
 
-// attackRecords aims an ordinary write at the record of the lease, which must not suffer.
+// attackRecords aims ordinary writes and range deletes at the record of the lease and at the queues
+// of locks, none of which may suffer.
 func (l *storeLease) attackRecords(s *rand.Rand) error {
 	if !l.exact {
 		return nil
@@ -219,9 +221,27 @@ func (l *storeLease) attackRecords(s *rand.Rand) error {
 	if got := l.do(s, op); got.outcome == history.OK {
 		l.wrong("reserved", "a %s of its record %q was accepted", op.Kind, op.Key)
 	}
+	for _, prefix := range []string{plan.Pick(s, "_", reservedPrefix), "lock/{" + privatePrefix} {
+		deleted, err := l.deletePrefix(s, []byte(prefix))
+		if deleted > 0 {
+			l.wrong("reserved", "a range delete of %q has deleted %d keys", prefix, deleted)
+		} else if err != nil && status.Code(err) != codes.InvalidArgument && !errors.Is(err, client.ErrInvalid) {
+			return err
+		}
+	}
 	l.run.count("attacks on the records of leases and locks", 1)
 	h := l.held[len(l.held)-1]
 	return errors.Join(l.inspect(s), l.useLock(s, h))
+}
+
+func (a *actor) deletePrefix(s *rand.Rand, prefix []byte) (deleted int, err error) {
+	if s.IntN(2) == 0 {
+		out, got := callAnyNode(a, s, storepb.StoreClient.DeleteRange, &storepb.DeleteRangeRequest{Prefix: prefix})
+		return int(out.GetDeleted()), got.err
+	}
+	ctx, cancel := a.context(s)
+	defer cancel()
+	return a.client().DeleteRange(ctx, client.ListSpec{Prefix: prefix})
 }
 
 // withGoLease puts keys with a lease of the Go client, calls during, and closes the lease. If it
