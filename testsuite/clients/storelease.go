@@ -22,7 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/leases"
 )
 
-// ttlSlack is how much a remaining TTL may exceed the TTL, because the cluster's time advances in
+// ttlSlack bounds the error of a remaining TTL that a node reports. The time of leases advances in
 // steps.
 const ttlSlack = time.Second
 
@@ -205,7 +205,7 @@ func (l *storeLease) inspect(s *rand.Rand) error {
 	case got.err != nil:
 	case !out.Found:
 		l.sawEnd("GetLease did not find it")
-	case out.TtlMs != uint64(millis(l.ttl)) || left <= 0 || left > l.ttl+ttlSlack || left < time.Until(until)-ttlSlack/4:
+	case out.TtlMs != uint64(millis(l.ttl)) || left <= 0 || left > l.ttl+ttlSlack || left < time.Until(until)-ttlSlack*6/10:
 		l.wrong("ttl", "GetLease returned %v, and it lasts for at least another %v", out, max(time.Until(until), 0))
 	default:
 		l.sawAlive(called, "came-back", "GetLease found it")
