@@ -7,8 +7,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// A reservation that ends without a write owes the time for which writers have waited for it. Time
-// pays such debts off, and while they are high, no reservation of that class is granted (RES-7).
+// A reservation that ends without a write owes the time for which it has held its keys. Time pays
+// such debts off, and while they are high, no reservation of that class is granted (RES-7). It does
+// not matter whether a write has waited on this node: a client that writes to all nodes in turn
+// would otherwise lose a share of its time on each.
 
 const (
 	// briefShare and longShare are how many times longer it takes to pay a debt off than to run it
@@ -30,45 +32,49 @@ func (c class) share() time.Duration {
 	return longShare
 }
 
-// delay is the record of a reservation that has ended after writers had waited for it.
-type delay struct {
+// holding is the record of a reservation that has lost its keys.
+type holding struct {
 	class class
 	since env.Instant
 	wrote bool
 }
 
-// debts has the debt of each class.
-type debts struct {
-	// paidAt is when each debt will be paid off.
-	paidAt map[class]env.Instant
-	// ended are the delays that settle has not seen yet.
-	ended []delay
+// debt is what the reservations of one class owe.
+type debt struct {
+	// paidAt is when the debt will be paid off.
+	paidAt env.Instant
+	// from and until are the latest period that was booked. Reservations that overlap owe it once.
+	from, until env.Instant
 }
 
-// noteWaiter records that a writer waits for the reservation.
-func (r *reservation) noteWaiter(now env.Instant) {
-	if !r.awaited {
-		r.awaited, r.awaitedSince = true, now
-	}
+// debts has the debt of each class.
+type debts struct {
+	byClass map[class]debt
+	// ended are the holdings that settle has not seen yet.
+	ended []holding
 }
 
 // end is called when a reservation loses its keys.
 func (d *debts) end(r *reservation) {
-	if r.awaited {
-		d.ended = append(d.ended, delay{r.class, r.awaitedSince, r.wrote})
-		r.awaited = false
-	}
+	d.ended = append(d.ended, holding{r.class, r.grantedAt, r.wrote})
 }
 
-// settle books the delays that have just ended. One that led to a write reduces the debt, so that
+// settle books the holdings that have just ended. One that led to a write reduces the debt, so that
 // transactions on a hot key keep their turns although some of them decide not to write.
 func (d *debts) settle(now env.Instant) {
-	for _, e := range d.ended {
-		owed := now.Sub(e.since) * e.class.share()
-		if e.wrote {
+	for _, h := range d.ended {
+		b, owed := d.byClass[h.class], now.Sub(h.since)
+		switch {
+		case h.wrote:
 			owed = -owed
+		case h.since < b.until:
+			owed -= b.until.Sub(max(b.from, h.since))
+			b.from, b.until = min(b.from, h.since), now
+		default:
+			b.from, b.until = h.since, now
 		}
-		d.paidAt[e.class] = max(d.paidAt[e.class], e.since).Add(owed)
+		b.paidAt = max(b.paidAt, h.since).Add(owed * h.class.share())
+		d.byClass[h.class] = b
 	}
 	d.ended = d.ended[:0]
 }
@@ -77,7 +83,7 @@ func (d *debts) settle(now env.Instant) {
 // tolerated and twice as much, the reservation's random ID decides. Nodes with similar debts thus
 // agree, instead of each granting a different reservation that then fails on the others.
 func (d *debts) forbid(now env.Instant, r *reservation, tolerated time.Duration) bool {
-	paidAt := d.paidAt[r.class]
+	paidAt := d.byClass[r.class].paidAt
 	if paidAt <= now {
 		return false
 	}

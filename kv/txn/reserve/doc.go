@@ -25,7 +25,7 @@
 //	      Limits.Patience is overtaken only by reservations that already hold keys.
 //	RES-5 Of two reservations that wait for each other, the older one keeps its keys.
 //	RES-6 Every callback is called exactly once, and the memory of the table is bounded.
-//	RES-7 Over time, writers wait for reservations that write nothing on this node for at most a
+//	RES-7 Over time, reservations that write nothing on this node hold keys for at most a
 //	      fifth of the time if those are brief, and a twentieth if they are long. Shared and other
 //	      reservations have such shares each. A claim beyond its share is reported, but not granted.
 package reserve

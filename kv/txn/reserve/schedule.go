@@ -71,9 +71,6 @@ func (t *Table) grant(now env.Instant) {
 			t.dropPending(r)
 			return true
 		case holder != nil:
-			if !r.class.shared {
-				holder.noteWaiter(now)
-			}
 			t.breakDeadlock(now, r, holder, r.since)
 		}
 		if !overtake || t.limits.Observer.If(limit.ReservationPatience, now.Sub(r.since) >= t.limits.Patience) {

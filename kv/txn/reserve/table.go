@@ -74,9 +74,6 @@ type reservation struct {
 	class class
 	// wrote is set once the transaction has tried to write on this node.
 	wrote bool
-	// awaited is set if a writer has waited for the granted claims, first at awaitedSince.
-	awaited      bool
-	awaitedSince env.Instant
 }
 
 func (r *reservation) olderThan(o *reservation) bool {
@@ -100,7 +97,7 @@ func (c *claim) reported() bool { return c.ready == nil }
 func New(limits Limits, alone func() bool) *Table {
 	return &Table{
 		limits: limits, alone: alone, partitions: map[raft.GroupID]*partition{}, byID: map[uint64]*reservation{}, next: env.Never,
-		debts: debts{paidAt: map[class]env.Instant{}},
+		debts: debts{byClass: map[class]debt{}},
 	}
 }
 

@@ -158,7 +158,6 @@ func (t *Table) resumeWrites(now env.Instant) {
 	t.delayed = slices.DeleteFunc(t.delayed, func(w *delayedWrite) bool {
 		p, until := t.partition(w.Group), w.since.Add(t.limits.Hold)
 		if holder := t.holderOf(p, w.Write); holder != nil && !t.limits.Observer.If(limit.ReservationRevoked, now >= until) {
-			holder.noteWaiter(now)
 			if own := t.byID[w.Reservation]; own != nil {
 				t.breakDeadlock(now, own, holder, w.since)
 			}

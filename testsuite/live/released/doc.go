@@ -5,8 +5,8 @@
 // directories of three nodes, SET/1 to SET/3, and SET.keys.json, the output of `holdfast scan
 // --limit 0 -o json` before the nodes ended. From ec1f492 on a set also has the position file of a
 // watch and a chain of backups, and a secure set has certificates and tokens. From edcdb9d7 on the
-// backups have TTLs and users, and an insecure set has a lease and a lock of the gRPC service Store.
-// Such a file is never changed; a release adds its own with TestRecordRelease.
+// backups have TTLs and users, and an insecure set has a lease and a lock of the gRPC service
+// Store. Such a file is never changed; a release adds its own with TestRecordRelease.
 //
 // The released programs themselves are built from the repository's history, so the upgrade runs
 // only where those commits exist and HOLDFAST_RELEASED is set (make upgrade).
