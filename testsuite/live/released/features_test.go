@@ -125,8 +125,8 @@ func TestReleasedBackupsAreRestored(t *testing.T) {
 			t.Parallel()
 			ctx, dir := patience(t, 5*time.Minute), t.TempDir()
 			want := s.unpack(t, dir)
-			// The lock was taken after the last backup.
-			maps.DeleteFunc(want, func(key string, _ entry) bool { return strings.Contains(key, lockName) })
+			// One lock was taken after the last backup, and a restore leaves out leases and locks.
+			maps.DeleteFunc(want, func(key string, _ entry) bool { return strings.Contains(key, lockName) || isLeaseOrLock(key) })
 			s.flags = []string{"--replicas", "1"}
 			c := s.newSite(t, binary, dir, 1)
 			require.NoError(t, os.RemoveAll(c.Data(1)))

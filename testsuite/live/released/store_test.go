@@ -21,9 +21,9 @@ const leasedPrefix, storeLock = "member/", "leader"
 // The files with the lease's ID, and with the response to Lock.
 const leaseFile, lockFile = "lease", "lock.json"
 
-// isOfStoreLease reports whether a key exists only as long as the recorded lease does.
-func isOfStoreLease(key string) bool {
-	return strings.HasPrefix(key, leasedPrefix) || strings.HasPrefix(key, "_holdfast/") || strings.Contains(key, "{"+storeLock+"}")
+// isLeaseOrLock reports whether a key is the record of the lease, or its place in the lock.
+func isLeaseOrLock(key string) bool {
+	return strings.HasPrefix(key, "_holdfast/") || strings.Contains(key, "{"+storeLock+"}")
 }
 
 func dialStore(t *testing.T, address string) storepb.StoreClient {
