@@ -22,8 +22,8 @@ import (
 type Backup struct {
 	id, newest uint64
 	pairs      []client.Pair
-	// reached is the highest version that the clients of the old cluster ever saw, and leases are all
-	// the leases that Store granted to them.
+	// reached is the highest version that the clients of the old cluster ever saw, and leases are
+	// all the leases that Store granted to them.
 	reached uint64
 	leases  []*storeLease
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/workload/backups"
 )
 
-// heir examines what a restored cluster has inherited besides keys and values: TTLs, versions, locks
-// and leases. It runs alongside the workloads.
+// heir examines what a restored cluster has inherited besides keys and values: TTLs, versions,
+// locks and leases. It runs alongside the workloads.
 type heir struct {
 	*actor
 	backup *Backup

@@ -39,15 +39,16 @@ type Config struct {
 	// Acknowledged is called, from any goroutine, whenever an operation has succeeded. It may be
 	// nil.
 	Acknowledged func()
-	// RedisReplied is called, from any goroutine, with each reply to a Redis command. It may be nil.
+	// RedisReplied is called, from any goroutine, with each reply to a Redis command. It may be
+	// nil.
 	RedisReplied func(command string, reply any)
 	// UnderFault reports whether a fault is active, for CounterUnderFault. It may be nil.
 	UnderFault func() bool
 	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
 	// may be nil.
 	Restore *Backup
-	// Upgraded reports whether the whole cluster has reached the highest feature level. It is needed
-	// only if the plan has an upgrade.
+	// Upgraded reports whether the whole cluster has reached the highest feature level. It is
+	// needed only if the plan has an upgrade.
 	Upgraded func() bool
 	// Backups makes the run take backups even if its plan has none.
 	Backups bool

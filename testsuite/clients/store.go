@@ -55,8 +55,8 @@ func callStore[In, Out any](ctx context.Context, f storeFront, method storeMetho
 	return nil, failure(outcome, fmt.Errorf("node %d: %w", f.node, err))
 }
 
-// outcomeOfStoreCall classifies an error by its trailer, as holdfast.proto says (REAL-3), and reports
-// whether its code agrees.
+// outcomeOfStoreCall classifies an error by its trailer, as holdfast.proto says (REAL-3), and
+// reports whether its code agrees.
 func outcomeOfStoreCall(err error, trailer metadata.MD) (outcome history.Outcome, documented bool) {
 	code := status.Code(err)
 	if slices.Contains(trailer.Get("holdfast-outcome"), "not-applied") {

@@ -180,8 +180,8 @@ func (l *storeLease) keepAlive(s *rand.Rand) error {
 	return nil
 }
 
-// renew keeps the lease alive until stop is called. A call does not wait for the previous one, whose
-// node may be cut off.
+// renew keeps the lease alive until stop is called. A call does not wait for the previous one,
+// whose node may be cut off.
 func (l *storeLease) renew(s *rand.Rand) (stop func()) {
 	ctx, stop := context.WithCancel(l.run.ctx)
 	s = fork(s)
@@ -268,8 +268,8 @@ func (l *storeLease) attach(s *rand.Rand) error {
 	return got.err
 }
 
-// rewrite writes a key of the lease on any front end, so that it either stays attached or leaves the
-// lease. The ledger requires that it then outlives the lease.
+// rewrite writes a key of the lease on any front end, so that it either stays attached or leaves
+// the lease. The ledger requires that it then outlives the lease.
 func (l *storeLease) rewrite(s *rand.Rand) error {
 	i := slices.IndexFunc(l.keys, func(k leasedKey) bool { return k.acknowledged })
 	if i < 0 {

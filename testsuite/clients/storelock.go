@@ -28,7 +28,8 @@ type claim struct {
 	name  string
 
 	mu sync.Mutex
-	// holding is set once a call has acquired the lock, and former is then an earlier holder or nil.
+	// holding is set once a call has acquired the lock, and former is then an earlier holder or
+	// nil.
 	holding, former *holding
 	// unknown is set if a call may still take effect.
 	unknown bool
@@ -83,8 +84,8 @@ func (c *claim) settle() {
 	}
 }
 
-// lock tries to acquire a lock that the lease does not hold. It repeats the call after an error, and
-// sometimes as if the response was lost or late.
+// lock tries to acquire a lock that the lease does not hold. It repeats the call after an error,
+// and sometimes as if the response was lost or late.
 func (l *storeLease) lock(s *rand.Rand, name string, wait time.Duration) (*holding, error) {
 	const attempts = 3
 	c := &claim{lease: l, name: name}

@@ -29,7 +29,8 @@ import (
 // After healing, each scene is played until it succeeds.
 type tenantDriver struct {
 	*Run
-	// names are the locks for which the tenants contend with each other and with the plan's clients.
+	// names are the locks for which the tenants contend with each other and with the plan's
+	// clients.
 	names []string
 	// endings has the leases whose end has not been checked yet.
 	endings tasks
@@ -122,7 +123,8 @@ func (d *tenantDriver) live(l *storeLease, s *rand.Rand, scenes []scene) {
 	d.end(l, s, s.IntN(2) == 0)
 }
 
-// end revokes a lease or lets it expire, in the background, and requires that nothing of it remains.
+// end revokes a lease or lets it expire, in the background, and requires that nothing of it
+// remains.
 func (d *tenantDriver) end(l *storeLease, s *rand.Rand, revoke bool) {
 	s = fork(s)
 	d.endings.start(d.Run, fmt.Sprintf("the end of lease %s", l), func() {
@@ -143,7 +145,8 @@ func (d *tenantDriver) end(l *storeLease, s *rand.Rand, revoke bool) {
 	})
 }
 
-// unlessImpossible returns err, or nil if the plan's feature level or limits may not allow the call.
+// unlessImpossible returns err, or nil if the plan's feature level or limits may not allow the
+// call.
 func (a *actor) unlessImpossible(err error) error {
 	_, fewLeases := a.run.plan.Limits[limit.Leases]
 	if needsUpgrade(err) || fewLeases && (status.Code(err) == codes.ResourceExhausted || errors.Is(err, client.ErrLeaseLost)) {
@@ -265,8 +268,8 @@ func (a *actor) withGoLease(s *rand.Rand, ttl time.Duration, during func() error
 	return keys, errors.Join(err, lease.Close(closing))
 }
 
-// putWith puts a key with a lease of the Go client, and records that in the ledger. Put may report a
-// lost lease although it has written the key.
+// putWith puts a key with a lease of the Go client, and records that in the ledger. Put may report
+// a lost lease although it has written the key.
 func (a *actor) putWith(ctx context.Context, lease *client.Lease, key []byte) error {
 	const someLease = 1
 	return a.observe(goFront{a}, &client.Op{Kind: client.KindPut, Key: key, Value: key, Lease: someLease}, func() reply {
@@ -291,8 +294,8 @@ func (l *storeLease) closeGoLease(s *rand.Rand) error {
 	return err
 }
 
-// backUp takes a backup, if the run has backups, while leases of both kinds have keys and locks. They
-// last long enough to be examined after a restore.
+// backUp takes a backup, if the run has backups, while leases of both kinds have keys and locks.
+// They last long enough to be examined after a restore.
 func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 	const ttl = 10 * time.Second
 	if _, wanted := driverOf[*backupDriver](d.Run); !wanted {

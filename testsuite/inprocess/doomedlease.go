@@ -21,8 +21,8 @@ type doomedLease struct {
 	id string
 	// guards has the guard of each lock that was held, by Store or by the Go client.
 	guards map[string]client.Item
-	// commits has the commit index of each group after the lease had its keys and locks. It is nil if
-	// that was not achieved.
+	// commits has the commit index of each group after the lease had its keys and locks. It is nil
+	// if that was not achieved.
 	commits map[uint64]uint64
 }
 

@@ -26,8 +26,9 @@ func endsWithRestore(r *Run) bool {
 // hasUsers reports whether the run's cluster can have a list of users.
 func hasUsers(r *Run) bool { return r.Variant.TLS && r.Plan.Sharded() }
 
-// newRestoration restores one of the run's backups into a single node with other partitions. Without
-// faults and workloads that costs little, so it can be part of far more runs than Plan.Restored.
+// newRestoration restores one of the run's backups into a single node with other partitions.
+// Without faults and workloads that costs little, so it can be part of far more runs than
+// Plan.Restored.
 func newRestoration(r *Run) *Activity {
 	if !endsWithRestore(r) {
 		return nil

@@ -197,8 +197,8 @@ func (l *Ledger) Knows(key string) bool {
 	return l.writes[key] != nil || l.Foreign != nil && l.Foreign(key)
 }
 
-// Source returns a copy of the write that is known to have produced a version of a key, and the time
-// of its call. It returns nil if there is none.
+// Source returns a copy of the write that is known to have produced a version of a key, and the
+// time of its call. It returns nil if there is none.
 func (l *Ledger) Source(key string, version uint64) (*Write, time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
