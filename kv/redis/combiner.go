@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxCombined bounds the jobs in one transaction.
+	// maxCombined is the default of combiner.maxJobs.
 	maxCombined = 256
 	// maxCombinedTime is how long an attempt may have run before it takes no further job. It is
 	// well below the time for which a transaction reserves its keys.
@@ -31,6 +31,8 @@ type combiner struct {
 	// slack is how much earlier than its own deadline a job may be given up, because it shares a
 	// transaction with an older job.
 	slack time.Duration
+	// maxJobs bounds the jobs in one transaction.
+	maxJobs int
 
 	// mu guards queues, their jobs, and the fields running and alone of those jobs.
 	mu sync.Mutex
@@ -159,7 +161,7 @@ func (c *combiner) take(q *jobQueue) []*job {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	first, n := q.jobs[0], 1
-	for ; n < min(len(q.jobs), maxCombined) && !first.alone; n++ {
+	for ; n < min(len(q.jobs), c.maxJobs) && !first.alone; n++ {
 		j := q.jobs[n]
 		if later := j.deadline.Sub(first.deadline); j.alone || later.Abs() > c.slack {
 			break

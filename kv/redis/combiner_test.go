@@ -34,7 +34,7 @@ func newFakeTxns(t *testing.T, commit func(jobs string) error) *fakeTxns {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = store.Close() })
 	f := &fakeTxns{commit: commit}
-	f.slack, f.queues = time.Second, map[string]*jobQueue{}
+	f.slack, f.maxJobs, f.queues = time.Second, maxCombined, map[string]*jobQueue{}
 	f.transact = func(ctx context.Context, attempt func(*client.Tx) error) error {
 		f.current = ""
 		err := store.Txn(ctx, attempt)

@@ -111,7 +111,7 @@ func (s *schedule) plan(k *call, keys [][]byte, p *plan) {
 		s.mu.Lock()
 		u := s.last[string(keys[0])]
 		s.mu.Unlock()
-		if u != nil && u.open && u.items+len(p.items) <= maxBatched {
+		if u != nil && u.open && u.items+len(p.items) <= s.conn.server.cfg.atOnce(maxBatched) {
 			u.calls, u.plans, u.items = append(u.calls, k), append(u.plans, p), u.items+len(p.items)
 			k.done = u.done
 			return
@@ -204,7 +204,7 @@ func (s *schedule) forget(u *unit) {
 func (s *schedule) start() {
 	for i, u := range s.ready {
 		s.ready[i], u.open = nil, false
-		for s.running.Load() >= maxWorking {
+		for s.running.Load() >= int64(s.conn.server.cfg.atOnce(maxWorking)) {
 			s.conn.await()
 		}
 		s.running.Add(1)

@@ -87,12 +87,13 @@ func (s *scriptCall) execute(ctx context.Context, _ *meter, _ *reply) {
 	if s.answered {
 		return
 	}
+	combiner := &s.run.conn.server.combiner
 	var calls []*scriptCall
 	var jobs []*job
-	for next := s; next != nil && len(jobs) < maxCombined; next = next.next.Load() {
+	for next := s; next != nil && len(jobs) < combiner.maxJobs; next = next.next.Load() {
 		calls, jobs = append(calls, next), append(jobs, &next.job)
 	}
-	s.run.conn.server.combiner.do(ctx, s.key, jobs...)
+	combiner.do(ctx, s.key, jobs...)
 	for _, each := range calls {
 		if each != s && errors.Is(each.err, errNoTurn) {
 			return // the rest was not applied, and has its own time when its turn comes

@@ -48,8 +48,14 @@ type Config struct {
 	// AttemptTimeout is how long a request to a node may stay unanswered before it is retried (a
 	// third of Timeout, at most 1 s).
 	AttemptTimeout time.Duration
-	Logger         *slog.Logger
+	// MaxAtOnce lowers the number of commands that share a batch or a transaction, of those that one
+	// connection executes concurrently, and of the keys in one page of a list.
+	MaxAtOnce int
+	Logger    *slog.Logger
 }
+
+// atOnce applies MaxAtOnce to one of the default bounds.
+func (c *Config) atOnce(bound int) int { return min(cmp.Or(c.MaxAtOnce, bound), bound) }
 
 // Server serves Redis clients.
 type Server struct {
@@ -91,7 +97,7 @@ func Start(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, store: store, started: time.Now(), conns: map[*conn]struct{}{}, ending: make(chan struct{})}
 	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
 	s.slowInterpreters = make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1))
-	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, queues: map[string]*jobQueue{}}
+	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, maxJobs: cfg.atOnce(maxCombined), queues: map[string]*jobQueue{}}
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)
 	return s, nil

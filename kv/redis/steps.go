@@ -92,6 +92,7 @@ func stepLength(items []client.Item) (n int) {
 // list runs a List. Its duration depends on the amount of data, so it may exceed Config.Timeout for
 // as long as the cluster responds to small requests.
 func (s *steps) list(spec client.ListSpec) (res client.Result, err error) {
+	spec.Limit = s.server.cfg.atOnce(spec.Limit)
 	err = s.do(max(maxListTime, s.server.cfg.Timeout), func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		outage := make(chan error, 1)

@@ -53,7 +53,7 @@ func (s *Server) serveRedis() (err error) {
 	s.redis, err = redis.Start(redis.Config{
 		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
 		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis,
-		Client: store,
+		Client: store, MaxAtOnce: s.cfg.Tuning.RedisAtOnce,
 	})
 	if err == nil {
 		s.registry.MustRegister(clientMemory("redis", s.redis.HeldBytes))

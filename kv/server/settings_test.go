@@ -280,6 +280,10 @@ var settingRows = map[string]func(*settingTest){
 		t.Tuning.MaxBatchBytes = 77
 		t.expect(reaches{"kv.cfg.MaxBatchBytes": 77})
 	},
+	"Tuning.RedisAtOnce": func(t *settingTest) {
+		t.Tuning.RedisAtOnce = 7
+		t.withRedis().expect(reaches{"redis.cfg.MaxAtOnce": 7, "redis.combiner.maxJobs": 7})
+	},
 	"Tuning.MaxHeld": func(t *settingTest) {
 		t.Tuning.MaxHeld = 7 << 20
 		t.expect(reaches{"kv.cfg.MaxHeld": 7 << 20})

@@ -30,6 +30,8 @@ type Tuning struct {
 	MaxHeld int
 	// WatchResponseBytes is the size at which a response of KV.Watch takes no further events.
 	WatchResponseBytes int
+	// RedisAtOnce is redis.Config.MaxAtOnce.
+	RedisAtOnce int
 	// MaxLevel is the highest feature level that the node supports.
 	MaxLevel uint64
 	// Clock replaces the clock of the event loop. With read leases it must continue while the

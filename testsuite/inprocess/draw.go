@@ -136,5 +136,6 @@ func DrawVariant(seed uint64) Variant {
 	}
 	t.MaxHeld, t.WatchResponseBytes = plan.Pick(s, 0, 0, 0, 16<<10), plan.Pick(s, 0, 1, 1<<10)
 	v.ShortRedisTimeout = s.IntN(3) == 0
+	t.RedisAtOnce = plan.Pick(s, 0, 0, 2, 5)
 	return v
 }

@@ -71,7 +71,10 @@ func (k *keyspace) run(ctx context.Context) {
 	}
 	names := slices.Sorted(maps.Keys(wipes))
 	// The first size is beyond a transaction or a step, even after some keys were deleted.
-	size := plan.Pick(k.random, 200, 1600)
+	size := 1600
+	if k.node.cluster.run.Variant.Tuning.RedisAtOnce > 0 { // it takes many pages instead
+		size = 40
+	}
 	for _, i := range k.random.Perm(len(names)) {
 		k.useManyKeys(size)
 		k.wipe(ctx, names[i], wipes[names[i]])
