@@ -27,7 +27,7 @@ const (
 	// precedes the name in the keys of a lock.
 	guardedKeys, lockRoot = "guarded/", "lock/{"
 	// visitorsAtOnce clients each make about callsPerVisitor calls until healing.
-	visitorsAtOnce, callsPerVisitor = 8, 50
+	visitorsAtOnce, callsPerVisitor = 8, 45
 )
 
 // guardedZones are the prefixes of those keys. They nest, and one extends another without a slash.

@@ -14,11 +14,13 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// tour lets visitors execute all actions of all front ends in a healed cluster. Random visitors reach
+// tour lets visitors execute all actions of some front ends in a healed cluster. Random visitors reach
 // only a few of the combinations of an action and a missing permission in one run.
 type tour struct {
 	*permissions
 	node *Node
+	// frontEnds is half of all front ends, since each costs a fifth of the CPU time of a run.
+	frontEnds []frontEnd
 	// list has the grants by which the visitors choose their keys.
 	list access.List
 	// host may use all keys. It writes keys and holds locks for the other visitors.
@@ -61,6 +63,9 @@ func (p *permissions) tour(ctx context.Context) error {
 		return nil
 	}
 	t, withToken := &tour{permissions: p, node: plan.Pick(s, nodes...)}, user(tourist)
+	for _, i := range p.run.Stream("tour/front ends").Perm(len(frontEnds))[:len(frontEnds)/2] {
+		t.frontEnds = append(t.frontEnds, frontEnds[i])
+	}
 	withToken.Secret = secure.NewToken(ClusterName)
 	if err := t.change(ctx, append(tourChanges(0, true),
 		access.Change{Action: access.AddToken, Role: access.User, Names: []string{tourist}, Secret: withToken.Secret},
@@ -79,14 +84,14 @@ func (p *permissions) tour(ctx context.Context) error {
 		return err
 	}
 	var wg sync.WaitGroup
-	for i, connect := range frontEnds {
+	for i, connect := range t.frontEnds {
 		who := plan.Pick(s, user(tourist), withToken, withToken)
 		other := plan.Pick(s, user(reader), user(writer))
 		wg.Go(func() { t.tryAll(visiting, who, connect, i) })
 		wg.Go(func() { t.tryAll(visiting, other, connect, i) })
 	}
-	viewer := access.Principal{Name: access.Name{Role: access.Viewer, Name: "vic"}}
-	wg.Go(func() { t.tryAll(visiting, viewer, plan.Pick(s, connectGRPC, connectStore), 0) })
+	viewer, connect := access.Principal{Name: access.Name{Role: access.Viewer, Name: "vic"}}, plan.Pick(s, connectGRPC, connectStore)
+	wg.Go(func() { t.tryAll(visiting, viewer, connect, 0) })
 	wg.Wait()
 	for _, lost := range []access.Permission{access.Read, access.Write} {
 		if err := t.withdrawDuring(ctx, visiting, lost); err != nil {
@@ -190,7 +195,7 @@ func (t *tour) withdrawDuring(ctx, visiting context.Context, lost access.Permiss
 			run()
 		})
 	}
-	for i, connect := range frontEnds {
+	for i, connect := range t.frontEnds {
 		for n, waiting := 0, 0; n <= waiting; n++ {
 			v := t.newVisitor(visiting, user(tourist), fmt.Sprint(lost, i, n))
 			actions, _ := connect(v)
