@@ -38,8 +38,9 @@ type api map[string]bool
 
 func (a api) add(format string, args ...any) { a[fmt.Sprintf(format, args...)] = true }
 
-// exportedAPI reads the exported names of packages from the compiler's export data.
-func exportedAPI(t *testing.T, packages []string) (a api, aliases map[string]string) {
+// exportData returns an importer for packages and their dependencies, which reads the compiler's
+// export data.
+func exportData(t *testing.T, packages []string) types.Importer {
 	t.Helper()
 	args := []string{"list", "-buildvcs=false", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}"}
 	for _, p := range packages {
@@ -54,7 +55,13 @@ func exportedAPI(t *testing.T, packages []string) (a api, aliases map[string]str
 		p, file, _ := strings.Cut(strings.TrimSpace(line), "=")
 		files[p] = file
 	}
-	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(p string) (io.ReadCloser, error) { return os.Open(files[p]) })
+	return importer.ForCompiler(token.NewFileSet(), "gc", func(p string) (io.ReadCloser, error) { return os.Open(files[p]) })
+}
+
+// exportedAPI returns the exported names of packages.
+func exportedAPI(t *testing.T, packages []string) (a api, aliases map[string]string) {
+	t.Helper()
+	imports := exportData(t, packages)
 	a, aliases = api{}, map[string]string{}
 	for _, p := range packages {
 		pkg, err := imports.Import(path.Join(modulePath, p))

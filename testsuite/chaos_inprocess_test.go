@@ -84,8 +84,9 @@ func TestChaosInProcess(t *testing.T) {
 	}
 }
 
-// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none of
-// the runs. seeds has Result.Calls for each seed. It does nothing unless the default seeds have run.
+// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none
+// of the runs. seeds has Result.Calls for each seed. It does nothing unless the default seeds have
+// run.
 func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	for seed := range uint64(gateSeeds) {
 		if seeds[seed+1] == nil {

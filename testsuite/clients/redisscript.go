@@ -160,8 +160,8 @@ func addFloat(s *rand.Rand, keys [2]string) command {
 	return command{"INCRBYFLOAT", keys[0] + "/float", plan.Pick(s, "0.25", "1.5", "3")}
 }
 
-// drawScript returns a script with a few commands. It declares both keys or none, since only then is
-// it ordered with the other commands on them.
+// drawScript returns a script with a few commands. It declares both keys or none, since only then
+// is it ordered with the other commands on them.
 func drawScript(s *rand.Rand, keys [2]string) command {
 	steps := make([]command, 1+s.IntN(4))
 	for i := range steps {

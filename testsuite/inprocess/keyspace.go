@@ -20,7 +20,8 @@ import (
 const OracleKeyspace = "keyspace"
 
 // keyspace sends the commands that use very many keys, or all of them, to a healed cluster. No
-// workload can do that while the others run. It gives up at any error, since other checks cover those.
+// workload can do that while the others run. It gives up at any error, since other checks cover
+// those.
 type keyspace struct {
 	*redisDialog
 	client *client.Client

@@ -14,8 +14,8 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// tour lets visitors execute all actions of some front ends in a healed cluster. Random visitors reach
-// only a few of the combinations of an action and a missing permission in one run.
+// tour lets visitors execute all actions of some front ends in a healed cluster. Random visitors
+// reach only a few of the combinations of an action and a missing permission in one run.
 type tour struct {
 	*permissions
 	node *Node
@@ -101,8 +101,8 @@ func (p *permissions) tour(ctx context.Context) error {
 	return nil
 }
 
-// tourChanges returns the changes that make or remove the tourist's grants of one permission, or all
-// of tourGrants if that is 0.
+// tourChanges returns the changes that make or remove the tourist's grants of one permission, or
+// all of tourGrants if that is 0.
 func tourChanges(only access.Permission, grant bool) (changes []access.Change) {
 	for _, g := range tourGrants {
 		c := access.Change{Role: access.User, Names: []string{g.name}, Need: access.Need{Key: g.prefix}}

@@ -220,7 +220,8 @@ func (v *visitor) watchActions(what string, follow func(context.Context, *guarde
 	return actions
 }
 
-// watch watches a prefix, or two keys if form is nil. Outside a tour it is the visitor's only watch.
+// watch watches a prefix, or two keys if form is nil. Outside a tour it is the visitor's only
+// watch.
 func (v *visitor) watch(ctx context.Context, what string, form prefixForm, follow func(context.Context, *guardedCall, watchSpec)) {
 	var spec watchSpec
 	var needs []access.Need

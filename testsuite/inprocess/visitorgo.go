@@ -157,7 +157,8 @@ func (g *goVisitor) list(ctx context.Context, form rangeForm) {
 	}, mayRead(r.within))
 }
 
-// deleteRange deletes a range. The call may get by with the permission to write the keys that it finds.
+// deleteRange deletes a range. The call may get by with the permission to write the keys that it
+// finds.
 func (g *goVisitor) deleteRange(ctx context.Context, form rangeForm) {
 	r, key := g.doomedRange(form)
 	if g.tour != nil && g.tour.list.Allows(g.who, mayRead(r.within)) {

@@ -100,8 +100,8 @@ func (v *visitor) keyRange(form rangeForm, p access.Permission) keyRange {
 	return form(zone, zone)
 }
 
-// doomedRange returns a range for a call that deletes it, and a key in that range. Most ranges spare
-// the other keys of their zone, which show whether a denied write was applied.
+// doomedRange returns a range for a call that deletes it, and a key in that range. Most ranges
+// spare the other keys of their zone, which show whether a denied write was applied.
 func (v *visitor) doomedRange(form rangeForm) (r keyRange, key string) {
 	zone := v.zone("", access.ReadWrite)
 	key = fmt.Sprint(zone, "y", v.keys.Add(1), "/")

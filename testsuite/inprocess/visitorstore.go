@@ -139,8 +139,8 @@ func (s *storeVisitor) list(ctx context.Context, form rangeForm) {
 	s.sendList(ctx, r, &storepb.ListRequest{Start: []byte(r.start), End: []byte(r.end), Reverse: s.random.IntN(2) == 0})
 }
 
-// listAfter gives one bound of a range as the key after which the list continues, or continues after
-// a key that is outside the range.
+// listAfter gives one bound of a range as the key after which the list continues, or continues
+// after a key that is outside the range.
 func (s *storeVisitor) listAfter(ctx context.Context, form rangeForm) {
 	r := s.keyRange(form, access.Read)
 	start, end := []byte(r.start), []byte(r.end)
@@ -196,7 +196,8 @@ func (s *storeVisitor) grant(ctx context.Context, ttl time.Duration) (lease stri
 }
 
 // useLease calls a method with a lease. do reports whether the lease was found: nobody needs a
-// permission for one that has ended. The call may also need the permissions that the lease has used.
+// permission for one that has ended. The call may also need the permissions that the lease has
+// used.
 func (s *storeVisitor) useLease(what string, used, needs []access.Need, do func() (found bool, err error)) {
 	c := s.begin(what, needs...)
 	c.mayNeed = used
@@ -244,8 +245,8 @@ func (s *storeVisitor) ownLease(ctx context.Context) {
 // heldLock is a lock of the Store service with the lease that holds it.
 type heldLock struct{ name, lease string }
 
-// foreignLease tries all that only the owner of a lease and operators may do, and then leaves a lock
-// of its own behind.
+// foreignLease tries all that only the owner of a lease and operators may do, and then leaves a
+// lock of its own behind.
 func (s *storeVisitor) foreignLease(ctx context.Context) {
 	if other, found := s.foreign("lock"); found {
 		const whose = "the lease of another client"
