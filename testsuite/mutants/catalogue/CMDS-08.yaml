@@ -4,9 +4,8 @@ id: CMDS-08
 title: scripts whose shared transaction has an unknown outcome are executed again one by one
 origin: own
 source: no system in particular
-directed:
-  package: ./kv/redis
-  run: TestCombinedJobsDoNotShareTheirFailures
+testbed: in-process
+oracles: [hot-keys]
 edits:
   - package: kv/redis
     func: combiner.conclude

@@ -14,6 +14,7 @@ import (
 func TestShellOraclesHaveTheirRealNames(t *testing.T) {
 	require.ElementsMatch(t, []string{
 		ledger.Oracle, clients.OracleOutcomes, clients.OracleRedis, clients.OracleScans,
+		clients.OracleHotKeys, clients.OracleRangeDeletes, inprocess.OracleKeyspace,
 		inprocess.OraclePermissions, inprocess.OracleSettings, inprocess.OracleShutdown,
 		inprocess.OracleLeaks, inprocess.OracleRedisDialog, inprocess.OracleRestart, inprocess.OracleTimer,
 	}, mutants.ShellOracles)

@@ -1,0 +1,12 @@
+# A user who has lost the permission keeps its place in the queue of a lock until its wait ends.
+id: GRANT-08
+title: a call that waits for a lock outlasts its permission
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [permissions/waiting]
+edits:
+  - package: kv/grpcio
+    func: KV.Delegate
+    old: 'd.Wait == 0 || from.call == nil'
+    new: 'd.Wait >= 0 || from.call == nil'

@@ -1,0 +1,12 @@
+# Any user who knows the ID of a lease can revoke it, and release its locks.
+id: GRANT-09
+title: a lease belongs to all clients with the role of its owner
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [permissions/allowed, permissions/visible]
+edits:
+  - package: kv/auth
+    func: Permit.checkLease
+    old: 'owner != LeaseOwner{p.who.Role, p.who.Name}'
+    new: 'owner.Role != p.who.Role'
