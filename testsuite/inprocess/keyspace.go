@@ -69,6 +69,10 @@ func (k *keyspace) run(ctx context.Context) {
 	flush := func(command string) func() bool { return func() bool { return k.send(command) == "OK" } }
 	wipes := map[string]func() bool{
 		"FLUSHDB": flush("FLUSHDB"), "FLUSHALL": flush("FLUSHALL"),
+		"Client.DeleteRange": func() bool { return errorOf(k.client.DeleteRange(ctx, client.ListSpec{})) == nil },
+		"Store.DeleteRange": func() bool {
+			return errorOf(k.store.DeleteRange(ctx, &storepb.DeleteRangeRequest{AllKeys: true})) == nil
+		},
 	}
 	names := slices.Sorted(maps.Keys(wipes))
 	// The first size is beyond a transaction or a step, even after some keys were deleted.
