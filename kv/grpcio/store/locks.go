@@ -85,7 +85,7 @@ func (s *Service) Lock(ctx context.Context, in *storepb.LockRequest) (*storepb.L
 		err = notApplied(ctx, err)
 		if !leaves {
 			<-s.lockCalls
-		} else if !s.leave(x.client, p, grpcio.Disconnected(ctx)) {
+		} else if !s.leave(x.client, p, mayRepeat(ctx)) {
 			return nil, failf(codes.Unknown, "the lease may still be in the queue of the lock, so repeat the call or call Unlock: %s",
 				describe(err, context.Cause(ctx)))
 		}
@@ -142,14 +142,20 @@ func (x *execution) acquire(ctx context.Context, in *storepb.LockRequest, id uin
 	return p, !p.adopted || !held, err
 }
 
+// mayRepeat reports whether a call has ended because the client has lost its connection, or the
+// node its cluster. The client will then probably repeat the call on another node.
+func mayRepeat(ctx context.Context) bool {
+	return grpcio.Disconnected(ctx) || errors.Is(context.Cause(ctx), grpcio.ErrCutOff)
+}
+
 // leave gives up a place in the background (PLAIN-4), and then frees the call's element of
-// lockCalls. It reports whether the place is gone after a short wait. A client that has lost its
-// connection first gets the time to repeat its call.
-func (s *Service) leave(c *client.Client, p *place, disconnected bool) bool {
+// lockCalls. It reports whether the place is gone after a short wait. With delay, the client first
+// gets the time to repeat its call, and leave does not wait.
+func (s *Service) leave(c *client.Client, p *place, delay bool) bool {
 	left := make(chan bool, 1)
 	s.running.Go(func() { // the call itself still counts as running
 		defer func() { <-s.lockCalls }()
-		if disconnected {
+		if delay {
 			sleep.For(s.stopping, reconnectWait)
 		}
 		for {
@@ -161,7 +167,7 @@ func (s *Service) leave(c *client.Client, p *place, disconnected bool) bool {
 			sleep.For(s.closed, leaveRetry)
 		}
 	})
-	if disconnected {
+	if delay {
 		return false
 	}
 	select {
