@@ -1,0 +1,13 @@
+# A key that was attached late has a whole TTL in its partition. It is still visible after GetLease
+# has said that the lease is gone.
+id: STORE-07
+title: the end of a lease is reported before its other parts have ended
+origin: own
+source: no system in particular
+testbed: in-process
+oracles: [leases]
+edits:
+  - package: kv/grpcio/store
+    func: execution.readLease
+    old: 'err = x.ended(ctx, id)'
+    new: 'err = errNoLease'
