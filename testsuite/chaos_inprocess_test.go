@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -24,6 +25,17 @@ import (
 
 // gateSeeds is the number of seeds that run by default.
 const gateSeeds = 24
+
+// scenes are the counters of situations that the runs draw on purpose. Each occurs in several of any
+// gateSeeds seeds.
+var scenes = []string{
+	"Store calls repeated on another node", "Store watch responses", "responses of Store compared with a model",
+	"Store leases renewed", "Store leases revoked", "transactions with several keys of a Store lease",
+	"keys and locks of ended Store leases looked for", "keys of closed leases looked for", "attacks on the records of leases and locks",
+	"repeated calls of Lock that kept their token", "places in a queue compared after a repeated Lock", "calls of Lock that gave up",
+	"TTLs compared after a restore", "locks of a backup acquired after its restore", "Store leases ended after a restore",
+	"held locks acquired after a recovery", "watches ended by a node that was cut off",
+}
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
 func inProcessSeeds(t *testing.T) (first, last uint64) {
@@ -61,6 +73,11 @@ func TestChaosInProcess(t *testing.T) {
 		fmt.Fprintf(t.Output(), "%d runs passed, and %d were inconclusive\n%s\n", outcomes[verdict.Pass], outcomes[verdict.Vacuous], summary.Evidence(&evidence))
 		if outcomes[verdict.Vacuous] > outcomes[verdict.Pass]+3 {
 			t.Error("most runs tested less than they were meant to")
+		}
+		if !t.Failed() && len(seeds) >= gateSeeds {
+			for _, counter := range scenes {
+				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
+			}
 		}
 		if !t.Failed() {
 			requireAllCallsExercised(t, seeds)

@@ -28,7 +28,7 @@ var oracles = slices.Concat(outside, []string{
 // because the simulation's hunter must not link their packages.
 var ShellOracles = []string{
 	"hot-keys", "keyspace", "leaks", "ledger", "outcomes", "permissions", "range-deletes", "redis", "redis-dialog", "restart", "scans",
-	"settings", "shutdown", "timer",
+	"settings", "shutdown", "store", "timer",
 }
 
 // workloadOracles returns the oracles of the workloads that are not listed in outside.
