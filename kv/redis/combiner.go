@@ -99,7 +99,7 @@ func (c *combiner) do(ctx context.Context, key []byte, jobs ...*job) {
 func (c *combiner) transactOn(ctx context.Context, keys [][]byte, m *meter, run func(*client.Tx) error) error {
 	var key []byte
 	if 0 < len(keys) && len(keys) <= maxPrefetched {
-		key = keys[0]
+		key = queueOf(keys[0], m.call.readOnly)
 	}
 	j := &job{run: run, meter: m}
 	c.do(ctx, key, j)

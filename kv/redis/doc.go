@@ -44,7 +44,7 @@
 //	         client that sent it. A script that exceeds a limit has no effect.
 //	REDIS-11 Scripts, read-modify-write commands and transactions without WATCH that wait for the
 //	         same key may share one transaction. Each takes effect at most once, and none is
-//	         rejected because of another.
+//	         rejected because of another. Those that only read do not queue with those that write.
 //	REDIS-12 A client may write its whole pipeline before it reads. If the pipeline does not fit
 //	         into memory, all commands from some point on are rejected, and the connection ends.
 //	REDIS-13 Waiting for earlier commands does not count against a timeout. After a command has

@@ -29,6 +29,8 @@ type scriptCache struct {
 type cachedScript struct {
 	user   secure.Identity
 	script *lua.Script
+	// slowReader is set if the last execution was slow, and did not write.
+	slowReader bool
 }
 
 // get returns the script with a lower-case SHA-1 digest, or nil.
@@ -40,7 +42,22 @@ func (c *scriptCache) get(user secure.Identity, sha string) *lua.Script {
 		return nil
 	}
 	c.recent.MoveToFront(e)
-	return e.Value.(cachedScript).script
+	return e.Value.(*cachedScript).script
+}
+
+func (c *scriptCache) isSlowReader(user secure.Identity, script *lua.Script) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.byUser[user][script.SHA()]
+	return e != nil && e.Value.(*cachedScript).slowReader
+}
+
+func (c *scriptCache) setSlowReader(user secure.Identity, script *lua.Script, slowReader bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.byUser[user][script.SHA()]; e != nil {
+		e.Value.(*cachedScript).slowReader = slowReader
+	}
 }
 
 func (c *scriptCache) add(user secure.Identity, script *lua.Script) {
@@ -59,7 +76,7 @@ func (c *scriptCache) add(user secure.Identity, script *lua.Script) {
 	if c.byUser[user] == nil {
 		c.byUser[user] = map[string]*list.Element{}
 	}
-	c.byUser[user][script.SHA()] = c.recent.PushFront(cachedScript{user, script})
+	c.byUser[user][script.SHA()] = c.recent.PushFront(&cachedScript{user: user, script: script})
 }
 
 func (c *scriptCache) flush(user secure.Identity) {
@@ -72,7 +89,7 @@ func (c *scriptCache) flush(user secure.Identity) {
 
 // remove forgets a script. The caller holds mu.
 func (c *scriptCache) remove(e *list.Element) {
-	cached := c.recent.Remove(e).(cachedScript)
+	cached := c.recent.Remove(e).(*cachedScript)
 	c.bytes -= cached.script.Size() + cachedScriptOverhead
 	own := c.byUser[cached.user]
 	if delete(own, cached.script.SHA()); len(own) == 0 {

@@ -39,7 +39,7 @@ func (c *conn) submitScript(args [][]byte, size int64) (errText string) {
 	s, keys := &scriptCall{run: run, call: k}, run.storeKeys()
 	s.job = job{run: s.attempt, meter: &meter{conn: c, call: k}}
 	if len(keys) > 0 {
-		s.key = keys[0]
+		s.key = queueOf(keys[0], run.onlyReads())
 	}
 	u := &unit{barrier: len(keys) == 0, runExec: s.execute}
 	c.work.add(k, keys, u)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -97,10 +98,12 @@ func (s *scriptRun) execute(tx *client.Tx, r *reply) error {
 	if err := e.resume(); err != nil {
 		return err
 	}
+	began := time.Now()
 	data, err := s.script.Run(tx.Context(), lua.Call{
 		Keys: s.keys, Args: s.args, Version: r.version, Seed: rand.Uint64(),
 		Command: e.command, Reserve: e.reserve, Slow: e.demote,
 	})
+	s.noteExecution(time.Since(began), e.wrote)
 	if _, exceeded := errors.AsType[*lua.LimitError](err); exceeded {
 		return jobError{fmt.Errorf("%w: nothing was changed", err)}
 	}
@@ -118,6 +121,8 @@ type scriptExecution struct {
 	// computing is set while the execution holds one of the interpreters.
 	interpreters semaphore
 	computing    bool
+	// wrote is set once the script has called a command that writes.
+	wrote bool
 	// held is the memory that the execution has reserved. charged is the size of the transaction
 	// that is covered by it, or was covered before the script began.
 	held    int64
@@ -220,6 +225,7 @@ func (e *scriptExecution) plan(args [][]byte, r *reply) (p *plan, errText string
 	if errText != "" {
 		return nil, errText
 	}
+	e.wrote = e.wrote || cmd.writes
 	return p, ""
 }
 
