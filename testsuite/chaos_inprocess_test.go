@@ -26,8 +26,8 @@ import (
 // gateSeeds is the number of seeds that run by default.
 const gateSeeds = 24
 
-// scenes are the counters of situations that the runs draw on purpose. Each occurs in several of any
-// gateSeeds seeds.
+// scenes are the counters of situations that the runs draw on purpose. Each occurs in several of
+// any gateSeeds seeds.
 var scenes = []string{
 	"Store calls repeated on another node", "Store watch responses", "responses of Store compared with a model",
 	"Store leases renewed", "Store leases revoked", "transactions with several keys of a Store lease",

@@ -118,9 +118,9 @@ func (l *Lease) settle(key []byte) {
 	}
 }
 
-// Close revokes the lease. If it returns nil, the keys of the lease are gone; below feature level 8,
-// they are deleted soon afterwards. If the cluster cannot be reached, the keys are deleted when the
-// lease expires.
+// Close revokes the lease. If it returns nil, the keys of the lease are gone; below feature level
+// 8, they are deleted soon afterwards. If the cluster cannot be reached, the keys are deleted when
+// the lease expires.
 func (l *Lease) Close(ctx context.Context) error {
 	l.mu.Lock()
 	var keys [][]byte

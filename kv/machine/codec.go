@@ -43,7 +43,8 @@ const (
 	tagUser   = 0x80
 )
 
-// tagLease says that a lease follows the TTL of a kvop.Restore. It takes the place of the condition.
+// tagLease says that a lease follows the TTL of a kvop.Restore. It takes the place of the
+// condition.
 const tagLease = 0x10
 
 func appendOp(dst []byte, op *kvop.Op) []byte {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +37,8 @@ func TestBadRequestsAreRejected(t *testing.T) {
 		{"request kind 99 is not known", &kvpb.Request{Kind: 99, Ops: []*kvpb.Op{put}}},
 		{"requires a session", &kvpb.Request{Kind: kvpb.RequestKind_CLOSE_SESSION}},
 		{"requires a session", &kvpb.Request{Kind: kvpb.RequestKind_KEEP_ALIVE}},
-		{"1 to 2 operations, got 0", writing()},
-		{"1 to 2 operations, got 3", writing(put, put, put)},
+		{"1 to 64 operations, got 0", writing()},
+		{"16 operations other than gets, got 17", writing(slices.Repeat([]*kvpb.Op{put}, 17)...)},
 		{"1 to 2 operations, got 0", &kvpb.Request{Kind: read}},
 		{"needs a sequence number", &kvpb.Request{Kind: write, Session: 3, Ops: []*kvpb.Op{put}}},
 		{"needs a session", &kvpb.Request{Kind: write, Seq: 3, Ops: []*kvpb.Op{put}}},

@@ -17,8 +17,8 @@ func restoreInto(ctx context.Context, t *testing.T, c *client.Client, pairs []cl
 	require.NoError(t, r.Finish(ctx))
 }
 
-// A restore keeps TTLs, but no lock. Fencing tokens grow from each cluster to the next, also if both
-// start from the same backup.
+// A restore keeps TTLs, but no lock. Fencing tokens grow from each cluster to the next, also if
+// both start from the same backup.
 func TestRestoredClustersKeepTTLsAndGrowTokens(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), hang)

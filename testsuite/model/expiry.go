@@ -83,8 +83,8 @@ func (p *partition) advance(e *Entry, step time.Duration, budget int) *verdict.V
 }
 
 // forgetLeases frees the IDs of the leases that have ended, have no keys left, and will get none
-// from a prepared transaction. A locked key delays that even if it has been overwritten, which needs
-// no prediction if the store reports its choices.
+// from a prepared transaction. A locked key delays that even if it has been overwritten, which
+// needs no prediction if the store reports its choices.
 func (p *partition) forgetLeases(reported bool) {
 	for id, l := range p.leases {
 		if !l.terms.now().over(p.leaseTime.now()) {

@@ -26,6 +26,6 @@
 //	PLAIN-5  Every unary call has a time limit, and a stopping node ends waiting calls at once.
 //	PLAIN-6  A request with a field that the node does not know is rejected, because ignoring a
 //	         condition or an option could do harm.
-//	PLAIN-7  From feature level 8 on, a call reports that a lease has ended only after all keys of the
-//	         lease have been deleted.
+//	PLAIN-7  From feature level 8 on, a call reports that a lease has ended only after all keys of
+//	         the lease have been deleted.
 package store

@@ -137,8 +137,8 @@ func (x *execution) join(ctx context.Context, p *place, value []byte) error {
 }
 
 // confirm makes sure that a place at the front of the queue belongs to this call, and reports
-// whether it still exists. A later call that has taken it over may not know that it is at the front,
-// and could give it up.
+// whether it still exists. A later call that has taken it over may not know that it is at the
+// front, and could give it up.
 func (x *execution) confirm(ctx context.Context, p *place) (exists bool, err error) {
 	res, err := x.client.Get(ctx, p.claim)
 	if err != nil || bytes.Equal(res.Value, p.call) {

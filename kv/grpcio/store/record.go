@@ -48,8 +48,9 @@ func (r *record) encode() []byte {
 	return data
 }
 
-// belongsTo reports whether the lease was granted by this cluster. Otherwise the cluster was started
-// from old data, which may lack keys and locks that the client relies on, so the lease has ended.
+// belongsTo reports whether the lease was granted by this cluster. Otherwise the cluster was
+// started from old data, which may lack keys and locks that the client relies on, so the lease has
+// ended.
 func (r *record) belongsTo(layout core.Layout) bool {
 	return r.Cluster == 0 || layout.ClusterID() == 0 || r.Cluster == layout.ClusterID()
 }
