@@ -86,7 +86,7 @@ func (h *heir) checkTTLs(ctx context.Context) error {
 			continue
 		}
 		least := h.run.minLifetime(p.TTL) - time.Since(h.restoredAt) - ttlSlack
-		if (got.TTL == 0) != (p.TTL == 0) || got.TTL < least || got.TTL > p.TTL+ttlSlack {
+		if (got.TTL == 0) != (p.TTL == 0) || got.TTL < least || got.TTL > h.backup.longestTTL(&p)+ttlSlack {
 			h.wrong("ttl", "key %q has a TTL of %v in the backup, and of %v at most %v after the restore", p.Key, p.TTL, got.TTL, time.Since(h.restoredAt))
 		}
 		if p.TTL != 0 {
@@ -200,4 +200,16 @@ func (b *Backup) lifetime(p *client.Pair) time.Duration {
 		return 0
 	}
 	return p.TTL
+}
+
+// longestTTL returns the most that a key of the backup may have left after the restore. The keys of
+// a lease that come to share a partition expire with the last of them.
+func (b *Backup) longestTTL(p *client.Pair) time.Duration {
+	longest := p.TTL
+	for i := range b.pairs {
+		if p.Lease != 0 && b.pairs[i].Lease == p.Lease {
+			longest = max(longest, b.pairs[i].TTL)
+		}
+	}
+	return longest
 }
