@@ -101,7 +101,7 @@ func TestConflictingTransactionsAllEnd(t *testing.T) {
 // Goal: bad transactions are rejected with a reason. Method: one for each rule.
 func TestBadTransactionsAreRejected(t *testing.T) {
 	r, s, k := txnRig(t)
-	leased := op(kvpb.OpKind_LEASED_PUT, k[1], "v")
+	leased := op(kvpb.OpKind_KEEP_LEASE, k[1], "")
 	leased.Lease = 1<<63 | 1
 	for reason, req := range map[string]*kvpb.Request{
 		"a session in that partition": txnOf(2, 0, 1, op(kvpb.OpKind_PUT, k[1], "v")),
