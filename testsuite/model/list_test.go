@@ -95,3 +95,20 @@ func TestWrongRangeChecksAreRejected(t *testing.T) {
 		}},
 	})
 }
+
+// MODEL-9.
+func TestWrongRangeDeletesAreRejected(t *testing.T) {
+	kept := []machine.Pair{{Key: b, Value: []byte("y"), Version: 2}}
+	deletes := func(fewerThan uint64, status machine.Status, state []machine.Pair) func(*scenario) {
+		return func(s *scenario) {
+			s.commit(2, 4, time.Minute, machine.Command{Kind: machine.CmdRaiseLevel, Session: 1, Seq: 8})
+			s.commit(2, 5, time.Minute, apply(1, kvop.Op{Kind: kvop.DeleteRange, Key: a, RangeArgs: &kvop.RangeArgs{FewerThan: fewerThan}}))
+			s.entry(2, 5).Report = &Report{Result: machine.Result{Status: status}, State: state}
+		}
+	}
+	runFalsifications(t, []falsification{
+		{"above the limit", "", deletes(1, machine.StatusConditionFailed, kept)},
+		{"limit ignored", "model/status", deletes(1, machine.StatusOK, nil)},
+		{"key survives", "model/state", deletes(2, machine.StatusOK, kept)},
+	})
+}
