@@ -118,7 +118,10 @@ func unsynced(name string) func(env.File, error) (env.File, error) {
 // INP-1: a server that does not sync its log survives a kill, but not a power loss. Nothing that
 // the crashed server does while it shuts down may save its data.
 func TestALogThatIsNotSyncedIsFoundByAPowerLoss(t *testing.T) {
-	neverSync := configure(func(_ *Node, cfg *server.Config) { cfg.FS = unsyncedFS{cfg.FS} })
+	neverSync := configure(func(_ *Node, cfg *server.Config) {
+		// After a flush of the engine, the nodes would notice the loss themselves, and stop serving.
+		cfg.FS, cfg.Tuning.MemTableBytes = unsyncedFS{cfg.FS}, 8<<20
+	})
 	crash := plan.Fault{At: time.Second, For: 100 * time.Millisecond, Kind: plan.Kill, Targets: []int{1}}
 	requireOutcome(t, verdict.Pass, executeWith(t, smallPlan(crash), neverSync))
 	crash.Kind = plan.Blackout

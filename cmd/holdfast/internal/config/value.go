@@ -91,7 +91,7 @@ func (v *value) override(earlier string) error {
 		return nil
 	}
 	if entries, _ := os.ReadDir(earlier); len(entries) > 0 {
-		return fmt.Errorf("the flag takes one directory, and was already given as %q, which has data", earlier)
+		v.reader.Warn(fmt.Sprintf("--%s %s replaces --%[1]s %[3]s, which has data", dataFlag, v.String(), earlier))
 	}
 	return nil
 }
