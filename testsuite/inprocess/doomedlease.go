@@ -50,7 +50,7 @@ func (l *lostMajority) holdLocks(run context.Context, through *Node) {
 	for i := range 2 {
 		name := fmt.Sprint("doomed-store-", i)
 		lock, err := store.Lock(ctx, &storepb.LockRequest{Name: name, Lease: d.id})
-		if !lock.GetAcquired() {
+		if err != nil || !lock.Acquired {
 			return
 		}
 		d.guards[name] = client.Item{Kind: client.KindRequireVersion, Key: lock.Guard.Key, ExpectVersion: lock.Guard.GetVersion()}

@@ -9,4 +9,4 @@ edits:
   - package: kv/grpcio/store
     func: Service.batch
     old: 'batchRequest(items)'
-    new: 'batchRequest(items[conditions:])'
+    new: 'batchRequest(items[min(conditions, len(items)):])'
