@@ -81,10 +81,12 @@ type Member struct {
 	Process *netsim.Process
 	// Incarnation counts the node's starts from 1.
 	Incarnation uint64
-	cluster     *Cluster
-	data        *datadir.Data
-	quirks      *quirks
-	outbox      []clientReplies
+	// WatchSteps counts the jobs that have advanced lagging watches by a part of the log.
+	WatchSteps uint64
+	cluster    *Cluster
+	data       *datadir.Data
+	quirks     *quirks
+	outbox     []clientReplies
 	// ticked is set if the current turn had a tick, at tickedAt by the node's clock.
 	ticked   bool
 	tickedAt env.Instant

@@ -46,7 +46,7 @@ func (c *Cluster) boot(number int, h env.Host, disk *netsim.Disk) (env.Program, 
 		},
 		NewNode: func(d *datadir.Data) (*node.Node, error) {
 			cfg := c.config(number, d.Start)
-			cfg.Limits.MaxLevel = c.maxLevel(number)
+			cfg.Limits.MaxLevel, cfg.Tuning.Observer = c.maxLevel(number), m.noteLimit
 			return node.New(cfg, node.Deps{
 				Host: &host{Host: h, member: m, quirks: m.quirks}, Log: d.Log, Recovery: d.Recovery, Engine: d.Engine,
 				Rows: rowcache.New(make([]byte, rowBytes)), Gate: dir, Seed: seed, Load: c.load(number),
@@ -89,7 +89,6 @@ func (c *Cluster) openDir(number int, disk *netsim.Disk) (*datadir.Dir, error) {
 func (c *Cluster) config(number int, start node.Start) node.Config {
 	s := &c.plan.Settings
 	cfg := NodeLimits(c.plan)
-	cfg.Tuning.Observer = c.noteLimit
 	cfg.ID, cfg.Cluster, cfg.ClusterName = env.NodeID(number), clusterID, clusterName
 	cfg.Address, cfg.Start = Address(number), start
 	for i := 1; i <= len(c.procs); i++ {
@@ -174,9 +173,12 @@ func NodeLimits(p *plan.Plan) node.Config {
 	return cfg
 }
 
-func (c *Cluster) noteLimit(name limit.Name) {
-	if c.OnLimit != nil {
-		c.OnLimit(name)
+func (m *Member) noteLimit(name limit.Name) {
+	if name == limit.WatchReadBytes {
+		m.WatchSteps++
+	}
+	if m.cluster.OnLimit != nil {
+		m.cluster.OnLimit(name)
 	}
 }
 

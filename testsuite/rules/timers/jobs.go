@@ -5,12 +5,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/node/envelope"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
 )
 
 // A node may run maxIdleJobs jobs within idleWindow without making progress: without applying an
-// entry, responding to a client, or sending anything but votes and heartbeats.
+// entry, advancing a watch, responding to a client, or sending anything but votes and heartbeats.
 const (
 	maxIdleJobs = 200
 	idleWindow  = time.Second
@@ -24,6 +25,7 @@ type idleJobs struct {
 	// progressed is set if the current turn has made progress.
 	progressed bool
 	applied    map[*replica.Replica]uint64
+	watchSteps uint64
 }
 
 func (c *checker) jobsOf(m *cluster.Member) *idleJobs {
@@ -36,8 +38,9 @@ func (c *checker) jobsOf(m *cluster.Member) *idleJobs {
 }
 
 // Sending implements rules.SendHook.
-func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, _ []byte) {
-	if channel != env.ChannelControl {
+func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, payload []byte) {
+	// The acknowledgement of a part of a Raft snapshot shares the channel of the heartbeats.
+	if channel != env.ChannelControl || envelope.KindOf(payload) == envelope.KindTransfer {
 		c.jobsOf(m).progressed = true
 	}
 }
@@ -55,6 +58,7 @@ func (c *checker) checkJobs(m *cluster.Member) {
 			j.progressed, j.applied[rep] = j.progressed || index != j.applied[rep], index
 		}
 	}
+	j.progressed, j.watchSteps = j.progressed || m.WatchSteps != j.watchSteps, m.WatchSteps
 	var jobs uint64
 	for lane := range env.NumLanes {
 		jobs += m.Process.LaneStats(lane).Run
