@@ -120,12 +120,15 @@ func TestRepeatedFlagsOverrideUnlessTheySelectData(t *testing.T) {
 	for _, line := range []string{
 		"delete --prefix a --prefix b", "scan --prefix a --prefix b", "watch --prefix a --prefix b", "export --prefix a --prefix b",
 		"scan --from a --from b", "cas k v --expect-version 1 --expect-version 2", "cas k v --expect-value a --expect-value b",
-		"lease revoke --user a --user b", "get k --config a --config b", "server --data " + used + " --data b",
+		"lease revoke --user a --user b", "get k --config a --config b",
 	} {
 		code, _, talk := offline(t).run(strings.Fields(line)...)
 		require.Equal(t, exit.Usage, code, line)
 		require.Contains(t, talk, "already given", line)
 	}
+	_, _, warning := offline(t).run("server", "--data", used, "--data", "b")
+	require.Contains(t, warning, "warning: --data b replaces --data "+used+", which has data")
+
 	p := newProgram(t)
 	p.Put("a1", "v")
 	code, out, talk := p.run(strings.Fields("scan --prefix a --prefix a --limit 1 --limit 0 -o json -o text --timeout 1ns --timeout 5m")...)
