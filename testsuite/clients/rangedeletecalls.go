@@ -17,11 +17,11 @@ type rangeDelete struct {
 	do      func(context.Context, client.ListSpec) reply
 }
 
-// drawRangeDelete picks the Go client or Store. Before an upgrade, every call may work in steps.
+// drawRangeDelete picks the Go client or Store. Below feature level 8, every call may work in steps.
 func (a *actor) drawRangeDelete(s *rand.Rand) rangeDelete {
 	_, limited := a.run.plan.Limits[limit.DeletedKeys]
 	asked := s.IntN(4) == 0 || limited && s.IntN(2) == 0
-	d := rangeDelete{inSteps: asked || a.run.plan.Upgrade != nil}
+	d := rangeDelete{inSteps: asked || !a.run.upgraded()}
 	if f, isStore := a.pick(s).(storeFront); isStore {
 		d.do = func(ctx context.Context, r client.ListSpec) reply {
 			return a.counted("Store.DeleteRange", func() reply {

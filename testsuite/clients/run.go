@@ -47,8 +47,8 @@ type Config struct {
 	// Restore is a backup from Run.Export, which Start restores before it starts the workloads. It
 	// may be nil.
 	Restore *Backup
-	// Upgraded reports whether the whole cluster has reached the highest feature level. It is
-	// needed only if the plan has an upgrade.
+	// Upgraded reports whether the whole cluster has reached the highest feature level. If it is
+	// nil, that is assumed unless the plan has an upgrade.
 	Upgraded func() bool
 	// Backups makes the run take backups even if its plan has none.
 	Backups bool
@@ -254,10 +254,12 @@ func (r *Run) report(v *verdict.Violation) {
 	r.violations = append(r.violations, *v)
 }
 
-// upgraded reports whether the cluster is known to have the highest feature level, if it has any
-// level with leases.
+// upgraded reports whether the cluster is known to have the highest feature level.
 func (r *Run) upgraded() bool {
-	return r.plan.Upgrade == nil || r.cfg.Upgraded != nil && r.cfg.Upgraded()
+	if r.cfg.Upgraded == nil {
+		return r.plan.Upgrade == nil
+	}
+	return r.cfg.Upgraded()
 }
 
 // violated reports whether a violation has been found so far.

@@ -75,7 +75,7 @@ func (c *recovered) hasWholeLease() bool {
 			return false
 		}
 	}
-	return c.old.lease.commits != nil && (c.Plan.Upgrade == nil || c.run.upgraded.Load()) && len(c.Plan.Limits) == 0
+	return c.old.lease.commits != nil && c.run.upgraded.Load() && len(c.Plan.Limits) == 0
 }
 
 // checkHeldLocks requires that the doomed lease can be revoked, and that each lock which was held

@@ -58,7 +58,7 @@ type Run struct {
 	abort context.CancelFunc
 	// processes counts the servers whose goroutines have not ended.
 	processes, clientMachines atomic.Int64
-	// upgraded is set once the plan's upgrade is in effect on the whole cluster.
+	// upgraded is set once the highest feature level is in effect on the whole cluster.
 	upgraded atomic.Bool
 
 	mu       sync.Mutex

@@ -15,7 +15,7 @@ import (
 func newUpgrade(r *Run) *Activity {
 	u := r.Plan.Upgrade
 	if u == nil {
-		return nil
+		return &Activity{Monitor: r.awaitHighestLevel}
 	}
 	for _, n := range r.Cluster.Nodes {
 		n.install(r.Plan.Upgraded(n.Number) > 0)
@@ -65,4 +65,17 @@ func newUpgrade(r *Run) *Activity {
 			}
 		},
 	}
+}
+
+// awaitHighestLevel sets Run.upgraded once each initial member has learned that the cluster has the
+// highest feature level. A new cluster reaches it by itself, unless one of them never starts.
+func (r *Run) awaitHighestLevel(ctx context.Context) {
+	for _, n := range r.Cluster.Nodes[:r.Plan.Nodes] {
+		for n.Status().GetLevel() != feature.MaxLevel {
+			if !sleep.For(ctx, 100*time.Millisecond) {
+				return
+			}
+		}
+	}
+	r.upgraded.Store(true)
 }
