@@ -57,7 +57,7 @@ func TestRenewalsPassABlockedStream(t *testing.T) {
 	store, renewed, ctx := newFakeStore(), make(chan struct{}, 1), patient(t)
 	c := open(t, Config{AttemptTimeout: time.Hour}, serve(t, 1, "", func(req *kvpb.Request) *kvpb.Response {
 		switch {
-		case isRenewal(req) && blocked.Load():
+		case mayOvertake(req) && blocked.Load():
 			signal(renewed)
 		case len(req.Ops) == 1 && string(req.Ops[0].Key) == "bulk":
 			blocked.Store(true)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -16,17 +17,15 @@ type renewalQueue struct {
 	wake     chan struct{}
 }
 
-// isRenewal reports whether a request only renews a lease. It has no session, so its order relative
-// to other requests does not matter.
-func isRenewal(r *kvpb.Request) bool {
-	return r.Session == 0 && len(r.Ops) == 1 && r.Ops[0].Kind == kvpb.OpKind_KEEP_LEASE
-}
+// mayOvertake reports whether a request only renews a lease, and has no session, so that its order
+// relative to other requests does not matter.
+func mayOvertake(r *kvpb.Request) bool { return r.Session == 0 && kvop.IsRenewal(r) }
 
 // divert queues up to limit renewals, and returns the other requests. It overwrites reqs.
 func (q *renewalQueue) divert(reqs []*kvpb.Request, limit int) []*kvpb.Request {
 	others := reqs[:0]
 	for _, r := range reqs {
-		if q.accepts && isRenewal(r) && len(q.requests) < limit {
+		if q.accepts && mayOvertake(r) && len(q.requests) < limit {
 			q.requests = append(q.requests, r)
 			signal(q.wake)
 		} else {

@@ -92,3 +92,8 @@ func CheckWire(w *kvpb.Op, limits Limits) error {
 	op := FromWire(w)
 	return op.Check(limits)
 }
+
+// IsRenewal reports whether a request only renews a lease. Such requests overtake other writes.
+func IsRenewal(r *kvpb.Request) bool {
+	return len(r.Ops) == 1 && r.Ops[0].Kind == kvpb.OpKind_KEEP_LEASE
+}

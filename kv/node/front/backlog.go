@@ -3,7 +3,7 @@ package front
 import (
 	"slices"
 
-	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -46,14 +46,9 @@ func newBacklog(b *backend) backlog {
 // The time that a write takes is estimated as that of so many bytes, in addition to its own.
 const requestCost, opCost = 1 << 10, 128
 
-// isRenewal reports whether a request only renews a lease.
-func isRenewal(req *kvpb.Request) bool {
-	return len(req.Ops) == 1 && req.Ops[0].Kind == kvpb.OpKind_KEEP_LEASE
-}
-
 // admit reports whether a write may start now. Otherwise the caller must pass it to delay.
 func (b *backlog) admit(q *request) bool {
-	if len(q.req.Ops) == 0 || isRenewal(q.req) {
+	if len(q.req.Ops) == 0 || kvop.IsRenewal(q.req) {
 		return true
 	}
 	queue := b.queues[q.replica.Group()]

@@ -38,7 +38,7 @@ func (q *request) explainRangeDelete(resp *kvpb.Response) {
 }
 
 // reserveForDelete reserves the range of a range delete within one partition, and then calls
-// propose. Otherwise the key locks of ever new transactions could block it for good.
+// propose. Otherwise the key locks of ever new transactions could block it forever.
 func (v *reservations) reserveForDelete(q *request, propose func()) {
 	v.rangeDeletes++
 	q.req.Reservation = v.rangeDeletes << 1 // clients and coordinators choose odd IDs
