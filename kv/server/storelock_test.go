@@ -3,8 +3,10 @@ package server
 import (
 	"context"
 	"fmt"
+	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
@@ -175,6 +178,29 @@ func TestStoreWaitersLeaveTheQueue(t *testing.T) {
 		require.False(t, resp.GetAcquired())
 	}
 	require.Equal(t, held.FencingToken, queued(t, cl, "job", 1).Version)
+}
+
+// PLAIN-4: a waiter that has lost its connection keeps its place long enough to repeat the call,
+// but does not block the queue for the life of its lease.
+func TestADisconnectedWaiterKeepsItsPlaceForAWhile(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, nil)
+	s, ctx, cl := via[1], t.Context(), c.client(client.Config{RequestTimeout: hang})
+	must(s.lock(ctx, "job", s.grant(hourMs), 0))
+	var socket atomic.Pointer[net.Conn]
+	conn := dialNode(t, c.members[1], func(ctx context.Context, address string) (net.Conn, error) {
+		opened, err := dial.TCP(ctx, address)
+		socket.Store(&opened)
+		return opened, err
+	})
+	waiting := newStoreClient(t, conn).lockLater(ctx, "job", s.grant(hourMs))
+	queued(t, cl, "job", 2)
+
+	disconnected := time.Now()
+	require.NoError(t, (*socket.Load()).Close())
+	require.Equal(t, codes.Unavailable, status.Code(errOf(waiting())))
+	queued(t, cl, "job", 1)
+	require.GreaterOrEqual(t, time.Since(disconnected), 5*time.Second)
 }
 
 // PLAIN-3, PLAIN-5: a lock outlives the node that granted it, and a stopping node sends its waiters

@@ -10,6 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // A move completes through full backups and deleted files, with values, deletions and
@@ -90,4 +92,46 @@ func TestSurplusIsTheSameInAnyNumberOfPasses(t *testing.T) {
 		}
 		require.ElementsMatch(t, []string{"100", "101", "102"}, got)
 	}
+}
+
+// An update attaches new keys to their lease, so a revocation deletes them together with the keys
+// of the first restore. It brings back no lock.
+func TestAnUpdateKeepsKeysInTheirLease(t *testing.T) {
+	t.Parallel()
+	ctx, b, from, to := t.Context(), newBench(t, t.TempDir()), startCluster(t, 1, 2), startCluster(t, 1, 3)
+	storeOf := func(endpoints []string) storepb.StoreClient {
+		_, err := dialCluster(t, endpoints).DeleteRange(ctx, client.ListSpec{Prefix: []byte("none")}) // waits for the cluster
+		require.NoError(t, err)
+		conn, err := dial.Node(endpoints[0], nil)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		return storepb.NewStoreClient(conn)
+	}
+	source := storeOf(from)
+	granted, err := source.GrantLease(ctx, &storepb.GrantLeaseRequest{TtlMs: uint64(time.Hour.Milliseconds())})
+	require.NoError(t, err)
+	create := createOptions{connection: connection{connect.Options{Endpoints: from, Timeout: hang}}, rate: "0"}
+	restore := restoreOptions{connection: connection{connect.Options{Endpoints: to, Timeout: hang}}}
+	for round := range 2 {
+		for i := range 8 {
+			_, err := source.Put(ctx, &storepb.PutRequest{Key: fmt.Appendf(nil, "%d/%d", round, i), Lease: granted.Lease})
+			require.NoError(t, err)
+		}
+		_, err := source.Lock(ctx, &storepb.LockRequest{Name: fmt.Sprint("job", round), Lease: granted.Lease})
+		require.NoError(t, err)
+		require.NoError(t, b.s.create(ctx, &create, b.dir))
+		restore.update = round > 0
+		require.NoError(t, b.s.restore(ctx, &restore, b.dir))
+	}
+
+	target := storeOf(to)
+	count := func() uint64 {
+		listed, err := target.List(ctx, &storepb.ListRequest{CountOnly: true})
+		require.NoError(t, err)
+		return listed.Count
+	}
+	require.EqualValues(t, 16, count())
+	_, err = target.RevokeLease(ctx, &storepb.RevokeLeaseRequest{Lease: granted.Lease})
+	require.NoError(t, err)
+	require.Zero(t, count())
 }
