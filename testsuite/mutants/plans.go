@@ -46,8 +46,7 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	if p == nil {
 		return nil, err
 	}
-	t := replay(p, replaySeeds, m.oracleSet())
-	t.Testbed, t.Wanted = m.Testbed, m.Oracles
+	t := m.replay(p, replaySeeds)
 	if m.Testbed != Simulation {
 		t.Seeds = shellReplays
 	}
@@ -61,12 +60,14 @@ func (b *Builder) replayKept(ctx context.Context, m *Mutant) (*Report, error) {
 	return r, err
 }
 
-// record keeps a plan that exposes a mutant. A plan of the simulation is shrunk first.
-func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) error {
-	if m.Testbed != Simulation {
-		return b.keep(m, p)
+// record keeps a plan that exposes a mutant. A plan of the simulation is shrunk first, and any other
+// plan may be replaced by a more reliable one.
+func (b *Builder) record(ctx context.Context, m *Mutant, p *plan.Plan) (err error) {
+	if m.Simulated() {
+		p, err = b.shrunk(ctx, m, p, m.oracleSet())
+	} else {
+		p, err = b.mostReliable(ctx, m, p)
 	}
-	p, err := b.shrunk(ctx, m, p, m.oracleSet())
 	if err != nil {
 		return err
 	}

@@ -155,10 +155,13 @@ func (o *Options) expose(ctx context.Context, b *Builder, s *Score) (err error) 
 			return err
 		}
 		if s.Replayed != nil {
-			if o.Record && s.Replayed.Runs > 1 {
+			switch {
+			case !o.Record || s.Replayed.Runs == 1:
+				return nil
+			case m.Simulated():
 				return b.keep(m, s.Replayed.Found.Plan) // the same plan, with a seed that works
 			}
-			return nil
+			return b.record(ctx, m, s.Replayed.Found.Plan)
 		}
 		s.StalePlan = !o.Record
 	}

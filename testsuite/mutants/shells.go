@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 
+	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -28,6 +29,10 @@ var defaultSeeds = map[Testbed]uint64{Simulation: DefaultSeeds, InProcess: 600, 
 // shellReplays is how often a kept plan runs with real shells before the mutant is searched for.
 // Such runs do not repeat exactly.
 const shellReplays = 30
+
+// A plan is reliable if it exposes its mutant in reliableHits of trialRuns runs. A plan that rarely
+// does would make replays slow, and would sometimes miss the bug. At most trialPlans are compared.
+const reliableHits, trialRuns, trialPlans = 4, 8, 6
 
 const (
 	shellHunterPackage = "./testsuite/mutants/shellhunter"
@@ -92,6 +97,46 @@ func (b *Builder) controlInShells(ctx context.Context, m *Mutant, p *plan.Plan) 
 		return nil, err
 	}
 	return clean, compareControls(clean, clean)
+}
+
+// mostReliable returns p if it is reliable. Otherwise it searches the following seeds for other plans
+// that expose the mutant, and returns the first reliable one, or the best.
+func (b *Builder) mostReliable(ctx context.Context, m *Mutant, p *plan.Plan) (*plan.Plan, error) {
+	best, most := p, 0
+	for tried := 1; ; tried++ {
+		hits, err := b.trial(ctx, m, p)
+		if err != nil {
+			return nil, err
+		}
+		if hits > most {
+			best, most = p, hits
+		}
+		if most == reliableHits || tried == trialPlans {
+			break
+		}
+		r, err := b.hunt(ctx, m, m.search(p.Seed+1, explore.All))
+		if err != nil {
+			return nil, err
+		}
+		if !r.finds(m) {
+			break
+		}
+		p = r.Found.Plan
+	}
+	_, err := b.control(ctx, m, best)
+	return best, err
+}
+
+// trial counts the runs of a plan that expose a mutant, up to reliableHits.
+func (b *Builder) trial(ctx context.Context, m *Mutant, p *plan.Plan) (hits int, err error) {
+	for left := uint64(trialRuns); left > 0 && hits < reliableHits; hits++ {
+		r, err := b.hunt(ctx, m, m.replay(p, left))
+		if err != nil || !r.finds(m) {
+			return hits, err
+		}
+		left -= r.Runs
+	}
+	return hits, nil
 }
 
 // planted returns the command in a package, built with all bugs.

@@ -83,6 +83,13 @@ func replay(p *plan.Plan, seeds uint64, oracles OracleSet) Task {
 	return Task{From: p.Seed, Seeds: seeds, Plan: p, Oracles: oracles}
 }
 
+// replay returns the task of running a plan until it exposes the mutant, at most so many times.
+func (m *Mutant) replay(p *plan.Plan, runs uint64) Task {
+	t := replay(p, runs, m.oracleSet())
+	t.Testbed, t.Wanted = m.Testbed, m.Oracles
+	return t
+}
+
 // finds reports whether a hunter found the mutant by an oracle that the mutant names (MUT-2).
 func (r *Report) finds(m *Mutant) bool { return r.Found != nil && m.Names(r.Found.Fingerprint) }
 

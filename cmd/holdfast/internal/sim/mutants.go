@@ -132,14 +132,15 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 	if o.Specification {
 		show, summary = printRejection, mutants.RejectionSummary
 	}
-	missed, interrupted := 0, 0
+	var missed []string
+	interrupted := 0
 	o.Progress = func(s *mutants.Score) {
 		if !s.Found() && c.Context().Err() != nil {
 			interrupted++
 			return
 		}
 		if !s.Found() {
-			missed++
+			missed = append(missed, s.Mutant.ID+" ("+s.Status()+")")
 		}
 		show(streams, s)
 	}
@@ -163,9 +164,9 @@ func (o *mutantOptions) score(c *cobra.Command, streams *style.Streams) error {
 			return err
 		}
 	}
-	if missed > 0 {
-		return exit.With(exit.Violation, fmt.Errorf("%d of %d bugs were not found by an expected oracle", missed, len(scores)),
-			"either the simulator no longer detects them, or they are no longer bugs")
+	if len(missed) > 0 {
+		err := fmt.Errorf("%d of %d bugs were not found by an expected oracle: %s", len(missed), len(scores), strings.Join(missed, ", "))
+		return exit.With(exit.Violation, err, "either the simulator no longer detects them, or they are no longer bugs")
 	}
 	if interrupted > 0 {
 		return fmt.Errorf("interrupted before %d of %d bugs had a result", interrupted, len(scores))
