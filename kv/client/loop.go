@@ -60,10 +60,11 @@ type mailbox struct {
 const gatherTime = time.Millisecond
 
 // post queues an event. It fails if the loop has ended or, for evSubmit, if too many operations are
-// queued. Renewals are exempt, because each part of a lease has only one at a time.
+// queued. Renewals are exempt, because each part of a lease has only one at a time. So are the
+// watches of partitions, which the core limits separately.
 func (b *mailbox) post(e event) (posted, closed bool) {
 	b.mu.Lock()
-	if b.closed || e.kind == evSubmit && b.submits >= b.limit && !e.call.op.IsRenewal() {
+	if b.closed || e.kind == evSubmit && b.submits >= b.limit && !e.call.op.IsRenewal() && e.call.op.Kind != core.Watch {
 		closed = b.closed
 		b.mu.Unlock()
 		return false, closed

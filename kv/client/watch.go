@@ -60,7 +60,8 @@ type Changes struct {
 // needs little memory.
 //
 // An error ends the watch. It is the context's error, ErrClosed, ErrInvalid, ErrWrongCluster or
-// ErrAccessDenied, unless WatchSpec.Patience is set and runs out.
+// ErrAccessDenied, unless WatchSpec.Patience is set and runs out. It is ErrOverloaded if the watch
+// has to read a state while other operations fill the client's queue (Config.MaxQueued).
 func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, error] {
 	return c.WatchWithin(ctx, spec, nil)
 }
@@ -69,6 +70,9 @@ func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, 
 // which several watches may share. If the budget has no room for a result, the watch ends with
 // ErrOverloaded, and can be resumed from its last token. A nil budget has no limit.
 func (c *Client) WatchWithin(ctx context.Context, spec WatchSpec, budget WatchBudget) iter.Seq2[*Changes, error] {
+	if spec.StateReads <= 0 { // the reads must fit in the client's queue, however small it is
+		spec.StateReads = min(core.DefaultStateReads, max(c.box.limit/4, 1))
+	}
 	return func(yield func(*Changes, error) bool) {
 		w := &watching{flight: newFlight(c), watcher: core.NewWatcher(spec)}
 		if budget != nil {

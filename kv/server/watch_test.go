@@ -217,3 +217,16 @@ func TestLargeWatchResponsesAreSplit(t *testing.T) {
 	}
 	require.Equal(t, 20, events)
 }
+
+// A client that can hold fewer operations than the cluster has partitions can still watch them all.
+func TestASmallClientWatchesManyPartitions(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 8 })
+	require.NoError(t, via[1].fill("", "k/", 40))
+	small := c.client(client.Config{RequestTimeout: hang, MaxOutstanding: 2, MaxQueued: 1})
+	for m, err := range small.WatchMap(t.Context(), client.WatchSpec{Prefix: []byte("k/")}) {
+		require.NoError(t, err)
+		require.Len(t, m.Pairs, 40)
+		break
+	}
+}

@@ -164,8 +164,10 @@ const (
 	// further, because the leader is still applying entries. Without it
 	// the client would repeat that request as fast as the network allows.
 	stalledWait = 10 * time.Millisecond
-	// These are the defaults of WatchSpec.StateKeys, StateBytes and StateReads.
-	defaultStateKeys, defaultStateBytes, defaultStateReads = 100, 4 << 20, 16
+	// These are the defaults of WatchSpec.StateKeys and StateBytes.
+	defaultStateKeys, defaultStateBytes = 100, 4 << 20
+	// DefaultStateReads is the default of WatchSpec.StateReads.
+	DefaultStateReads = 16
 )
 
 // NewWatcher starts a watch. It copies the slices in spec.
@@ -179,7 +181,7 @@ func NewWatcher(spec WatchSpec) *Watcher {
 	spec.Keys, spec.Wait, spec.Buffer = slices.CompactFunc(keys, bytes.Equal), cmp.Or(spec.Wait, defaultWait), cmp.Or(spec.Buffer, defaultBuffer)
 	spec.StateKeys = cmp.Or(max(spec.StateKeys, 0), defaultStateKeys)
 	spec.StateBytes = cmp.Or(max(spec.StateBytes, 0), defaultStateBytes)
-	spec.StateReads = cmp.Or(max(spec.StateReads, 0), defaultStateReads)
+	spec.StateReads = cmp.Or(max(spec.StateReads, 0), DefaultStateReads)
 	return &Watcher{spec: spec, sum: sumKeys(&spec)}
 }
 
