@@ -48,9 +48,10 @@ func (u *unary) to(c *Client, address string) (*grpc.ClientConn, error) {
 // close closes all connections, which cancels the calls in progress.
 func (u *unary) close() {
 	u.mu.Lock()
-	defer u.mu.Unlock()
-	for _, conn := range u.conns {
+	conns := u.conns
+	u.conns, u.closed = nil, true
+	u.mu.Unlock()
+	for _, conn := range conns { // Close may wait for a dead node, which must not block other calls
 		_ = conn.Close() // there is no buffered data to lose
 	}
-	u.conns, u.closed = nil, true
 }

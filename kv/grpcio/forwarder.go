@@ -93,10 +93,10 @@ func (f *forwarder) conn(address string) (*grpc.ClientConn, error) {
 
 func (f *forwarder) close() {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.closed = true
-	for _, conn := range f.conns {
+	conns := f.conns
+	f.conns, f.closed = nil, true
+	f.mu.Unlock()
+	for _, conn := range conns { // Close may wait for a dead node, which must not block other calls
 		_ = conn.Close() // pending calls fail in any case
 	}
-	clear(f.conns)
 }
