@@ -73,11 +73,12 @@ func newCutOff(r *Run) *Activity {
 	}}
 }
 
-// dependentNodes returns the running members that are not the only voter of any group.
+// dependentNodes returns the running members that are not the only voter of any group. A removed
+// node may still count itself as a voter, but it has no leader.
 func dependentNodes(c *Cluster) (nodes []*Node) {
 	for _, st := range c.Statuses() {
 		alone := func(g *kvpb.GroupStatus) bool { return slices.Equal(g.Voters, []uint64{st.Node}) }
-		member := func(g *kvpb.GroupStatus) bool { return slices.Contains(g.Voters, st.Node) }
+		member := func(g *kvpb.GroupStatus) bool { return g.LeaderNode != 0 && slices.Contains(g.Voters, st.Node) }
 		if slices.ContainsFunc(st.Groups, member) && !slices.ContainsFunc(st.Groups, alone) {
 			nodes = append(nodes, c.Node(int(st.Node)))
 		}

@@ -25,7 +25,7 @@ const OraclePermissions = "permissions"
 const (
 	// guardedKeys begins the keys that visitors write, and the names of their locks. lockRoot
 	// precedes the name in the keys of a lock.
-	guardedKeys, lockRoot = "guarded/", "lock/{"
+	guardedKeys, lockRoot = "visited/", "lock/{"
 	// visitorsAtOnce clients each make about callsPerVisitor calls until healing.
 	visitorsAtOnce, callsPerVisitor = 8, 45
 )
