@@ -1,13 +1,16 @@
 package grpcio
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
+	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -136,4 +139,23 @@ func TestUnsentAnswersCount(t *testing.T) {
 		require.Zero(t, c.waiting())
 		require.Zero(t, conns.held.bytes.Load())
 	}
+}
+
+// The response to an abandoned call is never written, so nothing would release its memory.
+func TestResponsesToAbandonedCallsAreNotCounted(t *testing.T) {
+	conns := NewConns(8, slog.New(slog.DiscardHandler))
+	kv := NewKV(KVConfig{Conns: conns})
+	defer kv.Close()
+	a, _ := net.Pipe()
+	c := conns.add(a)
+	defer c.Close()
+	ctx, abandon := context.WithCancel(grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{Addr: c.RemoteAddr()}))
+	read := func(context.Context, *kvpb.Request) *kvpb.Response {
+		return &kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{Value: make([]byte, 1<<20)}}}
+	}
+	kv.run(ctx, &kvpb.Request{Kind: kvpb.RequestKind_READ}, time.Hour, read)
+	require.EqualValues(t, 1<<20, kv.HeldBytes())
+	abandon()
+	kv.run(ctx, &kvpb.Request{Kind: kvpb.RequestKind_READ}, time.Hour, read)
+	require.EqualValues(t, 1<<20, kv.HeldBytes())
 }

@@ -212,9 +212,9 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request, timeout time.Duration, 
 	if k.lacksMemoryFor(req, requestBytes(req)) || isReadOnly(req) && from.waiting() > k.cfg.MaxBuffered {
 		return overloaded(req.Id)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp := exec(ctx, req)
+	resp := exec(bounded, req)
 	content := contentBytes(resp)
 	if content < largeBytes {
 		return resp
@@ -226,7 +226,9 @@ func (k *KV) run(ctx context.Context, req *kvpb.Request, timeout time.Duration, 
 	if k.lacksRoomFor(resp, classOf(req), waiting) {
 		return dropped(resp, classOf(req))
 	}
-	from.addUnsent(content)
+	if ctx.Err() == nil { // gRPC never writes the response to a call that its client has abandoned
+		from.addUnsent(content)
+	}
 	return resp
 }
 
