@@ -34,7 +34,7 @@ var scenes = []string{
 	"keys and locks of ended Store leases looked for", "keys of closed leases looked for", "attacks on the records of leases and locks",
 	"repeated calls of Lock that kept their token", "places in a queue compared after a repeated Lock", "calls of Lock that gave up",
 	"TTLs compared after a restore", "locks of a backup acquired after its restore", "Store leases ended after a restore",
-	"held locks acquired after a recovery", "watches ended by a node that was cut off",
+	"held locks acquired after a recovery", "watches ended by a node that was cut off", "interrupted writes with an unknown outcome",
 }
 
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.

@@ -13,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
-	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -67,7 +66,9 @@ func newCutOff(r *Run) *Activity {
 		}
 		// Some groups become quiescent meanwhile.
 		sleep.For(ctx, plan.Between(s, 0, 15*r.Plan.Settings.ElectionTimeout))
-		defer cutOff(r, n, s.IntN(3) == 0)()
+		r.Logf("CUTTING OFF %v", n)
+		block(r, s.IntN(3) == 0, func(from, to *Node) bool { return from == n || to == n })
+		defer unblock(r)
 		requireEnd(r, n, next, cancel)
 		return nil
 	}}
@@ -84,23 +85,6 @@ func dependentNodes(c *Cluster) (nodes []*Node) {
 		}
 	}
 	return nodes
-}
-
-// cutOff blocks the links between a node of a healed cluster and the other nodes.
-func cutOff(r *Run, n *Node, rejects bool) (heal func()) {
-	r.Logf("CUTTING OFF %v", n)
-	blocked := map[memnet.Route]bool{}
-	for _, other := range r.Cluster.Nodes {
-		if other != n {
-			blocked[memnet.Route{From: n.ip, To: other.ip}], blocked[memnet.Route{From: other.ip, To: n.ip}] = true, true
-		}
-	}
-	r.Net.SetLinks(func(route memnet.Route) memnet.Link {
-		link := calmLink
-		link.Blocked, link.Rejects = blocked[route], blocked[route] && rejects
-		return link
-	})
-	return func() { r.Net.SetLinks(func(memnet.Route) memnet.Link { return calmLink }) }
 }
 
 // requireEnd reads a watch until it ends, or until it is time to cancel it.

@@ -268,6 +268,7 @@ func (e *execution) play(ctx context.Context, n *nemesis) {
 	}
 	endMonitoring()
 	monitors.Wait()
+	e.bounded(ctx, "outage", e.interruptWrites)
 	e.await("the clients", func() {
 		if err := e.workloads.Close(); err != nil {
 			e.Logf("closing the clients: %v", err)

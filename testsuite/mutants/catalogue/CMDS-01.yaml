@@ -5,7 +5,7 @@ title: pipelined commands whose batch has an unknown outcome are executed again 
 origin: external
 source: "scylladb/gocql#1075"
 testbed: in-process
-oracles: [ledger, linearizability, redis]
+oracles: [ledger, linearizability, redis, outcomes/interrupted]
 edits:
   - package: kv/redis
     func: schedule.runAsBatch

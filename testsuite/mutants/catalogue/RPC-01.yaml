@@ -6,7 +6,7 @@ title: a forwarded write counts as not sent if its connection breaks with UNAVAI
 origin: external
 source: "Azure/azure-sdk-for-java#15304"
 testbed: in-process
-oracles: [outcomes/twice]
+oracles: [outcomes/twice, outcomes/interrupted]
 edits:
   - package: kv/grpcio
     func: forwarder.do

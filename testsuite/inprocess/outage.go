@@ -1,0 +1,56 @@
+package inprocess
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
+)
+
+// interruptWrites makes a node of the healed cluster deaf to the other nodes, while its clients
+// write. What it sends still arrives, so writes are applied without its knowledge. Its connections
+// then break, or it is left to time out.
+func (e *execution) interruptWrites(ctx context.Context) error {
+	s, nodes := e.Stream("outage"), dependentNodes(e.Cluster)
+	if s.IntN(2) == 0 || len(nodes) == 0 || planHas(e.Plan, plan.HangDisk) {
+		return nil
+	}
+	n, breaks := plan.Pick(s, nodes...), s.IntN(2) == 0
+	deafen := func(rejects bool) {
+		block(e.Run, rejects, func(from, to *Node) bool { return to == n || rejects && from == n })
+	}
+	return e.workloads.Interrupt(ctx, s, clients.Outage{
+		Node: n.Number,
+		Begin: func() {
+			time.Sleep(plan.Between(s, 0, 20*calmLink.Delay))
+			e.Logf("DEAFENING %v", n)
+			deafen(false)
+			time.Sleep(plan.Between(s, 10*calmLink.Delay, e.Plan.Settings.ElectionTimeout))
+			if breaks {
+				deafen(true)
+				time.Sleep(e.Plan.Settings.Heartbeat)
+				unblock(e.Run)
+			}
+		},
+		End: func() { unblock(e.Run) },
+	})
+}
+
+// block blocks the selected links between the nodes of a healed cluster.
+func block(r *Run, rejects bool, selected func(from, to *Node) bool) {
+	blocked := map[memnet.Route]bool{}
+	for _, from := range r.Cluster.Nodes {
+		for _, to := range r.Cluster.Nodes {
+			blocked[memnet.Route{From: from.ip, To: to.ip}] = from != to && selected(from, to)
+		}
+	}
+	r.Net.SetLinks(func(route memnet.Route) memnet.Link {
+		link := calmLink
+		link.Blocked, link.Rejects = blocked[route], blocked[route] && rejects
+		return link
+	})
+}
+
+func unblock(r *Run) { r.Net.SetLinks(func(memnet.Route) memnet.Link { return calmLink }) }
