@@ -30,39 +30,67 @@ func (d scriptDriver) start() {
 	offset := plan.Between(s, 0, d.plan.HealAt/scripts)
 	d.schedule(scripts, func(i int) time.Duration { return offset + d.plan.HealAt*time.Duration(i)/scripts }, func(i int) {
 		s := d.stream("scripts", 1+i)
-		d.execute(s, false)
+		d.execute(s, randomSteps)
 	})
 }
 
-// finish sends a pipeline with every command in half of the runs.
+// finish sends pipelines with every command in some of the runs.
 func (d scriptDriver) finish(context.Context) error {
 	if s := d.stream("scripts/final", 0); s.IntN(2) == 0 {
-		d.execute(s, true)
+		d.execute(s, everyCommand)
+	}
+	if s := d.stream("scripts/effects", 0); s.IntN(2) == 0 {
+		d.execute(s, everyEffect)
 	}
 	return nil
 }
 
-// execute sends one pipeline, and compares its replies up to the first unknown outcome.
-func (d scriptDriver) execute(s *rand.Rand, everyCommand bool) {
+// pipeline draws the steps of a pipeline on two keys. Each step is one command, or a transaction.
+type pipeline func(s *rand.Rand, keys [2]string) [][]command
+
+func randomSteps(s *rand.Rand, keys [2]string) (script [][]command) {
 	const steps = 14
+	for range steps {
+		script = append(script, drawSteps(s, keys)...)
+	}
+	return script
+}
+
+// everyCommand adds each command to random steps.
+func everyCommand(s *rand.Rand, keys [2]string) [][]command {
+	script, commands := randomSteps(s, keys), append(allCommands(s, keys), addFloat(s, keys))
+	for _, i := range s.Perm(len(commands)) {
+		script = append(script, []command{commands[i]})
+		if i%4 == 0 {
+			script = append(script, []command{drawScript(s, keys)})
+		}
+	}
+	return script
+}
+
+// everyEffect applies half of the commands to keys that have a number and a TTL, and reads the
+// whole state after each. In a random sequence, a later write usually hides a wrong effect before
+// anything has read it. A node has separate code for each way to send a command.
+func everyEffect(s *rand.Rand, keys [2]string) (script [][]command) {
+	inScript := func(steps ...command) []command { return []command{evalSteps("EVAL", keys[:], catchErrors, steps)} }
+	ttl, commands := strconv.Itoa(shortTTL), allCommands(s, keys)
+	for _, i := range s.Perm(len(commands))[:len(commands)/2] {
+		c := commands[i]
+		script = append(script, inScript(command{"SETEX", keys[0], ttl, "7"}, command{"SETEX", keys[1], ttl, "8"}))
+		script = append(script, plan.Pick(s, [][][]command{{{c}}, {inMulti(c)}, {{{"WATCH", keys[0]}}, inMulti(c)}, {inScript(c)}}...)...)
+		script = append(script, inScript(command{"MGET", keys[0], keys[1]}, command{"TTL", keys[0]}, command{"TTL", keys[1]}))
+	}
+	return script
+}
+
+// execute sends one pipeline, and compares its replies up to the first unknown outcome.
+func (d scriptDriver) execute(s *rand.Rand, draw pipeline) {
 	f := redisFront{d.actor(1 + s.IntN(d.plan.Clients)), 1 + s.IntN(d.plan.Nodes)}
 	ctx, cancel := f.context(s)
 	defer cancel()
 	prefix := fmt.Sprintf("script/%x/", s.Uint64())
 	keys := [2]string{prefix + "a", prefix + "b"}
-	var script [][]command // each step is one command, or a transaction
-	for range steps {
-		script = append(script, drawSteps(s, keys)...)
-	}
-	if everyCommand {
-		commands := append(allCommands(s, keys), addFloat(s, keys))
-		for _, i := range s.Perm(len(commands)) {
-			script = append(script, []command{commands[i]})
-			if i%4 == 0 {
-				script = append(script, []command{drawScript(s, keys)})
-			}
-		}
-	}
+	script := draw(s, keys)
 	// A partition with a TTL never becomes quiescent, so the keys are deleted at the end.
 	all := slices.Concat([]command{{"SCRIPT", "LOAD", luaCommands}}, slices.Concat(script...), []command{{"DEL", keys[0], keys[1]}})
 	send := plan.Pick(s, d.sendAtOnce, d.trickle)

@@ -249,7 +249,7 @@ func (a *actor) deletePrefix(s *rand.Rand, prefix []byte) (deleted int, err erro
 
 // withGoLease puts keys with a lease of the Go client, calls during, and closes the lease. If it
 // returns no error, the keys must be gone.
-func (a *actor) withGoLease(s *rand.Rand, ttl time.Duration, during func() error) (keys [][]byte, err error) {
+func (a *actor) withGoLease(s *rand.Rand, ttl time.Duration, during func(*client.Lease) error) (keys [][]byte, err error) {
 	lease, err := a.client().Lease(ttl)
 	if err != nil {
 		return nil, err
@@ -261,7 +261,7 @@ func (a *actor) withGoLease(s *rand.Rand, ttl time.Duration, during func() error
 		keys, err = append(keys, key), a.putWith(ctx, lease, key)
 	}
 	if err == nil {
-		err = during()
+		err = during(lease)
 	}
 	closing, cancel := a.context(s)
 	defer cancel()
@@ -281,9 +281,30 @@ func (a *actor) putWith(ctx context.Context, lease *client.Lease, key []byte) er
 	}).err
 }
 
+// abandonPuts cancels a few puts with a lease soon after they have begun. It returns the keys that
+// were written nevertheless. The others may still be written after the lease is closed.
+func (a *actor) abandonPuts(s *rand.Rand, lease *client.Lease) (written [][]byte) {
+	for range 3 {
+		key := fmt.Appendf(nil, "kept/%x", s.Uint64())
+		ctx, cancel := context.WithCancel(a.run.ctx)
+		time.AfterFunc(plan.Between(s, 0, plan.Pick(s, time.Millisecond, a.run.writeTime())), cancel)
+		_ = a.putWith(ctx, lease, key)
+		cancel()
+		if a.do(s, client.Op{Kind: client.KindGet, Key: key}).Found {
+			written = append(written, key)
+		}
+	}
+	return written
+}
+
 // closeGoLease requires that the keys of a lease of the Go client are gone when Close has returned.
 func (l *storeLease) closeGoLease(s *rand.Rand) error {
-	keys, err := l.withGoLease(s, 2*time.Second, func() error { return nil })
+	var abandoned [][]byte
+	keys, err := l.withGoLease(s, 2*time.Second, func(lease *client.Lease) error {
+		abandoned = l.abandonPuts(s, lease)
+		return nil
+	})
+	keys = append(keys, abandoned...)
 	for i := len(keys) - 1; i >= 0 && err == nil && l.exact; i-- {
 		got := l.do(s, client.Op{Kind: client.KindGet, Key: keys[i]})
 		if err = got.err; got.Found {
@@ -317,7 +338,7 @@ func (d *tenantDriver) backUp(short *storeLease, s *rand.Rand) error {
 			return err
 		}
 	}
-	_, err = a.withGoLease(s, ttl, func() error {
+	_, err = a.withGoLease(s, ttl, func(*client.Lease) error {
 		ctx, cancel := context.WithTimeout(d.ctx, 4*a.config.RequestTimeout)
 		defer cancel()
 		lock, err := a.client().TryLock(ctx, privateLock(s), client.LockOptions{TTL: ttl})
