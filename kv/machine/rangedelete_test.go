@@ -106,3 +106,34 @@ func TestRangeDeletesNeedTheirLevelAndAreBoundedInBytes(t *testing.T) {
 	require.Equal(t, machine.StatusConditionFailed, status("c", ""))
 	require.Equal(t, machine.StatusOK, status("b", "d"))
 }
+
+// Goal: MACH-22, a list omits the keys of a range delete that has committed, even if a participant
+// has not deleted them yet.
+func TestAListSeesACommittedRangeDelete(t *testing.T) {
+	participant, deciding := newTxnRig(t), newRig(t, tinyLimits())
+	var err error
+	deciding.m, err = machine.Open(coordinator, owner, openEngine(t, vfs.NewMem(), 0), tinyLimits())
+	require.NoError(t, err)
+	deciding.do(machine.Command{Kind: machine.CmdRaiseLevel, Seq: feature.MaxLevel, Session: 5})
+	participant.do(apply(0, 0, opPut("a", "v"), opPut("z", "v")))
+	prepared := participant.do(prepare(1, 1, opDeleteRange("a", "z", 9)))
+	list := func() (keys []string) {
+		var cut machine.Cut
+		for _, r := range []*rig{participant, deciding} {
+			view, err := r.m.RangeView(0)
+			require.NoError(t, err)
+			defer view.Close()
+			cut = append(cut, view)
+		}
+		pairs, _, err := cut.Page(machine.RangeQuery{Limit: 10, Bytes: 1000})
+		require.NoError(t, err)
+		for _, p := range pairs {
+			keys = append(keys, string(p.Key))
+		}
+		return keys
+	}
+	require.Equal(t, []string{"a", "z"}, list())
+	decided := deciding.do(commit(deciding.openSession(), 1, 3, []machine.PreparedRef{{Group: group, Index: prepared.Index}}, opDeleteRange("a", "z", 9)))
+	require.Equal(t, machine.StatusOK, decided.Status)
+	require.Equal(t, []string{"z"}, list())
+}
