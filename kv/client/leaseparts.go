@@ -22,7 +22,7 @@ const (
 // is set if the lease has ended in one of them. It is for servers that keep leases on behalf of
 // other clients; applications use Lease.
 func (c *Client) RenewLease(ctx context.Context, id uint64, keys [][]byte) (lost bool, err error) {
-	return forParts(keys, func(key []byte) (bool, error) {
+	return c.forParts(keys, func(key []byte) (bool, error) {
 		res, err := c.Do(ctx, core.Renewal(id, key))
 		return res.ConditionFailed, err
 	})
@@ -35,7 +35,7 @@ func (c *Client) RenewLease(ctx context.Context, id uint64, keys [][]byte) (lost
 func (c *Client) RevokeLease(ctx context.Context, id uint64, keys [][]byte) (found bool, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	return forParts(keys, func(key []byte) (found bool, err error) {
+	return c.forParts(keys, func(key []byte) (found bool, err error) {
 		for pause := minRevokePause; ; pause = min(2*pause, maxRevokePause) {
 			res, err := c.Do(ctx, Op{Kind: core.EndLease, Key: key, Lease: id})
 			if failed, ok := errors.AsType[*Error](err); ok && found {
@@ -55,11 +55,11 @@ func (c *Client) RevokeLease(ctx context.Context, id uint64, keys [][]byte) (fou
 
 // forParts calls do for each key, several at a time, and reports whether any call returned true. An
 // unknown outcome takes precedence over other errors.
-func forParts(keys [][]byte, do func(key []byte) (bool, error)) (bool, error) {
+func (c *Client) forParts(keys [][]byte, do func(key []byte) (bool, error)) (bool, error) {
 	var some atomic.Bool
 	var running sync.WaitGroup
 	errs := make([]error, len(keys))
-	workers := min(len(keys), maxParallelParts)
+	workers := min(len(keys), c.parallelism(maxParallelParts))
 	for first := range workers {
 		running.Go(func() {
 			for i := first; i < len(keys); i += workers {

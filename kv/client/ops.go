@@ -292,3 +292,7 @@ func (k *call) copyArguments() {
 	}
 	o.Items = items
 }
+
+// parallelism returns how many operations one call may have in progress, up to wanted. They must
+// fit in the client's queue, however small it is, and leave room for other calls.
+func (c *Client) parallelism(wanted int) int { return min(wanted, max(c.box.limit/4, 1)) }

@@ -70,8 +70,8 @@ func (c *Client) Watch(ctx context.Context, spec WatchSpec) iter.Seq2[*Changes, 
 // which several watches may share. If the budget has no room for a result, the watch ends with
 // ErrOverloaded, and can be resumed from its last token. A nil budget has no limit.
 func (c *Client) WatchWithin(ctx context.Context, spec WatchSpec, budget WatchBudget) iter.Seq2[*Changes, error] {
-	if spec.StateReads <= 0 { // the reads must fit in the client's queue, however small it is
-		spec.StateReads = min(core.DefaultStateReads, max(c.box.limit/4, 1))
+	if spec.StateReads <= 0 {
+		spec.StateReads = c.parallelism(core.DefaultStateReads)
 	}
 	return func(yield func(*Changes, error) bool) {
 		w := &watching{flight: newFlight(c), watcher: core.NewWatcher(spec)}

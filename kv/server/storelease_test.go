@@ -150,3 +150,15 @@ func TestRestoredLocksAreFreeAndRestoredLeasesEnd(t *testing.T) {
 	requireRejected(t, s.keepAlive(renewed), codes.NotFound, "expired or was revoked")
 	require.Zero(t, s.count("renewed/"))
 }
+
+// A client that can hold fewer operations than a lease has partitions can still close the lease.
+func TestASmallClientClosesALeaseInManyPartitions(t *testing.T) {
+	t.Parallel()
+	c, via := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions = 8 })
+	lease := must(c.client(client.Config{RequestTimeout: hang, MaxOutstanding: 2, MaxQueued: 1}).Lease(time.Hour))
+	for i := range 40 {
+		must(lease.Put(t.Context(), fmt.Appendf(nil, "k/%d", i), nil))
+	}
+	require.NoError(t, lease.Close(t.Context()))
+	require.Zero(t, via[1].count("k/"))
+}
