@@ -17,7 +17,8 @@ type rangeDelete struct {
 	do      func(context.Context, client.ListSpec) reply
 }
 
-// drawRangeDelete picks the Go client or Store. Below feature level 8, every call may work in steps.
+// drawRangeDelete picks the Go client or Store. Below feature level 8, every call may work in
+// steps.
 func (a *actor) drawRangeDelete(s *rand.Rand) rangeDelete {
 	_, limited := a.run.plan.Limits[limit.DeletedKeys]
 	asked := s.IntN(4) == 0 || limited && s.IntN(2) == 0

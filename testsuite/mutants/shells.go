@@ -99,8 +99,8 @@ func (b *Builder) controlInShells(ctx context.Context, m *Mutant, p *plan.Plan) 
 	return clean, compareControls(clean, clean)
 }
 
-// mostReliable returns p if it is reliable. Otherwise it searches the following seeds for other plans
-// that expose the mutant, and returns the first reliable one, or the best.
+// mostReliable returns p if it is reliable. Otherwise it searches the following seeds for other
+// plans that expose the mutant, and returns the first reliable one, or the best.
 func (b *Builder) mostReliable(ctx context.Context, m *Mutant, p *plan.Plan) (*plan.Plan, error) {
 	best, most := p, 0
 	for tried := 1; ; tried++ {
