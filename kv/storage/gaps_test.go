@@ -92,6 +92,9 @@ func TestScansSkipDeadEntries(t *testing.T) {
 		for _, back := range []bool{false, true} {
 			q := newQueue(t)
 			q.each(0, 3*dead, putJob)
+			// Without an open snapshot, a compaction could drop the dead entries before the first scan.
+			pin := q.db.NewSnapshot()
+			t.Cleanup(func() { require.NoError(t, pin.Close()) })
 			kill(q)
 			want := []string{string(job(dead)), string(job(2 * dead))}
 			if back {
