@@ -40,6 +40,9 @@ func (s *Server) watch(stopping <-chan struct{}, in *kvpb.WatchRequest, stream *
 	}()
 	spec := client.WatchSpec{Keys: in.Keys, Prefix: in.Prefix, State: in.State, Token: in.Token, Progress: true}
 	spec.Patience = cmp.Or(s.cfg.unaryTimeout, watchPatience)
+	// Each page of a state is sent at once. Pages that waited for the rest could fill the node's
+	// memory for clients, and the node would then reject the reads of the rest forever.
+	spec.StateBytes = 1
 	token := in.Token
 	if len(token) == 0 {
 		token = core.ResetToken(spec)

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 )
 
 // countingBudget is a client.WatchBudget with a limit.
@@ -69,4 +71,29 @@ func TestWatchesStayWithinTheirBudget(t *testing.T) {
 	}
 	require.ErrorIs(t, end, client.ErrOverloaded)
 	require.Zero(t, budget.used.Load())
+}
+
+// GRPC-10: a watch that the node serves does not keep the first pages of a state while it reads the
+// next. They could fill the node's memory, and a node that is full rejects those reads.
+func TestTheStateOfAWatchDoesNotFillTheNode(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes = 30, 128 << 10
+	_, via := storeCluster(t, 1, func(cfg *Config) { cfg.Partitions, cfg.Tuning.MaxHeld = 1, 3<<20 })
+	for i := range keys {
+		require.NoError(t, via[1].put(fmt.Sprint("k", i), strings.Repeat("v", valueBytes), ""))
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), hang)
+	defer cancel()
+	stream, seen := must(via[1].Watch(ctx, &storepb.WatchRequest{Prefix: []byte("k"), InitialState: true})), 0
+	for synced := false; !synced; {
+		resp, err := stream.Recv()
+		require.NoError(t, err)
+		for _, e := range resp.Events {
+			if e.Kind == storepb.Event_PUT {
+				seen++
+			}
+		}
+		synced = resp.Synced
+	}
+	require.Equal(t, keys, seen)
 }
