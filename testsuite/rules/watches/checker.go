@@ -64,6 +64,9 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 	if resp.Code != kvpb.Code_HISTORY_GONE || r == nil || m.Failed() != nil {
 		return
 	}
+	if c.env.Oracle.Damaged(m.Number) { // the entries may be in the log, but unreadable
+		return
+	}
 	c.env.Oracle.Count("rules: resets of watches checked", 1)
 	group, journaled := r.Group(), c.journaled[r.Group()]
 	first := max(r.Raft().FirstIndex(), c.compacted[place{m.Number, group}]+1)
