@@ -44,11 +44,7 @@ func (c *Conns) closeSlowReaders(now time.Time) {
 	var slow []*conn
 	if since := now.Sub(c.readersChecked); since >= slowReaderCheckEvery {
 		c.readersChecked = now
-		for n := range c.clients {
-			if n.readsSlowly(now, since > slowReaderAfter) {
-				slow = append(slow, n)
-			}
-		}
+		slow = c.slowReaders(now, since > slowReaderAfter)
 	}
 	c.mu.Unlock()
 	for _, n := range slow {
@@ -57,12 +53,36 @@ func (c *Conns) closeSlowReaders(now time.Time) {
 	}
 }
 
+// slowReaders checks all connections, and returns those to disconnect. The caller holds mu.
+//
+// A few unsent bytes do not show that a client has stopped reading: gRPC discards the response to a
+// canceled call, which then stays counted until the connection writes something else. Such
+// connections are spared, unless together they take much of the node's memory.
+func (c *Conns) slowReaders(now time.Time, restart bool) (slow []*conn) {
+	var small []*conn
+	var smallBytes int64
+	for n := range c.clients {
+		switch {
+		case !n.readsSlowly(now, restart):
+		case n.out.sending.Load() > 0 || n.waiting() >= slowReaderBytes:
+			slow = append(slow, n)
+		default:
+			small = append(small, n)
+			smallBytes += int64(n.waiting())
+		}
+	}
+	if smallBytes > c.held.limit/4 {
+		return append(slow, small...)
+	}
+	return slow
+}
+
 // readsSlowly records one check of a connection. restart discards earlier checks, which are too old
 // to show that responses have been waiting all the time. The caller holds Conns.mu.
 func (n *conn) readsSlowly(now time.Time, restart bool) bool {
 	out, written := &n.out, n.out.written.Load()
 	switch {
-	case out.sending.Load() == 0 && n.waiting() < slowReaderBytes:
+	case out.sending.Load() == 0 && n.waiting() == 0:
 		out.waitingSince = time.Time{}
 	case restart || out.waitingSince.IsZero() || written-out.writtenThen >= slowReaderBytes:
 		out.waitingSince, out.writtenThen = now, written
