@@ -61,8 +61,11 @@ func (o *groupWatch) finish() {
 	if o.done || newest == nil {
 		return
 	}
-	config := newest.replica.Raft().CommittedConfiguration()
-	o.Check(o.durability.Recheck(o.id, 1, configOf(config), o.durable()))
+	// Once a joint configuration is committed, its leader commits with the incoming voters alone,
+	// and every later leader needs a majority of them.
+	config := configOf(newest.replica.Raft().CommittedConfiguration())
+	config.Outgoing = nil
+	o.Check(o.durability.Recheck(o.id, 1, config, o.durable()))
 }
 
 // durable opens the durable image of each node once, on first use. Voters are replica ids.
