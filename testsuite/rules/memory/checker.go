@@ -52,7 +52,9 @@ func New(e *rules.Env) rules.Checker {
 	}
 	e.Cluster.OnLimit = func(name limit.Name) {
 		c.reached[name]++
-		if name == limit.ReservationClaims || name == limit.ReservationWait || name == limit.ReservationRevoked {
+		switch name {
+		// A coordinator ends the reservation of a commit whose result cannot be saved.
+		case limit.ReservationClaims, limit.ReservationWait, limit.ReservationRevoked, limit.SavedResults:
 			e.Oracle.Count(ReservationsLost, 1)
 		}
 	}

@@ -23,6 +23,8 @@ const (
 	freeConflicts = 2
 	// assuredHold is the shortest time for which a transaction reserves its keys.
 	assuredHold = 100 * time.Millisecond
+	// longestHold is the longest time for which a transaction reserves its keys.
+	longestHold = time.Second
 	// rivalWrites limits the writes of one rival during one attempt.
 	rivalWrites = 4
 )
@@ -32,8 +34,9 @@ type turn struct {
 	// began and disturbances are the time and Driver.disturbances at the start of the attempt.
 	began        env.Instant
 	disturbances int64
-	// hold is how long the attempt has asked nodes to keep its reservation.
-	hold time.Duration
+	// hold is how long the attempt has asked nodes to keep its reservation, and previous is how long
+	// the attempt before it took.
+	hold, previous time.Duration
 	// unfair counts the undisturbed attempts that conflicted.
 	unfair int
 }
@@ -54,6 +57,10 @@ func (t *interactive) judgeConflict() {
 	// A third of the time is left for clocks that run fast (netsim.MaxDrift).
 	took := d.run.World.Now().Sub(t.turn.began)
 	if t.retries < freeConflicts || took >= hold*2/3 || d.disturbances() != t.turn.disturbances {
+		return
+	}
+	// A reader that has outlasted any reservation does not delay writers with another one.
+	if !t.writes() && t.turn.previous >= longestHold*2/3 {
 		return
 	}
 	// Below feature level 7, a participant on another node does not keep a reservation if the
