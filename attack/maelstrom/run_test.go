@@ -64,22 +64,19 @@ func options(t *testing.T, workload, bug string, faults ...string) maelstrom.Opt
 	return o
 }
 
-// runUntil repeats a run while its outcome is one of those that chance can cause. Most bugs are
-// more likely to show in a longer run. One that only final reads expose shows in a third of the
-// runs however long they are, which is why there are so many attempts.
+// runUntil repeats a run for longer while its outcome is one of those that chance can cause.
 func runUntil(t *testing.T, o maelstrom.Options, want verdict.Outcome) *engine.Result {
 	t.Helper()
-	const attempts, longest = 40, 4 * time.Second
 	for attempt := 1; ; attempt++ {
 		res, err := maelstrom.Run(t.Context(), o)
 		require.NoError(t, err)
 		got := res.Verdict.Outcome
-		if got == want || attempt == attempts || got != verdict.Vacuous && got != verdict.Pass {
+		if got == want || attempt == 8 || got != verdict.Vacuous && got != verdict.Pass {
 			require.Equal(t, want, got, "%s", strings.Join(res.Details(), "\n"))
 			require.FileExists(t, filepath.Join(res.Dir, engine.ReportFile))
 			return res
 		}
-		o.TimeLimit, o.Seed = min(o.TimeLimit*3/2, longest), o.Seed+1
+		o.TimeLimit, o.Seed = o.TimeLimit*3/2, o.Seed+1
 	}
 }
 
