@@ -126,7 +126,7 @@ func replicas(status string) string {
 	return regexp.MustCompile(`(?m)^ .*\n`).ReplaceAllString(status, "")
 }
 
-// Goal: larger searches. Method: as above; make explore runs them, docs/explorer.md has the
+// Goal: larger searches. Method: as above; make explore runs them, raft/README.md has the
 // results.
 func TestExploreLarge(t *testing.T) {
 	if os.Getenv("HOLDFAST_EXPLORE") != "large" {

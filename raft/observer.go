@@ -6,7 +6,7 @@ import (
 )
 
 // Observer is notified of each step of a replica as it is taken. Tests use it to check the
-// core against its specification (docs/verification.md); production has none.
+// core against its specification (docs/internals/verification.md); production has none.
 type Observer interface {
 	// Observe must neither change the replica, nor modify or keep what the event refers to.
 	Observe(Event)

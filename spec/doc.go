@@ -5,5 +5,5 @@
 // execute its steps next to the production code, and fail if the code takes a step that the text
 // forbids (spec/raftcheck, spec/commitcheck). No second copy exists that could drift.
 //
-// docs/verification.md says what is proved, what is trusted and what is outside.
+// docs/internals/verification.md says what is proved, what is trusted and what is outside.
 package spec

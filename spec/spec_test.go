@@ -105,7 +105,7 @@ func TestCitedInvariantsExist(t *testing.T) {
 	}
 }
 
-const page = "../docs/verification.md"
+const page = "../docs/internals/verification.md"
 
 // Goal: the page claims what the specifications have: their sizes, each theorem, and only guards
 // that exist.

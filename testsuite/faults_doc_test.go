@@ -11,10 +11,11 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// Goal: docs/faults.md has every kind of fault, and the tests that it names for them exist.
+// Goal: testsuite/run/README.md has every kind of fault, and the tests that it names for them
+// exist.
 // Method: search it for the kinds, and the test files of the simulation for the tests.
 func TestEveryFaultIsDocumentedWithItsTest(t *testing.T) {
-	page, err := os.ReadFile("../docs/faults.md")
+	page, err := os.ReadFile("run/README.md")
 	require.NoError(t, err)
 	text := string(page)
 	for _, kind := range plan.Kinds() {
@@ -35,6 +36,6 @@ func TestEveryFaultIsDocumentedWithItsTest(t *testing.T) {
 	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(text, -1)
 	require.NotEmpty(t, named)
 	for _, name := range named {
-		require.True(t, there[name[1]], "docs/faults.md names %s, which is nowhere", name[1])
+		require.True(t, there[name[1]], "testsuite/run/README.md names %s, which is nowhere", name[1])
 	}
 }

@@ -1,4 +1,4 @@
-# The gate for every change; see docs/ci.md.
+# The gate for every change; see docs/internals/ci.md.
 name: CI
 
 on:

@@ -1,4 +1,4 @@
-# The long checks, with a job for each step of .ci/nightly; see docs/ci.md.
+# The long checks, with a job for each step of .ci/nightly; see docs/internals/ci.md.
 name: Nightly
 
 on:

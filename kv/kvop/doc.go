@@ -4,8 +4,8 @@
 // permission check, the node and the state machine all consult this table instead of keeping lists
 // of their own.
 //
-// The numbers of the kinds are part of the log format (docs/formats.md). Their order has no
-// meaning.
+// The numbers of the kinds are part of the log format (docs/internals/formats.md). Their order has
+// no meaning.
 //
 // # Invariants
 //

@@ -6690,9 +6690,9 @@ type AccessRequest struct {
 	Prefixes [][]byte `protobuf:"bytes,4,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	Read     bool     `protobuf:"varint,5,opt,name=read,proto3" json:"read,omitempty"`
 	Write    bool     `protobuf:"varint,6,opt,name=write,proto3" json:"write,omitempty"`
-	// hash is the hash of the token or password (docs/formats.md).
+	// hash is the hash of the token or password (docs/internals/formats.md).
 	Hash []byte `protobuf:"bytes,7,opt,name=hash,proto3" json:"hash,omitempty"`
-	// list, for ACCESS_RESTORE, is an encoded list of users (docs/formats.md).
+	// list, for ACCESS_RESTORE, is an encoded list of users (docs/internals/formats.md).
 	List          []byte `protobuf:"bytes,8,opt,name=list,proto3" json:"list,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

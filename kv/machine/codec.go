@@ -18,7 +18,7 @@ var (
 	errKind    = errors.New("unknown kind of command, operation or condition")
 )
 
-// AppendCommand appends the encoding of c to dst (docs/formats.md, "Commands").
+// AppendCommand appends the encoding of c to dst (docs/internals/formats.md, "Commands").
 func AppendCommand(dst []byte, c *Command) []byte {
 	dst = append(dst, commandVersion, byte(c.Kind))
 	dst = binary.AppendUvarint(dst, uint64(c.Time))

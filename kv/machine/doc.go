@@ -19,8 +19,8 @@
 //
 // A record is one key-value pair in the engine. It holds a user's key, or internal state such as a
 // session. Errors about records that no machine could have written wrap ErrDamaged. Errors of the
-// engine are passed on. docs/formats.md specifies the encoding of commands, engine records and
-// chunks.
+// engine are passed on. docs/internals/formats.md specifies the encoding of commands, engine
+// records and chunks.
 //
 // # Structure
 //

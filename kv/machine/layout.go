@@ -10,8 +10,8 @@ import (
 )
 
 // An engine key consists of the group, one byte for the kind of record, and a suffix, called the
-// rest, that depends on the kind (docs/formats.md, "Engine keys"). Never reuse the number of a
-// kind.
+// rest, that depends on the kind (docs/internals/formats.md, "Engine keys"). Never reuse the number
+// of a kind.
 const (
 	// The kinds below imageEnd make up an image. In image 1 they have imageBit set.
 	kindFormat     byte = 0x00 // featureState

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
 
-// sum returns the running sum of pairs, as docs/formats.md specifies it.
+// sum returns the running sum of pairs, as docs/internals/formats.md specifies it.
 func sum(before uint64, key, value string) uint64 {
 	b := binary.BigEndian.AppendUint64(nil, before)
 	b = binary.AppendUvarint(b, uint64(len(key)))
@@ -23,7 +23,7 @@ func sum(before uint64, key, value string) uint64 {
 	return xxhash.Sum64(binary.BigEndian.AppendUint64(b, xxhash.Sum64String(value)))
 }
 
-// chunk encodes the first chunk of a snapshot, as docs/formats.md specifies it.
+// chunk encodes the first chunk of a snapshot, as docs/internals/formats.md specifies it.
 func chunk(final byte, pairs ...string) []byte {
 	b := binary.BigEndian.AppendUint32([]byte{1, final}, uint32(len(pairs)/2))
 	b = binary.BigEndian.AppendUint64(b, uint64(len(pairs)/2))

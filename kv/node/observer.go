@@ -5,8 +5,8 @@ import (
 	"github.com/holdfastdb/holdfast/raft"
 )
 
-// Observer lets the simulation check a node against the specification (docs/verification.md). It is
-// called on the event loop, and must not call the node.
+// Observer lets the simulation check a node against the specification
+// (docs/internals/verification.md). It is called on the event loop, and must not call the node.
 type Observer interface {
 	// Raft returns the observer for the Raft core of a replica that is starting, or nil.
 	Raft(group raft.GroupID, id raft.ReplicaID) raft.Observer

@@ -1,6 +1,6 @@
 // Package wal implements a node's write-ahead log: one sequence of checksummed frames in segment
 // files, shared by all Raft groups of the node, so that one fdatasync makes the work of all of them
-// durable. docs/formats.md describes the bytes.
+// durable. docs/internals/formats.md describes the bytes.
 //
 // The event loop fills a Batch, and a job off the loop passes it to Log.Commit, which writes one
 // frame and syncs it. Calls of Commit must not overlap. Log.ReadEntries may run concurrently with a

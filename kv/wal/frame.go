@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// All integers are little-endian. docs/formats.md is the reference.
+// All integers are little-endian. docs/internals/formats.md is the reference.
 const (
 	segmentMagic   = "HOLDFWAL"
 	formatVersion  = 2

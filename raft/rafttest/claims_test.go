@@ -21,9 +21,10 @@ func names(pattern, text string) []string {
 	return slices.Compact(found)
 }
 
-// Goal: docs/raft-claims.md lists all tests of claims and all scripts. Method: compare the names.
+// Goal: raft/rafttest/README.md lists all tests of claims and all scripts. Method: compare the
+// names.
 func TestClaimsTableIsComplete(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", "raft-claims.md"))
+	doc, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	files, err := filepath.Glob(filepath.Join("..", "paper_*_test.go"))
 	require.NoError(t, err)

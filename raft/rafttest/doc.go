@@ -4,7 +4,8 @@
 //
 // Cluster is the Go interface, for tests. Script is the language of the golden files in testdata,
 // which show every event: run "go test ./raft/rafttest -rewrite" after an intended change and read
-// the difference. docs/raft-claims.md lists the script and the test for each claim of the paper.
+// the difference. raft/rafttest/README.md lists the script and the test for each claim of the
+// paper.
 //
 // # The language
 //

@@ -1,4 +1,4 @@
-// Package lang parses and checks specifications. docs/specification-language.md describes the
+// Package lang parses and checks specifications. spec/lang/README.md describes the
 // language. The result is a tree in which every name is resolved and every term has a sort. Both
 // the proof-goal generator (package proof) and the interpreter (package interp) work on that tree,
 // and rely on these invariants instead of checking them again:

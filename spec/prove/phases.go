@@ -47,7 +47,7 @@ func proveAll(ctx context.Context, opts options, out io.Writer) error {
 	}
 	switch {
 	case failures > 0:
-		return fmt.Errorf("%d of %d checks failed: see docs/specification-language.md", failures, checks)
+		return fmt.Errorf("%d of %d checks failed: see spec/lang/README.md", failures, checks)
 	case checks == 0:
 		return errors.New("nothing was checked: no goal or guard matches -only")
 	}

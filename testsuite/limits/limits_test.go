@@ -86,7 +86,7 @@ func TestEditsLeaveTheSetUnchanged(t *testing.T) {
 }
 
 func TestTheDocsListEveryLimit(t *testing.T) {
-	page, err := os.ReadFile("../../docs/simulated-limits.md")
+	page, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	for _, l := range Table {
 		require.Contains(t, string(page), "`"+string(l.Name)+"`")

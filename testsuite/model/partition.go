@@ -120,7 +120,7 @@ func (p *partition) applySession(e *Entry, c *machine.Command) *verdict.Violatio
 	return nil
 }
 
-// The feature levels of commands and operations, from docs/formats.md. The default is 1.
+// The feature levels of commands and operations, from docs/internals/formats.md. The default is 1.
 var (
 	commandLevels = map[machine.CommandKind]uint64{
 		machine.CmdBeginRestore: 3, machine.CmdRestore: 3, machine.CmdEndRestore: 3, machine.CmdAdvanceLeaseTime: 4,

@@ -106,7 +106,7 @@ func (t *sessionTable) use(e *Entry, c *machine.Command) (*session, *verdict.Vio
 // noteResult records the result of an entry, which a session may have saved.
 func (t *sessionTable) noteResult(r *machine.Result) {
 	// largeResult is the size above which a result counts as large, and opOverhead is the most that
-	// the result of an operation needs besides its value (docs/formats.md).
+	// the result of an operation needs besides its value (docs/internals/formats.md).
 	const largeResult, opOverhead = 1 << 10, 32
 	size := opOverhead
 	for i := range r.Ops {

@@ -66,14 +66,14 @@ func TestTheManualCountsTheCatalogue(t *testing.T) {
 			replayed++
 		}
 	}
-	manual, err := os.ReadFile("../../docs/planted-bugs.md")
+	manual, err := os.ReadFile("../../docs/internals/planted-bugs.md")
 	require.NoError(t, err)
 	for _, text := range []string{
 		fmt.Sprintf("| `external` | %d |", external), fmt.Sprintf("| `own` | %d |", len(all)-external),
 		fmt.Sprintf("| `quick: true` | %d |", len(all)-directed-replayed), fmt.Sprintf("| `directed` | %d |", directed),
 		fmt.Sprintf("| neither | %d |", replayed),
 	} {
-		assert.True(t, strings.Contains(string(manual), text), "docs/planted-bugs.md must say %q", text)
+		assert.True(t, strings.Contains(string(manual), text), "docs/internals/planted-bugs.md must say %q", text)
 	}
 }
 

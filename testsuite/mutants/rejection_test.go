@@ -21,7 +21,7 @@ func TestBugsOfRaftAndTransactionsAreClassified(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range all {
 		assert.Equal(t, m.needsClassification(), m.Specification.Class != "",
-			"%s: exactly the bugs in %v and in transactions have the field `specification`; see docs/planted-bugs.md", m.ID, classifiedPackages)
+			"%s: exactly the bugs in %v and in transactions have the field `specification`; see docs/internals/planted-bugs.md", m.ID, classifiedPackages)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 			missed = append(missed, m.ID)
 		}
 	}
-	text, err := os.ReadFile("../../docs/planted-bugs.md")
+	text, err := os.ReadFile("../../docs/internals/planted-bugs.md")
 	require.NoError(t, err)
 	manual := string(text)
 	row := func(t *tally) string {
@@ -55,7 +55,7 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 		"| all " + row(&safety), "covers " + row(&covered),
 		fmt.Sprintf(" %d harm only liveness", classes[NotSafety]), fmt.Sprintf(" %d belong to other layers", classes[OtherLayer]),
 	} {
-		assert.True(t, strings.Contains(manual, want), "docs/planted-bugs.md must say %q", want)
+		assert.True(t, strings.Contains(manual, want), "docs/internals/planted-bugs.md must say %q", want)
 	}
 	_, section, _ := strings.Cut(manual, "### Bugs that it does not reject")
 	section, _, _ = strings.Cut(section, "\n## ")

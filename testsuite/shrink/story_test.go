@@ -19,7 +19,7 @@ import (
 )
 
 // stale is a plan that fails on the clean code: clocks drift further than the leases allow for
-// (docs/testing.md).
+// (docs/internals/testing.md).
 func stale(t *testing.T) *plan.Plan {
 	p, _, err := run.ReadPlan("../testdata/lease/drift-beyond-the-bound.json")
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 
 const version = 1
 
-// Append appends the encoding of a list (docs/formats.md, "Cluster records").
+// Append appends the encoding of a list (docs/internals/formats.md, "Cluster records").
 func Append(dst []byte, l *List) []byte {
 	dst = appendBool(canon.AppendString(append(dst, version), l.Key), l.Restricted)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Users)))

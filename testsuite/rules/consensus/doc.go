@@ -6,5 +6,5 @@
 // Where the record only bounds a private value of the core, each rule uses the bound that is in the
 // core's favor.
 //
-// docs/rules.md lists the rules.
+// testsuite/rules/README.md lists the rules.
 package consensus

@@ -136,7 +136,7 @@ func (d *driver) checkWrite(ops []kvop.Op) {
 	}
 }
 
-// versionOf returns the version of a record (docs/formats.md), or 0 if it does not exist.
+// versionOf returns the version of a record (docs/internals/formats.md), or 0 if it does not exist.
 func versionOf(records *placement.State, key string) uint64 {
 	kind, number, _ := strings.Cut(key, "/")
 	id, _ := strconv.ParseUint(number, 10, 64)

@@ -1,5 +1,6 @@
 // Package control checks the rules of the control plane, of routing and of leadership checks, at
-// the step that breaks them. docs/rules.md lists the rules with the invariants that they come from.
+// the step that breaks them. testsuite/rules/README.md lists the rules with the invariants that
+// they come from.
 //
 // The checker keeps one nodeState for each incarnation of a node, so nothing that it demands of a
 // node depends on what the node knew before a restart. Each file has the rules of one part:

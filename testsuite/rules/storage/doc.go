@@ -7,5 +7,5 @@
 // Such an audit reads whole files, so a run audits its first occasions of each kind and then
 // fewer and fewer. Disks that a fault has damaged are not audited.
 //
-// docs/rules.md lists the rules.
+// testsuite/rules/README.md lists the rules.
 package storage
