@@ -1,7 +1,7 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-etcd live-snapshot gallery upgrade week
+.PHONY: help build dist test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -74,9 +74,6 @@ bench: ## measure the cluster on the default ports of this machine
 
 live: ## attack real processes for HOLDFAST_LIVE_SOAK (10m) on this machine
 	go run ./cmd/holdfast live run --for $${HOLDFAST_LIVE_SOAK:-10m} --seed $${HOLDFAST_LIVE_SEED:-1}
-
-live-etcd: ## attack etcd in the same way
-	.ci/nightly etcd
 
 live-snapshot: ## send a snapshot of more than a gigabyte to a real process, and measure throughput meanwhile
 	.ci/nightly snapshot

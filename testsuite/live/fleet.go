@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 )
@@ -67,18 +66,4 @@ func (f *Fleet) bury() {
 			f.died = append(f.died, id)
 		}
 	}
-}
-
-// Port gives a node another port behind a proxy of its own.
-func (f *Fleet) Port(id uint64) (public, listen string, err error) {
-	behind, err := reservePort()
-	if err != nil {
-		return "", "", err
-	}
-	l, err := reservePort()
-	if err != nil {
-		return "", "", errors.Join(err, behind.Close())
-	}
-	f.Net().Front(id, l, behind.Addr().String())
-	return l.Addr().String(), behind.Addr().String(), behind.Close()
 }
