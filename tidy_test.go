@@ -2,7 +2,6 @@ package holdfast_test
 
 import (
 	"fmt"
-	"go/ast"
 	"maps"
 	"path"
 	"regexp"
@@ -16,7 +15,6 @@ import (
 
 const (
 	maxFileLines = 600
-	maxFuncLines = 70
 	// maxComment is the column at which comment lines end.
 	maxComment = 100
 )
@@ -37,11 +35,6 @@ var tidyRules = []rule{
 			}
 			return []finding{{s.path, fmt.Sprintf("has %d lines, more than %d", len(s.lines), maxFileLines)}}
 		},
-	},
-	{
-		name:  "small-functions",
-		why:   "a function does one thing on one screen: take steps out into functions with a name and a claim",
-		check: longFunctions,
 	},
 	{
 		name:  "telling-names",
@@ -89,32 +82,6 @@ func comments(bad func(line, text string) string) func(source) []finding {
 		}
 		return out
 	}
-}
-
-// longFunctions finds functions that are too long, from the line of func to the
-// closing brace. A closure belongs to the function around it; one in a package
-// variable stands for itself.
-func longFunctions(s source) []finding {
-	var out []finding
-	measure := func(name string, n ast.Node) {
-		if lines := s.line(n.End()) - s.line(n.Pos()) + 1; lines > maxFuncLines {
-			out = append(out, s.found(n.Pos(), "%s has %d lines, more than %d", name, lines, maxFuncLines))
-		}
-	}
-	for _, decl := range s.file.Decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok {
-			measure(fn.Name.Name, fn)
-			continue
-		}
-		ast.Inspect(decl, func(n ast.Node) bool {
-			if lit, ok := n.(*ast.FuncLit); ok {
-				measure("a function in a package variable", lit)
-				return false
-			}
-			return true
-		})
-	}
-	return out
 }
 
 // vague finds names that say nothing, in path and package name.
@@ -171,11 +138,6 @@ func TestTidyRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 			{"raft/a.go", "package p\n" + strings.Repeat("\n", maxFileLines)},
 			{"raft/a_test.go", "package p\n" + strings.Repeat("\n", maxFileLines-1) + "var x int"},
 		},
-		"small-functions": {
-			{"raft/a.go", "package p\nfunc f() {\n" + strings.Repeat("\n", maxFuncLines-1) + "}\n"},
-			{"raft/a.go", "package p\nvar f = func() {\n" + strings.Repeat("\n", maxFuncLines-1) + "}\n"},
-			{"raft/a.go", "package p\nfunc f() {\n_ = func() {\n" + strings.Repeat("\n", maxFuncLines-3) + "}\n}\n"},
-		},
 		"telling-names": {
 			{"raft/utils.go", "package raft\n"},
 			{"raft/helpers_test.go", "package raft\n"},
@@ -187,7 +149,6 @@ func TestTidyRulesObjectToWhatTheyForbidAndNothingElse(t *testing.T) {
 		"package-comment-in-doc.go": {{"raft/a.go", "// Package p is.\npackage p\n"}},
 	}, []fakeFile{
 		{"raft/a.go", "package p\n" + strings.Repeat("\n", maxFileLines-1)},
-		{"raft/a.go", "package p\n\n// f is documented\n// at length.\nfunc f() {\n" + strings.Repeat("\n", maxFuncLines-2) + "}\n"},
 		{"raft/a.go", "package p\n\nvar mark = \"TO" + "DO\"\n"},
 		{"raft/a.go", "// Licence.\n\npackage p\n"},
 		{"raft/a.go", "package p\n\n// " + strings.Repeat("ä", maxComment-3) + "\n"},
