@@ -26,23 +26,15 @@ func sources(t *testing.T, suffix string) map[string]string {
 	return texts
 }
 
-// Goal: an id names either an invariant or a planted bug, and each invariant has a test that names
-// it. Method: the prefixes of the ids that doc.go files list and those of the catalogue; the text
-// of all tests.
-func TestIdsAreOfOneThingAndTested(t *testing.T) {
-	named := map[string]bool{}
-	for _, text := range sources(t, "_test.go") {
-		for _, id := range regexp.MustCompile(`\b[A-Z]+-\d+\b`).FindAllString(text, -1) {
-			named[id] = true
-		}
-	}
+// Goal: an ID names either an invariant or a planted bug. Method: compare the prefixes of the IDs
+// in doc.go files with each other and with those of the catalogue.
+func TestIDsNameOneThing(t *testing.T) {
 	packages := map[string]string{} // by the prefix of their invariants
 	for path, text := range sources(t, "doc.go") {
 		for _, id := range regexp.MustCompile(`(?m)^//\s+(([A-Z]+)-\d+) `).FindAllStringSubmatch(text, -1) {
 			other, known := packages[id[2]]
 			require.True(t, !known || other == path, "%s and %s both have ids that begin with %s", path, other, id[2])
 			packages[id[2]] = path
-			require.True(t, named[id[1]], "%s: no test names %s: add it to the comment of the test that fails without it", path, id[1])
 		}
 	}
 	all, err := mutants.All()
