@@ -103,7 +103,8 @@ func (m manual) anchors(page string) []string {
 		}
 		text := strings.ToLower(inlineLink.ReplaceAllString(match[1], "$1"))
 		anchor := strings.ReplaceAll(notInAnchor.ReplaceAllString(text, ""), " ", "-")
-		if seen[anchor]++; seen[anchor] > 1 {
+		seen[anchor]++
+		if seen[anchor] > 1 {
 			anchor = fmt.Sprintf("%s-%d", anchor, seen[anchor]-1)
 		}
 		out = append(out, anchor)

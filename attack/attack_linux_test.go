@@ -61,7 +61,8 @@ func serve(address string, sync bool) error {
 				}
 			}
 		case 2:
-			if _, err = file.WriteString(request); sync {
+			_, err = file.WriteString(request)
+			if sync {
 				err = errors.Join(err, file.Sync())
 			}
 		}

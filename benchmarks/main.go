@@ -24,7 +24,8 @@ func main() {
 		err = stores.Serve(os.Args[2:])
 	} else {
 		ctx := untilSignal()
-		if err = run(ctx, os.Args[1:]); ctx.Err() != nil {
+		err = run(ctx, os.Args[1:])
+		if ctx.Err() != nil {
 			err = errors.New("stopped before the end")
 		}
 	}

@@ -114,7 +114,8 @@ func (r renaming) find(text string) string {
 }
 
 func (r renaming) merge(from, to string) {
-	if from, to = r.find(from), r.find(to); from != to {
+	from, to = r.find(from), r.find(to)
+	if from != to {
 		r[from] = to
 	}
 }

@@ -34,7 +34,8 @@ func (p *printer) Errorf(format string, args ...any) {
 
 // end ends the test.
 func (p *printer) end() {
-	if p.cleanup(); !p.failed {
+	p.cleanup()
+	if !p.failed {
 		fmt.Println("PASS")
 	}
 	_ = os.RemoveAll(p.dir)

@@ -47,7 +47,8 @@ func encode(value any) (text string, present bool, err error) {
 		if e.parts > maxParts {
 			return "", false, fmt.Errorf("a value of type %T is too large to compare: record an ID or a hash instead", value)
 		}
-		if a.canonical = string(e.out); e.cyclic && !isStringer(v.Type()) { // fmt would not terminate
+		a.canonical = string(e.out)
+		if e.cyclic && !isStringer(v.Type()) { // fmt would not terminate
 			return plain(a.canonical), true, nil
 		}
 	}
@@ -309,7 +310,8 @@ type encoder struct {
 }
 
 func (e *encoder) write(v reflect.Value) {
-	if e.parts++; e.parts > maxParts {
+	e.parts++
+	if e.parts > maxParts {
 		return
 	}
 	switch v.Kind() {
@@ -438,7 +440,8 @@ func encodeAll(collection any) ([]string, error) {
 	var failure error
 	add := func(element reflect.Value) {
 		text, _, err := encode(element.Interface())
-		if texts = append(texts, text); err != nil {
+		texts = append(texts, text)
+		if err != nil {
 			failure = err
 		}
 	}

@@ -157,7 +157,8 @@ func (n *network) push(v, t, most int32) int32 {
 		d := n.push(a.to, t, min(most-pushed, a.capacity))
 		n.arcs[e].capacity -= d
 		n.arcs[e^1].capacity += d
-		if pushed += d; pushed == most {
+		pushed += d
+		if pushed == most {
 			break
 		}
 	}

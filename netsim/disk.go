@@ -441,7 +441,8 @@ func (d *Disk) syncDir(dir *inode) {
 				rest = append(rest, a)
 			}
 		}
-		if op.set = rest; len(rest) > 0 {
+		op.set = rest
+		if len(rest) > 0 {
 			kept = append(kept, op)
 		}
 	}

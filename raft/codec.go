@@ -178,7 +178,8 @@ func decodeEntries(r *canon.Reader, prev uint64) []Entry {
 	entries := make([]Entry, n)
 	for i := range entries {
 		decodeEntry(r, &entries[i])
-		if prev++; r.Err() == nil && entries[i].Index != prev {
+		prev++
+		if r.Err() == nil && entries[i].Index != prev {
 			r.Fail(fmt.Errorf("%w: entry %d instead of %d", errMessage, entries[i].Index, prev))
 		}
 		if r.Err() != nil {

@@ -35,7 +35,8 @@ type configEntry struct {
 func restoreConfigs(cfg *Config, s *Restored) ([]configEntry, error) {
 	base := configEntry{index: s.SnapIndex}
 	if s.SnapIndex == 0 {
-		if base.config = cfg.initial(); len(cfg.Voters) > 0 {
+		base.config = cfg.initial()
+		if len(cfg.Voters) > 0 {
 			base.data = base.config.Append(nil)
 		}
 	} else if err := base.decode(s.SnapConfig); err != nil {

@@ -224,7 +224,8 @@ func (w *watch) settles(what string) {
 	require.Equal(w.t, sent, w.sent, "%s: it is quiescent", what)
 	reader := w.nodes[w.members()[w.rng.IntN(len(w.members()))]]
 	before := len(w.grants)
-	if w.read(reader, 1<<40); reader.Leader() == 0 {
+	w.read(reader, 1<<40)
+	if reader.Leader() == 0 {
 		w.runUntil(what+": it learns who leads", func() bool { return reader.Leader() != 0 })
 		w.read(reader, 1<<40+1)
 	}

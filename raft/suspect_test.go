@@ -146,7 +146,8 @@ func TestVotersReplaceASuspectedLeaderInTurn(t *testing.T) {
 				require.NoError(t, err)
 				r.Receive(0, Message{Type: MsgHeartbeat, Group: group, From: 5, To: id, Term: 1})
 				r.SuspectLeader(0, 0)
-				if waits = append(waits, r.Deadline()); r.Deadline() < 2*testHeartbeat {
+				waits = append(waits, r.Deadline())
+				if r.Deadline() < 2*testHeartbeat {
 					first[id]++
 				}
 			}

@@ -37,7 +37,8 @@ func TestFaultFreeClientsTakeTurnsWithALock(t *testing.T) {
 	for name, sharding := range map[string]*plan.Sharding{"unsharded": nil, "partitions": {}, "key tags": {KeyTags: true}} {
 		t.Run(name, func(t *testing.T) {
 			p := withLocks(4, locks.Client{Name: "a", TTL: time.Second, Hold: 500 * time.Millisecond, WriteEvery: 20 * time.Millisecond})
-			if p.Sharding = sharding; sharding != nil {
+			p.Sharding = sharding
+			if sharding != nil {
 				sharding.Partitions, sharding.Replicas, sharding.ReportEvery, sharding.DeadAfter = 8, 3, 100*time.Millisecond, time.Minute
 				sharding.MaxMoves, sharding.ExpectFor = 1, 800*time.Millisecond
 			}

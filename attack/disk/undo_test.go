@@ -20,7 +20,8 @@ func (f *memoryFile) size() int64 { return int64(len(f.data)) }
 
 func (f *memoryFile) ReadAt(p []byte, at int64) (int, error) {
 	n := copy(p, f.data[min(at, f.size()):])
-	if f.read += n; n < len(p) {
+	f.read += n
+	if n < len(p) {
 		return n, io.EOF
 	}
 	return n, nil

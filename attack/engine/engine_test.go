@@ -80,7 +80,8 @@ func (m *memory) Start(context.Context, uint64) error {
 
 func (m *memory) Kill(context.Context, uint64) error {
 	m.locked(func() {
-		if m.up = m.killErr != nil; m.forgetful {
+		m.up = m.killErr != nil
+		if m.forgetful {
 			clear(m.sets)
 		}
 	})
@@ -152,7 +153,8 @@ func TestLostWritesAreAViolation(t *testing.T) {
 // after returns a reply function that calls do from the nth operation on.
 func after(n int, do func() error) func(driver.Op) error {
 	return func(driver.Op) error {
-		if n--; n > 0 {
+		n--
+		if n > 0 {
 			return nil
 		}
 		return do()

@@ -166,7 +166,8 @@ func (r *run) readFinally(ctx context.Context, nodes nemesis.Nodes) {
 		err := r.Workload.Final(ctx, s)
 		cancel()
 		watcher.Wait()
-		if s.stranded = !running(); s.stranded {
+		s.stranded = !running()
+		if s.stranded {
 			return nil
 		}
 		return err

@@ -25,7 +25,8 @@ func newFindings(oracle string, run *workload.Run) *findings {
 // add records a violation, with the operations that show it.
 func (f *findings) add(aspect, text string, entries ...*workload.Entry) {
 	counter := "violations of the kind " + aspect
-	if f.Case.Evidence.Add(counter, 1); f.Case.Evidence.Count(counter) > shownPerAspect {
+	f.Case.Evidence.Add(counter, 1)
+	if f.Case.Evidence.Count(counter) > shownPerAspect {
 		return
 	}
 	finding := workload.Finding{Oracle: f.oracle, Aspect: aspect, Message: text}

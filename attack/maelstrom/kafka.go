@@ -156,7 +156,8 @@ func (k *kafka) send(ctx context.Context, s workload.Session) {
 	key := k.active[slot]
 	k.messages++
 	r := sendRequest{Key: strconv.Itoa(key), Msg: k.messages}
-	if k.sent[key]++; k.sent[key] == k.sendsPerKey {
+	k.sent[key]++
+	if k.sent[key] == k.sendsPerKey {
 		k.active[slot], k.sent = len(k.sent), append(k.sent, 0)
 	}
 	k.mu.Unlock()

@@ -67,7 +67,8 @@ func TestSeqKVIsStaleButMonotonic(t *testing.T) {
 		default:
 			n := readNumber(s, sender)
 			require.GreaterOrEqual(t, n, seen[sender])
-			if seen[sender] = n; n < latest {
+			seen[sender] = n
+			if n < latest {
 				stale++
 			}
 		}

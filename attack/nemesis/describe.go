@@ -17,7 +17,8 @@ func (p Plan) Describe() string {
 	var b strings.Builder
 	count := 0
 	for s := range p.Steps() {
-		if count++; count > maxDescribed {
+		count++
+		if count > maxDescribed {
 			b.WriteString("(later steps are not listed)\n")
 			break
 		}

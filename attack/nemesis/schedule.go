@@ -67,7 +67,8 @@ func (p Plan) Steps() iter.Seq[Step] {
 				if left := p.For - step.At; p.Faults[step.Fault].For == 0 && left >= s.scaled(shortFault) {
 					step.For = min(step.For, left)
 				}
-				if now = step.At + step.For; now > p.For || !yield(step) {
+				now = step.At + step.For
+				if now > p.For || !yield(step) {
 					return
 				}
 			}

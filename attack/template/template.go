@@ -94,7 +94,8 @@ func (e *expansion) write(text string) {
 
 func (e *expansion) expand(template string, id int) error {
 	for {
-		if e.placeholders++; e.placeholders > maxPlaceholders || e.out.Len() > maxBytes {
+		e.placeholders++
+		if e.placeholders > maxPlaceholders || e.out.Len() > maxBytes {
 			return errors.New("the expanded text is too long")
 		}
 		m := placeholder.FindStringSubmatchIndex(template)

@@ -64,7 +64,8 @@ func (w *counter) Step(ctx context.Context, s Session) {
 	// Equal additions let the checker decide without a search.
 	delta := int64(1)
 	if w.options.Negative {
-		if delta = s.Rand().Int64N(10) - 5; delta >= 0 {
+		delta = s.Rand().Int64N(10) - 5
+		if delta >= 0 {
 			delta++
 		}
 	}
@@ -149,7 +150,8 @@ func (w *counter) explainLoss(r *Review, all []*additions, finals map[string][]*
 			continue
 		}
 		missing := len(a.acknowledged) - int(highest.Result.Count)
-		if lost, keys[a.key] = lost+missing, true; len(keys) <= maxBursts {
+		lost, keys[a.key] = lost+missing, true
+		if len(keys) <= maxBursts {
 			f.Entries = append(f.Entries, *highest)
 			f.Details = append(f.Details, fmt.Sprintf("The counter %s lacks %d of the %s", a.key, missing, r.run.describeBurst(a.acknowledged)))
 		}

@@ -47,7 +47,8 @@ func newKeyring(o *Options, prefix string, keys, limit int) *keyring {
 	if r.name == nil {
 		r.name = func(n int) string { return prefix + strconv.Itoa(n) }
 	}
-	if keys = cmp.Or(o.Keys, keys); o.SingleKey {
+	keys = cmp.Or(o.Keys, keys)
+	if o.SingleKey {
 		keys, r.limit = 1, 0
 	}
 	for range keys {
@@ -100,7 +101,8 @@ func (r *keyring) wrote(name string, outcome history.Outcome) {
 		return
 	}
 	r.update(name, func(k *activeKey) {
-		if k.writes++; outcome == history.Unknown {
+		k.writes++
+		if outcome == history.Unknown {
 			k.unknown++
 		}
 		if k.writes >= r.limit || k.unknown >= maxUnknown {

@@ -70,7 +70,8 @@ func (w *lock) Check(ctx context.Context, run *Run) *Checked {
 			break
 		}
 		pairs := overlaps(sections)
-		if overlapping += len(pairs); w.options.Expect == Fenced {
+		overlapping += len(pairs)
+		if w.options.Expect == Fenced {
 			checkTokens(r, sections)
 			continue
 		}
@@ -92,7 +93,8 @@ func (w *lock) Check(ctx context.Context, run *Run) *Checked {
 			rejected++
 		}
 	}
-	if r.Case.Evidence.Add("writes rejected for a stale token", int64(rejected)); tokenless > 0 {
+	r.Case.Evidence.Add("writes rejected for a stale token", int64(rejected))
+	if tokenless > 0 {
 		r.Undecided("%d of %d acquires returned no fencing token, which `expect: fenced` needs: "+
 			"let the client return tokens, or use `expect: linearizable`", tokenless, len(all))
 	}

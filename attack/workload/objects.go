@@ -48,7 +48,8 @@ func (w *object) final(ctx context.Context, s Session, complete func(*Entry) boo
 			if deadline.IsZero() {
 				deadline = time.Now().Add(w.options.Settle)
 			}
-			if b.delay = min(b.delay, time.Until(deadline)/2); !b.wait(ctx) {
+			b.delay = min(b.delay, time.Until(deadline)/2)
+			if !b.wait(ctx) {
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				w.unsettled = append(w.unsettled, e.ID)

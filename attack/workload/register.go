@@ -80,7 +80,8 @@ func requireAppliedCAS(r *Review) {
 	answered, applied := 0, 0
 	for i := range r.run.Entries {
 		if e := &r.run.Entries[i]; e.Op.Kind == driver.CAS && e.Outcome == history.OK {
-			if answered++; e.Result.Applied {
+			answered++
+			if e.Result.Applied {
 				applied++
 			}
 		}
@@ -101,7 +102,8 @@ func registerHistory(run *Run) *history.History {
 		ok := e.Outcome == history.OK
 		switch e.Op.Kind {
 		case driver.Read:
-			if op.Kind = history.Get; ok && e.Result.Found {
+			op.Kind = history.Get
+			if ok && e.Result.Found {
 				op.Result.Found, op.Result.Value = true, e.Result.Value
 			}
 		case driver.CAS:

@@ -89,7 +89,8 @@ func (w *set) explain(r *Review, entries []Entry) map[string]bool {
 	l := loss{stale: w.durable(), keys: map[string]bool{}}
 	for i := range entries {
 		if e := &entries[i]; e.Op.Kind == driver.Insert {
-			if inserts[element{e.Op.Key, e.Op.Value}] = e; e.Outcome == history.OK {
+			inserts[element{e.Op.Key, e.Op.Value}] = e
+			if e.Outcome == history.OK {
 				l.look(e, e.Op.Key, e.Op.Value, finals[e.Op.Key])
 			}
 		}

@@ -23,11 +23,13 @@ func (m *store) serve(_ *session, op driver.Op) (r driver.Result, err error) {
 	old := slices.Clip(m.values[op.Key])
 	switch op.Kind {
 	case driver.Read:
-		if r.Found = len(old) > 0; r.Found {
+		r.Found = len(old) > 0
+		if r.Found {
 			r.Value = old[0]
 		}
 	case driver.Write, driver.CAS:
-		if r.Applied = op.Kind == driver.Write || slices.Contains(old, op.From); r.Applied {
+		r.Applied = op.Kind == driver.Write || slices.Contains(old, op.From)
+		if r.Applied {
 			m.values[op.Key] = []string{op.Value}
 		}
 	case driver.Insert:

@@ -63,7 +63,8 @@ func (w *transactions) generate(random *rand.Rand) driver.Op {
 	var written []string
 	for i := range op.Steps {
 		step := &op.Steps[i]
-		if step.Kind, step.Key = driver.StepRead, keys[random.IntN(len(keys))]; random.IntN(2) == 0 {
+		step.Kind, step.Key = driver.StepRead, keys[random.IntN(len(keys))]
+		if random.IntN(2) == 0 {
 			step.Kind, step.Value, written = w.write, w.keys.value(), append(written, step.Key)
 		}
 	}
@@ -100,7 +101,8 @@ func (w *transactions) Check(ctx context.Context, run *Run) *Checked {
 	r.level = consistency.Level(w.options.Expect)
 	r.requireWritesAndFinalReads()
 	if h := w.history(r); r.useHistory(h, "--consistency "+w.options.Expect) {
-		if r.transactions = h; r.level.Strict() && !w.options.Registers {
+		r.transactions = h
+		if r.level.Strict() && !w.options.Registers {
 			w.explainLoss(r)
 		}
 		result := txn.CheckContext(ctx, h, txn.Options{Consistency: r.level, MaxFindings: maxFindings})
@@ -156,7 +158,8 @@ func (w *transactions) history(r *Review) *history.History {
 		for j, step := range e.Op.Steps {
 			op := history.TxnOp{Kind: stepKinds[step.Kind], Key: step.Key, Value: step.Value}
 			if t.Outcome == history.OK && step.Kind == driver.StepRead && len(e.Result.Steps[j].Values) > 0 {
-				if op.Found, op.List = true, e.Result.Steps[j].Values; w.options.Registers {
+				op.Found, op.List = true, e.Result.Steps[j].Values
+				if w.options.Registers {
 					op.Value, op.List = op.List[0], nil
 				}
 			}

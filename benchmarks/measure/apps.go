@@ -130,7 +130,8 @@ func appRows(results []Result) [][]string {
 	stores := groupBy(results, Result.row)
 	head := []string{"operations/s, unless stated"}
 	for _, store := range stores {
-		if head = append(head, store.name); store.name != reference {
+		head = append(head, store.name)
+		if store.name != reference {
 			head = append(head, reference+" ÷ "+store.name)
 		}
 	}
@@ -145,7 +146,8 @@ func appRows(results []Result) [][]string {
 		}
 		row := []string{a.label}
 		for _, store := range stores {
-			if row = append(row, medianCell(values(of(store.name), a.figure))); store.name != reference {
+			row = append(row, medianCell(values(of(store.name), a.figure)))
+			if store.name != reference {
 				row = append(row, medianCell(ratios(of(reference), of(store.name), a.figure)))
 			}
 		}

@@ -224,7 +224,8 @@ func expiry(ctx context.Context, r *appRun) (map[string]float64, error) {
 			return nil, fmt.Errorf("%d of %d keys have expired: %w", len(late), expiring, context.Cause(ctx))
 		}
 	}
-	if slices.Sort(late); late[0] < 0 {
+	slices.Sort(late)
+	if late[0] < 0 {
 		return nil, fmt.Errorf("a key expired %v early", -late[0])
 	}
 	return map[string]float64{lateMillis: millis(late[len(late)-1]), medianMillis: millis(quantile(late, 0.5))}, nil

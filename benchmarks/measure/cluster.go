@@ -205,7 +205,8 @@ func freeAddresses(n int) ([]string, error) {
 			continue
 		}
 		defer l.Close() // after all have been found, so that they differ
-		if addresses = append(addresses, l.Addr().String()); len(addresses) == n {
+		addresses = append(addresses, l.Addr().String())
+		if len(addresses) == n {
 			return addresses, nil
 		}
 	}

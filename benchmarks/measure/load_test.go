@@ -17,7 +17,8 @@ type memory struct {
 func (m *memory) Put(_ context.Context, key string, value []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.refuses--; m.refuses >= 0 {
+	m.refuses--
+	if m.refuses >= 0 {
 		return errors.New("refused")
 	}
 	m.pairs[key] = value

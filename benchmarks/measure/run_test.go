@@ -43,7 +43,8 @@ func TestNothingIsLeft(t *testing.T) {
 		o := Options{Command: Compare, Rounds: 1, Clients: []int{2}, Keys: []int{10}, ValueSize: 10, Duration: 400 * time.Millisecond}
 		results := 0
 		err := Run(ctx, o, []Store{store}, dir, io.Discard, func(Result) {
-			if results++; interrupted {
+			results++
+			if interrupted {
 				cancel()
 			}
 		})

@@ -22,7 +22,8 @@ func overlapping(seed uint64) string {
 		p, kind := rng.IntN(len(open)), "invoke"
 		f, value := open[p][0], open[p][1]
 		if f == "" {
-			if f, value = "read", "nil"; rng.IntN(3) > 0 {
+			f, value = "read", "nil"
+			if rng.IntN(3) > 0 {
 				f, value = "write", []string{"nil", "1", "2", "3"}[rng.IntN(4)]
 			}
 			open[p] = [2]string{f, value}

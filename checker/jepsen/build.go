@@ -212,7 +212,8 @@ func (b *builder) adopt(end operation) error {
 	}
 	b.latest = b.push(end)
 	b.orphan = cmp.Or(b.orphan, b.latest)
-	if b.repeats++; b.repeats > maxRepeats {
+	b.repeats++
+	if b.repeats > maxRepeats {
 		return b.neverBegan(b.orphan)
 	}
 	return nil

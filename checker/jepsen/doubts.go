@@ -37,7 +37,8 @@ func (d *doubts) observe(f *File, e *event, op *operation) {
 		}
 	}
 	if op.outcome == history.OK && !d.valued && isRead(f.function(op)) {
-		if d.valued = len(e.value) > 0; len(e.others) > 0 && d.blindRead.line == 0 {
+		d.valued = len(e.value) > 0
+		if len(e.others) > 0 && d.blindRead.line == 0 {
 			d.blindRead = op.completed
 		}
 	}
@@ -45,7 +46,8 @@ func (d *doubts) observe(f *File, e *event, op *operation) {
 		if d.latest == 0 || t < d.earliest {
 			d.earliest = t
 		}
-		if d.latest = max(d.latest, t); d.latest-t > d.setback {
+		d.latest = max(d.latest, t)
+		if d.latest-t > d.setback {
 			d.setback, d.setbackAt = d.latest-t, op.completed
 		}
 	}

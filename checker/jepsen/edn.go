@@ -100,7 +100,8 @@ func (p *parser) next() ([]byte, error) {
 
 // form appends the next form to out. The end is an error.
 func (p *parser) form() error {
-	if p.forms++; p.forms > maxForms {
+	p.forms++
+	if p.forms > maxForms {
 		return errForms
 	}
 	if p.depth == maxDepth {
@@ -178,7 +179,8 @@ func (p *parser) collection(left string, end, right byte) (n int, err error) {
 
 // dispatch reads a form that begins with #.
 func (p *parser) dispatch() error {
-	if p.at++; p.at == len(p.text) {
+	p.at++
+	if p.at == len(p.text) {
 		return errEnd
 	}
 	switch p.text[p.at] {
@@ -242,7 +244,8 @@ func (p *parser) unreadable() error {
 		case '\n':
 			p.line++
 		case '>':
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				p.at++
 				p.out = append(p.out, `"]`...)
 				return nil
@@ -274,7 +277,8 @@ func isDigits(text []byte) bool {
 
 // character reads a character such as \a, \newline or \(.
 func (p *parser) character() error {
-	if p.at++; p.at == len(p.text) {
+	p.at++
+	if p.at == len(p.text) {
 		return errEnd
 	}
 	if c := p.text[p.at]; delimiters[c] || c == ':' {

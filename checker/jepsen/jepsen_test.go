@@ -42,7 +42,8 @@ func simulate(seed uint64, n int) *history.History {
 			holds = now.Found
 		case history.CASValue:
 			op.ExpectValue = "never"
-			if holds = now.Found && rng.IntN(2) == 0; holds {
+			holds = now.Found && rng.IntN(2) == 0
+			if holds {
 				op.ExpectValue = now.Value
 			}
 		case history.PutIfAbsent:

@@ -77,7 +77,8 @@ func (f *File) objectTuples(actions []objects.Action) (tuples bool, keylessRead 
 			continue
 		}
 		resultKey, value, ok := op.result.pair()
-		if keyedRead = ok && (value == null || value.hasElements()) && resultKey.isComposite() == key.isComposite(); keylessRead == nil {
+		keyedRead = ok && (value == null || value.hasElements()) && resultKey.isComposite() == key.isComposite()
+		if keylessRead == nil {
 			keylessRead = op
 		}
 	}
@@ -274,13 +275,15 @@ func (r *objectReader) answer(out *objects.Operation, op *operation, value form)
 		ok, expected = value == null || value.isVector() || value.isSet() && !strings.Contains(string(value), " "), "a vector"
 		out.Values, err = r.list(value, r.element)
 	case objects.Dequeue:
-		if out.Yes = value != null && (r.sentinels || !meansEmpty(string(value))); out.Yes {
+		out.Yes = value != null && (r.sentinels || !meansEmpty(string(value)))
+		if out.Yes {
 			out.Value, err = r.element(value)
 		}
 	case objects.Acquire:
 		out.Yes = value != "false"
 	case objects.Get:
-		if ok, expected = value == null || value.isString(), "a string"; value != null {
+		ok, expected = value == null || value.isString(), "a string"
+		if value != null {
 			out.Value = value.unquoted()
 		}
 	case objects.Balances:

@@ -66,7 +66,8 @@ func (s *source) extend() error {
 	s.text, s.at = slices.Grow(append(s.text[:0], s.text[s.at:]...), size-kept), 0
 	for len(s.text) < size && !s.ended {
 		n, err := s.in.Read(s.text[len(s.text):size])
-		if s.text, s.ended = s.text[:len(s.text)+n], err == io.EOF; err != nil && !s.ended {
+		s.text, s.ended = s.text[:len(s.text)+n], err == io.EOF
+		if err != nil && !s.ended {
 			return err
 		}
 	}

@@ -76,7 +76,8 @@ func (t *texts) any(f form) (text string, err error) {
 	kind := 1
 	switch text = string(f); {
 	case f.isString():
-		if kind = 0; strings.HasPrefix(text[1:], hexMark) {
+		kind = 0
+		if strings.HasPrefix(text[1:], hexMark) {
 			text, err = fromString(f.unquoted())
 		} else {
 			text = f.unquoted()
@@ -90,7 +91,8 @@ func (t *texts) any(f form) (text string, err error) {
 	case f.isComposite():
 		text = f.sorted()
 	}
-	if t.initials[kind] |= initial(text); t.seen == nil || err != nil {
+	t.initials[kind] |= initial(text)
+	if t.seen == nil || err != nil {
 		return text, err
 	}
 	seen := t.seen[text]

@@ -76,7 +76,8 @@ func (c *checking) lazily(p *problem) (result decision, full bool) {
 			return result, full
 		}
 		c.bound = boundOf(z.budget)
-		if o.MaxSteps -= way.budget - z.budget; o.MaxSteps <= 0 {
+		o.MaxSteps -= way.budget - z.budget
+		if o.MaxSteps <= 0 {
 			c.bound = budget.ErrSteps
 			break
 		}

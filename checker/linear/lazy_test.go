@@ -58,7 +58,8 @@ func (g guess) after(op *history.Operation) (guess, bool) {
 	case history.CASValue:
 		holds = g.exists && g.value == op.ExpectValue
 	case history.CASVersion:
-		if before, holds = g.is(op.ExpectVersion); !g.exists {
+		before, holds = g.is(op.ExpectVersion)
+		if !g.exists {
 			holds = false
 		}
 	}

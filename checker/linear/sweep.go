@@ -89,7 +89,8 @@ func (c *checking) byStates(ops []*history.Operation, horizon int64) (result dec
 		if result != undecided {
 			return result, last
 		}
-		if o.MaxSteps = s.steps; o.MaxSteps <= 0 || c.stopped() {
+		o.MaxSteps = s.steps
+		if o.MaxSteps <= 0 || c.stopped() {
 			break
 		}
 	}

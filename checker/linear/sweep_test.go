@@ -70,9 +70,11 @@ func register(rng *rand.Rand, n, clients, values int, lossy float64) *history.Hi
 				effect(c)
 			}
 			rec.Complete(c.id, history.Unknown, history.Result{}, "", 0)
-		} else if effect(c); rng.IntN(2) == 0 {
-			continue // it took effect, and responds later
 		} else {
+			effect(c)
+			if rng.IntN(2) == 0 {
+				continue // it took effect, and responds later
+			}
 			rec.Complete(c.id, history.OK, c.res, "", 0)
 		}
 		busy = slices.Delete(busy, at, at+1)

@@ -109,7 +109,8 @@ func TestBankAgreesWithItsDefinition(t *testing.T) {
 			if o.Action != objects.Balances || o.Return == objects.Never {
 				continue
 			}
-			if o.Accounts = slices.Clone(o.Accounts); r.IntN(4) == 0 {
+			o.Accounts = slices.Clone(o.Accounts)
+			if r.IntN(4) == 0 {
 				change := []int64{1, 20, math.MinInt64}[r.IntN(3)]
 				o.Accounts[0].Balance += change
 				o.Accounts[1].Balance -= change * r.Int64N(2)
@@ -120,7 +121,8 @@ func TestBankAgreesWithItsDefinition(t *testing.T) {
 				sum.Add(sum, big.NewInt(a.Balance))
 				broken = broken || a.Missing || a.Balance < 0 && !options.NegativeBalances
 			}
-			if reads++; broken || sum.Cmp(big.NewInt(total)) != 0 {
+			reads++
+			if broken || sum.Cmp(big.NewInt(total)) != 0 {
 				wrong++
 			}
 		}

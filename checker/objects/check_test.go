@@ -41,13 +41,15 @@ func (s *simulated) do(o *objects.Operation) {
 	case objects.Enqueue, objects.Append:
 		s.values = append(s.values, o.Value)
 	case objects.Dequeue:
-		if o.Yes = len(s.values) > 0; o.Yes {
+		o.Yes = len(s.values) > 0
+		if o.Yes {
 			o.Value, s.values = s.values[0], s.values[1:]
 		}
 	case objects.Members, objects.Read:
 		o.Values = slices.Clone(s.values)
 	case objects.Acquire:
-		if o.Yes = s.owner == ""; o.Yes {
+		o.Yes = s.owner == ""
+		if o.Yes {
 			s.owner = o.Value
 		}
 	case objects.Release:

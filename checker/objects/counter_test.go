@@ -84,7 +84,8 @@ func coarsenTimes(r *rand.Rand, ops []objects.Operation) {
 		return
 	}
 	for i := range ops {
-		if ops[i].Call /= 4; ops[i].Return != objects.Never {
+		ops[i].Call /= 4
+		if ops[i].Return != objects.Never {
 			ops[i].Return = ops[i].Return/4 + 1
 		}
 	}

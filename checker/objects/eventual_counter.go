@@ -20,7 +20,8 @@ func eventualCounter(c *checking, ops []*Operation, finals *finalReads) decision
 			continue
 		}
 		if expected == nil || !expected.appliesTo(o) {
-			if expected = newCounterOutcomes(ops, o); !c.budget.Spend(int64(len(ops) / eventualScansPerStep)) {
+			expected = newCounterOutcomes(ops, o)
+			if !c.budget.Spend(int64(len(ops) / eventualScansPerStep)) {
 				return decision{undecided: true}
 			}
 		}
@@ -48,7 +49,8 @@ func counterAttempted(ops []*Operation) decision {
 	}
 	called := make([]counterSums, len(ops)+1)
 	for i, o := range ops {
-		if called[i+1] = called[i]; o.Action == Add {
+		called[i+1] = called[i]
+		if o.Action == Add {
 			called[i+1].add(o.Number)
 		}
 	}

@@ -55,7 +55,8 @@ func gossipHistory(r *rand.Rand, update func(n int) objects.Operation, read, los
 		clients: 5, operations: 40, unknown: 0.1,
 		request: func(n int) objects.Operation { return []objects.Operation{update(n), read}[r.IntN(2)] },
 		step: func(o *objects.Operation, _ int) bool {
-			if s.execute(o); o.Action == read.Action {
+			s.execute(o)
+			if o.Action == read.Action {
 				lastRead = len(s.log)
 			}
 			if len(s.log) > 0 {

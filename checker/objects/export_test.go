@@ -25,7 +25,8 @@ func SearchAlone(ops []Operation, steps int) (legal, decided bool) {
 	legal = porcupine.CheckOperations(porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, _ any) (bool, any) {
-			if steps--; steps < 0 {
+			steps--
+			if steps < 0 {
 				return false, state // ends the search
 			}
 			next, fits := apply(m, state.(string), input.(*Operation))

@@ -145,7 +145,8 @@ func (h *lockHistory) pair(known *lockTimeline) *lockPairing {
 func (p *lockPairing) addOwner(owner int, w lockOwner, known *lockTimeline) {
 	add := func(acquire, release *Operation) {
 		s := newLockSection(owner, acquire, release)
-		if p.likely = append(p.likely, s); !w.concurrent {
+		p.likely = append(p.likely, s)
+		if !w.concurrent {
 			p.certain = append(p.certain, s)
 		}
 	}

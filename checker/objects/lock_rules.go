@@ -134,7 +134,8 @@ func (h *lockHistory) checkFailures(t *lockTimeline) decision {
 		// Only a section that begins with an unknown acquire can explain the failure. It may last
 		// until the next certain section.
 		next := t.endedAfter(o.Return, nil)
-		if covered = Never; next != nil {
+		covered = Never
+		if next != nil {
 			covered = next.latestStart()
 		}
 		if acquire, _ := spares.take(o.Return, covered); acquire == nil {

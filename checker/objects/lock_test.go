@@ -25,14 +25,16 @@ func lockHistory(r *rand.Rand, w workload, blocking bool, name func(client, inde
 	}
 	w.execute = func(o *objects.Operation, unknown bool) bool {
 		if o.Action == objects.Acquire {
-			if o.Yes = holder == ""; o.Yes {
+			o.Yes = holder == ""
+			if o.Yes {
 				holder = o.Value
 			}
 			unsure[o.Client] = o.Yes || unknown
 			return true
 		}
 		held := holder == o.Value
-		if unsure[o.Client] = unknown && r.IntN(2) == 0; held {
+		unsure[o.Client] = unknown && r.IntN(2) == 0
+		if held {
 			holder = ""
 		}
 		return held
@@ -65,7 +67,8 @@ func arbitraryLockHistory(r *rand.Rand) []objects.Operation {
 		if r.IntN(2) == 0 {
 			o.Action = objects.Release
 		}
-		if o.Yes = r.IntN(2) == 0; r.IntN(len(ops)) >= i-2 {
+		o.Yes = r.IntN(2) == 0
+		if r.IntN(len(ops)) >= i-2 {
 			o.Return = objects.Never
 		}
 	}

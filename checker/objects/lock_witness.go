@@ -36,7 +36,8 @@ func placeLockSections(sections []lockSection) []lockPlacement {
 			at = s.latestStart()
 		}
 		if n := sort.Search(len(fixed), func(i int) bool { return fixed[i].from >= at }); n > 0 && at < fixed[n-1].to {
-			if at = fixed[n-1].to; at > s.latestStart() {
+			at = fixed[n-1].to
+			if at > s.latestStart() {
 				at = fixed[n-1].from
 			}
 		}
@@ -62,7 +63,8 @@ func (h *lockHistory) witness(sections []lockSection) []*Operation {
 		for lockCalledBy(failures, until) {
 			order, deadlines = append(order, lockShift(&failures)), deadlines[1:]
 		}
-		if releaseSlot = len(order); until != Never {
+		releaseSlot = len(order)
+		if until != Never {
 			order = append(order, release)
 		}
 		return acquireSlot, releaseSlot
@@ -96,7 +98,8 @@ func (h *lockHistory) witness(sections []lockSection) []*Operation {
 	spares := h.spend(uses, order)
 	for _, g := range gaps {
 		acquire, release := spares.take(g.acquireBy, g.releaseBy)
-		if order[g.acquireSlot] = acquire; g.releaseBy != Never {
+		order[g.acquireSlot] = acquire
+		if g.releaseBy != Never {
 			order[g.releaseSlot] = release
 		}
 	}
@@ -115,7 +118,8 @@ func (h *lockHistory) replay(order []*Operation) bool {
 		if !fits {
 			return false
 		}
-		if state, now = next, max(now, o.Call); o.answered() {
+		state, now = next, max(now, o.Call)
+		if o.answered() {
 			answered++
 		}
 	}

@@ -36,7 +36,8 @@ func findMember(state, value string) (start, end int) {
 		if member > value {
 			break
 		}
-		if end = len(state) - len(rest); member == value {
+		end = len(state) - len(rest)
+		if member == value {
 			return start, end
 		}
 		start = end

@@ -58,11 +58,13 @@ func newQueueTimeline(items []queueItem, unknown []*Operation) *queueTimeline {
 	for i, o := range order {
 		it := items[o.index]
 		if it.dequeue == nil && len(unknown) > 0 {
-			if it.leaves = unknown[0].Call; unknown[0].Action != Drain {
+			it.leaves = unknown[0].Call
+			if unknown[0].Action != Drain {
 				unknown = unknown[1:]
 			}
 		}
-		if t.items[i] = it; it.leaves > t.items[slowest].leaves {
+		t.items[i] = it
+		if it.leaves > t.items[slowest].leaves {
 			slowest = i
 		}
 		t.enqueued[i], t.slowest[i] = o.time, int32(slowest)
@@ -140,7 +142,8 @@ func (t *queueTimeline) explainEmpty(o, start *Operation) decision {
 	for time := start.Call; time <= o.Return; count++ {
 		i := t.lastToLeave(time)
 		it := t.items[i]
-		if time = it.leaves; it.dequeue == nil {
+		time = it.leaves
+		if it.dequeue == nil {
 			unseen = i
 		}
 		if count < queueMaxListed {
@@ -179,7 +182,8 @@ func (t *queueTimeline) explainUnknown(d decision, i int, deadline int64) decisi
 	missing, listed := 1, min(n, queueMaxListed)
 	for _, it := range slices.Backward(t.items[:i]) {
 		if it.dequeue == nil {
-			if missing++; missing <= listed+1 {
+			missing++
+			if missing <= listed+1 {
 				d.core = append(d.core, it.enqueue)
 			}
 		}

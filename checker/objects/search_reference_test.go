@@ -43,7 +43,8 @@ func referenceLegal(ops []objects.Operation) bool {
 				continue
 			}
 			unknown, empty := o.Return == objects.Never, c.state == ""
-			switch next.done |= 1 << i; {
+			next.done |= 1 << i
+			switch {
 			case o.Action == objects.Enqueue, o.Action == objects.Acquire && empty && (unknown || o.Yes):
 				next.state += o.Value
 			case o.Action == objects.Acquire && !empty && !o.Yes, o.Action == objects.Dequeue && empty && !o.Yes:
@@ -113,14 +114,17 @@ func (w workload) run(r *rand.Rand) []objects.Operation {
 			ops, open = append(ops, o), open+1
 		case c.phase == 1 && w.blocked != nil && len(ops) < w.operations && w.blocked(&ops[c.op]):
 		case c.phase == 1:
-			if c.phase = 2; !c.unknown || r.IntN(2) == 0 {
+			c.phase = 2
+			if !c.unknown || r.IntN(2) == 0 {
 				c.refused = !w.execute(&ops[c.op], c.unknown)
 			}
 		case c.phase == 2:
 			o := &ops[c.op]
-			switch c.phase, open = 0, open-1; {
+			c.phase, open = 0, open-1
+			switch {
 			case c.unknown:
-				if o.Yes, o.Values = false, nil; o.Action == objects.Dequeue {
+				o.Yes, o.Values = false, nil
+				if o.Action == objects.Dequeue {
 					o.Value = ""
 				}
 			case c.refused:
@@ -144,12 +148,14 @@ func disturbTimes(r *rand.Rand, ops []objects.Operation) []objects.Operation {
 			o.Return = objects.Never
 		case 2:
 			for k := range ops {
-				if ops[k].Call /= 3; ops[k].Return != objects.Never {
+				ops[k].Call /= 3
+				if ops[k].Return != objects.Never {
 					ops[k].Return = max(ops[k].Return/3, ops[k].Call+1)
 				}
 			}
 		default:
-			if o.Call = ops[r.IntN(len(ops))].Call + r.Int64N(5) - 2; o.Return != objects.Never {
+			o.Call = ops[r.IntN(len(ops))].Call + r.Int64N(5) - 2
+			if o.Return != objects.Never {
 				o.Return = o.Call + 1 + r.Int64N(1<<r.IntN(6))
 			}
 		}

@@ -77,7 +77,8 @@ type endingContext struct {
 }
 
 func (c *endingContext) Err() error {
-	if c.polls--; c.polls == 0 {
+	c.polls--
+	if c.polls == 0 {
 		c.end()
 	}
 	return c.Context.Err()

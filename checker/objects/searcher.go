@@ -162,7 +162,8 @@ func (s *searcher) run() (legal bool, err error) {
 		}
 		f := &path[len(path)-1]
 		if !s.advance(f) {
-			if path = path[:len(path)-1]; len(path) > 0 {
+			path = path[:len(path)-1]
+			if len(path) > 0 {
 				s.undo(path[len(path)-1].tried)
 			}
 			continue
@@ -171,7 +172,8 @@ func (s *searcher) run() (legal bool, err error) {
 		if !fits {
 			continue
 		}
-		if s.take(f.tried); s.events.empty() {
+		s.take(f.tried)
+		if s.events.empty() {
 			return true, nil
 		}
 		path = append(path, s.enter(next))
@@ -299,7 +301,8 @@ func (s *searcher) try(move int, state string) (next string, fits bool) {
 func (s *searcher) take(move int) {
 	if k := move - len(s.moves); k >= 0 {
 		if c := &s.classes[k]; !c.repeats {
-			if c.used++; c.used == len(c.calls) {
+			c.used++
+			if c.used == len(c.calls) {
 				s.unused.remove(k)
 			}
 		}

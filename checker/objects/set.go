@@ -229,7 +229,8 @@ type setAnomaly struct {
 }
 
 func (a *setAnomaly) add(value string, evidence ...*Operation) {
-	if a.values = append(a.values, value); a.core == nil {
+	a.values = append(a.values, value)
+	if a.core == nil {
 		a.core = slices.Clone(evidence)
 	}
 }

@@ -217,7 +217,8 @@ func TestLongSetsAreDecided(t *testing.T) {
 func TestSetSearchFindsALateViolation(t *testing.T) {
 	ops := largeSetWorkloads[2].largeHistory(3000, false)
 	for i := range ops {
-		if ops[i].Call *= 10; ops[i].Return != objects.Never {
+		ops[i].Call *= 10
+		if ops[i].Return != objects.Never {
 			ops[i].Return *= 10
 		}
 	}

@@ -134,7 +134,8 @@ func newStringBlock(writes []*Operation, links []stringLink, w int32) (stringBlo
 				return b, conflict
 			}
 		}
-		if w = link.next; w == 0 {
+		w = link.next
+		if w == 0 {
 			b.done = b.firstDone.Return
 			return b, nil
 		}
@@ -182,7 +183,8 @@ func stringOverlap(initial *Operation, blocks []stringBlock) *stringConflict {
 		if preceding > 0 && b.done < latest[preceding-1].lastCalled.Call {
 			return stringExplainOverlap(initial, latest[preceding-1], b)
 		}
-		if latest[i] = b; i > 0 && latest[i-1].lastCalled.Call > b.lastCalled.Call {
+		latest[i] = b
+		if i > 0 && latest[i-1].lastCalled.Call > b.lastCalled.Call {
 			latest[i] = latest[i-1]
 		}
 	}

@@ -120,7 +120,8 @@ func (p *stringParser) index(writes []int32) stringPieces {
 	for i, e := range entries {
 		if last == nil || last.text != e.text {
 			pieces = append(pieces, stringPiece{text: e.text, writes: sorted[i:i], prefix: last.longestPrefixOf(e.text)})
-			if last = &pieces[len(pieces)-1]; last.prefix != nil {
+			last = &pieces[len(pieces)-1]
+			if last.prefix != nil {
 				last.prefix.extended = true
 			}
 		}
@@ -175,7 +176,8 @@ func (p *stringParser) try(piece *stringPiece, offset int, from, to, called int6
 		p.steps++
 		i := sort.Search(len(piece.writes), func(i int) bool { return p.writes[piece.writes[i]].Call > to }) - 1
 		for i >= 0 {
-			if p.steps++; p.steps > p.limit {
+			p.steps++
+			if p.steps > p.limit {
 				return false
 			}
 			w := piece.writes[i]

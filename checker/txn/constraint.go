@@ -124,7 +124,8 @@ func (s *search) otherSource(r *read, o obstacle) constraint {
 				if !s.budget.Spend(1) || x.txn == r.txn || !s.agrees(r, w) || x.version != 0 && x.version < o.version {
 					continue
 				}
-				if most--; most < 0 {
+				most--
+				if most < 0 {
 					s.truncated[r.txn] = true
 					break
 				}

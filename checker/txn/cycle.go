@@ -115,7 +115,8 @@ func nameOf(hops []hop) Anomaly {
 	var all fact
 	missed, adjacent := 0, false
 	for i, h := range hops {
-		if all |= h.fact; h.fact&rw != 0 {
+		all |= h.fact
+		if h.fact&rw != 0 {
 			missed++
 			adjacent = adjacent || hops[(i+1)%len(hops)].fact&rw != 0
 		}
@@ -197,7 +198,8 @@ func (f *finder) components(nodes []int32, c class) (found [][]state) {
 					found = append(found, slices.Sorted(slices.Values(members)))
 				}
 			}
-			if path = path[:len(path)-1]; len(path) > 0 {
+			path = path[:len(path)-1]
+			if len(path) > 0 {
 				above := path[len(path)-1].state
 				f.low[above] = min(f.low[above], f.low[s])
 			}
@@ -222,7 +224,8 @@ func (f *finder) reset(nodes []int32) int32 {
 func (f *finder) close(stack []state, root state) (rest, members []state) {
 	f.last++
 	for at := len(stack) - 1; ; at-- {
-		if f.component[stack[at]] = f.last; stack[at] == root {
+		f.component[stack[at]] = f.last
+		if stack[at] == root {
 			return stack[:at], stack[at:]
 		}
 	}

@@ -95,7 +95,8 @@ func (d *definition) extend() bool {
 		n := len(d.order)
 		d.order, d.states = append(d.order, t), append(d.states, applied(d.states[n], t, n, len(t.Ops)))
 		found := d.extend()
-		if d.order, d.states = d.order[:n], d.states[:n+1]; found {
+		d.order, d.states = d.order[:n], d.states[:n+1]
+		if found {
 			return true
 		}
 	}
@@ -198,7 +199,8 @@ func (d *definition) observes(place int, seen []observation, oldest, newest int,
 		if slices.ContainsFunc(tried, func(c []claim) bool { return slices.Equal(c, more) }) {
 			continue
 		}
-		if tried = append(tried, more); d.observes(place, seen[1:], oldest, newest, more, rest) {
+		tried = append(tried, more)
+		if d.observes(place, seen[1:], oldest, newest, more, rest) {
 			return true
 		}
 	}
@@ -235,7 +237,8 @@ func (d *definition) dirtyRead(reader *history.Transaction, seen history.TxnOp, 
 		if count(func(_ *history.Transaction, op history.TxnOp) bool { return op.Value == e }) == 0 {
 			return false
 		}
-		if times[e]++; times[e] > count(func(t *history.Transaction, op history.TxnOp) bool { return op.Value == e && t.Outcome != history.OK }) {
+		times[e]++
+		if times[e] > count(func(t *history.Transaction, op history.TxnOp) bool { return op.Value == e && t.Outcome != history.OK }) {
 			committed = append(committed, e)
 		}
 	}

@@ -55,7 +55,8 @@ func guessedHistory(rng *rand.Rand, deletes bool) *history.History {
 			switch values := written[key]; rng.IntN(5) {
 			case 0, 1:
 				op := history.TxnOp{Kind: history.Get, Key: key}
-				if op.Found = len(values) > 0 && rng.IntN(8) > 0; op.Found {
+				op.Found = len(values) > 0 && rng.IntN(8) > 0
+				if op.Found {
 					op.Value = values[rng.IntN(len(values))]
 				}
 				ops = append(ops, op)

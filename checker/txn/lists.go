@@ -55,7 +55,8 @@ func (r *resolver) appended(l *list, key int32) {
 			if repeated == nil {
 				repeated = map[string]int32{}
 			}
-			if repeated[e]++; repeated[e] == o.n+1 {
+			repeated[e]++
+			if repeated[e] == o.n+1 {
 				r.reportRead(l.read, Duplicate, o.first, "but %s was appended only %d times", quote(e), o.n)
 			}
 		case r.writes[o.first].listed:

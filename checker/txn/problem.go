@@ -254,7 +254,8 @@ func (p *problem) beforeOwn(w, what int32) int32 {
 		good = what == absent
 	} else if what >= 0 {
 		it := &p.items[what]
-		if good = it.version == 0 || own.version == 0 || it.version == own.version; good && own.version == 0 {
+		good = it.version == 0 || own.version == 0 || it.version == own.version
+		if good && own.version == 0 {
 			own.version = it.version
 			p.highest[own.key] = max(p.highest[own.key], it.version)
 		}
@@ -262,8 +263,10 @@ func (p *problem) beforeOwn(w, what int32) int32 {
 			good = good && (it.anything || it.value == own.value && len(it.list) == 0)
 		} else if others, ok := p.withoutOwn(own, it.list); !ok {
 			good = false
-		} else if rest = absent; len(others) > 0 {
+		} else if len(others) > 0 {
 			rest = p.found(item{list: others})
+		} else {
+			rest = absent
 		}
 	}
 	if !good {

@@ -203,7 +203,8 @@ func (s *search) source(r *read) int32 {
 	}
 	best, bestAt, end := open, int32(-1), s.Position(s.snapshot(r.txn))
 	if s.agrees(r, initially) {
-		if best = initially; s.level == readCommitted {
+		best = initially
+		if s.level == readCommitted {
 			return best
 		}
 	}

@@ -188,7 +188,8 @@ func (s *search) run(reached func(txns int)) bool {
 		}
 		violated := s.replay()
 		if violated == nil {
-			if s.at++; s.at%1024 == 0 {
+			s.at++
+			if s.at%1024 == 0 {
 				reached(int(int64(s.at) * int64(len(s.txns)) / int64(n)))
 			}
 			continue
@@ -241,7 +242,8 @@ func (s *search) verify(repaired bool) bool {
 	lastCall := int64(0)
 	for _, node := range s.Nodes() {
 		if t, ok := s.txnAt(node); ok && s.level == strictSerializable && s.committed(t) {
-			if lastCall = max(lastCall, s.txns[t].call); s.txns[t].ret < lastCall {
+			lastCall = max(lastCall, s.txns[t].call)
+			if s.txns[t].ret < lastCall {
 				return false
 			}
 		}

@@ -295,14 +295,16 @@ func (s *simulation) execute(op *history.TxnOp, state view, wrote map[string]cel
 	now := cell{found: true, value: op.Value, version: version}
 	switch op.Kind {
 	case history.Get:
-		if op.Found = old.found; old.found {
+		op.Found = old.found
+		if old.found {
 			op.Value, op.List, op.Version = old.value, old.list, old.version
 		}
 		return
 	case history.Append:
 		now.value, now.list = "", append(slices.Clone(old.list), op.Value)
 	case history.Erase:
-		if op.Found = old.found; !old.found {
+		op.Found = old.found
+		if !old.found {
 			return
 		}
 		now = cell{version: version}

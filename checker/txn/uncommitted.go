@@ -133,7 +133,8 @@ func (d *dirtyReads) filterList(i int32) bool {
 			if dropped == nil {
 				dropped = map[string]int{}
 			}
-			if dropped[e]++; dropped[e] > ws.uncommitted {
+			dropped[e]++
+			if dropped[e] > ws.uncommitted {
 				d.reportRead(i, Duplicate, ws.first, "which has %s more often than it was appended", quote(e))
 				return false
 			}

@@ -142,7 +142,8 @@ func (r *register) cycle(at int32) []int32 {
 	var items []int32
 	for start := at; ; {
 		items = append(items, r.clusters[at].writer)
-		if at = r.clusters[at].follows; at == start || at == none {
+		at = r.clusters[at].follows
+		if at == start || at == none {
 			return items
 		}
 	}

@@ -107,7 +107,8 @@ func firing(t *testing.T, input string) (minutes [][]string) {
 				if !known {
 					began = at
 				}
-				if active[labels] = began; at-began >= time.Duration(r.For) {
+				active[labels] = began
+				if at-began >= time.Duration(r.For) {
 					names = append(names, r.Alert)
 				}
 			}

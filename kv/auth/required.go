@@ -51,13 +51,15 @@ func requiredBy(m protoreflect.Message) (all Permissions, err error) {
 	}
 	addRule := func(name protoreflect.FullName) {
 		required, known := rules[name]
-		if all |= required; !known && err == nil {
+		all |= required
+		if !known && err == nil {
 			err = unsupported("this node has no rule for %s", name)
 		}
 	}
 	addNested := func(nested protoreflect.Message) {
 		required, nestedErr := requiredBy(nested)
-		if all |= required; err == nil {
+		all |= required
+		if err == nil {
 			err = nestedErr
 		}
 	}

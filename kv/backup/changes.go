@@ -56,7 +56,8 @@ func Changes(chain *Chain, h *Header, newer iter.Seq2[Entry, error]) iter.Seq2[E
 				yield(Entry{}, ChainError{errDiverged})
 				return
 			case !closeEnough(was.TTL, e.TTL) || was.Leased != e.Leased || was.Lease != e.Lease:
-				if e.Value, e.ttlOnly = nil, true; !yield(e, nil) {
+				e.Value, e.ttlOnly = nil, true
+				if !yield(e, nil) {
 					return
 				}
 			}

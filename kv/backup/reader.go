@@ -216,7 +216,8 @@ func (r *reader) entry() (Entry, error) {
 	if !ok || len(e.Key) == 0 || !valued && r.header.Full() || e.Deleted() && e.TTL != 0 || bytes.Compare(e.Key, r.last) <= 0 {
 		return Entry{}, r.damaged("a block with an impossible key")
 	}
-	if r.last = e.Key; valued {
+	r.last = e.Key
+	if valued {
 		r.totals.Keys++
 	} else if e.Deleted() {
 		r.totals.Deleted++

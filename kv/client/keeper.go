@@ -84,7 +84,8 @@ func (k *keeper) turn(results []flightResult) (ops []core.Op, next env.Instant) 
 		}
 		k.kept.Done(now, d.tag, r, d.Err)
 	}
-	if ops = k.kept.Ops(now); k.kept.Ended(now) {
+	ops = k.kept.Ops(now)
+	if k.kept.Ended(now) {
 		return nil, 0
 	}
 	return ops, k.kept.Deadline()

@@ -125,7 +125,8 @@ func (a *acquisition) run(ctx context.Context) error {
 		case !core.CanRequeue(err):
 			return err
 		}
-		if previous = err; a.options.OnRetry != nil {
+		previous = err
+		if a.options.OnRetry != nil {
 			a.options.OnRetry(err)
 		}
 		select {

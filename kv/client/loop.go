@@ -70,7 +70,8 @@ func (b *mailbox) post(e event) (posted, closed bool) {
 		return false, closed
 	}
 	if e.kind == evSubmit {
-		if b.submits++; b.submits == 1 {
+		b.submits++
+		if b.submits == 1 {
 			b.first.Store(int64(b.now()))
 		}
 	}

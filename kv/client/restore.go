@@ -63,7 +63,8 @@ const (
 // deadline, Config.RequestTimeout applies to each request.
 func (c *Client) Restore(ctx context.Context, id, base uint64) (*Restore, error) {
 	r := c.newRestore(id, "restore", "repeat the restore with the same id to continue it")
-	if r.base = base; id == 0 || base == 0 {
+	r.base = base
+	if id == 0 || base == 0 {
 		return nil, r.failure(core.ReasonInvalid, Failed, "", errors.New("a restore needs an id and a base of at least 1"))
 	}
 	if err := r.request(ctx, r.core.Table()); err != nil {

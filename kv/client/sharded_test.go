@@ -153,7 +153,8 @@ func TestScanReturnsEachKeyOnce(t *testing.T) {
 			for _, p := range page.Pairs {
 				seen[string(p.Key)]++
 			}
-			if cursor = page.Next; cursor == nil {
+			cursor = page.Next
+			if cursor == nil {
 				break
 			}
 		}

@@ -54,7 +54,8 @@ func (c *Client) WatchMap(ctx context.Context, spec WatchSpec) iter.Seq2[*Watche
 			if !changes.Synced || complete && len(m.Changed) == 0 {
 				continue
 			}
-			if complete = true; !yield(m, nil) {
+			complete = true
+			if !yield(m, nil) {
 				return
 			}
 			clear(m.Changed)

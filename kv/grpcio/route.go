@@ -146,7 +146,8 @@ func (s *leaderSearch) send(ctx context.Context, to *kvpb.RoutingNode) (resp *kv
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.readTimeout)
 	defer cancel()
-	if resp, responded = s.kv.forward.do(ctx, to, s.req); ctx.Err() != nil {
+	resp, responded = s.kv.forward.do(ctx, to, s.req)
+	if ctx.Err() != nil {
 		s.readTimeout *= 2
 	}
 	return resp, responded

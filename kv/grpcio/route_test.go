@@ -115,7 +115,8 @@ func TestUnaryCallWaitsForAPartitionToBePlaced(t *testing.T) {
 	asked := 0
 	node := routingNode{replicas: []*kvpb.RoutingNode{}, fakeNode: &fakeNode{answer: func(_ *kvpb.Request, reply func(*kvpb.Response)) {
 		resp := &kvpb.Response{Code: kvpb.Code_WRONG_PARTITION, Node: 1, Partition: 5}
-		if asked++; asked == 3 {
+		asked++
+		if asked == 3 {
 			resp.Code = kvpb.Code_OK
 		}
 		reply(resp)

@@ -200,7 +200,8 @@ func TestStreamStopsForSlowReader(t *testing.T) {
 	eventually(t, func() bool {
 		before := last
 		last = s.requests(t)
-		if still++; last == 0 || last != before {
+		still++
+		if last == 0 || last != before {
 			still = 0
 		}
 		return still == 50

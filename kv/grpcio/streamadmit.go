@@ -107,7 +107,8 @@ func (s *clientStream) fitting(reqs []sizedRequest) int {
 	for n, req := range reqs {
 		c := classOf(req.Request)
 		if c == classWatch {
-			if watches++; s.buffered > limit || watches > maxWatchesAtOnce {
+			watches++
+			if s.buffered > limit || watches > maxWatchesAtOnce {
 				return n
 			}
 			continue

@@ -42,7 +42,8 @@ func stringFormat(f frame) int {
 func (c *conversion) parse(f frame, format string) string {
 	i := 0
 	for i < len(format) && strings.IndexByte("-+ #0", format[i]) >= 0 {
-		if i++; i > 5 {
+		i++
+		if i > 5 {
 			f.fail("invalid format (repeated flags)")
 		}
 	}
@@ -53,7 +54,8 @@ func (c *conversion) parse(f frame, format string) string {
 		}
 		return n
 	}
-	if c.width = twoDigits(); byteAt(format, i) == '.' {
+	c.width = twoDigits()
+	if byteAt(format, i) == '.' {
 		i++
 		c.precision = twoDigits()
 	}

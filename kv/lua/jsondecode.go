@@ -192,7 +192,8 @@ func (d *jsonDecoder) readEscape(s string, out *buffer) (size int) {
 	}
 	r, size := codeUnit(s), unicodeEscapeSize
 	if utf16.IsSurrogate(r) {
-		if r, size = utf16.DecodeRune(r, codeUnit(s[size:])), 2*size; r == utf8.RuneError {
+		r, size = utf16.DecodeRune(r, codeUnit(s[size:])), 2*size
+		if r == utf8.RuneError {
 			r = -1
 		}
 	}

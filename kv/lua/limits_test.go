@@ -126,7 +126,8 @@ func TestGreedyScriptsRunOutOfMemory(t *testing.T) {
 		script, call := mustCompile(t, source), testCall(resp.V2)
 		before, reserved, grown := liveHeap(), 0, 0
 		call.Reserve = func(n int) error {
-			if reserved += n; grown == 0 && reserved >= l.memory-2*allowance {
+			reserved += n
+			if grown == 0 && reserved >= l.memory-2*allowance {
 				grown = liveHeap() - before
 			}
 			return nil

@@ -68,7 +68,8 @@ func (m *matcher) find(from int, anchored bool) (start, end int) {
 
 // match returns the end of the match of pattern[p:] at s.
 func (m *matcher) match(s, p int) int {
-	if m.depth++; m.depth > maxPatternDepth {
+	m.depth++
+	if m.depth > maxPatternDepth {
 		m.fail("pattern too complex")
 	}
 	for s != noMatch && p < len(m.pattern) {
@@ -197,7 +198,8 @@ func (m *matcher) balanced(s, p int) int {
 		m.step(s & 1)
 		switch m.subject[s] {
 		case m.pattern[p+1]:
-			if open--; open == 0 {
+			open--
+			if open == 0 {
 				return s + 1
 			}
 		case m.pattern[p]:

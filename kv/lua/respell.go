@@ -38,7 +38,8 @@ func nextToken(s string) (size int, text string) {
 	case c == '[':
 		size = max(longBracket(s), 1)
 	case strings.HasPrefix(s, "--"):
-		if size = 2 + longBracket(s[2:]); size == 2 { // The scanner takes --[= for a long comment.
+		size = 2 + longBracket(s[2:])
+		if size == 2 { // The scanner takes --[= for a long comment.
 			return span(s, func(c byte) bool { return c != '\n' && c != '\r' }), " "
 		}
 	case c == '"' || c == '\'':

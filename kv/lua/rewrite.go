@@ -73,10 +73,12 @@ func (r *rewriter) enter(node ast.PositionHolder) (outerLine int) {
 	if node.Line() > 0 {
 		r.line = node.Line()
 	}
-	if r.depth++; r.depth > maxNesting {
+	r.depth++
+	if r.depth > maxNesting {
 		r.fail("chunk has too many syntax levels")
 	}
-	if r.work += r.depth + len(r.scope) + len(r.constants); r.work > maxCompilerWork {
+	r.work += r.depth + len(r.scope) + len(r.constants)
+	if r.work > maxCompilerWork {
 		r.fail("the script is too complex to compile: pass its data as arguments")
 	}
 	return outerLine
@@ -253,7 +255,8 @@ func (r *rewriter) destination(target ast.Expr) destination {
 	if v == nil {
 		return destination{table: r.name(globalsName), key: r.text(name)}
 	}
-	if v.assigned = true; v.boxed {
+	v.assigned = true
+	if v.boxed {
 		return destination{table: r.name(name), key: r.one()}
 	}
 	return destination{local: name}

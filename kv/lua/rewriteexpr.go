@@ -133,7 +133,8 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 }
 
 func (r *rewriter) function(e *ast.FunctionExpr) ast.Expr {
-	if r.functions++; r.functions > maxFunctions {
+	r.functions++
+	if r.functions > maxFunctions {
 		r.fail("the script has more than %d functions", maxFunctions)
 	}
 	outerConstants, outerVarargs := r.constants, r.varargs

@@ -181,7 +181,8 @@ func structUnpack(f frame) int {
 			f.L.Pop(1)
 			s.size = int(min(toUint64(size), math.MaxInt32))
 		}
-		if offset += s.padding(offset); s.size > len(data)-offset {
+		offset += s.padding(offset)
+		if s.size > len(data)-offset {
 			return f.badArgument(2, "data string too short")
 		} else if f.count() == maxResults {
 			return f.fail("stack overflow (too many results)")
@@ -200,7 +201,8 @@ func (s *structFormat) unpack(data string) int {
 		s.push(str(field))
 	case 's':
 		text, _, found := strings.Cut(data, "\x00")
-		if s.scan(len(text)); !found {
+		s.scan(len(text))
+		if !found {
 			s.fail("unfinished string in data")
 		}
 		s.push(str(text))

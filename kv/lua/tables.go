@@ -100,7 +100,8 @@ func detach(v value) value {
 func (s *sandbox) length(t *table) int {
 	low := tablePart(t, arrayField).Len()
 	if index(t, low) == glua.LNil || index(t, low-1) == glua.LNil {
-		if low = s.constructedWithNil[t]; low > 0 && index(t, low) == glua.LNil {
+		low = s.constructedWithNil[t]
+		if low > 0 && index(t, low) == glua.LNil {
 			low = 0
 		}
 	}

@@ -150,7 +150,8 @@ func (x *executor) evaluateEach(ops []kvop.Op, res *Result) (computed bool, err 
 		}
 		if spec.computed {
 			computed = true
-			if rewritten += len(op.Value); x.limits.Observer.If(limit.ResultBytes, rewritten > x.limits.maxRewritten()) {
+			rewritten += len(op.Value)
+			if x.limits.Observer.If(limit.ResultBytes, rewritten > x.limits.maxRewritten()) {
 				res.Ops, res.Status = nil, StatusInvalid
 				return false, nil
 			}
@@ -306,7 +307,8 @@ func (x *executor) newResults(n int) []OpResult {
 // releaseScratch drops the block of results if it may refer to large values: its unused rest keeps
 // the values of all earlier results in it alive.
 func (x *executor) releaseScratch() {
-	if x.blockBytes += x.store.produced; x.blockBytes > maxScratch {
+	x.blockBytes += x.store.produced
+	if x.blockBytes > maxScratch {
 		x.block, x.blockBytes = nil, 0
 	}
 }

@@ -134,7 +134,8 @@ func TestAFailedInstallIsFatalAndAdvancesNothing(t *testing.T) {
 		s, id := stage(t, src, r.m)
 		n := 0
 		spy.before = func(string) error {
-			if n++; n == fail+1 {
+			n++
+			if n == fail+1 {
 				return errEngine
 			}
 			return nil
@@ -172,7 +173,8 @@ func TestReadsSeeTheOldOrTheNewState(t *testing.T) {
 	}
 	n := 0
 	spy.before = func(call string) error {
-		if n++; call == "apply" {
+		n++
+		if call == "apply" {
 			require.Equal(t, "old true false", look())
 		}
 		return nil

@@ -182,7 +182,8 @@ func (j Journal) Effects(lo, hi uint64, maxBytes int) (effects []Effect, last ui
 			return false
 		}
 		effects = append(effects, e)
-		if maxBytes -= len(key) + len(record); maxBytes <= 0 {
+		maxBytes -= len(key) + len(record)
+		if maxBytes <= 0 {
 			last = e.Index
 		}
 		return maxBytes > 0

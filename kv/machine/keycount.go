@@ -139,7 +139,8 @@ func (c *keyCounter) countData(from, to []byte, expiring []keyVersion) error {
 		if len(expiring) > 0 && expiring[0].version == version && bytes.Equal(expiring[0].key, key) {
 			c.count.Expiring++
 		}
-		if stopped = err; c.count.Keys%countStep == 0 && c.stop() {
+		stopped = err
+		if c.count.Keys%countStep == 0 && c.stop() {
 			stopped = ErrCountStopped
 		}
 		return stopped == nil

@@ -21,7 +21,8 @@ func (t *leaseTable) countForUser(user string, delta int) {
 	if user == "" {
 		return
 	}
-	if t.byUser[user] += delta; t.byUser[user] == 0 {
+	t.byUser[user] += delta
+	if t.byUser[user] == 0 {
 		delete(t.byUser, user)
 	}
 }

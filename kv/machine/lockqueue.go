@@ -140,7 +140,8 @@ func (q *LockQueue) waiter(m *queueMember) LockWaiter {
 
 // push adds a member at the end of the queue.
 func (q *LockQueue) push(m *queueMember) {
-	if m.ahead = q.last; m.ahead == nil {
+	m.ahead = q.last
+	if m.ahead == nil {
 		q.first = m
 	} else {
 		m.ahead.behind = m
@@ -188,7 +189,8 @@ func (x *lockQueues) add(q *LockQueue) {
 	if x.byPrefix == nil {
 		x.byPrefix = map[string]*LockQueue{}
 	}
-	if q.older, q.newer = x.newest, nil; q.older == nil {
+	q.older, q.newer = x.newest, nil
+	if q.older == nil {
 		x.oldest = q
 	} else {
 		q.older.newer = q

@@ -31,12 +31,14 @@ func (r *rig) scannedQueue(prefix []byte) (queue []machine.LockWaiter) {
 // checkQueue compares the index of a queue with a scan, and reports whether the queue has an index.
 func (r *rig) checkQueue(prefix []byte) bool {
 	q, err := r.m.LockQueue(prefix)
-	if require.NoError(r.t, err); q == nil {
+	require.NoError(r.t, err)
+	if q == nil {
 		return false
 	}
 	want := r.scannedQueue(prefix)
 	holder, found := q.Holder()
-	if require.Equal(r.t, len(want) > 0, found); found {
+	require.Equal(r.t, len(want) > 0, found)
+	if found {
 		require.Equal(r.t, want[0], holder)
 	}
 	for i, own := range want {

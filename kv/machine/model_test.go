@@ -282,7 +282,8 @@ func (m *model) executeAll(index uint64, ops []kvop.Op, out []machine.OpResult) 
 			delete(m.data, string(op.Key))
 			out[i] = machine.OpResult{Found: is.Found, Version: index}
 		case kvop.Get:
-			if out[i] = is; op.Expiry {
+			out[i] = is
+			if op.Expiry {
 				out[i].TTL = m.left(op.Key)
 			}
 		case kvop.Expire:

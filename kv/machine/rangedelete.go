@@ -27,7 +27,8 @@ func evaluateDeleteRange(x *executor, _ evaluated, op *kvop.Op, res *OpResult) e
 		scanned += len(key) + len(value)
 		return fits()
 	})
-	if res.CondFailed = !fits(); !res.CondFailed {
+	res.CondFailed = !fits()
+	if !res.CondFailed {
 		res.Count = count
 	}
 	return err

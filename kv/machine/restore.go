@@ -114,7 +114,8 @@ func (r *restorer) end(c *Command, res *Result) {
 		return
 	}
 	if r.store.atLeast(feature.LevelBounds) {
-		if r.raise(min(c.Seq, MaxRestoreBase), res); res.Status != StatusOK {
+		r.raise(min(c.Seq, MaxRestoreBase), res)
+		if res.Status != StatusOK {
 			return
 		}
 	}

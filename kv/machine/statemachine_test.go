@@ -140,7 +140,8 @@ func drawLeased(t *rapid.T, op *kvop.Op) {
 		return
 	}
 	op.Delta = 0
-	if op.Kind = kvop.LeasedPut + kvop.Kind(max(0, kind-1)); op.Kind != kvop.LeasedPut {
+	op.Kind = kvop.LeasedPut + kvop.Kind(max(0, kind-1))
+	if op.Kind != kvop.LeasedPut {
 		op.Value = nil
 	}
 	if kind > 0 {

@@ -40,7 +40,8 @@ func (m *Machine) Usage() (u Usage, err error) {
 		u.PreparedReadBytes += txn.readBytes
 	}
 	for _, l := range m.leases.byID {
-		if u.Leases++; l.user == "" {
+		u.Leases++
+		if l.user == "" {
 			continue
 		}
 		if u.LeasesByUser == nil {

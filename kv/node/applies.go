@@ -96,7 +96,8 @@ func (b *applyBatch) Done() {
 	for _, j := range b.jobs[:b.ran] {
 		j.Done()
 	}
-	if b.jobs = b.jobs[b.ran:]; len(b.jobs) > 0 {
+	b.jobs = b.jobs[b.ran:]
+	if len(b.jobs) > 0 {
 		b.lanes.tuning.Observer.Reached(limit.LaneResultBytes)
 		b.lanes.host.Submit(env.ApplyLane(b.lane), b)
 		return

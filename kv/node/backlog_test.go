@@ -27,7 +27,8 @@ func TestRenewalsOvertakeTheBacklog(t *testing.T) {
 				continue
 			}
 			req := putting(key, value)
-			if n++; inTxns {
+			n++
+			if inTxns {
 				req = txnOf(1, sessions[1], uint64(n), op(kvpb.OpKind_PUT, key, value), op(kvpb.OpKind_GET, keys[2], ""))
 			}
 			calls = append(calls, r.call(req))

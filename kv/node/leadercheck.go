@@ -95,7 +95,8 @@ func (c *leaderChecks) note(g *group) {
 	if g.confirming.round != 0 {
 		c.holdUntil = 0
 	}
-	if g.confirming = current; current.round != 0 {
+	g.confirming = current
+	if current.round != 0 {
 		c.begun = append(c.begun, g)
 	}
 }

@@ -154,7 +154,8 @@ func TestPartitionsShareTheConfirmationOfReads(t *testing.T) {
 	requireCodes(t, kvpb.Code_CODE_UNSPECIFIED, calls)
 	checks = 0
 	c.lost = func(e packet) bool {
-		if require.False(t, envelope.KindOf(e.payload) == envelope.KindRaft); envelope.KindOf(e.payload) == envelope.KindLeaderCheck {
+		require.False(t, envelope.KindOf(e.payload) == envelope.KindRaft)
+		if envelope.KindOf(e.payload) == envelope.KindLeaderCheck {
 			checks++
 		}
 		return false

@@ -130,7 +130,8 @@ func (l *lifecycle) recipient(from env.NodeID, id raft.GroupID, to raft.ReplicaI
 	}
 	if r := g.replica; r != nil {
 		// A node has at most one replica of a group, so the old replica must have been removed.
-		if r.Stop(); !r.Idle() {
+		r.Stop()
+		if !r.Idle() {
 			return nil
 		}
 	}

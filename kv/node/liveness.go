@@ -92,7 +92,8 @@ func (l *liveness) monitor(now env.Instant, g *group, id env.NodeID) {
 func (l *liveness) forget(g *group) {
 	for _, id := range g.dependsOn {
 		at, p := l.find(id)
-		if delete(p.dependents, g.id); len(p.dependents) == 0 {
+		delete(p.dependents, g.id)
+		if len(p.dependents) == 0 {
 			l.peers = slices.Delete(l.peers, at, at+1)
 		}
 	}
@@ -111,7 +112,8 @@ func (l *liveness) turn(now env.Instant) env.Instant {
 		}
 		l.host.Send(p.id, env.ChannelControl, envelope.AppendAlive(nil, l.incarnation))
 	}
-	if l.next = now.Add(l.cfg.HeartbeatInterval); len(l.peers) == 0 {
+	l.next = now.Add(l.cfg.HeartbeatInterval)
+	if len(l.peers) == 0 {
 		l.next = env.Never
 	}
 	return l.next

@@ -64,7 +64,8 @@ func sendFrames(ctx context.Context, local *localNode, r *remote, l *link, strea
 		frame.Hello = nil
 		clear(frame.Payloads)
 		frame.Payloads = frame.Payloads[:0]
-		if scratch = scratch[:0]; cap(scratch) > 4*maxFrameBytes {
+		scratch = scratch[:0]
+		if cap(scratch) > 4*maxFrameBytes {
 			scratch = nil
 		}
 		l.counters.sentFrames.Add(1)

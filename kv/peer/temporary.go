@@ -34,7 +34,8 @@ func (d *directory) addInbound(id env.NodeID, address string) (release func()) {
 	return func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if in.streams--; in.streams > 0 {
+		in.streams--
+		if in.streams > 0 {
 			return
 		}
 		delete(d.inbound, id)

@@ -294,7 +294,8 @@ func (v *verifier) addStream(h *kvpb.Hello) (release func()) {
 		if v.peers.lookup(id.node) != nil {
 			v.lastSeen[id.node] = time.Now()
 		}
-		if p.streams--; p.streams == 0 {
+		p.streams--
+		if p.streams == 0 {
 			delete(v.processes, id)
 		}
 	}

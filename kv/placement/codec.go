@@ -220,7 +220,8 @@ func (r *reader) cluster() Cluster {
 func (r *reader) node() Node {
 	n := Node{ID: r.Upto(maxNode)}
 	state := r.Upto(forcedState)
-	if n.State = NodeState(state); state == forcedState {
+	n.State = NodeState(state)
+	if state == forcedState {
 		n.State, n.Forced = Draining, true
 	}
 	n.Store, n.Weight = r.Number(), uint32(r.Upto(1<<16))

@@ -31,7 +31,8 @@ func Bootstrap(s *State, c Cluster, initial []Node) (Txn, error) {
 	c.Level = max(c.Level, feature.LevelFirst)
 	if s.Bootstrapped() {
 		c.Level, c.KeyTags = s.Cluster.Level, s.Cluster.KeyTags
-		if c.Version = s.Cluster.Version; c != s.Cluster {
+		c.Version = s.Cluster.Version
+		if c != s.Cluster {
 			return Txn{}, refused("the cluster exists, with %d partitions, %d replicas and name %q; these never change",
 				s.Cluster.Partitions, s.Cluster.Replicas, s.Cluster.Name)
 		}

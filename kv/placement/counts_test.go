@@ -15,7 +15,8 @@ func TestCountsShowWhatIsMissing(t *testing.T) {
 		c := r.d.Counts(r.now, r.state())
 		total := 0
 		for phase, n := range c.Groups {
-			if total += n; n == 0 {
+			total += n
+			if n == 0 {
 				delete(c.Groups, phase)
 			}
 		}

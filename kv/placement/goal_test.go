@@ -16,7 +16,8 @@ func TestPartitionsAreCreatedOnResponsiveNodes(t *testing.T) {
 	created := 0
 	for {
 		n := len(r.write())
-		if created += n; n == 0 {
+		created += n
+		if n == 0 {
 			break
 		}
 		require.LessOrEqual(t, n, maxOps-1)

@@ -213,7 +213,8 @@ func (c *chaos) heal() {
 	}
 	n := c.node()
 	was := n.up
-	if n.up = false; rapid.Bool().Draw(c.rt, "away") && len(c.ring()) > 0 && c.expendable(n.id, (*simGroup).alive) {
+	n.up = false
+	if rapid.Bool().Draw(c.rt, "away") && len(c.ring()) > 0 && c.expendable(n.id, (*simGroup).alive) {
 		c.seen["away"]++
 		return
 	}

@@ -198,7 +198,8 @@ func (p *Partition) check() error {
 	}
 	initial := make([]uint64, len(p.Initial))
 	for i, r := range p.Initial {
-		if initial[i] = r.Node; r.Store == 0 {
+		initial[i] = r.Node
+		if r.Store == 0 {
 			return fmt.Errorf("%w: group %d: no store for its initial replica on node %d", errPartition, p.Group, r.Node)
 		}
 	}

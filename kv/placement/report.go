@@ -154,7 +154,8 @@ func DecodeReport(b []byte) (Report, error) {
 		if r.Err() != nil {
 			break
 		}
-		if last = x.Group; raft.ReplicaID(x.Replica).Node() != report.Node {
+		last = x.Group
+		if raft.ReplicaID(x.Replica).Node() != report.Node {
 			r.Fail(errForm)
 		}
 		report.Replicas = append(report.Replicas, x)

@@ -225,7 +225,8 @@ func (w *simWorld) checkStep(d *Driver, before, after *State) {
 		}
 		w.checkKept(b, old, p)
 		require.Greater(w.t, recent, len(p.Replicas)/2, "PLACE-6: a majority that is not known to live")
-		if started = started || p.Group != MetaGroup && then.reached(old); w.groups[p.Group].unfinished(old) {
+		started = started || p.Group != MetaGroup && then.reached(old)
+		if w.groups[p.Group].unfinished(old) {
 			lost := slices.ContainsFunc(old.Replicas, func(id uint64) bool { return b.nodes[id].severity() > 0 })
 			require.True(w.t, lost, "PLACE-5: group %d was being moved", p.Group)
 		}
@@ -353,7 +354,8 @@ func (w *simWorld) rest() {
 	for round := 0; idle < 8; round++ {
 		require.Less(w.t, round, 1500, "the cluster does not come to rest: %v", (*restless)(w))
 		changed := w.round(100)
-		if idle++; changed || w.busy() {
+		idle++
+		if changed || w.busy() {
 			idle = 0
 		}
 	}

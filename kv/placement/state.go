@@ -72,7 +72,8 @@ func (s *State) add(p Pair) error {
 	}
 	if id, ok := number(key, nodePrefix); ok {
 		n, err := DecodeNode(p.Value)
-		if n.Version = p.Version; err == nil && n.ID != id {
+		n.Version = p.Version
+		if err == nil && n.ID != id {
 			err = fmt.Errorf("%w: it belongs to node %d", errNode, n.ID)
 		}
 		s.Nodes = append(s.Nodes, n)
@@ -80,7 +81,8 @@ func (s *State) add(p Pair) error {
 	}
 	if group, ok := number(key, partitionName); ok {
 		x, err := DecodePartition(p.Value)
-		if x.Version = p.Version; err == nil && x.Group != group {
+		x.Version = p.Version
+		if err == nil && x.Group != group {
 			err = fmt.Errorf("%w: it belongs to group %d", errPartition, x.Group)
 		}
 		s.Partitions = append(s.Partitions, x)
@@ -130,7 +132,8 @@ func (s *State) checkNodes() error {
 		if other := stores[n.Store]; other != 0 {
 			return fmt.Errorf("%w: nodes %d and %d have the same store", errState, other, n.ID)
 		}
-		if stores[n.Store] = n.ID; n.State != Removed {
+		stores[n.Store] = n.ID
+		if n.State != Removed {
 			inService++
 		}
 		if err := s.checkVersion(n.Version); err != nil {

@@ -84,7 +84,8 @@ func (r *reader) records(s *State) {
 	s.Cluster.Version = s.Version
 	for range r.Upto(MaxRecords) {
 		n := r.node()
-		if n.Version = s.Version - r.Upto(s.Version); r.Err() != nil {
+		n.Version = s.Version - r.Upto(s.Version)
+		if r.Err() != nil {
 			return
 		}
 		s.Nodes = append(s.Nodes, n)

@@ -248,7 +248,8 @@ func applyWithCrashes(t *testing.T, sign string, mounted bool) {
 		files := storage.Files(left)
 		_, err := files.Stat(sign)
 		exists := !errors.Is(err, fs.ErrNotExist)
-		if err = Apply(t.Context(), p, paths(files)); exists {
+		err = Apply(t.Context(), p, paths(files))
+		if exists {
 			require.ErrorIs(t, err, ErrDone)
 			done++
 		} else {

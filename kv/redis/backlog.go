@@ -102,7 +102,8 @@ func (c *conn) readAhead() {
 	go func() {
 		data := make([]byte, chunkSize)
 		n, err := c.receive(data)
-		if data = data[:n]; n < chunkSize {
+		data = data[:n]
+		if n < chunkSize {
 			data = bytes.Clone(data)
 		}
 		pending <- chunk{data: data, err: err, received: time.Now(), size: int64(cap(data)) + argOverhead}
@@ -128,7 +129,8 @@ func (c *conn) readBacklog(p []byte) int {
 	if len(first.data) == 0 {
 		c.holdBacklog(-first.size)
 		*first = chunk{}
-		if b.chunks = b.chunks[1:]; len(b.chunks) == 0 {
+		b.chunks = b.chunks[1:]
+		if len(b.chunks) == 0 {
 			b.chunks = nil
 		}
 	}

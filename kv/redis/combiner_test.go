@@ -39,7 +39,8 @@ func newFakeTxns(t *testing.T, commit func(jobs string) error) *fakeTxns {
 		f.current = ""
 		err := store.Txn(ctx, attempt)
 		f.log = append(f.log, f.current)
-		if time.Sleep(10 * time.Millisecond); err != nil {
+		time.Sleep(10 * time.Millisecond)
+		if err != nil {
 			return err
 		}
 		return f.commit(f.current)
@@ -51,7 +52,8 @@ func newFakeTxns(t *testing.T, commit func(jobs string) error) *fakeTxns {
 func (f *fakeTxns) submit(names string, timeout time.Duration) {
 	for _, name := range strings.Split(names, "") {
 		j := &job{meter: &meter{}, run: func(*client.Tx) error {
-			if f.current += name; name == "L" {
+			f.current += name
+			if name == "L" {
 				return jobError{errors.New("limit")}
 			}
 			return nil

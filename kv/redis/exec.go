@@ -140,7 +140,8 @@ func (t *transaction) runBatch(ctx context.Context, store *client.Client, m *met
 	}
 	all.array(len(t.queue))
 	for _, q := range t.queue {
-		if q.begin(&all); q.plan != nil {
+		q.begin(&all)
+		if q.plan != nil {
 			q.plan.render(&all, &results{items: res.Items[:len(q.plan.items)]})
 			res.Items = res.Items[len(q.plan.items):]
 		}
@@ -203,7 +204,8 @@ func (t *transaction) runTxn(ctx context.Context, c *combiner, m *meter, empty r
 		}
 		for i := range t.queue {
 			q := &t.queue[i]
-			if q.begin(&all); q.plan != nil {
+			q.begin(&all)
+			if q.plan != nil {
 				if err := q.plan.runInTxn(tx, &all); err != nil {
 					return err
 				}

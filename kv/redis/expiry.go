@@ -104,7 +104,8 @@ func readSetOptions(args [][]byte) (o setOptions, errText string) {
 		default:
 			rest, ok = expiry.read(args, "KEEPTTL")
 		}
-		if args = rest; !ok || o.nx && o.xx {
+		args = rest
+		if !ok || o.nx && o.xx {
 			return o, errSyntax
 		}
 	}

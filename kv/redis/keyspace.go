@@ -105,7 +105,8 @@ func planKeys(a [][]byte) (*plan, string) {
 	p.direct = func(_ context.Context, m *meter, r *reply) error {
 		keys := keyList{pattern: pattern}
 		err := newSteps(m).eachPage(literalPrefix(pattern), func(page []client.Pair) error {
-			if keys.add(page); len(keys.encoded.data) > maxKeysReply {
+			keys.add(page)
+			if len(keys.encoded.data) > maxKeysReply {
 				return errKeysReplyTooLarge
 			}
 			return m.raise(&m.reply, 2*len(keys.encoded.data)) // appendTo copies them

@@ -37,7 +37,8 @@ func readScanOptions(args [][]byte) (o scanOptions, errText string) {
 		value := args[i+1]
 		switch strings.ToUpper(string(args[i])) {
 		case "MATCH":
-			if o.pattern = value; len(value) > maxPattern {
+			o.pattern = value
+			if len(value) > maxPattern {
 				return o, errPattern
 			}
 		case "COUNT":
@@ -137,7 +138,8 @@ func readPage(ctx context.Context, m *meter, o *scanOptions, cursor []byte) (pag
 			return scanPage{}, err
 		}
 		seen += len(res.Pairs)
-		if page.next = res.Cursor; page.next == nil {
+		page.next = res.Cursor
+		if page.next == nil {
 			break
 		}
 	}

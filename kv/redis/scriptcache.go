@@ -92,7 +92,8 @@ func (c *scriptCache) remove(e *list.Element) {
 	cached := c.recent.Remove(e).(*cachedScript)
 	c.bytes -= cached.script.Size() + cachedScriptOverhead
 	own := c.byUser[cached.user]
-	if delete(own, cached.script.SHA()); len(own) == 0 {
+	delete(own, cached.script.SHA())
+	if len(own) == 0 {
 		delete(c.byUser, cached.user)
 	}
 }

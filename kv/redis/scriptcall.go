@@ -104,7 +104,8 @@ func (s *scriptCall) execute(ctx context.Context, _ *meter, _ *reply) {
 
 // answer replaces the reply of the last attempt if that attempt is not known to have committed.
 func (s *scriptCall) answer() {
-	if s.answered = true; s.err == nil {
+	s.answered = true
+	if s.err == nil {
 		return
 	}
 	s.call.reply.data = nil

@@ -66,7 +66,8 @@ func substring(value []byte, from, to int64) []byte {
 	if to < 0 {
 		to = max(to+size, 0)
 	}
-	if to = min(to, size-1); from > to {
+	to = min(to, size-1)
+	if from > to {
 		return nil
 	}
 	return value[from : to+1]

@@ -223,7 +223,8 @@ type session struct {
 func (c *conn) session() session { return session{c.name, c.version, c.access} }
 
 func (c *conn) restoreSession(s session) {
-	if c.name, c.version = s.name, s.version; c.access != s.access {
+	c.name, c.version = s.name, s.version
+	if c.access != s.access {
 		c.setAccess(s.access)
 	}
 }

@@ -56,7 +56,8 @@ func (j *applyJob) Run() {
 		if j.err != nil {
 			return
 		}
-		if j.produced = m.Produced(); len(j.results) < len(j.entries) {
+		j.produced = m.Produced()
+		if len(j.results) < len(j.entries) {
 			j.state = stateOf(m)
 			return
 		}

@@ -245,13 +245,15 @@ func (h *testNode) ReadEntries(_ raft.GroupID, lo, hi uint64, maxBytes int) ([]r
 	if lo <= h.mark.Index {
 		return nil, fmt.Errorf("entry %d: %w", lo, wal.ErrCompacted)
 	}
-	if hi = min(hi, h.mark.Index+uint64(len(h.entries))); lo > hi {
+	hi = min(hi, h.mark.Index+uint64(len(h.entries)))
+	if lo > hi {
 		return nil, fmt.Errorf("entry %d: %w", lo, wal.ErrNoEntries)
 	}
 	var part []raft.Entry
 	for size := 0; lo <= hi; lo++ {
 		e := h.entries[lo-1-h.mark.Index]
-		if size += e.Size(); size > maxBytes && len(part) > 0 {
+		size += e.Size()
+		if size > maxBytes && len(part) > 0 {
 			break
 		}
 		part = append(part, e)

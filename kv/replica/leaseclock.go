@@ -93,7 +93,8 @@ func (c *leaseClock) propose(now, applySince env.Instant, q *writeQueue) {
 	if !c.running {
 		c.until = now
 	}
-	if c.running = c.state.leases.Any; !c.running {
+	c.running = c.state.leases.Any
+	if !c.running {
 		return
 	}
 	c.adaptBudget(now.Sub(applySince))
@@ -181,7 +182,8 @@ func (w advanceWriter) Written(*machine.Result) { w.finish() }
 // it, leaves its time to the next command. Otherwise the time is lost, which only makes key leases
 // last longer.
 func (w advanceWriter) WriteDropped(why Drop) {
-	if w.finish(); why == Overloaded {
+	w.finish()
+	if why == Overloaded {
 		w.clock.until = w.from
 	}
 }

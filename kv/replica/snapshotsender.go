@@ -278,7 +278,8 @@ func readExport(x *machine.Export, req *transfer.ReadRequest) (res transfer.Read
 		return transfer.ReadResult{Err: err}
 	}
 	res.Done = done
-	if res.Pairs, res.Sum, res.Err = x.Total(last); bytes.Equal(last, req.At.After) {
+	res.Pairs, res.Sum, res.Err = x.Total(last)
+	if bytes.Equal(last, req.At.After) {
 		return res // no pair follows the key
 	}
 	res.Data, res.Last = data, last

@@ -118,7 +118,8 @@ func (r *Replica) appendQueued(now env.Instant) {
 	first, term, err := r.raft.Propose(time.Duration(now), q.commands)
 	if r.limits.Observer.If(limit.UncommittedBytes, err == raft.ErrOverloaded) {
 		// Bulk writes rarely fill the log to the last byte, so renewals need not share their fate.
-		if q.dropExcept(Overloaded, machine.KeepsLeases); len(q.commands) == 0 {
+		q.dropExcept(Overloaded, machine.KeepsLeases)
+		if len(q.commands) == 0 {
 			return
 		}
 		first, term, err = r.raft.Propose(time.Duration(now), q.commands)

@@ -180,7 +180,8 @@ func readBulk(r *bufio.Reader, size int) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if read += n; read == size {
+		read += n
+		if read == size {
 			return data, endOfBulk(r)
 		}
 		longer := make([]byte, min(size, 2*len(data)))

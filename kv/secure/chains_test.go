@@ -133,7 +133,8 @@ func connect(t *testing.T, client, node *Credentials) *link {
 		defer close(l.closed)
 		var err error
 		l.answered, l.client, err = node.ServerHandshake(nodeEnd)
-		if close(answered); err != nil {
+		close(answered)
+		if err != nil {
 			serve(nodeEnd)
 		} else {
 			serve(l.answered)

@@ -71,7 +71,8 @@ type openConns struct {
 func (c *Credentials) track(l *loaded, conn *tls.Conn, usage x509.ExtKeyUsage, peer Validity) *Conn {
 	now := time.Now()
 	k := &Conn{Conn: conn, of: c, chain: conn.ConnectionState().PeerCertificates, usage: usage, accepted: peer.Root != nil, own: l, checked: l}
-	if k.due = peer.Until; !k.accepted {
+	k.due = peer.Until
+	if !k.accepted {
 		k.due = validFrom(k.chain, now)
 	}
 	ends := peer.Until
@@ -127,7 +128,8 @@ func (o *openConns) disarm() {
 }
 
 func (o *openConns) forget(k *Conn) {
-	if delete(o.conns, k); len(o.conns) == 0 {
+	delete(o.conns, k)
+	if len(o.conns) == 0 {
 		o.disarm()
 	}
 }

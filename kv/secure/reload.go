@@ -91,7 +91,8 @@ func (c *Credentials) reload() {
 	if errors.Is(err, errUnrelated) {
 		c.reloader.unrelated = next
 	}
-	if c.report(err); err == nil {
+	c.report(err)
+	if err == nil {
 		c.use(next)
 		return
 	}

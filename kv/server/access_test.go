@@ -160,7 +160,8 @@ func TestRevocationReachesOpenConnections(t *testing.T) {
 	require.NoError(t, errOf(plain.Recv()))
 	var ended error
 	for changes, err := range c.Watch(ctx, client.WatchSpec{Prefix: []byte("r/"), State: true}) {
-		if ended = err; err != nil {
+		ended = err
+		if err != nil {
 			break
 		}
 		for _, e := range changes.Events {

@@ -45,7 +45,8 @@ func (b *addressBook) changed(addresses map[env.NodeID]string) {
 		if address != "" {
 			continue
 		}
-		if addresses[id] = known[id]; known[id] == "" {
+		addresses[id] = known[id]
+		if known[id] == "" {
 			delete(addresses, id)
 		}
 	}

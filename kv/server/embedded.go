@@ -61,7 +61,8 @@ func (e *embeddedClient) open() (*client.Client, error) {
 func (e *embeddedClient) close() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.closed = true; e.client != nil {
+	e.closed = true
+	if e.client != nil {
 		_ = e.client.Close() // it returns nil
 	}
 }

@@ -68,7 +68,8 @@ func TestRaisingVersionsKeepsWatchesExact(t *testing.T) {
 	var token []byte
 	for changes, err := range c.Watch(ctx, client.WatchSpec{}) {
 		require.NoError(t, err)
-		if token = changes.Token; changes.Synced {
+		token = changes.Token
+		if changes.Synced {
 			break
 		}
 	}

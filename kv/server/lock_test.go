@@ -106,7 +106,8 @@ func queued(t *testing.T, cl *client.Client, name string, n int) (newest client.
 		newest = client.Pair{}
 		for p, err := range cl.Scan(t.Context(), core.QueueOf(name)) {
 			require.NoError(t, err)
-			if count++; p.Version > newest.Version {
+			count++
+			if p.Version > newest.Version {
 				newest = p
 			}
 		}

@@ -35,7 +35,8 @@ func (p *probes) watch(s *Server) {
 	var beat func()
 	beat = func() {
 		every, waitsFor := heartbeatEvery, s.node.WaitsFor()
-		if p.note(waitsFor); waitsFor != "" {
+		p.note(waitsFor)
+		if waitsFor != "" {
 			every = heartbeatEveryAtStart
 		}
 		time.AfterFunc(every, func() { s.loop.Post(beat) })

@@ -76,7 +76,8 @@ func TestReadyMeansCaughtUpOnce(t *testing.T) {
 			initialMembers := map[env.NodeID]string{1: all[1], 2: all[2], 3: all[3]}
 			c.tune = func(cfg *Config) {
 				cfg.Partitions, cfg.MetricsAddress = partitions, "127.0.0.1:0"
-				if cfg.Members = initialMembers; cfg.Node == 4 {
+				cfg.Members = initialMembers
+				if cfg.Node == 4 {
 					cfg.Members, cfg.Join = all, true
 				}
 			}

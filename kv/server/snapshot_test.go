@@ -146,7 +146,8 @@ func TestSnapshotsStay(t *testing.T) {
 			pairs, more, err = later.Page(t.Context(), page)
 			require.NoError(t, err)
 			for _, pair := range pairs {
-				if page.From = pair.Key; pair.Version > page.Since {
+				page.From = pair.Key
+				if pair.Version > page.Since {
 					require.Equal(t, "new", string(pair.Value))
 					changed++
 				} else {

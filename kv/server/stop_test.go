@@ -64,7 +64,8 @@ type snapshotHolder struct {
 func (*snapshotHolder) Run() { time.Sleep(time.Millisecond) }
 
 func (h *snapshotHolder) Done() {
-	if h.left--; h.left > 0 {
+	h.left--
+	if h.left > 0 {
 		h.server.loop.Submit(env.LaneSnapshot, h)
 	} else {
 		_ = h.snapshot.Close() // if it stays open, Stop fails

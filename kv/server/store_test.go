@@ -280,7 +280,8 @@ func TestStoreReportsOutcomesWithoutAMajority(t *testing.T) {
 	for i := 0; len(failed) == 0; i++ { // until the leader has stepped down
 		key := fmt.Sprint("k", i)
 		err := s.put(key, "", "")
-		if require.Error(t, err); err.(*storeError).notApplied {
+		require.Error(t, err)
+		if err.(*storeError).notApplied {
 			requireRejected(t, err, codes.Unavailable, "holdfast status")
 			failed = append(failed, key)
 		} else {

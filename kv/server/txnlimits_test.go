@@ -42,7 +42,8 @@ func TestTransactionsReadMoreKeysThanTheyMayWrite(t *testing.T) {
 				attempts = 0
 				return cl.Txn(ctx, func(tx *client.Tx) error {
 					require.NoError(t, tx.PrefetchWithTTL(read))
-					if attempts++; attempts == 1 {
+					attempts++
+					if attempts == 1 {
 						_, err := cl.Put(ctx, read[len(read)-1], []byte("changed"))
 						require.NoError(t, err)
 					}

@@ -84,7 +84,8 @@ func (w *watched) follow(cl *client.Client, keys, last int, began chan struct{})
 				close(began)
 				began = nil
 			}
-			if batches++; batches >= 50 && changes.Synced || complete() {
+			batches++
+			if batches >= 50 && changes.Synced || complete() {
 				spec.Token = changes.Token
 				break
 			}

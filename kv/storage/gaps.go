@@ -79,7 +79,8 @@ func (s *gapSet) add(g gap) {
 		g.lo = slices.MinFunc([][]byte{g.lo, old[0].lo}, bytes.Compare)
 		g.hi = slices.MaxFunc([][]byte{g.hi, old[len(old)-1].hi}, bytes.Compare)
 	}
-	if s.replace(i, i+len(old), &g); s.bytes > maxGapBytes {
+	s.replace(i, i+len(old), &g)
+	if s.bytes > maxGapBytes {
 		*s = gapSet{[]*gap{&g}, g.size()}
 	}
 }
@@ -196,7 +197,8 @@ func (x *gapIndex) probe(db *pebble.DB, f foundGap) (err error) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if live = append(live, x.written...); err == nil && len(live) < maxProbeKeys {
+	live = append(live, x.written...)
+	if err == nil && len(live) < maxProbeKeys {
 		x.add(f, live)
 	}
 	x.probed, x.written = nil, nil

@@ -202,7 +202,8 @@ func TestGapsHideNothing(t *testing.T) {
 		if old := snapshots[i]; old == nil || random.IntN(4) == 0 {
 			s, err := q.Snapshot()
 			require.NoError(t, err)
-			if snapshots[i], states[i] = s, now; old != nil {
+			snapshots[i], states[i] = s, now
+			if old != nil {
 				require.NoError(t, old.Close())
 			}
 		}

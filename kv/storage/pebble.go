@@ -141,7 +141,8 @@ func (p *Pebble) openDB(fs vfs.FS) error {
 	}()
 	select {
 	case o := <-done:
-		if p.db = o.db; o.err == nil {
+		p.db = o.db
+		if o.err == nil {
 			p.buffer = newWriteBuffer(p.db, int(p.opts.MemTableBytes/bufferShare), p.commit)
 		}
 		return readError(o.err)

@@ -127,7 +127,8 @@ func (s *scanner) read(lo, hi []byte, back bool) bool {
 	for ok := first(); ok; ok = next() {
 		key := it.Key()
 		value, err := it.ValueAndErr()
-		if s.passKey(key); err != nil || !s.fn(key, value) {
+		s.passKey(key)
+		if err != nil || !s.fn(key, value) {
 			s.err = err
 			return false
 		}

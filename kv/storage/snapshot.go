@@ -110,7 +110,8 @@ func (s *pebbleSnapshot) keep(it *pebble.Iterator, expiry *time.Timer) bool {
 	if s.spare != nil || s.expiry != expiry {
 		return false
 	}
-	if s.spare = it; s.expiry == nil {
+	s.spare = it
+	if s.expiry == nil {
 		s.expiry = time.AfterFunc(keepIteratorFor, s.closeSpare)
 		s.engine.spares.owners.Store(s, nil)
 	}

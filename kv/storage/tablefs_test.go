@@ -40,7 +40,8 @@ func TestTableIsReadAsItIs(t *testing.T) {
 			m, err := buffered.ReadAt(got, offset)
 			require.Equal(t, wantErr, err)
 			require.Equal(t, want[:n], got[:m])
-			if offset += int64(length); rng.IntN(8) == 0 {
+			offset += int64(length)
+			if rng.IntN(8) == 0 {
 				offset = rng.Int64N(size)
 			}
 		}
@@ -57,7 +58,8 @@ func TestSyncOfATableCoversItsBuffer(t *testing.T) {
 		for _, failure := range []error{nil, errorfs.ErrInjected} {
 			var ops []errorfs.OpKind
 			files := tableFS{FS: errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-				if ops = append(ops, op.Kind); op.Kind == errorfs.OpFileWrite {
+				ops = append(ops, op.Kind)
+				if op.Kind == errorfs.OpFileWrite {
 					return failure
 				}
 				return nil

@@ -393,7 +393,8 @@ func (m *Manager) receiveQuery(msg *message) {
 		Kind: machine.CmdQueryDecision, Time: out.node.WallNow(), Session: msg.id.Session, Seq: msg.id.Seq,
 		Txn: &machine.TxnPart{Refs: []machine.PreparedRef{ref}},
 	}, func(res *machine.Result) {
-		if ref.Decision = res.ResultIndex; res.Status == machine.StatusOK {
+		ref.Decision = res.ResultIndex
+		if res.Status == machine.StatusOK {
 			out.sendCommit(msg.id.Coordinator, ref, 0)
 			return
 		}

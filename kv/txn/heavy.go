@@ -46,7 +46,8 @@ func (r *readMemory) admit(id machine.TxnID, u *readUsage) bool {
 	if !r.heavy[id] {
 		return true
 	}
-	if u.admitted = r.admitted < r.limits.Admitted; u.admitted {
+	u.admitted = r.admitted < r.limits.Admitted
+	if u.admitted {
 		r.admitted++
 	}
 	r.limits.Observer.If(limit.TxnAdmitted, !u.admitted)

@@ -74,7 +74,8 @@ func (m *Manager) Usage() (u Usage, err error) {
 				read += len(c.votes[i].results[k].Value)
 			}
 		}
-		if held += read; c.usage.admitted {
+		held += read
+		if c.usage.admitted {
 			u.Admitted++
 		}
 		u.Running, u.MostWaiters, u.MostReadBytes = u.Running+1, max(u.MostWaiters, len(c.waiters)), max(u.MostReadBytes, read)

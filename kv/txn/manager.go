@@ -113,7 +113,8 @@ func (m *Manager) Receive(payload []byte) bool {
 		return true
 	}
 	if m.outbox.node.Leads(msg.group) == 0 {
-		if msg.hops++; !m.limits.Observer.If(limit.TxnHops, int(msg.hops) > m.limits.Hops) {
+		msg.hops++
+		if !m.limits.Observer.If(limit.TxnHops, int(msg.hops) > m.limits.Hops) {
 			m.outbox.node.Send(msg.group, 0, msg.append(nil))
 		}
 		return true

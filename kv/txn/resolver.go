@@ -106,7 +106,8 @@ func (r *resolver) scan(g *pendingGroup) {
 		if r.groups[g.id] != g {
 			return
 		}
-		if g.scanning = false; ok {
+		g.scanning = false
+		if ok {
 			r.resolve(g, prepared, decided)
 		}
 		if len(prepared)+len(decided) > 0 || !ok {

@@ -23,7 +23,8 @@ func (w *world) run() {
 	}
 	w.healed = true
 	for range 100_000 {
-		if w.step(); w.atRest() {
+		w.step()
+		if w.atRest() {
 			break
 		}
 	}
@@ -40,7 +41,8 @@ func TestTransactionsAreAtomicInABadNetwork(t *testing.T) {
 	for seed := range uint64(150) {
 		w := newWorld(t, seed)
 		w.slowClients = seed%10 == 9
-		if w.run(); t.Failed() {
+		w.run()
+		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 		for step, n := range w.checker.Taken() {
@@ -70,7 +72,8 @@ func TestARejectedRetryDoesNotPrepareAgain(t *testing.T) {
 		w.inFlight, w.rejections = nil, 1
 		c.res, c.next = nil, 0
 		for range 100_000 {
-			if w.step(); w.atRest() {
+			w.step()
+			if w.atRest() {
 				break
 			}
 		}

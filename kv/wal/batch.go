@@ -62,7 +62,8 @@ func (b *Batch) Add(g raft.GroupID, replica raft.ReplicaID, p *raft.Persist) {
 	rest := p.Entries
 	for {
 		n := b.addSection(s, rest)
-		if rest = rest[n:]; len(rest) == 0 {
+		rest = rest[n:]
+		if len(rest) == 0 {
 			break
 		}
 		s.mark = raft.Mark{}

@@ -228,7 +228,8 @@ func (c *crashed) history(t require.TestingT) {
 			return
 		}
 		if i%6 == 5 {
-			if c.prune(t); c.failure != nil {
+			c.prune(t)
+			if c.failure != nil {
 				return
 			}
 		}

@@ -42,7 +42,8 @@ func (l *Log) readExtents(g raft.GroupID, extents []extent, lo, hi uint64, maxBy
 				return true
 			}
 			size += e.Size()
-			if full = e.Index > hi || size > maxBytes && len(entries) > 0; full {
+			full = e.Index > hi || size > maxBytes && len(entries) > 0
+			if full {
 				return false
 			}
 			entries = append(entries, e)

@@ -232,7 +232,8 @@ func (l *Log) tail(id raft.GroupID, x *groupIndex) ([]raft.Entry, error) {
 		}
 		from := len(run)
 		for ; from > 0; from-- {
-			if size += run[from-1].Size(); size > l.options.TailBytes {
+			size += run[from-1].Size()
+			if size > l.options.TailBytes {
 				break
 			}
 		}

@@ -46,7 +46,8 @@ func (h *Hub) startCatchUp() {
 		return
 	}
 	j := &catchUpJob{hub: h, lo: h.live.next, hi: h.live.next - 1, bases: h.log.VersionBases()}
-	if h.readDisk = len(onDisk) > 0 && (len(inMemory) == 0 || !h.readDisk); h.readDisk {
+	h.readDisk = len(onDisk) > 0 && (len(inMemory) == 0 || !h.readDisk)
+	if h.readDisk {
 		n := min(len(onDisk), h.limits.DiskWatches)
 		h.limits.Observer.If(limit.DiskWatches, n < len(onDisk))
 		j.watches, h.lagging = onDisk[:n:n], append(onDisk[n:], inMemory...)
@@ -58,7 +59,8 @@ func (h *Hub) startCatchUp() {
 	for _, w := range j.watches {
 		j.lo = min(j.lo, w.After+1)
 	}
-	if j.remembered = j.lo >= h.history.since; j.remembered {
+	j.remembered = j.lo >= h.history.since
+	if j.remembered {
 		j.effects = slices.Clone(h.history.between(j.lo, j.hi))
 	}
 	j.entries, _ = h.log.Cached(j.lo, j.hi, h.limits.ReadBytes)
@@ -116,7 +118,8 @@ func (j *catchUpJob) Done() {
 			}
 		default:
 			// Even an expired watch advances past these entries, so that the client makes progress.
-			if w.After = max(w.After, j.last); w.Until <= h.host.Now() {
+			w.After = max(w.After, j.last)
+			if w.Until <= h.host.Now() {
 				w.Watcher.Changed(w.After, nil, false)
 			} else {
 				h.place(w)

@@ -176,7 +176,8 @@ func (h *Hub) deliverApplied() {
 	for len(l.all) > 0 && l.next <= applied {
 		entries, known := h.log.Cached(l.next, applied, h.limits.ReadBytes)
 		var changes []machine.Change
-		if known = known && l.next >= h.history.since; known {
+		known = known && l.next >= h.history.since
+		if known {
 			changes, known = changesIn(entries, h.history.between(l.next, applied), h.log.VersionBases())
 		}
 		if !known { // the changes are not available from memory, so the watches now lag
@@ -228,7 +229,8 @@ func (h *Hub) expire(now env.Instant) {
 			next = min(next, w.Until)
 		}
 	}
-	if h.expireAt = env.Never; next != env.Never {
+	h.expireAt = env.Never
+	if next != env.Never {
 		h.expireAt = max(next, now.Add(expiryResolution))
 	}
 }

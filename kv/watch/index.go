@@ -41,7 +41,8 @@ type watchLink struct {
 // pack copies the keys, or the prefix, into one allocation. Each is preceded by its length.
 func (w *Watch) pack() {
 	keys := w.Keys
-	if w.byPrefix = len(keys) == 0; w.byPrefix {
+	w.byPrefix = len(keys) == 0
+	if w.byPrefix {
 		keys = [][]byte{w.Prefix}
 	}
 	size := 0
@@ -95,7 +96,8 @@ func (x *keyIndex) enlist(lists map[uint64]linkID, w *Watch, keyAt int32) {
 	id := x.free
 	x.free = x.link(id).sibling
 	*x.link(id) = watchLink{watch: w, keyAt: keyAt, next: first, sibling: w.links}
-	if lists[hash], w.links = id, id; first != 0 {
+	lists[hash], w.links = id, id
+	if first != 0 {
 		x.link(first).prev = id
 	}
 }

@@ -95,12 +95,14 @@ func (p *Program) start(b Background) (*Machine, error) {
 		writes:    make([]write, p.writes),
 	}
 	for i, f := range p.functions {
-		if m.functions[i] = b.Functions[f.Name]; m.functions[i] == nil {
+		m.functions[i] = b.Functions[f.Name]
+		if m.functions[i] == nil {
 			return nil, fmt.Errorf("the background of %s lacks the function %s", p.spec.Name, f.Name)
 		}
 	}
 	for i, r := range p.ranges {
-		if m.ranges[i] = b.Ranges[r.function.Name]; m.ranges[i] == nil {
+		m.ranges[i] = b.Ranges[r.function.Name]
+		if m.ranges[i] == nil {
 			return nil, fmt.Errorf("the background of %s lacks a range for %s", p.spec.Name, r.function.Name)
 		}
 	}

@@ -114,7 +114,8 @@ func (d *backupDriver) write(ctx context.Context, s *rand.Rand, r *snapshotReade
 	if slices.ContainsFunc(got, func(p client.Pair) bool { return core.IsLockKey(p.Key) }) {
 		weight = 10
 	}
-	if d.weights += weight; s.IntN(d.weights) < weight {
+	d.weights += weight
+	if s.IntN(d.weights) < weight {
 		d.chosen = &Backup{id: uint64(h.ID), newest: h.Newest(), pairs: got}
 	}
 	return nil

@@ -136,7 +136,8 @@ func (d *churnDriver) burst(s *rand.Rand) {
 				op.NoSession = noSession
 				ctx, cancel := a.context(s)
 				got := a.doOn(ctx, s, f, op)
-				if cancel(); got.err != nil { // more timeouts in a row would outlast the faults
+				cancel()
+				if got.err != nil { // more timeouts in a row would outlast the faults
 					return
 				}
 				d.count("churn operations acknowledged", 1)

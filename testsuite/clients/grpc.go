@@ -134,7 +134,8 @@ func callUnary(ctx context.Context, kv kvpb.KVClient, op *client.Op) (got reply,
 	default:
 		return got, false
 	}
-	if got.outcome = history.OK; err != nil {
+	got.outcome = history.OK
+	if err != nil {
 		got = failure(outcomeOfStatus(err), err)
 	}
 	return got, true
@@ -181,7 +182,8 @@ func (f grpcFront) replyOf(op *client.Op, resp *kvpb.Response) reply {
 			Outcome: client.OK, Partition: resp.Partition, Index: resp.Index, Node: resp.Node,
 		})
 	}
-	if res.ItemResult = res.Items[0]; op.Kind != client.KindBatch {
+	res.ItemResult = res.Items[0]
+	if op.Kind != client.KindBatch {
 		res.Items = nil
 	}
 	return reply{Result: res, outcome: history.OK}

@@ -53,7 +53,8 @@ func (h *holding) acquired() (former *holding) {
 	}
 	all.current[h] = true
 	last := h.run.versionBase
-	if former = all.newest[h.name]; former != nil {
+	former = all.newest[h.name]
+	if former != nil {
 		last = max(last, former.token)
 	}
 	if h.token > last {

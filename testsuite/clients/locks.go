@@ -178,7 +178,8 @@ func (l *lockClient) evict(lock *client.Lock) {
 	}
 	l.holding.releasing()
 	if got := l.attempt(l.run.ctx, locks.Eviction(l.random, guard, key.Value)); got.outcome == history.OK {
-		if l.run.count("holders evicted", 1); l.write() {
+		l.run.count("holders evicted", 1)
+		if l.write() {
 			l.wrong("unguarded-write", "a write with the guard of token %d succeeded after its key had changed", lock.Token())
 		}
 	}
@@ -269,7 +270,8 @@ func (l *lockClient) useLease(ctx context.Context, s *rand.Rand, lease *client.L
 		if got.outcome != history.OK {
 			continue
 		}
-		if l.run.count("keys of held leases read", 1); got.Found {
+		l.run.count("keys of held leases read", 1)
+		if got.Found {
 			continue
 		}
 		// Lost may be late on a busy machine, but Store looks at the clock itself.

@@ -135,10 +135,12 @@ func (d *mixedDriver) txn(ctx context.Context, a *actor, c *mixed.Call) reply {
 	read := ledger.Read{By: fmt.Sprintf("a transaction of client %d", a.number), Call: d.ledger.Now(), Atomic: true}
 	written, attempts := a.enter("Client.Txn", &op), 0
 	got := a.txn(ctx, func(tx *client.Tx) error {
-		if attempts++; attempts > maxTxnAttempts {
+		attempts++
+		if attempts > maxTxnAttempts {
 			return errRollback
 		}
-		if read.States = nil; c.Prefix != "" {
+		read.States = nil
+		if c.Prefix != "" {
 			res, err := tx.List(*c.ListSpec())
 			if err != nil {
 				return err

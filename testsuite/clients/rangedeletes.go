@@ -117,7 +117,8 @@ func (p *doomed) drawRange(s *rand.Rand) (r client.ListSpec) {
 	case 1:
 		return client.ListSpec{Prefix: []byte(p.prefix + plan.Pick(s, "k", "k/")), From: plan.Pick(s, bound(), nil), To: plan.Pick(s, bound(), nil)}
 	}
-	if r = (client.ListSpec{From: bound(), To: bound()}); string(r.From) > string(r.To) && s.IntN(4) > 0 {
+	r = (client.ListSpec{From: bound(), To: bound()})
+	if string(r.From) > string(r.To) && s.IntN(4) > 0 {
 		r.From, r.To = r.To, r.From
 	}
 	return r

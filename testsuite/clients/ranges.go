@@ -174,7 +174,8 @@ func (d *rangeDriver) txn(ctx context.Context, a *actor, c *ranges.Call) {
 	}
 	got := a.txn(ctx, func(tx *client.Tx) error {
 		end(failure(history.Failed, errConflict))
-		if attempts++; attempts > maxTxnAttempts {
+		attempts++
+		if attempts > maxTxnAttempts {
 			return errRollback
 		}
 		x = d.invoke(c, attempts)
@@ -192,7 +193,8 @@ func (d *rangeDriver) txn(ctx context.Context, a *actor, c *ranges.Call) {
 		}
 		return nil
 	})
-	if end(got); got.outcome == history.OK {
+	end(got)
+	if got.outcome == history.OK {
 		d.count("range transactions acknowledged", 1)
 	}
 }

@@ -163,7 +163,8 @@ func (f redisFront) replyOf(op *client.Op, commands []command, replies []any) re
 			outcome, err = history.Unknown, f.unexpected(commands[i], replies[i])
 		}
 		if err != nil {
-			if res = (client.ItemResult{Outcome: client.Failed, Err: err}); outcome == history.Unknown && it.Kind != client.KindGet {
+			res = (client.ItemResult{Outcome: client.Failed, Err: err})
+			if outcome == history.Unknown && it.Kind != client.KindGet {
 				res.Outcome = client.Unknown
 			}
 			if got.err != nil && got.outcome != outcome || got.err == nil && i > 0 {
@@ -175,7 +176,8 @@ func (f redisFront) replyOf(op *client.Op, commands []command, replies []any) re
 		}
 		got.Items = append(got.Items, res)
 	}
-	if got.ItemResult = got.Items[0]; len(op.Items) == 0 || op.Kind == client.KindBatch && got.err != nil {
+	got.ItemResult = got.Items[0]
+	if len(op.Items) == 0 || op.Kind == client.KindBatch && got.err != nil {
 		got.Items = nil
 	}
 	got.ConditionFailed = op.Kind == client.KindPutIfAbsent && got.Found

@@ -38,7 +38,8 @@ func (c *redisConns) to(ctx context.Context, node int) (*redisConn, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if conn = c.shared[node]; conn != nil && conn.ctx.Err() == nil { // another operation was faster
+	conn = c.shared[node]
+	if conn != nil && conn.ctx.Err() == nil { // another operation was faster
 		fresh.close(errDisconnected)
 		return conn, nil
 	}

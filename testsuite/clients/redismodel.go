@@ -23,7 +23,8 @@ func (s *redisSession) step(commands []command) any {
 		return "OK"
 	}
 	if key := s.watched; len(commands) > 1 && key != "" {
-		if s.watched = ""; s.keys.get(key) != s.value {
+		s.watched = ""
+		if s.keys.get(key) != s.value {
 			return nil
 		}
 	}
@@ -168,7 +169,8 @@ func (m redisModel) copy(cmd command) any {
 	v, found := m[cmd[1]]
 	copies := found && (m.get(cmd[2]) == nil || cmd[0] == "RENAME" || len(cmd) > 3)
 	if copies {
-		if m[cmd[2]] = v; cmd[0] != "COPY" {
+		m[cmd[2]] = v
+		if cmd[0] != "COPY" {
 			delete(m, cmd[1])
 		}
 	}
@@ -219,7 +221,8 @@ func (m redisModel) replace(cmd command) any {
 	case has("PXAT"):
 		v.ttl = longTTL
 	}
-	if m[key] = v; has("GET") {
+	m[key] = v
+	if has("GET") {
 		return old
 	}
 	return "OK"

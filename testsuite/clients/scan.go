@@ -88,7 +88,8 @@ func (a *actor) scanPages(ctx context.Context, s *rand.Rand, op client.Op) reply
 			continue
 		}
 		all.Pairs = append(all.Pairs, page.Pairs...)
-		if op.Cursor = page.Cursor; op.Cursor == nil {
+		op.Cursor = page.Cursor
+		if op.Cursor == nil {
 			return all
 		}
 		if s.IntN(8) == 0 {

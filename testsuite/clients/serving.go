@@ -28,7 +28,8 @@ func (v *servingNodes) follow(ctx context.Context, a *actor) (stop func()) {
 				_, got := callStore(probing, storeFront{a, node}, storepb.StoreClient.Get, &storepb.GetRequest{Key: []byte("ready")})
 				cancel()
 				v.mu.Lock()
-				if v.nodes = slices.DeleteFunc(v.nodes, func(other int) bool { return other == node }); got.err == nil {
+				v.nodes = slices.DeleteFunc(v.nodes, func(other int) bool { return other == node })
+				if got.err == nil {
 					v.nodes = append(v.nodes, node)
 				}
 				v.mu.Unlock()

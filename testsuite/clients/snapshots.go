@@ -67,7 +67,8 @@ func (d *snapshotDriver) take(ctx context.Context, s *rand.Rand, a *actor, spec 
 		return err
 	}
 	defer snapshot.Close()
-	if d.count("cluster snapshots taken", 1); spec.Page == 0 {
+	d.count("cluster snapshots taken", 1)
+	if spec.Page == 0 {
 		return nil
 	}
 	r := &snapshotReader{Run: d.Run, snapshot: snapshot, spec: spec}
@@ -121,7 +122,8 @@ func (r *snapshotReader) parts(ctx context.Context, since map[uint64]uint64) (pa
 		var all []client.Pair
 		page := client.SnapshotPage{Partition: part.Partition, Backward: r.spec.Backward, Since: since[part.Partition]}
 		for more := true; more; pages++ {
-			if page.Limit = 0; pages < maxPages {
+			page.Limit = 0
+			if pages < maxPages {
 				page.Limit = r.spec.Page
 				sleep.For(ctx, r.spec.Pause)
 			}
@@ -129,7 +131,8 @@ func (r *snapshotReader) parts(ctx context.Context, since map[uint64]uint64) (pa
 			if pairs, more, err = r.snapshot.Page(ctx, page); err != nil {
 				return nil, err
 			}
-			if all = append(all, pairs...); len(all) > 0 {
+			all = append(all, pairs...)
+			if len(all) > 0 {
 				page.From = all[len(all)-1].Key
 			}
 		}

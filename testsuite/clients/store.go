@@ -117,7 +117,8 @@ func (f storeFront) explain(ctx context.Context, s *rand.Rand, op *client.Op) re
 		if op.Kind == client.KindCASValue || op.Kind == client.KindRequireValue {
 			holds = got.Found && bytes.Equal(got.Value, op.ExpectValue)
 		}
-		if got.ConditionFailed = !holds; !holds {
+		got.ConditionFailed = !holds
+		if !holds {
 			return got
 		}
 		if got.Found && got.Version == before {
@@ -163,7 +164,8 @@ func (f storeFront) execute(ctx context.Context, s *rand.Rand, op *client.Op) re
 	for _, n := range counts {
 		got.Items, out.Results = append(got.Items, itemResultOf(out.Results[:n])), out.Results[n:]
 	}
-	if got.ItemResult = got.Items[0]; len(op.Items) == 0 {
+	got.ItemResult = got.Items[0]
+	if len(op.Items) == 0 {
 		got.Items = nil
 	}
 	return got

@@ -161,7 +161,8 @@ func (l *storeLease) used(method string, called int64, got *reply) {
 func (l *storeLease) keepAlive(s *rand.Rand) error {
 	called := l.run.ledger.Now()
 	out, got := callAnyNode(l.actor, s, storepb.StoreClient.KeepAlive, &storepb.KeepAliveRequest{Lease: l.String()})
-	if l.used("KeepAlive", called.Event, &got); got.err != nil {
+	l.used("KeepAlive", called.Event, &got)
+	if got.err != nil {
 		return got.err
 	}
 	l.run.count("Store leases renewed", 1)

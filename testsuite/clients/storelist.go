@@ -35,7 +35,8 @@ func (f storeFront) scanKeys(ctx context.Context, s *rand.Rand, op *client.Op) r
 		if page.err != nil {
 			return page
 		}
-		if all.Pairs = append(all.Pairs, page.Pairs...); !page.More {
+		all.Pairs = append(all.Pairs, page.Pairs...)
+		if !page.More {
 			return all
 		}
 		if len(page.Pairs) == 0 || spec.Limit > 0 && len(page.Pairs) > spec.Limit {

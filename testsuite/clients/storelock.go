@@ -54,7 +54,8 @@ func (c *claim) call(s *rand.Rand, wait time.Duration) error {
 	l.used("Lock", called, &got)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch c.unknown = c.unknown || got.outcome == history.Unknown; {
+	c.unknown = c.unknown || got.outcome == history.Unknown
+	switch {
 	case status.Code(got.err) == codes.AlreadyExists:
 		c.wrong("repeated", "a repeated call was refused: %v", got.err)
 	case got.err != nil:
@@ -79,7 +80,8 @@ func (c *claim) call(s *rand.Rand, wait time.Duration) error {
 // settle passes the result of the calls to the lease, after all of them have returned.
 func (c *claim) settle() {
 	l := c.lease
-	if l.inDoubt = l.inDoubt || c.unknown; c.holding != nil {
+	l.inDoubt = l.inDoubt || c.unknown
+	if c.holding != nil {
 		l.held = append(l.held, c.holding)
 	}
 }
@@ -167,8 +169,10 @@ func (l *storeLease) lockAfterRival(s *rand.Rand) error {
 	rival.releasing()
 	_ = lock.Unlock(ctx) // if it fails, the lock expires
 	calls.Wait()
-	if c.settle(); errs[0] == nil && place != 0 {
-		if l.run.count("places in a queue compared after a repeated Lock", 1); c.holding.token != place {
+	c.settle()
+	if errs[0] == nil && place != 0 {
+		l.run.count("places in a queue compared after a repeated Lock", 1)
+		if c.holding.token != place {
 			c.wrong("place", "it waited with version %d, but got token %d after a repeated call", place, c.holding.token)
 		}
 	}

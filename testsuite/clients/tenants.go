@@ -177,7 +177,8 @@ func (d *tenantDriver) finish(ctx context.Context) error {
 				}
 				stop = l.renew(s)
 			}
-			if err = sc.play(l, s); d.violated() { // the scene may never succeed
+			err = sc.play(l, s)
+			if d.violated() { // the scene may never succeed
 				return nil
 			}
 			return a.unlessImpossible(err)
@@ -186,7 +187,8 @@ func (d *tenantDriver) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if stop(); l != nil {
+	stop()
+	if l != nil {
 		d.end(l, s, false)
 	}
 	return d.endings.wait(ctx)
@@ -201,7 +203,8 @@ func (d *tenantDriver) contend(l *storeLease, s *rand.Rand) (err error) {
 	} else if h, err = l.lock(s, name, plan.Pick(s, 0, 20*time.Millisecond, 300*time.Millisecond, time.Second)); h == nil {
 		return err
 	}
-	if err = errors.Join(err, l.useLock(s, h)); s.IntN(3) == 0 && !d.healed() {
+	err = errors.Join(err, l.useLock(s, h))
+	if s.IntN(3) == 0 && !d.healed() {
 		return err
 	}
 	return errors.Join(err, l.release(s, h))
@@ -307,7 +310,8 @@ func (l *storeLease) closeGoLease(s *rand.Rand) error {
 	keys = append(keys, abandoned...)
 	for i := len(keys) - 1; i >= 0 && err == nil && l.exact; i-- {
 		got := l.do(s, client.Op{Kind: client.KindGet, Key: keys[i]})
-		if err = got.err; got.Found {
+		err = got.err
+		if got.Found {
 			l.run.violate(leases.Oracle, "outlived", "client %d read key %q after Lease.Close had returned", l.number, keys[i])
 		}
 		l.run.count("keys of closed leases looked for", 1)

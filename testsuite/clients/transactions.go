@@ -126,7 +126,8 @@ func (x *txnAttempt) complete(got reply) {
 			continue
 		}
 		r := &got.Items[i]
-		if op.Found = r.Found && !op.Kind.CarriesValue(); op.Found || op.Kind.CarriesValue() {
+		op.Found = r.Found && !op.Kind.CarriesValue()
+		if op.Found || op.Kind.CarriesValue() {
 			op.Version = r.Version
 		}
 		switch {
@@ -192,7 +193,8 @@ func (d *txnDriver) withTxn(ctx context.Context, s *rand.Rand, a *actor, t *tran
 	rollback, oneByOne := s.IntN(12) == 0, s.IntN(2) == 0
 	end(a.txn(ctx, func(tx *client.Tx) (err error) {
 		end(failure(history.Failed, errConflict))
-		if attempts++; attempts > maxTxnAttempts {
+		attempts++
+		if attempts > maxTxnAttempts {
 			return errRollback
 		}
 		d.count("transactions retried", min(attempts-1, 1))
@@ -255,7 +257,8 @@ func (d *txnDriver) withWatch(ctx context.Context, s *rand.Rand, f redisFront, t
 	for attempt := 1; attempt <= maxTxnAttempts; attempt++ {
 		x := d.invoke(t, attempt)
 		got := f.counted(f.name(), func() reply { return x.overRedis(ctx, s, f, slices.Concat(t.Reads, t.Lists)) })
-		if x.complete(got); !errors.Is(got.err, errWatchedKeyChanged) {
+		x.complete(got)
+		if !errors.Is(got.err, errWatchedKeyChanged) {
 			return
 		}
 		d.count("transactions retried", 1)

@@ -40,7 +40,8 @@ func (d *watchDriver) add(name string, spec watches.Watch, prefix string) {
 	w := &watcher{Watch: spec, name: name, prefix: prefix, random: d.stream(name, 0)}
 	w.actor = d.actor(1 + w.random.IntN(d.plan.Clients))
 	w.record = d.ledger.NewWatch(name, w.covers)
-	if d.watchers = append(d.watchers, w); spec.State {
+	d.watchers = append(d.watchers, w)
+	if spec.State {
 		d.mirrors = append(d.mirrors, &mirror{watcher: w})
 	}
 }
@@ -201,10 +202,12 @@ func (w *watcher) overGRPC(node int, call watchCall) error {
 		w.run.count(call.name+" watch responses", 1)
 		// A response that repeats the token is part of a larger batch, which a restart would
 		// repeat.
-		if events = append(events, changes.Events...); bytes.Equal(changes.Token, w.token) && !changes.Synced {
+		events = append(events, changes.Events...)
+		if bytes.Equal(changes.Token, w.token) && !changes.Synced {
 			continue
 		}
-		if changes.Events, events = events, nil; !w.take(changes) || w.random.IntN(4) == 0 {
+		changes.Events, events = events, nil
+		if !w.take(changes) || w.random.IntN(4) == 0 {
 			return nil // any token of a call must be a valid place to resume
 		}
 	}

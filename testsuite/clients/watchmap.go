@@ -29,7 +29,8 @@ func (m *mirror) follow() {
 			}
 			versions := m.compare(previous, watched)
 			m.versions.Store(&versions)
-			if previous = versions; !m.hurry.Load() {
+			previous = versions
+			if !m.hurry.Load() {
 				sleep.For(r.ctx, r.scaled(m.Pause))
 			}
 		}
@@ -41,7 +42,8 @@ func (m *mirror) compare(previous map[string]uint64, watched *client.WatchedMap)
 	r, versions := m.run, make(map[string]uint64, len(watched.Pairs))
 	var changed []client.Pair
 	for key, p := range watched.Pairs {
-		if versions[key] = p.Version; p.Version != previous[key] {
+		versions[key] = p.Version
+		if p.Version != previous[key] {
 			changed = append(changed, p)
 		}
 	}

@@ -196,7 +196,8 @@ func ReadCampaign(path string) (*Campaign, error) {
 	}
 	var c Campaign
 	if err := decodeCampaign(b, &c); err != nil {
-		if c = (Campaign{}); decodeCampaign(withoutLog(b), &c) != nil {
+		c = (Campaign{})
+		if decodeCampaign(withoutLog(b), &c) != nil {
 			return nil, fmt.Errorf("hunt: %s is no campaign: %w", path, err)
 		}
 	}

@@ -152,7 +152,8 @@ func (a *administrator) request(c access.Change) bool {
 	}
 	a.run.Logf("ACCESS %+v", c)
 	a.line.Request(next)
-	if a.pending = req; c.Secret != "" {
+	a.pending = req
+	if c.Secret != "" {
 		a.secrets = append(a.secrets, access.Principal{Name: access.Name{Role: c.Role, Name: c.Names[0]}, Secret: c.Secret})
 	}
 	return true

@@ -62,7 +62,8 @@ func (a *archive) day(c *archived, day int) error {
 	for range s.IntN(8) {
 		key := fmt.Sprint("key", s.IntN(10))
 		c.version++
-		if c.keys[key] = (backup.Entry{Key: []byte(key), Value: fmt.Append(nil, s.Uint64()), Version: c.version}); s.IntN(3) == 0 {
+		c.keys[key] = (backup.Entry{Key: []byte(key), Value: fmt.Append(nil, s.Uint64()), Version: c.version})
+		if s.IntN(3) == 0 {
 			delete(c.keys, key)
 		}
 	}
@@ -197,7 +198,8 @@ func applyEntries(state map[string]backup.Entry, entries func(func(backup.Entry,
 		if err != nil {
 			return err
 		}
-		if state[string(e.Key)] = (backup.Entry{Value: slices.Clone(e.Value), Version: e.Version}); e.Deleted() {
+		state[string(e.Key)] = (backup.Entry{Value: slices.Clone(e.Value), Version: e.Version})
+		if e.Deleted() {
 			delete(state, string(e.Key))
 		}
 	}

@@ -29,7 +29,8 @@ func (j *journal) add(text string) {
 	if len(j.lines) == 2*maxJournalLines {
 		j.lines = append(j.lines[:0], j.lines[maxJournalLines:]...)
 	}
-	if j.lines = append(j.lines, line); j.echo != nil {
+	j.lines = append(j.lines, line)
+	if j.echo != nil {
 		j.echo(line)
 	}
 }

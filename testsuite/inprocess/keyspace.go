@@ -163,7 +163,8 @@ func (k *keyspace) wipe(ctx context.Context, how string, do func() bool) {
 		return
 	}
 	before := k.versions(ctx)
-	if k.ended = !do(); k.ended {
+	k.ended = !do()
+	if k.ended {
 		return
 	}
 	after := k.versions(ctx)

@@ -176,7 +176,8 @@ func (n *nemesis) aim(ctx context.Context, f *plan.Fault) *Node {
 	timeout := n.Plan.Settings.ElectionTimeout
 	for until := f.At + min(maxTriggerTimeouts*timeout, (n.Plan.HealAt-f.At)/2); f.During != "" && n.Now() < until; {
 		if concerned := triggered(n.Cluster.Statuses(), f.During); concerned != 0 {
-			if n.Count("faults in a chosen moment", 1); f.Concerned {
+			n.Count("faults in a chosen moment", 1)
+			if f.Concerned {
 				return n.Cluster.Node(int(concerned))
 			}
 			break

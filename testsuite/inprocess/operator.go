@@ -21,7 +21,8 @@ var changes = map[plan.FaultKind]func(*fault){
 	plan.Replace: changeMembers, plan.TransferLeader: changeMembers,
 	plan.Join: join,
 	plan.Drain: func(f *fault) {
-		if f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN}); f.Param == 1 {
+		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN})
+		if f.Param == 1 {
 			f.wait()
 			f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_UNDRAIN})
 		}
@@ -84,7 +85,8 @@ func (o *operator) insist(ctx context.Context, try func(ctx context.Context, lea
 func (o *operator) connect(n *Node) (conn *grpc.ClientConn, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if conn = o.conns[n]; conn == nil {
+	conn = o.conns[n]
+	if conn == nil {
 		if conn, err = o.run.Operator.DialGRPC(n); err == nil {
 			o.conns[n] = conn
 		}
@@ -108,7 +110,8 @@ func (o *operator) members() plan.Members {
 func (o *operator) finished(s plan.Step, voter bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.voter[s.Node] = voter; s.Do == plan.Remove {
+	o.voter[s.Node] = voter
+	if s.Do == plan.Remove {
 		delete(o.voter, s.Node)
 	}
 }
@@ -131,7 +134,8 @@ func (f *fault) step(s plan.Step) bool {
 	begun := false
 	done := f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		req := f.request(s)
-		if begun = begun || req != nil && f.atlas.begin(s.Node, voter); !begun || req == nil {
+		begun = begun || req != nil && f.atlas.begin(s.Node, voter)
+		if !begun || req == nil {
 			return false
 		}
 		resp, err := c.ChangeMembers(ctx, req)

@@ -171,7 +171,8 @@ func (p *permissions) judge(c *guardedCall, got admission) {
 	lists := p.line.Since(c.began, c.node)
 	mayAllow, mayDeny := lists.MayAllow(c.who, c.needs...), lists.MayDeny(c.who, slices.Concat(c.needs, c.mayNeed)...)
 	lockedOut := c.connected != nil && p.line.Since(*c.connected, c.node).MayDeny(c.who, access.Need{})
-	switch c.denied = got == denied; {
+	c.denied = got == denied
+	switch {
 	case got == undetermined:
 	case got == admitted && !mayAllow:
 		p.violate("allowed", "%v was allowed; the possible lists are %v", c, lists.Of(c.who))
@@ -314,7 +315,8 @@ func persist(ctx context.Context, step func(context.Context) error) error {
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 10*time.Second)
 		err := step(attempt)
-		if cancel(); err == nil || !sleep.For(ctx, 50*time.Millisecond+rand.N(100*time.Millisecond)) {
+		cancel()
+		if err == nil || !sleep.For(ctx, 50*time.Millisecond+rand.N(100*time.Millisecond)) {
 			return err
 		}
 	}

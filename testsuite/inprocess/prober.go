@@ -53,7 +53,8 @@ func parseMetrics(text string) (counters, gauges map[string]float64, err error) 
 		line = strings.TrimSuffix(line, "\n")
 		switch {
 		case strings.HasPrefix(line, "# TYPE "):
-			if into = counters; strings.HasSuffix(line, " gauge") {
+			into = counters
+			if strings.HasSuffix(line, " gauge") {
 				into = gauges
 			}
 		case strings.HasPrefix(line, "holdfast_"):

@@ -75,7 +75,8 @@ func (l *lostMajority) decide(survivors []*Node) ([]recovery.Inspection, *recove
 	if err == nil && slices.ContainsFunc(p.Groups, func(g recovery.Group) bool { return g.Empty() }) {
 		l.violate("empty", "partitions start empty although the operator has not accepted that: %+v", p.Groups)
 	}
-	if o.AcceptEmpty = true; errors.Is(err, recovery.ErrEmpty) {
+	o.AcceptEmpty = true
+	if errors.Is(err, recovery.ErrEmpty) {
 		p, err = recovery.Decide(all, o)
 	}
 	if err == nil {
@@ -145,7 +146,8 @@ func (l *lostMajority) interrupt(run context.Context, n *Node, apply func(contex
 		if op&on != 0 && left.Add(-1) == 0 {
 			l.run.Logf("%v: the recovery is interrupted at %s, power loss: %t", n, name, powerLoss)
 			l.run.Count("recoveries interrupted", 1)
-			if cancel(); powerLoss {
+			cancel()
+			if powerLoss {
 				n.Disk.PowerLoss()
 			}
 		}

@@ -51,7 +51,8 @@ func newRecovered(l *lostMajority, p *recovery.Plan, inspections []recovery.Insp
 		c.survivors = append(c.survivors, n)
 	}
 	c.Configure = append(c.Configure, func(n *Node, cfg *server.Config) {
-		if cfg.Dir = recoveredDir; n == c.newcomer {
+		cfg.Dir = recoveredDir
+		if n == c.newcomer {
 			clear(cfg.Members)
 			for _, member := range append(slices.Clone(c.survivors), n) {
 				cfg.Members[env.NodeID(member.Number)] = member.Address()

@@ -154,7 +154,8 @@ func (d *redisDialog) connection() {
 		{"OK", "UNWATCH"},
 		{"~[9", "TIME"}, // virtual time begins in the year 2000
 	}...)
-	if d.expect(c[0], c[1:]...); slices.Contains(c, "SETNAME") {
+	d.expect(c[0], c[1:]...)
+	if slices.Contains(c, "SETNAME") {
 		d.name = name
 	}
 }

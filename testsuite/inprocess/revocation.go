@@ -105,7 +105,8 @@ func (v *revocation) find(ctx context.Context) (group uint64, found *kvpb.LeaseI
 				if info.Id <= after {
 					v.violate("lease-list", "the page after lease %x is %v", after, resp.Leases)
 				}
-				if after = info.Id; string(info.Key) == string(v.key) {
+				after = info.Id
+				if string(info.Key) == string(v.key) {
 					return group, info, nil
 				}
 			}

@@ -59,7 +59,8 @@ func (o *rotation) play(ctx context.Context) error {
 	dirs, both := maps.Clone(pki.dirs), slices.Concat(pki.CA.Certificate, o.next.Certificate)
 	pki.mu.Unlock()
 	for id, dir := range dirs {
-		if o.write(dir, secure.CAFile, both); dir == early.TLSDir {
+		o.write(dir, secure.CAFile, both)
+		if dir == early.TLSDir {
 			o.issue(o.next, id, dir, time.Now())
 		}
 	}

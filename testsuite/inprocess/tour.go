@@ -219,7 +219,8 @@ func (t *tour) withdrawDuring(ctx, visiting context.Context, lost access.Permiss
 	sleep.For(visiting, t.pause()) // their last requests arrive
 	err := t.change(ctx, tourChanges(lost, false))
 	close(t.withdrawn)
-	if running.Wait(); err != nil || lost == access.Write {
+	running.Wait()
+	if err != nil || lost == access.Write {
 		return err
 	}
 	return t.change(ctx, tourChanges(lost, true))
@@ -265,7 +266,8 @@ func (t *tour) watch(ctx context.Context, v *visitor, key string, follow func(co
 		follow(watching)
 	})
 	sleep.For(watching, t.pause())
-	if v.awaitWithdrawal(mayRead(key)); watching.Err() == nil {
+	v.awaitWithdrawal(mayRead(key))
+	if watching.Err() == nil {
 		t.put(ctx, key)
 		sleep.For(watching, t.pause())
 	}

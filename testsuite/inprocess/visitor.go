@@ -227,7 +227,8 @@ func (v *visitor) watch(ctx context.Context, what string, form prefixForm, follo
 	var needs []access.Need
 	var key string
 	if form == nil {
-		if key = v.key(access.Read); v.tour == nil { // a key that may soon be written
+		key = v.key(access.Read)
+		if v.tour == nil { // a key that may soon be written
 			key = fmt.Sprint(v.zone("", access.Read), v.keys.Load()+5)
 		}
 		needs = []access.Need{mayRead(key), mayRead(v.key(access.Read))}

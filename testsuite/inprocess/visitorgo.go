@@ -19,7 +19,8 @@ type goVisitor struct {
 }
 
 func connectGo(v *visitor) ([]action, error) {
-	if v.node = nil; v.hasPassword() {
+	v.node = nil
+	if v.hasPassword() {
 		v.who.Secret = ""
 	}
 	v.locked(func() { v.connected = new(v.line.Mark()) })
@@ -166,7 +167,8 @@ func (g *goVisitor) deleteRange(ctx context.Context, form rangeForm) {
 	}
 	_ = g.call(fmt.Sprintf("Client.DeleteRange of %+v", r), func(c *guardedCall) error {
 		deleted, err := g.client.DeleteRange(ctx, r.spec())
-		if c.mayNeed = []access.Need{mayWrite(r.within)}; deleted > 0 && g.tour != nil {
+		c.mayNeed = []access.Need{mayWrite(r.within)}
+		if deleted > 0 && g.tour != nil {
 			c.needs = append(c.needs, mayWrite(key))
 		}
 		return err

@@ -279,7 +279,8 @@ func (g *grpcVisitor) sendOnStream(ctx context.Context, req *kvpb.Request, _ ...
 			continue
 		}
 		g.endStream()
-		if g.stream = nil; !opened { // the stream may have ended long before this call
+		g.stream = nil
+		if !opened { // the stream may have ended long before this call
 			err = fmt.Errorf("the stream has ended: %s", status.Code(err))
 		}
 		return nil, err

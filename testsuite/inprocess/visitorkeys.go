@@ -23,7 +23,8 @@ func (v *visitor) zone(root string, p access.Permission) string {
 		if p&one == 0 {
 			continue
 		}
-		if v.flaw--; v.flaw == 0 {
+		v.flaw--
+		if v.flaw == 0 {
 			want = access.ReadWrite &^ one
 		}
 	}

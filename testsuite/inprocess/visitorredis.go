@@ -251,7 +251,8 @@ func (r *redisVisitor) switchUser(context.Context) {
 	script, own := evalOf(r.command("SET W 1", 0), nil), r.who
 	c := r.begin("a script before AUTH", script.needs...)
 	replies := r.send(script, guardedCommand{args: []string{"AUTH", other.Secret}})
-	if r.check(c, replies[0]); redisAdmission(replies[1]) != admitted {
+	r.check(c, replies[0])
+	if redisAdmission(replies[1]) != admitted {
 		return
 	}
 	r.run.noteRedisReply("AUTH", replies[1])

@@ -326,7 +326,8 @@ func (s *storeVisitor) awaitLock(ctx context.Context) {
 	case err := <-ended:
 		host.release(ctx, held)
 		holder, _ := host.store.GetLock(ctx, &storepb.GetLockRequest{Name: name}) // holder is nil after an error
-		if s.judge(c, admissionOf(err)); admissionOf(err) == denied && len(holder.GetValue()) > 0 {
+		s.judge(c, admissionOf(err))
+		if admissionOf(err) == denied && len(holder.GetValue()) > 0 {
 			s.violate("visible", "%v was denied, but it holds the lock", c)
 		}
 	case <-time.After(patience):

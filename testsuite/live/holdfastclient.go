@@ -138,7 +138,8 @@ func (c holdfastClient) Scan(ctx context.Context, page int, how target.How) (map
 				Found: true, Value: string(pair.Value), Version: pair.Version, Node: p.Node, Partition: p.Partition, Index: p.Index,
 			}
 		}
-		if op.Cursor = p.Cursor; op.Cursor == nil {
+		op.Cursor = p.Cursor
+		if op.Cursor == nil {
 			return found, history.OK, nil
 		}
 	}

@@ -59,7 +59,8 @@ func (c *Cluster) AtRest(ctx context.Context, on ...uint64) error {
 		used := map[uint64]bool{}
 		for _, g := range p.Groups {
 			for _, id := range append(g.Wanted, g.Holds...) {
-				if used[id] = true; !wanted[id] {
+				used[id] = true
+				if !wanted[id] {
 					return false, fmt.Errorf("group %d is on node %d", g.Group, id)
 				}
 			}

@@ -43,7 +43,8 @@ func (h *Holdfast) Rest(ctx context.Context) (verdict.Case, error) {
 		if err != nil {
 			return false, err
 		}
-		if cannot = !seen.restful(h.Up()); cannot {
+		cannot = !seen.restful(h.Up())
+		if cannot {
 			return true, nil
 		}
 		if err := seen.moving(); err != nil {

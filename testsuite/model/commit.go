@@ -61,7 +61,8 @@ func (p *partition) endPrepared(index uint64, c *machine.Command) {
 	if !slices.Contains(p.prepared, x) {
 		return
 	}
-	if p.unlock(x); c.Kind == machine.CmdAbortPrepared {
+	p.unlock(x)
+	if c.Kind == machine.CmdAbortPrepared {
 		x.abortedAt = index
 		return
 	}

@@ -255,7 +255,8 @@ func (p *partition) install(index uint64, x *execution) {
 	}
 	for i := range x.steps {
 		if s := &x.steps[i]; s.changed && s.result.expires() {
-			if p.expirable++; s.result.lease != nil {
+			p.expirable++
+			if s.result.lease != nil {
 				s.result.lease.keys[p.key(string(s.op.Key))] = true
 			}
 		}

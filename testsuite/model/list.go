@@ -97,7 +97,8 @@ type tally struct {
 // claims returns what a list says about the store: the states of the keys that it shows, and how
 // many of the other keys in its range exist.
 func (m *Model) claims(l *List) (observations []observation, rest tally) {
-	if rest.exact = l.Spec.CountOnly; rest.exact {
+	rest.exact = l.Spec.CountOnly
+	if rest.exact {
 		rest.least = l.Result.Count
 	} else if l.Result.More {
 		rest.least = 1

@@ -213,7 +213,8 @@ func (p *partition) applyRestore(index uint64, c *machine.Command) {
 			p.expirable++
 		}
 	case c.Kind == machine.CmdEndRestore && current:
-		if p.restore.inProgress = false; p.level >= 7 {
+		p.restore.inProgress = false
+		if p.level >= 7 {
 			p.base = max(p.base, c.Seq)
 		}
 	}

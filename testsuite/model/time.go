@@ -53,7 +53,8 @@ func (m *Model) narrowTimes() {
 	for _, c := range m.calls {
 		if p := m.partition(c.at.partition); c.ok() && c.at.index != 0 && p.committed(c.at.index) {
 			commit := &p.commits[c.at.index]
-			if commit.to = min(commit.to, c.End); !c.reads() {
+			commit.to = min(commit.to, c.End)
+			if !c.reads() {
 				commit.from = max(commit.from, c.Begin)
 			}
 		}

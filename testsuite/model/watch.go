@@ -122,7 +122,8 @@ func (w *Watch) follow(k *key) (f follower, wrong string) {
 		case string(e.Key) == k.name:
 			wrong = f.changed(e)
 		}
-		if first = false; wrong != "" {
+		first = false
+		if wrong != "" {
 			return f, fmt.Sprintf("at %v %s", e.at, wrong)
 		}
 	}
@@ -138,7 +139,8 @@ func (f *follower) synced(e *event) (wrong string) {
 	if !f.resetting {
 		return "a reset ended that had not begun"
 	}
-	if f.resetting = false; f.reported {
+	f.resetting = false
+	if f.reported {
 		return ""
 	}
 	var absent []int

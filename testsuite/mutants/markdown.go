@@ -57,7 +57,8 @@ func (s *Score) takes() (needs, outside string) {
 	for _, c := range a.Needs {
 		classes = append(classes, string(c))
 	}
-	if outside = "no"; a.Outside != "" {
+	outside = "no"
+	if a.Outside != "" {
 		outside = "`" + a.Outside + "`"
 	}
 	return strings.Join(classes, ", "), outside

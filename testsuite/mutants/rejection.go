@@ -213,7 +213,8 @@ func RejectionSummary(scores []*Score) string {
 		if s.Rejection != nil {
 			r = *s.Rejection
 		}
-		if all.add(r.Rule, r.InTest); s.Mutant.Specification.Class == Covered {
+		all.add(r.Rule, r.InTest)
+		if s.Mutant.Specification.Class == Covered {
 			covered.add(r.Rule, r.InTest)
 		}
 	}

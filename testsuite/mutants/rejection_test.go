@@ -35,10 +35,12 @@ func TestTheManualCountsTheRejections(t *testing.T) {
 	classes := make(map[Class]int)
 	for _, m := range all {
 		c := &m.Specification
-		if classes[c.Class]++; !c.IsSafetyBug() {
+		classes[c.Class]++
+		if !c.IsSafetyBug() {
 			continue
 		}
-		if safety.add(c.Rule, c.Test.Run != ""); c.Class == Covered {
+		safety.add(c.Rule, c.Test.Run != "")
+		if c.Class == Covered {
 			covered.add(c.Rule, c.Test.Run != "")
 		}
 		if c.Rule == "" {

@@ -86,7 +86,8 @@ func Run(ctx context.Context, o *Options) ([]*Score, error) {
 	if _, err := b.hunter(ctx); err != nil {
 		return nil, err
 	}
-	if o.begin = time.Now(); o.For > 0 {
+	o.begin = time.Now()
+	if o.For > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, o.For)
 		defer cancel()
@@ -132,7 +133,8 @@ func (o *Options) score(ctx context.Context, b *Builder, s *Score) (err error) {
 	if ctx.Err() != nil {
 		return fmt.Errorf("it was not tried: %w", ctx.Err())
 	}
-	if s.onlyRejection = o.Specification; !s.onlyRejection {
+	s.onlyRejection = o.Specification
+	if !s.onlyRejection {
 		if err := o.expose(ctx, b, s); err != nil {
 			return err
 		}

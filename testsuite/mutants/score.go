@@ -114,7 +114,8 @@ func Summary(scores []*Score) string {
 		if !s.Found() {
 			continue
 		}
-		if found[s.Mutant.Origin]++; !s.Mutant.IsDirected() {
+		found[s.Mutant.Origin]++
+		if !s.Mutant.IsDirected() {
 			randomized++
 		}
 	}

@@ -133,7 +133,8 @@ func (o *groupWatch) observeReplica(m *cluster.Member, rep *replica.Replica) {
 	}
 	o.present[m.Number] = is
 	if was.replica != 0 {
-		if o.tables.dead[was] = true; was.store == o.cluster.Store(m.Number) && o.needs(was.replica) {
+		o.tables.dead[was] = true
+		if was.store == o.cluster.Store(m.Number) && o.needs(was.replica) {
 			o.Check(verdict.Violationf(Placement, "member-destroyed", "node %d destroyed replica %d of group %d, which is a member",
 				m.Number, was.replica, o.id).On(o.id, uint64(was.replica)))
 		}

@@ -58,7 +58,8 @@ func (o *Oracle) Committed() []uint64 {
 // ObserveRead checks a read that a partition answered with its state at an index. committed is what
 // Committed returned when the read began.
 func (o *Oracle) ObserveRead(committed []uint64, partition, index uint64) {
-	if partition = max(partition, 1); partition >= uint64(len(committed)) || index >= committed[partition] {
+	partition = max(partition, 1)
+	if partition >= uint64(len(committed)) || index >= committed[partition] {
 		return
 	}
 	o.Check(verdict.Violationf(ReadIndex, "old-state", "a read saw the state of partition %d at entry %d, but entry %d was committed when it began",

@@ -89,7 +89,8 @@ func (a *ActiveFault) displacement() time.Duration { return time.Duration(a.Para
 func jump(a *ActiveFault) {
 	clock := a.Process.Clock()
 	before := clock.Offset()
-	if clock.Jump(a.displacement()); clock.Offset() != before {
+	clock.Jump(a.displacement())
+	if clock.Offset() != before {
 		a.Seen++
 	}
 }

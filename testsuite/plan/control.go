@@ -178,7 +178,8 @@ func (p *Plan) drawControlFaults(s *rand.Rand) {
 		if !p.aim(s, &f) {
 			continue
 		}
-		if p.Faults = append(p.Faults, f); f.Kind.Aim == AtNobody {
+		p.Faults = append(p.Faults, f)
+		if f.Kind.Aim == AtNobody {
 			p.drawInterruptions(s, f.At, min(f.At+f.For, p.HealAt))
 		}
 	}
@@ -220,7 +221,8 @@ func (p *Plan) drawLostDisks(s *rand.Rand) {
 	if s.IntN(6) != 0 || p.emptied() > 0 || !p.aim(s, &f) {
 		return
 	}
-	if p.Faults = append(p.Faults, f); s.IntN(2) == 0 {
+	p.Faults = append(p.Faults, f)
+	if s.IntN(2) == 0 {
 		p.Faults = append(p.Faults, Fault{
 			At: f.At, For: f.For + 12*p.Sharding.ReportEvery, Kind: LoseMessages, Targets: slices.Clone(f.Targets),
 			Param: MessageKinds(envelope.KindRejoin),
@@ -247,7 +249,8 @@ func (p *Plan) drawTableCrashes(s *rand.Rand) {
 	if s.IntN(6) != 0 || !p.aim(s, &f) {
 		return
 	}
-	if p.Faults = append(p.Faults, f); s.IntN(2) == 0 {
+	p.Faults = append(p.Faults, f)
+	if s.IntN(2) == 0 {
 		p.Settings.FlushEvery, p.Disk.FsyncBase = 1, 5*time.Millisecond
 	}
 }

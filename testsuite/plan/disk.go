@@ -140,7 +140,8 @@ var Misdirect = FaultKind{&kind{
 		m := disk.Misdirect(netsim.Misdirection{Match: logFiles, Delta: a.Param, Late: true})
 		a.Effects = func() uint64 { return uint64(m.Hits) }
 		a.End = func() {
-			if disk.Redirect(m); m.Hits > 0 {
+			disk.Redirect(m)
+			if m.Hits > 0 {
 				a.kill()
 			}
 		}

@@ -113,7 +113,8 @@ func (k FaultKind) MarshalText() ([]byte, error) { return []byte(k.String()), ni
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (k *FaultKind) UnmarshalText(name []byte) error {
-	if *k = KindOf(string(name)); k.kind == nil {
+	*k = KindOf(string(name))
+	if k.kind == nil {
 		return fmt.Errorf("the kind of fault %q is not known", name)
 	}
 	return nil

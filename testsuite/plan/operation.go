@@ -30,7 +30,8 @@ func (op *Operation) Input(seen history.Result) history.Input {
 	case history.CASVersion:
 		in.ExpectVersion = max(seen.Version, 1)
 	case history.CASValue:
-		if in.ExpectValue = seen.Value; in.ExpectValue == "" {
+		in.ExpectValue = seen.Value
+		if in.ExpectValue == "" {
 			in.ExpectValue = "never written"
 		}
 	}

@@ -126,7 +126,8 @@ func (a *ActiveFault) crash(p *netsim.Process, mode netsim.CrashMode) {
 func pause(a *ActiveFault) {
 	p, before := a.Process, a.Process.Stats()
 	if p.Alive() && !p.Paused() {
-		if p.Pause(); p.Paused() {
+		p.Pause()
+		if p.Paused() {
 			a.Seen++
 		}
 	}

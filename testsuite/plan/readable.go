@@ -142,10 +142,12 @@ func indent(compact []byte) []byte {
 			}
 		case c == '}' || c == ']':
 			wasBroken := broken[len(broken)-1]
-			if broken = broken[:len(broken)-1]; wasBroken {
+			broken = broken[:len(broken)-1]
+			if wasBroken {
 				newline()
 			}
-			if out.WriteByte(c); c == ']' {
+			out.WriteByte(c)
+			if c == ']' {
 				lists--
 			}
 		case c == ',' && broken[len(broken)-1]:

@@ -83,10 +83,12 @@ func (s Section[T]) Errorf(i int, format string, args ...any) error {
 func (p *Plan) setSection(field string, list any, n int) {
 	sections := make(map[string]any, len(p.sections)+1)
 	maps.Copy(sections, p.sections)
-	if sections[field] = list; n == 0 {
+	sections[field] = list
+	if n == 0 {
 		delete(sections, field)
 	}
-	if p.sections = sections; len(sections) == 0 {
+	p.sections = sections
+	if len(sections) == 0 {
 		p.sections = nil
 	}
 }

@@ -40,7 +40,8 @@ func (p *Plan) tagKeys() {
 	p.Sharding.KeyTags = true
 	tagged := make(map[string]string)
 	for i, key := range p.Keys() {
-		if tagged[key] = key; i%2 == 0 {
+		tagged[key] = key
+		if i%2 == 0 {
 			tagged[key] = "{tag}" + key
 		}
 	}

@@ -42,7 +42,8 @@ func (b *builder) addRandomFaults(seed uint64, from time.Duration) {
 	pause := func(mean time.Duration) time.Duration { return mean/2 + time.Duration(s.Int64N(int64(mean))) }
 	for at := from + pause(400*time.Millisecond); at < from+randomFaultsPeriod; at += pause(1500 * time.Millisecond) {
 		f := drawFault(s, b.plan.Nodes)
-		if f.At = at; at < b.plan.HealAt {
+		f.At = at
+		if at < b.plan.HealAt {
 			b.faults = append(b.faults, f)
 		}
 	}

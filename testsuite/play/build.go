@@ -111,7 +111,8 @@ func (b *builder) add(a *Action) error {
 		if fault == nil {
 			return fmt.Errorf("there is nothing to end at node %d", a.Node)
 		}
-		if fault.For = at - fault.At; a.Do == Undrain {
+		fault.For = at - fault.At
+		if a.Do == Undrain {
 			fault.Param = 1
 		}
 		delete(b.open, here)

@@ -95,7 +95,8 @@ func TestPartitionsMove(t *testing.T) {
 		if holds[r.Node] == nil {
 			holds[r.Node] = map[uint64]bool{}
 		}
-		if holds[r.Node][r.Group] = r.Role != ""; r.Role == "" {
+		holds[r.Node][r.Group] = r.Role != ""
+		if r.Role == "" {
 			delete(holds[r.Node], r.Group)
 		}
 	}

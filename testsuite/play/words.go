@@ -164,7 +164,8 @@ func describeRequest(out *Message, payload []byte) {
 		return
 	}
 	r := b.Requests[0]
-	if out.Text = requests[r.Kind]; out.Text == "" {
+	out.Text = requests[r.Kind]
+	if out.Text == "" {
 		out.Text = "Request"
 		if len(r.Ops) > 0 {
 			out.Text = map[bool]string{true: "Write ", false: "Read "}[r.Kind == kvpb.RequestKind_WRITE] + show(r.Ops[0].Key)

@@ -143,7 +143,8 @@ func (c *lockClient) release(ctx context.Context, key string) error {
 	if err == nil {
 		err = c.held.release(ctx)
 	}
-	if c.held = nil; err == nil {
+	c.held = nil
+	if err == nil {
 		c.released.Store(c.token, true)
 	}
 	c.abandoned.Store(c.token, true)

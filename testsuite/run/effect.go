@@ -24,7 +24,8 @@ func (n *nemesis) sent(m *netsim.Message) {
 			a.Tamper(m)
 		}
 		late := a.Late[at]
-		if m.Delay += late; late > 0 || slices.Contains(a.Links, at) && n.world.IsBlocked(m.From, m.To) {
+		m.Delay += late
+		if late > 0 || slices.Contains(a.Links, at) && n.world.IsBlocked(m.From, m.To) {
 			a.Seen++
 		}
 	}

@@ -152,8 +152,11 @@ func (n *nemesis) end(a *plan.ActiveFault) {
 func (n *nemesis) repairDisk(a *plan.ActiveFault, effects uint64) {
 	if !a.Kind.Loses {
 		n.failing[a.Target] = true // the node may learn of it only later
-	} else if n.damaged[a.Target] = n.damaged[a.Target] || effects > 0; !n.damaged[a.Target] {
-		n.atlas.spared(a.Target)
+	} else {
+		n.damaged[a.Target] = n.damaged[a.Target] || effects > 0
+		if !n.damaged[a.Target] {
+			n.atlas.spared(a.Target)
+		}
 	}
 	n.Revive(a.Target)
 }

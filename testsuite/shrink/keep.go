@@ -88,7 +88,8 @@ func camel(text string) string {
 		if letter && up && c >= 'a' && c <= 'z' {
 			c += 'A' - 'a'
 		}
-		if up = !letter; letter {
+		up = !letter
+		if letter {
 			b.WriteRune(c)
 		}
 	}

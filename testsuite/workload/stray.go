@@ -72,7 +72,8 @@ func (c *Client) strayAnswered(resp *kvpb.Response) {
 	default:
 		key := c.run.Keys[r.key]
 		owner, known := c.run.strayOwners[key]
-		if c.run.strayOwners[key] = r.partition; !known || owner == r.partition {
+		c.run.strayOwners[key] = r.partition
+		if !known || owner == r.partition {
 			return
 		}
 		wrong = fmt.Sprintf("got key %q from partition %d, and before from partition %d", key, r.partition, owner)

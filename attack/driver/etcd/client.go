@@ -152,7 +152,8 @@ func (c *client) txn(ctx context.Context, steps []driver.Step) ([]driver.Step, e
 	}
 	var request message
 	for _, key := range keys {
-		if request = request.ifRevision(key, snapshot[key].modified); written[key] {
+		request = request.ifRevision(key, snapshot[key].modified)
+		if written[key] {
 			request = request.thenPut(key, snapshot[key].value)
 		}
 	}

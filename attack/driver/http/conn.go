@@ -65,7 +65,8 @@ func (c *conn) roundTrip(ctx context.Context, request *http.Request) (response, 
 	socket := c.socket
 	stop := context.AfterFunc(ctx, func() { socket.Close() })
 	r, reusable, err := exchange(socket, request)
-	if c.used = time.Now(); !stop() || !reusable {
+	c.used = time.Now()
+	if !stop() || !reusable {
 		c.close()
 	}
 	if err != nil && ctx.Err() != nil {

@@ -137,7 +137,8 @@ func (r *Request) interpret(kind driver.Kind, body []byte) (result driver.Result
 				return result, err
 			}
 		}
-		if result.Applied = true; kind == driver.Acquire && r.Value != "" {
+		result.Applied = true
+		if kind == driver.Acquire && r.Value != "" {
 			result.Token, err = r.integer(body)
 		}
 	}

@@ -55,7 +55,8 @@ func (p *parser) read(depth int) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if p.budget -= elementCost + len(raw); p.budget < 0 || depth > maxDepth {
+	p.budget -= elementCost + len(raw)
+	if p.budget < 0 || depth > maxDepth {
 		return reply{}, errTooLarge
 	}
 	line, ok := bytes.CutSuffix(raw, []byte("\r\n"))

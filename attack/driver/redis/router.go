@@ -50,7 +50,8 @@ func (r *router) route(ctx context.Context, key string) (*conn, error) {
 	}
 	if key == r.askKey && r.askAddress != "" {
 		c, err := r.connect(ctx, r.askAddress)
-		if r.askAddress = ""; err == nil {
+		r.askAddress = ""
+		if err == nil {
 			c.asking = true
 		}
 		return c, err

@@ -110,7 +110,8 @@ func (d *decoder) below(path []string, name string, line int) []string {
 }
 
 func (d *decoder) value(n *yaml.Node, to reflect.Value, path []string) error {
-	if d.values++; d.values > maxValues {
+	d.values++
+	if d.values > maxValues {
 		return errorf(n, nil, "the file has more than %d values", maxValues)
 	}
 	if n = resolve(n); n.ShortTag() == "!!null" {
@@ -242,7 +243,8 @@ func scalar(n *yaml.Node, to reflect.Value, path []string) error {
 		err = n.Decode(to.Addr().Interface())
 	default:
 		// The library would round a fraction down.
-		if want, err = "a whole number", n.Decode(to.Addr().Interface()); n.ShortTag() != "!!int" {
+		want, err = "a whole number", n.Decode(to.Addr().Interface())
+		if n.ShortTag() != "!!int" {
 			err = strconv.ErrSyntax
 		}
 	}

@@ -90,7 +90,8 @@ func (l *List) check() error {
 			tokens[hash] = true
 		}
 		scratch = appendUser(scratch[:0], u)
-		if size += len(scratch); size > MaxBytes || i == MaxUsers {
+		size += len(scratch)
+		if size > MaxBytes || i == MaxUsers {
 			return fmt.Errorf("the list is full, with %d users or %d KiB: revoke users or grants that are not needed", MaxUsers, MaxBytes>>10)
 		}
 	}

@@ -73,7 +73,8 @@ func (l *List) Restore(backup *List, key string) (*List, error) {
 	if err != nil {
 		return nil, err
 	}
-	if next.Key = key; l != nil {
+	next.Key = key
+	if l != nil {
 		next.Key = l.Key
 	}
 	return next, next.check()

@@ -120,7 +120,8 @@ func (l *lister) beginRound(o *op) {
 // time for one.
 func (l *lister) countRound(now env.Instant, o *op) {
 	run := o.list
-	if run.rounds++; run.rounds > optimisticRounds && o.spec.Reservation == nil {
+	run.rounds++
+	if run.rounds > optimisticRounds && o.spec.Reservation == nil {
 		run.reservation = &Reservation{ID: l.rng.Uint64() | 1, Hold: holdFor(now.Sub(run.began)), Shared: true}
 	}
 	run.began, run.counted = now, true
@@ -145,7 +146,8 @@ func (l *lister) startPart(now env.Instant, parent *op) {
 			l.countRound(now, parent)
 		}
 		o.listCall = run.readCall(l.takeShare(now, run))
-		if o.spec.Reservation = run.reservation; run.reservation == nil {
+		o.spec.Reservation = run.reservation
+		if run.reservation == nil {
 			o.spec.Reservation = parent.spec.Reservation
 		}
 	case listChecking:

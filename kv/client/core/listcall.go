@@ -75,7 +75,8 @@ func (run *listRun) record(c *listCall, resp *kvpb.Response) (malformed string) 
 		return "no range in the response to a list"
 	}
 	if c.source != nil {
-		if malformed = run.addPage(c.source, c, resp); run.needsPage(c.source) && !run.stale {
+		malformed = run.addPage(c.source, c, resp)
+		if run.needsPage(c.source) && !run.stale {
 			run.unread = append(run.unread, c.source)
 		}
 		return malformed

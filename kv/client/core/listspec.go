@@ -46,7 +46,8 @@ func (s *ListSpec) Fitting(pairs []Pair) int {
 	if s.MaxBytes > 0 {
 		size := 0
 		for i := range pairs {
-			if size += len(pairs[i].Key) + len(pairs[i].Value); size >= s.MaxBytes {
+			size += len(pairs[i].Key) + len(pairs[i].Value)
+			if size >= s.MaxBytes {
 				return i + 1
 			}
 		}

@@ -132,7 +132,8 @@ type lockCall struct {
 // NewLock returns a Lock that is about to join the queue.
 func NewLock(spec LockSpec) *Lock {
 	l := &Lock{spec: spec, queue: QueueOf(spec.Name), lease: NewLease(spec.Lease)}
-	if l.key = spec.Key; !l.borrowed() {
+	l.key = spec.Key
+	if !l.borrowed() {
 		l.key = l.queueKey(fmt.Sprintf("%016x", spec.Lease.ID))
 	} else if spec.Token != 0 {
 		l.token, l.enqueued = spec.Token, true
@@ -357,7 +358,8 @@ func (l *Lock) succeeded(now env.Instant, r *Result) {
 	switch {
 	case l.phase == lockJoining:
 		l.token = r.Items[1].Version
-		if l.enter(lockWaiting, env.Never); r.lockPlace != nil {
+		l.enter(lockWaiting, env.Never)
+		if r.lockPlace != nil {
 			l.placed(now, r.lockPlace)
 		} else {
 			l.startRead(now)
@@ -365,7 +367,8 @@ func (l *Lock) succeeded(now env.Instant, r *Result) {
 	case l.phase == lockHeld && (!r.Found || r.Version != l.token):
 		l.fail(ErrLockKeyLost)
 	case l.phase == lockHeld:
-		if l.next = now.Add(l.checkInterval()); l.watch.after == 0 {
+		l.next = now.Add(l.checkInterval())
+		if l.watch.after == 0 {
 			l.watch = l.newWatch(&kvpb.LockPlace{Index: r.Index}, now)
 		}
 	case !l.abandoned && r.ConditionFailed:
@@ -439,7 +442,8 @@ func (l *Lock) newWatch(place *kvpb.LockPlace, next env.Instant) *lockWatch {
 // read of its place, or a holder's check of its key.
 func (l *Lock) watchDone(now env.Instant, r *Result, err *Error) {
 	if r == nil {
-		if l.watch.after = 0; l.endsWith(err) {
+		l.watch.after = 0
+		if l.endsWith(err) {
 			l.fail(err)
 		} else if l.phase == lockWaiting {
 			l.startRead(now.Add(lockRetry))
@@ -481,10 +485,12 @@ func (l *Lock) follow(now env.Instant, previous *kvpb.LockWaiter) {
 		return
 	}
 	l.enter(lockWaiting, env.Never)
-	if l.previous = previous; previous == nil {
+	l.previous = previous
+	if previous == nil {
 		return
 	}
-	if l.wait(now); l.restored || l.spec.Try {
+	l.wait(now)
+	if l.restored || l.spec.Try {
 		l.next = now
 	}
 }

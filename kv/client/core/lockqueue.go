@@ -72,7 +72,8 @@ func (p *placeRead) done(r *Result) *kvpb.LockPlace {
 			p.add(pair)
 		}
 	}
-	if p.cursor = r.Cursor; p.cursor != nil {
+	p.cursor = r.Cursor
+	if p.cursor != nil {
 		return nil
 	}
 	return p.place

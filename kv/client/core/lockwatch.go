@@ -73,11 +73,13 @@ func (w *lockWatch) op() Op {
 // update consumes a result of the watch. It returns ErrLockKeyLost if the client's own key was
 // deleted or overwritten.
 func (w *lockWatch) update(r *Result) error {
-	if w.busy = r.Watched.More; r.Watched.HistoryGone {
+	w.busy = r.Watched.More
+	if r.Watched.HistoryGone {
 		w.after = 0
 		return nil
 	}
-	if w.after = r.Index; len(r.Watched.Changes) == 0 {
+	w.after = r.Index
+	if len(r.Watched.Changes) == 0 {
 		w.wait = min(2*w.wait, lockMaxWait)
 	}
 	for _, c := range r.Watched.Changes {

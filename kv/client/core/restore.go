@@ -155,7 +155,8 @@ func (r *Restorer) Put(pairs []*kvpb.Op) (all []*RestoreRequest) {
 func restoreBatch(ops []*kvpb.Op) int {
 	size := 0
 	for i, op := range ops {
-		if size += len(op.Key) + len(op.Value); i == restorePairs || i > 0 && size > restoreBytes {
+		size += len(op.Key) + len(op.Value)
+		if i == restorePairs || i > 0 && size > restoreBytes {
 			return i
 		}
 	}

@@ -75,7 +75,8 @@ func readCursor(cursor []byte) (p position, err error) {
 		return p, errCursor
 	}
 	p.prefix = bytes.Clone(b[:size])
-	switch b = b[size:]; {
+	b = b[size:]
+	switch {
 	case b[0] == 1:
 		p.after = append(bytes.Clone(p.prefix), b[1:]...)
 	case b[0] != 0 || len(b) != 1:

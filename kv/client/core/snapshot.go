@@ -136,11 +136,13 @@ func (s *SnapshotCoordinator) call(p *coordinatedPart, kind kvpb.RequestKind) {
 
 // find asks the node at hint, or else the next replica, whether it is the leader.
 func (s *SnapshotCoordinator) find(p *coordinatedPart, hint string) {
-	if p.tries++; len(p.replicas) == 0 || p.tries > maxFindTries*len(p.replicas) {
+	p.tries++
+	if len(p.replicas) == 0 || p.tries > maxFindTries*len(p.replicas) {
 		s.fail(fmt.Sprintf("no leader of partition %d responds", p.Partition))
 		return
 	}
-	if p.Address = hint; hint == "" {
+	p.Address = hint
+	if hint == "" {
 		p.Address = p.replicas[p.next%len(p.replicas)]
 		p.next++
 	}

@@ -85,7 +85,8 @@ func (t *Tx) knows(key []byte) (bool, error) {
 func (t *Tx) Read(key []byte, r *ItemResult) {
 	k := t.at(key)
 	k.known = true
-	if k.require(r); r.Found {
+	k.require(r)
+	if r.Found {
 		k.value = append([]byte{}, r.Value...)
 	}
 }
@@ -116,7 +117,8 @@ func (k *txKey) setsTTL() bool { return len(k.writes) > 0 && !k.writes[len(k.wri
 // ReadTTL records the result of reading a key whose TTL was not known.
 func (t *Tx) ReadTTL(key []byte, r *ItemResult) {
 	k := t.at(key)
-	switch k.ttl, k.ttlRead = r.TTL, true; {
+	k.ttl, k.ttlRead = r.TTL, true
+	switch {
 	case k.read.Kind != 0:
 		t.reread = true
 	case len(k.writes) == 0:
@@ -181,7 +183,8 @@ func (t *Tx) Items() []Item {
 		case k.read.Kind == 0:
 		case len(pending) > 0 && pending[0].Kind == Put: // one item checks the read and writes
 			put := pending[0]
-			if put.Kind, put.ExpectVersion = PutIfAbsent, k.read.ExpectVersion; put.ExpectVersion > 0 {
+			put.Kind, put.ExpectVersion = PutIfAbsent, k.read.ExpectVersion
+			if put.ExpectVersion > 0 {
 				put.Kind = CASVersion
 			}
 			items, pending = append(items, put), pending[1:]

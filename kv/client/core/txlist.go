@@ -166,10 +166,12 @@ func (t *Tx) listFrom(f *fetchedRange, spec *ListSpec) (r Result, known bool, er
 	keys := spec.Range()
 	stored := f.within(keys)
 	pairs := t.withOwnWrites(stored, keys.Intersect(f.keys), spec)
-	if r.Count = len(pairs); !spec.CountOnly {
+	r.Count = len(pairs)
+	if !spec.CountOnly {
 		r.Count = spec.Fitting(pairs)
 	}
-	switch r.More = r.Count < len(pairs); {
+	r.More = r.Count < len(pairs)
+	switch {
 	case r.More: // the first omitted key is the proof of More
 		keys = keys.Through(pairs[r.Count].Key, spec.Reverse)
 	case len(stored) > MaxTxnListKeys:
@@ -204,7 +206,8 @@ func (t *Tx) withOwnWrites(stored []Pair, keys kvop.Range, spec *ListSpec) []Pai
 		k := t.byName[string(p.Key)]
 		return k != nil && len(k.writes) > 0
 	})
-	if pairs = new(ListSpec).merge(pairs, own); spec.Reverse {
+	pairs = new(ListSpec).merge(pairs, own)
+	if spec.Reverse {
 		slices.Reverse(pairs)
 	}
 	for i := 0; i < len(pairs) && spec.KeysOnly; i++ {

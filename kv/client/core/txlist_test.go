@@ -83,7 +83,8 @@ func TestTxListsSeeOwnWritesAndRequireWhatTheySaw(t *testing.T) {
 		withOwn := func(base storedKeys) storedKeys {
 			view := maps.Clone(base)
 			for k, p := range own {
-				if delete(view, k); p != nil {
+				delete(view, k)
+				if p != nil {
 					view[k] = *p
 				}
 			}

@@ -341,7 +341,8 @@ func (r *TxnRun) conclude(failedCondition *Item) TxnStep {
 }
 
 func (r *TxnRun) backOff(now env.Instant) TxnStep {
-	if r.turn.conflicts++; r.turn.due() {
+	r.turn.conflicts++
+	if r.turn.due() {
 		return r.next(TxnStep{Action: TxnBackOff, Until: now})
 	}
 	until := now.Add(time.Duration(rand.New(&r.random).Int64N(int64(r.backoff))))

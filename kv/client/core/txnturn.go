@@ -116,7 +116,8 @@ func hasKey(items []Item, key []byte) bool {
 
 // attach adds the attempt's reservation, if it has one, to an operation.
 func (t *txnTurn) attach(action TxnAction, op *Op) {
-	if op.Reservation = t.current; t.current == nil || action == TxnCommit {
+	op.Reservation = t.current
+	if t.current == nil || action == TxnCommit {
 		return
 	}
 	switch op.Kind {

@@ -229,7 +229,8 @@ func (p *watchedPart) next() Op {
 	}
 	if len(p.covered) > 0 {
 		// The watch cannot be resumed until it has caught up with the state that it read.
-		if op.Wait = 0; p.stalled {
+		op.Wait = 0
+		if p.stalled {
 			op.Wait = stalledWait
 		}
 	}
@@ -351,7 +352,8 @@ func (p *watchedPart) readKeys(r *Result) {
 		}
 	}
 	p.covered = append(p.covered, coveredKeys{p.rest[len(r.Items)-1], r.Index})
-	if p.rest = p.rest[len(r.Items):]; len(p.rest) == 0 {
+	p.rest = p.rest[len(r.Items):]
+	if len(p.rest) == 0 {
 		p.synced()
 	}
 }

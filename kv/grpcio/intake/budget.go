@@ -228,7 +228,8 @@ func (c *call) awaitChange(limit int) {
 	}
 	room := b.room
 	b.wakeAt = max(b.wakeAt, limit)
-	if b.waiting++; b.waiting == 1 {
+	b.waiting++
+	if b.waiting == 1 {
 		close(b.pressureSignal())
 	}
 	in.mu.Unlock()
@@ -239,7 +240,8 @@ func (c *call) awaitChange(limit int) {
 	case <-time.After(recheckEvery):
 	}
 	in.mu.Lock()
-	if b.waiting--; b.waiting == 0 {
+	b.waiting--
+	if b.waiting == 0 {
 		b.pressure = nil
 	}
 }

@@ -128,7 +128,8 @@ func (l *layout) elements(data []byte, limit, depth int) (memory int, err error)
 // not have, and field numbers so large that a decoder might truncate them to known ones.
 func nextField(data []byte) (number uint64, content []byte, size int) {
 	tag, size := binary.Uvarint(data)
-	if number = tag >> 3; size <= 0 || number == 0 || number > uint64(protowire.MaxValidNumber) {
+	number = tag >> 3
+	if size <= 0 || number == 0 || number > uint64(protowire.MaxValidNumber) {
 		return 0, nil, 0
 	}
 	rest, n := data[size:], 0

@@ -109,7 +109,8 @@ func (in *Intake) open(ctx context.Context, info *tap.Info) (context.Context, er
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if c.usage = n.usage[c.limits.Budget]; c.usage == nil {
+	c.usage = n.usage[c.limits.Budget]
+	if c.usage == nil {
 		c.usage = &usage{}
 		n.usage[c.limits.Budget] = c.usage
 	}

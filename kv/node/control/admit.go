@@ -87,7 +87,8 @@ func (d *Driver) bootstrap(now env.Instant, x *placement.Node) {
 		if !ok {
 			continue
 		}
-		if members = append(members, member); d.levels.isReady(m.ID, member.Store, cfg.MaxLevel) {
+		members = append(members, member)
+		if d.levels.isReady(m.ID, member.Store, cfg.MaxLevel) {
 			ready = append(ready, member)
 		} else {
 			unready = append(unready, placement.Replica{Node: member.ID, Store: member.Store})

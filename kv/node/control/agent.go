@@ -80,7 +80,8 @@ func (a *Agent) receiveResponse(now env.Instant, from env.NodeID, resp *envelope
 		// Report to the new driver soon, but do not ping-pong between two nodes.
 		a.nextReport = min(a.nextReport, now.Add(a.cfg.HeartbeatInterval))
 	}
-	if dir.rejection = resp.Rejection; len(resp.Table) > 0 {
+	dir.rejection = resp.Rejection
+	if len(resp.Table) > 0 {
 		// Three kinds of tables are ignored. An undecodable table is from another version of the
 		// program. The table of a removed node lacks the users (tableFor). A table with another
 		// cluster ID is from a node that was left over when a new cluster reused the name.

@@ -77,7 +77,8 @@ func (d *Directory) TableVersion() uint64 {
 // OnUsers calls f with the users in the node's table, now and whenever they change. It does not
 // call f while the node has no table. The list of an unsharded cluster is nil.
 func (d *Directory) OnUsers(f func(*users.List)) {
-	switch d.onUsers = f; {
+	d.onUsers = f
+	switch {
 	case !d.cfg.sharded():
 		f(nil)
 	case d.table != nil:

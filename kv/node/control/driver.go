@@ -119,7 +119,8 @@ func (d *Driver) Turn(now env.Instant) env.Instant {
 	if d.records == nil {
 		return env.Never
 	}
-	if d.nextStep = min(d.nextStep, d.planner.Deadline()); now < d.nextStep && len(d.pending) == 0 {
+	d.nextStep = min(d.nextStep, d.planner.Deadline())
+	if now < d.nextStep && len(d.pending) == 0 {
 		return d.nextStep
 	}
 	if d.writeNext(now, meta) {
@@ -185,7 +186,8 @@ func (d *Driver) writeNext(now env.Instant, meta *replica.Replica) bool {
 		if err == nil && !txn.Empty() {
 			// The change stays pending. After a successful write, its next decision is empty.
 			d.write(meta, &txn, func() {
-				if d.pending[0].conflicts++; d.pending[0].conflicts >= d.cfg.Limits.Conflicts {
+				d.pending[0].conflicts++
+				if d.pending[0].conflicts >= d.cfg.Limits.Conflicts {
 					d.cfg.Limits.Observer.Reached(limit.ChangeConflicts)
 					d.finishFirst(errConflicts)
 				}

@@ -96,7 +96,8 @@ func (l *Levels) handleRequest(from env.NodeID, level uint64) bool {
 	if !l.enabled() {
 		return false
 	}
-	if level = min(level, l.cfg.MaxLevel); level <= l.accepted {
+	level = min(level, l.cfg.MaxLevel)
+	if level <= l.accepted {
 		l.sendReadiness(from)
 		return true
 	}

@@ -78,7 +78,8 @@ func VerifyTable(engine env.Reader) (version uint64, err error) {
 	lo, hi := machine.Span(0)
 	scanErr := engine.Scan(lo, hi, func(key, value []byte) bool {
 		var t placement.State
-		if t, err = placement.DecodeTable(value); !bytes.Equal(key, tableKey()) {
+		t, err = placement.DecodeTable(value)
+		if !bytes.Equal(key, tableKey()) {
 			err = fmt.Errorf("unknown record with key % x", key)
 		}
 		version = t.Version

@@ -50,7 +50,8 @@ func (u *usage) averageLoad() int {
 
 // measureSizes is called for each report, and starts a measurement when one is due.
 func (u *usage) measureSizes() {
-	if u.reports++; u.sizer == nil || u.measuring || u.reports%sizesEvery != 1 {
+	u.reports++
+	if u.sizer == nil || u.measuring || u.reports%sizesEvery != 1 {
 		return
 	}
 	u.measuring = true

@@ -23,7 +23,8 @@ func (o *Operator) Access(req *kvpb.AccessRequest, key string, reply func(*kvpb.
 	o.driver.stale = true
 	var records *placement.State
 	o.changeRecords(func(s *placement.State) (placement.Txn, error) {
-		switch records = s; {
+		records = s
+		switch {
 		case !s.Bootstrapped():
 			return placement.Txn{}, errBusy
 		case req.Action == kvpb.AccessAction_ACCESS_LIST:

@@ -100,7 +100,8 @@ type cutTaking struct {
 }
 
 func (t *cutTaking) readEnded() {
-	if t.waiting--; t.waiting > 0 {
+	t.waiting--
+	if t.waiting > 0 {
 		return
 	}
 	if t.failure == nil {
@@ -206,7 +207,8 @@ func (c *cutter) expire(now env.Instant) env.Instant {
 
 // release removes a reference to a cut.
 func (c *cutter) release(x *cut) {
-	if x.refs--; x.refs == 0 {
+	x.refs--
+	if x.refs == 0 {
 		for _, v := range x.views {
 			c.releaseView(v)
 		}
@@ -218,7 +220,8 @@ func (c *cutter) releaseView(v *sharedView) {
 	if v == nil {
 		return
 	}
-	if v.refs--; v.refs > 0 {
+	v.refs--
+	if v.refs > 0 {
 		return
 	}
 	if err := v.Close(); err != nil && !c.Run.Stopped() {
@@ -228,7 +231,8 @@ func (c *cutter) releaseView(v *sharedView) {
 
 // rejectCut responds to a request that needed several partitions, one of which has failed.
 func (q *request) rejectCut(f *cutFailure) {
-	switch q.err = f.err; {
+	q.err = f.err
+	switch {
 	case q.readFailed():
 	case f.why == replica.NotLeader && f.group != q.replica.Group():
 		q.reject(kvpb.Code_UNAVAILABLE, fmt.Sprintf("node %d lost the leadership of partition %d during the read: try again", q.cfg.ID, f.group))

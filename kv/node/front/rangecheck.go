@@ -41,7 +41,8 @@ func (f *Front) checkRangeUnchanged(q *request) {
 }
 
 func (c *rangeCheck) readEnded() {
-	if c.waiting--; c.waiting > 0 {
+	c.waiting--
+	if c.waiting > 0 {
 		return
 	}
 	if c.failure != nil {
@@ -70,7 +71,8 @@ type partitionCheck struct {
 func (p *partitionCheck) Read(m *machine.Machine) int {
 	written, known := m.WrittenAfter(p.index, p.check.keys)
 	p.check.cfg.Requests.Observer.If(limit.RecentWriteBytes, !known)
-	if p.changed = written || !known; !p.changed && m.RangeBlocked(p.check.keys) {
+	p.changed = written || !known
+	if !p.changed && m.RangeBlocked(p.check.keys) {
 		return replica.Blocked // the transaction may have committed
 	}
 	if !p.changed && p.check.Observer != nil {

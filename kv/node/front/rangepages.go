@@ -136,7 +136,8 @@ func (page *rangePage) read() {
 	}
 	if args.CountOnly {
 		n, next, err := state.Count(r, page.countAfter, pagesPerCount*l.PagePairs, pagesPerCount*l.PageBytes)
-		if page.result.Count, page.err = uint64(n), err; next != nil {
+		page.result.Count, page.err = uint64(n), err
+		if next != nil {
 			page.more, page.result.Last = true, next.Key
 		}
 		return

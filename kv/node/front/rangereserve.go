@@ -13,7 +13,8 @@ func (v *reservations) reserveRanges(q *request, ready func()) {
 	led, _ := v.node.ledReplicas(q.req.Range.Partitions)
 	keys, waiting := rangeOf(q.req), len(led)
 	waiter := &rangeUnlockWaiter{keys: keys, done: func() {
-		if waiting--; waiting == 0 {
+		waiting--
+		if waiting == 0 {
 			ready()
 		}
 	}}

@@ -149,7 +149,8 @@ func (s *rangeReads) beginCuts() {
 	s.due = nil
 	for _, queue := range due {
 		batch := slices.DeleteFunc(queue.waiting, func(q *request) bool { return !q.leads() })
-		if queue.waiting = nil; len(batch) == 0 {
+		queue.waiting = nil
+		if len(batch) == 0 {
 			s.cutEnded(queue)
 			continue
 		}

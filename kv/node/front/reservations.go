@@ -60,7 +60,8 @@ func ticketOf(req *kvpb.Request) reserve.Ticket {
 // earlier writes to it have ended, or when it cannot be reserved.
 func (v *reservations) claim(ticket reserve.Ticket, r *replica.Replica, span reserve.Span, ready func()) {
 	if ticket.ID != 0 && leads(r) && !v.node.Run.Stopped() {
-		if span.Group = r.Group(); v.Table.Reserve(v.node.Host.Now(), ticket, span, ready) {
+		span.Group = r.Group()
+		if v.Table.Reserve(v.node.Host.Now(), ticket, span, ready) {
 			return
 		}
 	}

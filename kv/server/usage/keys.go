@@ -64,7 +64,8 @@ func (k *keyMeter) setReplicas(groups []*kvpb.GroupStatus) {
 	held := map[replicaID]bool{}
 	for _, g := range groups {
 		r := replicaState{id: replicaID{g.Group, g.Replica}, applied: g.Applied, leads: g.LeaderNode == raft.ReplicaID(g.Replica).Node()}
-		switch held[r.id] = true; {
+		held[r.id] = true
+		switch {
 		case g.Group == placement.MetaGroup || g.Replica == 0:
 		case r.leads:
 			leaders = append(leaders, r)
@@ -118,7 +119,8 @@ func (k *keyMeter) recount(ctx context.Context, id replicaID) {
 		k.counts[id] = count{c, start}
 		k.mu.Unlock()
 	}
-	if k.credit -= took; k.credit > 0 {
+	k.credit -= took
+	if k.credit > 0 {
 		return
 	}
 	select {

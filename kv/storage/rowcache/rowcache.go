@@ -135,7 +135,8 @@ func (v *view) Delete(key []byte) {
 // no memory.
 func (v *view) locate(key []byte) (s *shard, hash uint64) {
 	hash = hashKey(v.id, key)
-	if s = &v.cache.shards[int(hash>>56)%len(v.cache.shards)]; len(s.table) == 0 {
+	s = &v.cache.shards[int(hash>>56)%len(v.cache.shards)]
+	if len(s.table) == 0 {
 		return nil, 0
 	}
 	return s, hash

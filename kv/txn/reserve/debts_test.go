@@ -43,7 +43,8 @@ func contend(t *testing.T, holders ...*holder) float64 {
 				h.id, h.left = random.Uint64()|1, h.works
 				r.Reserve(r.now, Ticket{ID: h.id, Hold: h.hold}, h.span, func() {
 					h.granted = true
-					if h.tries++; r.byID[h.id] != nil {
+					h.tries++
+					if r.byID[h.id] != nil {
 						h.turns++
 					}
 				})
@@ -55,7 +56,8 @@ func contend(t *testing.T, holders ...*holder) float64 {
 		} else if !waiting {
 			waiting = r.Delay(r.now, w, 1, func() { waiting = false; r.End(w) })
 		}
-		if r.Turn(r.now); waiting {
+		r.Turn(r.now)
+		if waiting {
 			waited += step
 		}
 		r.now = r.now.Add(step)

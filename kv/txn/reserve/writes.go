@@ -97,7 +97,8 @@ func (t *Table) End(w *Write) {
 		w.partition.inFlight = w.next
 	}
 	for _, c := range w.awaitedBy {
-		if c.writes--; c.writes == 0 {
+		c.writes--
+		if c.writes == 0 {
 			t.report(c)
 		}
 	}

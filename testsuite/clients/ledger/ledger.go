@@ -179,13 +179,15 @@ func (l *Ledger) Begin(w Write) *Write {
 func (l *Ledger) End(w *Write, fate Fate, version uint64, sum []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if w.fate = fate; fate != Unknown {
+	w.fate = fate
+	if fate != Unknown {
 		w.ret = l.now().Event
 	}
 	if fate != Applied {
 		return
 	}
-	if w.version = version; w.Effect == Increment && len(sum) > 0 {
+	w.version = version
+	if w.Effect == Increment && len(sum) > 0 {
 		w.Effect, w.Value = Put, ValueOf(sum)
 	}
 }

@@ -95,8 +95,11 @@ func (w *Watch) reset(e *core.Event, now Moment) {
 	state := w.resetting[e.Partition]
 	if e.Kind == core.EventReset {
 		w.resetting[e.Partition], w.floor = map[string]bool{}, Moment{}
-	} else if delete(w.resetting, e.Partition); state == nil {
-		w.wrong("event", "partition %d was synced without a reset", e.Partition)
+	} else {
+		delete(w.resetting, e.Partition)
+		if state == nil {
+			w.wrong("event", "partition %d was synced without a reset", e.Partition)
+		}
 	}
 	for key, k := range w.keys {
 		switch {

@@ -118,7 +118,8 @@ func (l List) Apply(c Change) (List, bool) {
 			old := e.Grants
 			e.Revoked, e.Grants = false, map[string]Permission{}
 			maps.Copy(e.Grants, old)
-			if e.Grants[c.Need.Key] = c.Need.Permission; !grants {
+			e.Grants[c.Need.Key] = c.Need.Permission
+			if !grants {
 				delete(e.Grants, c.Need.Key)
 			}
 		case AddToken:

@@ -42,7 +42,8 @@ func (f *file) Close() error {
 // Read implements vfs.File.
 func (f *file) Read(p []byte) (int, error) {
 	n, err := f.ReadAt(p, f.position)
-	if f.position += int64(n); n > 0 {
+	f.position += int64(n)
+	if n > 0 {
 		err = nil
 	}
 	return n, err

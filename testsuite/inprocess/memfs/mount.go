@@ -172,7 +172,8 @@ func (m *Mount) MkdirAll(dir string, _ fs.FileMode) error {
 			if n.entries[part] == nil {
 				m.tree.apply(change{to: entry{n, part}, inode: newDir()})
 			}
-			if n = n.entries[part]; !n.isDir() {
+			n = n.entries[part]
+			if !n.isDir() {
 				return syscall.ENOTDIR
 			}
 		}

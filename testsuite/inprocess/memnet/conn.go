@@ -109,7 +109,8 @@ func (c *conn) Read(p []byte) (int, error) {
 			return 0, c.opError("read", err)
 		}
 		var next time.Time
-		switch c.in.settle(now); {
+		c.in.settle(now)
+		switch {
 		case len(p) == 0:
 			return 0, nil
 		case c.owner.paused && !c.resetSeen:
@@ -135,7 +136,8 @@ func (c *conn) take(p []byte) (int, error) {
 		return 0, c.opError("read", c.failure)
 	}
 	n := copy(p, head.data)
-	if head.data = head.data[n:]; len(head.data) == 0 {
+	head.data = head.data[n:]
+	if len(head.data) == 0 {
 		*head = segment{}
 		s.segments, s.arrived = s.segments[1:], s.arrived-1
 	}
@@ -162,7 +164,8 @@ func (c *conn) Write(p []byte) (written int, err error) {
 		if room := c.net.options.BufferBytes - c.out.unread; room > 0 && !c.owner.paused {
 			n := min(room, len(p)-written)
 			c.send(p[written:written+n], now)
-			if written += n; written == len(p) {
+			written += n
+			if written == len(p) {
 				return written, nil
 			}
 			continue
@@ -190,7 +193,8 @@ func (c *conn) checkReset(now time.Time) time.Time {
 	if len(s.segments) == 0 || s.segments[len(s.segments)-1].end != errReset {
 		return time.Time{}
 	}
-	switch s.settle(now); {
+	s.settle(now)
+	switch {
 	case s.arrived == len(s.segments):
 		return now
 	case s.route.Blocked:

@@ -177,7 +177,8 @@ func (p *Process) connect(to netip.AddrPort, out, back *route) (*conn, error) {
 	}
 	for _, r := range []*route{out, back} {
 		if r.Blocked {
-			if r.stats.Blocked++; r.Rejects {
+			r.stats.Blocked++
+			if r.Rejects {
 				return nil, errRefused
 			}
 			return nil, nil

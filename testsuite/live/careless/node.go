@@ -140,7 +140,8 @@ func (n *node) take(w http.ResponseWriter, r *http.Request) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.version = max(n.version, e.Version); e.Version > n.data[e.Key].Version {
+	n.version = max(n.version, e.Version)
+	if e.Version > n.data[e.Key].Version {
 		n.data[e.Key] = e
 	}
 }

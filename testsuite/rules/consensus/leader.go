@@ -68,7 +68,8 @@ func majority(c confchange.Config, holds func(raft.ReplicaID) bool) bool {
 			if !votes {
 				continue
 			}
-			if voters[half]++; holds(raft.ReplicaID(m.ID)) {
+			voters[half]++
+			if holds(raft.ReplicaID(m.ID)) {
 				holders[half]++
 			}
 		}
@@ -79,7 +80,8 @@ func majority(c confchange.Config, holds func(raft.ReplicaID) bool) bool {
 // endLeadership checks that a leader that steps down in its own term has a documented reason.
 func (r *replica) endLeadership(term uint64) {
 	l := r.lead
-	if r.lead = nil; l == nil || l.term != term || r.core == nil {
+	r.lead = nil
+	if l == nil || l.term != term || r.core == nil {
 		return
 	}
 	now, config := r.now(), r.core.Configuration()
@@ -174,7 +176,8 @@ func (r *replica) checkStall(f *follower, in *input, match uint64) {
 	if s.count > 0 && !r.awaitsAppends(f.id, min(in.LogIndex, match)) {
 		s.count = 0
 	}
-	if s.count, s.at = s.count+1, now; s.count > maxStalls {
+	s.count, s.at = s.count+1, now
+	if s.count > maxStalls {
 		r.broken("stalled-follower", "has sent no append to replica %d, which has reported index %d of %d for %d election timeouts",
 			f.id, in.LogIndex, r.log.Last, s.count-1)
 	}

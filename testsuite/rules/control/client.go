@@ -82,7 +82,8 @@ func (c *Client) Sending(now env.Instant, sends []core.Send) {
 	if c == nil {
 		return
 	}
-	if c.turns++; c.turns%invariantsEvery == 0 {
+	c.turns++
+	if c.turns%invariantsEvery == 0 {
 		if err := c.core.CheckInvariants(); err != nil {
 			c.broken("client-invariant", "violates an invariant of its core: %v", err)
 		}

@@ -100,7 +100,8 @@ func (s *standing) received(from env.NodeID, kind envelope.Kind) {
 	ignored := was.table == is.table && was.sent == is.sent && was.inputs == is.inputs && was.creating == is.creating
 	switch {
 	case s.sender == removed && kind != envelope.KindReport && kind != envelope.KindReadiness:
-		if s.checked("messages of removed nodes"); !ignored {
+		s.checked("messages of removed nodes")
+		if !ignored {
 			s.broken("removed-node-has-effect", 0, "acts on a message of kind %d from node %d, which its table lists as removed", kind, from)
 		}
 	case s.sender == unknown && kind == envelope.KindTxn && !ignored:

@@ -89,7 +89,8 @@ func (r *reports) sending(to env.NodeID) {
 	if to != r.to || r.Table() != r.table {
 		r.to, r.table, r.unanswered = to, r.Table(), 0
 	}
-	if r.unanswered++; r.unanswered <= maxUnanswered || r.table == nil {
+	r.unanswered++
+	if r.unanswered <= maxUnanswered || r.table == nil {
 		return
 	}
 	alternative := func(n placement.Node) bool {

@@ -26,7 +26,8 @@ func (d *driver) afterTurn() {
 		if g.Group == placement.MetaGroup || g.Leader == 0 || !s.canAdvance(g) {
 			continue
 		}
-		if d.checked("waiting moves"); s.hasRoomFor(g, d.plan.Sharding.MaxMoves) {
+		d.checked("waiting moves")
+		if s.hasRoomFor(g, d.plan.Sharding.MaxMoves) {
 			d.broken("move-postponed", raft.GroupID(g.Group), "is the placement driver, and does not move group %d from nodes %v towards %v, "+
 				"although those nodes are healthy and no limit on moves is reached", g.Group, g.Wanted, g.Goal)
 		}

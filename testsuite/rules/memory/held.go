@@ -42,7 +42,8 @@ func (c *checker) AfterTurn(m *cluster.Member) {
 			at.checkMachine(r)
 		}
 	}
-	if n.turns++; n.turns%slowEvery == 0 {
+	n.turns++
+	if n.turns%slowEvery == 0 {
 		place{c, m.Number, 0}.checkNode(m)
 	}
 }

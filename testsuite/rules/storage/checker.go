@@ -41,7 +41,8 @@ type sampler struct{ seen, next int }
 
 // due counts an occasion, and reports whether to audit it.
 func (s *sampler) due(first int) bool {
-	if s.seen++; s.seen <= first {
+	s.seen++
+	if s.seen <= first {
 		return true
 	}
 	if s.seen < s.next {

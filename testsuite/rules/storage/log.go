@@ -95,7 +95,8 @@ func (n *node) beforeLogChange(op netsim.Op, name string) {
 	switch op {
 	case netsim.OpSync:
 		// Before the first sync of a job, nothing has changed.
-		if n.log.syncs++; n.log.syncs > 1 && n.commits.due(4) {
+		n.log.syncs++
+		if n.log.syncs > 1 && n.commits.due(4) {
 			n.auditCommit()
 		}
 	case netsim.OpRename:
@@ -136,7 +137,8 @@ func (n *node) auditCommit() {
 // commit that has ended is durable (WAL-1).
 func (n *node) endLogJob() {
 	r := &n.log
-	if r.syncs = 0; !r.committed {
+	r.syncs = 0
+	if !r.committed {
 		return
 	}
 	for _, groups := range r.midway {

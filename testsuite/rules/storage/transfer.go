@@ -116,7 +116,8 @@ func (n *node) receivedAck(a *transfer.Ack) {
 		return
 	}
 	fresh := a.Try > s.acked
-	if s.acked = a.Try; a.Status != transfer.Accepting {
+	s.acked = a.Try
+	if a.Status != transfer.Accepting {
 		return
 	}
 	if fresh && a.At.Next < s.told {

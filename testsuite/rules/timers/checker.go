@@ -48,7 +48,8 @@ func (c *checker) AfterTurn(m *cluster.Member) {
 			o = overdue{deadline: rep.Deadline()}
 		}
 		o.ticks++
-		if c.overdue[rep] = o; o.ticks > maxTicks {
+		c.overdue[rep] = o
+		if o.ticks > maxTicks {
 			c.env.Broken("busy-loop", group, m.Number, "the deadline of replica %d passed %v ago, and %d ticks have not moved it",
 				rep.ID(), time.Duration(tick-o.deadline), o.ticks)
 		}

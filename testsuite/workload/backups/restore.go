@@ -129,7 +129,8 @@ func (c *restoreCommand) sendAll(requests []*core.RestoreRequest, then func()) {
 	}
 	for _, q := range requests {
 		c.send(q, func() {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				then()
 			}
 		})

@@ -67,7 +67,8 @@ func (b *store) begin(t *kvpb.RoutingTable, parts []core.SnapshotPart) snapshots
 	}
 	b.parts[p.header.ID] = parts
 	p.dir.Order(p.header)
-	if p.chain, _ = p.dir.Parent(p.header); b.random.IntN(8) == 0 {
+	p.chain, _ = p.dir.Parent(p.header)
+	if b.random.IntN(8) == 0 {
 		p.chain = nil
 	}
 	if p.chain != nil {

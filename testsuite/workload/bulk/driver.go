@@ -128,7 +128,8 @@ func (p *pending) Complete(client *workload.Client, done *core.Completion) bool 
 		for _, pair := range done.Result.Pairs {
 			p.scanned[string(pair.Key)] = core.ItemResult{Found: true, Value: pair.Value, Version: pair.Version}
 		}
-		if p.op.Cursor = done.Result.Cursor; p.op.Cursor != nil {
+		p.op.Cursor = done.Result.Cursor
+		if p.op.Cursor != nil {
 			client.Submit(p, p.op)
 			return false
 		}
@@ -136,7 +137,8 @@ func (p *pending) Complete(client *workload.Client, done *core.Completion) bool 
 	for i := range p.inputs {
 		r, outcome, err := p.scanned[p.inputs[i].Key], done.Outcome, workload.ErrorOf(done)
 		if i < len(done.Result.Items) {
-			if r = done.Result.Items[i]; p.op.Kind != core.Batch {
+			r = done.Result.Items[i]
+			if p.op.Kind != core.Batch {
 				outcome, err = r.Outcome, r.Err
 			}
 		}

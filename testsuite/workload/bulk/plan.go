@@ -143,7 +143,8 @@ func (w definition) Draw(p *plan.Plan) {
 		d.keys = append(d.keys, fmt.Sprintf("bulk/%d", i+1))
 	}
 	calls := 10 + d.IntN(30)
-	if d.huge = d.IntN(hugeOneIn) == 0 && isShort(p); d.huge {
+	d.huge = d.IntN(hugeOneIn) == 0 && isShort(p)
+	if d.huge {
 		d.keys = d.keys[:2]
 		d.allowHugeValues()
 		calls = 8
@@ -157,7 +158,8 @@ func (w definition) Draw(p *plan.Plan) {
 	for range calls {
 		c := d.call()
 		// Calls that begin together share an apply job, and compete for memory.
-		if c.At = time.Duration(d.Int64N(int64(p.HealAt) + 1)).Truncate(time.Microsecond); d.IntN(3) == 0 {
+		c.At = time.Duration(d.Int64N(int64(p.HealAt) + 1)).Truncate(time.Microsecond)
+		if d.IntN(3) == 0 {
 			c.At = all[len(all)-1].At
 		}
 		all = append(all, c)
@@ -233,7 +235,8 @@ func (d *drawing) call() Call {
 	case Leases:
 		c.Count, c.User, c.For = 1+d.IntN(14), plan.Pick(d.Rand, "ann", "bob"), plan.Pick[time.Duration](d.Rand, 1, 3)*time.Second
 	case Watches:
-		if c.Count, c.For = plan.Pick(d.Rand, 4, 70), 300*time.Millisecond; d.huge {
+		c.Count, c.For = plan.Pick(d.Rand, 4, 70), 300*time.Millisecond
+		if d.huge {
 			c.Count = 4
 		}
 	}

@@ -51,7 +51,8 @@ func (s *session) sendAll() {
 		}
 		s.After(delay, func() {
 			s.read(s.first+uint64(i), func() {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					s.After(s.call.For, s.finish)
 				}
 			})

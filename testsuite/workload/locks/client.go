@@ -159,7 +159,8 @@ func (l *lockClient) call(op core.Op, c *lockCall) core.OpID {
 
 // maybePause occasionally pauses the process for so long that its lease may expire.
 func (l *lockClient) maybePause() {
-	if l.renewals++; l.StopEvery == 0 || l.renewals%l.StopEvery != 0 || l.final {
+	l.renewals++
+	if l.StopEvery == 0 || l.renewals%l.StopEvery != 0 || l.final {
 		return
 	}
 	l.run.World.After(0, func() {
@@ -277,12 +278,16 @@ func (l *lockClient) observe() {
 			l.report(gaveUp(w.lock.Err()))
 		}
 		if err := w.lock.Err(); !errors.Is(err, core.ErrLeaseLost) && !errors.Is(err, core.ErrLockKeyLost) {
-			if l.lastFailure = "it failed: " + err.Error(); l.final && needsUpgrade(err) {
+			l.lastFailure = "it failed: " + err.Error()
+			if l.final && needsUpgrade(err) {
 				l.end() // this cluster does not support locks
 			}
-		} else if l.lastFailure = "its lease expired"; w.renewed != 0 && !w.evicted {
-			l.run.Oracle.Count("locks lost", 1)
-			l.report(l.driver.checker.lost(l.index, since, l.run.World.Now().Sub(w.trueRenewed)))
+		} else {
+			l.lastFailure = "its lease expired"
+			if w.renewed != 0 && !w.evicted {
+				l.run.Oracle.Count("locks lost", 1)
+				l.report(l.driver.checker.lost(l.index, since, l.run.World.Now().Sub(w.trueRenewed)))
+			}
 		}
 		l.leave()
 		return

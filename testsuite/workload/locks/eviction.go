@@ -23,7 +23,8 @@ func Eviction(s *rand.Rand, guard core.Item, value []byte) core.Op {
 
 // maybeEvict occasionally takes the lock from the client while it holds it.
 func (l *lockClient) maybeEvict() {
-	if l.acquisitions++; l.EvictEvery == 0 || l.acquisitions%l.EvictEvery != 0 {
+	l.acquisitions++
+	if l.EvictEvery == 0 || l.acquisitions%l.EvictEvery != 0 {
 		return
 	}
 	w := l.wanted

@@ -78,7 +78,8 @@ func (k *leasedKeys) readLater() {
 		if k.lockClient.leased != k {
 			return
 		}
-		if k.reads++; len(k.stored) > 0 {
+		k.reads++
+		if len(k.stored) > 0 {
 			key := k.stored[k.reads%len(k.stored)]
 			k.submit(core.Op{Kind: core.Get, Key: key, Deadline: k.Host.Now().Add(k.TTL)}, key)
 		}
@@ -95,7 +96,8 @@ func (c *leasedCall) complete(r *core.Result, err *core.Error) {
 	switch {
 	case r == nil || k.lease.Ended(now):
 	case c.tag == nil:
-		if k.run.Oracle.Count("keys of held leases read", 1); !r.Found {
+		k.run.Oracle.Count("keys of held leases read", 1)
+		if !r.Found {
 			k.report(violation{"key-gone", fmt.Sprintf("key %q is gone, though its lease is held", c.key)})
 		}
 	case c.key != nil:

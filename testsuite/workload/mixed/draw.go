@@ -303,7 +303,8 @@ func (d *drawer) txn(c *Call) {
 // txnWrite returns a write that core.Tx has a method for.
 func (d *drawer) txnWrite(key string) Step {
 	s := d.step(key)
-	if s.If, s.Lease = "", 0; s.Reads() || !s.inTxn() {
+	s.If, s.Lease = "", 0
+	if s.Reads() || !s.inTxn() {
 		s = d.stepOf(Put, key)
 		s.If, s.Lease = "", 0
 	}

@@ -168,7 +168,8 @@ func (w definition) Validate(p *plan.Plan) error {
 			return w.Errorf(i, "the first key that a transaction writes must end with a put of a unique value")
 		}
 		if c.Op == Watch {
-			if watches++; watches > maxWatches {
+			watches++
+			if watches > maxWatches {
 				return w.Errorf(i, "at most %d watches are allowed", maxWatches)
 			}
 		}

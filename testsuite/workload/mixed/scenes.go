@@ -56,7 +56,8 @@ func (d *drawer) relay(at, roundTrip time.Duration) {
 	for i := 0; i < 16 && at < d.plan.HealAt; i++ {
 		move := Call{Op: Batch}
 		for j, key := range keys {
-			if move.Steps = append(move.Steps, Step{Op: Delete, Key: key}); j == i%len(keys) {
+			move.Steps = append(move.Steps, Step{Op: Delete, Key: key})
+			if j == i%len(keys) {
 				move.Steps[j] = Step{Op: Put, Key: key, Value: d.value(), TTL: ttl}
 			}
 		}

@@ -134,7 +134,8 @@ func (t *txn) proceed(c *workload.Client, step core.TxnStep) bool {
 }
 
 func (t *txn) retry(c *workload.Client, step core.TxnStep) {
-	if t.seen.Outcome = core.Failed; t.run.Result().Attempts == maxAttempts {
+	t.seen.Outcome = core.Failed
+	if t.run.Result().Attempts == maxAttempts {
 		return
 	}
 	t.driver.injectAfter(step.Until.Sub(c.Host.Now()), t.spec.Client, t.attempt)

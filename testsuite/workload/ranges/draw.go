@@ -152,7 +152,8 @@ func (d *drawer) applySlowly(from, to, delay time.Duration) {
 
 func (d *drawer) addFault(from, to time.Duration, f plan.Fault) {
 	f.At = max(0, from.Round(time.Microsecond))
-	if f.For = min(to.Round(time.Microsecond), d.plan.HealAt) - f.At; f.For > 0 {
+	f.For = min(to.Round(time.Microsecond), d.plan.HealAt) - f.At
+	if f.For > 0 {
 		d.plan.Faults = append(d.plan.Faults, f)
 		d.plan.SortFaults()
 	}

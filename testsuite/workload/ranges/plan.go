@@ -175,7 +175,8 @@ func (w definition) RecoveryTime(p *plan.Plan) (d time.Duration) {
 	const copies, entries = 4, 4
 	var think time.Duration
 	for _, c := range w.Of(p) {
-		if think = max(think, time.Duration(len(c.Steps))*c.Think); !c.IsList() {
+		think = max(think, time.Duration(len(c.Steps))*c.Think)
+		if !c.IsList() {
 			d += copies * entries * p.Disk.ApplyJitter
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // addRangeDeletes adds range deletes to the calls that have been drawn. Most of them are next to
 // other calls, and lists follow them closely.
 func (d *drawer) addRangeDeletes() {
-	if d.Rand = netsim.NewStream(d.plan.Seed, "plan/range-deletes"); d.IntN(3) == 0 {
+	d.Rand = netsim.NewStream(d.plan.Seed, "plan/range-deletes")
+	if d.IntN(3) == 0 {
 		return
 	}
 	others := d.drawn

@@ -77,7 +77,8 @@ func (t *txn) proceed(c *workload.Client, step core.TxnStep, results []core.Item
 	switch result := t.run.Result(); {
 	case step.Action == core.TxnBackOff:
 		t.fail(core.Failed, nil)
-		if t.driver.conflicts++; result.Attempts < maxAttempts {
+		t.driver.conflicts++
+		if result.Attempts < maxAttempts {
 			t.after(step.Until.Sub(c.Host.Now()), t.begin)
 		}
 	case step.Action != core.TxnDone:

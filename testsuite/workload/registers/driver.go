@@ -175,7 +175,8 @@ func (s *single) record(c *workload.Client, outcome core.Outcome, err error, r *
 		return
 	}
 	f.outcome = fmt.Sprintf("ended as %s: %s", outcome, message)
-	if f.ok = outcome == core.OK; !f.ok {
+	f.ok = outcome == core.OK
+	if !f.ok {
 		s.run.Inject(c.Number, f.attempt)
 		return
 	}

@@ -88,7 +88,8 @@ func (s *scan) Complete(c *workload.Client, d *core.Completion) bool {
 			Partition:  d.Result.Partition, Index: d.Result.Index, Node: d.Result.Node,
 		}
 	}
-	if s.spec.Cursor = d.Result.Cursor; s.spec.Cursor != nil {
+	s.spec.Cursor = d.Result.Cursor
+	if s.spec.Cursor != nil {
 		c.Submit(s, s.spec)
 		return false
 	}

@@ -104,7 +104,8 @@ func (t *attempt) recordSuccess(items []core.Item, results []core.ItemResult) {
 		case history.Get:
 			*op = t.driver.readOp(op.Key, r)
 		case history.Erase:
-			if op.Found = r.Found; r.Found {
+			op.Found = r.Found
+			if r.Found {
 				op.Version = r.Version
 			}
 		default:

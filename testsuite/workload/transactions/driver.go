@@ -94,7 +94,8 @@ func (t *oneShot) begin(c *workload.Client) {
 	if only := t.items[0]; len(t.items) == 1 {
 		op = core.Op{Kind: only.Kind, Key: only.Key, Value: only.Value}
 	}
-	if op.Follower = t.Follower && !t.writes(); !t.final {
+	op.Follower = t.Follower && !t.writes()
+	if !t.final {
 		op.Deadline = c.Deadline()
 	}
 	c.Submit(t, op)

@@ -130,7 +130,8 @@ func (t *interactive) write(tx *core.Tx) {
 
 // retry schedules the next attempt after a conflict, or gives up.
 func (t *interactive) retry(c *workload.Client, at env.Instant) {
-	if t.retries++; t.retries == maxAttempts && t.Rivals == 0 || t.retries == maxContestedAttempts {
+	t.retries++
+	if t.retries == maxAttempts && t.Rivals == 0 || t.retries == maxContestedAttempts {
 		t.ended = true
 		t.txn.Cancel()
 		return

@@ -109,7 +109,8 @@ func drawRivals(p *plan.Plan, all []Transaction) {
 	var first *Transaction
 	for i := 0; i < len(all) && count > 0; i++ {
 		if t := &all[i]; len(t.Reads) > 0 && !slices.ContainsFunc(t.Reads, isDrawnList) {
-			if first = cmp.Or(first, t); together {
+			first = cmp.Or(first, t)
+			if together {
 				t.At = first.At
 			}
 			t.Interactive, t.Rivals = true, 1+s.IntN(maxRivals)

@@ -66,7 +66,8 @@ func (t *interactive) judgeConflict() {
 	// Below feature level 7, a participant on another node does not keep a reservation if the
 	// coordinator has to retry, so one conflict is tolerated if there may be a coordinator.
 	coordinated := d.run.Plan.Sharded() && t.writes() && len(t.Keys()) > 1
-	if t.turn.unfair++; d.starved == nil && (t.turn.unfair > 1 || !coordinated) {
+	t.turn.unfair++
+	if d.starved == nil && (t.turn.unfair > 1 || !coordinated) {
 		d.starved = verdict.Violationf(Starvation, "conflicts",
 			"transaction %s of client %d conflicted %d times, the last time at %v; %d of these attempts should have had their turn",
 			t.Value, t.Client, t.retries+1, time.Duration(d.run.World.Now()), t.turn.unfair)
@@ -84,14 +85,16 @@ type rival struct {
 
 // attack lets the rival write during another attempt.
 func (r *rival) attack() {
-	if r.left = rivalWrites; !r.busy {
+	r.left = rivalWrites
+	if !r.busy {
 		r.next()
 	}
 }
 
 func (r *rival) next() {
 	v, run := r.victim, r.victim.driver.run
-	if r.busy = r.left > 0 && !v.ended && run.World.Now() <= env.Instant(run.Plan.HealAt); !r.busy {
+	r.busy = r.left > 0 && !v.ended && run.World.Now() <= env.Instant(run.Plan.HealAt)
+	if !r.busy {
 		return
 	}
 	r.writes, r.left = r.writes+1, r.left-1

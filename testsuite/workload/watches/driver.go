@@ -146,7 +146,8 @@ func (w *client) take() bool {
 	// A watch that restarts in the middle of a state reads it again. After healing it must finish.
 	healed := w.run.World.Now() >= env.Instant(w.run.Plan.HealAt)
 	mustFinish := len(w.progress.states) > 0 && healed
-	if w.batches++; w.RestartEvery > 0 && w.batches >= w.RestartEvery && !mustFinish {
+	w.batches++
+	if w.RestartEvery > 0 && w.batches >= w.RestartEvery && !mustFinish {
 		w.begin(token)
 	}
 	if w.Pause > 0 && !healed {

@@ -84,10 +84,12 @@ func (f *filler) extend(s *search, from int, sum int64, found func([]int32)) boo
 		return f.wanted > 0
 	}
 	for k := from; k < len(f.items) && f.items[k].rest >= sum; k++ {
-		if s.work += 2; f.effort == 0 || s.work >= 64*workPerStep && !s.charge() {
+		s.work += 2
+		if f.effort == 0 || s.work >= 64*workPerStep && !s.charge() {
 			return false
 		}
-		if f.effort--; k == f.tail {
+		f.effort--
+		if k == f.tail {
 			s.work += 4
 			if _, possible := f.tailSums[sum]; !possible {
 				break
@@ -95,7 +97,8 @@ func (f *filler) extend(s *search, from int, sum int64, found func([]int32)) boo
 		}
 		if f.choose(k, sum) {
 			complete := f.extend(s, k+1, sum-f.items[k].amount, found)
-			if f.drop(k); !complete {
+			f.drop(k)
+			if !complete {
 				return false
 			}
 		}
@@ -111,7 +114,8 @@ func (f *filler) partial(s *search, sum int64, found func(chosen []int32, rest i
 		found(f.chosen, rest)
 		s.work += 8
 		for k := from; k < len(f.items) && f.effort > 0; k++ {
-			if s.work += 2; f.choose(k, rest) {
+			s.work += 2
+			if f.choose(k, rest) {
 				f.effort--
 				extend(k+1, rest-f.items[k].amount)
 				f.drop(k)

@@ -208,7 +208,8 @@ func (g *growing) risk(s *search, i int32) int32 {
 
 // reconsider assumes in two attempts out of three that the failure came from spending too much.
 func (g *growing) reconsider(s *search) {
-	if g.until = 0; g.spent > 0 && s.attempt%3 != 0 {
+	g.until = 0
+	if g.spent > 0 && s.attempt%3 != 0 {
 		margin := min(g.mean, g.spent/int64(s.attempt)) * int64(s.attempt-1)
 		g.until, g.allowance = s.next+32, g.spent-1-margin/8
 		g.restart = g.allowance - margin

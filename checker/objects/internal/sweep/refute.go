@@ -29,7 +29,8 @@ func newWindow(p *problem, anchor int, end int64) *window {
 		if o.Return < w.start.Call || o.Read && (overlaps || o.Return > end) {
 			continue
 		}
-		if o.optional = overlaps; o.Return > end {
+		o.optional = overlaps
+		if o.Return > end {
 			o.Return = Never
 		}
 		w.ops, w.index = append(w.ops, o), append(w.index, i)
@@ -145,7 +146,8 @@ func (w *window) shrink(needed []int, l *limits, weaken func(p *problem, group [
 			group := needed[from:min(from+size, len(needed))]
 			weaker := window{problem: w.problem}
 			weaker.ops = slices.Clone(w.ops)
-			if weaken(&weaker.problem, group); weaker.impossible(shrinkPatience, l) {
+			weaken(&weaker.problem, group)
+			if weaker.impossible(shrinkPatience, l) {
 				w.problem, needed = weaker.problem, slices.Delete(needed, from, from+len(group))
 			} else {
 				from += size

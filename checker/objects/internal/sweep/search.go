@@ -134,7 +134,8 @@ func (s *search) run(from *state, goal int32, patience int64) outcome {
 		if len(s.queue) == 0 {
 			return exhausted
 		}
-		if s.work += workPerStep + 2*len(s.open); !s.charge() || s.steps > deadline {
+		s.work += workPerStep + 2*len(s.open)
+		if !s.charge() || s.steps > deadline {
 			return unfinished
 		}
 		if s.bytes() > s.memory {
@@ -246,7 +247,8 @@ func (s *search) visit(parent, cost int32, placed int) bool {
 		placed: span{int32(placed), int32(len(s.placed))},
 	})
 	s.entries = append(s.entries, s.open...)
-	if s.table[slot] = i + 1; 2*len(s.nodes) > len(s.table) {
+	s.table[slot] = i + 1
+	if 2*len(s.nodes) > len(s.table) {
 		s.growTable()
 	}
 	if s.done() > s.nodes[s.best].done() {

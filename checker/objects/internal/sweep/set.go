@@ -230,7 +230,8 @@ func (m *set) take(s *search, id int32) bool {
 	alive, front := true, s.done() >= m.blameFrom-2
 	for _, v := range m.differ {
 		if !m.flip(s, v) {
-			if alive = false; !front {
+			alive = false
+			if !front {
 				return false
 			}
 			m.blame[v]++
@@ -302,7 +303,8 @@ func (m *set) flip(s *search, v int32) bool {
 	for _, e := range s.open {
 		if o := &m.ops[e.op()]; !e.marked() && (o.Element == v || o.Element == All) && m.matches(s, e.op()) {
 			s.place(e.op())
-			if e |= 1; o.Read {
+			e |= 1
+			if o.Read {
 				continue
 			}
 		}

@@ -82,7 +82,8 @@ func (s *stages) proceed() {
 // so that the search eventually starts at the beginning and becomes exhaustive.
 func (s *stages) retreat(hopeless bool) {
 	progress := s.nodes[s.best].done()
-	if s.attempt++; progress > s.furthest+s.stage/32 {
+	s.attempt++
+	if progress > s.furthest+s.stage/32 {
 		s.attempt = 1
 	}
 	s.furthest = max(s.furthest, progress)

@@ -116,7 +116,8 @@ func (t *trail) equal(a, b int32) bool {
 	slices.SortFunc(t.undo, func(a, b change) int { return int(a.key - b.key) })
 	sum := int32(0)
 	for i, c := range t.undo {
-		if sum += c.delta; sum != 0 && (i+1 == len(t.undo) || t.undo[i+1].key != c.key) {
+		sum += c.delta
+		if sum != 0 && (i+1 == len(t.undo) || t.undo[i+1].key != c.key) {
 			return false
 		}
 	}

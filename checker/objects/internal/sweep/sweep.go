@@ -87,7 +87,8 @@ func (s *search) replay() bool {
 		if place[i] != int32(at+1) {
 			continue
 		}
-		if now = max(now, s.ops[i].Call); now > s.ops[i].Return {
+		now = max(now, s.ops[i].Call)
+		if now > s.ops[i].Return {
 			return false
 		}
 		order = append(order, i)

@@ -52,11 +52,13 @@ func randomHistory(r *rand.Rand, set bool) []sweep.Op {
 		if set && (!o.Read || r.IntN(3) == 0) {
 			o.Element, o.Present = r.Int32N(3), r.IntN(2) == 0
 		}
-		switch o.Number = amounts[r.IntN(len(amounts))]; {
+		o.Number = amounts[r.IntN(len(amounts))]
+		switch {
 		case o.Read && r.IntN(6) == 0:
 			apply(set, value^1<<r.IntN(3), o)
 		case !o.Read && r.IntN(5) == 0:
-			if o.Return = sweep.Never; r.IntN(2) == 0 {
+			o.Return = sweep.Never
+			if r.IntN(2) == 0 {
 				continue
 			}
 			fallthrough

@@ -39,7 +39,8 @@ func (s *Solver) learn(conflict *clause) *clause {
 			s.work++
 		}
 		c, pivot = s.trail[at].reason, s.trail[at].Literal
-		if unresolved--; unresolved == 0 {
+		unresolved--
+		if unresolved == 0 {
 			learned.literals[0] = pivot.Not()
 			break
 		}
@@ -83,7 +84,8 @@ func (s *Solver) Core() []int32 {
 	nodes, visited := map[int32]bool{}, map[*clause]bool{}
 	for stack := []*clause{s.refutation}; len(stack) > 0; {
 		c := stack[len(stack)-1]
-		if stack = stack[:len(stack)-1]; visited[c] {
+		stack = stack[:len(stack)-1]
+		if visited[c] {
 			continue
 		}
 		visited[c] = true

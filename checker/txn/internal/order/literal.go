@@ -36,7 +36,8 @@ type conjunctions struct {
 func (s *Solver) And(parts ...Literal) Literal {
 	c := conjunction{n: len(parts)}
 	for i, part := range parts {
-		if c.parts[i] = part; len(parts) == 1 || part.a == part.b {
+		c.parts[i] = part
+		if len(parts) == 1 || part.a == part.b {
 			return part
 		}
 	}

@@ -178,7 +178,8 @@ func (s *Solver) force(l Literal, reason *clause) bool {
 // assign records a literal that is true in the candidate. An edge need not be pushed if a path
 // implies it.
 func (s *Solver) assign(l Literal, reason *clause, push bool) {
-	if push = push && !l.isFlag(); push {
+	push = push && !l.isFlag()
+	if push {
 		s.push(l)
 	}
 	s.assigned[l] = int32(len(s.trail))
@@ -220,7 +221,8 @@ func (s *Solver) resolve(conflict *clause) bool {
 			s.refutation = conflict
 			return false
 		}
-		if conflict = nil; !s.force(learned.literals[0], learned) {
+		conflict = nil
+		if !s.force(learned.literals[0], learned) {
 			conflict = learned
 		}
 	}
@@ -264,11 +266,13 @@ func (s *Solver) rewatch(c *clause, falsified Literal) bool {
 	if l[0] == falsified {
 		l[0], l[1] = l[1], l[0]
 	}
-	if s.work += mapCost; s.isTrue(l[0]) {
+	s.work += mapCost
+	if s.isTrue(l[0]) {
 		return false
 	}
 	for i := 2; i < len(l); i++ {
-		if s.work += mapCost / 2; !s.isFalse(l[i]) {
+		s.work += mapCost / 2
+		if !s.isFalse(l[i]) {
 			l[1], l[i] = l[i], l[1]
 			s.watchers[l[1]] = append(s.watchers[l[1]], c)
 			return true

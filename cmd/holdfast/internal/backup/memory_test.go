@@ -50,7 +50,8 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	n := 0
 	look := func() {
-		if n++; n%(pages/10) != 0 {
+		n++
+		if n%(pages/10) != 0 {
 			return
 		}
 		runtime.GC()

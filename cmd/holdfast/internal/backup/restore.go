@@ -285,7 +285,8 @@ func (r *restoration) fill(ctx context.Context, to *client.Restore, total int) e
 					continue
 				}
 				mu.Lock()
-				if done += len(batch); time.Since(began) > time.Second {
+				done += len(batch)
+				if time.Since(began) > time.Second {
 					live.Show("", fmt.Sprintf("restored %s of %s", style.Count(int64(done)), countKeys(uint64(total))))
 				}
 				mu.Unlock()

@@ -34,7 +34,8 @@ func (r *restoration) update(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.result.Before = origin == h.ID; r.result.Before {
+	r.result.Before = origin == h.ID
+	if r.result.Before {
 		return nil
 	}
 	found, err := r.measure(ctx)
@@ -113,7 +114,8 @@ func probeOrigin(ctx context.Context, cl *client.Client, series backup.Series) (
 		if len(page.Pairs) > 0 {
 			break
 		}
-		if cursor = page.Next; cursor == nil {
+		cursor = page.Next
+		if cursor == nil {
 			return 0, rejection("the cluster has no keys", "restore without --update")
 		}
 	}
@@ -220,7 +222,8 @@ func (u *updater) write(ctx context.Context, batch []backup.Entry) error {
 			}
 		}
 	}
-	if u.compared += len(batch); time.Since(u.began) > time.Second {
+	u.compared += len(batch)
+	if time.Since(u.began) > time.Second {
 		u.live.Show("", "compared "+countKeys(uint64(u.compared))+", updated "+style.Count(int64(u.keys)))
 	}
 	return err

@@ -80,7 +80,8 @@ func showCommand(streams *style.Streams, format *style.Format) *cobra.Command {
 					return exit.With(exit.Failure, err, "`holdfast certs create` creates certificates")
 				}
 				s := describe(credentials, time.Now())
-				if all = append(all, s); *format != style.JSON {
+				all = append(all, s)
+				if *format != style.JSON {
 					fmt.Fprintf(streams.Out, "%s  %s\n", dir, s.line(time.Now()))
 				}
 			}

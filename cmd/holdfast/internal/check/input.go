@@ -65,7 +65,8 @@ func readInput(ctx context.Context, streams *style.Streams, path string) (*input
 // operations take several times as much once they are converted.
 func roomToConvert(available int64) error {
 	if heapBytes() > available/5 {
-		if runtime.GC(); heapBytes() > available/5 {
+		runtime.GC()
+		if heapBytes() > available/5 {
 			return fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
 				"check a shorter history, or provide more memory", style.Size(available))
 		}

@@ -37,7 +37,8 @@ func (g *memoryGuard) Read(p []byte) (int, error) {
 	if g.unchecked >= interval {
 		// The heap grows to twice its live size between collections, and the check needs memory too.
 		if heapBytes() > g.available/2 {
-			if runtime.GC(); heapBytes() > g.available/3 {
+			runtime.GC()
+			if heapBytes() > g.available/3 {
 				return 0, fmt.Errorf("the history is too large for the %s of memory that this process may use: "+
 					"check a shorter history, or provide more memory", style.Size(g.available))
 			}

@@ -198,7 +198,8 @@ func (s accessCommands) accessRevoke() *cobra.Command {
 		if req.Prefixes, err = prefixes(); err != nil {
 			return err
 		}
-		if req.Names = names; len(req.Prefixes) > 0 {
+		req.Names = names
+		if len(req.Prefixes) > 0 {
 			req.Action = kvpb.AccessAction_ACCESS_GRANT
 		}
 		before, err := s.askAccess(c.Context(), "revoke", &kvpb.AccessRequest{})

@@ -107,7 +107,8 @@ func fair(weights []float64, total, most float64) []float64 {
 			if full[i] {
 				continue
 			}
-			if shares[i] = rest * w / sum; shares[i] > most {
+			shares[i] = rest * w / sum
+			if shares[i] > most {
 				shares[i], full[i], again = most, true, true
 			}
 		}

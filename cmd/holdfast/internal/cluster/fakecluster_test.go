@@ -166,7 +166,8 @@ func (n *fakeNode) TransferLeader(_ context.Context, req *kvpb.TransferLeaderReq
 	if n.c.transfer != nil {
 		return n.c.transfer(req.ToNode), nil
 	}
-	if n.c.leader = req.ToNode; n.c.leader == 0 {
+	n.c.leader = req.ToNode
+	if n.c.leader == 0 {
 		n.c.leader = n.id%uint64(len(n.c.nodes)) + 1
 	}
 	n.c.term++

@@ -76,7 +76,8 @@ func (s *fakeShards) step() {
 				continue
 			}
 			g.Phase, g.BytesDone, g.BytesTotal, g.Copies = "catching up", 1<<20, 4<<20, 1
-			if g.Epoch++; !s.replace(g, i) {
+			g.Epoch++
+			if !s.replace(g, i) {
 				g.Wanted = slices.Delete(g.Wanted, i, i+1)
 			}
 			return
@@ -195,7 +196,8 @@ func (n *fakeNode) Placement(context.Context, *kvpb.PlacementRequest) (*kvpb.Pla
 	}
 	resp := &kvpb.PlacementResponse{Code: kvpb.Code_OK, TableVersion: s.version, Partitions: uint32(len(s.groups) - 1), Replicas: uint32(s.replicas)}
 	node, address, elsewhere := n.where()
-	if resp.LeaderNode, resp.LeaderAddress = node, address; !elsewhere {
+	resp.LeaderNode, resp.LeaderAddress = node, address
+	if !elsewhere {
 		resp.Driver, resp.LeftMs = true, 12_000
 		if !s.inPlace {
 			s.step()

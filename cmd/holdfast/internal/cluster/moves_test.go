@@ -101,7 +101,8 @@ func TestRejections(t *testing.T) {
 	times := 0
 	c.shards.refuse = func(req *kvpb.ManageNodeRequest) string {
 		if req.Action == kvpb.NodeAction_RETIRE {
-			if times++; times < 4 {
+			times++
+			if times < 4 {
 				return "refused: node 4 still holds partition 2: wait until it is drained"
 			}
 		}
@@ -129,7 +130,8 @@ func TestDrainThatDoesNotGetOn(t *testing.T) {
 	ctx, cancel := context.WithCancel(testContext(t))
 	looks := 0
 	c.shards.asked = func() {
-		if looks++; looks == 3 {
+		looks++
+		if looks == 3 {
 			cancel()
 		}
 	}
@@ -138,7 +140,8 @@ func TestDrainThatDoesNotGetOn(t *testing.T) {
 	require.Contains(t, talk, "interrupted before it was confirmed: remove node 4")
 	looks = 0
 	c.shards.asked = func() {
-		if looks++; looks == 3 {
+		looks++
+		if looks == 3 {
 			c.shards.node(4).State = "up"
 		}
 	}
@@ -153,7 +156,8 @@ func TestDrainOutlivesTheDriver(t *testing.T) {
 	c := newFakeShards(t, 4)
 	looks := 0
 	c.shards.asked = func() {
-		switch looks++; looks {
+		looks++
+		switch looks {
 		case 2:
 			c.leader = 2
 		case 4:

@@ -47,7 +47,8 @@ func TestHintsAreFollowed(t *testing.T) {
 	o := quick(c.nodes[2].address)
 	o.progress = func(a reply) {
 		require.Equal(t, kvpb.Code_NOT_LEADER, a.code)
-		if seen++; seen == 5 {
+		seen++
+		if seen == 5 {
 			c.mu.Lock()
 			c.nodes[3].hint = 0
 			c.mu.Unlock()

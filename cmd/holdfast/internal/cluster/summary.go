@@ -167,7 +167,8 @@ func (s *Summary) states() string {
 		if state == stateRemoved {
 			continue
 		}
-		if counts[state]++; !slices.Contains(order, state) {
+		counts[state]++
+		if !slices.Contains(order, state) {
 			order = append(order, state)
 		}
 	}

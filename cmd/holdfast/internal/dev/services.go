@@ -49,7 +49,8 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 			}
 		})
 	}
-	if s.redis = c.redis; o.redis == "" || c.certs != nil {
+	s.redis = c.redis
+	if o.redis == "" || c.certs != nil {
 		return nil
 	}
 	l, err := loopback.Listen(o.redis, defaultRedis)

@@ -82,7 +82,8 @@ func quoteStart(text []byte) string {
 	const mostCharacters = 60
 	n := 0
 	for at := range string(text) {
-		if n++; n > mostCharacters {
+		n++
+		if n > mostCharacters {
 			return fmt.Sprintf("%s... (%s bytes)", style.Quote(string(text[:at])), style.Count(int64(len(text))))
 		}
 	}

@@ -54,7 +54,8 @@ func (s *commands) scanSorted(ctx context.Context, cl *client.Client, conn *conn
 			s.streams.Talk("more keys available; use a higher --limit, or 0 for all of them")
 			break
 		}
-		if out.add(p); out.err != nil {
+		out.add(p)
+		if out.err != nil {
 			break
 		}
 	}
@@ -148,7 +149,8 @@ func (l *sortedList) inRange(pairs iter.Seq2[client.Pair, error]) iter.Seq2[clie
 				}
 				continue
 			}
-			if entered = true; !yield(p, outcome.ClassifyRead(err, l.conn.Timeout)) {
+			entered = true
+			if !yield(p, outcome.ClassifyRead(err, l.conn.Timeout)) {
 				return
 			}
 		}

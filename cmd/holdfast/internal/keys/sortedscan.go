@@ -70,7 +70,8 @@ func (o *sortedScan) pass(ctx context.Context, cl *client.Client, after []byte) 
 				pairs, size = append(pairs, p), size+pairMemory(&p)
 			}
 		}
-		if cursor = page.Next; cursor != nil && size < 2*o.memory {
+		cursor = page.Next
+		if cursor != nil && size < 2*o.memory {
 			continue
 		}
 		slices.SortFunc(pairs, func(a, b client.Pair) int { return o.compare(a.Key, b.Key) })

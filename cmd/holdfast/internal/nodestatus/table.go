@@ -66,7 +66,8 @@ func (n *Node) Holdings() (leads, replicas int, metadata string) {
 			metadata = g.Role
 			continue
 		}
-		if replicas++; g.Role == leaderRole {
+		replicas++
+		if g.Role == leaderRole {
 			leads++
 		}
 	}

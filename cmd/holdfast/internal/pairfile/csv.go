@@ -84,7 +84,8 @@ func (f *csvFile) infer(before preamble, s sample) (err error) {
 	}
 	if o.TrimSpaces == Infer && allIndented(rows) {
 		// Only a padded header shows that the spaces are layout rather than data.
-		if f.syntax.trim = f.header; f.syntax.trim {
+		f.syntax.trim = f.header
+		if f.syntax.trim {
 			f.layout.note("the header and the rows have a space after the separator, so spaces around fields are removed; --trim-spaces=false keeps them")
 		} else {
 			f.layout.note("the values begin with a space, which is kept; --trim-spaces removes it")

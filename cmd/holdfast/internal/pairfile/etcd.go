@@ -66,7 +66,8 @@ func (d *etcdDump) pair(fields object) (p Pair, err error) {
 	if json.Unmarshal(fields["key"], &p.Key) != nil || value != nil && json.Unmarshal(value, &p.Value) != nil {
 		return p, errors.New("the key and the value of an etcd pair must be base64")
 	}
-	if d.keys++; value != nil {
+	d.keys++
+	if value != nil {
 		d.values++
 	}
 	if revision, err := integer(fields["mod_revision"]); err == nil && revision > 0 && revision < maxVersion {

@@ -182,7 +182,8 @@ func selectColumns(first record, header bool, o Options) (columns, error) {
 	var at [2]int
 	for i, column := range []string{o.KeyColumn, o.ValueColumn} {
 		n, err := strconv.Atoi(column)
-		if at[i] = n - 1; err != nil && header {
+		at[i] = n - 1
+		if err != nil && header {
 			at[i] = find(first, strings.ToLower(column))
 		}
 		if at[i] < 0 || at[i] >= len(first.fields) {

@@ -168,7 +168,8 @@ func TestMemoryIsBounded(t *testing.T) {
 				require.NotEmpty(t, c.begin, err)
 				break
 			}
-			if n++; n%(pairs/4) == 0 {
+			n++
+			if n%(pairs/4) == 0 {
 				runtime.GC()
 				var m runtime.MemStats
 				runtime.ReadMemStats(&m)

@@ -183,7 +183,8 @@ func (s *scanner) quoteError() error {
 }
 
 func (s *scanner) read() (byte, error) {
-	if s.offset++; s.offset > s.limit {
+	s.offset++
+	if s.offset > s.limit {
 		return 0, errLarge
 	}
 	return s.in.ReadByte()

@@ -34,7 +34,8 @@ func requireReadable(t *testing.T, cl *client.Client, keys map[string]uint64, lo
 		res, err := cl.Get(t.Context(), []byte(key))
 		require.NoError(t, err)
 		require.Equal(t, partition, res.Partition)
-		if require.Equal(t, !lost(partition), res.Found, key); res.Found {
+		require.Equal(t, !lost(partition), res.Found, key)
+		if res.Found {
 			require.Equal(t, "value of "+key, string(res.Value))
 		}
 	}

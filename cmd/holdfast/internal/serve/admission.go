@@ -50,7 +50,8 @@ func (a *admission) note(st *kvpb.NodeStatus, log *slog.Logger) {
 	a.asked++
 	switch refused := nodestatus.RejectionText(st.Refused); {
 	case refused != a.refused:
-		if a.refused = refused; refused != "" {
+		a.refused = refused
+		if refused != "" {
 			log.Warn("rejected by the cluster", "reason", refused)
 			return
 		}

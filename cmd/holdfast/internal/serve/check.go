@@ -68,7 +68,8 @@ func (o *options) needs(cfg *server.Config) *host.Node {
 		n.Seeds = nil // the same nodes
 	}
 	if m, err := o.divideMemory(availableMemory()); err == nil {
-		if n.Memory = m.heap; !storage.InHeap {
+		n.Memory = m.heap
+		if !storage.InHeap {
 			n.Memory += m.cache + storage.DefaultMemTables
 		}
 	}

@@ -117,7 +117,8 @@ func evidenceIn(t *nodeReport, self env.NodeID, complete bool) (evidence, next s
 		// node that is not in the table is new, because replicas of partitions are created only on
 		// nodes in the table.
 		g := t.metadata()
-		if groups, known = nil, false; g != nil && memberOf(g, uint64(self)) != nil {
+		groups, known = nil, false
+		if g != nil && memberOf(g, uint64(self)) != nil {
 			groups = []*kvpb.GroupStatus{g}
 		}
 	}

@@ -152,7 +152,8 @@ func scan(ctx context.Context, s *Session, args []string) error {
 // any. The pairs are in no particular order.
 func plainScan(ctx context.Context, c *client.Client, spec client.ListSpec) (res client.Result, err error) {
 	for p, err := range c.Scan(ctx, spec.Prefix) {
-		if res.More = len(res.Pairs) == spec.Limit; res.More || err != nil {
+		res.More = len(res.Pairs) == spec.Limit
+		if res.More || err != nil {
 			return res, err
 		}
 		res.Pairs = append(res.Pairs, p)

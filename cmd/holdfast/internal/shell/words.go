@@ -26,7 +26,8 @@ func Words(line string) ([]string, error) {
 		if after != "" && !strings.ContainsRune(" \t\r\n", rune(after[0])) {
 			return nil, fmt.Errorf("expected a space after the quoted argument %.40s", rest[:len(rest)-len(after)])
 		}
-		if words, rest = append(words, word), after; len(words) > maxWords {
+		words, rest = append(words, word), after
+		if len(words) > maxWords {
 			return nil, fmt.Errorf("the line has more than %d arguments", maxWords)
 		}
 	}

@@ -136,7 +136,8 @@ func Size[N int64 | uint64](n N) string {
 	}
 	value, unit := float64(n), ""
 	for _, unit = range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if value /= 1 << 10; value < 1000 {
+		value /= 1 << 10
+		if value < 1000 {
 			break
 		}
 	}

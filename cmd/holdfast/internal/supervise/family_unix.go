@@ -44,7 +44,8 @@ func newFamily() *family {
 
 // add records the command.
 func (f *family) add(pid int, ownGroup bool) {
-	if f.command = pid; ownGroup {
+	f.command = pid
+	if ownGroup {
 		f.group = pid
 	}
 }

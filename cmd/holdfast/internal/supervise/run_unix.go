@@ -120,7 +120,8 @@ func direct(c *Command, conn *os.File, w *witness) (result *Result) {
 			if !open {
 				return result
 			}
-			if result = r.Result; r.Exited {
+			result = r.Result
+			if r.Exited {
 				for flushSignals(); len(c.Signals) > 0; {
 					forward(<-c.Signals)
 				}

@@ -109,7 +109,8 @@ func (d utf16Decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, er
 			return nDst, nSrc, transform.ErrShortDst
 		}
 		r, size := d.next(rest)
-		if nSrc += size; r < 0 {
+		nSrc += size
+		if r < 0 {
 			dst[nDst] = invalid
 			nDst++
 		} else {
