@@ -32,7 +32,12 @@ var (
 	// placeholder matches a path element that the reader replaces, as in testsuite/workload/NAME.
 	placeholder = regexp.MustCompile(`/[A-Z]+(/.*|\.go|\.yaml)?$`)
 	goBlock     = regexp.MustCompile("(?s)```go\n(.*?)```")
+	// pagePath matches the path of a page from the root, such as docs/cli.md.
+	pagePath = regexp.MustCompile(`\bdocs/[\w/-]+\.md|\b\w[\w/]*/README\.md`)
 )
+
+// notSources are the directories that tools and runs leave behind.
+var notSources = []string{".git", "holdfast-data", "node_modules", "runs"}
 
 // proseLine is a line of a Markdown file outside its code blocks.
 type proseLine struct{ where, text string }
@@ -50,7 +55,7 @@ func loadManual(t *testing.T, tree fs.FS) manual {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "holdfast-data", "node_modules", "runs"}, d.Name()):
+		case d.IsDir() && slices.Contains(notSources, d.Name()):
 			return fs.SkipDir
 		case d.IsDir() || path.Ext(name) != ".md":
 			return nil
@@ -112,8 +117,8 @@ func (m manual) anchors(page string) []string {
 	return out
 }
 
-func (m manual) exists(pattern string) bool {
-	matches, _ := fs.Glob(m.tree, pattern) // a malformed pattern matches nothing
+func exists(tree fs.FS, pattern string) bool {
+	matches, _ := fs.Glob(tree, pattern) // a malformed pattern matches nothing
 	return len(matches) > 0
 }
 
@@ -122,7 +127,7 @@ func (m manual) brokenLinks() []finding {
 	for _, page := range slices.Sorted(maps.Keys(m.pages)) {
 		for _, l := range m.links(page) {
 			switch {
-			case !m.exists(l.file):
+			case !exists(m.tree, l.file):
 				out = append(out, finding{l.where, l.file + " does not exist"})
 			case l.anchor != "" && path.Ext(l.file) == ".md" && !slices.Contains(m.anchors(l.file), l.anchor):
 				out = append(out, finding{l.where, l.file + " has no heading #" + l.anchor})
@@ -168,13 +173,13 @@ func (m manual) isMissing(word string) bool {
 		if path.Ext(word) != ".go" || strings.HasPrefix(word, "_") {
 			return false
 		}
-		return !slices.ContainsFunc([]string{"", "*/", "*/*/", "*/*/*/", "*/*/*/*/"}, func(dirs string) bool { return m.exists(dirs + word) })
+		return !slices.ContainsFunc([]string{"", "*/", "*/*/", "*/*/*/", "*/*/*/*/"}, func(dirs string) bool { return exists(m.tree, dirs+word) })
 	}
 	// The directory runs is output, and testdata also stands for the test data of any package.
-	if !pathLike.MatchString(word) || !m.exists(first) || first == "runs" || word == "testdata/fuzz" {
+	if !pathLike.MatchString(word) || !exists(m.tree, first) || first == "runs" || word == "testdata/fuzz" {
 		return false
 	}
-	return !m.exists(placeholder.ReplaceAllString(afterPath.ReplaceAllString(word, ""), ""))
+	return !exists(m.tree, placeholder.ReplaceAllString(afterPath.ReplaceAllString(word, ""), ""))
 }
 
 // expandBraces turns kv/{env,wal} into kv/env and kv/wal.
@@ -211,6 +216,31 @@ func TestDocsNameOnlyPathsThatExist(t *testing.T) {
 			requireNone(t, m.missingPaths(page), "Write the current path.")
 		})
 	}
+}
+
+// Goal: comments, help texts and error messages send nobody to a page that has moved. Method: look
+// up every path of a page in the Go files, apart from this file, which invents some.
+func TestCodeNamesOnlyPagesThatExist(t *testing.T) {
+	tree := os.DirFS(".")
+	var missing []finding
+	require.NoError(t, fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains(notSources, d.Name()):
+			return fs.SkipDir
+		case d.IsDir() || path.Ext(name) != ".go" || name == "docs_test.go":
+			return nil
+		}
+		content, err := fs.ReadFile(tree, name)
+		for _, page := range pagePath.FindAllString(string(content), -1) {
+			if !exists(tree, page) && !exists(tree, path.Join(path.Dir(name), page)) {
+				missing = append(missing, finding{name, page + " does not exist"})
+			}
+		}
+		return err
+	}))
+	requireNone(t, missing, "Write the current path.")
 }
 
 // Goal: the code in the guide to the Go client compiles and prints what the guide says. Method:

@@ -1,5 +1,5 @@
 // Package workload defines what the clients of an attack do, and how their history is checked.
-// New returns the built-in workloads, which docs/attack-workloads.md describes. Other
+// New returns the built-in workloads, which docs/attack-file.md describes. Other
 // implementations of Workload can use Review for their explanations and reports.
 //
 // # Invariants

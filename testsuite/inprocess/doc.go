@@ -1,7 +1,7 @@
 // Package inprocess executes plans with real servers and real clients in one process: package
 // kv/server with gRPC, TLS, Pebble, the Redis port and the HTTP port, and the clients of package
 // testsuite/clients. They run on a network and on disks in memory (packages memnet and memfs), in
-// the virtual time of testing/synctest. docs/in-process.md describes the faults and the checks.
+// the virtual time of testing/synctest. README.md describes the faults and the checks.
 //
 // The seed determines the plan and the Variant, but not the order of goroutines, so a run does not
 // repeat exactly.

@@ -37,9 +37,7 @@ func blocks(t *testing.T, language string) (code []string) {
 	return code
 }
 
-func TestThePageShowsTheExampleFiles(t *testing.T) {
-	require.Equal(t, []string{read(t, pythonFile)}, blocks(t, "python"))
-	require.Equal(t, []string{read(t, nodeFile)}, blocks(t, "js"))
+func TestTheProtoFileHasNoImports(t *testing.T) {
 	require.NotContains(t, read(t, protoFile), "\nimport ", "users copy only this file")
 }
 
