@@ -33,8 +33,10 @@ const (
 	bytesPerStep = 16
 	// checkInterval is the largest number of steps between checks of the context and the clock.
 	checkInterval = 1024
-	// slowSteps is the number of steps after which Call.Slow is called.
+	// Call.Slow is called after slowSteps steps, or after slowTime if the single steps are slow.
+	// That time is long enough that a quick script rarely reaches it by waiting for a CPU.
 	slowSteps = 100_000
+	slowTime  = 50 * time.Millisecond
 )
 
 // What values cost in bytes, including the spare capacity of slices and maps.
@@ -109,14 +111,16 @@ func (b *budget) check() {
 	if b.steps > b.limits.steps {
 		b.exceed("the script exceeded the limit of %d instructions", b.limits.steps)
 	}
-	if slow := b.slow; slow != nil && b.steps > slowSteps {
-		b.slow = nil
-		b.outside(slow)
-	}
 	if b.deadline.IsZero() {
 		b.deadline = time.Now().Add(b.limits.time)
-	} else if time.Until(b.deadline) <= 0 {
+	}
+	left := time.Until(b.deadline)
+	if left <= 0 {
 		b.exceed("the script exceeded the time limit of %v", b.limits.time)
+	}
+	if slow := b.slow; slow != nil && (b.steps > slowSteps || b.limits.time-left > slowTime) {
+		b.slow = nil
+		b.outside(slow)
 	}
 	// The more memory the script has, the larger its values and the slower its steps can be.
 	b.nextCheck = b.steps + min(checkInterval, 8+MaxMemory/(b.allocated+1))

@@ -40,6 +40,7 @@ var endlessScripts = []string{
 	"string.find(('a'):rep(1e5), '[' .. ('b'):rep(1e5) .. ']')",
 	"string.find(('a'):rep(4e5), ('a'):rep(2e5) .. 'b', 1, true)",
 	"string.gsub(('a'):rep(1e4), '(b?)', ('%1'):rep(1e4))",
+	"string.gsub(('a'):rep(4e5), '', {})",
 	"table.insert({}, -2^40, 1)",
 	"local t = {} for i = 1, 5000 do table.insert(t, 1, i) end",
 	"local t = {} for i = 1, 1000 do t[i] = '' end while true do table.concat(t) end",
@@ -66,6 +67,16 @@ func TestSlowInstructionsRunOutOfTime(t *testing.T) {
 	l.time = time.Millisecond
 	_, err := mustCompile(t, source).run(t.Context(), testCall(resp.V2), l)
 	requireLimit(t, err, "time limit", source)
+}
+
+func TestAScriptWithFewButSlowInstructionsCountsAsSlow(t *testing.T) {
+	errSlow := errors.New("slow")
+	call, l := testCall(resp.V2), smallLimits
+	call.Slow = func() error { return errSlow }
+	// The script runs out of steps before their number makes it slow, but only after seconds.
+	l.steps = slowSteps
+	_, err := mustCompile(t, "local s = ('x'):rep(2e5) while s <= s do end").run(t.Context(), call, l)
+	require.ErrorIs(t, err, errSlow)
 }
 
 func TestTimeInCommandsDoesNotCount(t *testing.T) {

@@ -155,6 +155,7 @@ func stringGsub(f frame) int {
 	out := f.newBuffer()
 	n, copied := 0, 0
 	for from := 0; n < limit; n++ {
+		f.step(1) // An empty pattern matches without taking a step.
 		start, end := m.find(from, anchored)
 		if start < 0 {
 			break
