@@ -36,11 +36,7 @@ type ProtocolError struct{ Reason string }
 func (e *ProtocolError) Error() string { return "Protocol error: " + e.Reason }
 
 // TooLargeError means that a command exceeds a limit, and has been skipped.
-type TooLargeError struct {
-	// Name is the name of the command, or "" if the name itself was too long.
-	Name   string
-	Limits Limits
-}
+type TooLargeError struct{ Limits Limits }
 
 func (e *TooLargeError) Error() string {
 	return fmt.Sprintf("the command is too large: the limits are %d arguments and %d bytes in all", e.Limits.Args, e.Limits.Bytes)
@@ -68,9 +64,6 @@ func (r *Reader) SetLimits(limits Limits) { r.limits = limits }
 // SetAdmit sets a function that is called with the size of each argument within the limits, before
 // the argument is read. It may block. If it returns false, the whole command is skipped.
 func (r *Reader) SetAdmit(admit func(size int) bool) { r.admit = admit }
-
-// Buffered returns the number of bytes that have arrived and belong to later commands.
-func (r *Reader) Buffered() int { return r.buf.Buffered() }
 
 // Next returns the next command. Its errors are *TooLargeError and ErrNotAdmitted, after which Next
 // can be called again, *ProtocolError, and the errors of the stream. It returns io.EOF only between
@@ -103,12 +96,9 @@ func (r *Reader) Next() (Command, error) {
 
 // args reads the arguments of a command, and keeps them within the limits.
 func (r *Reader) args(count int) (Command, error) {
-	c := Command{}
-	keep, admitted, name := count <= r.limits.Args, true, ""
-	if keep {
-		c.Args = make([][]byte, 0, min(count, 64))
-	}
-	for i := range count {
+	c := Command{Args: make([][]byte, 0, min(count, 64))}
+	keep, admitted := count <= r.limits.Args, true
+	for range count {
 		line, err := readLine(r.buf)
 		if err != nil {
 			return Command{}, err
@@ -123,7 +113,7 @@ func (r *Reader) args(count int) (Command, error) {
 		c.Size += size + argOverhead
 		keep = keep && c.Size <= r.limits.Bytes
 		admitted = admitted && (!keep || r.admit == nil || r.admit(size))
-		if !admitted || !keep && (i > 0 || size > firstChunk) {
+		if !keep || !admitted {
 			c.Args = nil
 			if err := skip(r.buf, size); err != nil {
 				return Command{}, err
@@ -134,13 +124,10 @@ func (r *Reader) args(count int) (Command, error) {
 		if err != nil {
 			return Command{}, err
 		}
-		if i == 0 {
-			name = string(arg)
-		}
 		c.Args = append(c.Args, arg)
 	}
 	if !keep {
-		return Command{}, &TooLargeError{Name: name, Limits: r.limits}
+		return Command{}, &TooLargeError{Limits: r.limits}
 	}
 	if !admitted {
 		return Command{}, ErrNotAdmitted

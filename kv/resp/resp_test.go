@@ -51,16 +51,14 @@ func joined(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
 func TestLargeCommandsAreSkippedAndTheNextOneIsRead(t *testing.T) {
 	many := make([]string, limits.Args+1)
 	many[0] = "MGET"
-	for name, large := range map[string][]byte{
-		"SET":  command("SET", "k", strings.Repeat("v", limits.Bytes)),
-		"MGET": command(many...),
-		"":     command(strings.Repeat("x", 100<<10)),
+	for _, large := range [][]byte{
+		command("SET", "k", strings.Repeat("v", limits.Bytes)),
+		command(many...),
+		command(strings.Repeat("x", 100<<10)),
 	} {
 		r := NewReader(bytes.NewReader(append(large, command("GET", "k")...)), limits)
 		_, err := r.Next()
-		tooLarge, ok := errors.AsType[*TooLargeError](err)
-		require.True(t, ok, "%v", err)
-		require.Equal(t, name, tooLarge.Name)
+		require.ErrorAs(t, err, new(*TooLargeError))
 		c, err := r.Next()
 		require.NoError(t, err)
 		require.Equal(t, []string{"GET", "k"}, texts(c))
