@@ -22,6 +22,9 @@
 //	              processes and files that the run has created.
 //	ATTACKFILE-3  A fault is never replaced with a weaker one. If the machine does not permit it,
 //	              that is an error.
+//	ATTACKFILE-4  Nothing in a file is ignored. An unknown or repeated key, or a second document, is
+//	              an error.
+//	ATTACKFILE-5  The work of reading a file is bounded, however it nests its aliases.
 //
 // # Parts
 //

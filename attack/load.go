@@ -18,7 +18,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver/exec"
 	"github.com/holdfastdb/holdfast/attack/driver/http"
 	"github.com/holdfastdb/holdfast/attack/driver/redis"
-	"github.com/holdfastdb/holdfast/attack/internal/yamlfile"
 	"github.com/holdfastdb/holdfast/attack/template"
 )
 
@@ -58,7 +57,7 @@ func parse(file string, text []byte) (*Test, error) {
 		source: &source{file: file, text: text},
 	}
 	var err error
-	if t.source.lines, err = yamlfile.Decode(text, t, yamlfile.Variants{Key: "driver", Types: drivers}); err != nil {
+	if t.source.lines, err = decode(text, t); err != nil {
 		return nil, t.source.locate(err)
 	}
 	if err := t.Validate(); err != nil {
@@ -71,7 +70,7 @@ func parse(file string, text []byte) (*Test, error) {
 type source struct {
 	file  string
 	text  []byte
-	lines yamlfile.Lines
+	lines settingLines
 }
 
 // locate turns a mistake into an *InvalidError, with its line if the source is not nil.
@@ -81,8 +80,8 @@ func (s *source) locate(err error) error {
 	if e, ok := errors.AsType[*driver.SettingError](err); ok {
 		path = e.Path
 	}
-	if e, ok := errors.AsType[*yamlfile.Error](err); ok {
-		path, invalid.Line = e.Path, e.Line
+	if e, ok := errors.AsType[*decodeError](err); ok {
+		path, invalid.Line = e.path, e.line
 	}
 	invalid.Setting = s.settingName(path)
 	if s == nil {
@@ -91,11 +90,9 @@ func (s *source) locate(err error) error {
 	invalid.File = s.file
 	lines := bytes.Split(s.text, []byte("\n"))
 	if invalid.Line == 0 {
-		invalid.Line = s.lines.Of(path)
+		invalid.Line = s.lines.of(path)
 	}
-	if invalid.Line > len(lines) {
-		invalid.Line = len(lines)
-	}
+	invalid.Line = min(invalid.Line, len(lines))
 	if e, ok := errors.AsType[*template.Error](err); ok && invalid.Line > 0 {
 		// A command often spans several lines.
 		has := func(line []byte) bool { return bytes.Contains(line, []byte(e.Placeholder)) }
@@ -123,7 +120,7 @@ func (s *source) settingName(path []string) string {
 		switch _, err := strconv.Atoi(part); {
 		case err != nil:
 			name += "." + part
-		case s == nil || s.lines.Has(path[:i+1]):
+		case s == nil || s.lines.has(path[:i+1]):
 			name += "[" + part + "]"
 		}
 	}

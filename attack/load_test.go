@@ -49,7 +49,7 @@ func TestAFileBecomesATest(t *testing.T) {
 	}
 }
 
-// ATTACKFILE-1, YAMLFILE-1
+// ATTACKFILE-1, ATTACKFILE-4
 func TestAMistakeGetsItsLineAndASuggestion(t *testing.T) {
 	for _, c := range []struct {
 		old, new string
@@ -97,11 +97,18 @@ func TestAMistakeGetsItsLineAndASuggestion(t *testing.T) {
 	}
 }
 
-// YAMLFILE-2
+// ATTACKFILE-5
 func TestAliasesCannotMultiplyAFile(t *testing.T) {
 	text := "faults: [&f {kind: kill, for: 1s, nodes: one}" + strings.Repeat(", *f", 10_000) + "]"
 	_, err := parse("t.yaml", []byte(text))
 	require.ErrorContains(t, err, "more than 20000 values")
+}
+
+func TestAListOfNodesMayHaveAnAlias(t *testing.T) {
+	text := strings.NewReplacer("nodes: 3", "nodes: &last 3", "[1, 3]", "[1, *last]").Replace(etcdFile)
+	test, err := parse("t.yaml", []byte(text))
+	require.NoError(t, err)
+	require.Equal(t, "1,3", test.Faults[1].Nodes)
 }
 
 func TestTheLeaderCommandMayPrintAnIDOrAnAddress(t *testing.T) {

@@ -1,4 +1,4 @@
-package yamlfile
+package attack
 
 import (
 	"bytes"
@@ -19,51 +19,49 @@ import (
 	"github.com/holdfastdb/holdfast/internal/yamlsyntax"
 )
 
-// maxValues bounds the values of a file, with its aliases expanded (YAMLFILE-2).
+// maxValues bounds the values of a file, with its aliases expanded (ATTACKFILE-5).
 const maxValues = 20_000
 
-// Error is a mistake in a file. Line is 0 if it is not known.
-type Error struct {
-	Path []string
-	Line int
-	Err  error
+// decodeError is a mistake that decode found. Its line is 0 if it is not known.
+type decodeError struct {
+	path []string
+	line int
+	err  error
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
+func (e *decodeError) Error() string { return e.err.Error() }
 
-func (e *Error) Unwrap() error { return e.Err }
+func (e *decodeError) Unwrap() error { return e.err }
 
-// Lines has the line of each setting.
-type Lines map[string]int
+// settingLines has the line of each setting.
+type settingLines map[string]int
 
-func key(path []string) string { return strings.Join(path, "\x00") }
+func pathKey(path []string) string { return strings.Join(path, "\x00") }
 
-// Has reports whether the file has a setting.
-func (l Lines) Has(path []string) bool { return l[key(path)] > 0 }
+// has reports whether the file has a setting.
+func (l settingLines) has(path []string) bool { return l[pathKey(path)] > 0 }
 
-// Of returns the line of a setting, or else of the nearest setting that encloses it, or else 0.
-func (l Lines) Of(path []string) int {
-	for len(path) > 0 && !l.Has(path) {
+// of returns the line of a setting, or else of the nearest setting that encloses it, or else 0.
+func (l settingLines) of(path []string) int {
+	for len(path) > 0 && !l.has(path) {
 		path = path[:len(path)-1]
 	}
-	return l[key(path)]
+	return l[pathKey(path)]
 }
 
-// Variants describes the fields of an interface type. Such a field gets a pointer to one of the
-// struct types, and the value of Key says which.
-type Variants struct {
-	Key   string
-	Types map[string]reflect.Type
-}
-
-// Decode decodes a file into the struct that to points to. It returns the lines even with an error.
-func Decode(text []byte, to any, variants Variants) (Lines, error) {
-	d := &decoder{variants: variants, lines: Lines{}}
+// decode decodes a hand-written YAML file into a test, and returns the lines even with an error.
+// Unlike yaml.Unmarshal, it suggests the name that was meant, and explains a wrong type without the
+// terms of Go.
+//
+// It accepts three abbreviations: a single value for a list, a single value for a struct's first
+// field, and a list of numbers for a string, which then has them separated by commas.
+func decode(text []byte, to *Test) (settingLines, error) {
+	d := &decoder{lines: settingLines{}}
 	var root, second yaml.Node
 	in := yaml.NewDecoder(bytes.NewReader(text))
 	err := in.Decode(&root)
 	if errors.Is(err, io.EOF) {
-		return d.lines, &Error{Err: errors.New("the file is empty")}
+		return d.lines, &decodeError{err: errors.New("the file is empty")}
 	}
 	if err == nil {
 		err = in.Decode(&second)
@@ -72,30 +70,29 @@ func Decode(text []byte, to any, variants Variants) (Lines, error) {
 	case err != nil && !errors.Is(err, io.EOF):
 		return d.lines, syntaxError(text)
 	case len(second.Content) > 0 && second.Content[0].ShortTag() != "!!null":
-		return d.lines, errorf(&second, nil, "a second document begins here: use one file for each test")
+		return d.lines, errorAt(&second, nil, "a second document begins here: use one file for each test")
 	case root.Content[0].Kind != yaml.MappingNode:
-		return d.lines, errorf(root.Content[0], nil, "expected settings of the form `name: value`")
+		return d.lines, errorAt(root.Content[0], nil, "expected settings of the form `name: value`")
 	}
 	return d.lines, d.value(root.Content[0], reflect.ValueOf(to).Elem(), nil)
 }
 
 func syntaxError(text []byte) error {
 	line, problem := yamlsyntax.Locate(text)
-	return &Error{Line: line, Err: fmt.Errorf("invalid YAML: %.200s. Indent with spaces, and write a command that contains \": \" or begins "+
+	return &decodeError{line: line, err: fmt.Errorf("invalid YAML: %.200s. Indent with spaces, and write a command that contains \": \" or begins "+
 		"with a brace or a quote as a block, after `>`", problem)}
 }
 
-func errorf(n *yaml.Node, path []string, format string, args ...any) error {
-	return &Error{Path: path, Line: n.Line, Err: fmt.Errorf(format, args...)}
+func errorAt(n *yaml.Node, path []string, format string, args ...any) error {
+	return &decodeError{path, n.Line, fmt.Errorf(format, args...)}
 }
 
 type decoder struct {
-	variants Variants
-	lines    Lines
-	values   int
+	lines  settingLines
+	values int
 }
 
-func resolve(n *yaml.Node) *yaml.Node {
+func resolveAlias(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return n.Alias
 	}
@@ -105,24 +102,24 @@ func resolve(n *yaml.Node) *yaml.Node {
 // below returns the path of a child, and records its line.
 func (d *decoder) below(path []string, name string, line int) []string {
 	path = append(slices.Clip(path), name)
-	d.lines[key(path)] = line
+	d.lines[pathKey(path)] = line
 	return path
 }
 
 func (d *decoder) value(n *yaml.Node, to reflect.Value, path []string) error {
 	d.values++
 	if d.values > maxValues {
-		return errorf(n, nil, "the file has more than %d values", maxValues)
+		return errorAt(n, nil, "the file has more than %d values", maxValues)
 	}
-	if n = resolve(n); n.ShortTag() == "!!null" {
-		return errorf(n, path, "has no value: give it one, or remove it")
+	if n = resolveAlias(n); n.ShortTag() == "!!null" {
+		return errorAt(n, path, "has no value: give it one, or remove it")
 	}
 	switch to.Kind() {
 	case reflect.Pointer:
 		to.Set(reflect.New(to.Type().Elem()))
 		return d.value(n, to.Elem(), path)
 	case reflect.Interface:
-		return d.variant(n, to, path)
+		return d.driver(n, to, path)
 	case reflect.Struct:
 		if n.Kind == yaml.ScalarNode && to.Field(0).Kind() == reflect.String {
 			return d.value(n, to.Field(0), path)
@@ -139,7 +136,7 @@ func (d *decoder) value(n *yaml.Node, to reflect.Value, path []string) error {
 			return err
 		})
 	}
-	return scalar(n, to, path)
+	return decodeScalar(n, to, path)
 }
 
 func (d *decoder) list(n *yaml.Node, to reflect.Value, path []string) error {
@@ -159,16 +156,16 @@ func (d *decoder) list(n *yaml.Node, to reflect.Value, path []string) error {
 // pairs visits the keys and values of a mapping.
 func (d *decoder) pairs(n *yaml.Node, path []string, visit func(name, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
-		return errorf(n, path, "expected settings of the form `name: value`")
+		return errorAt(n, path, "expected settings of the form `name: value`")
 	}
 	seen := map[string]int{}
 	for pair := range slices.Chunk(n.Content, 2) {
-		name := resolve(pair[0])
+		name := resolveAlias(pair[0])
 		if name.Kind != yaml.ScalarNode {
-			return errorf(name, path, "expected a name before the colon")
+			return errorAt(name, path, "expected a name before the colon")
 		}
 		if line, repeated := seen[name.Value]; repeated {
-			return errorf(name, path, "%.64q is already set on line %d", name.Value, line)
+			return errorAt(name, path, "%.64q is already set on line %d", name.Value, line)
 		}
 		seen[name.Value] = name.Line
 		if err := visit(name, pair[1]); err != nil {
@@ -191,39 +188,40 @@ func (d *decoder) fields(n *yaml.Node, to reflect.Value, path []string, skip str
 			return nil
 		}
 		if index[name.Value] == nil {
-			return &Error{path, name.Line, suggest.Unknown("setting", name.Value, slices.Sorted(maps.Keys(index)))}
+			return &decodeError{path, name.Line, suggest.Unknown("setting", name.Value, slices.Sorted(maps.Keys(index)))}
 		}
 		return d.value(value, to.FieldByIndex(index[name.Value]), d.below(path, name.Value, name.Line))
 	})
 }
 
-func (d *decoder) variant(n *yaml.Node, to reflect.Value, path []string) error {
-	names, what := slices.Sorted(maps.Keys(d.variants.Types)), d.variants.Key
+// driver decodes the name of a built-in driver, or a mapping with that name and its settings.
+func (d *decoder) driver(n *yaml.Node, to reflect.Value, path []string) error {
+	const setting = "driver"
 	name := n
 	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
-		if n.Content[i].Value == what {
-			name = resolve(n.Content[i+1])
+		if n.Content[i].Value == setting {
+			name = resolveAlias(n.Content[i+1])
 		}
 	}
 	if name.Kind != yaml.ScalarNode {
-		return errorf(n, path, "needs the setting %s: choose %s", what, suggest.OneOf(names))
+		return errorAt(n, path, "needs the setting %s: choose %s", setting, suggest.OneOf(driverNames()))
 	}
-	t := d.variants.Types[name.Value]
+	t := drivers[name.Value]
 	if t == nil {
-		return &Error{path, name.Line, suggest.Unknown(what, name.Value, names)}
+		return &decodeError{path, name.Line, suggest.Unknown(setting, name.Value, driverNames())}
 	}
 	chosen := reflect.New(t)
 	to.Set(chosen)
 	if name == n {
 		return nil
 	}
-	return d.fields(n, chosen.Elem(), path, what)
+	return d.fields(n, chosen.Elem(), path, setting)
 }
 
 // padded matches a number with leading zeros, which the library would read as octal.
 var padded = regexp.MustCompile(`^([+-]?)0+([0-9]+)$`)
 
-func scalar(n *yaml.Node, to reflect.Value, path []string) error {
+func decodeScalar(n *yaml.Node, to reflect.Value, path []string) error {
 	var err error
 	want := "a number"
 	if to.Kind() != reflect.String && n.Style == 0 && padded.MatchString(n.Value) {
@@ -231,7 +229,7 @@ func scalar(n *yaml.Node, to reflect.Value, path []string) error {
 	}
 	switch {
 	case to.Kind() == reflect.String:
-		return text(n, to, path)
+		return decodeText(n, to, path)
 	case to.Type() == reflect.TypeFor[time.Duration]():
 		var duration time.Duration
 		duration, err = time.ParseDuration(n.Value)
@@ -250,26 +248,26 @@ func scalar(n *yaml.Node, to reflect.Value, path []string) error {
 	}
 	switch {
 	case n.Kind != yaml.ScalarNode:
-		return errorf(n, path, "expected %s", want)
+		return errorAt(n, path, "expected %s", want)
 	case err != nil:
-		return errorf(n, path, "expected %s, got %.64q", want, n.Value)
+		return errorAt(n, path, "expected %s, got %.64q", want, n.Value)
 	}
 	return nil
 }
 
-func text(n *yaml.Node, to reflect.Value, path []string) error {
+func decodeText(n *yaml.Node, to reflect.Value, path []string) error {
 	if n.Kind == yaml.MappingNode {
-		return errorf(n, path, "expected text: put it in quotes if it begins with a brace or contains \": \"")
+		return errorAt(n, path, "expected text: put it in quotes if it begins with a brace or contains \": \"")
 	}
 	value := n.Value
 	for i, element := range n.Content {
 		if element.ShortTag() != "!!int" {
-			return errorf(n, path, "expected text, not a list")
+			return errorAt(n, path, "expected text, not a list")
 		}
 		if i > 0 {
 			value += ","
 		}
-		value += element.Value
+		value += resolveAlias(element).Value
 	}
 	to.SetString(value)
 	return nil
