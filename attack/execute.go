@@ -65,7 +65,9 @@ func (t *Test) chooseNetwork() (cluster.Network, error) {
 	if err := cluster.Check(cluster.Proxy); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	t.log("the nodes run behind proxies, because this machine does not permit namespaces")
+	if t.Log != nil {
+		t.Log("the nodes run behind proxies, because this machine does not permit namespaces")
+	}
 	return cluster.Proxy, nil
 }
 

@@ -107,7 +107,7 @@ func expandCommands(scope *template.Scope, id int, setting string, templates []s
 	return commands, nil
 }
 
-func (s *system) Begin(ctx context.Context) error {
+func (s *system) Begin(ctx context.Context, log func(string)) error {
 	if err := s.Init(ctx); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func (s *system) Begin(ctx context.Context) error {
 	}
 	commands, err := expandCommands(s.scope, 1, "setup", s.test.Setup)
 	for _, command := range commands {
-		if err := s.setUp(ctx, command); err != nil {
+		if err := s.setUp(ctx, command, log); err != nil {
 			return err
 		}
 	}
@@ -126,11 +126,11 @@ func (s *system) Begin(ctx context.Context) error {
 }
 
 // setUp repeats a command until it succeeds, since the nodes may not serve yet.
-func (s *system) setUp(ctx context.Context, command string) error {
+func (s *system) setUp(ctx context.Context, command string, log func(string)) error {
 	err := engine.Retry(ctx, func() error {
 		_, err := s.Run(ctx, command)
 		return err
-	}, func(err error) { s.test.log("still waiting for setup: %v", err) })
+	}, func(err error) { log(fmt.Sprintf("still waiting for setup: %v", err)) })
 	if err != nil {
 		return fmt.Errorf("setup did not succeed within %v: %w\nThe last output of node 1:\n%s", s.test.Ready, err, strings.TrimSpace(s.Output(1)))
 	}

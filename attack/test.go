@@ -2,7 +2,6 @@ package attack
 
 import (
 	"cmp"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -107,13 +106,6 @@ func (t Test) withDefaults() Test {
 	t.Seed = cmp.Or(t.Seed, 1+rand.Uint64N(999_999))
 	t.Dir = cmp.Or(t.Dir, "runs")
 	return t
-}
-
-// log reports an event before the workload has begun.
-func (t *Test) log(format string, args ...any) {
-	if t.Log != nil {
-		t.Log(fmt.Sprintf(format, args...))
-	}
 }
 
 func (t *Test) plan() nemesis.Plan {

@@ -14,8 +14,9 @@ import (
 
 // System is a cluster under attack.
 type System interface {
-	// Begin starts all nodes, and does whatever must precede the first operation.
-	Begin(ctx context.Context) error
+	// Begin starts all nodes, and does whatever must precede the first operation. Any goroutine may
+	// call log until Close returns, to add a line to the log of the run.
+	Begin(ctx context.Context, log func(line string)) error
 	// Target returns what the faults are applied to. The engine sets its Clients.
 	Target() nemesis.Target
 	// Env returns the environment of a client, which is numbered from 1. The engine sets its

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -44,7 +45,11 @@ func (m *memory) locked(do func()) {
 	do()
 }
 
-func (m *memory) Begin(ctx context.Context) error { return m.Start(ctx, 1) }
+func (m *memory) Begin(ctx context.Context, log func(string)) error {
+	log("the system begins")
+	return m.Start(ctx, 1)
+}
+
 func (m *memory) Target() nemesis.Target          { return nemesis.Target{Nodes: m, Leader: m.leader} }
 
 func (m *memory) Env(int) driver.Env                   { return driver.Env{Node: driver.Node{ID: 1}} }
@@ -141,6 +146,9 @@ func TestACorrectSystemPassesAndTheRunIsSaved(t *testing.T) {
 	for _, name := range []string{ReportFile, "verdict.json", "events.jsonl", "schedule.txt", "attack.log"} {
 		require.FileExists(t, filepath.Join(res.Dir, name))
 	}
+	log, err := os.ReadFile(filepath.Join(res.Dir, "attack.log"))
+	require.NoError(t, err)
+	require.Contains(t, string(log), "0.0s  the system begins\n", "the lines of the system pass through the journal")
 }
 
 func TestLostWritesAreAViolation(t *testing.T) {

@@ -67,7 +67,7 @@ func (r *run) exitAtStart() error {
 func (r *run) begin(ctx context.Context) error {
 	starting, cancel := context.WithTimeout(ctx, r.Ready)
 	defer cancel()
-	if err := r.System.Begin(starting); err != nil {
+	if err := r.System.Begin(starting, r.journal.log); err != nil {
 		return err
 	}
 	for number := 1; number <= r.Clients; number++ {

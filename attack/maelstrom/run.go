@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"sync"
 
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/checker/report"
@@ -33,17 +32,14 @@ func Run(ctx context.Context, o Options) (*engine.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The nodes log as well as the engine, so the engine's own lock is not enough.
-	var mu sync.Mutex
-	log := serialized(&mu, o.Log)
-	s := newSystem(&o, dir, log)
+	s := newSystem(&o, dir)
 	cfg := engine.Config{
 		Name: name, Dir: dir, System: s, Driver: &clients{system: s}, Workload: measured{w, s},
 		Faults: o.plan(), Course: s.course, Clients: o.Clients, Rate: o.Rate, Timeout: o.Timeout, Ready: o.Ready,
 		Recovery: o.wait(), Settle: o.Recovery,
 		Settings: []report.Section{{Title: "Flags", Facts: o.allFlags()}},
 		Replay:   []report.Replay{{Command: o.command(), Shows: "the same faults, but not the same order of messages"}},
-		Log:      log, Progress: serialized(&mu, o.Progress),
+		Log:      o.Log, Progress: o.Progress,
 	}
 	res, err := engine.Run(ctx, cfg)
 	if s.broken.Err() != nil {
@@ -53,15 +49,4 @@ func Run(ctx context.Context, o Options) (*engine.Result, error) {
 		return nil, fmt.Errorf("%w\nThe logs of the nodes are in %s", err, dir)
 	}
 	return res, nil
-}
-
-// serialized returns a function that calls f, which may be nil, under a lock.
-func serialized[T any](mu *sync.Mutex, f func(T)) func(T) {
-	return func(v T) {
-		if f != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			f(v)
-		}
-	}
 }

@@ -29,7 +29,8 @@ type system struct {
 	dir    string
 	course *course.Course
 	router *router
-	log    func(string)
+	// log is set by Begin, before any message is sent.
+	log func(string)
 	// broken ends when a node has broken the protocol, with the reason as its cause (MAEL-5).
 	broken  context.Context
 	breakBy context.CancelCauseFunc
@@ -44,12 +45,12 @@ type system struct {
 	exits []engine.Exit
 }
 
-func newSystem(o *Options, dir string, log func(string)) *system {
-	s := &system{Options: o, dir: dir, log: log, course: course.New(), procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{}}
+func newSystem(o *Options, dir string) *system {
+	s := &system{Options: o, dir: dir, course: course.New(), procs: map[uint64]*proc{}, disks: map[uint64]*disk.Disk{}}
 	s.broken, s.breakBy = context.WithCancelCause(context.Background())
 	s.router = newRouter(o, func(event string, m message) {
 		if event == "send" && o.LogSend || event == "recv" && o.LogReceive {
-			log(fmt.Sprintf("%s %s -> %s %s", event, m.Src, m.Dest, excerpt(m.Body)))
+			s.log(fmt.Sprintf("%s %s -> %s %s", event, m.Src, m.Dest, excerpt(m.Body)))
 		}
 	})
 	return s
@@ -74,7 +75,8 @@ func (s *system) blame(id uint64, format string, args ...any) error {
 }
 
 // Begin starts all nodes, and waits until they have answered init.
-func (s *system) Begin(ctx context.Context) error {
+func (s *system) Begin(ctx context.Context, log func(string)) error {
+	s.log = log
 	s.log(fmt.Sprintf("starting %s as %s; node 1 is n0", filepath.Base(s.Bin), strings.Join(s.router.nodeNames(), ", ")))
 	var err error
 	if s.janitor, err = process.NewJanitor(filepath.Join(s.dir, "data")); err != nil {
