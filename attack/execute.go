@@ -96,7 +96,8 @@ func (t *Test) execute(ctx context.Context, network cluster.Network, dir string)
 	cfg := engine.Config{
 		Name: t.Name, Dir: dir, Driver: t.Client, Workload: w, Faults: t.plan(), Course: course.New(),
 		Clients: t.Clients, Rate: t.Rate, Timeout: t.Timeout, Ready: t.Ready, Recovery: t.Recovery,
-		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), Settings: t.settings(network), Log: t.Log, Progress: t.Progress,
+		Settle: cmp.Or(t.Workload.Settle, workload.DefaultSettle), ExitHints: exitHints,
+		Settings: t.settings(network), Log: t.Log, Progress: t.Progress,
 	}
 	if t.source != nil {
 		if err := os.WriteFile(filepath.Join(dir, "test.yaml"), t.source.text, 0o644); err != nil {

@@ -132,7 +132,7 @@ func (s *system) setUp(ctx context.Context, command string, log func(string)) er
 		return err
 	}, func(err error) { log(fmt.Sprintf("still waiting for setup: %v", err)) })
 	if err != nil {
-		return fmt.Errorf("setup did not succeed within %v: %w\nThe last output of node 1:\n%s", s.test.Ready, err, strings.TrimSpace(s.Output(1)))
+		return fmt.Errorf("setup did not succeed within %v: %w%s", s.test.Ready, err, engine.LastOutput(s.Output(1)))
 	}
 	return nil
 }
@@ -196,13 +196,6 @@ func (s *system) Env(client int) driver.Env {
 	}
 	env.Node = env.Nodes[id-1]
 	return env
-}
-
-func (s *system) Exits() (exits []engine.Exit) {
-	for _, e := range s.Cluster.Exits() {
-		exits = append(exits, engine.Exit{Node: e.Node, Status: e.Status, Output: e.Output, Damaged: e.Damaged, Hint: exitHints[e.Status]})
-	}
-	return exits
 }
 
 func (s *system) Observed() verdict.Case { return verdict.Case{} }

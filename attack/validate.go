@@ -70,24 +70,17 @@ func (t Test) Validate() error {
 	return nil
 }
 
-func within[N int | float64 | time.Duration](setting string, n, least, most N) error {
-	if n >= least && n <= most {
-		return nil
-	}
-	return driver.Settingf(setting, "must be between %v and %v, got %v", least, most, n)
-}
-
 func (t *Test) validateSizes() error {
 	return cmp.Or(
-		within("nodes", t.Nodes, 1, maxNodes),
-		within("tolerates", *t.Tolerates, 0, t.Nodes),
-		within("clients", t.Clients, 1, maxClients),
-		within("rate", t.Rate, 0.01, 1e6),
-		within("timeout", t.Timeout, time.Millisecond, maxTime),
-		within("for", t.For, time.Millisecond, maxTime),
-		within("quiet", t.Quiet, 0, maxTime),
-		within("recovery", t.Recovery, 0, maxTime),
-		within("ready", t.Ready, time.Millisecond, maxTime),
+		engine.CheckRange("nodes", t.Nodes, 1, maxNodes),
+		engine.CheckRange("tolerates", *t.Tolerates, 0, t.Nodes),
+		engine.CheckRange("clients", t.Clients, 1, maxClients),
+		engine.CheckRange("rate", t.Rate, 0.01, 1e6),
+		engine.CheckRange("timeout", t.Timeout, time.Millisecond, maxTime),
+		engine.CheckRange("for", t.For, time.Millisecond, maxTime),
+		engine.CheckRange("quiet", t.Quiet, 0, maxTime),
+		engine.CheckRange("recovery", t.Recovery, 0, maxTime),
+		engine.CheckRange("ready", t.Ready, time.Millisecond, maxTime),
 		driver.Within(engine.CheckSize(t.Rate, t.For), "for"),
 	)
 }

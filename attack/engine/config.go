@@ -2,11 +2,13 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -23,7 +25,7 @@ type System interface {
 	// Client and Workload.
 	Env(client int) driver.Env
 	// Exits returns the nodes that have ended by themselves so far.
-	Exits() []Exit
+	Exits() []process.Exit
 	// Output returns the last lines that a node has printed.
 	Output(id uint64) string
 	// Observed returns the system's own evidence and findings, such as counts of messages. It is
@@ -31,17 +33,6 @@ type System interface {
 	Observed() verdict.Case
 	// Close ends all processes. It removes the data of the nodes unless keep is set.
 	Close(keep bool) error
-}
-
-// Exit describes a node that ended by itself.
-type Exit struct {
-	Node uint64
-	// Status says how it ended, such as "exit status 1", and Output has its last lines.
-	Status, Output string
-	// Damaged is set if a fault had wiped or corrupted the node's files. It may then refuse to run.
-	Damaged bool
-	// Hint is a likely cause if the node has exited before it served. It may be empty.
-	Hint string
 }
 
 // Config describes a run.
@@ -68,6 +59,8 @@ type Config struct {
 	Recovery time.Duration
 	// Settle is the time that the final reads may take in addition to Ready.
 	Settle time.Duration
+	// ExitHints has the likely cause for each status with which a node exits before it serves.
+	ExitHints map[string]string
 	// Settings and Replay are shown in the report.
 	Settings []report.Section
 	Replay   []report.Replay
@@ -75,6 +68,26 @@ type Config struct {
 	// nil. They are never called concurrently.
 	Log      func(line string)
 	Progress func(Progress)
+}
+
+// CheckRange returns a *driver.SettingError unless the value of a setting is within its bounds.
+func CheckRange[N int | float64 | time.Duration](setting string, n, least, most N) error {
+	if n >= least && n <= most {
+		return nil
+	}
+	return driver.Settingf(setting, "must be between %v and %v, got %v", least, most, n)
+}
+
+// maxSteps bounds the history, which is checked in memory. A transaction takes about 5 KB.
+const maxSteps = 1_000_000
+
+// CheckSize returns an error if a run would have more operations than a history can hold.
+func CheckSize(rate float64, duration time.Duration) error {
+	if steps := rate * duration.Seconds(); steps > maxSteps {
+		return fmt.Errorf("%v at a rate of %v makes %.0f operations, and a history holds %d: lower the rate, or make several shorter runs",
+			duration, rate, steps, maxSteps)
+	}
+	return nil
 }
 
 // Progress is the state of a run.

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/course"
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/workload"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -35,7 +36,7 @@ type memory struct {
 	// reply, if it returns an error, replaces the response to an operation.
 	reply  func(driver.Op) error
 	leader func(context.Context) (uint64, error)
-	exits  []Exit
+	exits  []process.Exit
 	closed bool
 }
 
@@ -50,7 +51,7 @@ func (m *memory) Begin(ctx context.Context, log func(string)) error {
 	return m.Start(ctx, 1)
 }
 
-func (m *memory) Target() nemesis.Target          { return nemesis.Target{Nodes: m, Leader: m.leader} }
+func (m *memory) Target() nemesis.Target { return nemesis.Target{Nodes: m, Leader: m.leader} }
 
 func (m *memory) Env(int) driver.Env                   { return driver.Env{Node: driver.Node{ID: 1}} }
 func (m *memory) Output(uint64) string                 { return "the last words\n" }
@@ -64,7 +65,7 @@ func (m *memory) Close(bool) error {
 	return nil
 }
 
-func (m *memory) Exits() (exits []Exit) {
+func (m *memory) Exits() (exits []process.Exit) {
 	m.locked(func() { exits = m.exits })
 	return exits
 }
@@ -189,7 +190,7 @@ func TestARunThatCannotBeCarriedOutHasNoVerdict(t *testing.T) {
 	for want, m := range map[string]*memory{
 		"node 1 did not serve within 1m0s; the last attempt of client 1 failed with: loading\nThe node's last output:\n  the last words": {reply: refuse},
 		"node 1 exited before it served (exit status 2)\nThe node's last output:\n  bad flag": {
-			exits: []Exit{{Node: 1, Status: "exit status 2", Output: "bad flag"}},
+			exits: []process.Exit{{Node: 1, Status: "exit status 2", Output: "bad flag"}},
 		},
 		"no leader was found": {leader: func(context.Context) (uint64, error) { return 0, nil }},
 		"not permitted":       {killErr: errors.New("not permitted")},
@@ -206,7 +207,7 @@ func TestANodeThatExitsIsAViolationUnlessItWasDamaged(t *testing.T) {
 	for _, damaged := range []bool{false, true} {
 		m := &memory{}
 		m.reply = after(100, func() error {
-			m.up, m.exits = false, []Exit{{Node: 1, Status: "exit status 2", Output: "panic: index", Damaged: damaged}}
+			m.up, m.exits = false, []process.Exit{{Node: 1, Status: "exit status 2", Output: "panic: index", Damaged: damaged}}
 			return nil
 		})
 		res, err := attack(t, m, 0)

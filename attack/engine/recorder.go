@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -14,18 +13,6 @@ import (
 
 // maxErrorBytes is how much of a driver's error the history keeps.
 const maxErrorBytes = 300
-
-// maxSteps bounds the history, which is checked in memory. A transaction takes about 5 KB.
-const maxSteps = 1_000_000
-
-// CheckSize returns an error if a run would have more operations than a history can hold.
-func CheckSize(rate float64, duration time.Duration) error {
-	if steps := rate * duration.Seconds(); steps > maxSteps {
-		return fmt.Errorf("%v at a rate of %v makes %.0f operations, and a history holds %d: lower the rate, or make several shorter runs",
-			duration, rate, steps, maxSteps)
-	}
-	return nil
-}
 
 // recorder records the operations of all clients. Its lock makes the event numbers agree with real
 // time (RUNNER-1).

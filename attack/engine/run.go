@@ -175,7 +175,7 @@ func (r *run) readFinally(ctx context.Context, nodes nemesis.Nodes) {
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 && ctx.Err() == nil {
 		node := r.sessions[i].node
 		r.found.Undecided = append(r.found.Undecided, fmt.Sprintf("node %d did not serve within %v after the faults had ended: %v%s",
-			node, r.Ready, errs[i], lastOutput(r.System.Output(uint64(node)))))
+			node, r.Ready, errs[i], LastOutput(r.System.Output(uint64(node)))))
 	}
 }
 
@@ -215,7 +215,7 @@ func (r *run) inspectNodes() {
 		case !reported[exit.Node]:
 			reported[exit.Node] = true
 			r.found.Violations = append(r.found.Violations, *verdict.Violationf("process", "died",
-				"node %d exited by itself (%s)%s", exit.Node, exit.Status, lastOutput(exit.Output)).On(0, exit.Node))
+				"node %d exited by itself (%s)%s", exit.Node, exit.Status, LastOutput(exit.Output)).On(0, exit.Node))
 		}
 	}
 	for _, s := range r.sessions {

@@ -1,10 +1,8 @@
 package engine
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,7 +15,7 @@ import (
 )
 
 // ReportFile is the name of the HTML report in the directory of a run.
-const ReportFile = "report.html"
+const ReportFile = workload.ReportFile
 
 var unsafeInName = regexp.MustCompile(`[^A-Za-z0-9_.-]+`)
 
@@ -44,8 +42,8 @@ func NewDir(parent, name string) (string, error) {
 // save writes the verdict, the schedule, the events, the history and the report.
 func (r *run) save(res *Result, checked *workload.Checked) error {
 	err := errors.Join(
-		r.writeFile("verdict.json", res.Verdict.Encode),
-		r.writeFile("events.jsonl", r.Course.End().Write),
+		workload.WriteFile(filepath.Join(r.Dir, "verdict.json"), res.Verdict.Encode),
+		workload.WriteFile(filepath.Join(r.Dir, "events.jsonl"), r.Course.End().Write),
 		os.WriteFile(filepath.Join(r.Dir, "schedule.txt"), []byte(r.Faults.Describe()), 0o644),
 	)
 	if checked.Write != nil {
@@ -65,12 +63,4 @@ func (r *run) save(res *Result, checked *workload.Checked) error {
 		return fmt.Errorf("cannot save the run, whose verdict is %q: %w", res.Verdict.Outcome, err)
 	}
 	return nil
-}
-
-func (r *run) writeFile(name string, write func(io.Writer) error) error {
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(r.Dir, name), b.Bytes(), 0o644)
 }

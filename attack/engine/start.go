@@ -57,10 +57,11 @@ func (r *run) exitAtStart() error {
 		return nil
 	}
 	e := exits[0]
-	if e.Hint != "" {
-		e.Hint = "; " + e.Hint
+	hint := r.ExitHints[e.Status]
+	if hint != "" {
+		hint = "; " + hint
 	}
-	return fmt.Errorf("node %d exited before it served (%s)%s%s", e.Node, e.Status, e.Hint, lastOutput(e.Output))
+	return fmt.Errorf("node %d exited before it served (%s)%s%s", e.Node, e.Status, hint, LastOutput(e.Output))
 }
 
 // begin starts the system and opens the clients.
@@ -104,7 +105,7 @@ func (r *run) probe(ctx context.Context) error {
 		if err != nil {
 			node := r.sessions[i].node
 			return fmt.Errorf("node %d did not serve within %v; the last attempt of client %d failed with: %w%s",
-				node, r.Ready, i+1, err, lastOutput(r.System.Output(uint64(node))))
+				node, r.Ready, i+1, err, LastOutput(r.System.Output(uint64(node))))
 		}
 	}
 	return nil
@@ -155,8 +156,8 @@ func Retry(ctx context.Context, attempt func() error, slow func(error)) error {
 	}
 }
 
-// lastOutput returns the end of a node's output, to be appended to a message about the node.
-func lastOutput(output string) string {
+// LastOutput returns the end of a node's output, to be appended to a message about the node.
+func LastOutput(output string) string {
 	output = strings.TrimRight(output, " \r\n")
 	if output == "" {
 		return "\nThe node has printed nothing."

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/internal/suggest"
@@ -130,22 +130,22 @@ func (o *Options) prepare() error {
 	}
 	errs := []error{
 		oneOf("workload", "workload", o.Workload, Workloads()),
-		inRange("node-count", o.Nodes, 1, maxNodes),
-		inRange("concurrency", o.Clients, 1, maxClients),
-		inRange("time-limit", o.TimeLimit, time.Millisecond, maxDuration),
-		inRange("rate", o.Rate, 0.001, maxRate),
+		engine.CheckRange("node-count", o.Nodes, 1, maxNodes),
+		engine.CheckRange("concurrency", o.Clients, 1, maxClients),
+		engine.CheckRange("time-limit", o.TimeLimit, time.Millisecond, maxDuration),
+		engine.CheckRange("rate", o.Rate, 0.001, maxRate),
 		driver.Within(engine.CheckSize(o.Rate, o.TimeLimit), "time-limit"),
-		inRange("latency", o.Latency, 0, time.Hour),
+		engine.CheckRange("latency", o.Latency, 0, time.Hour),
 		oneOf("latency-dist", "distribution", o.LatencyDist, slices.Sorted(maps.Keys(distributions))),
-		inRange("nemesis-interval", o.NemesisInterval, shortestFault, maxDuration),
+		engine.CheckRange("nemesis-interval", o.NemesisInterval, shortestFault, maxDuration),
 		oneOf("topology", "topology", o.Topology, slices.Sorted(maps.Keys(topologies))),
-		inRange("availability", o.Availability, 0, 1),
-		inRange("key-count", o.Keys, 0, maxKeys),
-		inRange("max-writes-per-key", o.WritesPerKey, 0, 1e9),
-		inRange("max-txn-length", o.MaxTxnLength, 0, maxKeys),
-		inRange("recovery", o.Recovery, 0, maxDuration),
-		inRange("timeout", o.Timeout, time.Millisecond, maxDuration),
-		inRange("ready", o.Ready, time.Millisecond, maxDuration),
+		engine.CheckRange("availability", o.Availability, 0, 1),
+		engine.CheckRange("key-count", o.Keys, 0, maxKeys),
+		engine.CheckRange("max-writes-per-key", o.WritesPerKey, 0, 1e9),
+		engine.CheckRange("max-txn-length", o.MaxTxnLength, 0, maxKeys),
+		engine.CheckRange("recovery", o.Recovery, 0, maxDuration),
+		engine.CheckRange("timeout", o.Timeout, time.Millisecond, maxDuration),
+		engine.CheckRange("ready", o.Ready, time.Millisecond, maxDuration),
 	}
 	for _, fault := range o.Nemesis {
 		errs = append(errs, oneOf("nemesis", "fault", fault, Faults()))
@@ -169,13 +169,6 @@ func oneOf(flag, what, name string, known []string) error {
 		return nil
 	}
 	return driver.Within(suggest.Unknown(what, name, known), flag)
-}
-
-func inRange[T int | float64 | time.Duration](flag string, value, low, high T) error {
-	if value >= low && value <= high {
-		return nil
-	}
-	return driver.Settingf(flag, "must be between %v and %v, but is %v", low, high, value)
 }
 
 // findProgram returns the absolute path of a program. As in Maelstrom, a bare name is first taken
@@ -283,11 +276,7 @@ func (o *Options) command() string {
 		words = append(append(words, "--"), o.Args...)
 	}
 	for i, word := range words {
-		if !plainWord.MatchString(word) {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
+		words[i] = template.Quote(word)
 	}
 	return strings.Join(words, " ")
 }
-
-var plainWord = regexp.MustCompile(`^[\w./,+=-]+$`)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/attack/driver/wire"
-	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/checker/events"
 )
@@ -200,7 +199,7 @@ func (s *system) watch(p *proc) {
 	defer s.mu.Unlock()
 	if s.procs[p.id] == p && !(p.doomed.Load() && p.group.Killed()) {
 		delete(s.procs, p.id)
-		s.exits = append(s.exits, engine.Exit{Node: p.id, Status: p.group.Status(), Output: s.Output(p.id)})
+		s.exits = append(s.exits, process.Exit{Node: p.id, Status: p.group.Status(), Output: s.Output(p.id)})
 		s.course.Add(events.Event{Kind: events.Down, Node: int(p.id), Name: p.group.Status()})
 	}
 }

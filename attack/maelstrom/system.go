@@ -1,7 +1,6 @@
 package maelstrom
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"github.com/holdfastdb/holdfast/attack/engine"
 	"github.com/holdfastdb/holdfast/attack/nemesis"
 	"github.com/holdfastdb/holdfast/attack/process"
-	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -42,7 +40,7 @@ type system struct {
 	mu    sync.Mutex
 	procs map[uint64]*proc
 	disks map[uint64]*disk.Disk
-	exits []engine.Exit
+	exits []process.Exit
 }
 
 func newSystem(o *Options, dir string) *system {
@@ -61,17 +59,7 @@ func (s *system) dataDir(id uint64) string { return filepath.Join(s.dir, "data",
 
 // blame returns an error about a node, with the node's last output.
 func (s *system) blame(id uint64, format string, args ...any) error {
-	text := nodeName(id) + " " + fmt.Sprintf(format, args...)
-	lines := strings.Split(strings.TrimSpace(s.Output(id)), "\n")
-	if lines[0] == "" {
-		return driver.Fatalf("%s\nIt has printed nothing to standard error.", text)
-	}
-	const shown = 10
-	text += "\nIts last lines on standard error:"
-	for _, line := range lines[max(0, len(lines)-shown):] {
-		text += "\n  " + excerpt(strings.ReplaceAll(line, "\t", "  "))
-	}
-	return driver.Fatalf("%s", text)
+	return driver.Fatalf("%s %s%s", nodeName(id), fmt.Sprintf(format, args...), engine.LastOutput(s.Output(id)))
 }
 
 // Begin starts all nodes, and waits until they have answered init.
@@ -90,7 +78,7 @@ func (s *system) Begin(ctx context.Context, log func(string)) error {
 		}
 		if slices.Contains(s.Nemesis, string(nemesis.PowerLoss)) {
 			d, err := disk.New(s.dataDir(id))
-			if err = cmp.Or(err, sandbox.Check()); err != nil {
+			if err != nil {
 				return fmt.Errorf("cannot simulate power loss: %w", err)
 			}
 			s.disks[id] = d
@@ -140,7 +128,7 @@ func (s *system) Env(client int) driver.Env {
 	return env
 }
 
-func (s *system) Exits() []engine.Exit {
+func (s *system) Exits() []process.Exit {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.exits)

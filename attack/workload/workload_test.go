@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html"
 	"math"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -98,6 +101,14 @@ func TestLostWrites(t *testing.T) {
 		require.Contains(t, page, `"kind":"partition"`)
 		require.Contains(t, page, "holdfast check history")
 	})
+}
+
+func TestTheCommandInTheReportQuotesItsPath(t *testing.T) {
+	out := attack(t, Options{Name: "set"}, isolated(false))
+	out.dir = filepath.Join(out.dir, "{a,b}")
+	require.NoError(t, os.Mkdir(out.dir, 0o755))
+	require.NoError(t, out.Write(out.dir, Page{Verdict: out.verdict}))
+	require.Contains(t, html.UnescapeString(out.file(t, ReportFile)), "holdfast check history '"+out.dir)
 }
 
 func TestLostWritesAreCountedAndGrouped(t *testing.T) {

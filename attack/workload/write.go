@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/attack/driver"
+	"github.com/holdfastdb/holdfast/attack/template"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/report"
 )
@@ -59,20 +60,13 @@ func (r *Review) write(dir string, page *Page, summary string) error {
 	var errs []error
 	if r.file.write != nil {
 		path := filepath.Join(dir, r.file.name)
-		errs = append(errs, writeFile(path, r.file.write))
-		command := strings.TrimSpace("holdfast check history " + shellWord(path) + " " + r.file.flags)
+		errs = append(errs, WriteFile(path, r.file.write))
+		command := strings.TrimSpace("holdfast check history " + template.Quote(path) + " " + r.file.flags)
 		d.Replay = append(slices.Clone(d.Replay), report.Replay{Command: command, Shows: "Checks the recorded history again."})
 	}
 	return errors.Join(append(errs,
-		writeFile(filepath.Join(dir, OperationsFile), r.writeOperations),
-		writeFile(filepath.Join(dir, ReportFile), func(w io.Writer) error { return report.WriteRun(w, d) }))...)
-}
-
-func shellWord(s string) string {
-	if strings.ContainsAny(s, " \t\n'\"$`&|;<>()*?[]#~") {
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	return s
+		WriteFile(filepath.Join(dir, OperationsFile), r.writeOperations),
+		WriteFile(filepath.Join(dir, ReportFile), func(w io.Writer) error { return report.WriteRun(w, d) }))...)
 }
 
 func (r *Review) reportData(page *Page, summary string) *report.RunData {
@@ -121,7 +115,8 @@ func (r *Review) writeOperations(w io.Writer) error {
 	return nil
 }
 
-func writeFile(path string, write func(io.Writer) error) error {
+// WriteFile creates a file with what write produces.
+func WriteFile(path string, write func(io.Writer) error) error {
 	f, err := os.Create(path)
 	if err != nil {
 		return err
