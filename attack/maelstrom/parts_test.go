@@ -127,7 +127,7 @@ func testRouter(t testing.TB) (*router, [3]*mailbox) {
 }
 
 // MAEL-2, MAEL-3
-func TestRouterDropsAndDelays(t *testing.T) {
+func TestRouterDropsOnlyWhatAPartitionCuts(t *testing.T) {
 	r, boxes := testRouter(t)
 	send := func(from uint64, dest, kind string) {
 		require.NoError(t, r.route(from, boxes[from], message{Src: nodeName(from), Dest: dest, Body: encode(fields{"type": kind, "msg_id": 7})}))
@@ -140,16 +140,15 @@ func TestRouterDropsAndDelays(t *testing.T) {
 	send(1, "n1", "dropped")
 	send(2, "n0", "the other way")
 	require.Equal(t, "the other way", boxes[1].take().body().text("type"))
-	r.Set(map[relay.Link]relay.Rule{link: {Delay: time.Hour}})
-	send(1, "n1", "late")
+	r.Set(map[relay.Link]relay.Rule{link: {Cut: true}})
+	send(1, "n1", "dropped too")
 	r.Set(nil)
 	send(1, "n1", "first")
 	send(1, "n1", "second")
 	require.Equal(t, "first", boxes[2].take().body().text("type"))
 	require.Equal(t, "second", boxes[2].take().body().text("type"))
 	require.Positive(t, r.Effects(link).Held)
-	require.Positive(t, r.Effects(link).Late)
-	require.Equal(t, traffic{clients: 2, peers: 5, services: 2, partitioned: 1}, r.counts())
+	require.Equal(t, traffic{clients: 2, peers: 5, services: 2, partitioned: 2}, r.counts())
 }
 
 // MAEL-1

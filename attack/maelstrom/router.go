@@ -41,15 +41,15 @@ type router struct {
 
 	mu      sync.Mutex
 	latency func() time.Duration
-	rand    *rand.Rand
 	// inboxes has the mailboxes of the running processes, by node ID.
 	inboxes map[uint64]*mailbox
 	// deaf has the times until which restarted nodes get no messages from their peers.
-	deaf    map[uint64]time.Time
-	calls   map[int64]*call
-	lastID  int64
-	rules   map[relay.Link]relay.Rule
-	effects map[relay.Link]relay.Effects
+	deaf   map[uint64]time.Time
+	calls  map[int64]*call
+	lastID int64
+	rules  map[relay.Link]relay.Rule
+	// dropped has the bytes that partitions have dropped on each link.
+	dropped map[relay.Link]int64
 	traffic traffic
 }
 
@@ -64,12 +64,12 @@ type awaitReply func(context.Context) (message, error)
 
 func newRouter(o *Options, trace func(string, message)) *router {
 	r := &router{
-		nodes: o.Nodes, clients: o.Clients, trace: trace, rand: rand.New(rand.NewPCG(o.Seed, 3)),
+		nodes: o.Nodes, clients: o.Clients, trace: trace,
 		services: map[string]*mailbox{}, inboxes: map[uint64]*mailbox{}, deaf: map[uint64]time.Time{},
-		calls: map[int64]*call{}, effects: map[relay.Link]relay.Effects{},
+		calls: map[int64]*call{}, dropped: map[relay.Link]int64{},
 	}
-	factor, mean := distributions[o.LatencyDist], float64(o.Latency)
-	r.latency = func() time.Duration { return time.Duration(mean * factor(r.rand)) }
+	factor, random := distributions[o.LatencyDist], rand.New(rand.NewPCG(o.Seed, 3))
+	r.latency = func() time.Duration { return time.Duration(float64(o.Latency) * factor(random)) }
 	for name, s := range newServices(o.Seed) {
 		box := newMailbox()
 		r.services[name] = box
@@ -242,36 +242,22 @@ func isReply(kind string) bool {
 	return kind == "error" || strings.HasSuffix(kind, "_ok")
 }
 
-// between applies the rules to a message between two nodes. The rules describe connections, which
-// have a direction of their own, so the message is subject to the links both ways. The caller holds
-// the lock.
+// between delivers a message between two nodes, unless a partition drops it. The caller holds the
+// lock.
 func (r *router) between(from, to uint64, m message) {
 	r.traffic.peers++
-	size, delay, dropped := int64(len(m.Body)), r.latency(), false
-	for i, link := range []relay.Link{{From: from, To: to}, {From: to, To: from}} {
-		rule, effects := r.rules[link], r.effects[link]
-		switch {
-		case rule.Cut || rule.Hold&[]relay.Hold{relay.HoldForth, relay.HoldBack}[i] != 0:
-			effects.Held += size
-			dropped = true
-		case rule.Delay+rule.Jitter > 0:
-			effects.Late += size
-			delay = max(delay, rule.Delay+time.Duration(r.rand.Int64N(int64(rule.Jitter)+1)))
-		}
-		if i == 1 && !dropped {
-			effects.Passed += size
-		}
-		r.effects[link] = effects
-	}
-	switch {
-	case dropped:
+	link := relay.Link{From: from, To: to}
+	switch rule := r.rules[link]; {
+	case rule.Cut || rule.Hold != 0:
 		r.traffic.partitioned++
+		r.dropped[link] += int64(len(m.Body))
 	case !time.Now().Before(r.deaf[to]):
-		r.post(r.inboxes[to], &letter{message: m}, delay)
+		r.post(r.inboxes[to], &letter{message: m}, r.latency())
 	}
 }
 
-// Set implements nemesis.Network. Unlike a connection, a held link loses its messages.
+// Set implements nemesis.Network for partitions, the only fault of the network in Faults. A link is
+// a direction of messages. Unlike a connection, a held link loses them.
 func (r *router) Set(rules map[relay.Link]relay.Rule) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -283,8 +269,7 @@ func (r *router) Effects(links ...relay.Link) (total relay.Effects) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, link := range links {
-		e := r.effects[link]
-		total.Held, total.Late, total.Passed = total.Held+e.Held, total.Late+e.Late, total.Passed+e.Passed
+		total.Held += r.dropped[link]
 	}
 	return total
 }
