@@ -38,6 +38,9 @@ func Owners(processes func() map[int]uint64) func(ours net.Conn) uint64 {
 // socketOf is the name, as in /proc/PID/fd, of the socket of a connection between two IPv4
 // addresses; "" if there is none.
 func socketOf(local, remote netip.AddrPort) string {
+	if !local.Addr().Unmap().Is4() || !remote.Addr().Unmap().Is4() {
+		return ""
+	}
 	if socket, err := querySocket(local, remote); err == nil {
 		return socket
 	}

@@ -3,6 +3,7 @@ package relay
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"testing"
 
@@ -35,4 +36,8 @@ func TestBothLookupsFindTheSocket(t *testing.T) {
 	require.Equal(t, want, got)
 	require.NoError(t, c.Close())
 	require.Empty(t, socketOf(local, remote))
+}
+
+func TestAConnectionOverIPv6HasNoKnownSocket(t *testing.T) {
+	require.Empty(t, socketOf(netip.MustParseAddrPort("[::1]:1"), netip.MustParseAddrPort("[::1]:2")))
 }
