@@ -14,6 +14,7 @@
 //	TEMPLATE-1  Braces that do not have one of these forms stay as they are, and so does ${name}.
 //	            {{name}} is the text {name}. Any other name in braces is an error.
 //	TEMPLATE-2  In a shell command, a value stays one word and is never interpreted, whether its
-//	            placeholder is bare or inside single or double quotes.
+//	            placeholder is bare, inside single or double quotes, or inside $(…). Backquotes,
+//	            here-documents and a case statement inside $(…) are not understood.
 //	TEMPLATE-3  The size of an expansion is bounded.
 package template

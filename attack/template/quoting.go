@@ -8,8 +8,11 @@ import (
 // quoting follows the quotes of a shell command.
 type quoting struct {
 	// quote is the open quote, or 0.
-	quote   byte
-	escaped bool
+	quote byte
+	// outer has the quote around each open parenthesis. Quoting starts afresh inside "$(…)".
+	outer []byte
+	// escaped is set after a backslash, and dollar after a $ that the shell interprets.
+	escaped, dollar bool
 	// comment is set from a # at the beginning of a word to the end of its line, and inWord while
 	// a # would not begin a comment.
 	comment, inWord bool
@@ -17,6 +20,8 @@ type quoting struct {
 
 func (q *quoting) follow(text string) {
 	for _, c := range []byte(text) {
+		afterDollar := q.dollar
+		q.dollar = false
 		switch {
 		case q.comment:
 			q.comment = c != '\n'
@@ -24,6 +29,13 @@ func (q *quoting) follow(text string) {
 			q.escaped = false
 		case c == '\\' && q.quote != '\'':
 			q.escaped = true
+		case c == '$' && q.quote != '\'':
+			q.dollar = true
+		case c == '(' && (q.quote == 0 || afterDollar):
+			q.outer, q.quote = append(q.outer, q.quote), 0
+		case c == ')' && q.quote == 0 && len(q.outer) > 0:
+			last := len(q.outer) - 1
+			q.outer, q.quote = q.outer[:last], q.outer[last]
 		case q.quote != 0:
 			if c == q.quote {
 				q.quote = 0

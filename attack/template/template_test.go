@@ -59,11 +59,12 @@ func TestAValueStaysOneWordInAnyQuotes(t *testing.T) {
 	}
 	s := threeNodes()
 	s.Nodes[0].Dir = "/my dir/it's \"$HOME\" `false` \\ * #;\n"
-	command, err := s.Command("# don't\n"+`printf '[%s]' {dir} "{dir}" '{dir}' x\"{dir} {on 1 "'{dir}'"}`, 1)
+	command, err := s.Command("# don't\n"+`printf '[%s]' {dir} "{dir}" '{dir}' x\"{dir} {on 1 "'{dir}'"} `+
+		`"$(printf %s {dir} "{dir}" $((1+(2))) '{dir}' .)({dir})"`, 1)
 	require.NoError(t, err)
 	out, err := exec.Command("sh", "-c", command).Output()
 	require.NoError(t, err)
-	require.Equal(t, strings.ReplaceAll(`[D][D][D][x"D][D]`, "D", s.Nodes[0].Dir), string(out))
+	require.Equal(t, strings.ReplaceAll(`[D][D][D][x"D][D][DD3D.(D)]`, "D", s.Nodes[0].Dir), string(out))
 }
 
 // TEMPLATE-3
