@@ -19,7 +19,7 @@ func TestPagesUseOnlyTheSharedColours(t *testing.T) {
 	for _, path := range []string{
 		"checker/report/assets/style.css",
 		"cmd/holdfast/internal/console/page/style.css",
-		"cmd/holdfast/internal/gallery/style.css",
+		"cmd/holdfast/internal/sim/gallery.css",
 		"cmd/holdfast/internal/play/page/style.css",
 	} {
 		css, err := os.ReadFile("../../" + path)

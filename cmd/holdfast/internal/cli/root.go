@@ -26,7 +26,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keys"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/leases"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/locks"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/manual"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/recovercmd"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
@@ -89,7 +88,7 @@ func (a *App) build(extra []*cobra.Command) {
 	a.add(groupUse, locks.Commands(a.Streams, &a.format, dev.DefaultEndpoints())...)
 	a.add(groupUse, a.shellCommand())
 	a.add(groupTest, append([]*cobra.Command{bench.Command(a.Streams, &a.format, dev.DefaultEndpoints()), a.checkCommand()}, extra...)...)
-	a.add("", a.configCommand(), a.versionCommand(), manual.Command())
+	a.add("", a.configCommand(), a.versionCommand(), manCommand())
 	a.root.InitDefaultCompletionCmd()
 	a.reader = config.Reader{LookupEnv: a.Streams.LookupEnv, Warn: func(text string) { a.Streams.Report(slog.LevelWarn, "warning: "+text) }}
 	a.attachReader(a.root)

@@ -9,7 +9,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/host"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -44,12 +43,12 @@ func (o *options) checkHost(ctx context.Context, streams *style.Streams, format 
 	if err != nil {
 		return err
 	}
-	return report(streams, format, host.Check(ctx, o.needs(&cfg)))
+	return report(streams, format, inspectHost(ctx, o.needs(&cfg)))
 }
 
 // needs returns what the node requires of its machine.
-func (o *options) needs(cfg *server.Config) *host.Node {
-	n := &host.Node{
+func (o *options) needs(cfg *server.Config) *hostNeeds {
+	n := &hostNeeds{
 		ID: cfg.Node, Cluster: server.ClusterID(cfg.ClusterName), ClusterName: cfg.ClusterName, Dir: cfg.Dir,
 		Listen: map[string]string{"--listen": cfg.ListenAddress}, Others: maps.Clone(cfg.Members), Seeds: cfg.Seeds,
 		TLSDir: cfg.TLSDir, Insecure: cfg.Insecure, Available: osio.Memory(), MaxFiles: osio.MaxFiles(), ElectionTimeout: cfg.ElectionTimeout,
@@ -77,12 +76,12 @@ func (o *options) needs(cfg *server.Config) *host.Node {
 }
 
 // report prints the findings about a machine, and returns an error with their exit code.
-func report(streams *style.Streams, format style.Format, all []host.Finding) error {
-	outcome := host.Outcome(all)
+func report(streams *style.Streams, format style.Format, all []finding) error {
+	outcome := outcomeOf(all)
 	if format == style.JSON {
 		err := style.PrintJSON(streams.Out, struct {
 			Outcome  verdict.Outcome `json:"outcome"`
-			Findings []host.Finding  `json:"findings"`
+			Findings []finding       `json:"findings"`
 		}{outcome, all})
 		if err != nil {
 			return err

@@ -1,4 +1,5 @@
-// Package serve implements `holdfast server`, which runs one node of a production cluster.
+// Package serve implements `holdfast server`, which runs one node of a production cluster, and
+// `holdfast check host`, which checks a machine before the first start of its node.
 //
 // Invariants:
 //

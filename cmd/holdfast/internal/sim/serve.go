@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/gallery"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 )
@@ -48,5 +47,5 @@ func serveRuns(c *cobra.Command, streams *style.Streams, dir, listen string) err
 	}
 	streams.Data("http://%s/", listener.Addr())
 	streams.Talk("serving the runs in %s; Ctrl-C stops", dir)
-	return loopback.Serve(c.Context(), listener, gallery.Handler(root, dir))
+	return loopback.Serve(c.Context(), listener, newGallery(root, dir))
 }

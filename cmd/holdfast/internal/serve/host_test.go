@@ -1,4 +1,4 @@
-package host
+package serve
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
-// HOST-1: the disk is measured in the data directory, or above it if it does not exist yet, and
+// Goal: the disk is measured in the data directory, or above it if it does not exist yet, and
 // nothing stays behind.
 func TestMeasuringTheDiskLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
@@ -35,8 +35,8 @@ func TestMeasuringTheDiskLeavesNothing(t *testing.T) {
 
 	file := filepath.Join(dir, "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	all := checkDisk(t.Context(), &Node{Dir: filepath.Join(file, "data")})
-	require.Equal(t, verdict.Violated, Outcome(all))
+	all := checkDisk(t.Context(), &hostNeeds{Dir: filepath.Join(file, "data")})
+	require.Equal(t, verdict.Violated, outcomeOf(all))
 	require.Len(t, all, 1)
 }
 
@@ -54,71 +54,71 @@ func TestSlowDisksAreAProblem(t *testing.T) {
 	require.Contains(t, slow.Next, "--election-timeout")
 }
 
-// HOST-2: what a node lacks is a problem with a remedy. What is not known is neither fine nor a
+// Goal: what a node lacks is a problem with a remedy. What is not known is neither fine nor a
 // problem.
 func TestLimitsOfTheMachine(t *testing.T) {
 	for _, test := range []struct {
-		all  []Finding
+		all  []finding
 		want verdict.Outcome
 	}{
 		{volume{free: 2 << 30}.findings("d"), verdict.Pass},
 		{volume{free: 1 << 29}.findings("d"), verdict.Violated},
 		{volume{free: 2 << 30, kind: "NFS"}.findings("d"), verdict.Violated},
-		{checkMemory(t.Context(), &Node{Memory: 1 << 30, Available: 2 << 30}), verdict.Pass},
-		{checkMemory(t.Context(), &Node{Memory: 3 << 30, Available: 2 << 30}), verdict.Violated},
-		{checkMemory(t.Context(), &Node{Memory: 3 << 30}), verdict.Unknown},
-		{checkFiles(t.Context(), &Node{MaxFiles: 65536}), verdict.Pass},
-		{checkFiles(t.Context(), &Node{MaxFiles: 1024}), verdict.Violated},
-		{checkFiles(t.Context(), &Node{}), verdict.Unknown},
+		{checkMemory(t.Context(), &hostNeeds{Memory: 1 << 30, Available: 2 << 30}), verdict.Pass},
+		{checkMemory(t.Context(), &hostNeeds{Memory: 3 << 30, Available: 2 << 30}), verdict.Violated},
+		{checkMemory(t.Context(), &hostNeeds{Memory: 3 << 30}), verdict.Unknown},
+		{checkFiles(t.Context(), &hostNeeds{MaxFiles: 65536}), verdict.Pass},
+		{checkFiles(t.Context(), &hostNeeds{MaxFiles: 1024}), verdict.Violated},
+		{checkFiles(t.Context(), &hostNeeds{}), verdict.Unknown},
 	} {
-		require.Equal(t, test.want, Outcome(test.all), test.all)
+		require.Equal(t, test.want, outcomeOf(test.all), test.all)
 		for _, f := range test.all {
 			require.Equal(t, f.Outcome == verdict.Violated, f.Next != "", f)
 		}
 	}
-	require.Equal(t, verdict.Violated, Outcome([]Finding{unknown(""), problem("", ""), unknown(""), fine("")}))
+	require.Equal(t, verdict.Violated, outcomeOf([]finding{unknown(""), problem("", ""), unknown(""), fine("")}))
 }
 
-type answering struct {
+type statusServer struct {
 	kvpb.UnimplementedClusterServer
 	status *kvpb.NodeStatus
 }
 
-func (a answering) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
+func (a statusServer) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeStatus, error) {
 	return a.status, nil
 }
 
-// serve is the address of a node with this status.
-func serve(t *testing.T, status *kvpb.NodeStatus) string {
+// serveStatus is the address of a node with this status.
+func serveStatus(t *testing.T, status *kvpb.NodeStatus) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s := grpc.NewServer()
-	kvpb.RegisterClusterServer(s, answering{status: status})
+	kvpb.RegisterClusterServer(s, statusServer{status: status})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
 	t.Cleanup(func() { s.Stop(); require.NoError(t, <-served) })
 	return l.Addr().String()
 }
 
-// HOST-3: other nodes are fine if they are members of the cluster, or not started yet. Strangers,
+// Goal: other nodes are fine if they are members of the cluster, or not started yet. Strangers,
 // and nodes with another id, are mistakes in the settings.
 func TestOtherNodesAreLookedFor(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	nobody := l.Addr().String()
 	require.NoError(t, l.Close())
-	n := &Node{ID: 1, Cluster: 7, ClusterName: "mine"}
+	n := &hostNeeds{ID: 1, Cluster: 7, ClusterName: "mine"}
 	for want, test := range map[string]struct {
 		id      env.NodeID
 		address string
 		outcome verdict.Outcome
 	}{
-		"answers":                      {2, serve(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}), verdict.Pass},
+		"answers":                      {2, serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}), verdict.Pass},
 		"its machine responds":         {2, nobody, verdict.Pass},
-		"is node 3":                    {2, serve(t, &kvpb.NodeStatus{Node: 3, Cluster: 7}), verdict.Violated},
-		"has the id of this node":      {0, serve(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}), verdict.Violated},
-		`belongs to cluster "theirs"`:  {0, serve(t, &kvpb.NodeStatus{Node: 2, Cluster: 8, ClusterName: "theirs"}), verdict.Violated},
+		"is node 3":                    {2, serveStatus(t, &kvpb.NodeStatus{Node: 3, Cluster: 7}), verdict.Violated},
+		"has the id of this node":      {0, serveStatus(t, &kvpb.NodeStatus{Node: 1, Cluster: 7}), verdict.Violated},
+		`belongs to cluster "theirs"`:  {0, serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 8, ClusterName: "theirs"}), verdict.Violated},
 		"cannot be reached: dial tcp:": {2, "127.0.0.1:70000", verdict.Violated},
 	} {
 		if test.id == 0 {
@@ -135,21 +135,21 @@ func TestOtherNodesAreLookedFor(t *testing.T) {
 
 // A port is free, or the node itself uses it. Any other user is a problem.
 func TestPortsOfTheNode(t *testing.T) {
-	own := serve(t, &kvpb.NodeStatus{Node: 1, Cluster: 7})
+	own := serveStatus(t, &kvpb.NodeStatus{Node: 1, Cluster: 7})
 	_, port, err := net.SplitHostPort(own)
 	require.NoError(t, err)
-	n := &Node{ID: 1, Cluster: 7}
+	n := &hostNeeds{ID: 1, Cluster: 7}
 	for address, want := range map[string]verdict.Outcome{
 		"127.0.0.1:0": verdict.Pass, own: verdict.Pass, "127.0.0.1:x": verdict.Violated,
-		serve(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}): verdict.Violated,
+		serveStatus(t, &kvpb.NodeStatus{Node: 2, Cluster: 7}): verdict.Violated,
 	} {
 		n.Listen = map[string]string{"--listen": address}
-		require.Equal(t, want, Outcome(checkAddresses(t.Context(), n)), address)
+		require.Equal(t, want, outcomeOf(checkAddresses(t.Context(), n)), address)
 	}
 	require.Equal(t, verdict.Pass, n.usedPort(t.Context(), "--listen", fmt.Sprint("0.0.0.0:", port)).Outcome)
 }
 
-// HOST-2: a node has its own certificate, and one that lasts; without any it is open.
+// Goal: a node has its own certificate, and one that lasts; without any it is open.
 func TestCertificateOfTheNode(t *testing.T) {
 	dir := t.TempDir()
 	make := func(name string, since time.Duration) string {
@@ -160,18 +160,18 @@ func TestCertificateOfTheNode(t *testing.T) {
 	readable := make("readable", 0)
 	require.NoError(t, os.Chmod(filepath.Join(readable, "tls.key"), 0o644))
 	for _, c := range []struct {
-		node Node
+		node hostNeeds
 		want verdict.Outcome
 		text string
 	}{
-		{Node{ID: 1, TLSDir: make("good", 0)}, verdict.Pass, "node 1, until "},
-		{Node{ID: 2, TLSDir: make("other", 0)}, verdict.Violated, "it belongs to node 1"},
-		{Node{ID: 1, TLSDir: make("old", 5*365*24*time.Hour-24*time.Hour)}, verdict.Violated, "it expires on "},
-		{Node{ID: 1, TLSDir: readable}, verdict.Violated, "can read its key"},
-		{Node{ID: 1, TLSDir: dir}, verdict.Violated, "has no file ca.crt"},
-		{Node{ID: 1, Listen: map[string]string{"--listen": "127.0.0.1:7001"}}, verdict.Pass, "none"},
-		{Node{ID: 1, Listen: map[string]string{"--listen": ":7001"}}, verdict.Violated, "there is no certificate"},
-		{Node{ID: 1, Listen: map[string]string{"--listen": ":7001"}, Insecure: true}, verdict.Pass, "none"},
+		{hostNeeds{ID: 1, TLSDir: make("good", 0)}, verdict.Pass, "node 1, until "},
+		{hostNeeds{ID: 2, TLSDir: make("other", 0)}, verdict.Violated, "it belongs to node 1"},
+		{hostNeeds{ID: 1, TLSDir: make("old", 5*365*24*time.Hour-24*time.Hour)}, verdict.Violated, "it expires on "},
+		{hostNeeds{ID: 1, TLSDir: readable}, verdict.Violated, "can read its key"},
+		{hostNeeds{ID: 1, TLSDir: dir}, verdict.Violated, "has no file ca.crt"},
+		{hostNeeds{ID: 1, Listen: map[string]string{"--listen": "127.0.0.1:7001"}}, verdict.Pass, "none"},
+		{hostNeeds{ID: 1, Listen: map[string]string{"--listen": ":7001"}}, verdict.Violated, "there is no certificate"},
+		{hostNeeds{ID: 1, Listen: map[string]string{"--listen": ":7001"}, Insecure: true}, verdict.Pass, "none"},
 	} {
 		c.node.ClusterName = "mine"
 		all := checkCertificate(t.Context(), &c.node)

@@ -1,4 +1,4 @@
-package manual
+package cli
 
 import (
 	"strings"
@@ -12,9 +12,9 @@ import (
 func toMarkdown(c *cobra.Command) {
 	c.DisableAutoGenTag = true
 	c.InitDefaultHelpFlag()
-	c.Short, c.Long = escape(c.Short), paragraphs(c.Long)
+	c.Short, c.Long = escapeMarkdown(c.Short), paragraphs(c.Long)
 	// As a block quote, the description is indented below the flag.
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = "\n> " + escape(f.Usage) })
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) { f.Usage = "\n> " + escapeMarkdown(f.Usage) })
 	for _, sub := range c.Commands() {
 		toMarkdown(sub)
 	}
@@ -27,7 +27,7 @@ func paragraphs(text string) string {
 		if strings.Contains("\n"+part, "\n ") || strings.Contains("\n"+part, "\n\t") {
 			parts[i] = "```\n" + part + "\n```"
 		} else {
-			parts[i] = escape(strings.ReplaceAll(part, "\n", " "))
+			parts[i] = escapeMarkdown(strings.ReplaceAll(part, "\n", " "))
 		}
 	}
 	return strings.Join(parts, "\n\n")
@@ -35,8 +35,9 @@ func paragraphs(text string) string {
 
 var markup = strings.NewReplacer(`\`, `\\`, "*", `\*`, "_", `\_`, "<", `\<`, ">", `\>`, "[", `\[`, "]", `\]`)
 
-// escape protects the characters that Markdown interprets, except in `code`, which becomes bold.
-func escape(text string) string {
+// escapeMarkdown protects the characters that Markdown interprets, except in `code`, which
+// becomes bold.
+func escapeMarkdown(text string) string {
 	parts := strings.Split(text, "`")
 	for i := 0; i < len(parts); i += 2 {
 		parts[i] = markup.Replace(parts[i])

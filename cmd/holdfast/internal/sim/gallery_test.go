@@ -1,4 +1,4 @@
-package gallery
+package sim
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ func served(t *testing.T, dir string) (get func(path string) (int, string)) {
 	root, err := os.OpenRoot(dir)
 	require.NoError(t, err)
 	t.Cleanup(func() { root.Close() })
-	server := httptest.NewServer(Handler(root, dir))
+	server := httptest.NewServer(newGallery(root, dir))
 	t.Cleanup(server.Close)
 	return func(path string) (int, string) {
 		conn, err := net.Dial("tcp", server.Listener.Addr().String())
@@ -74,7 +74,7 @@ func TestShrunkRunsAreListedFirst(t *testing.T) {
 	require.Contains(t, page, "run.json")
 }
 
-// GALLERY-3: the list has runs of several ages and verdicts and a broken one, but no other
+// Goal: the list has runs of several ages and verdicts and a broken one, but no other
 // directory.
 func TestRunsAreListedNewestFirst(t *testing.T) {
 	dir := t.TempDir()
@@ -143,7 +143,7 @@ func TestLiveRunsAreListed(t *testing.T) {
 	require.Contains(t, page, "holdfast live run --plan")
 }
 
-// GALLERY-1: neither paths with .. in any spelling nor links lead out of the directory.
+// Goal: neither paths with .. in any spelling nor links lead out of the directory.
 func TestNothingOutsideIsRead(t *testing.T) {
 	outer := t.TempDir()
 	const secret = "the secret"
@@ -173,7 +173,7 @@ func TestNothingOutsideIsRead(t *testing.T) {
 	}
 }
 
-// GALLERY-2: only loopback names are accepted in the Host header.
+// Goal: only loopback names are accepted in the Host header.
 func TestOnlyThisMachineIsServed(t *testing.T) {
 	root, err := os.OpenRoot(t.TempDir())
 	require.NoError(t, err)
@@ -184,7 +184,7 @@ func TestOnlyThisMachineIsServed(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.Host = host
 		w := httptest.NewRecorder()
-		Handler(root, "runs").ServeHTTP(w, r)
+		newGallery(root, "runs").ServeHTTP(w, r)
 		require.Equal(t, code, w.Code, host)
 	}
 }

@@ -1,4 +1,4 @@
-package host
+package serve
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 )
 
-// Node describes what a node will need.
-type Node struct {
+// hostNeeds describes what a node will need.
+type hostNeeds struct {
 	ID env.NodeID
 	// Cluster is the id of the node's cluster, and ClusterName is its name.
 	Cluster     uint64
@@ -36,8 +36,8 @@ type Node struct {
 	ElectionTimeout time.Duration
 }
 
-// Finding is the result of one check.
-type Finding struct {
+// finding is the result of one check.
+type finding struct {
 	Check string `json:"check"`
 	// Outcome is Pass, Violated or Unknown.
 	Outcome verdict.Outcome `json:"outcome"`
@@ -46,24 +46,26 @@ type Finding struct {
 	Next string `json:"next,omitempty"`
 }
 
-func fine(format string, args ...any) Finding {
-	return Finding{Outcome: verdict.Pass, Text: fmt.Sprintf(format, args...)}
+func fine(format string, args ...any) finding {
+	return finding{Outcome: verdict.Pass, Text: fmt.Sprintf(format, args...)}
 }
 
-func unknown(format string, args ...any) Finding {
-	return Finding{Outcome: verdict.Unknown, Text: fmt.Sprintf(format, args...)}
+func unknown(format string, args ...any) finding {
+	return finding{Outcome: verdict.Unknown, Text: fmt.Sprintf(format, args...)}
 }
 
-func problem(next, format string, args ...any) Finding {
-	return Finding{Outcome: verdict.Violated, Text: fmt.Sprintf(format, args...), Next: next}
+func problem(next, format string, args ...any) finding {
+	return finding{Outcome: verdict.Violated, Text: fmt.Sprintf(format, args...), Next: next}
 }
 
-// Check runs all checks.
-func Check(ctx context.Context, n *Node) []Finding {
-	var all []Finding
+// inspectHost checks whether this machine can run a node. It changes nothing: the file that
+// measures the disk is removed, and a missing data directory is not created. Nodes that have not
+// been started yet are not a problem if their machines respond.
+func inspectHost(ctx context.Context, n *hostNeeds) []finding {
+	var all []finding
 	for _, check := range []struct {
 		name string
-		run  func(context.Context, *Node) []Finding
+		run  func(context.Context, *hostNeeds) []finding
 	}{
 		{"disk", checkDisk},
 		{"memory", checkMemory},
@@ -80,8 +82,8 @@ func Check(ctx context.Context, n *Node) []Finding {
 	return all
 }
 
-// Outcome combines the findings. A problem takes precedence over a check that was inconclusive.
-func Outcome(all []Finding) verdict.Outcome {
+// outcomeOf combines the findings. A problem takes precedence over a check that was inconclusive.
+func outcomeOf(all []finding) verdict.Outcome {
 	sum := verdict.Pass
 	for _, f := range all {
 		if f.Outcome == verdict.Violated || sum == verdict.Pass {
@@ -91,27 +93,27 @@ func Outcome(all []Finding) verdict.Outcome {
 	return sum
 }
 
-func checkMemory(_ context.Context, n *Node) []Finding {
+func checkMemory(_ context.Context, n *hostNeeds) []finding {
 	switch {
 	case n.Available == 0 || n.Memory == 0:
-		return []Finding{unknown("the available memory is unknown")}
+		return []finding{unknown("the available memory is unknown")}
 	case n.Memory > n.Available:
-		return []Finding{problem("lower --cache-size and --memory-limit, or give the machine or the container more memory",
+		return []finding{problem("lower --cache-size and --memory-limit, or give the machine or the container more memory",
 			"the node may use %s, but there are only %s", style.Size(n.Memory), style.Size(n.Available))}
 	}
-	return []Finding{fine("the node uses up to %s of %s", style.Size(n.Memory), style.Size(n.Available))}
+	return []finding{fine("the node uses up to %s of %s", style.Size(n.Memory), style.Size(n.Available))}
 }
 
 // enoughFiles is a limit on open files that suffices for the engine and a few thousand clients.
 const enoughFiles = 4096
 
-func checkFiles(_ context.Context, n *Node) []Finding {
+func checkFiles(_ context.Context, n *hostNeeds) []finding {
 	switch {
 	case n.MaxFiles == 0:
-		return []Finding{unknown("the limit on open files is unknown")}
+		return []finding{unknown("the limit on open files is unknown")}
 	case n.MaxFiles < enoughFiles:
-		return []Finding{problem("raise the hard limit, with `ulimit -Hn 65536` or LimitNOFILE=65536 in a systemd unit",
+		return []finding{problem("raise the hard limit, with `ulimit -Hn 65536` or LimitNOFILE=65536 in a systemd unit",
 			"the node may open only %d files and connections; it should be %d or more", n.MaxFiles, enoughFiles)}
 	}
-	return []Finding{fine("up to %s open files and connections", style.Count(int64(n.MaxFiles)))}
+	return []finding{fine("up to %s open files and connections", style.Count(int64(n.MaxFiles)))}
 }

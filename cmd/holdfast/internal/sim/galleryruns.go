@@ -1,4 +1,4 @@
-package gallery
+package sim
 
 import (
 	"cmp"
@@ -18,8 +18,8 @@ import (
 // summaryFiles are what makes a directory a run: a simulated one or a live one.
 var summaryFiles = []string{"run.json", run.LiveFile}
 
-// kept is a saved run in the list.
-type kept struct {
+// savedRun is a saved run in the list.
+type savedRun struct {
 	Name    string
 	Seed    uint64
 	Outcome string
@@ -38,8 +38,8 @@ type kept struct {
 // shrunkMark ends the names of shrunk runs, which are in the directories of the original ones.
 const shrunkMark = "~shrunk"
 
-// place returns the directory of a run.
-func place(name string) string {
+// runPath returns the directory of a run.
+func runPath(name string) string {
 	if original, ok := strings.CutSuffix(name, shrunkMark); ok {
 		return original + "/shrunk"
 	}
@@ -48,23 +48,23 @@ func place(name string) string {
 
 // list finds the runs in a directory. Shrunk runs come first, ordered by length, because they are
 // the easiest to understand. The other runs follow, newest first.
-func list(root *os.Root) ([]kept, error) {
+func list(root *os.Root) ([]savedRun, error) {
 	entries, err := fs.ReadDir(root.FS(), ".")
 	if err != nil {
 		return nil, err
 	}
-	var runs []kept
+	var runs []savedRun
 	for _, e := range entries {
 		if !e.IsDir() || !safe(e.Name()) {
 			continue
 		}
 		for _, name := range []string{e.Name(), e.Name() + shrunkMark} {
-			if k, ok := look(root.FS(), name); ok {
+			if k, ok := readSavedRun(root.FS(), name); ok {
 				runs = append(runs, k)
 			}
 		}
 	}
-	slices.SortFunc(runs, func(a, b kept) int {
+	slices.SortFunc(runs, func(a, b savedRun) int {
 		switch {
 		case a.Shrunk && b.Shrunk:
 			return cmp.Or(cmp.Compare(a.Events, b.Events), cmp.Compare(a.Name, b.Name))
@@ -78,10 +78,10 @@ func list(root *os.Root) ([]kept, error) {
 	return runs, nil
 }
 
-// look reads the entry of a run; false if the directory is not a run (GALLERY-3).
-func look(files fs.FS, name string) (kept, bool) {
-	k := kept{Name: name, Shrunk: strings.HasSuffix(name, shrunkMark)}
-	name = place(name)
+// readSavedRun reads the entry of a run; false if the directory is not a run.
+func readSavedRun(files fs.FS, name string) (savedRun, bool) {
+	k := savedRun{Name: name, Shrunk: strings.HasSuffix(name, shrunkMark)}
+	name = runPath(name)
 	info, file, err := summaryOf(files, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, false
@@ -102,7 +102,7 @@ func look(files fs.FS, name string) (kept, bool) {
 			k.Report = k.Report || e.Name() == run.ReportFile
 		}
 	}
-	s, err := summary(files, name, file)
+	s, err := readSummary(files, name, file)
 	if err != nil {
 		k.Broken = err.Error()
 	}
@@ -120,8 +120,8 @@ func summaryOf(files fs.FS, name string) (info fs.FileInfo, file string, err err
 	return info, file, err
 }
 
-// summary reads the common part of both kinds of summaries.
-func summary(files fs.FS, name, file string) (run.Summary, error) {
+// readSummary reads the common part of both kinds of summaries.
+func readSummary(files fs.FS, name, file string) (run.Summary, error) {
 	const most = 64 << 10 // bytes: a summary has some hundred
 	var s run.Summary
 	f, err := files.Open(name + "/" + file)
@@ -139,7 +139,7 @@ func summary(files fs.FS, name, file string) (run.Summary, error) {
 	return s, nil
 }
 
-// safe reports whether a path element names a visible entry of a directory (GALLERY-1).
+// safe reports whether a path element names a visible entry of a directory.
 func safe(name string) bool {
 	return name != "" && !strings.HasPrefix(name, ".") && !strings.ContainsAny(name, "/\\\x00:") && fs.ValidPath(name)
 }

@@ -1,4 +1,4 @@
-package manual
+package cli
 
 import (
 	"fmt"
@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 )
 
-// Command returns `holdfast man`.
-func Command() *cobra.Command {
+// manCommand returns `holdfast man`.
+func manCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "man DIR",
 		Short: "Write the man pages to a directory",
@@ -21,7 +21,7 @@ func Command() *cobra.Command {
 		Example: "  holdfast man ~/.local/share/man/man1",
 		Args:    exit.Args(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := write(c.Root(), args[0]); err != nil {
+			if err := writeManPages(c.Root(), args[0]); err != nil {
 				return fmt.Errorf("cannot write the man pages: %w", err)
 			}
 			return nil
@@ -29,8 +29,8 @@ func Command() *cobra.Command {
 	}
 }
 
-// write changes the help texts of all commands, so they must not be shown afterwards.
-func write(root *cobra.Command, dir string) error {
+// writeManPages changes the help texts of all commands, so they must not be shown afterwards.
+func writeManPages(root *cobra.Command, dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package host
+package serve
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 )
 
 // checkAddresses tries to listen on the node's addresses.
-func checkAddresses(ctx context.Context, n *Node) (all []Finding) {
+func checkAddresses(ctx context.Context, n *hostNeeds) (all []finding) {
 	for _, flag := range slices.Sorted(maps.Keys(n.Listen)) {
 		address := n.Listen[flag]
 		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", address)
@@ -34,7 +34,7 @@ func checkAddresses(ctx context.Context, n *Node) (all []Finding) {
 }
 
 // usedPort reports on a port that is in use, which is fine if the node itself uses it.
-func (n *Node) usedPort(ctx context.Context, flag, address string) Finding {
+func (n *hostNeeds) usedPort(ctx context.Context, flag, address string) finding {
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("localhost", port)
 	}
@@ -45,8 +45,8 @@ func (n *Node) usedPort(ctx context.Context, flag, address string) Finding {
 }
 
 // checkOthers probes the other nodes concurrently.
-func checkOthers(ctx context.Context, n *Node) []Finding {
-	all := make([]Finding, len(n.Others)+len(n.Seeds))
+func checkOthers(ctx context.Context, n *hostNeeds) []finding {
+	all := make([]finding, len(n.Others)+len(n.Seeds))
 	var asked sync.WaitGroup
 	for i, id := range slices.Sorted(maps.Keys(n.Others)) {
 		asked.Go(func() { all[i] = n.look(ctx, id, n.Others[id]) })
@@ -62,7 +62,7 @@ func checkOthers(ctx context.Context, n *Node) []Finding {
 const dialTime = 3 * time.Second
 
 // look probes the node at an address. id is 0 if the node's id is unknown.
-func (n *Node) look(ctx context.Context, id env.NodeID, address string) Finding {
+func (n *hostNeeds) look(ctx context.Context, id env.NodeID, address string) finding {
 	name := "the node at " + address
 	if id != 0 {
 		name = fmt.Sprintf("node %d at %s", id, address)

@@ -1,4 +1,4 @@
-package gallery
+package sim
 
 import (
 	"bytes"
@@ -20,10 +20,10 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/run"
 )
 
-//go:embed page.html
+//go:embed gallery.html
 var pageHTML string
 
-//go:embed style.css
+//go:embed gallery.css
 var layoutCSS string
 
 var pages = template.Must(template.New("page").Funcs(template.FuncMap{
@@ -42,7 +42,7 @@ type listPage struct {
 	Dir      string
 	Filter   string
 	Outcomes []choice
-	Runs     []kept
+	Runs     []savedRun
 	Total    int
 	More     int
 }
@@ -55,7 +55,7 @@ type choice struct {
 
 // runPage is the list of a run's files.
 type runPage struct {
-	Run   kept
+	Run   savedRun
 	Files []file
 }
 
@@ -67,14 +67,15 @@ type file struct {
 // failure is an error for the reader of the page.
 type failure struct{ What, Next string }
 
-type handler struct {
+type gallery struct {
 	root *os.Root
 	dir  string
 }
 
-// Handler serves the runs in root, which is the directory dir.
-func Handler(root *os.Root, dir string) http.Handler {
-	h := &handler{root, dir}
+// newGallery serves the runs in root, which is the directory dir. It writes nothing, and reads
+// nothing outside the directory, whatever the path of a request and the targets of symbolic links.
+func newGallery(root *os.Root, dir string) http.Handler {
+	h := &gallery{root, dir}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", h.list)
 	mux.HandleFunc("GET /run/{name}/{$}", h.files)
@@ -85,14 +86,15 @@ func Handler(root *os.Root, dir string) http.Handler {
 	return guard(mux)
 }
 
-// guard rejects requests without a loopback host (GALLERY-2), and forbids pages to load anything.
+// guard rejects requests without a loopback host, so that a foreign page whose name resolves to
+// this machine reads nothing. It also forbids pages to load anything.
 func guard(next http.Handler) http.Handler {
 	return loopback.Guard("style-src 'unsafe-inline'; script-src 'unsafe-inline'", next, func(w http.ResponseWriter, _ *http.Request) {
 		fail(w, http.StatusForbidden, "only this machine is allowed", "use 127.0.0.1 or localhost")
 	})
 }
 
-func (h *handler) list(w http.ResponseWriter, r *http.Request) {
+func (h *gallery) list(w http.ResponseWriter, r *http.Request) {
 	runs, err := list(h.root)
 	if err != nil {
 		fail(w, http.StatusInternalServerError, "cannot list "+h.dir+": "+err.Error(), "check that the directory exists")
@@ -124,18 +126,18 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request) {
 	show(w, http.StatusOK, "list", p)
 }
 
-func (h *handler) files(w http.ResponseWriter, r *http.Request) {
+func (h *gallery) files(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	var k kept
+	var k savedRun
 	found := false
 	if safe(name) {
-		k, found = look(h.root.FS(), name)
+		k, found = readSavedRun(h.root.FS(), name)
 	}
 	if !found {
 		fail(w, http.StatusNotFound, fmt.Sprintf("there is no run %q", name), "the start page lists all runs")
 		return
 	}
-	entries, err := fs.ReadDir(h.root.FS(), place(name))
+	entries, err := fs.ReadDir(h.root.FS(), runPath(name))
 	if err != nil {
 		fail(w, http.StatusInternalServerError, "cannot list the run's files: "+err.Error(), "check that the directory exists")
 		return
@@ -154,19 +156,19 @@ var types = map[string]string{
 	".html": "text/html; charset=utf-8", ".json": "application/json", ".jsonl": "text/plain; charset=utf-8", ".txt": "text/plain; charset=utf-8",
 }
 
-func (h *handler) file(w http.ResponseWriter, r *http.Request) {
+func (h *gallery) file(w http.ResponseWriter, r *http.Request) {
 	name, base := r.PathValue("name"), r.PathValue("file")
 	kind := types[path.Ext(base)]
 	if !safe(name) || !safe(base) || kind == "" {
 		fail(w, http.StatusNotFound, fmt.Sprintf("run %q has no file %q", name, base), "the start page lists all runs")
 		return
 	}
-	f, err := h.root.Open(place(name) + "/" + base) // refuses links that lead out of the directory
+	f, err := h.root.Open(runPath(name) + "/" + base) // refuses links that lead out of the directory
 	if err != nil {
 		next := "the start page lists all runs"
 		if base == run.ReportFile && errors.Is(err, fs.ErrNotExist) {
 			next = "an older build saved this run; `holdfast sim replay RUN --keep DIR` creates a report"
-			if k, ok := look(h.root.FS(), name); ok && k.Live {
+			if k, ok := readSavedRun(h.root.FS(), name); ok && k.Live {
 				next = "an older build saved this live run, or it was interrupted; `holdfast live run --plan RUN/plan.json` executes its plan again"
 			}
 		}

@@ -1,4 +1,4 @@
-package host
+package serve
 
 import (
 	"context"
@@ -32,17 +32,17 @@ type volume struct {
 	kind string
 }
 
-func checkDisk(_ context.Context, n *Node) []Finding {
+func checkDisk(_ context.Context, n *hostNeeds) []finding {
 	dir, err := existing(n.Dir)
 	if err != nil {
-		return []Finding{problem("check --data, and that the disk is mounted", "the data directory: %v", err)}
+		return []finding{problem("check --data, and that the disk is mounted", "the data directory: %v", err)}
 	}
-	var all []Finding
+	var all []finding
 	v, err := volumeOf(dir)
 	if err == nil {
 		all = v.findings(dir)
 	} else if !errors.Is(err, errors.ErrUnsupported) {
-		all = []Finding{unknown("the free space in %s: %v", dir, err)}
+		all = []finding{unknown("the free space in %s: %v", dir, err)}
 	}
 	times, err := timeSyncs(osio.RealFS(), dir)
 	if err != nil {
@@ -70,8 +70,8 @@ func existing(dir string) (string, error) {
 	return "", err
 }
 
-func (v volume) findings(dir string) []Finding {
-	all := []Finding{fine("%s free in %s", style.Size(v.free), dir)}
+func (v volume) findings(dir string) []finding {
+	all := []finding{fine("%s free in %s", style.Size(v.free), dir)}
 	if v.free < leastSpace {
 		all[0] = problem("free some space, or use another disk: twice the node's share of the data, and 1 GiB", "only %s free in %s", style.Size(v.free), dir)
 	}
@@ -113,7 +113,7 @@ func timeSyncs(files env.FS, dir string) (times []time.Duration, err error) {
 
 // checkSyncs compares the 99th percentile with a quarter of the election timeout. A leader with a
 // slower disk loses its leadership under load.
-func checkSyncs(times []time.Duration, election time.Duration) Finding {
+func checkSyncs(times []time.Duration, election time.Duration) finding {
 	sorted := slices.Sorted(slices.Values(times))
 	p50, p99 := sorted[len(sorted)/2], sorted[len(sorted)*99/100]
 	text := fmt.Sprintf("a durable write takes %s, and %s at the 99th percentile", style.Duration(p50), style.Duration(p99))
