@@ -1,4 +1,4 @@
-package expiry
+package rules
 
 import (
 	"time"
@@ -8,7 +8,6 @@ import (
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/rules"
 )
 
 const (
@@ -20,8 +19,8 @@ const (
 	maxGap = 400 * time.Millisecond
 )
 
-type checker struct {
-	env     *rules.Env
+type expiryChecker struct {
+	env     *Env
 	leaders map[*replica.Replica]*leader
 }
 
@@ -43,13 +42,14 @@ type leader struct {
 	next      time.Duration
 }
 
-// New returns the checker for a run.
-func New(e *rules.Env) rules.Checker {
-	return &checker{env: e, leaders: map[*replica.Replica]*leader{}}
+// Expiry checks that a healthy leader expires keys and leases on time, by its own clock. The model
+// checks which keys an entry deletes, and that no key expires early.
+func Expiry(e *Env) Checker {
+	return &expiryChecker{env: e, leaders: map[*replica.Replica]*leader{}}
 }
 
-// AfterTurn implements rules.TurnHook.
-func (c *checker) AfterTurn(m *cluster.Member) {
+// AfterTurn implements TurnHook.
+func (c *expiryChecker) AfterTurn(m *cluster.Member) {
 	if m.Failed() != nil {
 		return
 	}
@@ -68,7 +68,7 @@ func (c *checker) AfterTurn(m *cluster.Member) {
 }
 
 // atRest checks a leader that has nothing left to apply, so it has not proposed a deletion.
-func (c *checker) atRest(m *cluster.Member, r *replica.Replica, applied uint64, leaseTime time.Duration) {
+func (c *expiryChecker) atRest(m *cluster.Member, r *replica.Replica, applied uint64, leaseTime time.Duration) {
 	now, l := r.Now(), c.leaders[r]
 	if l == nil || l.term != r.Raft().Term() || now.Sub(l.rested) > maxGap {
 		l = &leader{term: r.Raft().Term(), origin: env.Never}

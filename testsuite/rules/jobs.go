@@ -1,4 +1,4 @@
-package timers
+package rules
 
 import (
 	"time"
@@ -28,7 +28,7 @@ type idleJobs struct {
 	watchSteps uint64
 }
 
-func (c *checker) jobsOf(m *cluster.Member) *idleJobs {
+func (c *spinChecker) jobsOf(m *cluster.Member) *idleJobs {
 	j := c.jobs[m]
 	if j == nil {
 		j = &idleJobs{progressed: true, applied: map[*replica.Replica]uint64{}}
@@ -38,7 +38,7 @@ func (c *checker) jobsOf(m *cluster.Member) *idleJobs {
 }
 
 // Sending implements rules.SendHook.
-func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, payload []byte) {
+func (c *spinChecker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, payload []byte) {
 	// The acknowledgement of a part of a Raft snapshot shares the channel of the heartbeats.
 	if channel != env.ChannelControl || envelope.KindOf(payload) == envelope.KindTransfer {
 		c.jobsOf(m).progressed = true
@@ -46,11 +46,11 @@ func (c *checker) Sending(m *cluster.Member, _ env.NodeID, channel env.Channel, 
 }
 
 // Responding implements rules.ResponseHook.
-func (c *checker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Request, _ *kvpb.Response) {
+func (c *spinChecker) Responding(m *cluster.Member, _ env.NodeID, _ *kvpb.Request, _ *kvpb.Response) {
 	c.jobsOf(m).progressed = true
 }
 
-func (c *checker) checkJobs(m *cluster.Member) {
+func (c *spinChecker) checkJobs(m *cluster.Member) {
 	j, now := c.jobsOf(m), c.env.Cluster.World.Now()
 	for group := range m.Turned() {
 		if rep := m.Replica(group); rep != nil {

@@ -1,4 +1,4 @@
-package commit
+package rules
 
 import (
 	"slices"
@@ -8,23 +8,25 @@ import (
 	"github.com/holdfastdb/holdfast/kv/machine"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/rules"
 )
 
-// New returns the checker for a run.
-func New(e *rules.Env) rules.Checker {
-	return &checker{env: e, nodes: make([]map[raft.GroupID]*partition, e.Cluster.Size()+1)}
+// Snapshots checks the rules by which a cluster snapshot captures all partitions at one point in
+// time. The steps of two-phase commit are checked against spec/commit.spec, so only the way in
+// which the two protocols meet is checked here: no transaction may be prepared or decided while a
+// view waits for its confirmation.
+func Snapshots(e *Env) Checker {
+	return &snapshotChecker{env: e, nodes: make([]map[raft.GroupID]*viewedPartition, e.Cluster.Size()+1)}
 }
 
-type checker struct {
-	env *rules.Env
+type snapshotChecker struct {
+	env *Env
 	// nodes has, by number, the partitions of which the node's current incarnation has taken a
 	// view.
-	nodes []map[raft.GroupID]*partition
+	nodes []map[raft.GroupID]*viewedPartition
 }
 
-// partition counts what one node has done in a partition since it took its first view of it.
-type partition struct {
+// viewedPartition counts what one node has done in a partition since it took its first view of it.
+type viewedPartition struct {
 	// requested and granted are the IDs of the latest read that the leader has requested a read
 	// index for, and of the latest one that a majority or a read lease has confirmed.
 	requested, granted uint64
@@ -50,11 +52,11 @@ type view struct {
 	retaken bool
 }
 
-// Recovered implements rules.RecoveryHook.
-func (c *checker) Recovered(m *cluster.Member) { c.nodes[m.Number] = nil }
+// Recovered implements RecoveryHook.
+func (c *snapshotChecker) Recovered(m *cluster.Member) { c.nodes[m.Number] = nil }
 
-// RaftEvent implements rules.RaftHook.
-func (c *checker) RaftEvent(group raft.GroupID, id raft.ReplicaID, e raft.Event) {
+// RaftEvent implements RaftHook.
+func (c *snapshotChecker) RaftEvent(group raft.GroupID, id raft.ReplicaID, e raft.Event) {
 	if e.Kind == raft.EventSend || e.Kind == raft.EventOutput {
 		return // most events
 	}
@@ -79,8 +81,8 @@ func changesKeys(e raft.Entry) bool {
 	return e.Kind == raft.EntryNormal && len(e.Data) > 0 && !slices.Contains(resolving, machine.KindOf(e.Data))
 }
 
-// Responding implements rules.ResponseHook.
-func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
+// Responding implements ResponseHook.
+func (c *snapshotChecker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
 	if req.Snapshot == 0 || resp.Code != kvpb.Code_OK {
 		return
 	}
@@ -104,7 +106,7 @@ func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request,
 	}
 }
 
-func (p *partition) find(snapshot uint64) *view {
+func (p *viewedPartition) find(snapshot uint64) *view {
 	for i := 0; p != nil && i < len(p.views); i++ {
 		if p.views[i].snapshot == snapshot {
 			return &p.views[i]
@@ -114,17 +116,17 @@ func (p *partition) find(snapshot uint64) *view {
 }
 
 // taken records a view.
-func (c *checker) taken(m *cluster.Member, group raft.GroupID, req *kvpb.Request, index uint64) {
+func (c *snapshotChecker) taken(m *cluster.Member, group raft.GroupID, req *kvpb.Request, index uint64) {
 	rep := m.Replica(group)
 	if rep == nil {
 		return
 	}
 	if c.nodes[m.Number] == nil {
-		c.nodes[m.Number] = map[raft.GroupID]*partition{}
+		c.nodes[m.Number] = map[raft.GroupID]*viewedPartition{}
 	}
 	p := c.nodes[m.Number][group]
 	if p == nil {
-		p = &partition{}
+		p = &viewedPartition{}
 		c.nodes[m.Number][group] = p
 	}
 	if v := p.find(req.Snapshot); v != nil {
@@ -139,7 +141,7 @@ func (c *checker) taken(m *cluster.Member, group raft.GroupID, req *kvpb.Request
 
 // confirmed requires that the partition was still in the state of its view at some point after the
 // view was taken: the leader has proposed no change, and a majority has confirmed it (REP-18).
-func (c *checker) confirmed(m *cluster.Member, group raft.GroupID, p *partition, v *view) {
+func (c *snapshotChecker) confirmed(m *cluster.Member, group raft.GroupID, p *viewedPartition, v *view) {
 	c.env.Oracle.Count("rules: confirmed views checked", 1)
 	broken := func(rule, why string) {
 		c.env.Broken(rule, group, m.Number, "node %d confirms its view of group %d at index %d, although %s", m.Number, group, v.index, why)

@@ -1,4 +1,4 @@
-package timers
+package rules
 
 import (
 	"time"
@@ -6,15 +6,14 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/replica"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/rules"
 )
 
 // maxTicks is how many ticks the same deadline may survive. A tick may hand its work to the next
 // turn, so one is not enough.
 const maxTicks = 8
 
-type checker struct {
-	env *rules.Env
+type spinChecker struct {
+	env *Env
 	// overdue has the replicas whose deadline had passed at their last tick, and was still set after
 	// the turn.
 	overdue map[*replica.Replica]overdue
@@ -26,13 +25,14 @@ type overdue struct {
 	ticks    int
 }
 
-// New returns the checker for a run.
-func New(e *rules.Env) rules.Checker {
-	return &checker{env: e, overdue: map[*replica.Replica]overdue{}, jobs: map[*cluster.Member]*idleJobs{}}
+// Spins checks that no node spins, which no client notices but which occupies a processor. A tick
+// must handle what is due, and a node must not run job after job without making progress.
+func Spins(e *Env) Checker {
+	return &spinChecker{env: e, overdue: map[*replica.Replica]overdue{}, jobs: map[*cluster.Member]*idleJobs{}}
 }
 
-// AfterTurn implements rules.TurnHook.
-func (c *checker) AfterTurn(m *cluster.Member) {
+// AfterTurn implements TurnHook.
+func (c *spinChecker) AfterTurn(m *cluster.Member) {
 	c.checkJobs(m)
 	tick, ticked := m.Ticked()
 	if !ticked || m.Failed() != nil {

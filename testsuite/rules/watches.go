@@ -1,4 +1,4 @@
-package watches
+package rules
 
 import (
 	"github.com/holdfastdb/holdfast/kv/env"
@@ -7,11 +7,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/cluster"
-	"github.com/holdfastdb/holdfast/testsuite/rules"
 )
 
-type checker struct {
-	env *rules.Env
+type resetChecker struct {
+	env *Env
 	// journaled is an index after which all replicas of a group record the effects of entries.
 	journaled map[raft.GroupID]uint64
 	// compacted is the highest index that a node has ever dropped from its log. A crash may bring
@@ -26,16 +25,18 @@ type place struct {
 	group raft.GroupID
 }
 
-// New returns the checker for a run, or nil if its plan makes the journals too small to rely on.
-func New(e *rules.Env) rules.Checker {
+// WatchResets checks that a node resets a watch only if it has to (HUB-6). The workloads check the
+// events of watches, but have to accept a reset at any time. It returns nil if the plan makes the
+// journals too small to rely on.
+func WatchResets(e *Env) Checker {
 	if _, lowered := e.Cluster.Plan().Limits[limit.JournalBytes]; lowered {
 		return nil
 	}
-	return &checker{env: e, journaled: map[raft.GroupID]uint64{}, compacted: map[place]uint64{}, positions: map[*kvpb.Request]uint64{}}
+	return &resetChecker{env: e, journaled: map[raft.GroupID]uint64{}, compacted: map[place]uint64{}, positions: map[*kvpb.Request]uint64{}}
 }
 
-// AfterTurn implements rules.TurnHook.
-func (c *checker) AfterTurn(m *cluster.Member) {
+// AfterTurn implements TurnHook.
+func (c *resetChecker) AfterTurn(m *cluster.Member) {
 	for group := range m.Turned() {
 		r := m.Replica(group)
 		if r == nil {
@@ -49,8 +50,8 @@ func (c *checker) AfterTurn(m *cluster.Member) {
 	}
 }
 
-// Responding implements rules.ResponseHook.
-func (c *checker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
+// Responding implements ResponseHook.
+func (c *resetChecker) Responding(m *cluster.Member, _ env.NodeID, req *kvpb.Request, resp *kvpb.Response) {
 	if req.Kind != kvpb.RequestKind_WATCH {
 		return
 	}

@@ -2,14 +2,10 @@ package run
 
 import (
 	"github.com/holdfastdb/holdfast/testsuite/rules"
-	"github.com/holdfastdb/holdfast/testsuite/rules/commit"
 	"github.com/holdfastdb/holdfast/testsuite/rules/consensus"
 	"github.com/holdfastdb/holdfast/testsuite/rules/control"
-	"github.com/holdfastdb/holdfast/testsuite/rules/expiry"
 	"github.com/holdfastdb/holdfast/testsuite/rules/memory"
 	"github.com/holdfastdb/holdfast/testsuite/rules/storage"
-	"github.com/holdfastdb/holdfast/testsuite/rules/timers"
-	"github.com/holdfastdb/holdfast/testsuite/rules/watches"
 )
 
 // addRules adds the checkers of package rules. They cost nothing while their oracle is muted.
@@ -21,9 +17,9 @@ func (r *runner) addRules(w *rules.Watcher) {
 	}
 	w.Add(consensus.New(e))
 	w.Add(storage.New(e))
-	w.Add(timers.New(e))
-	w.Add(expiry.New(e))
+	w.Add(rules.Spins(e))
+	w.Add(rules.Expiry(e))
 	w.Add(control.New(e))
-	w.Add(commit.New(e))
-	w.Add(watches.New(e))
+	w.Add(rules.Snapshots(e))
+	w.Add(rules.WatchResets(e))
 }
