@@ -1,7 +1,7 @@
 # Short names for frequent commands.
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist test test-long check nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
+.PHONY: help build dist test test-long check check-changed nightly lint race fuzz fmt generate tidy sim coverage prove mutants mutants-quick shrink-mutants explore zones bench live live-snapshot gallery upgrade week
 
 help: ## print this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' Makefile
@@ -20,6 +20,9 @@ test-long: ## run all tests, with more seeds and longer scripts
 
 check: ## run the gate: everything that CI runs for each change
 	.ci/run
+
+check-changed: ## run only the checks whose inputs differ from the commit SINCE (HEAD)
+	SINCE='$(or $(SINCE),HEAD)' .ci/run
 
 nightly: ## run the long checks, or only those in STEPS; the results are in runs/
 	.ci/nightly $(STEPS)

@@ -9,6 +9,7 @@
 #   LOGS         the directory for the output of each step and for the summary
 #   AFTER        optional, entries "STEP: OTHER...": STEP waits for those of the others that run
 #   BACKGROUND   optional, the steps that get only the CPU time that the others leave
+#   wanted       optional, a function that fails for a step that need not run unless it is named
 #
 # Each step is a process group of its own, in which the first failing command ends the step.
 
@@ -198,8 +199,17 @@ main() {
 	fi
 	selected=() running='' passed=0 skipped=0 failed=0 cpu=0
 	for step in "${STEPS[@]}"; do
-		if (($# == 0)) || among "$step" "$@"; then selected+=("$step"); fi
+		if (($# > 0)); then
+			among "$step" "$@" || continue
+		elif declare -F wanted >/dev/null; then
+			wanted "$step" || continue
+		fi
+		selected+=("$step")
 	done
+	if ((${#selected[@]} == 0)); then
+		echo "$SCRIPT: there is nothing to check"
+		return
+	fi
 	((${#selected[@]} > 1)) || JOBS=1
 
 	mkdir -p "$LOGS"

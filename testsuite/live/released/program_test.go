@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// programVariable asks for the tests with released programs. It is "build", or a list of the form
-// COMMIT=PATH,COMMIT=PATH.
+// programVariable asks for the tests with released programs. It is "build" for all of them,
+// "newest" for the last release, or a list of the form COMMIT=PATH,COMMIT=PATH.
 const programVariable = "HOLDFAST_RELEASED"
 
 // releasedPrograms returns the paths of the released programs by their commits.
@@ -27,10 +27,13 @@ func releasedPrograms(t *testing.T) map[string]string {
 		for _, commit := range releases {
 			programs[commit] = buildRelease(t, commit)
 		}
+	case "newest":
+		commit := releases[len(releases)-1]
+		programs[commit] = buildRelease(t, commit)
 	default:
 		for item := range strings.SplitSeq(list, ",") {
 			commit, path, _ := strings.Cut(item, "=")
-			require.Contains(t, releases, commit, "%s must be build, or a list of COMMIT=PATH with released commits", programVariable)
+			require.Contains(t, releases, commit, "%s must be build, newest, or a list of COMMIT=PATH with released commits", programVariable)
 			programs[commit] = path
 		}
 	}

@@ -1,0 +1,106 @@
+# shellcheck shell=bash
+# With SINCE=COMMIT, .ci/run leaves out the checks whose inputs are the same as in that commit. This
+# file decides which those are. Without SINCE, everything counts as changed.
+
+readonly MODULE=github.com/holdfastdb/holdfast
+
+# find_changes exports CHANGED_FILES, CHANGED_PACKAGES (those that contain the files) and
+# AFFECTED_PACKAGES (those whose tests depend on the files), so that the steps inherit them. After a
+# change to the dependencies or to the gate itself, it unsets SINCE instead.
+find_changes() {
+	if ! git rev-parse --quiet --verify "$SINCE^{commit}" >/dev/null; then
+		echo "$SCRIPT: SINCE must be a commit, such as origin/main or HEAD, not '$SINCE'" >&2
+		exit 64
+	fi
+	CHANGED_FILES=$(
+		git -c core.quotePath=false diff --name-only --no-renames "$SINCE" --
+		git -c core.quotePath=false ls-files --others --exclude-standard
+	)
+	if changed '^(go\.(mod|sum)|tools\.(mod|sum)|\.ci/(run|changed\.sh|tools\.sh|in-tools-module))$'; then
+		echo "the dependencies or the gate differ from $SINCE, so everything is checked"
+		unset SINCE
+		return
+	fi
+	CHANGED_PACKAGES=$(changed_packages)
+	AFFECTED_PACKAGES=$(affected_packages)
+	export SINCE CHANGED_FILES CHANGED_PACKAGES AFFECTED_PACKAGES
+}
+
+# changed reports whether the name of a changed file matches a regular expression.
+changed() { [[ -z ${SINCE-} ]] || grep -qE "$1" <<<"$CHANGED_FILES"; }
+
+# affected reports whether the tests of a package depend on a changed file.
+affected() { grep -qxF "$1" <<<"$AFFECTED_PACKAGES"; }
+
+# only_changed keeps those lines of its input that name a changed package.
+only_changed() {
+	if [[ -z ${SINCE-} ]]; then cat; else grep -xF "$CHANGED_PACKAGES" || true; fi
+}
+
+# changed_packages prints the packages with a changed file. Files in a directory without Go code,
+# such as test data, belong to the nearest package above it, unless that is the root.
+changed_packages() {
+	local file dir
+	while IFS= read -r file; do
+		[[ -n $file && $file != *.md ]] || continue
+		dir=./$file
+		dir=${dir%%/testdata/*}
+		until [[ $dir == . ]] || compgen -G "$dir/*.go" >/dev/null; do dir=${dir%/*}; done
+		[[ $dir == . ]] || echo "$dir"
+	done <<<"$CHANGED_FILES" | sort -u
+}
+
+# affected_packages prints the changed packages of the main module, and those that import one,
+# directly or not. It adds the tests that read their inputs from the tree or build them.
+affected_packages() {
+	local library program=false
+	# A change to tests alone does not affect the packages that import theirs.
+	library=$(CHANGED_FILES=$(grep -vE '_test\.go$|/testdata/' <<<"$CHANGED_FILES" || true) changed_packages)
+	# A line for each test binary, with what it is built from.
+	go list -e -test -f '{{.ImportPath}} {{join .Deps " "}} ' ./... | sed "s, \[[^]]*\],,g; s,$MODULE,.,g" >"$LOGS/deps"
+	users() { [[ -z $1 ]] || grep -F "${1//$'\n'/$' \n'} " "$LOGS/deps" | sed 's/ .*//; s/\.test$//; s/_test$//' || true; }
+	if users "$library" | grep -xF ./cmd/holdfast >/dev/null; then program=true; fi
+	{
+		echo . # Its tests read all code and all pages.
+		echo "$CHANGED_PACKAGES"
+		users "$library"
+		if $program; then users ./testsuite/live; fi # They build the program.
+		if changed '\.md$'; then git grep -lF '.md"' -- '*_test.go' | sed 's,^,./,; s,/[^/]*$,,'; fi
+		if changed '\.go$'; then echo ./testsuite/mutants; fi # The edits of planted bugs must still apply.
+	} | sort -u | grep -xF "$(cut -d ' ' -f 1 "$LOGS/deps")"
+}
+
+# changed_mutants prints the planted bugs whose own files changed, or that edit a changed package.
+changed_mutants() {
+	local dir
+	{
+		sed -nE 's,^testsuite/mutants/(catalogue|plans|plans/[a-z]+)/([^/]+)\.(yaml|json)$,\2,p' <<<"$CHANGED_FILES"
+		for dir in $CHANGED_PACKAGES; do
+			grep -lE "package: ${dir#./}\$" testsuite/mutants/catalogue/*.yaml | sed 's,.*/,,; s,\.yaml$,,' || true
+		done
+	} | sort -u | while read -r id; do
+		[[ ! -e testsuite/mutants/catalogue/$id.yaml ]] || echo "$id"
+	done
+}
+
+# wanted reports whether any input of a step has changed.
+wanted() {
+	[[ -n ${SINCE-} ]] || return 0
+	case $1 in
+	test | programs) changed . ;;
+	compile | format | vet | staticcheck | build) changed '\.go$' ;;
+	race) [[ -n $(concurrent_packages | only_changed) ]] ;;
+	fuzz) [[ -n $(git grep --untracked -l '^func Fuzz' -- '*_test.go' | sed 's,^,./,; s,/[^/]*$,,' | only_changed) ]] ;;
+	mutants) [[ -n $(changed_mutants) ]] ;;
+	sim) affected ./testsuite/run && changed '^(raft|hashing|kv|netsim|spec|checker|testsuite)/' ;;
+	tidy) changed '\.go$|(^|/)go\.(mod|sum)$' ;;
+	scripts) changed '^\.(ci|github)/|\.sh$|^deploy/' ;;
+	lint) changed '\.([cm]?js|py|html)$|package(-lock)?\.json$|^\.ci/lint' ;;
+	generated) changed '^(kv/kvpb|internal/tools/_protogen)/' ;;
+	upgrade) changed '^(kv/(feature|kvpb|datadir|wal|storage|machine|placement|transfer|peer|node/envelope)|testsuite/live/released)/' ;;
+	redis) changed '^(kv/(redis|resp|lua|service)|testsuite/redisclients)/' ;;
+	manifests | monitoring | install) changed '^deploy/' ;;
+	attack) changed '^(examples/)?attack/' ;;
+	prove) changed '^spec/(lang|proof|prove|solver)/|\.spec$' ;;
+	esac
+}
