@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/objects"
 	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/txn"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // maxFindings bounds the violations that are reported for one model.
@@ -245,7 +246,7 @@ func (c *check) checkObjects(ctx context.Context, m objects.Model, ops []*operat
 		c.failures.extend(message, c.pictures.write(string(m), func(w io.Writer) error { return report.WriteObjectFinding(w, f) }))
 	}
 	if more := len(r.Findings) - maxFindings; more > 0 {
-		c.failures.add("checker: there are violations in %s", plural(more, "more "+string(m)))
+		c.failures.add("checker: there are violations in %s", plural.Of(more, "more "+string(m)))
 	}
 	for _, name := range r.Undecided {
 		c.stopped.add(fmt.Sprintf("%s %s", m, short(name)), cmp.Or(r.Stopped[name], budget.ErrSteps))
@@ -289,7 +290,7 @@ func (c *check) checkUnnamedNotFound(ctx context.Context) {
 	example, count := mostFrequent(suspects)
 	c.preface = fmt.Sprintf("checker: %s (first at %s) ended with the error %s, which looks like \"not found\"\n"+
 		"If it means that, name it with h.NotFound(err). If not, wrap it with checker.NotApplied. With that meaning there is a violation:\n",
-		plural(count, "read"), example.op.place(), quoteError(example.err))
+		plural.Of(count, "read"), example.op.place(), quoteError(example.err))
 	for _, s := range suspects {
 		applyNotFound([]*operation{s.op}, guess)
 	}

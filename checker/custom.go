@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/budget"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // The bounds of the search for one object of Do, or for one partition of it.
@@ -176,7 +177,7 @@ func (c *check) reportCustom(ctx context.Context, name string, model *porcupine.
 	}
 	text := fmt.Sprintf("%s: %s\n", short(name), objects.NoOrder)
 	if earlier := len(part) - len(bars); earlier > 0 {
-		text += fmt.Sprintf("  … %s …\n", plural(earlier, "earlier operation"))
+		text += fmt.Sprintf("  … %s …\n", plural.Of(earlier, "earlier operation"))
 	}
 	message := c.violation(customModel, text+timeline(bars))
 	if len(part) > maxDrawn {

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // Any history of writes and failed reads is linearizable, even if the system lost every write. This
@@ -76,7 +77,7 @@ func nothingAnswered(ops []*operation) string {
 	}
 	why := "no operation got a response, so this test proves nothing"
 	if example, count := mostFrequent(failed); count > 0 {
-		why += fmt.Sprintf("\n%s (first at %s) ended with the error %s.", plural(count, "operation"), example.op.place(), quoteError(example.err))
+		why += fmt.Sprintf("\n%s (first at %s) ended with the error %s.", plural.Of(count, "operation"), example.op.place(), quoteError(example.err))
 	}
 	return why
 }
@@ -258,7 +259,7 @@ func (e *evidence) explainNoRead() string {
 // explainFailures quotes the most frequent error of some reads, and says what to do about it.
 func (e *evidence) explainFailures(failed []failedOp) string {
 	example, count := mostFrequent(failed)
-	reads := fmt.Sprintf("%s (first at %s)", plural(count, "read"), example.op.place())
+	reads := fmt.Sprintf("%s (first at %s)", plural.Of(count, "read"), example.op.place())
 	switch {
 	case example.err == nil:
 		return reads + " never ended. Report the result of each read with Saw, and the result of each commit with Done."

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // The bounds of a timeline: its rows, and the columns of each part of a row.
@@ -55,7 +56,7 @@ func timeline(bars []bar) string {
 	var out strings.Builder
 	for i, b := range bars {
 		if omitted > 0 && i == maxRows/2 {
-			fmt.Fprintf(&out, "  … %s …\n", plural(omitted, "more operation"))
+			fmt.Fprintf(&out, "  … %s …\n", plural.Of(omitted, "more operation"))
 		}
 		if placeWidth > 0 {
 			fmt.Fprintf(&out, "  %-*s", placeWidth, b.place)
@@ -78,12 +79,4 @@ func clip(text string, width int) string {
 	}
 	head := width / 2
 	return string(runes[:head]) + "…" + string(runes[len(runes)-(width-head-1):])
-}
-
-// plural returns a number with a noun in the matching form.
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // counter adds to counters and reads them.
@@ -124,7 +125,7 @@ func (w *counter) Check(ctx context.Context, run *Run) *Checked {
 	if w.durable() {
 		promise = "for durability: the final reads of every client must include each acknowledged addition exactly once."
 	}
-	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural(len(run.Entries), "operation"), plural(len(all), "counter"), promise))
+	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural.Of(len(run.Entries), "operation"), plural.Of(len(all), "counter"), promise))
 }
 
 // explainLoss reports the counters whose final reads are all too low. A count does not show which

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // Limits of what a description shows of a value, a message and a list.
@@ -72,7 +73,7 @@ func response(kind driver.Kind, r *driver.Result) string {
 	case kind == driver.Acquire && r.Token != 0:
 		return fmt.Sprintf(": token %d", r.Token)
 	case kind == driver.Txn:
-		return ": malformed result with " + plural(len(r.Steps), "step")
+		return ": malformed result with " + plural.Of(len(r.Steps), "step")
 	case r.Custom != nil:
 		return " = " + custom(r.Custom)
 	}
@@ -145,13 +146,6 @@ func printable(s string) string {
 		}
 		return c
 	}, s)
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // nodeList formats distinct nodes, as in "nodes 1, 3".

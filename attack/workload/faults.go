@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/checker/events"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // fault is the period of one fault.
@@ -68,7 +69,7 @@ func (run *Run) describeFaults(faults []fault) string {
 		texts = append(texts, text)
 	}
 	if len(faults) > most {
-		texts = append(texts, plural(len(faults)-most, "more fault"))
+		texts = append(texts, plural.Of(len(faults)-most, "more fault"))
 	}
 	return strings.Join(texts, " and ")
 }

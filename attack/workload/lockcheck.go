@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // The names of the checks of locks.
@@ -82,7 +83,7 @@ func (w *lock) Check(ctx context.Context, run *Run) *Checked {
 	r.Case.Evidence.Add("critical sections that overlapped", int64(overlapping))
 	if w.options.Expect != Fenced {
 		r.History(jepsenFile, "--model lock", func(to io.Writer) error { return writeSections(to, run) })
-		return r.Checked(fmt.Sprintf("Checked %s for mutual exclusion: no two clients may hold a lock at the same time.", plural(len(all), "critical section")))
+		return r.Checked(fmt.Sprintf("Checked %s for mutual exclusion: no two clients may hold a lock at the same time.", plural.Of(len(all), "critical section")))
 	}
 	tokenless, rejected := 0, 0
 	for _, s := range all {
@@ -99,7 +100,7 @@ func (w *lock) Check(ctx context.Context, run *Run) *Checked {
 			"let the client return tokens, or use `expect: linearizable`", tokenless, len(all))
 	}
 	return r.Checked(fmt.Sprintf("Checked the fencing tokens of %s: they must be unique and increase, so that a resource can reject "+
-		"the writes of former holders (it rejected %d).", plural(len(all), "critical section"), rejected))
+		"the writes of former holders (it rejected %d).", plural.Of(len(all), "critical section"), rejected))
 }
 
 // requireHolders implements LOAD-3 for locks.

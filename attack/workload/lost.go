@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 const (
@@ -86,7 +88,7 @@ func (m *missing) finding(run *Run, aspect, message string) Finding {
 		rest -= len(burst)
 	}
 	if rest > 0 {
-		f.Details = append(f.Details, fmt.Sprintf("%s in %s.", plural(rest, "more write"), plural(len(all)-maxBursts, "later burst")))
+		f.Details = append(f.Details, fmt.Sprintf("%s in %s.", plural.Of(rest, "more write"), plural.Of(len(all)-maxBursts, "later burst")))
 	}
 	return f
 }
@@ -114,7 +116,7 @@ func (run *Run) describeBurst(writes []*Entry) string {
 	if run.seconds(from) != run.seconds(to) {
 		when = "from " + run.seconds(from) + " to " + run.seconds(to)
 	}
-	text := fmt.Sprintf("%s acknowledged through %s %s", plural(len(writes), "write"), nodeList(nodes), when)
+	text := fmt.Sprintf("%s acknowledged through %s %s", plural.Of(len(writes), "write"), nodeList(nodes), when)
 	during, _, next := run.faultsAround(from, to)
 	// A fault is recorded a little before it takes effect, so the last writes before a crash may be
 	// acknowledged after its recorded beginning.

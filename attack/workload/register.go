@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 const (
@@ -72,7 +73,7 @@ func (w *register) Check(ctx context.Context, run *Run) *Checked {
 		}
 	}
 	return r.Checked(fmt.Sprintf("Checked %s on %s for linearizability: each operation must take effect at one instant "+
-		"between its call and its response.", plural(len(run.Entries), "operation"), plural(countKeys(run), "register")))
+		"between its call and its response.", plural.Of(len(run.Entries), "operation"), plural.Of(countKeys(run), "register")))
 }
 
 // requireAppliedCAS makes a run inconclusive if no cas applies, since refusals are not checked.

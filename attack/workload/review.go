@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 const (
@@ -185,7 +186,7 @@ func (r *Review) explain(f *Finding) string {
 		// The first and the last operations of a long list are the most telling.
 		if left := len(f.Entries) - maxRows; left > 0 && i >= maxRows/2 && i < maxRows/2+left {
 			if i == maxRows/2 {
-				fmt.Fprintf(table, "  …\t\t\t\t%s\n", plural(left, "more operation"))
+				fmt.Fprintf(table, "  …\t\t\t\t%s\n", plural.Of(left, "more operation"))
 			}
 			continue
 		}

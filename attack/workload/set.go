@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/attack/driver"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/objects"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // set inserts unique values into sets, and reads their members.
@@ -74,7 +75,7 @@ func (w *set) Check(ctx context.Context, run *Run) *Checked {
 	if w.durable() {
 		promise = "for durability: the final reads of every client must contain all acknowledged inserts, and nothing that was not inserted."
 	}
-	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural(len(run.Entries), "operation"), plural(countKeys(run), "set"), promise))
+	return r.Checked(fmt.Sprintf("Checked %s on %s %s", plural.Of(len(run.Entries), "operation"), plural.Of(countKeys(run), "set"), promise))
 }
 
 // explain reports lost inserts, failed inserts that were read, and values that nobody inserted.
@@ -137,7 +138,7 @@ func (s *sighting) add(value string, entries ...*Entry) {
 
 func (s *sighting) report(r *Review, oracle, aspect, what string) {
 	if len(s.values) > 0 {
-		message := fmt.Sprintf("reads returned %s %s, starting with %s", plural(len(s.values), "value"), what, show(s.first))
+		message := fmt.Sprintf("reads returned %s %s, starting with %s", plural.Of(len(s.values), "value"), what, show(s.first))
 		r.Add(Finding{Oracle: oracle, Aspect: aspect, Message: message, Entries: s.entries})
 	}
 }

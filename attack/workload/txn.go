@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/consistency"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/txn"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // transactions reads and appends to a few lists, or reads and writes a few registers.
@@ -117,7 +118,7 @@ func (w *transactions) Check(ctx context.Context, run *Run) *Checked {
 		noun = "register"
 	}
 	return r.Checked(fmt.Sprintf("Checked %s on %s at the level %s: %s.",
-		plural(len(run.Entries), "transaction"), plural(countKeys(run), noun), r.level, promises[r.level]))
+		plural.Of(len(run.Entries), "transaction"), plural.Of(countKeys(run), noun), r.level, promises[r.level]))
 }
 
 var promises = map[consistency.Level]string{
@@ -168,7 +169,7 @@ func (w *transactions) history(r *Review) *history.History {
 	}
 	if len(malformed) > 0 {
 		r.Undecided("the client returned a malformed result for %s, starting with operation %d (%s): a result must repeat "+
-			"the steps of the request in order, with the value of each read", plural(len(malformed), "transaction"), malformed[0].ID, Describe(malformed[0]))
+			"the steps of the request in order, with the value of each read", plural.Of(len(malformed), "transaction"), malformed[0].ID, Describe(malformed[0]))
 	}
 	return h
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/backup"
 )
 
@@ -175,7 +176,7 @@ func (x *inspection) restorable(f *backup.File) ([]*backup.File, error) {
 }
 
 func (x *inspection) summary() string {
-	return fmt.Sprintf("%s: %s, %s, %s", x.dir.Path, style.Plural(len(x.dir.Files), "backup", "backups"),
+	return fmt.Sprintf("%s: %s, %s, %s", x.dir.Path, plural.Of(len(x.dir.Files), "backup"),
 		countKeys(x.keys), style.Size(x.bytes))
 }
 

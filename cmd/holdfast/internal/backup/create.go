@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
@@ -120,7 +121,7 @@ func (c *creation) scan(s snapshot, h, since *backup.Header) *scan {
 		}
 		rate := float64(bytes) / took.Seconds()
 		c.live.Show("", fmt.Sprintf("read %s keys, %s (%s/s), %d of %s", style.Count(int64(keys)), style.Size(int64(bytes)),
-			style.Size(int64(rate)), done, style.Plural(of, "partition", "partitions")))
+			style.Size(int64(rate)), done, plural.Of(of, "partition")))
 	}}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/backup"
 )
 
@@ -116,7 +117,7 @@ func describeSeries(s backup.Series) string {
 			full = "; the last full backup has " + countKeys(x.Totals.Keys)
 		}
 	}
-	return fmt.Sprintf("%s: %s, the newest is %s%s", clusterLabel(f.Header), style.Plural(len(s), "backup", "backups"), f.Name(), full)
+	return fmt.Sprintf("%s: %s, the newest is %s%s", clusterLabel(f.Header), plural.Of(len(s), "backup"), f.Name(), full)
 }
 
 func clusterLabel(h *backup.Header) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/backup"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -125,7 +126,7 @@ func (s *commands) restore(ctx context.Context, o *restoreOptions, place string)
 	case r.result.Updated:
 		s.streams.Data("updated %s", countKeys(uint64(r.result.Keys)))
 	case r.result.Users > 0:
-		s.streams.Data("restored %s and %s", countKeys(uint64(r.result.Keys)), style.Plural(r.result.Users, "user", "users"))
+		s.streams.Data("restored %s and %s", countKeys(uint64(r.result.Keys)), plural.Of(r.result.Users, "user"))
 	default:
 		s.streams.Data("restored %s", countKeys(uint64(r.result.Keys)))
 	}
@@ -226,7 +227,7 @@ type contents struct {
 
 // measure reads and verifies the whole chain.
 func (r *restoration) measure(ctx context.Context) (found contents, err error) {
-	r.streams.Talk("checking %s", style.Plural(len(r.from.chain), "file", "files"))
+	r.streams.Talk("checking %s", plural.Of(len(r.from.chain), "file"))
 	for e, err := range r.from.entries(ctx, false) {
 		if err != nil {
 			return found, unusable{err}

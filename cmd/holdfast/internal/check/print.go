@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // maxShown bounds the violations that the text explains or that get a picture, and the undecided
@@ -138,10 +139,7 @@ func printReasons(w io.Writer, reasons []string) {
 	}
 }
 
-// counted is like style.Plural, but separates the thousands.
+// counted is like plural.Of, but separates the thousands.
 func counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return style.Count(int64(n)) + " " + many
+	return style.Count(int64(n)) + " " + plural.Form(n, one, many)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/machine"
@@ -114,7 +115,7 @@ func (s *survey) checkLog() (found *wal.Recovery, read bool) {
 			torn = style.Count(found.TornBytes) + " bytes of a torn write"
 		}
 		s.facts = append(s.facts, fmt.Sprintf("log %016x: %s, %s records, %s bytes, %s", found.Store,
-			style.Plural(found.Segments, "segment", "segments"), style.Count(found.Records), style.Count(found.Bytes), torn))
+			plural.Of(found.Segments, "segment"), style.Count(found.Records), style.Count(found.Bytes), torn))
 	}
 	return found, err == nil
 }

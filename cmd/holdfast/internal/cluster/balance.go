@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // Balance describes how evenly the partitions are spread over the nodes. It is the output of
@@ -120,8 +121,8 @@ func fair(weights []float64, total, most float64) []float64 {
 const barWidth = 32
 
 func (r *Balance) print(w io.Writer) error {
-	fmt.Fprintf(w, "%s, %s each; a partition is %s %% of the keyspace\n\n", style.Plural(int(r.Partitions), "partition", "partitions"),
-		style.Plural(int(r.Replicas), "replica", "replicas"), percent(1/float64(max(r.Partitions, 1))))
+	fmt.Fprintf(w, "%s, %s each; a partition is %s %% of the keyspace\n\n", plural.Of(int(r.Partitions), "partition"),
+		plural.Of(int(r.Replicas), "replica"), percent(1/float64(max(r.Partitions, 1))))
 	most, worst := 0.0, 0.0
 	for i := range r.Nodes {
 		n := &r.Nodes[i]

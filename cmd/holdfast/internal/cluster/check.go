@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // CheckCommand returns `check cluster`. endpoints is the default of --endpoints.
@@ -77,7 +78,7 @@ func (c *condition) sharded(ctx context.Context, m *Mover, reports []nodestatus.
 	}
 	sum := summarize(p, p.compare(ctx, reports))
 	c.Problems = sum.Problems
-	c.summary = fmt.Sprintf("%s, %s", sum.states(), style.Plural(int(sum.Partitions), "partition", "partitions"))
+	c.summary = fmt.Sprintf("%s, %s", sum.states(), plural.Of(int(sum.Partitions), "partition"))
 	if !sum.Spare {
 		c.summary += ", but if a node fails, some are unavailable until it is back"
 	}
@@ -100,7 +101,7 @@ func (c *condition) unsharded(ctx context.Context, reports []nodestatus.Report) 
 		}
 	}
 	c.Problems = append(c.Problems, m.Problems...)
-	c.summary = style.Plural(len(m.Members), "member", "members")
+	c.summary = plural.Of(len(m.Members), "member")
 }
 
 // report prints the line, and returns an error with the matching exit code.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // emptied checks whether a node that is being drained holds no more replicas (CLUS-4).
@@ -83,14 +83,14 @@ func (p *Placement) tooFew(without uint64) string {
 	if n := p.node(without); n != nil && n.usable() {
 		others--
 	}
-	return fmt.Sprintf("the replication factor is %d and only %s available", p.Replicas, style.Plural(others, "other node is", "other nodes are"))
+	return fmt.Sprintf("the replication factor is %d and only %d %s available", p.Replicas, others, plural.Form(others, "other node is", "other nodes are"))
 }
 
 // holds describes the remaining replicas. It returns "" if there are none.
 func (l *left) holds() string {
 	var holds []string
 	if l.partitions > 0 {
-		holds = append(holds, style.Plural(l.partitions, "partition", "partitions"))
+		holds = append(holds, plural.Of(l.partitions, "partition"))
 	}
 	if l.metadata {
 		holds = append(holds, "the metadata group")
@@ -111,7 +111,7 @@ func (l *left) String() string {
 	}
 	text += rest(l.bytesDone, l.bytes, l.leftMS)
 	if l.unknown > 0 {
-		text += fmt.Sprintf("; %s without a leader", style.Plural(l.unknown, "group", "groups"))
+		text += fmt.Sprintf("; %s without a leader", plural.Of(l.unknown, "group"))
 	}
 	if l.silentMS > 0 {
 		text += fmt.Sprintf("; last heartbeat %s ago", roughly(l.silentMS))

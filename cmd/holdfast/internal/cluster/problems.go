@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
@@ -50,7 +50,7 @@ func (p *Placement) problems() []Problem {
 	}
 	if n := p.usable(); n < int(p.Replicas) && p.known() {
 		out = append(out, Problem{Text: fmt.Sprintf("replication factor is %d but only %s available: add a node (`holdfast server --join`)",
-			p.Replicas, style.Plural(n, "node is", "nodes are"))})
+			p.Replicas, plural.Of(n, "node")+plural.Form(n, " is", " are"))})
 	}
 	add(placement.PhaseUnderReplicated, "under-replicated: %s",
 		"restart the nodes that are down, or wait for new replicas: `holdfast cluster rebalance --watch`")

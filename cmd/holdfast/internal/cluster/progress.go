@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
 
@@ -132,7 +133,7 @@ func (g *Progress) moving() string {
 func (g *Progress) rest() string {
 	text := ""
 	if g.Copies > 0 {
-		text += "; " + style.Plural(g.Copies, "replica", "replicas") + " to create"
+		text += "; " + plural.Of(g.Copies, "replica") + " to create"
 	}
 	return text + rest(g.BytesDone, g.BytesTotal, g.LeftMS)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server/usage"
 )
@@ -196,7 +197,7 @@ func expiryText(expires, now time.Time) string {
 	case left >= nodestatus.RenewBefore:
 		return date
 	case left >= day:
-		return fmt.Sprintf("%s (in %s)", date, style.Plural(int(left/day), "day", "days"))
+		return fmt.Sprintf("%s (in %s)", date, plural.Of(int(left/day), "day"))
 	case left > 0:
 		return date + " (within a day)"
 	}

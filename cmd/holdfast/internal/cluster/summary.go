@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -133,8 +133,8 @@ func (s *Summary) print(w io.Writer) error {
 
 // size describes the numbers of nodes, partitions and replicas.
 func (s *Summary) size() string {
-	return fmt.Sprintf("%s, %s, %s each", style.Plural(s.inService(), "node", "nodes"),
-		style.Plural(int(s.Partitions), "partition", "partitions"), style.Plural(int(s.Replicas), "replica", "replicas"))
+	return fmt.Sprintf("%s, %s, %s each", plural.Of(s.inService(), "node"),
+		plural.Of(int(s.Partitions), "partition"), plural.Of(int(s.Replicas), "replica"))
 }
 
 // health describes the fault tolerance of a cluster without problems. It returns "" if the cluster

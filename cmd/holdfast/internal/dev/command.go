@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/serve"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/shell"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
 
@@ -178,7 +179,7 @@ func welcome(streams *style.Streams, c *Cluster, o options, logPath string) {
 	if o.ephemeral {
 		where = "temporary, removed at the end"
 	}
-	streams.Talk("%s %s at %s", paint.Bold("Holdfast is up:"), style.Plural(len(c.members), "node", "nodes"), strings.ReplaceAll(endpoints, ",", ", "))
+	streams.Talk("%s %s at %s", paint.Bold("Holdfast is up:"), plural.Of(len(c.members), "node"), strings.ReplaceAll(endpoints, ",", ", "))
 	streams.Talk("  cluster   %s", divided(c.mark.Partitions))
 	streams.Talk("  data      %s (log: %s)", where, logPath)
 	if o.console != "" {

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/internal/bounded"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
@@ -77,7 +77,7 @@ func divided(partitions int) string {
 	if partitions == 0 {
 		return "no partitions (unsharded)"
 	}
-	return style.Plural(partitions, "partition", "partitions")
+	return plural.Of(partitions, "partition")
 }
 
 func readMarker(dir string) (marker, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -96,9 +96,9 @@ func (s *commands) importFrom(ctx context.Context, cl *client.Client, conn *conn
 	summary.report(s.streams)
 	if w.existing > 0 {
 		s.streams.Talk("note: left out %s that already existed, because replacing a key detaches it from its lease",
-			style.Plural(w.existing, "leased key", "leased keys"))
+			plural.Of(w.existing, "leased key"))
 	}
-	return s.streams.Result(*s.format, "imported "+style.Plural(w.keys, "key", "keys"), w.keys, struct {
+	return s.streams.Result(*s.format, "imported "+plural.Of(w.keys, "key"), w.keys, struct {
 		Keys    int `json:"keys"`
 		LeftOut int `json:"left_out,omitempty"`
 	}{w.keys, summary.leftOut() + w.existing})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // previewPairs is the number of pairs that `import --dry-run` shows.
@@ -70,7 +71,7 @@ func (p *importPreview) text() string {
 			}
 		})
 	}
-	fmt.Fprintf(&b, "\nwould import %s", style.Plural(p.Keys, "key", "keys"))
+	fmt.Fprintf(&b, "\nwould import %s", plural.Of(p.Keys, "key"))
 	if p.Expiring > 0 {
 		fmt.Fprintf(&b, ", %d with a TTL", p.Expiring)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/keyops"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/pairfile"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/machine"
 )
@@ -107,12 +108,12 @@ func (s *importSummary) report(streams *style.Streams) {
 	reportLockKeys(streams, s.locks)
 	if s.unknownLeases > 0 {
 		streams.Talk("note: left out %s with a lease whose TTL is not in the file; to import them with a TTL, use --lease-ttl",
-			style.Plural(s.unknownLeases, "key", "keys"))
+			plural.Of(s.unknownLeases, "key"))
 	}
 }
 
 func reportLockKeys(streams *style.Streams, n int) {
 	if n > 0 {
-		streams.Talk("note: left out %s of lock holders and waiters, which belong to running programs", style.Plural(n, "key", "keys"))
+		streams.Talk("note: left out %s of lock holders and waiters, which belong to running programs", plural.Of(n, "key"))
 	}
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // Args checks the number of arguments of a command; most -1 is no bound.
@@ -24,7 +24,7 @@ func CheckCount(command string, least, most, got int) error {
 	if got >= least && (most < 0 || got <= most) {
 		return nil
 	}
-	want := style.Plural(max(least, most), "argument", "arguments")
+	want := plural.Of(max(least, most), "argument")
 	switch {
 	case most == 0:
 		return fmt.Errorf("%s takes no arguments, got %d", command, got)

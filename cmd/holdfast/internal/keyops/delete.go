@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/outcome"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/render"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/client"
 )
 
@@ -43,7 +44,7 @@ func Delete(ctx context.Context, cl *client.Client, conn *connect.Options, keys 
 		switch {
 		case err == nil:
 		case len(done) == 0:
-			return done, conn.ExplainWrite(err, "delete "+style.Plural(len(items), "key", "keys"))
+			return done, conn.ExplainWrite(err, "delete "+plural.Of(len(items), "key"))
 		default:
 			return done, partlyDeleted(len(done), len(items), failed)
 		}
@@ -53,7 +54,7 @@ func Delete(ctx context.Context, cl *client.Client, conn *connect.Options, keys 
 
 func partlyDeleted(done, all int, failed []string) error {
 	if untried := all - done - len(failed); untried > 0 {
-		failed = append(failed, "the last "+style.Plural(untried, "key", "keys")+": not tried")
+		failed = append(failed, "the last "+plural.Of(untried, "key")+": not tried")
 	}
 	return exit.With(exit.Unknown, fmt.Errorf("only %d of %d deletes succeeded:\n  %s", done, all, strings.Join(failed, "\n  ")),
 		"retrying the others is safe unless another client writes the same keys")

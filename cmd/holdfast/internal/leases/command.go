@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
@@ -185,7 +186,7 @@ func (s *commands) report(revoked map[uint64]bool) error {
 	case style.Raw:
 		s.streams.Data("%d", len(revoked))
 	default:
-		s.streams.Data("Revoked %s.", style.Plural(len(revoked), "lease", "leases"))
+		s.streams.Data("Revoked %s.", plural.Of(len(revoked), "lease"))
 	}
 	var missing []string
 	for _, id := range slices.Sorted(maps.Keys(s.filter.ids)) {

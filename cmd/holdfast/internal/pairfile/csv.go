@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/textfile"
+	"github.com/holdfastdb/holdfast/internal/plural"
 )
 
 // csvFile turns the records of a CSV file into pairs.
@@ -126,7 +126,7 @@ func (f *csvFile) checkColumns(r record) error {
 	c, separator := f.columns, flagValue(f.syntax.separator)
 	if needed := max(c.key, c.value) + 1; len(r.fields) < needed {
 		return &AmbiguityError{
-			Line: r.line, Problem: fmt.Sprintf("it has %s instead of %d, with the separator %s", style.Plural(len(r.fields), "column", "columns"), needed, separator),
+			Line: r.line, Problem: fmt.Sprintf("it has %s instead of %d, with the separator %s", plural.Of(len(r.fields), "column"), needed, separator),
 			Fix: "put values with line breaks in quotes, set another --separator, or skip a title with --skip-lines; if etcdctl wrote the file, " + useEtcdJSON,
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/recovery"
@@ -49,7 +50,7 @@ func inspectCommand(streams *style.Streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			streams.Talk("node %d of cluster %q has data of %s", x.Node, x.Cluster, style.Plural(len(x.Replicas), "group", "groups"))
+			streams.Talk("node %d of cluster %q has data of %s", x.Node, x.Cluster, plural.Of(len(x.Replicas), "group"))
 			return style.PrintJSON(streams.Out, x)
 		},
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/plural"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -59,7 +60,7 @@ func doing(s *kvpb.NodeStatus) string {
 	case !s.Sharded && replicas == 0:
 		return "waiting to be added to the cluster"
 	case leaderless > 0:
-		return fmt.Sprintf("waiting for a leader of %d of its %s", leaderless, style.Plural(replicas, "replica", "replicas"))
+		return fmt.Sprintf("waiting for a leader of %d of its %s", leaderless, plural.Of(replicas, "replica"))
 	}
-	return fmt.Sprintf("serving: %s, leader of %d", style.Plural(replicas, "replica", "replicas"), led)
+	return fmt.Sprintf("serving: %s, leader of %d", plural.Of(replicas, "replica"), led)
 }

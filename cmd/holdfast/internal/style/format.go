@@ -121,14 +121,6 @@ func significant(v float64) string {
 	return strconv.FormatFloat(v, 'f', digits, 64)
 }
 
-// Plural writes a count with its noun: 1 node, 3 nodes.
-func Plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
-
 // Size writes a number of bytes: 1.5 MiB.
 func Size[N int64 | uint64](n N) string {
 	if n < 1<<10 {

@@ -1,0 +1,2 @@
+// Package plural writes a count together with its noun.
+package plural
