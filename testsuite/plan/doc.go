@@ -23,4 +23,7 @@
 //	PLAN-3  The encoding is stable byte for byte. Decode rejects unknown fields and everything that
 //	        Validate rejects.
 //	PLAN-4  The plans of Draw and DrawSharded are Fair: a correct cluster survives them.
+//	PLAN-5  In every configuration that may be in effect, a majority of the voters keeps its data
+//	        and comes back. Simulated, in-process and live runs all ask an Atlas, and skip a fault
+//	        or a change of members that would violate this.
 package plan

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 )
@@ -166,6 +167,9 @@ func Requirements(faults []Fault, e *verdict.Evidence) []verdict.Requirement {
 	}
 	return out
 }
+
+// GroupIndex selects the group whose leader a fault hits, among a number of groups.
+func (f *Fault) GroupIndex(groups int) int { return int(f.At/time.Microsecond) % groups }
 
 // Hits are the nodes, ascending, that a fault hits, given its first target or the leader.
 func (f *Fault) Hits(target int) []int {

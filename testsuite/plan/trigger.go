@@ -3,6 +3,7 @@ package plan
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/netsim"
 )
@@ -29,6 +30,23 @@ const (
 var Triggers = []Trigger{DuringElection, DuringTransfer, DuringChange, DuringSnapshot, DuringReception}
 
 func (m Trigger) valid() bool { return m == "" || slices.Contains(Triggers, m) }
+
+// CounterTriggered counts the faults whose trigger occurred.
+const CounterTriggered = "faults in a chosen moment"
+
+// maxTriggerTimeouts is how many election timeouts a fault waits for its trigger at most.
+const maxTriggerTimeouts = 20
+
+// TriggerDeadline returns the time at which a fault begins although its trigger has not occurred. A
+// fault never waits for more than half of the time until healing.
+func (p *Plan) TriggerDeadline(f *Fault) time.Duration {
+	return f.At + min(maxTriggerTimeouts*p.Settings.ElectionTimeout, (p.HealAt-f.At)/2)
+}
+
+// TriggerInterval returns the time between two checks for a trigger.
+func (p *Plan) TriggerInterval() time.Duration {
+	return max(p.Settings.ElectionTimeout/50, 100*time.Microsecond)
+}
 
 // drawTriggers gives some faults a trigger in every other plan, and adds the faults that lead to
 // the rarest states.

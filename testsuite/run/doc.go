@@ -13,9 +13,8 @@
 //	RUN-3  A run is vacuous, not passed, if one of its plan's fault kinds never took effect, or if
 //	       no loss, duplication, delay or stall occurred although the plan made 50 of them likely.
 //	       Only effects on the fault's own target, while the fault was active, count.
-//	RUN-4  No run loses more than a correct system can survive. At all times, in every
-//	       configuration that may be in effect, a majority of the voters keeps its data and comes
-//	       back (the fault atlas). A fault or membership change that would violate this is skipped.
+//	RUN-4  No run loses more than a correct system can survive. A fault or membership change that
+//	       plan.Atlas forbids is skipped (PLAN-5).
 //	RUN-5  Observing a run (Options) does not change its execution.
 //	RUN-6  If the plan has Overtime, a kind of fault that had no effect is repeated, and healing is
 //	       postponed until it has one, by at most that time. Nothing after healing counts as an

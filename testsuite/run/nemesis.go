@@ -23,7 +23,7 @@ type nemesis struct {
 	// or wiped, forced those that were drained by force, joined the spare nodes that were started
 	// in a cluster with partitions.
 	failing, damaged, forced, joined map[int]bool
-	atlas                            *atlas
+	atlas                            *plan.Atlas
 	operator                         *operator
 	repeater                         *repeater
 	// placing are requests for changes of nodes that are not recorded yet.
@@ -46,7 +46,7 @@ type FaultBegan struct {
 
 func newNemesis(r *runner) *nemesis {
 	n := &nemesis{
-		runner: r, atlas: newAtlas(r.plan), placing: make(map[*plan.ActiveFault]*nodeRequests), served: make(map[plan.FaultKind]int64),
+		runner: r, atlas: plan.NewAtlas(r.plan), placing: make(map[*plan.ActiveFault]*nodeRequests), served: make(map[plan.FaultKind]int64),
 		failing: make(map[int]bool), damaged: make(map[int]bool), forced: make(map[int]bool), joined: make(map[int]bool),
 	}
 	n.operator = newOperator(r.world, r.plan, r.cluster, n.atlas)
@@ -111,7 +111,7 @@ func (n *nemesis) lasts(a *plan.ActiveFault) bool {
 
 func (n *nemesis) carryOut(a *plan.ActiveFault) {
 	switch {
-	case n.inert[a.Kind], a.Kind.Loses && !n.atlas.lose(a.Target):
+	case n.inert[a.Kind], a.Kind.Loses && !n.atlas.Lose(a.Target):
 		a.Idle = true
 	case a.Kind.Steps != nil:
 		change := n.operator.start(a.Fault, a.Target, func() {
@@ -128,7 +128,7 @@ func (n *nemesis) carryOut(a *plan.ActiveFault) {
 // leaderFor is the leader that a fault hits, of a group that depends on the time.
 func (n *nemesis) leaderFor(f *plan.Fault) int {
 	groups := n.cluster.Groups()
-	return n.cluster.LeaderOf(groups[int(f.At/time.Microsecond)%len(groups)])
+	return n.cluster.LeaderOf(groups[f.GroupIndex(len(groups))])
 }
 
 func (n *nemesis) end(a *plan.ActiveFault) {
@@ -155,7 +155,7 @@ func (n *nemesis) repairDisk(a *plan.ActiveFault, effects uint64) {
 	} else {
 		n.damaged[a.Target] = n.damaged[a.Target] || effects > 0
 		if !n.damaged[a.Target] {
-			n.atlas.spared(a.Target)
+			n.atlas.Spare(a.Target)
 		}
 	}
 	n.Revive(a.Target)

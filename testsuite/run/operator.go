@@ -24,22 +24,13 @@ type operated interface {
 // asks the leader until the change is done. Several changes may run concurrently.
 type operator struct {
 	world   *netsim.World
-	plan    *plan.Plan
 	cluster operated
-	atlas   *atlas
+	atlas   *plan.Atlas
 	timeout time.Duration // for one request
-	members plan.Members
 }
 
-func newOperator(w *netsim.World, p *plan.Plan, c operated, a *atlas) *operator {
-	o := &operator{
-		world: w, plan: p, cluster: c, atlas: a, members: plan.Members{Machines: p.Machines(), Voter: make(map[int]bool)},
-		timeout: 200*time.Millisecond + 2*p.Settings.ElectionTimeout,
-	}
-	for n := 1; n <= p.Nodes; n++ {
-		o.members.Voter[n] = true
-	}
-	return o
+func newOperator(w *netsim.World, p *plan.Plan, c operated, a *plan.Atlas) *operator {
+	return &operator{world: w, cluster: c, atlas: a, timeout: 200*time.Millisecond + 2*p.Settings.ElectionTimeout}
 }
 
 // task is one change in progress.
@@ -56,7 +47,7 @@ type task struct {
 
 // start begins a change that targets a node, and calls done when it took effect.
 func (o *operator) start(f *plan.Fault, target int, done func()) *task {
-	t := &task{operator: o, fault: f, done: done, steps: f.Kind.Steps(o.members, f, target)}
+	t := &task{operator: o, fault: f, done: done, steps: f.Kind.Steps(o.atlas.Members(), f, target)}
 	t.next()
 	return t
 }
@@ -95,17 +86,7 @@ func (t *task) retry(attempt uint64, pause time.Duration) {
 
 // permitted asks the atlas before a step's first request, and records its possible effects.
 func (t *task) permitted() bool {
-	if t.asked {
-		return true
-	}
-	switch s := &t.steps[0]; {
-	case s.Do == plan.Remove || s.Do == plan.Demotion:
-		t.asked = t.atlas.leave(s.Node)
-	case s.Do == plan.Transfer || s.Learner:
-		t.asked = true
-	default:
-		t.asked = t.atlas.enter(s.Node)
-	}
+	t.asked = t.asked || t.atlas.Begin(t.steps[0])
 	return t.asked
 }
 
@@ -143,7 +124,7 @@ func (t *task) send(leader int, attempt uint64) {
 func (t *task) transfer(leader int, attempt uint64) {
 	s := &t.steps[0]
 	to := uint64(s.Node)
-	if s.Node == leader || !t.members.Voter[s.Node] {
+	if s.Node == leader || !t.atlas.Members().Voter[s.Node] {
 		to = 0
 	}
 	t.cluster.TransferLeader(leader, &kvpb.TransferLeaderRequest{ToNode: to}, func(resp *kvpb.TransferLeaderResponse) {
@@ -160,19 +141,7 @@ func (t *task) finish(s *plan.Step) {
 	if t.stopped || len(t.steps) == 0 || s != &t.steps[0] {
 		return
 	}
-	switch s.Do {
-	case plan.Remove:
-		delete(t.members.Voter, s.Node)
-		t.atlas.left(s.Node)
-	case plan.Demotion:
-		t.members.Voter[s.Node] = false
-		t.atlas.left(s.Node)
-	case plan.Add, plan.Promotion:
-		t.members.Voter[s.Node] = !s.Learner
-		if !s.Learner {
-			t.atlas.entered(s.Node)
-		}
-	}
+	t.atlas.Finish(*s)
 	t.steps = t.steps[1:]
 	t.attempt++
 	t.made++

@@ -67,7 +67,7 @@ func (s *scripted) TransferLeader(number int, req *kvpb.TransferLeaderRequest, r
 // operate runs one change on a scripted cluster of three nodes and a spare for a minute.
 func operate(c *scripted, f *plan.Fault, target int, p *plan.Plan) (o *operator, done int) {
 	w := netsim.New(1, netsim.Config{})
-	o = newOperator(w, p, c, newAtlas(p))
+	o = newOperator(w, p, c, plan.NewAtlas(p))
 	o.start(f, target, func() { done++ })
 	w.RunUntil(env.Instant(time.Minute))
 	return o, done
@@ -115,7 +115,7 @@ func TestTheOperatorAsksUntilItIsDone(t *testing.T) {
 	o, done := operate(s, &plan.Fault{Kind: plan.RemoveNode}, 3, three)
 	require.Len(t, s.log, 5)
 	require.Equal(t, 1, done)
-	require.False(t, o.members.Has(3))
+	require.False(t, o.atlas.Members().Has(3))
 
 	s = &scripted{leader: 1, answers: []answer{{code: kvpb.Code_OK, leader: 1}, {code: kvpb.Code_UNAVAILABLE}, {code: kvpb.Code_OK, leader: 2}}}
 	_, done = operate(s, &plan.Fault{Kind: plan.TransferLeader}, 2, three)
@@ -143,7 +143,7 @@ func TestTheOperatorHoldsBack(t *testing.T) {
 
 	s = &scripted{leader: 2, answers: []answer{{lost: true}}}
 	w := netsim.New(1, netsim.Config{})
-	task := newOperator(w, three, s, newAtlas(three)).start(&plan.Fault{Kind: plan.Demote}, 3, func() { t.Fatal("done") })
+	task := newOperator(w, three, s, plan.NewAtlas(three)).start(&plan.Fault{Kind: plan.Demote}, 3, func() { t.Fatal("done") })
 	w.RunUntil(env.Instant(time.Second))
 	asked := len(s.log)
 	require.Greater(t, asked, 1)

@@ -7,23 +7,18 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
-// maxTriggerTimeouts is how many election timeouts a fault waits for its trigger at most. It never
-// waits for more than half of the time until healing.
-const maxTriggerTimeouts = 20
-
 // await begins a fault when its trigger occurs, or when it has waited too long.
 func (n *nemesis) await(f *plan.Fault) {
-	now, timeout := time.Duration(n.world.Now()), n.plan.Settings.ElectionTimeout
-	if f.During == "" || now >= f.At+min(maxTriggerTimeouts*timeout, (n.plan.HealAt-f.At)/2) {
+	if f.During == "" || time.Duration(n.world.Now()) >= n.plan.TriggerDeadline(f) {
 		n.begin(f, 0)
 		return
 	}
 	concerned := n.triggered(f.During)
 	if concerned == 0 {
-		n.world.After(max(timeout/50, 100*time.Microsecond), func() { n.await(f) })
+		n.world.After(n.plan.TriggerInterval(), func() { n.await(f) })
 		return
 	}
-	n.evidence.Add("faults in a chosen moment", 1)
+	n.evidence.Add(plan.CounterTriggered, 1)
 	if !f.Concerned {
 		concerned = 0
 	}

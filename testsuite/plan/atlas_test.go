@@ -1,12 +1,10 @@
-package run
+package plan
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
-
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // worlds are all sets of voters that may be in effect, as bit sets.
@@ -57,14 +55,14 @@ func (w worlds) requireSafe(t *rapid.T, lost map[int]bool) {
 }
 
 // Goal: whatever the atlas permits, and whichever of the pending changes take effect, most voters
-// keep their copy (RUN-4). Method: rapid, against a model with all possible sets of voters.
+// keep their copy (PLAN-5). Method: rapid, against a model with all possible sets of voters.
 func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		p := &plan.Plan{Nodes: rapid.IntRange(1, 5).Draw(rt, "nodes"), Spares: 1}
+		p := &Plan{Nodes: rapid.IntRange(1, 5).Draw(rt, "nodes"), Spares: 1}
 		if p.Nodes >= 3 && rapid.Bool().Draw(rt, "dead") {
 			p.StayDead = []int{1}
 		}
-		a, all, lost := newAtlas(p), worlds{}, make(map[int]bool)
+		a, all, lost := NewAtlas(p), worlds{}, make(map[int]bool)
 		for _, n := range p.StayDead {
 			lost[n] = true
 		}
@@ -74,26 +72,26 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 			n := rapid.IntRange(1, p.Machines()).Draw(rt, "node")
 			switch rapid.SampledFrom([]string{"lose", "leave", "left", "enter", "entered"}).Draw(rt, "step") {
 			case "lose":
-				if a.lose(n) {
+				if a.Lose(n) {
 					lost[n] = true
 				}
 			case "leave":
-				if a.leave(n) {
+				if a.Begin(Step{Do: Remove, Node: n}) {
 					leaving[n]++
 				}
 			case "enter":
-				if a.enter(n) {
+				if a.Begin(Step{Do: Add, Node: n}) {
 					entering[n]++
 				}
 			case "left":
 				if leaving[n] > 0 {
-					a.left(n)
+					a.Finish(Step{Do: Remove, Node: n})
 					all.keep(n, false)
 					leaving[n]--
 				}
 			case "entered":
 				if entering[n] > 0 {
-					a.entered(n)
+					a.Finish(Step{Do: Add, Node: n})
 					all.keep(n, true)
 					entering[n]--
 				}
@@ -107,21 +105,41 @@ func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
 // Goal: the atlas does not forbid too much. Method: what must be permitted with three nodes, and
 // what must not.
 func TestTheAtlasAllowsWhatIsSurvived(t *testing.T) {
-	a := newAtlas(&plan.Plan{Nodes: 3, Spares: 1})
-	require.True(t, a.lose(1))
-	require.True(t, a.lose(1), "again")
-	require.False(t, a.lose(2))
-	require.False(t, a.leave(2))
-	require.True(t, a.leave(1))
-	a.left(1)
-	require.True(t, a.lose(1), "it is none of the voters")
-	require.False(t, a.lose(2))
-	require.True(t, a.enter(4))
-	require.False(t, a.lose(2), "not yet a voter")
-	a.entered(4)
-	require.True(t, a.lose(2))
-	a.spared(2)
-	require.True(t, a.leave(2))
-	require.True(t, a.enter(1), "two good ones remain")
-	require.False(t, a.leave(3))
+	a := NewAtlas(&Plan{Nodes: 3, Spares: 1})
+	require.True(t, a.Lose(1))
+	require.True(t, a.Lose(1), "again")
+	require.False(t, a.Lose(2))
+	require.False(t, a.Begin(Step{Do: Remove, Node: 2}))
+	require.True(t, a.Begin(Step{Do: Remove, Node: 1}))
+	a.Finish(Step{Do: Remove, Node: 1})
+	require.True(t, a.Lose(1), "it is none of the voters")
+	require.False(t, a.Lose(2))
+	require.True(t, a.Begin(Step{Do: Add, Node: 4}))
+	require.False(t, a.Lose(2), "not yet a voter")
+	a.Finish(Step{Do: Add, Node: 4})
+	require.True(t, a.Lose(2))
+	a.Spare(2)
+	require.True(t, a.Begin(Step{Do: Remove, Node: 2}))
+	require.True(t, a.Begin(Step{Do: Add, Node: 1}), "two good ones remain")
+	require.False(t, a.Begin(Step{Do: Remove, Node: 3}))
+}
+
+func TestTheAtlasKnowsTheMembers(t *testing.T) {
+	a := NewAtlas(&Plan{Nodes: 3, Spares: 2})
+	before := a.Members()
+	for _, step := range []Step{
+		{Do: Add, Node: 4, Learner: true},
+		{Do: Add, Node: 5, Learner: true},
+		{Do: Promotion, Node: 5},
+		{Do: Demotion, Node: 1},
+		{Do: Remove, Node: 2},
+		{Do: Transfer},
+	} {
+		require.True(t, a.Begin(step))
+		a.Finish(step)
+	}
+	require.Equal(t, map[int]bool{1: false, 3: true, 4: false, 5: true}, a.Members().Voter)
+	require.Equal(t, map[int]bool{1: true, 2: true, 3: true}, before.Voter)
+	require.True(t, a.Lose(4), "a learner")
+	require.False(t, a.Lose(5), "one of two voters")
 }
