@@ -88,7 +88,7 @@ func TestChaosInProcess(t *testing.T) {
 			t.Parallel()
 			r := inprocess.Execute(t, inprocess.Draw(seed), inprocess.Options{})
 			if o := r.Verdict.Outcome; o == verdict.Pass || o == verdict.Vacuous {
-				fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Virtual))
+				fmt.Fprintln(t.Output(), summary.Run(r.Plan, &r.Verdict, r.Took))
 			} else {
 				explainInProcess(t, r)
 			}
@@ -133,7 +133,7 @@ func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 func explainInProcess(t *testing.T, r *inprocess.Result) {
 	dir := filepath.Join(os.TempDir(), "holdfast-runs", fmt.Sprintf("in-process-seed-%d", r.Plan.Seed))
 	repeat := fmt.Sprintf("HOLDFAST_IN_PROCESS=%d go test ./testsuite -run TestChaosInProcess -count 20 -failfast", r.Plan.Seed)
-	t.Errorf("%s\n%s\nrepeat it: %s\nreport: %s\nlogs: %s", summary.Run(r.Plan, &r.Verdict, r.Virtual), strings.Join(r.Verdict.Reasons, "\n"),
+	t.Errorf("%s\n%s\nrepeat it: %s\nreport: %s\nlogs: %s", summary.Run(r.Plan, &r.Verdict, r.Took), strings.Join(r.Verdict.Reasons, "\n"),
 		repeat, filepath.Join(dir, run.ReportFile), filepath.Join(dir, "nodes.log"))
 	require.NoError(t, r.Save(dir, repeat))
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/netsim"
-	"github.com/holdfastdb/holdfast/raft"
+	"github.com/holdfastdb/holdfast/testsuite/cluster"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memfs"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // ClusterName is the name of a run's first cluster.
@@ -116,23 +117,18 @@ func (c *Cluster) Statuses() (all []*kvpb.NodeStatus) {
 
 // Leader returns the node that leads a group in the highest term, or nil.
 func (c *Cluster) Leader(group uint64) *Node {
-	if st, _ := leaderOf(c.Statuses(), group); st != nil {
+	if st, _ := scenario.LeaderOf(c.Statuses(), group); st != nil {
 		return c.Node(int(st.Node))
 	}
 	return nil
 }
 
 // Groups returns the Raft groups of the cluster. The first one takes the requests of operators.
-func (c *Cluster) Groups() []uint64 { return groupsOf(c.Plan) }
-
-// leaderOf returns the status of a group's leader, and of its replica.
-func leaderOf(statuses []*kvpb.NodeStatus, group uint64) (node *kvpb.NodeStatus, replica *kvpb.GroupStatus) {
-	for _, st := range statuses {
-		if g := replicaOf(st, group); g.GetRole() == raft.Leader.String() && g.Term > replica.GetTerm() && st.Failure == "" {
-			node, replica = st, g
-		}
+func (c *Cluster) Groups() (groups []uint64) {
+	for _, id := range cluster.GroupsOf(c.Plan) {
+		groups = append(groups, uint64(id))
 	}
-	return node, replica
+	return groups
 }
 
 // replicaOf returns the status of a node's replica of a group, or nil.

@@ -8,12 +8,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/limit"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/osio"
-	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/server"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
-	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // config returns the configuration with which an operator would start the process. A setting that
@@ -112,15 +110,4 @@ func (n *Node) load() int {
 		}
 	}
 	return idle
-}
-
-func groupsOf(p *plan.Plan) []uint64 {
-	if !p.Sharded() {
-		return []uint64{uint64(node.TheGroup)}
-	}
-	groups := []uint64{placement.MetaGroup}
-	for g := range uint64(p.Sharding.Partitions) {
-		groups = append(groups, g+1)
-	}
-	return groups
 }

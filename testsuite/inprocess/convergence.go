@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/raft"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // convergence compares the statuses that nodes report. At the end it requires that every running
@@ -98,7 +99,7 @@ func (c *convergence) finish(ctx context.Context) error {
 func (c *convergence) lagging(committed map[uint64]uint64) error {
 	statuses := c.look()
 	for _, group := range c.run.Cluster.Groups() {
-		_, leader := leaderOf(statuses, group)
+		_, leader := scenario.LeaderOf(statuses, group)
 		if leader == nil {
 			return fmt.Errorf("group %d has no leader", group)
 		}

@@ -82,7 +82,7 @@ func (f *fault) fail(ops memfs.Op, match func(string) bool, err error, onlyOnce,
 	n := f.node
 	remove := n.Disk.AddHook(func(op memfs.Op, name string) error {
 		p := n.current()
-		if op&ops == 0 || !match(name) || p == nil || f.effects.Add(1) > 1 && onlyOnce {
+		if op&ops == 0 || !match(name) || p == nil || f.AddEffects(1) > 1 && onlyOnce {
 			return nil
 		}
 		p.diskFailed.Store(true)
@@ -97,7 +97,7 @@ func (f *fault) fail(ops memfs.Op, match func(string) bool, err error, onlyOnce,
 	if restart && n.Kill() {
 		f.revive(n)
 	}
-	f.wait()
+	f.Wait()
 	remove()
 	f.revive(n)
 }
@@ -119,7 +119,7 @@ func (f *fault) damage(down bool, do func() string) {
 	}
 	if name := do(); name != "" {
 		n.damaged = true
-		f.hit(true)
+		f.Hit(true)
 		f.Logf("%v: %s is damaged", n, name)
 	}
 }
@@ -133,8 +133,8 @@ func bitRot(f *fault) {
 		}
 		return f.node.Disk.FlipBit(logDir, inLog, true)
 	})
-	f.wait()
-	if running && f.effects.Load() > 0 {
+	f.Wait()
+	if running && f.Effects() > 0 {
 		f.node.Kill()
 	}
 	f.revive(f.node)
@@ -155,11 +155,11 @@ func (f *fault) fuse(counts func(memfs.Op, string) bool, count int64) {
 	remove := f.node.Disk.AddHook(func(op memfs.Op, name string) error {
 		if counts(op, name) && seen.Add(1) == count {
 			f.Logf("%v loses power at an operation on %s", f.node, name)
-			f.hit(f.node.PowerLoss())
+			f.Hit(f.node.PowerLoss())
 		}
 		return nil
 	})
-	f.wait()
+	f.Wait()
 	remove()
 	f.revive(f.node)
 }

@@ -1,7 +1,8 @@
 // Package inprocess executes plans with real servers and real clients in one process: package
 // kv/server with gRPC, TLS, Pebble, the Redis port and the HTTP port, and the clients of package
 // testsuite/clients. They run on a network and on disks in memory (packages memnet and memfs), in
-// the virtual time of testing/synctest. README.md describes the faults and the checks.
+// the virtual time of testing/synctest. Package scenario schedules the faults. README.md describes
+// them and the checks.
 //
 // The seed determines the plan and the Variant, but not the order of goroutines, so a run does not
 // repeat exactly.
@@ -10,8 +11,7 @@
 //
 //	INP-1 A crashed node is cut off from the network and then from its disk, before any of its
 //	      goroutines is stopped. Nothing that it does afterwards has an effect.
-//	INP-2 Faults stay within what a correct cluster must survive: in every configuration that may
-//	      be in effect, a majority keeps its data and returns.
+//	INP-2 Faults stay within what a correct cluster must survive (PLAN-5).
 //	INP-3 A run passes only if each kind of fault in its plan took effect. Kinds that cannot be
 //	      injected are listed in Result.Skipped.
 //	INP-4 A node that fails without cause, panics, does not start or stop, or leaves a goroutine or

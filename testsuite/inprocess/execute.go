@@ -3,10 +3,8 @@ package inprocess
 import (
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -15,8 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/checker/txn"
+	"github.com/holdfastdb/holdfast/checker/report"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -25,7 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/limits"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
-	"github.com/holdfastdb/holdfast/testsuite/run"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // Options configure a run.
@@ -40,68 +37,67 @@ type Options struct {
 
 // Result is a finished run.
 type Result struct {
-	Plan *plan.Plan
-	// Restored is the plan of the cluster that a backup was restored into, or nil. If it is set,
-	// the history, the course and the log belong to that cluster.
-	Restored *plan.Plan
-	Variant  Variant
-	Verdict  verdict.Verdict
-	// History and Linear are nil if the clients could not be created. Transactions is nil if the
-	// run had none.
-	History      *history.History
-	Linear       *linear.Result
-	Transactions *txn.Result
-	// Virtual is how long the run took in virtual time, without the shutdown.
-	Virtual time.Duration
-	// Skipped describes the parts of the plan that were not executed.
-	Skipped []string
+	scenario.Result
+	Variant Variant
 	// Calls says whether a gRPC method or a Redis command has succeeded at least once. It has the
 	// full name of each method that was called, and "Redis NAME" for each command that is known.
 	Calls map[string]bool
-	// Course has the states of the nodes and the faults, for a report.
-	Course *events.Log
-	// Log has the logs of all nodes, the faults and the violations, in the order of virtual time.
-	Log string
+}
+
+// Save writes the run to a directory. repeat is the command that executes the plan again.
+func (r *Result) Save(dir, repeat string) error {
+	return r.Result.Save(dir, scenario.Page{
+		Title:  "in-process run",
+		Facts:  []report.Fact{{Name: "virtual time", Value: r.Took.Round(time.Millisecond).String()}},
+		Replay: []report.Replay{{Command: repeat, Shows: "Executes the plan again. Goroutines are scheduled differently each time."}},
+	})
 }
 
 // Execute runs a plan and checks it. It does not fail the test if it finds a violation. It must not
 // be called inside a bubble of testing/synctest.
 func Execute(t *testing.T, p *plan.Plan, o Options) *Result {
-	first, backup := executeOne(t, p, o, nil)
-	if p.Restored == nil || backup == nil || !run.Sound(&first.Verdict) {
-		return first
+	if o.Variant == nil {
+		o.Variant = new(DrawVariant(p.Seed))
 	}
-	o.Variant = &first.Variant
-	res, _ := executeOne(t, p.Restored, o, backup)
-	res.Plan, res.Restored, res.Virtual = p, p.Restored, first.Virtual+res.Virtual
-	res.Skipped = slices.Compact(slices.Sorted(slices.Values(slices.Concat(first.Skipped, res.Skipped))))
-	for name, succeeded := range first.Calls {
-		res.Calls[name] = res.Calls[name] || succeeded
-	}
-	res.Verdict = run.WithRestored(&first.Verdict, &res.Verdict)
-	return res
+	calls := map[string]bool{}
+	// WithRestore only passes on the errors of the function.
+	res, _ := scenario.WithRestore(p, func(p *plan.Plan, restore *clients.Backup) (*scenario.Result, error) {
+		e := executeOne(t, p, o, restore)
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		for name, succeeded := range e.calls {
+			calls[name] = calls[name] || succeeded
+		}
+		res := &scenario.Result{Plan: p, Took: e.virtual, Observations: e.seen}
+		res.Course, res.Log, res.Backup = e.course, e.journal.String(), e.backup
+		res.Verdict, res.Differences = e.Judge()
+		return res, nil
+	})
+	return &Result{Result: *res, Variant: *o.Variant, Calls: calls}
 }
 
-// executeOne runs one cluster, and returns one of its backups or nil. If restore is not nil, it is
-// restored before the workloads start.
-func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) (*Result, *clients.Backup) {
+// executeOne runs one cluster. If restore is not nil, it is restored before the workloads start.
+func executeOne(t *testing.T, p *plan.Plan, o Options, restore *clients.Backup) *execution {
 	for attempt := 1; ; attempt++ {
-		e := &execution{Run: &Run{Plan: p, Variant: DrawVariant(p.Seed), course: events.NewLog(events.DefaultLimit)}, options: o, restore: restore}
-		e.calls = map[string]bool{}
-		if o.Variant != nil {
-			e.Variant = *o.Variant
-		}
+		r := &Run{Plan: p, Variant: *o.Variant, course: events.NewLog(events.DefaultLimit), calls: map[string]bool{}}
+		e := &execution{Run: r, options: o, restore: restore}
 		stuck, frozen := inBubble(t, e.execute)
 		e.removeTempDirs(t)
+		// A frozen run has no history, since its clients cannot be asked for it.
 		switch {
 		case frozen == nil:
-			if stuck != nil && len(e.found.Violations) == 0 {
-				e.found.Violations = append(e.found.Violations, *verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
+			if stuck != nil && !e.Violated() {
+				e.Violate(verdict.Violationf(OracleShutdown, "goroutines", "%v\n%s", stuck, e.leftovers))
 			}
-			return e.result(), e.backup
-		case !frozen.inLibrary() || attempt == maxAttempts:
-			return e.frozenResult(frozen), nil
+			e.checkClients()
+		case !frozen.inLibrary():
+			e.Violate(verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", frozen))
+		case attempt < maxAttempts:
+			continue
+		default:
+			e.Undecided("virtual time has stopped for a library's mutex:\n%v", frozen)
 		}
+		return e
 	}
 }
 
@@ -127,6 +123,7 @@ type execution struct {
 	// restore is the backup to restore at the beginning.
 	restore *clients.Backup
 	virtual time.Duration
+	seen    scenario.Observations
 	// leftovers has the stacks of the goroutines that remained after the shutdown.
 	leftovers string
 }
@@ -152,12 +149,14 @@ func (e *execution) execute() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	e.prepare(cancel)
-	n := newNemesis(e.Run)
+	n := &nemesis{Run: e.Run, links: newLinks(e.Run), operator: newOperator(e.Run)}
+	faults := scenario.NewExecutor(e.Plan, n.engine(), &e.Record)
 	var err error
-	if e.workloads, err = clients.New(ctx, e.clientsConfig(n)); err != nil {
+	if e.workloads, err = clients.New(ctx, e.clientsConfig(faults)); err != nil {
 		e.Undecided("%v", err)
 	} else {
-		e.play(ctx, n)
+		n.workloads = e.workloads
+		e.play(ctx, n, faults)
 	}
 	e.virtual = e.Now()
 	e.shutDown(n)
@@ -190,6 +189,12 @@ func (e *execution) prepare(abort context.CancelFunc) {
 	for _, name := range e.Plan.Limits.Names() {
 		e.Count(limits.Counter(name), 0)
 	}
+	if e.Plan.Quirks != (plan.Quirks{}) {
+		e.Skipped("quirks", "only simulated machines have them")
+	}
+	if e.Plan.Network.Duplicate > 0 {
+		e.Skipped("duplication of messages", "connections deliver each byte once")
+	}
 	add := func(name string, newActivity func(*Run) *Activity) {
 		if a := newActivity(e.Run); a != nil {
 			e.activities = append(e.activities, namedActivity{name, a})
@@ -203,9 +208,9 @@ func (e *execution) prepare(abort context.CancelFunc) {
 	}
 }
 
-func (e *execution) clientsConfig(n *nemesis) clients.Config {
+func (e *execution) clientsConfig(faults *scenario.Executor) clients.Config {
 	return clients.Config{
-		Plan: e.Plan, UnderFault: n.underFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
+		Plan: e.Plan, UnderFault: faults.UnderFault, RedisReplied: e.noteRedisReply, Header: history.Header{Source: "in-process", Clock: "virtual"},
 		Backups: endsWithRestore(e.Run), Upgraded: e.upgraded.Load,
 		Connect: func(number int) client.Config { return e.Clients[number-1].Config() },
 		DialRedis: func(ctx context.Context, client, node int) (net.Conn, error) {
@@ -240,26 +245,23 @@ func (e *execution) begin(ctx context.Context, begun chan struct{}) (wait func(c
 }
 
 // play attacks and heals the cluster, and lets the clients and the activities finish.
-func (e *execution) play(ctx context.Context, n *nemesis) {
+func (e *execution) play(ctx context.Context, n *nemesis, faults *scenario.Executor) {
 	go e.Cluster.Each(n.revive)
 	restored := make(chan struct{})
 	begun := e.begin(ctx, restored)
 	sleep.For(ctx, -e.Now())
-	attack, heal := context.WithDeadline(ctx, e.began.Add(e.Plan.HealAt))
-	defer heal()
 	monitoring, endMonitoring := context.WithCancel(ctx)
-	var attackers, monitors sync.WaitGroup
+	var attackers []func(context.Context)
+	var monitors sync.WaitGroup
 	for _, a := range e.activities {
 		if a.Attack != nil {
-			attackers.Go(func() { a.attackAfter(attack, restored) })
+			attackers = append(attackers, func(ctx context.Context) { a.attackAfter(ctx, restored) })
 		}
 		if a.Monitor != nil {
 			monitors.Go(func() { a.Monitor(monitoring) })
 		}
 	}
-	n.attack(ctx, attack, e.workloads)
-	attackers.Wait()
-	n.heal()
+	faults.Run(ctx, attackers...)
 	monitors.Go(func() { n.supervise(monitoring) })
 	e.bounded(ctx, "restore", begun)
 	e.bounded(ctx, "clients", e.workloads.Finish)
@@ -316,7 +318,7 @@ func (e *execution) await(what string, closeIt func()) {
 
 // shutDown stops all nodes gracefully, and waits for their goroutines (INP-4).
 func (e *execution) shutDown(n *nemesis) {
-	n.close()
+	n.operator.close()
 	for _, c := range e.clusters {
 		c.Each(func(node *Node) {
 			if node.brakes.applied() {
@@ -340,32 +342,11 @@ func (e *execution) shutDown(n *nemesis) {
 	e.leftovers = bubbleStacks()
 }
 
-// frozenResult returns the result of a run whose goroutines will never continue. It has no history,
-// since the clients cannot be asked for it.
-func (e *execution) frozenResult(f freeze) *Result {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	found := e.found
-	if f.inLibrary() {
-		found.Undecided = append(found.Undecided, "virtual time has stopped for a library's mutex:\n"+f.String())
-	} else {
-		found.Violations = append(found.Violations, *verdict.Violationf(OracleDeadlock, "mutex", "all goroutines are blocked, and these wait for a mutex:\n%v", f))
-	}
-	return &Result{Plan: e.Plan, Variant: e.Variant, Verdict: verdict.Judge(found), Course: e.course, Log: e.journal.String(), Calls: maps.Clone(e.calls)}
-}
-
-func (e *execution) result() *Result {
-	res := &Result{Plan: e.Plan, Variant: e.Variant, Virtual: e.virtual, Course: e.course, Log: e.journal.String(), Skipped: e.skipped, Calls: e.calls}
-	slices.Sort(res.Skipped)
-	all := e.found
+// checkClients checks what the clients saw.
+func (e *execution) checkClients() {
 	if e.workloads != nil {
 		checked := e.workloads.Check()
-		res.History, res.Linear, res.Transactions = checked.History, checked.Linear, checked.Transactions
-		all.Violations = append(all.Violations, checked.Case.Violations...)
-		all.Undecided = append(all.Undecided, checked.Case.Undecided...)
-		all.Requirements = append(all.Requirements, checked.Case.Requirements...)
-		all.Evidence.Merge(&checked.Case.Evidence)
+		e.seen = scenario.Observations{History: checked.History, Linear: checked.Linear, Transactions: checked.Transactions}
+		e.Add(&checked.Case)
 	}
-	res.Verdict = verdict.Judge(all)
-	return res
 }

@@ -90,7 +90,26 @@ func TestFaultsWithoutEffectAreNoticed(t *testing.T) {
 	p.Sharding = &plan.Sharding{Partitions: 1, Replicas: 1, ReportEvery: 100 * time.Millisecond, DeadAfter: time.Minute, MaxMoves: 1}
 	res := executeWith(t, p, nil)
 	requireOutcome(t, verdict.Vacuous, res)
-	require.Equal(t, []string{"faults of kind swap-disks"}, res.Skipped)
+	require.Equal(t, []string{"swap-disks: this run cannot inject it (faults: 1)"}, res.Skipped)
+}
+
+// Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.
+// Method: node 3 misses so much of the log that it receives a Raft snapshot, in many chunks.
+func TestAFaultHitsANodeThatReceivesASnapshot(t *testing.T) {
+	const ms = time.Millisecond
+	p := smallPlan(
+		plan.Fault{At: 100 * ms, For: 1800 * ms, Kind: plan.Kill, Targets: []int{3}},
+		plan.Fault{At: 1800 * ms, For: 100 * ms, Kind: plan.PowerLoss, Targets: []int{1}, During: plan.DuringReception, Concerned: true},
+	)
+	p.HealAt, p.Network.DelayBase = 6*time.Second, 5*ms
+	p.Settings.CompactBytes, p.Settings.SegmentBytes, p.Settings.SnapshotChunkBytes, p.Settings.SnapshotWindow = 500, 4<<10, 64, 1
+	for i := range p.Operations {
+		p.Operations[i].Key = fmt.Sprint("k", i)
+	}
+	res := executeWith(t, p, nil)
+	requireOutcome(t, verdict.Pass, res)
+	require.EqualValues(t, 1, res.Verdict.Evidence.Count(plan.CounterTriggered), res.Log)
+	require.Contains(t, res.Log, "FAULT 2: "+p.Faults[1].Describe(3))
 }
 
 // unsyncedFS is a file system whose files ignore SyncData, with which the log commits.
@@ -196,23 +215,7 @@ func TestAClusterThatDoesNotRecoverViolatesLiveness(t *testing.T) {
 	p.Nodes, p.StayDead = 1, []int{1}
 	res := executeWith(t, p, nil)
 	requireOutcome(t, verdict.Stalled, res)
-	require.Greater(t, res.Virtual, 30*time.Second)
-}
-
-// INP-2
-func TestTheAtlasKeepsAMajorityIntact(t *testing.T) {
-	a := newAtlas(&plan.Plan{Nodes: 3, Spares: 1})
-	require.True(t, a.lose(1))
-	require.True(t, a.lose(1), "the same node")
-	require.False(t, a.lose(2))
-	require.False(t, a.begin(2, false), "one of two voters would be lost")
-	require.True(t, a.begin(4, true))
-	require.False(t, a.begin(2, false), "node 4 may never become a voter")
-	a.finish(4, true)
-	require.True(t, a.begin(1, false))
-	require.False(t, a.lose(2), "node 1 may remain a voter")
-	a.finish(1, false)
-	require.True(t, a.lose(2))
+	require.Greater(t, res.Took, 30*time.Second)
 }
 
 func TestDrawnPlansAreFairAndFullySupported(t *testing.T) {

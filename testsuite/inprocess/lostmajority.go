@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 const (
@@ -116,7 +117,7 @@ func (l *lostMajority) chooseSurvivors() (nodes []*Node) {
 		}
 	}
 	for _, group := range l.run.Cluster.Groups() {
-		_, leader := leaderOf(statuses, group)
+		_, leader := scenario.LeaderOf(statuses, group)
 		l.terms[group] = leader.GetTerm()
 	}
 	l.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })

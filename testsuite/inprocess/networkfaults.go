@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
@@ -116,18 +115,18 @@ func (f *fault) block(routes []memnet.Route, rejects bool, during func()) {
 	before, after := f.links.enforce(&rule{routes, func(_ memnet.Route, l *memnet.Link) {
 		l.Blocked, l.Rejects = true, l.Rejects || rejects
 	}}, during)
-	f.effects.Add(after.Blocked - before.Blocked)
+	f.AddEffects(after.Blocked - before.Blocked)
 }
 
 // cut blocks the links that the kind of fault names. Every third cut rejects connections, which
 // looks like the exit of a process although the node is alive.
 func cut(f *fault) {
 	var routes []memnet.Route
-	for _, l := range f.Kind.Links(f.Fault, f.target(), f.Plan.Machines(), f.Plan.AllClients()) {
+	for _, l := range f.Kind.Links(f.Fault.Fault, f.Target, f.Plan.Machines(), f.Plan.AllClients()) {
 		routes = append(routes, memnet.Route{From: f.address(l.From), To: f.address(l.To)})
 	}
 	rejects := f.Kind != plan.Clog && f.Kind != plan.DeafClient && netsim.Derive(f.Plan.Seed, "inprocess/rejects", uint64(f.At))%3 == 0
-	f.block(routes, rejects, f.wait)
+	f.block(routes, rejects, f.Wait)
 }
 
 func swizzle(f *fault) {
@@ -140,8 +139,8 @@ func swizzle(f *fault) {
 			routes = append(routes, memnet.Route{From: r.To, To: r.From})
 		}
 		wg.Go(func() {
-			if sleep.For(f.lasts, step*time.Duration(out[i])) {
-				f.block(routes, false, func() { sleep.For(f.lasts, step*time.Duration(count-out[i]+back[i]+1)) })
+			if f.Sleep(step * time.Duration(out[i])) {
+				f.block(routes, false, func() { f.Sleep(step * time.Duration(count-out[i]+back[i]+1)) })
 			}
 		})
 	}
@@ -149,8 +148,8 @@ func swizzle(f *fault) {
 }
 
 func throttle(f *fault) {
-	before, after := f.links.enforce(&rule{f.routesFrom(f.node), func(_ memnet.Route, l *memnet.Link) { l.BytesPerSecond = f.Param }}, f.wait)
-	f.effects.Add(after.Writes - before.Writes)
+	before, after := f.links.enforce(&rule{f.routesFrom(f.node), func(_ memnet.Route, l *memnet.Link) { l.BytesPerSecond = f.Param }}, f.Wait)
+	f.AddEffects(after.Writes - before.Writes)
 }
 
 // rankLinks delays half of the links between nodes, by up to one and a half election timeouts.
@@ -164,6 +163,6 @@ func rankLinks(f *fault) {
 	routes = routes[:len(routes)/2]
 	before, after := f.links.enforce(&rule{routes, func(r memnet.Route, l *memnet.Link) {
 		l.Delay += f.Plan.Settings.ElectionTimeout * 3 / 2 * time.Duration(slices.Index(routes, r)+1) / time.Duration(len(routes))
-	}}, f.wait)
-	f.effects.Add(after.Writes - before.Writes)
+	}}, f.Wait)
+	f.AddEffects(after.Writes - before.Writes)
 }

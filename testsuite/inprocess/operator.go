@@ -3,7 +3,6 @@ package inprocess
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -23,7 +22,7 @@ var changes = map[plan.FaultKind]func(*fault){
 	plan.Drain: func(f *fault) {
 		f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_DRAIN})
 		if f.Param == 1 {
-			f.wait()
+			f.Wait()
 			f.manage(&kvpb.ManageNodeRequest{Action: kvpb.NodeAction_UNDRAIN})
 		}
 	},
@@ -45,17 +44,10 @@ type operator struct {
 
 	mu    sync.Mutex
 	conns map[*Node]*grpc.ClientConn
-	// voter has an entry for each member of an unsharded cluster, according to the finished
-	// changes.
-	voter map[int]bool
 }
 
 func newOperator(r *Run) *operator {
-	o := &operator{run: r, conns: map[*Node]*grpc.ClientConn{}, voter: map[int]bool{}}
-	for number := 1; number <= r.Plan.Nodes; number++ {
-		o.voter[number] = true
-	}
-	return o
+	return &operator{run: r, conns: map[*Node]*grpc.ClientConn{}}
 }
 
 // insist calls try for the current leader until it returns true or ctx ends, and reports which
@@ -101,28 +93,13 @@ func (o *operator) close() {
 	}
 }
 
-func (o *operator) members() plan.Members {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return plan.Members{Machines: o.run.Plan.Machines(), Voter: maps.Clone(o.voter)}
-}
-
-func (o *operator) finished(s plan.Step, voter bool) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.voter[s.Node] = voter
-	if s.Do == plan.Remove {
-		delete(o.voter, s.Node)
-	}
-}
-
 // changeMembers executes the steps of a change of an unsharded cluster.
 func changeMembers(f *fault) {
-	for _, step := range f.Kind.Steps(f.operator.members(), f.Fault, f.target()) {
-		if !sleep.For(f.attack, step.After) || !f.step(step) {
+	for _, step := range f.Kind.Steps(f.Members(), f.Fault.Fault, f.Target) {
+		if !sleep.For(f.Attack, step.After) || !f.step(step) {
 			return
 		}
-		f.hit(true)
+		f.Hit(true)
 	}
 }
 
@@ -130,11 +107,10 @@ func (f *fault) step(s plan.Step) bool {
 	if s.Do == plan.Transfer {
 		return f.transfer(s.Node)
 	}
-	voter := s.Do == plan.Promotion || s.Do == plan.Add && !s.Learner
 	begun := false
-	done := f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	done := f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		req := f.request(s)
-		begun = begun || req != nil && f.atlas.begin(s.Node, voter)
+		begun = begun || req != nil && f.BeginStep(s)
 		if !begun || req == nil {
 			return false
 		}
@@ -142,8 +118,7 @@ func (f *fault) step(s plan.Step) bool {
 		return err == nil && resp.Code == kvpb.Code_OK && resp.Done
 	})
 	if done {
-		f.atlas.finish(s.Node, voter)
-		f.operator.finished(s, voter)
+		f.FinishStep(s)
 	}
 	return done
 }
@@ -170,9 +145,9 @@ func (f *fault) request(s plan.Step) *kvpb.ChangeMembersRequest {
 }
 
 func (f *fault) transfer(to int) bool {
-	return f.operator.insist(f.attack, func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool {
+	return f.operator.insist(f.Attack, func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool {
 		req := new(kvpb.TransferLeaderRequest)
-		if to != leader.Number && f.operator.members().Voter[to] {
+		if to != leader.Number && f.Members().Voter[to] {
 			req.ToNode = uint64(to)
 		}
 		resp, err := c.TransferLeader(ctx, req)
@@ -182,8 +157,8 @@ func (f *fault) transfer(to int) bool {
 
 // manage requests a change of the target in a sharded cluster.
 func (f *fault) manage(req *kvpb.ManageNodeRequest) {
-	req.Node = uint64(f.target())
-	f.hit(f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	req.Node = uint64(f.Target)
+	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		resp, err := c.ManageNode(ctx, req)
 		return err == nil && resp.Code == kvpb.Code_OK
 	}))
@@ -193,8 +168,8 @@ func (f *fault) manage(req *kvpb.ManageNodeRequest) {
 func join(f *fault) {
 	f.joined.Store(f.node, true)
 	f.revive(f.node)
-	f.hit(f.operator.insist(f.attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
+	f.Hit(f.operator.insist(f.Attack, func(ctx context.Context, _ *Node, c kvpb.ClusterClient) bool {
 		resp, err := c.Placement(ctx, &kvpb.PlacementRequest{})
-		return err == nil && slices.ContainsFunc(resp.Nodes, func(n *kvpb.PlacedNode) bool { return n.Node == uint64(f.target()) })
+		return err == nil && slices.ContainsFunc(resp.Nodes, func(n *kvpb.PlacedNode) bool { return n.Node == uint64(f.Target) })
 	}))
 }

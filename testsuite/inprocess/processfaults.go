@@ -28,18 +28,18 @@ var processFaults = map[plan.FaultKind]func(*fault){
 	plan.HangDisk:      hang,
 
 	plan.ClockJump:   func(f *fault) { f.jump(1) },
-	plan.ClockOffset: func(f *fault) { f.jump(1); f.wait(); f.jump(-1) },
+	plan.ClockOffset: func(f *fault) { f.jump(1); f.Wait(); f.jump(-1) },
 	plan.ClockStrobe: strobe,
 	plan.ClockDrift:  drift,
 
 	plan.SilentClient: silenceClient,
-	plan.CrashClient:  func(f *fault) { f.hit(f.workloads.CrashClient(int(f.Param)) == nil) },
+	plan.CrashClient:  func(f *fault) { f.Hit(f.workloads.CrashClient(int(f.Param)) == nil) },
 }
 
 // downtime keeps the target down until the fault is over.
 func (f *fault) downtime(wasRunning bool) {
-	f.hit(wasRunning)
-	f.wait()
+	f.Hit(wasRunning)
+	f.Wait()
 	f.revive(f.node)
 }
 
@@ -57,7 +57,7 @@ func kill(f *fault) {
 			f.Count(CounterGracefulStops, 1)
 		}
 		f.downtime(wasRunning)
-	case <-f.attack.Done():
+	case <-f.Attack.Done():
 		f.node.Kill() // healing does not wait for a slow stop
 		f.downtime(<-stopped)
 	}
@@ -66,7 +66,7 @@ func kill(f *fault) {
 // blackout cuts the power of all nodes at the same virtual time.
 func blackout(f *fault) {
 	for _, n := range f.Cluster.Nodes {
-		f.hit(n.PowerLoss())
+		f.Hit(n.PowerLoss())
 	}
 	order := netsim.NewStream(f.Plan.Seed, "inprocess/blackout", uint64(f.Param)).Perm(len(f.Cluster.Nodes))
 	f.Cluster.Each(func(n *Node) {
@@ -74,7 +74,7 @@ func blackout(f *fault) {
 		if f.Param != 0 {
 			downtime = f.For * time.Duration(order[n.Number-1]) / time.Duration(len(order))
 		}
-		sleep.For(f.lasts, downtime)
+		f.Sleep(downtime)
 		f.revive(n)
 	})
 }
@@ -88,7 +88,7 @@ func pause(f *fault) {
 	}
 	release := f.node.brakes.apply(anyWork, 0)
 	p.net.SetPaused(true)
-	f.hit(true)
+	f.Hit(true)
 	sleep.For(p.alive, min(f.For, f.Plan.HealAt-f.Now()))
 	p.net.SetPaused(false)
 	release()
@@ -98,8 +98,8 @@ func pause(f *fault) {
 func slow(work env.Lane, unit time.Duration) func(*fault) {
 	return func(f *fault) {
 		release := f.node.brakes.apply(work, time.Duration(f.Param)*unit)
-		f.wait()
-		f.effects.Add(release())
+		f.Wait()
+		f.AddEffects(release())
 	}
 }
 
@@ -110,31 +110,31 @@ func hang(f *fault) {
 		lane = env.LaneApply
 	}
 	f.node.brakes.apply(lane, 0)
-	f.wait()
+	f.Wait()
 	for _, b := range f.node.brakes.all() {
-		f.effects.Add(b.hits.Load())
+		f.AddEffects(b.hits.Load())
 	}
 }
 
 func (f *fault) jump(sign int64) {
 	f.node.clock.jump(time.Duration(sign*f.Param) * time.Millisecond)
-	f.hit(true)
+	f.Hit(true)
 }
 
 func strobe(f *fault) {
 	const period = 10 * time.Millisecond
-	for f.lasts.Err() == nil {
+	for f.Lasts.Err() == nil {
 		f.jump(1)
-		sleep.For(f.lasts, period)
+		f.Sleep(period)
 		f.jump(-1)
-		sleep.For(f.lasts, period)
+		f.Sleep(period)
 	}
 }
 
 func drift(f *fault) {
 	f.node.clock.setDrift(f.Param)
-	f.hit(true)
-	f.wait()
+	f.Hit(true)
+	f.Wait()
 	f.node.clock.setDrift(0)
 }
 
@@ -153,7 +153,7 @@ func (c *Cluster) clientDrift() int {
 func silenceClient(f *fault) {
 	machine := f.Clients[f.Param-1].Net
 	machine.SetPaused(true)
-	f.hit(true)
-	f.wait()
+	f.Hit(true)
+	f.Wait()
 	machine.SetPaused(false)
 }

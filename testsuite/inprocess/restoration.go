@@ -105,12 +105,10 @@ func callAccess(ctx context.Context, from *Client, n *Node, req *kvpb.AccessRequ
 	return resp, err
 }
 
-// adopt adds the violations and the evidence of another check to the run.
+// adopt adds what another check has found to the run.
 func (r *Run) adopt(c *verdict.Case) {
 	for i := range c.Violations {
 		r.Report(&c.Violations[i])
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.found.Evidence.Merge(&c.Evidence)
+	r.Add(&verdict.Case{Evidence: c.Evidence, Undecided: c.Undecided})
 }

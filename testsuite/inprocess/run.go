@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess/memnet"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // The oracles of this package. Those that the simulation has too have the same names there.
@@ -38,6 +38,8 @@ const (
 // Run is a run in progress. Activities use it to reach the cluster and to report what they find.
 // Its methods may be called from any goroutine of the run.
 type Run struct {
+	scenario.Record
+
 	Plan    *plan.Plan
 	Variant Variant
 	Net     *memnet.Network
@@ -63,9 +65,7 @@ type Run struct {
 
 	mu       sync.Mutex
 	clusters []*Cluster
-	found    verdict.Case
 	course   *events.Log
-	skipped  []string
 	tempDirs []string
 	calls    map[string]bool
 }
@@ -86,48 +86,8 @@ func (r *Run) Logf(format string, args ...any) { r.journal.add(fmt.Sprintf(forma
 func (r *Run) Report(v *verdict.Violation) {
 	v.At = int64(max(r.Now(), 0))
 	r.Logf("VIOLATION %v", v)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !slices.ContainsFunc(r.found.Violations, func(known verdict.Violation) bool { return known.Fingerprint == v.Fingerprint }) {
-		r.found.Violations = append(r.found.Violations, *v)
-	}
+	r.Violate(v)
 	r.abort()
-}
-
-// Undecided records that a check could not be made, which makes the verdict unknown.
-func (r *Run) Undecided(format string, args ...any) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.found.Undecided = append(r.found.Undecided, fmt.Sprintf(format, args...))
-}
-
-// Count adds to a counter of the evidence.
-func (r *Run) Count(name string, n int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.found.Evidence.Add(name, n)
-}
-
-func (r *Run) counted(name string) int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.found.Evidence.Count(name)
-}
-
-// Require makes the run inconclusive unless a counter is positive at the end.
-func (r *Run) Require(counter, because string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.found.Requirements = append(r.found.Requirements, verdict.Requirement{Counter: counter, AtLeast: 1, Because: because})
-}
-
-// Skip lists a part of the plan that the run does not execute (INP-3).
-func (r *Run) Skip(what string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !slices.Contains(r.skipped, what) {
-		r.skipped = append(r.skipped, what)
-	}
 }
 
 // TempDir returns a new directory on the real disk, which is removed after the run.

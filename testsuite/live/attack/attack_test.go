@@ -2,10 +2,10 @@ package attack
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,10 +13,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfastdb/holdfast/attack/relay"
+	"github.com/holdfastdb/holdfast/checker/events"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/live"
-	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/workload/transactions"
@@ -24,35 +24,16 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// still is a store of which only the state is asked, not a process.
-type still struct {
-	target.Store
-	members, running, paused []uint64
-}
-
-func (s *still) Net() *relay.Net               { return nil }
-func (s *still) Course() *target.Course        { return nil }
-func (s *still) Members() []uint64             { return s.members }
-func (s *still) Running() []uint64             { return s.running }
-func (s *still) Paused() []uint64              { return s.paused }
-func (s *still) Changes(k plan.FaultKind) bool { return k == plan.Wipe }
-func (s *still) Change(context.Context, *plan.Fault, uint64) (func(context.Context) error, error) {
-	return nil, nil
-}
-func (s *still) Wipe(context.Context, uint64) error     { return nil }
-func (s *still) Rejoined(context.Context, uint64) error { return nil }
-
 // ATTACK-4: plans of Draw are valid for the simulation, reproducible, and can be carried out
 // completely.
 func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
-	h := &live.Holdfast{}
+	h, injectors := &live.Holdfast{}, (&nemesis{run: &Run{Store: newActed()}}).engine().Injectors
 	kinds := map[plan.FaultKind]bool{}
 	for seed := range uint64(80) {
 		for _, sharded := range []bool{false, true} {
 			p := Draw(seed, sharded)
 			for _, f := range p.Faults {
-				_, ok := played[f.Kind]
-				require.True(t, ok || h.Changes(f.Kind) || isClientCrash(f), f.Kind)
+				require.True(t, injectors[f.Kind] != nil || h.Changes(f.Kind) || f.Kind == plan.CrashClient, f.Kind)
 				kinds[f.Kind] = true
 			}
 			if seed >= 4 {
@@ -72,22 +53,40 @@ func TestDrawnPlansAreValidAndCanBePlayed(t *testing.T) {
 	}
 }
 
-// Kinds that processes cannot have are skipped and listed, and weaker forms have a remark.
-func TestTranslationListsWhatIsNotPlayed(t *testing.T) {
+// Kinds and triggers that a store cannot have are skipped and listed, and weaker forms have a
+// remark.
+func TestARunListsWhatIsNotPlayed(t *testing.T) {
+	one := []int{1}
 	p := &plan.Plan{
-		HealAt: time.Second, Network: plan.Network{Loss: 0.1},
-		Faults: []plan.Fault{{Kind: plan.Kill}, {Kind: plan.BitRot}, {Kind: plan.PowerLoss}, {Kind: plan.BitRot}, {Kind: plan.AddNode}, {Kind: plan.Wipe}},
+		Nodes: 3, HealAt: time.Second, Network: plan.Network{Loss: 0.1},
+		Faults: []plan.Fault{
+			{Kind: plan.Kill, Targets: one, During: plan.DuringSnapshot},
+			{Kind: plan.BitRot, Targets: one},
+			{At: time.Millisecond, Kind: plan.PowerLoss, Targets: one},
+			{Kind: plan.BitRot, Targets: one},
+			{Kind: plan.Replace, Targets: one},
+		},
 	}
 	transactions.Workload.Add(p, transactions.Transaction{})
-	tr := Translate(p, &still{})
-	require.Len(t, tr.Faults, 3)
-	require.Equal(t, []plan.FaultKind{plan.Kill, plan.PowerLoss, plan.Wipe}, []plan.FaultKind{tr.Faults[0].Kind, tr.Faults[1].Kind, tr.Faults[2].Kind})
-	require.Equal(t, []string{"power-loss: as kill -9, which loses no unsynced data: the syncs of this store are not tracked"}, tr.Differently)
+	res := playFake(t, newActed(), p)
+	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
+	require.Equal(t, []string{"power-loss: as kill -9, which loses no unsynced data: the syncs of this store are not tracked"}, res.Differently)
 	require.Equal(t, []string{
-		"add-node: 1 faults; it cannot be done to processes of this store", "bit-rot: 2 faults; it cannot be done to processes of this store",
+		"bit-rot: this run cannot inject it (faults: 2)",
 		"loss and duplication of single messages: TCP hides the one and cannot do the other",
+		"replace: this run cannot inject it (faults: 1)",
 		"transactions: the clients of this store only have registers",
-	}, tr.Skipped)
+		"trigger snapshot: this store does not report its state, so such faults begin at their planned time",
+	}, res.Skipped)
+
+	dir := t.TempDir()
+	require.NoError(t, res.Write(dir))
+	text, err := os.ReadFile(filepath.Join(dir, run.LiveFile))
+	require.NoError(t, err)
+	var saved struct{ Differently, Skipped []string }
+	require.NoError(t, json.Unmarshal(text, &saved))
+	require.Equal(t, res.Differently, saved.Differently)
+	require.Equal(t, res.Skipped, saved.Skipped)
 }
 
 // Each fault of the network has the same links as in the simulation.
@@ -130,49 +129,89 @@ func TestRulesOfAPlan(t *testing.T) {
 	require.Equal(t, relay.Rule{Hold: relay.HoldBoth}, ruleOf(&plan.Fault{Kind: plan.Clog}, 1))
 }
 
-// ATTACK-3: a disk is lost only while the rest of the cluster is healthy, and members leave only
-// while enough remain.
+// ATTACK-3, PLAN-5
 func TestWhatNoStoreSurvivesIsNotPlayed(t *testing.T) {
-	well := func() (*nemesis, *still) {
-		s := &still{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}}
-		return newNemesis(&Run{Store: s, Plan: &plan.Plan{Nodes: 3, Spares: 1}}), s
+	at := func(ms time.Duration, kind plan.FaultKind, node int) plan.Fault {
+		return plan.Fault{At: ms * time.Millisecond, For: 100 * time.Millisecond, Kind: kind, Targets: []int{node}}
 	}
-	n, s := well()
-	require.True(t, n.mayWipe(1))
-	require.False(t, n.mayWipe(4), "it is no member")
-	s.running = []uint64{1, 2}
-	require.False(t, n.mayWipe(1), "a node is down")
-	n, s = well()
-	s.paused = []uint64{2}
-	require.False(t, n.mayWipe(1), "a node is paused")
-	n, _ = well()
-	n.Begin(plan.Isolate.Name, nil)
-	require.False(t, n.mayWipe(1), "the network is cut")
-	n, _ = well()
-	n.wiped[3] = true
-	require.False(t, n.mayWipe(1), "another disk is being replaced")
-	require.False(t, n.mayChange(&plan.Fault{Kind: plan.AddNode}, 4), "a disk is being replaced")
-
-	n, s = well()
-	require.False(t, n.mayChange(&plan.Fault{Kind: plan.RemoveNode}, 1), "two would stay")
-	require.True(t, n.mayWipe(1))
-	require.True(t, n.mayChange(&plan.Fault{Kind: plan.AddNode}, 4))
-	require.False(t, n.mayWipe(1), "the members are changing")
-	s.members = []uint64{1, 2, 3, 4}
-	require.True(t, n.mayChange(&plan.Fault{Kind: plan.RemoveNode}, 1))
-	require.False(t, n.mayChange(&plan.Fault{Kind: plan.AddNode}, 1), "there is none left to add")
+	const forbidden = ": held back while no cluster could have survived it"
+	for name, c := range map[string]struct {
+		faults   []plan.Fault
+		stayDead []int
+		calls    []string
+		skipped  []string
+	}{
+		"a second disk": {
+			faults: []plan.Fault{at(1, plan.Wipe, 1), at(500, plan.Wipe, 2)},
+			calls:  []string{"wipe 1", "start 1"}, skipped: []string{"wipe" + forbidden},
+		},
+		"a disk, with a node that stays dead": {
+			faults: []plan.Fault{at(1, plan.Wipe, 1)}, stayDead: []int{2},
+			calls: []string{"kill 2"}, skipped: []string{"wipe" + forbidden},
+		},
+		"the disk of a node that is down": {
+			faults: []plan.Fault{at(1, plan.Kill, 1), at(2, plan.Wipe, 1)},
+			calls:  []string{"kill 1", "start 1", "wipe 1", "start 1"},
+		},
+		"a change waits for a new disk": {
+			faults: []plan.Fault{at(1, plan.Wipe, 1), at(2, plan.AddNode, 4)},
+			calls:  []string{"wipe 1", "start 1", "add-node 4"},
+		},
+		"a disk after a change": {
+			faults: []plan.Fault{at(1, plan.AddNode, 4), at(2, plan.Wipe, 1)},
+			calls:  []string{"add-node 4"}, skipped: []string{"wipe: after a change of members or nodes, its target might never get a replica again"},
+		},
+		"too few members": {
+			faults: []plan.Fault{at(1, plan.RemoveNode, 1), at(2, plan.AddNode, 4), at(3, plan.AddNode, 4), at(4, plan.RemoveNode, 1)},
+			calls:  []string{"add-node 4", "remove-node 1"}, skipped: []string{"add-node: no spare node was left", "remove-node: a live run keeps three members"},
+		},
+		"too few voters": {
+			faults: []plan.Fault{at(1, plan.AddNode, 4), at(2, plan.Demote, 1), at(3, plan.Demote, 3)}, stayDead: []int{2},
+			calls: []string{"add-node 4", "demote 1", "kill 2"}, skipped: []string{"demote" + forbidden},
+		},
+	} {
+		s := newActed()
+		res := playFake(t, s, &plan.Plan{Nodes: 3, Spares: 1, HealAt: time.Second, Faults: c.faults, StayDead: c.stayDead})
+		require.Equal(t, c.calls, s.calls, name)
+		require.ElementsMatch(t, c.skipped, res.Skipped, name)
+	}
 }
 
 // ATTACK-1: a kind that should have been played but never took effect makes the run inconclusive.
 func TestEachKindNeedsItsEvidence(t *testing.T) {
-	p := &plan.Plan{HealAt: time.Second, Faults: []plan.Fault{{Kind: plan.Kill}, {Kind: plan.Isolate}}}
-	c := verdict.Case{}
-	c.Requirements = requirements(p, Translate(p, &still{}), &c.Evidence)
-	for _, name := range []string{verdict.CounterAcknowledged, counterFinal, counterPlayed, plan.Kill.Counter(), plan.Isolate.Counter()} {
-		require.Equal(t, verdict.Vacuous, verdict.Judge(c).Outcome, "without %s", name)
-		c.Evidence.Add(name, 1)
+	p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{Kind: plan.Kill, Targets: []int{1}}}}
+	require.Equal(t, verdict.Pass, playFake(t, newActed(), p).Verdict.Outcome)
+	p.Faults = append(p.Faults, plan.Fault{Kind: plan.Isolate, Targets: []int{1}}) // no bytes cross its links
+	require.Equal(t, verdict.Vacuous, playFake(t, newActed(), p).Verdict.Outcome)
+}
+
+// Goal: a fault waits for its trigger in the statuses of real servers, and hits the node concerned.
+// Method: a node is paused when it asks for votes, which it does only once the others are killed.
+func TestFaultsWaitForTheirTrigger(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts processes")
 	}
-	require.Equal(t, verdict.Pass, verdict.Judge(c).Outcome)
+	const ms = time.Millisecond
+	p := DrawRegisters(2, false)
+	p.Nodes, p.Spares, p.HealAt, p.Network, p.Operations = 3, 0, 6*time.Second, plan.Network{FIFO: true}, p.Operations[:20]
+	p.Faults = []plan.Fault{
+		{At: 100 * ms, For: 100 * ms, Kind: plan.Pause, Targets: []int{1}, During: plan.DuringElection, Concerned: true},
+		// Without the other nodes, the election of node 3 does not end.
+		{At: 500 * ms, For: 3 * time.Second, Kind: plan.Kill, Targets: []int{1}},
+		{At: 500 * ms, For: 3 * time.Second, Kind: plan.Kill, Targets: []int{2}},
+	}
+	require.NoError(t, p.Validate())
+	binary, err := live.Build(t.Context(), t.TempDir())
+	require.NoError(t, err)
+	pausedCandidate := func(res *Result) bool {
+		return res.Verdict.Evidence.Count(plan.CounterTriggered) == 1 && slices.ContainsFunc(res.Course.Before(), func(e events.Event) bool {
+			return e.Kind == events.Fault && e.Name == plan.Pause.Name && e.Targets[0] == 3
+		})
+	}
+	res := AtAnyPace(func(scale float64) *Result { return playOnce(t, binary, p, scale) }, pausedCandidate)
+	require.True(t, pausedCandidate(res))
+	require.Empty(t, res.Verdict.Violations)
 }
 
 // playReal plays a plan to a cluster of real servers.
@@ -231,7 +270,7 @@ func TestMembersChangeUnderAttack(t *testing.T) {
 	require.Positive(t, res.Verdict.Evidence.Count(plan.AddNode.Group()))
 	require.Positive(t, res.Verdict.Evidence.Count(counterSeveral))
 	require.Positive(t, res.Verdict.Evidence.Count(counterScans))
-	require.Empty(t, res.Translation.Differently)
+	require.Empty(t, res.Differently)
 	for i := range res.History.Operations {
 		op := &res.History.Operations[i]
 		require.Equal(t, history.OK, op.Outcome, "%s of %s: %s", op.Kind, op.Key, op.Error)

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // clients perform the plan's operations on registers, each at its time, with any store.
@@ -63,13 +64,9 @@ func (r *Run) timeouts() target.Patience {
 	return target.Patience{Operation: max(r.scaled(s.OperationTimeout), leastOperation), Attempt: max(r.scaled(s.AttemptTimeout), leastAttempt)}
 }
 
-func (c *clients) translate() *Translation {
-	t := Translate(c.run.Plan, c.run.Store)
-	t.operations(c.run.Plan, c.all[0].client)
-	return t
-}
+func (c *clients) describe(rec *scenario.Record) { describeClients(rec, c.run.Plan, c.all[0].client) }
 
-func (c *clients) check(res *Result) verdict.Case {
+func (c *clients) check(res *scenario.Observations) verdict.Case {
 	res.History = c.recorder.History(c.run.header())
 	res.Linear = linear.Check(res.History, linear.Options{})
 	found := res.Linear.Case()

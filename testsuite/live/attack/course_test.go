@@ -1,18 +1,13 @@
 package attack
 
 import (
-	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/checker/events"
-	"github.com/holdfastdb/holdfast/checker/report"
-	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
@@ -45,34 +40,12 @@ func requireCourse(t *testing.T, res *Result) {
 	require.Positive(t, count[events.Role])
 }
 
-// acted is a store that does what it is told, in no processes.
-type acted struct {
-	still
-	net    *relay.Net
-	course *target.Course
-	refuse error
-}
-
-func (s *acted) Net() *relay.Net                      { return s.net }
-func (s *acted) Course() *target.Course               { return s.course }
-func (s *acted) Kill(context.Context, uint64) error   { return nil }
-func (s *acted) Start(context.Context, uint64) error  { return nil }
-func (s *acted) Pause(context.Context, uint64) error  { return nil }
-func (s *acted) Resume(context.Context, uint64) error { return nil }
-func (s *acted) Change(context.Context, *plan.Fault, uint64) (func(context.Context) error, error) {
-	return nil, s.refuse
-}
-
 // Goal: the course has each fault with its targets and the number of its effects, and each change
-// with its success. Method: a nemesis over a store that only says yes, or no.
+// with its success. Method: a run against a store that only says yes, or no.
 func TestCourseHasFaultsAndWhatTheyDid(t *testing.T) {
-	synctest.Test(t, testCourseHasFaults)
-}
-
-func testCourseHasFaults(t *testing.T) {
 	for _, refuse := range []error{nil, errors.New("not now")} {
-		s := &acted{still: still{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}}, net: relay.New(nil), course: target.NewCourse(), refuse: refuse}
-		defer s.net.Close()
+		s := newActed()
+		s.refuse = refuse
 		ms := time.Millisecond
 		p := &plan.Plan{Nodes: 3, Spares: 1, HealAt: time.Second, Faults: []plan.Fault{
 			{At: ms, For: 9 * ms, Kind: plan.Kill, Targets: []int{2}},
@@ -80,17 +53,16 @@ func testCourseHasFaults(t *testing.T) {
 			{At: 3 * ms, For: 9 * ms, Kind: plan.Blackout},
 			{At: 4 * ms, For: 9 * ms, Kind: plan.Split, Targets: []int{3, 1}},
 			{At: 5 * ms, Kind: plan.AddNode, Targets: []int{4}},
-			{At: 6 * ms, For: time.Minute, Kind: plan.Pause, Targets: []int{1}},
+			{At: 20 * ms, For: time.Minute, Kind: plan.Pause, Targets: []int{1}},
 		}}
-		n := newNemesis(&Run{Store: s, Plan: p, Scale: 1, Patience: time.Minute, Log: t.Logf})
-		n.play(t.Context(), p.Faults)
+		res := playFake(t, s, p)
 		type fault struct {
 			kind    events.Kind
 			targets []int
 			bit     uint64
 		}
 		got, byNumber, healed := map[string]fault{}, map[int]string{}, 0
-		for _, e := range s.course.End().Before() {
+		for _, e := range res.Course.Before() {
 			switch e.Kind {
 			case events.Fault, events.Change:
 				byNumber[e.Fault] = e.Name
@@ -109,19 +81,14 @@ func testCourseHasFaults(t *testing.T) {
 			added = 0
 		}
 		require.Equal(t, map[string]fault{
-			"kill": {events.Fault, []int{2}, 1}, "isolate": {events.Fault, []int{3}, 0}, "blackout": {events.Fault, nil, 3},
+			"kill": {events.Fault, []int{2}, 1}, "isolate": {events.Fault, []int{3}, 0}, "blackout": {events.Fault, nil, 2},
 			"split": {events.Fault, []int{1, 3}, 0}, "add-node": {events.Change, []int{4}, added}, "pause": {events.Fault, []int{1}, 1},
 		}, got)
 		require.Equal(t, 1, healed)
 	}
 }
 
-// The report lists the differences from the plan, by kind.
-func TestReportSaysWhatWasNotPlayed(t *testing.T) {
-	tr := &Translation{Differently: []string{"split: as a cut between nodes"}, Skipped: []string{"bit-rot: 2 faults; it cannot be done"}}
-	require.Equal(t, []report.Fact{
-		{Name: "split", Value: "played differently: as a cut between nodes"}, {Name: "bit-rot", Value: "not played: 2 faults; it cannot be done"},
-	}, tr.section().Facts)
+func TestOnlyRunsOfHoldfastCanBeSimulated(t *testing.T) {
 	for store, commands := range map[string]int{nameOfHoldfast: 4, "careless": 1} {
 		list := (&Result{Store: store}).commands("runs/x")
 		require.Len(t, list, commands, "the simulation knows one store only")

@@ -1,14 +1,12 @@
 // Package attack executes a plan against a store of real processes, and checks what the clients
 // saw.
 //
-// The plan's times are scaled (Run.Scale), and its faults translated (Translate): kills, pauses,
-// power losses, cut and stalled links, changes of members and lost disks are carried out. Kinds
-// that need a simulated disk, clock or lane are skipped and listed, and so is whatever is done in a
-// weaker form. Half of the network faults stall links, as a partition does; the others reset
-// connections, as a firewall does.
-//
-// The faults are applied by the Executor of package attack/nemesis, as in `holdfast attack`. This
-// package adds the translation of plans and the faults that need an operator.
+// Package scenario schedules the faults, with the plan's times scaled (Run.Scale). This package has
+// the injectors: kills, pauses, power losses, cut and stalled links, changes of members and lost
+// disks. They apply the faults with the Executor of package attack/nemesis, as `holdfast attack`
+// does. Kinds that need a simulated disk, clock or lane are skipped and listed, and so is whatever
+// is done in a weaker form. Half of the network faults stall links, as a partition does; the others
+// reset connections, as a firewall does.
 //
 // Invariants:
 //
@@ -18,11 +16,11 @@
 //	          as PROC-2 says.
 //	ATTACK-2  Time decides nothing: if clients do not succeed after healing within Run.Patience,
 //	          if partitions still move, or if a node cannot be started, the verdict is unknown.
-//	ATTACK-3  Only what a correct store survives is done: a disk is wiped only while all other
-//	          members are up and connected, no other disk is being replaced, and no change of
-//	          members was begun; a node is removed only while three others remain.
+//	ATTACK-3  Changes of members and replacements of disks happen one at a time, and only if the
+//	          cluster must survive them (PLAN-5). No disk is wiped after a change of members, and
+//	          a node is removed only while three others remain.
 //	ATTACK-4  A plan of Draw is valid for the simulation as well, so that the same violation can
 //	          be sought there.
 //	ATTACK-5  A power loss takes effect only if it killed a node whose writes were seen by the
-//	          tracking. Where nothing can be tracked it is a kill, and the translation says why.
+//	          tracking. Where nothing can be tracked it is a kill, and the run says why.
 package attack

@@ -73,7 +73,7 @@ func drawWorkloads(p *plan.Plan, except string) {
 			ensure(p, s, w, attempts)
 		}
 	}
-	p.Faults = append(faults, slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return !isClientCrash(f) })...)
+	p.Faults = append(faults, slices.DeleteFunc(p.Faults, func(f plan.Fault) bool { return f.Kind != plan.CrashClient })...)
 	for range pick(s, 0, 0, 1, 3) {
 		at := time.Duration(s.Int64N(int64(p.HealAt))).Round(time.Millisecond)
 		p.Faults = append(p.Faults, plan.Fault{At: at, Kind: plan.CrashClient, Param: 1 + s.Int64N(int64(p.Clients))})

@@ -8,191 +8,142 @@ import (
 	"time"
 
 	faults "github.com/holdfastdb/holdfast/attack/nemesis"
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
-// nemesis translates the faults of a plan into actions of the executor, whose errors make the
-// verdict unknown. Changes of members, which may take long, run beside the executor's timeline.
+// nemesis has the injectors of a live run. They act on the store through an executor of package
+// attack/nemesis, whose errors make the verdict unknown.
 type nemesis struct {
-	*faults.Executor
 	run   *Run
 	nodes []uint64 // all that there may be
 
-	changes chan *plan.Fault
-	lane    sync.WaitGroup
-
+	// mu serializes the actions of the executor.
 	mu sync.Mutex
-	// changing: some change of members was begun. wiped are nodes whose disk is being replaced.
-	changing bool
-	wiped    map[uint64]bool
+	*faults.Executor
+
+	// operator holds a token during each change of members and each replacement of a disk. Its
+	// holder may access changed, which is set once a change was begun.
+	operator chan struct{}
+	changed  bool
 }
 
-// newNemesis returns a nemesis whose timeline starts now.
-func newNemesis(r *Run) *nemesis {
+// newNemesis returns a nemesis whose timeline starts now, and applies the plan's delays.
+func newNemesis(ctx context.Context, r *Run) *nemesis {
 	t := faults.Target{Nodes: r.Store, Network: r.Store.Net()}
 	t.Power, _ = r.Store.(faults.Power)
-	n := &nemesis{
-		Executor: faults.NewExecutor(t, r.Store.Course()),
-		run:      r, changes: make(chan *plan.Fault, len(r.Plan.Faults)), wiped: map[uint64]bool{},
-	}
+	n := &nemesis{Executor: faults.NewExecutor(t, nil), run: r, operator: make(chan struct{}, 1)}
 	for id := range uint64(r.Plan.Machines()) {
 		n.nodes = append(n.nodes, id+1)
 	}
 	n.Baseline = baseline(r.Plan, n.nodes)
+	n.Run(ctx, 0)
 	return n
 }
 
-// play carries out the faults until it is time to heal, and heals.
-func (n *nemesis) play(ctx context.Context, list []plan.Fault) {
-	n.lane.Go(func() { n.changeMembers(ctx) })
-	for i, f := range list {
-		n.after(f.At, func(ctx context.Context) { n.begin(ctx, f, i) })
+// engine describes the store to package scenario.
+func (n *nemesis) engine() scenario.Engine {
+	store := n.run.Store
+	e := scenario.Engine{
+		Began: time.Now(), Scale: n.run.Scale, Leader: store.Leader, Heal: n.heal, Event: store.Course().Add, Logf: n.logf,
+		Injectors: map[plan.FaultKind]scenario.Injector{
+			plan.Kill: n.kill, plan.Pause: n.pause, plan.PowerLoss: n.powerLoss, plan.Blackout: n.blackout,
+			plan.Isolate: n.cut, plan.Split: n.cut, plan.OneWay: n.cut, plan.Bridge: n.cut, plan.Ring: n.cut, plan.Clog: n.cut,
+		},
 	}
-	n.Run(ctx, n.run.scaled(n.run.Plan.HealAt))
-	n.heal(ctx)
-}
-
-// after schedules an action at a time of the plan.
-func (n *nemesis) after(at time.Duration, do func(context.Context)) { n.At(n.run.scaled(at), do) }
-
-func (n *nemesis) begin(ctx context.Context, f plan.Fault, number int) {
-	if f.Kind.Changes() {
-		n.changes <- &f
-		return
-	}
-	hit := n.hitBy(ctx, &f)
-	if f.Kind == plan.Wipe && !n.mayWipe(hit) {
-		f.At += postponed
-		n.after(f.At, func(ctx context.Context) { n.begin(ctx, f, number) })
-		return
-	}
-	n.run.Log("%8s  %s %s", n.clock(), f.Kind, describeTargets(&f, hit))
-	a := n.Begin(f.Kind.Name, f.Hits(int(hit)))
-	a.Ended = func(context.Context) {
-		if a.Effects > 0 {
-			n.count(f.Kind)
+	if changer, ok := store.(target.Changer); ok {
+		for _, kind := range plan.Kinds() {
+			switch {
+			case kind == plan.Wipe && changer.Changes(kind):
+				e.Injectors[kind] = n.wipe
+			case kind.Changes() && changer.Changes(kind):
+				e.Injectors[kind] = n.change
+			}
 		}
 	}
-	switch {
-	case f.Kind.Links != nil:
-		n.Disturb(a, linksOf(&f, hit, len(n.nodes)), ruleOf(&f, number))
-	case f.Kind == plan.Pause:
-		n.Pause(ctx, a, hit)
-	case f.Kind == plan.Blackout:
-		n.losePower(ctx, a, n.run.Store.Members())
-		n.restartOneByOne(&f, a.Killed)
-	case f.Kind == plan.PowerLoss:
-		n.losePower(ctx, a, []uint64{hit})
-	case f.Kind == plan.Wipe:
-		n.wipe(ctx, a, hit)
-	default:
-		n.Kill(ctx, a, hit)
+	if nodes, ok := store.(reporting); ok {
+		e.Statuses = func(ctx context.Context) []*kvpb.NodeStatus { return statuses(ctx, nodes) }
 	}
-	n.after(f.At+f.For, func(ctx context.Context) { n.End(ctx, a) })
+	return e
 }
 
-// hitBy returns the node at which a fault is aimed, or 0.
-func (n *nemesis) hitBy(ctx context.Context, f *plan.Fault) uint64 {
-	if f.Leader {
-		if leader := n.run.Store.Leader(ctx); leader != 0 {
-			return leader
-		}
-	}
-	if len(f.Targets) == 0 {
-		return 0
-	}
-	return uint64(f.Targets[0])
+// reporting is a store whose nodes report their status as those of Holdfast do.
+type reporting interface {
+	// Up returns the members that run and are not paused.
+	Up() []uint64
+	Status(ctx context.Context, id uint64) (*kvpb.NodeStatus, error)
 }
 
-func describeTargets(f *plan.Fault, hit uint64) string {
-	switch {
-	case len(f.Targets) > 1:
-		return fmt.Sprint(f.Targets)
-	case hit == 0:
-		return ""
+// statuses asks all nodes at once, and leaves out those that do not respond.
+func statuses(ctx context.Context, nodes reporting) []*kvpb.NodeStatus {
+	ids := nodes.Up()
+	all := make([]*kvpb.NodeStatus, len(ids))
+	var wg sync.WaitGroup
+	for i, id := range ids {
+		wg.Go(func() {
+			if st, err := nodes.Status(ctx, id); err == nil {
+				all[i] = st
+			}
+		})
 	}
-	return fmt.Sprintf("node %d", hit)
+	wg.Wait()
+	return slices.DeleteFunc(all, func(st *kvpb.NodeStatus) bool { return st == nil })
 }
 
-func (n *nemesis) clock() string { return n.Elapsed().Round(time.Millisecond).String() }
+func (n *nemesis) logf(format string, args ...any) {
+	n.run.Log("%8s  %s", n.Elapsed().Round(time.Millisecond), fmt.Sprintf(format, args...))
+}
 
-func (n *nemesis) has(ids []uint64, id uint64) bool { return slices.Contains(ids, id) }
-
-// postponed is how long a wipe waits, repeatedly, until the rest of the cluster is healthy.
-const postponed = 250 * time.Millisecond
-
-// mayWipe reports whether the rest of the cluster survives the loss of a node's disk (ATTACK-3).
-func (n *nemesis) mayWipe(id uint64) bool {
-	store, p := n.run.Store, n.run.Plan
-	members := store.Members()
+// begin starts a fault in the executor, and calls do for its actions.
+func (n *nemesis) begin(f *scenario.Fault, do func(*faults.Active)) *faults.Active {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.changing && len(n.wiped) == 0 && !n.underFault() && len(members) >= 3 && n.has(members, id) &&
-		len(store.Running()) == len(members) && len(store.Paused()) == 0 && (!p.Sharded() || p.Sharding.Replicas >= 3)
+	a := n.Begin(f.Kind.Name, nil)
+	do(a)
+	return a
 }
 
-// wipe kills a node and loses its disk. The node rejoins when the fault ends.
-func (n *nemesis) wipe(ctx context.Context, a *faults.Active, id uint64) {
-	if err := n.run.Store.(target.Changer).Wipe(ctx, id); err != nil {
-		n.run.Log("          %v", err)
-		return
-	}
-	a.Killed, a.Lingers = []uint64{id}, true
-	a.Ended = func(ctx context.Context) { n.lane.Go(func() { n.rejoin(ctx, a, id) }) }
+// end waits until a fault is over, undoes its actions, and counts their effects.
+func (n *nemesis) end(ctx context.Context, f *scenario.Fault, a *faults.Active) {
+	f.Wait()
 	n.mu.Lock()
-	n.wiped[id] = true
-	n.mu.Unlock()
+	defer n.mu.Unlock()
+	n.End(ctx, a)
+	f.AddEffects(int64(a.Effects))
 }
 
-// rejoin waits until a wiped node has a replica again; only then does the fault count.
-func (n *nemesis) rejoin(ctx context.Context, a *faults.Active, id uint64) {
-	ctx, cancel := context.WithTimeout(ctx, n.run.Patience)
-	defer cancel()
-	back := n.Try("rejoining", n.run.Store.(target.Changer).Rejoined(ctx, id))
-	n.RecordEnd(a.Number, a.Name, 1)
-	if back {
-		n.count(plan.Wipe)
-		n.mu.Lock()
-		delete(n.wiped, id)
-		n.mu.Unlock()
-	}
+func (n *nemesis) kill(ctx context.Context, f *scenario.Fault) {
+	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.Kill(ctx, a, uint64(f.Target)) }))
+}
+
+func (n *nemesis) pause(ctx context.Context, f *scenario.Fault) {
+	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.Pause(ctx, a, uint64(f.Target)) }))
+}
+
+func (n *nemesis) cut(ctx context.Context, f *scenario.Fault) {
+	links, rule := linksOf(f.Fault, uint64(f.Target), len(n.nodes)), ruleOf(f.Fault, f.Number-1)
+	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.Disturb(a, links, rule) }))
 }
 
 // revive starts a member that is down.
-func (n *nemesis) revive(ctx context.Context, id uint64) { n.Try("starting", n.Restart(ctx, id)) }
-
-func (n *nemesis) count(k plan.FaultKind) {
-	n.Count(k.Counter(), 1)
-	if group := k.Group(); group != "" {
-		n.Count(group, 1)
-	}
+func (n *nemesis) revive(ctx context.Context, id uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.Try("starting", n.Restart(ctx, id))
 }
 
-// underFault reports whether some fault is active.
-func (n *nemesis) underFault() bool { return n.Lasting() > 0 }
-
-// heal ends all faults, and restarts all nodes except those that stay dead.
+// heal removes the plan's delays, and restarts all members except those that stay dead.
 func (n *nemesis) heal(ctx context.Context) {
-	n.run.Log("%8s  heal", n.clock())
 	n.Heal(ctx)
-	close(n.changes)
-	dead := map[uint64]bool{}
-	n.mu.Lock()
-	changing, wiped := n.changing, len(n.wiped)
-	n.mu.Unlock()
-	for _, id := range n.run.Plan.StayDead {
-		// They are a minority of the initial members, which means nothing if the members have
-		// changed.
-		dead[uint64(id)] = !changing && wiped == 0
-	}
-	for _, id := range n.run.Store.Members() {
+	store := n.run.Store
+	for _, id := range store.Members() {
 		switch {
-		case !dead[id]:
+		case !slices.Contains(n.run.Plan.StayDead, int(id)):
 			n.revive(ctx, id)
-		case n.has(n.run.Store.Running(), id):
-			n.Try("killing", n.run.Store.Kill(ctx, id))
+		case slices.Contains(store.Running(), id):
+			n.Try("killing", store.Kill(ctx, id))
 		}
 	}
-	n.lane.Wait()
 }

@@ -2,7 +2,6 @@ package attack
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -93,26 +92,4 @@ func (c *clients) count(n *int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	*n++
-}
-
-// operations adds remarks on operations that the store's clients lack.
-func (t *Translation) operations(p *plan.Plan, client target.Client) {
-	if _, can := client.(target.Several); can {
-		return
-	}
-	many, scans := 0, 0
-	for i := range p.Operations {
-		switch op := &p.Operations[i]; {
-		case op.Scan > 0:
-			scans++
-		case len(op.Also) > 0:
-			many++
-		}
-	}
-	if many > 0 {
-		note(&t.Differently, fmt.Sprintf("several keys at once: %d operations; each key with a request of its own, at the same time", many))
-	}
-	if scans > 0 {
-		note(&t.Differently, fmt.Sprintf("scans: %d; as a get of each key of the plan, at the same time", scans))
-	}
 }

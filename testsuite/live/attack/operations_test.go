@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // takeAlong makes some operations of a plan ones on two keys, and some scans.
@@ -115,8 +116,9 @@ func TestEachKeyIsAnOperationOfTheHistory(t *testing.T) {
 			`put a "v1": ok false ""`, `put c "v2": unknown false ""`,
 		}, got)
 		require.EqualValues(t, 7, a.seen["a"].Version, "conditions expect what was seen")
-		tr := &Translation{}
-		tr.operations(p, c.client)
-		require.Len(t, tr.Differently, c.differently, tr.Differently)
+		var rec scenario.Record
+		describeClients(&rec, p, c.client)
+		_, listed := rec.Judge()
+		require.Len(t, listed.Differently, c.differently, listed.Differently)
 	}
 }

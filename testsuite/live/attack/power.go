@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // powered returns the store's means to cut the power, or the reason why it has none.
@@ -23,30 +24,36 @@ func powered(store target.Store) (target.Powered, error) {
 	return p, p.CanLosePower()
 }
 
-// losePower cuts the power of members. If that is not possible it kills them, as Translate reports.
+// losePower cuts the power of members. If that is not possible it kills them, as the run reports.
 func (n *nemesis) losePower(ctx context.Context, a *faults.Active, ids []uint64) {
 	if _, err := powered(n.run.Store); err != nil {
 		n.Kill(ctx, a, ids...)
 		return
 	}
 	members := n.run.Store.Members()
-	ids = slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return !n.has(members, id) })
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id uint64) bool { return !slices.Contains(members, id) })
 	for _, loss := range n.LosePower(ctx, a, ids...) {
 		if loss.LostBytes > 0 {
-			n.run.Log("          node %d lost %d unsynced bytes of %s", loss.Node, loss.LostBytes, strings.Join(loss.LostFiles, ", "))
+			n.logf("node %d lost %d unsynced bytes of %s", loss.Node, loss.LostBytes, strings.Join(loss.LostFiles, ", "))
 		}
 	}
 }
 
-// restartOneByOne spreads the restarts after a blackout over its duration, if the plan asks for
-// that. The first majority then has to manage without the data of the other nodes.
-func (n *nemesis) restartOneByOne(f *plan.Fault, killed []uint64) {
-	if f.Param == 0 {
-		return
+func (n *nemesis) powerLoss(ctx context.Context, f *scenario.Fault) {
+	n.end(ctx, f, n.begin(f, func(a *faults.Active) { n.losePower(ctx, a, []uint64{uint64(f.Target)}) }))
+}
+
+// blackout cuts the power of all members. If the plan asks for that, it spreads their restarts over
+// its duration. The first majority then has to manage without the data of the other nodes.
+func (n *nemesis) blackout(ctx context.Context, f *scenario.Fault) {
+	a := n.begin(f, func(a *faults.Active) { n.losePower(ctx, a, n.run.Store.Members()) })
+	if f.Param != 0 {
+		for _, i := range netsim.NewStream(uint64(f.Param), "live/blackout").Perm(len(a.Killed)) {
+			n.revive(ctx, a.Killed[i])
+			f.Sleep(f.For / time.Duration(len(a.Killed)))
+		}
 	}
-	for turn, i := range netsim.NewStream(uint64(f.Param), "live/blackout").Perm(len(killed)) {
-		n.after(f.At+f.For*time.Duration(turn)/time.Duration(len(killed)), func(ctx context.Context) { n.revive(ctx, killed[i]) })
-	}
+	n.end(ctx, f, a)
 }
 
 // drawPowerLosses adds blackouts and power losses of single nodes to two of three plans. The other

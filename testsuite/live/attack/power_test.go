@@ -5,13 +5,11 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	faults "github.com/holdfastdb/holdfast/attack/nemesis"
-	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/netsim"
@@ -22,7 +20,7 @@ import (
 
 // unplugged is a store whose power losses have a given result.
 type unplugged struct {
-	acted
+	*acted
 	unavailable, failure error
 	writes               int64
 }
@@ -39,25 +37,20 @@ func (s *unplugged) LosePower(_ context.Context, ids ...uint64) (losses []target
 // ATTACK-5: a power loss counts only if the tracking worked, and is never weakened silently.
 func TestPowerLossNeedsWorkingTracking(t *testing.T) {
 	for name, c := range map[string]struct {
-		store                    unplugged
-		effects, notes, troubles int
+		store unplugged
+		notes int
+		want  verdict.Outcome
 	}{
-		"tracked":       {store: unplugged{writes: 1}, effects: 1},
-		"no write seen": {},
-		"failed":        {store: unplugged{failure: errors.New("permission denied")}, troubles: 1},
-		"unavailable":   {store: unplugged{unavailable: sandbox.ErrUnavailable}, effects: 1, notes: 1},
+		"tracked":       {store: unplugged{writes: 1}, want: verdict.Pass},
+		"no write seen": {want: verdict.Vacuous},
+		"failed":        {store: unplugged{failure: errors.New("permission denied")}, want: verdict.Unknown},
+		"unavailable":   {store: unplugged{unavailable: sandbox.ErrUnavailable}, want: verdict.Pass, notes: 1},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			s := &c.store
-			s.acted = acted{still: still{members: []uint64{1, 2, 3}, running: []uint64{1, 2, 3}}, net: relay.New(nil), course: target.NewCourse()}
-			defer s.net.Close()
-			p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{For: time.Millisecond, Kind: plan.PowerLoss, Targets: []int{2}}}}
-			n := newNemesis(&Run{Store: s, Plan: p, Scale: 1, Log: t.Logf})
-			n.play(t.Context(), p.Faults)
-			require.EqualValues(t, c.effects, n.Evidence().Count(plan.PowerLoss.Counter()), name)
-			require.Len(t, Translate(p, s).Differently, c.notes, name)
-			require.Len(t, n.Errors(), c.troubles, name)
-		})
+		c.store.acted = newActed()
+		p := &plan.Plan{Nodes: 3, HealAt: time.Second, Faults: []plan.Fault{{For: time.Millisecond, Kind: plan.PowerLoss, Targets: []int{2}}}}
+		res := playFake(t, &c.store, p)
+		require.Equal(t, c.want, res.Verdict.Outcome, name)
+		require.Len(t, res.Differently, c.notes, name)
 	}
 }
 
@@ -100,7 +93,7 @@ func TestServersSurvivePowerLosses(t *testing.T) {
 		return v.Outcome != verdict.Vacuous && (v.Outcome != verdict.Pass || v.Evidence.Count(faults.CounterLostBytes) > 0)
 	})
 	require.Equal(t, verdict.Pass, res.Verdict.Outcome, res.Verdict.Reasons)
-	require.Empty(t, res.Translation.Differently)
+	require.Empty(t, res.Differently)
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterSyncs))
 	require.Positive(t, res.Verdict.Evidence.Count(faults.CounterLostBytes))
 }

@@ -9,17 +9,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/attack/relay"
-	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/testsuite/live"
-	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
 
 // rested is a store that comes to rest as it is told.
 type rested struct {
-	acted
+	*acted
 	found verdict.Case
 	err   error
 	died  []uint64
@@ -28,9 +25,7 @@ type rested struct {
 func (s *rested) Observed() verdict.Case { return verdict.Case{} }
 func (s *rested) Said() []string         { return []string{"node 1: follower of term 3"} }
 
-func (s *rested) Name() string                                       { return "rested" }
 func (s *rested) Died() []uint64                                     { return s.died }
-func (s *rested) Log(uint64) string                                  { return "no log" }
 func (s *rested) Rest(context.Context) (found verdict.Case, e error) { return s.found, s.err }
 
 // Goal: a mistake at rest, or a process that ended by itself, is a violation; a store that does not
@@ -48,15 +43,8 @@ func TestWhatIsFoundAtRestIsJudged(t *testing.T) {
 		{&rested{died: []uint64{2}}, verdict.Violated, "node 2 ended by itself"},
 		{&rested{err: errors.New("group 1: catching up")}, verdict.Unknown, "catching up\nwhat the nodes said last:\nnode 1: follower of term 3"},
 	} {
-		c.store.net, c.store.course = relay.New(nil), target.NewCourse()
-		defer c.store.net.Close()
-		r := &Run{Store: c.store, Plan: &plan.Plan{}, Patience: time.Minute, Log: t.Logf}
-		n, clients := newNemesis(r), &clients{run: r, recorder: history.NewSyncRecorder()}
-		n.Count(counterFinal, 1)
-		n.Count(verdict.CounterAcknowledged, 1)
-		found := r.rest(t.Context(), n)
-		res := &Result{Translation: &Translation{}}
-		r.check(res, n, clients, &found)
+		c.store.acted = newActed()
+		res := playFake(t, c.store, &plan.Plan{Nodes: 3})
 		require.Equal(t, c.want, res.Verdict.Outcome, res.Verdict.Reasons)
 		require.Contains(t, fmt.Sprint(res.Verdict.Reasons), c.says)
 	}

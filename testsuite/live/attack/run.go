@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/checker/events"
-	"github.com/holdfastdb/holdfast/checker/history"
-	"github.com/holdfastdb/holdfast/checker/linear"
-	"github.com/holdfastdb/holdfast/checker/txn"
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/internal/sleep"
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 )
 
 // Run is one plan played to one store.
@@ -38,24 +36,9 @@ type Run struct {
 
 // Result is how a run ended.
 type Result struct {
-	Plan        *plan.Plan
-	Store       string
-	Scale       float64
-	Took        time.Duration
-	Translation *Translation
-	Verdict     verdict.Verdict
-	History     *history.History
-	Linear      *linear.Result
-	// Course has the states of nodes.
-	Course *events.Log
-	// Transactions is nil if the run had none.
-	Transactions *txn.Result
-	// Restored is set if the run failed in the cluster that a backup was restored into. It is that
-	// cluster's plan, and History, Linear, Transactions and Course belong to that cluster.
-	Restored *plan.Plan
-
-	// backup is one of the run's backups, or nil.
-	backup *realclients.Backup
+	scenario.Result
+	Store string
+	Scale float64
 }
 
 // safeElectionTimeout is an election timeout that a busy machine does not exceed by itself.
@@ -83,40 +66,65 @@ func (r *Run) Play(ctx context.Context) (*Result, error) {
 	if r.Log == nil {
 		r.Log = func(string, ...any) {}
 	}
-	res, err := r.playCluster(ctx)
-	if err != nil {
+	res, err := scenario.WithRestore(r.Plan, func(p *plan.Plan, backup *realclients.Backup) (*scenario.Result, error) {
+		if backup == nil {
+			return r.playCluster(ctx)
+		}
+		return r.playRestored(ctx, p, backup)
+	})
+	if res == nil {
 		return nil, err
 	}
-	return res, r.playRestored(ctx, res)
+	return &Result{Result: *res, Store: r.Store.Name(), Scale: r.Scale}, err
+}
+
+// playRestored plays a plan to a second cluster, into which it restores a backup. Only the clients
+// of a Native store take backups.
+func (r *Run) playRestored(ctx context.Context, p *plan.Plan, backup *realclients.Backup) (*scenario.Result, error) {
+	scale := max(r.Scale, Scale(p))
+	store, err := r.Store.(Native).Another(p, scale)
+	if err != nil {
+		return nil, fmt.Errorf("attack: the cluster for the restore: %w", err)
+	}
+	r.Log("restoring a backup into a second cluster of %d nodes", p.Nodes)
+	res, err := (&Run{Store: store, Plan: p, Scale: scale, Patience: r.Patience, Log: r.Log, restore: backup}).playCluster(ctx)
+	return res, errors.Join(err, store.Close())
 }
 
 // playCluster carries out the plan of one cluster.
-func (r *Run) playCluster(ctx context.Context) (*Result, error) {
+func (r *Run) playCluster(ctx context.Context) (*scenario.Result, error) {
 	c, err := r.begin(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.close()
-	res := &Result{Plan: r.Plan, Store: r.Store.Name(), Scale: r.Scale, Translation: c.translate()}
-	begun := time.Now()
-	n := newNemesis(r)
-	working := make(chan struct{})
-	go func() {
-		defer close(working)
-		c.work(ctx, begun, n.underFault)
-	}()
-	n.play(ctx, res.Translation.Faults)
-	<-working
+	var rec scenario.Record
+	describeStore(&rec, r.Plan, r.Store)
+	c.describe(&rec)
+	n := newNemesis(ctx, r)
+	engine := n.engine()
+	if w, ok := c.(*workloads); ok {
+		engine.Injectors[plan.CrashClient] = func(_ context.Context, f *scenario.Fault) {
+			f.Hit(n.Try("restarting a client", w.clients.CrashClient(int(f.Param))))
+		}
+	}
+	executor := scenario.NewExecutor(r.Plan, engine, &rec)
+	var working sync.WaitGroup
+	working.Go(func() { c.work(ctx, engine.Began, executor.UnderFault) })
+	executor.Run(ctx)
+	working.Wait()
 	final, cancel := context.WithTimeout(ctx, r.Patience)
 	defer cancel()
 	go r.cancelOnViolation(final, cancel)
 	keys, err := c.finish(final)
 	if n.Try("after healing", r.withLast(err)) {
-		n.Count(counterFinal, keys)
+		rec.Count(counterFinal, keys)
 	}
-	rested := r.rest(ctx, n)
-	res.Took = time.Since(begun)
-	r.check(res, n, c, &rested)
+	rec.Add(new(r.rest(ctx, n)))
+	res := &scenario.Result{Plan: r.Plan, Took: time.Since(engine.Began)}
+	rec.Add(new(c.check(&res.Observations)))
+	r.check(&rec, n)
+	res.Verdict, res.Differences = rec.Judge()
 	res.Course = r.Store.Course().End()
 	return res, nil
 }

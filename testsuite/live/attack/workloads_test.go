@@ -6,10 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/testsuite/live"
+	"github.com/holdfastdb/holdfast/testsuite/scenario"
 	"github.com/holdfastdb/holdfast/testsuite/workload/all"
 )
 
-var _ Native = (*live.Holdfast)(nil)
+var (
+	_ Native    = (*live.Holdfast)(nil)
+	_ reporting = (*live.Holdfast)(nil)
+)
 
 func TestDrawnPlansHaveEveryWorkload(t *testing.T) {
 	const plans = 20
@@ -35,8 +39,11 @@ func TestOnlyNativeStoresRunAllWorkloads(t *testing.T) {
 	p := DrawRegisters(1, false)
 	p.Faults = nil
 	AddWorkloads(p)
-	r := &Run{Plan: p, Store: &still{}}
-	require.Empty(t, (&workloads{run: r}).translate().Skipped)
-	generic := &clients{run: r, all: []*actor{{client: &many{}}}}
-	require.Len(t, generic.translate().Skipped, len(all.Workloads)-1, "all but the registers are listed")
+	var rec scenario.Record
+	(&workloads{run: &Run{Plan: p}}).describe(&rec)
+	_, listed := rec.Judge()
+	require.Empty(t, listed.Skipped)
+	describeClients(&rec, p, &many{})
+	_, listed = rec.Judge()
+	require.Len(t, listed.Skipped, len(all.Workloads)-1, "all but the registers are listed")
 }

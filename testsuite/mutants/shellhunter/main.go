@@ -91,7 +91,7 @@ func planOf(task *mutants.Task, seed uint64) *plan.Plan {
 func execute(t *testing.T, task *mutants.Task, p *plan.Plan) (verdict.Verdict, time.Duration) {
 	if task.Testbed != mutants.Live {
 		res := inprocess.Execute(t, p, inprocess.Options{})
-		return res.Verdict, res.Virtual
+		return res.Verdict, res.Took
 	}
 	res, err := executeLive(t.Context(), task.Server, p)
 	if err != nil {

@@ -165,7 +165,7 @@ func (o *runOptions) play(ctx context.Context, streams *style.Streams, p *plan.P
 }
 
 func report(streams *style.Streams, res *attack.Result, dir string) {
-	for _, list := range [][]string{res.Translation.Differently, res.Translation.Skipped} {
+	for _, list := range [][]string{res.Differently, res.Skipped} {
 		for _, text := range list {
 			streams.Talk("  not as in the plan: %s", text)
 		}
