@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,10 +22,12 @@ const lookEvery = 3 * time.Second
 // error, which inBubble returns as stuck. If the bubble freezes, inBubble abandons its goroutines.
 func inBubble(t *testing.T, f func()) (stuck any, frozen freeze) {
 	name, ended := make(chan string, 1), make(chan any, 1)
+	var advanced atomic.Bool
 	go func() {
 		defer func() { ended <- recover() }()
 		synctest.Test(t, func(*testing.T) {
 			name <- ownBubble()
+			notePassingTime(&advanced, maxPulses)
 			f()
 		})
 	}()
@@ -36,9 +39,31 @@ func inBubble(t *testing.T, f func()) (stuck any, frozen freeze) {
 			return stuck, nil
 		case <-time.After(lookEvery):
 		}
-		if frozen = freezeOf(stacksOf(bubble)); frozen != nil && slices.Equal(frozen, before) {
+		// Collecting the stacks stops all goroutines, and can take longer than the run itself.
+		if advanced.Swap(false) {
+			frozen = nil
+			continue
+		}
+		frozen = freezeOf(stacksOf(bubble))
+		if frozen != nil && slices.Equal(frozen, before) {
 			return nil, frozen
 		}
+	}
+}
+
+const (
+	pulse = 50 * time.Millisecond
+	// maxPulses ends the pulses, because synctest notices a stuck bubble only if no timer is left.
+	maxPulses = int(10 * time.Minute / pulse)
+)
+
+// notePassingTime sets a flag after each pulse of virtual time.
+func notePassingTime(advanced *atomic.Bool, pulses int) {
+	if pulses > 0 {
+		time.AfterFunc(pulse, func() {
+			advanced.Store(true)
+			notePassingTime(advanced, pulses-1)
+		})
 	}
 }
 
