@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/stretchr/testify/require"
 )
 
@@ -127,6 +128,7 @@ func scramble(rng *rand.Rand, h *history.History) {
 // Goal: LIN-1 and LIN-2, the checker agrees with the definition. Method: 100 000 random histories
 // of at most six operations, most of them scrambled, against trying all orders.
 func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
+	race.SkipSequential(t)
 	const histories = 100_000
 	var passed, refused int
 	for seed := range uint64(histories) {
@@ -155,6 +157,7 @@ func TestCheckAgreesWithTryingAllOrders(t *testing.T) {
 // Goal: LIN-5, the zones and the search name the same operation. Method: scrambled histories, with
 // and without the zones.
 func TestBothWaysNameTheSameOperation(t *testing.T) {
+	race.SkipSequential(t)
 	found := 0
 	for seed := range uint64(10_000) {
 		rng := rand.New(rand.NewPCG(seed, 8))

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/zone"
+	"github.com/holdfastdb/holdfast/internal/race"
 )
 
 // guess is a state of the register for plain: a version that is not known is at least floor.
@@ -113,6 +114,7 @@ func plain(ops []history.Operation) bool {
 // porcupine, without any reduction, on histories of up to 11 operations. Many outcomes are
 // unknown, values are unique or repeated, and most histories have changed responses.
 func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
+	race.SkipSequential(t)
 	var legal, illegal, unknown, operations int
 	for seed := range uint64(10_000) {
 		rng := rand.New(rand.NewPCG(seed, 9))
@@ -151,6 +153,7 @@ func TestLazySearchAgreesWithPlainPorcupine(t *testing.T) {
 // Goal: the same for long histories. Method: hundreds of operations, valid and with changed
 // responses, against checker/zone, which shares no code with the search.
 func TestLazySearchAgreesWithZones(t *testing.T) {
+	race.SkipSequential(t)
 	var legal, illegal int
 	for seed := range uint64(600) {
 		rng := rand.New(rand.NewPCG(seed, 10))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/stretchr/testify/require"
 )
 
@@ -157,6 +158,7 @@ func corrupt(rng *rand.Rand, h *history.History) {
 // random small histories, two thirds of them corrupted, against trying all orders; all kinds of
 // histories must have come up.
 func TestWitnessAcceptsOnlyWhatTryingAllOrdersAccepts(t *testing.T) {
+	race.SkipSequential(t)
 	const histories = 80_000
 	var valid, acceptedValid, acceptedCorrupt, illegal int
 	for seed := range uint64(histories) {

@@ -1,4 +1,4 @@
-// Package race reports whether tests were built with the race detector, which makes computation
-// about ten times slower. A test that repeats the same concurrent work many times can then do fewer
-// rounds. No test may skip itself for this reason.
+// Package race adapts tests to the race detector, which makes computation about ten times slower. A
+// test that repeats the same concurrent work many times can then do fewer rounds, and a long test
+// without any concurrency can be left to the run without the detector.
 package race

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
 )
@@ -112,6 +113,7 @@ func (c *crashed) prune(t require.TestingT) {
 // replicas and deletions of segments on a simulated disk, with crashes before any single disk
 // operation, kills, power losses and failing operations, against a model.
 func TestCrashesLoseNothingAcknowledged(t *testing.T) {
+	race.SkipSequential(t)
 	var all reached
 	rapid.Check(t, func(t *rapid.T) {
 		c := newCrashed(rapid.Uint64().Draw(t, "seed"))
@@ -180,6 +182,7 @@ func TestCrashesLoseNothingAcknowledged(t *testing.T) {
 // Method: one fixed history, once for each of its operations, under several
 // seeds of what the power loss leaves.
 func TestPowerLossAtEveryOperation(t *testing.T) {
+	race.SkipSequential(t)
 	run := func(seed uint64, ops int) (crashed bool) {
 		c := newCrashed(seed)
 		c.disk.CrashAfterOps(ops)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -138,6 +139,7 @@ func TestLogCutInItsLastFrameLosesThatFrameOnly(t *testing.T) {
 // the next, is reported with its place and nothing is forgotten (WAL-5).
 // Method: flip every bit of each such frame; nothing on disk may have changed after Open.
 func TestDamageInTheMiddleIsRefused(t *testing.T) {
+	race.SkipSequential(t)
 	s := newSpecimen(t, 14, 1024, false)
 	require.Len(t, s.files, 2)
 	for i, f := range s.frames[:13] {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/netsim"
 	"github.com/holdfastdb/holdfast/raft"
@@ -151,6 +152,7 @@ func TestCarryingCostsLessThanItFrees(t *testing.T) {
 // without the floor on disk none is deleted (WAL-9, DISK-07). Method: a disk that forgets unsynced
 // deletions; cut the power at each operation of Prune, under many seeds.
 func TestInterruptedPruneLosesNothing(t *testing.T) {
+	race.SkipSequential(t)
 	holes, whole := 0, 0
 	for seed := range uint64(60) {
 		for ops := 0; ; ops++ {

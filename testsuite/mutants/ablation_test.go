@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -15,6 +16,7 @@ import (
 // Goal: nothing finds a sound program, so an ablation says that everything is needed. Method: a
 // made-up finding.
 func TestAblationOfNothingFindsNothing(t *testing.T) {
+	race.SkipSequential(t)
 	found := &hunt.Report{Runs: 1, Found: &hunt.Found{Seed: 3, Oracle: "liveness"}}
 	for _, sharded := range []bool{false, true} {
 		a := Ablate(found, &Task{From: 1, Sharded: sharded, Ablate: time.Nanosecond})

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/testsuite/explore"
 	"github.com/holdfastdb/holdfast/testsuite/hunt"
 	"github.com/holdfastdb/holdfast/testsuite/oracle"
@@ -21,6 +22,7 @@ import (
 // Goal: every mutant of the catalogue still applies (MUT-1) and is still Go. Method: plant them all
 // in the source tree. `holdfast sim mutants` compiles the result.
 func TestEveryMutantApplies(t *testing.T) {
+	race.SkipSequential(t)
 	all, err := All()
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(all), 100)
