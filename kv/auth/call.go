@@ -120,17 +120,9 @@ func (c *Call) shareReservation(req *kvpb.Request) {
 	}
 }
 
-// AuthorizeWatch checks that the client may currently watch the keys or, if there are none, the
-// prefix.
-func (c *Call) AuthorizeWatch(keys [][]byte, prefix []byte) error {
-	err := c.Refresh()
-	if err == nil {
-		err = c.permit.CheckWatch(keys, prefix)
-	}
-	if err != nil {
-		return c.deny(err)
-	}
-	return nil
+// Client returns the arguments with which Guard.Authorize decides about the client of the call.
+func (c *Call) Client() (guard *Guard, who *Principal, address string) {
+	return c.guard, c.who, c.address
 }
 
 // deny records in the audit log that the client lacks a permission, and returns err.

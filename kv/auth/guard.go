@@ -3,7 +3,6 @@ package auth
 import (
 	"fmt"
 	"log/slog"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +54,9 @@ func (g *Guard) SetUsers(l *users.List) {
 	close(*g.changed.Swap(new(make(chan struct{}))))
 }
 
+// Changed returns a channel that is closed by the next call of SetUsers.
+func (g *Guard) Changed() <-chan struct{} { return *g.changed.Load() }
+
 var allKeys = users.Everything()
 
 // permit returns the current permissions of a principal, or the reason why it has none.
@@ -91,14 +93,14 @@ func (g *Guard) permit(who *Principal) (Permit, error) {
 }
 
 // Authorize passes the current Permit of a principal to check, and returns an error if it has none
-// or if check fails. A denial is recorded in the audit log, with from as the client's address.
-func (g *Guard) Authorize(who *Principal, from net.Addr, check func(*Permit) error) error {
+// or if check fails. A denial is recorded in the audit log, with the client's address.
+func (g *Guard) Authorize(who *Principal, address string, check func(*Permit) error) error {
 	permit, err := g.permit(who)
 	if err == nil {
 		err = check(&permit)
 	}
 	if err != nil {
-		return g.deny(who, from.String(), err)
+		return g.deny(who, address, err)
 	}
 	return nil
 }

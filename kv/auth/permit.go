@@ -102,7 +102,7 @@ func (p *Permit) checkRequest(req *kvpb.Request) error {
 				return err
 			}
 		}
-		return p.checkOps(req.Ops)
+		return p.CheckOps(req.Ops)
 	case kvpb.RequestKind_SCAN:
 		return p.CheckPrefix(req.ScanPrefix)
 	case kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK:
@@ -120,7 +120,8 @@ func (p *Permit) checkRequest(req *kvpb.Request) error {
 	return unsupported("this node has no rule for the keys of requests of kind %v", req.Kind)
 }
 
-func (p *Permit) checkOps(ops []*kvpb.Op) error {
+// CheckOps checks that the principal has the permissions that operations require.
+func (p *Permit) CheckOps(ops []*kvpb.Op) error {
 	for _, op := range ops {
 		kind, _ := kvop.KindOf(op.GetKind())
 		required := ForOperation(kind)

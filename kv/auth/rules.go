@@ -65,7 +65,7 @@ var rules = buildRules(map[Permissions]string{
 const storeService = "holdfast.store.v1.Store."
 
 // storeRules has the permissions that the methods of the Store service require. Their fields need
-// no rules, because each call is converted to a kvpb.Request, which is authorized like any other.
+// no rules, because package service authorizes the operations that each call executes.
 var storeRules = map[string]Permissions{
 	"Get": Read, "GetTTL": Read, "List": Read, "Watch": Read, "GetLock": Read,
 	"Put": Write, "Delete": Write,

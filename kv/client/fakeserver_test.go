@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
-	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -222,7 +222,7 @@ func serve(t testing.TB, node uint64, address string, handle func(*kvpb.Request)
 	}
 	lis, err := net.Listen("tcp", address)
 	require.NoError(t, err)
-	s := &fakeServer{node: node, address: lis.Addr().String(), grpc: grpc.NewServer(grpcio.ServerOptions()...), handle: handle, ended: make(chan struct{}, 1)}
+	s := &fakeServer{node: node, address: lis.Addr().String(), grpc: grpc.NewServer(grpc.ForceServerCodecV2(dial.Codec{}), grpc.MaxRecvMsgSize(dial.MaxRequestBytes)), handle: handle, ended: make(chan struct{}, 1)}
 	kvpb.RegisterKVServer(s.grpc, s)
 	served := make(chan struct{})
 	go func() {

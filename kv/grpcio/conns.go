@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -41,7 +42,7 @@ type Conns struct {
 	// unauthenticated.
 	maxClients, maxOthers int
 	// held is the memory held for clients.
-	held held
+	held service.Budget
 
 	mu      sync.Mutex
 	clients map[*conn]struct{}
@@ -239,26 +240,29 @@ func (n *conn) Close() error {
 	return n.Conn.Close()
 }
 
-// addUnsent records that size bytes are about to be passed to gRPC. gRPC accepts any number of
+// AddUnsent records that size bytes are about to be passed to gRPC. gRPC accepts any number of
 // unary responses, so only the connection knows when they have been written.
-func (n *conn) addUnsent(size int) {
-	if n == nil || size < largeBytes {
+func (n *conn) AddUnsent(size int) {
+	if n == nil || size < service.LargeBytes {
 		return
 	}
 	n.unsent.Add(int64(size))
-	n.conns.held.add(size)
+	n.conns.held.Add(int64(size))
 	if connKind(n.kind.Load()) == connClosed {
 		n.removeUnsent(math.MaxInt)
 	}
 }
 
-// waiting returns how many of the bytes passed to addUnsent have not been written yet.
-func (n *conn) waiting() int {
+// Unsent returns how many of the bytes passed to AddUnsent have not been written yet.
+func (n *conn) Unsent() int {
 	if n == nil {
 		return 0
 	}
 	return int(n.unsent.Load())
 }
+
+// Disconnected implements service.Conn.
+func (n *conn) Disconnected() bool { return n != nil && connKind(n.kind.Load()) == connClosed }
 
 // Read implements net.Conn.
 func (n *conn) Read(b []byte) (int, error) {
@@ -286,7 +290,7 @@ func (n *conn) removeUnsent(size int) {
 		}
 		left := min(unsent, int64(size))
 		if n.unsent.CompareAndSwap(unsent, unsent-left) {
-			n.conns.held.add(-int(left))
+			n.conns.held.Add(-left)
 			return
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 // guarded is a node's services behind bounded connections.
 type guarded struct {
-	*service
+	*kvService
 	conns   *Conns
 	log     *output.Buffer
 	address string
@@ -29,7 +29,7 @@ type guarded struct {
 func startGuarded(t *testing.T, limit int) *guarded {
 	g := &guarded{log: &output.Buffer{}}
 	g.conns = NewConns(limit, slog.New(slog.NewTextHandler(g.log, nil)))
-	g.service = startService(t, &fakeNode{id: 1}, KVConfig{Conns: g.conns})
+	g.kvService = startService(t, &fakeNode{id: 1}, KVConfig{Conns: g.conns})
 	peers, err := peer.New(peer.Config{Self: 1, Cluster: 99, Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)

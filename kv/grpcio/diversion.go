@@ -2,11 +2,9 @@ package grpcio
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
@@ -15,16 +13,10 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
-// ErrCutOff is the cause with which the context of a call ends on a node that is cut off.
-var ErrCutOff = errors.New("this node cannot reach a majority of the cluster: use another one, " +
-	"or check with `holdfast status` that a majority of the nodes is up")
-
 const (
-	// cutOffGrace is how long a call may run on a node that is cut off. Its partition may still
-	// work, or the node may be about to notice that it is back.
-	cutOffGrace = 300 * time.Millisecond
 	// connectDelay is how long a new connection waits. gRPC clients try their next address after
 	// 250 ms, so this is enough to pass over three nodes that are cut off.
 	connectDelay = 800 * time.Millisecond
@@ -44,92 +36,32 @@ const (
 // briefly. A client that comes back all the same may be one that tries only one address at a time,
 // so its next connection is refused. Native connections are left alone.
 type Diversion struct {
-	health *Health
+	service *service.Service
+	health  *Health
 
-	// cutOff only changes while mu is held.
-	cutOff atomic.Bool
-	mu     sync.Mutex
-	// pending are the calls to end and the connections to close if the node is cut off.
-	pending map[*diverted]struct{}
+	mu sync.Mutex
 	// returned has the clients whose next connection is refused, by clientKey.
 	returned map[string]bool
 }
 
-// diverted is an action that runs once the node has been cut off for delay.
-type diverted struct {
-	delay  time.Duration
-	action func()
-	// timer is nil unless the node is cut off.
-	timer *time.Timer
-}
-
-// arm starts or stops the timer.
-func (x *diverted) arm(cutOff bool) {
-	switch {
-	case cutOff && x.timer == nil:
-		x.timer = time.AfterFunc(x.delay, x.action)
-	case !cutOff && x.timer != nil:
-		x.timer.Stop()
-		x.timer = nil
-	}
-}
-
 // NewDiversion returns the Diversion of a node that is not cut off.
-func NewDiversion(health *Health) *Diversion {
-	return &Diversion{health: health, pending: map[*diverted]struct{}{}, returned: map[string]bool{}}
+func NewDiversion(s *service.Service, health *Health) *Diversion {
+	return &Diversion{service: s, health: health, returned: map[string]bool{}}
 }
 
-// SetCutOff begins or ends the diversion. It does not block. The service for operators stays
-// healthy, and no service becomes healthy again once the node is stopping.
+// SetCutOff must follow each call of Service.SetCutOff. It does not block. The service for
+// operators stays healthy, and no service becomes healthy again once the node is stopping.
 func (d *Diversion) SetCutOff(cutOff bool) {
 	status := healthpb.HealthCheckResponse_SERVING
 	if cutOff {
 		status = healthpb.HealthCheckResponse_NOT_SERVING
 	}
-	for _, service := range []string{"", kvpb.KV_ServiceDesc.ServiceName, storepb.Store_ServiceDesc.ServiceName} {
-		d.health.SetServingStatus(service, status)
+	for _, name := range []string{"", kvpb.KV_ServiceDesc.ServiceName, storepb.Store_ServiceDesc.ServiceName} {
+		d.health.SetServingStatus(name, status)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.cutOff.Store(cutOff)
 	clear(d.returned)
-	for x := range d.pending {
-		x.arm(cutOff)
-	}
-}
-
-// whenCutOff runs action whenever the node has been cut off for delay, until forget is called.
-func (d *Diversion) whenCutOff(delay time.Duration, action func()) (forget func()) {
-	x := &diverted{delay: delay, action: action}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.pending[x] = struct{}{}
-	x.arm(d.cutOff.Load())
-	return func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		delete(d.pending, x)
-		x.arm(false)
-	}
-}
-
-// untilCutOff returns the context for a call. d may be nil.
-func (d *Diversion) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
-	if d == nil {
-		return ctx, func() {}
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	returned := d.cutOff.Load()
-	forget := d.whenCutOff(cutOffGrace, func() {
-		if returned {
-			d.noteReturned(intake.LinkOf(ctx))
-		}
-		cancel(ErrCutOff)
-	})
-	return ctx, func() {
-		forget()
-		cancel(nil)
-	}
 }
 
 // admit is called for each new connection. d may be nil.
@@ -137,13 +69,13 @@ func (d *Diversion) admit(l *intake.Link) error {
 	if d == nil || isNative(l) {
 		return nil
 	}
-	if d.cutOff.Load() {
+	if d.service.CutOff() {
 		if d.takeReturned(l) {
-			return ErrCutOff
+			return service.ErrCutOff
 		}
 		sleep.For(d.health.leaving, connectDelay)
 	}
-	context.AfterFunc(l.Context(), d.whenCutOff(connectWindow, l.GoAway))
+	context.AfterFunc(l.Context(), d.service.WhenCutOff(connectWindow, l.GoAway))
 	return nil
 }
 

@@ -18,9 +18,11 @@ import (
 	"google.golang.org/grpc/resolver/manual"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // divertedNode is a server on an in-memory network. Its Store.Get hangs while it is cut off.
@@ -34,14 +36,27 @@ type divertedNode struct {
 
 func (n *divertedNode) Get(ctx context.Context, _ *storepb.GetRequest) (*storepb.GetResponse, error) {
 	n.calls.Add(1)
-	return &storepb.GetResponse{}, n.kv.Delegate(ctx, Delegated{Request: &kvpb.Request{}, Execute: func(ctx context.Context, _ *Caller) *kvpb.Response {
-		if !n.cutOff.Load() {
-			return &kvpb.Response{Code: kvpb.Code_OK}
-		}
-		<-ctx.Done()
-		return &kvpb.Response{Code: kvpb.Code_UNAVAILABLE, Message: context.Cause(ctx).Error()}
-	}})
+	from, err := n.kv.Origin(ctx, kvpb.RequestKind_READ)
+	if err == nil {
+		err = n.service.Execute(ctx, from, service.Call{}, func(ctx context.Context, _ *service.Execution) error {
+			if n.service.CutOff() {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		})
+	}
+	if err != nil {
+		return nil, StoreStatus(err)
+	}
+	return &storepb.GetResponse{}, nil
 }
+
+func (n *divertedNode) SetCutOff(cutOff bool) {
+	n.service.SetCutOff(cutOff)
+	n.Diversion.SetCutOff(cutOff)
+}
+
+func dialNowhere(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 
 // divertedNodes are servers by their addresses.
 type divertedNodes map[string]*divertedNode
@@ -50,8 +65,10 @@ func startDiverted(t *testing.T, addresses ...string) divertedNodes {
 	nodes := divertedNodes{}
 	for _, address := range addresses {
 		health := NewHealth()
-		n := &divertedNode{Diversion: NewDiversion(health), listener: bufconn.Listen(1 << 20)}
-		n.kv = NewKV(KVConfig{Diversion: n.Diversion})
+		own := service.New(service.Config{Client: client.Config{Endpoints: []string{address}, Dialer: dialNowhere}})
+		t.Cleanup(own.Close)
+		n := &divertedNode{Diversion: NewDiversion(own, health), listener: bufconn.Listen(1 << 20)}
+		n.kv = NewKV(KVConfig{Service: own, Diversion: n.Diversion})
 		srv := NewServer(Services{KV: n.kv, Store: n, Cluster: &Cluster{}, Health: health, Diversion: n.Diversion})
 		go func() { _ = srv.Serve(n.listener) }()
 		t.Cleanup(srv.Stop)
@@ -134,7 +151,7 @@ func TestACutOffNodeCanBeReached(t *testing.T) {
 		}
 		nodes["a"].SetCutOff(true)
 		for range 3 {
-			require.ErrorContains(t, storeGet(conn), ErrCutOff.Error())
+			require.ErrorContains(t, storeGet(conn), service.ErrCutOff.Error())
 			require.Equal(t, "NOT_SERVING", health(conn, ""))
 		}
 
@@ -166,7 +183,7 @@ func TestAClientThatReturnsIsRefusedOnce(t *testing.T) {
 		}
 		nodes["a"].SetCutOff(true)
 		for i := range int64(2) {
-			require.ErrorContains(t, call(), ErrCutOff.Error())
+			require.ErrorContains(t, call(), service.ErrCutOff.Error())
 			require.Error(t, call())
 			require.Equal(t, i+1, nodes["a"].calls.Load())
 		}

@@ -1,8 +1,8 @@
 // Package grpcio serves a node's gRPC services: the client service (KV), the operators' service
 // (Cluster), health checks, and the streams of other nodes, which it passes to package peer. It
-// translates and forwards requests, has package auth authorize them (GRPC-12), and bounds the
-// connections and the memory that clients use. It makes no decisions about the data. Package store
-// implements the service for applications in other languages, and delegates its calls to KV.
+// translates and forwards requests, has package auth authorize them (GRPC-12) and package service
+// admit them (GRPC-10), and bounds the connections of clients. It makes no decisions about the
+// data. Package store translates the calls of applications in other languages.
 //
 // The node runs on an event loop (Loop). Requests are posted to the loop a whole batch at a time.
 // Responses are collected per stream, and passed to the stream's sender once per turn of the loop,
@@ -35,9 +35,9 @@
 //	GRPC-14 Calls, received bytes and decoded messages are bounded for each group of methods,
 //	        before a service sees them (package intake). A message that is rejected there is not
 //	        applied.
-//	GRPC-15 While the node is cut off, its watches and delegated calls end with UNAVAILABLE, it is
-//	        not healthy, and standard clients with another address move there. Every client can
-//	        still connect, and other nodes, the Go client and the command line are not delayed.
+//	GRPC-15 While the node is cut off, its watches, lists and calls of Store end with UNAVAILABLE,
+//	        it is not healthy, and standard clients with another address move there. Every client
+//	        can still connect, and other nodes, the Go client and the command line are not delayed.
 //	GRPC-16 A native connection is closed if it does not respond to a ping within dial.DeadAfter.
 //	        That of a standard client is kept for maxClientPause, unless its machine is gone.
 package grpcio

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // Gate connects the calls of a gRPC server to package auth (GRPC-12). The zero Gate belongs to an
@@ -61,17 +62,16 @@ func (g *Gate) authorize(ctx context.Context, info *tap.Info) (context.Context, 
 // a kvpb.Response with that code is attached, which dial.RejectionReason reads. Other errors must
 // not have one, because KV.Do would return it as a response in place of the error.
 func denialStatus(err error) error {
+	denial := service.Denial(err)
 	switch {
-	case auth.IsTemporary(err):
-		return status.Error(codes.Unavailable, err.Error())
-	case auth.ReasonOf(err) != auth.NoPermission:
-		return status.Error(codes.Unauthenticated, err.Error())
+	case denial.Code == service.Unavailable:
+		return status.Error(codes.Unavailable, denial.Message)
+	case denial.Code == service.Unauthenticated:
+		return status.Error(codes.Unauthenticated, denial.Message)
+	case denial.Reason != kvpb.Reason_REASON_UNSPECIFIED:
+		return withResponse(status.New(codes.PermissionDenied, denial.Message), responseFor(denial))
 	}
-	st := status.New(codes.PermissionDenied, err.Error())
-	if resp := auth.DeniedResponse(0, err); resp.Reason != kvpb.Reason_REASON_UNSPECIFIED {
-		return withResponse(st, resp)
-	}
-	return st.Err()
+	return status.Error(codes.PermissionDenied, denial.Message)
 }
 
 func addressOf(ctx context.Context) string {
@@ -88,27 +88,4 @@ func (g *Gate) audit(ctx context.Context, req any, info *grpc.UnaryServerInfo, h
 		g.Guard.AuditCall(authenticatedCall(ctx), addressOf(ctx), info.FullMethod, req, outcome.GetCode())
 	}
 	return resp, err
-}
-
-// authorizedWatch is a call of KV.Watch that ends when its client loses permission to read the
-// watched keys.
-type authorizedWatch struct {
-	kvpb.KV_WatchServer
-	call *auth.Call
-	in   *kvpb.WatchRequest
-}
-
-func (w *authorizedWatch) check() error {
-	if err := w.call.AuthorizeWatch(w.in.Keys, w.in.Prefix); err != nil {
-		return status.Error(codes.PermissionDenied, err.Error())
-	}
-	return nil
-}
-
-// Send implements kvpb.KV_WatchServer.
-func (w *authorizedWatch) Send(resp *kvpb.WatchResponse) error {
-	if err := w.check(); err != nil {
-		return err
-	}
-	return w.KV_WatchServer.Send(resp)
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
@@ -14,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // scans makes a batch of scans with ids from 1 on.
@@ -30,10 +30,10 @@ func scans(n int) *kvpb.RequestBatch {
 func TestManyScansAreBounded(t *testing.T) {
 	const total, bound = 100, 4 << 20
 	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 1<<20)}}
-	var s *service
+	var s *kvService
 	var most int64
 	s = startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
-		most = max(most, s.kv.held.bytes.Load())
+		most = max(most, s.kv.held.Bytes())
 		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
 	}}, KVConfig{MaxBuffered: bound})
 	stream, err := s.client.Stream(t.Context())
@@ -49,15 +49,15 @@ func TestManyScansAreBounded(t *testing.T) {
 	require.NoError(t, stream.CloseSend())
 	_, err = stream.Recv()
 	require.ErrorIs(t, err, io.EOF)
-	eventually(t, func() bool { return s.kv.held.bytes.Load() == 0 })
+	eventually(t, func() bool { return s.kv.held.Bytes() == 0 })
 }
 
 // GRPC-10: a client for which nothing waits gets a response of any size, since no retry would help.
 func TestOneUnaryResponseMayExceedTheBuffer(t *testing.T) {
-	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 4*largeBytes)}}
+	page := []*kvpb.Pair{{Key: []byte("k"), Value: make([]byte, 4*service.LargeBytes)}}
 	s := startService(t, &fakeNode{answer: func(req *kvpb.Request, reply func(*kvpb.Response)) {
 		reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK, Pairs: page})
-	}}, KVConfig{MaxBuffered: largeBytes})
+	}}, KVConfig{MaxBuffered: service.LargeBytes})
 	resp, err := s.client.Do(t.Context(), scans(1).Requests[0])
 	require.NoError(t, err)
 	require.Equal(t, kvpb.Code_OK, resp.Code)
@@ -97,8 +97,8 @@ func TestUnexpectedlyLargeAnswersAreGivenUp(t *testing.T) {
 // on streams and unary calls. Small writes are accepted.
 func TestNodeHoldsNoMoreThanItsBound(t *testing.T) {
 	s := startService(t, &fakeNode{id: 1}, KVConfig{})
-	s.kv.held.add(s.kv.cfg.MaxHeld + 1)
-	large := make([]byte, largeBytes)
+	s.kv.held.Add(int64(s.kv.cfg.MaxHeld + 1))
+	large := make([]byte, service.LargeBytes)
 	_, err := s.client.Put(t.Context(), &kvpb.PutRequest{Key: []byte("k"), Value: large})
 	require.Equal(t, codes.ResourceExhausted, status.Code(err))
 	require.ErrorContains(t, err, "not applied")
@@ -124,20 +124,20 @@ func TestUnsentAnswersCount(t *testing.T) {
 		a, b := net.Pipe()
 		go func() { _, _ = io.Copy(io.Discard, b) }()
 		c := conns.add(a)
-		c.addUnsent(1 << 20)
-		c.addUnsent(1) // too small to count
-		require.Equal(t, 1<<20, c.waiting())
+		c.AddUnsent(1 << 20)
+		c.AddUnsent(1) // too small to count
+		require.Equal(t, 1<<20, c.Unsent())
 		if write {
 			for range 4 {
 				_, err := c.Write(make([]byte, 300<<10))
 				require.NoError(t, err)
 			}
-			require.Zero(t, c.waiting())
+			require.Zero(t, c.Unsent())
 		}
 		require.NoError(t, c.Close())
-		c.addUnsent(1 << 20)
-		require.Zero(t, c.waiting())
-		require.Zero(t, conns.held.bytes.Load())
+		c.AddUnsent(1 << 20)
+		require.Zero(t, c.Unsent())
+		require.Zero(t, conns.held.Bytes())
 	}
 }
 
@@ -150,12 +150,10 @@ func TestResponsesToAbandonedCallsAreNotCounted(t *testing.T) {
 	c := conns.add(a)
 	defer c.Close()
 	ctx, abandon := context.WithCancel(grpcpeer.NewContext(t.Context(), &grpcpeer.Peer{Addr: c.RemoteAddr()}))
-	read := func(context.Context, *kvpb.Request) *kvpb.Response {
-		return &kvpb.Response{Code: kvpb.Code_OK, Results: []*kvpb.OpResult{{Value: make([]byte, 1<<20)}}}
-	}
-	kv.run(ctx, &kvpb.Request{Kind: kvpb.RequestKind_READ}, time.Hour, read)
+	read := func(context.Context) service.Result { return service.Result{Code: kvpb.Code_OK, Bytes: 1 << 20} }
+	require.Nil(t, kv.admission.Run(ctx, connOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
 	require.EqualValues(t, 1<<20, kv.HeldBytes())
 	abandon()
-	kv.run(ctx, &kvpb.Request{Kind: kvpb.RequestKind_READ}, time.Hour, read)
+	require.Nil(t, kv.admission.Run(ctx, connOf(ctx), service.Request{Kind: kvpb.RequestKind_READ}, read))
 	require.EqualValues(t, 1<<20, kv.HeldBytes())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // KVConfig configures the client service.
@@ -22,13 +23,11 @@ type KVConfig struct {
 	Dial dial.Func
 	// Secure encrypts these connections; nil means no TLS.
 	Secure *dial.Secure
-	// Watch serves a call of KV.Watch until stopping is closed. With nil, such calls are rejected.
-	Watch func(stopping <-chan struct{}, in *kvpb.WatchRequest, call *WatchCall) error
-	// List serves a call of KV.List, and returns its result like that of a RANGE. With nil, such
-	// calls are rejected.
-	List func(ctx context.Context, in *kvpb.ListRequest) *kvpb.Response
+	// Service executes the calls that need the node's own client. With nil, KV.Watch and KV.List are
+	// rejected.
+	Service *service.Service
 	// Metrics counts requests; nil means no metrics.
-	Metrics *Metrics
+	Metrics *service.Metrics
 	// UnaryTimeout bounds unary calls without a shorter deadline; 0 means 10 s.
 	UnaryTimeout time.Duration
 	// RouteTimeout bounds the time for which a unary call waits until its partition has a reachable
@@ -42,9 +41,12 @@ type KVConfig struct {
 	MaxBuffered int
 	// MaxBatchBytes is the maximum size of a batch of several responses; 0 means 1 MiB.
 	MaxBatchBytes int
+	// MaxWatchResponse is the size at which a response of Watch takes no further events; 0 means
+	// 1 MiB.
+	MaxWatchResponse int
 	// Conns are the connections that carry the calls; nil means that they are not bounded.
 	Conns *Conns
-	// Diversion ends watches and delegated calls while the node is cut off; nil never does.
+	// Diversion learns of the clients that keep calling a node that is cut off; it may be nil.
 	Diversion *Diversion
 	// MaxHeld bounds the bytes held for all clients together. Above it large requests are rejected.
 	// 0 means 256 MiB.
@@ -56,9 +58,10 @@ type KV struct {
 	kvpb.UnimplementedKVServer
 	cfg     KVConfig
 	forward *forwarder
-	held    *held
-	// lists has one element for each call of List that is being executed.
-	lists chan struct{}
+	// held is the Budget of admission. It counts requests in flight, responses that wait to be sent,
+	// and responses that gRPC has accepted but not written yet (GRPC-10).
+	held      *service.Budget
+	admission service.Admission
 
 	// stopping is closed by Stop.
 	stopping chan struct{}
@@ -74,13 +77,15 @@ func NewKV(cfg KVConfig) *KV {
 	cfg.MaxOutstanding = cmp.Or(cfg.MaxOutstanding, 16384)
 	cfg.MaxBuffered = cmp.Or(cfg.MaxBuffered, 16<<20)
 	cfg.MaxBatchBytes = cmp.Or(cfg.MaxBatchBytes, maxBatchBytes)
-	cfg.MaxHeld = cmp.Or(cfg.MaxHeld, 256<<20)
-	k := &KV{cfg: cfg, forward: newForwarder(cfg.Secure.Open(cfg.Dial, 0, dial.DeadAfter)), held: &held{}, stopping: make(chan struct{})}
-	k.lists = make(chan struct{}, maxLists)
+	cfg.MaxWatchResponse = cmp.Or(cfg.MaxWatchResponse, maxWatchResponse)
+	cfg.MaxHeld = cmp.Or(cfg.MaxHeld, service.DefaultMemory)
+	k := &KV{cfg: cfg, forward: newForwarder(cfg.Secure.Open(cfg.Dial, 0, dial.DeadAfter)), held: &service.Budget{}, stopping: make(chan struct{})}
 	if cfg.Conns != nil {
 		k.held = &cfg.Conns.held
+		k.held.Reclaim = func() { cfg.Conns.closeSlowReaders(time.Now()) }
 	}
-	k.held.limit = int64(cfg.MaxHeld)
+	k.held.Limit = int64(cfg.MaxHeld)
+	k.admission = service.Admission{Budget: k.held, MaxUnsent: cfg.MaxBuffered, Timeout: cfg.UnaryTimeout, Metrics: cfg.Metrics}
 	return k
 }
 
@@ -134,26 +139,6 @@ func (k *KV) CompareAndSet(ctx context.Context, in *kvpb.CompareAndSetRequest) (
 	return casResponse(resp, res), nil
 }
 
-// Watch implements the KV service.
-func (k *KV) Watch(in *kvpb.WatchRequest, stream kvpb.KV_WatchServer) error {
-	if rejection := useConn(stream.Context()); rejection != nil {
-		return statusOf(rejection)
-	}
-	if k.cfg.Watch == nil {
-		return k.UnimplementedKVServer.Watch(in, stream)
-	}
-	if call := authenticatedCall(stream.Context()); call != nil {
-		authorized := &authorizedWatch{stream, call, in}
-		if err := authorized.check(); err != nil {
-			return err
-		}
-		stream = authorized
-	}
-	ctx, cancel := k.cfg.Diversion.untilCutOff(stream.Context())
-	defer cancel()
-	return k.cfg.Watch(k.stopping, in, &WatchCall{KV_WatchServer: stream, ctx: ctx, kv: k, conn: connOf(ctx)})
-}
-
 // Do implements the KV service. Unlike the other calls it reports every outcome in the response.
 func (k *KV) Do(ctx context.Context, req *kvpb.Request) (*kvpb.Response, error) {
 	return k.execute(ctx, req), nil
@@ -169,66 +154,30 @@ func (k *KV) one(ctx context.Context, req *kvpb.Request) (*kvpb.Response, *kvpb.
 	return resp, res, err
 }
 
-// execute runs a request on this node or on the node that serves its partition (GRPC-5).
+// execute authorizes and admits a request, and runs it on this node or on the node that serves its
+// partition (GRPC-5).
 func (k *KV) execute(ctx context.Context, req *kvpb.Request) *kvpb.Response {
-	return k.executeWith(ctx, req, k.onLeader)
-}
-
-// executor executes a request that has been authorized and admitted.
-type executor func(context.Context, *kvpb.Request) *kvpb.Response
-
-// executeWith authorizes a request, runs it, and counts it.
-func (k *KV) executeWith(ctx context.Context, req *kvpb.Request, exec executor) *kvpb.Response {
-	return k.executeWithin(ctx, req, k.cfg.UnaryTimeout, exec)
-}
-
-// executeWithin is executeWith with another timeout.
-func (k *KV) executeWithin(ctx context.Context, req *kvpb.Request, timeout time.Duration, exec executor) *kvpb.Response {
-	begin := time.Now()
 	resp, call := useConn(ctx), authenticatedCall(ctx)
 	if resp == nil && call != nil {
 		_ = call.Refresh() // the request may come long after its headers; after an error it is rejected
 		resp = call.AuthorizeRequest(req)
 	}
-	if resp == nil {
-		resp = k.run(ctx, req, timeout, exec)
+	if resp != nil {
+		k.cfg.Metrics.Count(req.Kind, resp.Code)
+		resp.Id = req.Id
+		return resp
 	}
-	if call != nil && auth.NeedsAmending(req) {
-		resp = call.Amend(req, resp)
+	err := k.admission.Run(ctx, connOf(ctx), service.Request{Kind: req.Kind, Bytes: requestBytes(req)}, func(ctx context.Context) service.Result {
+		resp = k.onLeader(ctx, req)
+		if call != nil && auth.NeedsAmending(req) {
+			resp = call.Amend(req, resp)
+		}
+		return service.Result{Code: resp.Code, Bytes: contentBytes(resp)}
+	})
+	if err != nil {
+		return failed(req.Id, err)
 	}
 	resp.Id = req.Id
-	if timeout > k.cfg.UnaryTimeout { // the call waits on purpose, which must not count as latency
-		k.cfg.Metrics.received(req.Kind)
-		k.cfg.Metrics.responded(resp.Code)
-		return resp
-	}
-	k.cfg.Metrics.unary(req.Kind, resp.Code, time.Since(begin))
-	return resp
-}
-
-// run executes a request within the limits of GRPC-10.
-func (k *KV) run(ctx context.Context, req *kvpb.Request, timeout time.Duration, exec executor) *kvpb.Response {
-	from := connOf(ctx)
-	if k.lacksMemoryFor(req, requestBytes(req)) || isReadOnly(req) && from.waiting() > k.cfg.MaxBuffered {
-		return overloaded(req.Id)
-	}
-	bounded, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	resp := exec(bounded, req)
-	content := contentBytes(resp)
-	if content < largeBytes {
-		return resp
-	}
-	waiting := from.waiting()
-	if isReadOnly(req) && (k.held.full() || waiting > 0 && waiting+content > 2*k.cfg.MaxBuffered) {
-		return overloaded(req.Id)
-	}
-	if k.lacksRoomFor(resp, classOf(req), waiting) {
-		return dropped(resp, classOf(req))
-	}
-	if ctx.Err() == nil { // gRPC never writes the response to a call that its client has abandoned
-		from.addUnsent(content)
-	}
 	return resp
 }
 
@@ -243,24 +192,14 @@ func (k *KV) onLeader(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	return resp
 }
 
-// lacksMemoryFor reports whether there is no memory for a request of size bytes. Small writes and
-// requests for the routing table are always accepted.
-func (k *KV) lacksMemoryFor(req *kvpb.Request, size int) bool {
-	if !k.held.full() {
-		return false
-	}
-	k.cfg.Conns.closeSlowReaders(time.Now())
-	return size >= largeBytes || isReadOnly(req) && req.Kind != kvpb.RequestKind_TABLE
-}
-
 // local runs a request on this node.
 func (k *KV) local(ctx context.Context, req *kvpb.Request) *kvpb.Response {
 	req.WatchCredit = 0 // a unary call has only one response
 	size := requestBytes(req)
-	k.held.add(size)
+	k.held.Add(int64(size))
 	resp, err := callOnLoop(ctx, k.cfg.Loop, func(reply func(*kvpb.Response)) {
 		k.cfg.Backend.Request(req, func(resp *kvpb.Response) {
-			k.held.add(-size) // not earlier: the client may have given up long ago
+			k.held.Add(int64(-size)) // not earlier: the client may have given up long ago
 			reply(resp)
 		})
 	})

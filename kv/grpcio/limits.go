@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // methodLimits returns the limits of each method of one server (GRPC-14). Clients, watches,
@@ -115,7 +116,7 @@ func chargeLargeResponses(ctx context.Context, req any, info *grpc.UnaryServerIn
 	if _, changes := req.(*kvpb.AccessRequest); changes {
 		return resp, nil
 	}
-	if size := proto.Size(resp.(proto.Message)); size >= 4*largeBytes {
+	if size := proto.Size(resp.(proto.Message)); size >= 4*service.LargeBytes {
 		err = intake.Keep(ctx, size)
 	}
 	return resp, err

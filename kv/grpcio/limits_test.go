@@ -23,8 +23,8 @@ import (
 
 // startLimited runs all services with their real limits over an in-memory network, so that it also
 // works in a synctest bubble. connect opens a new connection.
-func startLimited(t *testing.T, node *fakeNode, cfg KVConfig) (s *service, connect func() *grpc.ClientConn) {
-	s = &service{node: node}
+func startLimited(t *testing.T, node *fakeNode, cfg KVConfig) (s *kvService, connect func() *grpc.ClientConn) {
+	s = &kvService{node: node}
 	s.loop, s.stopLoop = startLoop(t, nil)
 	cfg.Loop, cfg.Backend = s.loop, node
 	s.kv = NewKV(cfg)
@@ -106,7 +106,7 @@ func TestUnreadResponsesAreBounded(t *testing.T) {
 			}
 			synctest.Wait()
 			require.Less(t, s.requests(t), batches*each/2, kind)
-			require.Less(t, s.kv.held.bytes.Load(), int64(8*bound), kind)
+			require.Less(t, s.kv.held.Bytes(), int64(8*bound), kind)
 		})
 	}
 }

@@ -2,41 +2,30 @@ package grpcio
 
 import (
 	"context"
-	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
-
-// maxLists bounds the calls of KV.List that are executed at a time, each of which may hold a few
-// MiB from every node. The others wait.
-const maxLists = 32
 
 // List implements the KV service.
 func (k *KV) List(ctx context.Context, in *kvpb.ListRequest) (*kvpb.ListResponse, error) {
-	if k.cfg.List == nil {
+	if k.cfg.Service == nil {
 		return k.UnimplementedKVServer.List(ctx, in)
 	}
-	// The call has the permissions, the limits and the metrics of a RANGE with the same keys.
-	keys := kvop.PrefixRange(in.Prefix).Intersect(kvop.Range{From: in.From, To: in.To})
-	req := &kvpb.Request{Kind: kvpb.RequestKind_RANGE, Range: &kvpb.RangeRead{From: keys.From, To: keys.To}}
-	resp := k.executeWith(ctx, req, func(ctx context.Context, _ *kvpb.Request) *kvpb.Response {
-		size := proto.Size(in)
-		k.held.add(size)
-		defer k.held.add(-size)
-		select {
-		case k.lists <- struct{}{}:
-			defer func() { <-k.lists }()
-			return k.cfg.List(ctx, in)
-		case <-time.After(k.cfg.RouteTimeout):
-		case <-ctx.Done():
-		}
-		return overloaded(0)
-	})
-	if err := statusOf(resp); err != nil {
-		return nil, err
+	var res client.Result
+	from, err := k.Origin(ctx, kvpb.RequestKind_RANGE)
+	if err == nil {
+		res, err = k.cfg.Service.List(ctx, from, client.ListSpec{
+			Prefix: in.Prefix, From: in.From, To: in.To, Limit: int(in.Limit), Reverse: in.Reverse, KeysOnly: in.KeysOnly, CountOnly: in.CountOnly,
+		})
 	}
-	return &kvpb.ListResponse{Pairs: resp.Pairs, More: resp.More, Count: resp.Range.GetCount()}, nil
+	if err != nil {
+		return nil, statusOf(responseFor(service.Classify(err, nil)))
+	}
+	out := &kvpb.ListResponse{More: res.More, Count: uint64(res.Count)}
+	for _, p := range res.Pairs {
+		out.Pairs = append(out.Pairs, &kvpb.Pair{Key: p.Key, Value: p.Value, Version: p.Version})
+	}
+	return out, nil
 }

@@ -105,8 +105,8 @@ func (f *fakeNode) Status() *kvpb.NodeStatus {
 	return &kvpb.NodeStatus{Node: f.id, ClusterName: "fake"}
 }
 
-// service is a KV service over a fake node.
-type service struct {
+// kvService is a KV service over a fake node.
+type kvService struct {
 	kv       *KV
 	node     *fakeNode
 	loop     *osio.Loop
@@ -116,9 +116,9 @@ type service struct {
 	stopGRPC func()
 }
 
-func startService(t *testing.T, node *fakeNode, cfg KVConfig) *service {
+func startService(t *testing.T, node *fakeNode, cfg KVConfig) *kvService {
 	t.Helper()
-	s := &service{node: node}
+	s := &kvService{node: node}
 	s.loop, s.stopLoop = startLoop(t, nil)
 	cfg.Loop, cfg.Backend = s.loop, node
 	s.kv = NewKV(cfg)
@@ -134,7 +134,7 @@ func startService(t *testing.T, node *fakeNode, cfg KVConfig) *service {
 }
 
 // requests is the number of requests that reached the node.
-func (s *service) requests(t *testing.T) (n int) {
+func (s *kvService) requests(t *testing.T) (n int) {
 	require.NoError(t, s.loop.Call(context.Background(), func() { n = s.node.requests }))
 	return n
 }

@@ -64,14 +64,14 @@ func (c *Conns) slowReaders(now time.Time, restart bool) (slow []*conn) {
 	for n := range c.clients {
 		switch {
 		case !n.readsSlowly(now, restart):
-		case n.out.sending.Load() > 0 || n.waiting() >= slowReaderBytes:
+		case n.out.sending.Load() > 0 || n.Unsent() >= slowReaderBytes:
 			slow = append(slow, n)
 		default:
 			small = append(small, n)
-			smallBytes += int64(n.waiting())
+			smallBytes += int64(n.Unsent())
 		}
 	}
-	if smallBytes > c.held.limit/4 {
+	if smallBytes > c.held.Limit/4 {
 		return append(slow, small...)
 	}
 	return slow
@@ -82,7 +82,7 @@ func (c *Conns) slowReaders(now time.Time, restart bool) (slow []*conn) {
 func (n *conn) readsSlowly(now time.Time, restart bool) bool {
 	out, written := &n.out, n.out.written.Load()
 	switch {
-	case out.sending.Load() == 0 && n.waiting() == 0:
+	case out.sending.Load() == 0 && n.Unsent() == 0:
 		out.waitingSince = time.Time{}
 	case restart || out.waitingSince.IsZero() || written-out.writtenThen >= slowReaderBytes:
 		out.waitingSince, out.writtenThen = now, written

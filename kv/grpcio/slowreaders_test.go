@@ -32,13 +32,13 @@ func TestSlowReadersGiveWayToOtherClients(t *testing.T) {
 		defer kv.Close()
 		client := func() *conn { return newReader(t, conns) }
 		stuck, blocked, reading, idle, canceled := client(), client(), client(), client(), client()
-		canceled.addUnsent(slowReaderBytes - 1)
-		stuck.addUnsent(20 << 20)
-		reading.addUnsent(8 << 20)
+		canceled.AddUnsent(slowReaderBytes - 1)
+		stuck.AddUnsent(20 << 20)
+		reading.AddUnsent(8 << 20)
 		go func() { _ = blocked.send(func() error { <-t.Context().Done(); return nil }) }()
 		synctest.Wait()
 		begin := time.Now()
-		for kv.lacksMemoryFor(&kvpb.Request{Kind: kvpb.RequestKind_READ}, 0) {
+		for kv.admission.LacksMemoryFor(kvpb.RequestKind_READ, 0) {
 			require.LessOrEqual(t, time.Since(begin), slowReaderAfter)
 			time.Sleep(time.Second)
 			_, err := reading.Write(make([]byte, slowReaderBytes/4))
@@ -60,10 +60,10 @@ func TestSmallBacklogsDoNotKeepTheNodeFull(t *testing.T) {
 		kv := NewKV(KVConfig{Conns: conns, MaxHeld: 4 * slowReaderBytes})
 		defer kv.Close()
 		for range 10 {
-			newReader(t, conns).addUnsent(slowReaderBytes / 2)
+			newReader(t, conns).AddUnsent(slowReaderBytes / 2)
 		}
 		begin := time.Now()
-		for kv.lacksMemoryFor(&kvpb.Request{Kind: kvpb.RequestKind_READ}, 0) {
+		for kv.admission.LacksMemoryFor(kvpb.RequestKind_READ, 0) {
 			require.LessOrEqual(t, time.Since(begin), slowReaderAfter)
 			time.Sleep(time.Second)
 		}

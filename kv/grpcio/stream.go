@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // maxBatchesWaiting bounds the batches of one stream that wait for the loop. At the limit the
@@ -82,13 +83,13 @@ func classOf(req *kvpb.Request) class {
 	switch req.Kind {
 	case kvpb.RequestKind_READ:
 		return classRead
-	case kvpb.RequestKind_SCAN, kvpb.RequestKind_SNAPSHOT_SCAN, kvpb.RequestKind_LIST_LEASES,
-		kvpb.RequestKind_RANGE, kvpb.RequestKind_RANGE_NEXT, kvpb.RequestKind_RANGE_CHECK:
-		return classScan
 	case kvpb.RequestKind_TABLE:
 		return classTable
 	case kvpb.RequestKind_WATCH:
 		return classWatch
+	}
+	if isReadOnly(req) {
+		return classScan
 	}
 	return classWrite
 }
@@ -146,7 +147,7 @@ func (k *KV) Stream(stream kvpb.KV_StreamServer) error {
 func (s *clientStream) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.kv.held.add(-s.buffered)
+	s.kv.held.Add(int64(-s.buffered))
 	s.out, s.buffered, s.ended = nil, 0, true
 }
 
@@ -179,14 +180,14 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 	}
 	for i := range reqs {
 		req, size := reqs[i].Request, reqs[i].large
-		m.received(req.Kind)
+		m.Received(req.Kind)
 		c := classOf(req)
 		reply := s.replies[c]
 		if size > 0 {
 			reply = func(resp *kvpb.Response) { s.collect(resp, c, size) }
 		}
-		if shed || s.kv.lacksMemoryFor(req, size) {
-			reply(overloaded(req.Id))
+		if shed || s.kv.admission.LacksMemoryFor(req.Kind, size) {
+			reply(failed(req.Id, service.ErrOverloaded))
 			continue
 		}
 		if revoked != nil { // a new stream may come with a new token
@@ -207,7 +208,7 @@ func (s *clientStream) execute(reqs []sizedRequest, shed bool) {
 		if i == 0 && m != nil && c != classWatch {
 			begin, rest := time.Now(), reply
 			reply = func(resp *kvpb.Response) {
-				m.latency(req.Kind, time.Since(begin))
+				m.Latency(req.Kind, time.Since(begin))
 				rest(resp)
 			}
 		}
@@ -226,21 +227,22 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 		s.kv.cfg.Loop.AtTurnEnd(s.flush)
 	}
 	s.typical[c] = max(size, s.typical[c]-s.typical[c]/8)
-	droppable := more || size >= baseResponseBytes+largeBytes && c != classWrite
-	if droppable && s.crowded(size) || size >= largeBytes && s.kv.lacksRoomFor(resp, c, s.waiting()) {
+	limits, readOnly := &s.kv.admission, c != classWrite
+	droppable := more || size >= baseResponseBytes+service.LargeBytes && readOnly
+	if droppable && limits.Crowded(size, s.waiting()) || size >= service.LargeBytes && limits.LacksRoomFor(readOnly, contentBytes(resp), s.waiting()) {
 		if more {
 			s.lagging[resp.Id] = true
 		}
-		resp = dropped(resp, c)
+		resp = failed(resp.Id, service.Dropped(readOnly, resp.Code))
 		size = responseBytes(resp)
 	}
 	s.turn = append(s.turn, resp)
 	s.turnBytes += size
-	if size >= largeBytes { // the other streams of this turn must see it
-		s.kv.held.add(size)
+	if size >= service.LargeBytes { // the other streams of this turn must see it
+		s.kv.held.Add(int64(size))
 		s.turnHeld += size
 	}
-	s.kv.cfg.Metrics.responded(resp.Code)
+	s.kv.cfg.Metrics.Responded(resp.Code)
 	if more {
 		s.interim++
 		return
@@ -251,13 +253,6 @@ func (s *clientStream) collect(resp *kvpb.Response, c class, request int) {
 	if c == classWatch {
 		s.settled.watched += request
 	}
-}
-
-// crowded reports whether the response to a read must be dropped, because responses were larger
-// than expected and there is no room for it.
-func (s *clientStream) crowded(size int) bool {
-	waiting := s.waiting()
-	return waiting > 0 && (waiting+size > 2*s.kv.cfg.MaxBuffered || s.kv.held.full())
 }
 
 // waiting returns the size of the responses that wait to be sent. It is called on the loop.
@@ -273,9 +268,9 @@ func (s *clientStream) flush() {
 	s.pending.subtract(&s.settled)
 	s.outstanding += s.interim
 	s.expected = s.typical
-	s.kv.held.add(-s.settled.memory() - s.turnHeld)
+	s.kv.held.Add(int64(-s.settled.memory() - s.turnHeld))
 	if !s.ended {
-		s.kv.held.add(s.turnBytes)
+		s.kv.held.Add(int64(s.turnBytes))
 		s.buffered += s.turnBytes
 		if len(s.out) == 0 {
 			s.out, s.turn = s.turn, s.out
@@ -347,7 +342,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 			content += contentBytes(batch[n])
 			n++
 		}
-		s.conn.addUnsent(content)
+		s.conn.AddUnsent(content)
 		if err := s.conn.send(func() error { return s.stream.Send(&kvpb.ResponseBatch{Responses: batch[:n]}) }); err != nil {
 			return err
 		}
@@ -356,7 +351,7 @@ func (s *clientStream) sendChunks(batch []*kvpb.Response) error {
 		s.outstanding -= n
 		s.buffered -= size
 		s.mu.Unlock()
-		s.kv.held.add(-size)
+		s.kv.held.Add(int64(-size))
 		signal(s.room)
 	}
 	return nil

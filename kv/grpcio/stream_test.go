@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/peer"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // writes makes a batch of puts with ids from first on.
@@ -123,10 +124,10 @@ func TestWatchesDoNotStopAStream(t *testing.T) {
 			reply(&kvpb.Response{Id: req.Id, Code: kvpb.Code_OK})
 		}
 	}}
-	s := startService(t, node, KVConfig{MaxOutstanding: 2, MaxBuffered: 3 * largeBytes})
+	s := startService(t, node, KVConfig{MaxOutstanding: 2, MaxBuffered: 3 * service.LargeBytes})
 	stream, err := s.client.Stream(t.Context())
 	require.NoError(t, err)
-	keys := [][]byte{make([]byte, largeBytes)}
+	keys := [][]byte{make([]byte, service.LargeBytes)}
 	for id := range uint64(9) {
 		watch := &kvpb.Request{Id: 100 + id, Kind: kvpb.RequestKind_WATCH, WatchKeys: keys}
 		require.NoError(t, stream.Send(&kvpb.RequestBatch{Requests: []*kvpb.Request{watch}}))
@@ -253,7 +254,7 @@ func TestMetricsCount(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	reg.MustRegister(peers.Collector())
-	s := startService(t, &fakeNode{}, KVConfig{Metrics: NewMetrics(reg)})
+	s := startService(t, &fakeNode{}, KVConfig{Metrics: service.NewMetrics(reg)})
 	stream, err := s.client.Stream(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(writes(1, 5, nil)))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/intake"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -29,7 +30,7 @@ func (s *clientStream) submit(batch []*kvpb.Request) error {
 	rest := make([]sizedRequest, len(batch))
 	for i, req := range batch {
 		rest[i].Request = req
-		if size := requestBytes(req); size >= largeBytes {
+		if size := requestBytes(req); size >= service.LargeBytes {
 			rest[i].large = size
 		}
 	}
@@ -45,9 +46,9 @@ func (s *clientStream) submit(batch []*kvpb.Request) error {
 		for i := range part {
 			memory += part[i].large
 		}
-		s.kv.held.add(memory)
+		s.kv.held.Add(int64(memory))
 		if !s.kv.cfg.Loop.Post(func() { s.execute(part, shed) }) {
-			s.kv.held.add(-memory)
+			s.kv.held.Add(int64(-memory))
 			return errStopping
 		}
 		rest = rest[n:]
@@ -98,7 +99,7 @@ func (s *clientStream) admit(reqs []sizedRequest) (n int, shed bool, err error) 
 // wait indefinitely; the node bounds them. But they are not accepted from a client that does not
 // read its responses. The caller holds mu.
 func (s *clientStream) fitting(reqs []sizedRequest) int {
-	limit := min(s.kv.cfg.MaxBuffered, s.kv.held.share())
+	limit := min(s.kv.cfg.MaxBuffered, int(s.kv.held.Share()))
 	size := s.buffered + s.pending.bytes - s.pending.watched
 	for c, requests := range s.pending.requests[:classWatch] {
 		size += requests * s.expected[c]

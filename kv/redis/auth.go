@@ -2,13 +2,14 @@ package redis
 
 import (
 	"context"
+	"errors"
+	"net"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
-	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/resp"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -21,33 +22,21 @@ const (
 	// Client libraries match the beginnings of these replies.
 	errNoAuth    = "NOAUTH Authentication required. Send AUTH with a token, or with a user and a password, or connect with a certificate"
 	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
+
+	// howToConnect is advice for a rejected client, with the option names of redis-cli.
+	howToConnect = "connect with TLS and ca.crt, and with a token or the tls.crt and tls.key of a user " +
+		"(redis-cli: --tls --cacert, and --askpass or --cert and --key)"
 )
 
 // unauthenticatedLimits bound the size of a command until the client has authenticated.
 var unauthenticatedLimits = resp.Limits{Args: 10, Bytes: 16 << 10}
 
-// Access describes what the client of a connection may do. With the zero value, the client must
-// send AUTH first.
-type Access struct {
-	// Trusted is set if the client may do everything without authenticating.
-	Trusted bool
-	// Principal is set if the client has authenticated.
-	Principal *auth.Principal
-}
-
-// identity returns the authenticated user. All other clients share the zero identity.
-func (a Access) identity() secure.Identity {
-	if a.Principal == nil {
-		return secure.Identity{}
-	}
-	return secure.Identity{Role: a.Principal.Role, Name: a.Principal.Name}
-}
-
-// setAccess records what the client may do, and applies the corresponding limits (REDIS-7).
-func (c *conn) setAccess(access Access) {
-	c.access = access
+// setCaller records who the client is, and applies the corresponding limits (REDIS-7). The zero
+// Caller must send AUTH first.
+func (c *conn) setCaller(caller service.Caller) {
+	c.caller = caller
 	deadline, bounds := time.Time{}, limits
-	if access == (Access{}) {
+	if caller == (service.Caller{}) {
 		deadline, bounds = time.Now().Add(max(authTimeout, c.server.cfg.Timeout)), unauthenticatedLimits
 	} else {
 		c.authenticated.Store(true)
@@ -56,13 +45,46 @@ func (c *conn) setAccess(access Access) {
 	_ = c.raw.SetDeadline(deadline) // a stopping node sets it again before each read
 }
 
+// AdmitTLS returns the Config.Admit of a secure node. It performs the TLS handshake, and
+// authenticates a client that presents a certificate. With optional, clients without TLS are
+// trusted.
+func AdmitTLS(s *service.Service, own *secure.Credentials, optional bool) func(net.Conn) (net.Conn, service.Caller, error) {
+	return func(raw net.Conn) (net.Conn, service.Caller, error) {
+		conn, encrypted, err := secure.DetectTLS(raw)
+		switch {
+		case err != nil:
+			return nil, service.Caller{}, err
+		case !encrypted && optional:
+			return conn, service.Trusted(), nil
+		}
+		credentials := auth.Credentials{Plaintext: !encrypted}
+		if encrypted {
+			conn, credentials.Certificate, err = own.ServerHandshake(conn)
+			if err != nil || credentials.Certificate.NoCertificate { // without a certificate it must send AUTH
+				return conn, service.Caller{}, err
+			}
+		}
+		caller, denied := s.Authenticate(credentials, raw.RemoteAddr().String())
+		switch {
+		case denied == nil:
+		case !encrypted:
+			err = errors.New("NOAUTH this cluster needs certificates: " + howToConnect)
+		case denied.Code == service.Unauthenticated:
+			err = errors.New(errorText(denied) + "; " + howToConnect)
+		default:
+			err = errors.New(errorText(denied))
+		}
+		return conn, caller, err
+	}
+}
+
 // auth implements AUTH [user] secret.
 func (c *conn) auth(a [][]byte, r *reply) {
 	errText := errSyntax
 	switch {
 	case len(a) == 3:
 		errText = c.login(string(a[1]), a[2])
-	case len(a) == 2 && c.server.cfg.Guard == nil:
+	case len(a) == 2 && !c.server.cfg.Service.Secure():
 		errText = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
 	case len(a) == 2:
 		errText = c.login(auth.DefaultUser, a[1])
@@ -77,47 +99,29 @@ func (c *conn) auth(a [][]byte, r *reply) {
 // login checks a token or a password. After a failure the client keeps its previous identity. An
 // insecure node replies like a Redis server that has no password.
 func (c *conn) login(name string, secret []byte) (errText string) {
-	guard := c.server.cfg.Guard
-	if guard == nil && name == auth.DefaultUser {
-		return ""
-	} else if guard == nil {
+	if !c.server.cfg.Service.Secure() {
+		if name == auth.DefaultUser {
+			return ""
+		}
 		return errWrongPass
 	}
 	ctx, cancel := context.WithTimeout(c.alive, c.server.cfg.Timeout)
 	defer cancel()
-	who, err := guard.Login(ctx, name, secret, c.raw.RemoteAddr().String())
+	caller, denied := c.server.cfg.Service.Login(ctx, name, secret, c.raw.RemoteAddr().String())
 	switch {
-	case auth.IsTemporary(err):
-		return unavailable + err.Error()
-	case err != nil:
-		return errWrongPass
+	case denied == nil:
+		c.setCaller(caller)
+		return ""
+	case denied.Code == service.Unavailable:
+		return errorText(denied)
 	}
-	c.setAccess(Access{Principal: who})
-	return ""
+	return errWrongPass
 }
 
 // authorize returns the error reply if the client's current permissions do not pass a check, and ""
 // if they do.
 func (c *conn) authorize(check func(*auth.Permit) error) (errText string) {
-	return c.authorizeAs(c.access, check)
-}
-
-// authorizeAs is authorize for the access that the client had when it sent a command. Any goroutine
-// may call it.
-func (c *conn) authorizeAs(access Access, check func(*auth.Permit) error) (errText string) {
-	if access.Trusted {
-		return ""
-	}
-	switch err := c.server.cfg.Guard.Authorize(access.Principal, c.raw.RemoteAddr(), check); {
-	case err == nil:
-		return ""
-	case auth.IsTemporary(err):
-		return unavailable + err.Error()
-	case auth.ReasonOf(err) == auth.NoPermission:
-		return "NOPERM " + err.Error()
-	default:
-		return "NOAUTH " + err.Error()
-	}
+	return errorText(c.caller.Authorize(check))
 }
 
 // checkPermissions checks that a client may execute the plan. The plan requires the same
@@ -131,34 +135,13 @@ func (p *plan) checkPermissions(permit *auth.Permit) error {
 			return err
 		}
 	}
-	for i := range p.items {
-		if err := permit.CheckKey(p.items[i].Key, requiredFor(&p.items[i])); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// requiredFor returns the permissions that an item requires on its key.
-func requiredFor(it *client.Item) auth.Permissions {
-	switch it.Kind {
-	case client.KindGet:
-		return auth.ForOperation(kvop.Get)
-	case client.KindPut:
-		return auth.ForOperation(kvop.Put)
-	case client.KindDelete:
-		return auth.ForOperation(kvop.Delete)
-	default: // conditional puts, increments and changes of the TTL both read and write
-		return auth.Data
-	}
+	return service.CheckItems(permit, p.items)
 }
 
 // checkPermissions checks the commands again at EXEC, which may come long after they were queued.
 func (t *transaction) checkPermissions(permit *auth.Permit) error {
-	for i := range t.watched {
-		if err := permit.CheckKey(t.watched[i].Key, auth.Read); err != nil {
-			return err
-		}
+	if err := service.CheckItems(permit, t.watched); err != nil {
+		return err
 	}
 	for i := range t.queue {
 		if p := t.queue[i].plan; p != nil {

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // Many clients write a whole pipeline before they read any reply. A server that stops reading when
@@ -35,7 +35,7 @@ type backlog struct {
 	err error
 	// held is the memory of the chunks. It is part of Server.held, but not of conn.held: it
 	// must not keep commands from starting, which is what frees it. Any goroutine may read it.
-	held atomic.Int64
+	held service.Account
 }
 
 // chunk is the result of one read from the connection.
@@ -61,7 +61,7 @@ func (c *conn) await() {
 			return
 		}
 		deadlocked := idle && stalled
-		switch full := len(c.backlog.chunks) > 0 && c.server.held.Load() > maxBacklogs; {
+		switch full := len(c.backlog.chunks) > 0 && c.server.held.Bytes() > maxBacklogs; {
 		case c.backlog.err != nil:
 		case !full && (deadlocked || now-began > timeout/3):
 			c.readAhead()
@@ -84,7 +84,7 @@ func (c *conn) await() {
 // mergeReplies merges the finished replies, and reports whether that has made room.
 func (c *conn) mergeReplies() bool {
 	removed, freed := c.out.merge()
-	c.hold(-freed)
+	c.held.Add(-freed)
 	return removed > 0
 }
 
@@ -116,7 +116,7 @@ func (c *conn) appendToBacklog(next chunk) {
 	b.pending, b.err = nil, next.err
 	if len(next.data) > 0 {
 		b.chunks = append(b.chunks, next)
-		c.holdBacklog(next.size)
+		c.backlog.held.Add(next.size)
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *conn) readBacklog(p []byte) int {
 	n := copy(p, first.data)
 	first.data, c.work.received = first.data[n:], first.received
 	if len(first.data) == 0 {
-		c.holdBacklog(-first.size)
+		c.backlog.held.Add(-first.size)
 		*first = chunk{}
 		b.chunks = b.chunks[1:]
 		if len(b.chunks) == 0 {
@@ -140,12 +140,7 @@ func (c *conn) readBacklog(p []byte) int {
 // dropBacklog releases the commands that will never be parsed.
 func (c *conn) dropBacklog() {
 	c.backlog.chunks, c.backlog.pending, c.backlog.err = nil, nil, io.EOF
-	c.holdBacklog(-c.backlog.held.Load())
-}
-
-func (c *conn) holdBacklog(size int64) {
-	c.backlog.held.Add(size)
-	c.server.held.Add(size)
+	c.backlog.held.Add(-c.backlog.held.Bytes())
 }
 
 // rejectRest rejects all further commands of a connection whose pipeline has overflowed, in

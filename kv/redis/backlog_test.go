@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
@@ -23,10 +22,9 @@ func withoutTimeouts(t *testing.T) (s *Server, socket net.Conn, served *conn) {
 	require.NoError(t, err)
 	s, err = Start(Config{
 		Listener: l, Timeout: time.Hour, Logger: slog.New(slog.DiscardHandler),
-		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
+		Service: withoutCluster(t),
 	})
 	require.NoError(t, err)
-	t.Cleanup(s.Kill)
 	socket = connect(t, s)
 	require.NoError(t, socket.SetDeadline(time.Now().Add(5*time.Minute)))
 	require.Equal(t, "PONG", ask(t, socket, "PING"))
@@ -51,7 +49,7 @@ func encode(dst []byte, words ...string) []byte {
 
 func requireHeld(t *testing.T, s *Server, bytes int64) {
 	t.Helper()
-	require.Eventually(t, func() bool { return s.held.Load() == bytes }, 10*time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return s.held.Bytes() == bytes }, 10*time.Minute, time.Millisecond)
 }
 
 // REDIS-12: a client may write its whole pipeline before it reads. Short replies are merged, and
@@ -70,8 +68,8 @@ func TestPipelinesMayBeWrittenBeforeAnyReplyIsRead(t *testing.T) {
 		}
 		_, err := socket.Write(pipeline)
 		require.NoError(t, err)
-		require.Equal(t, x.backlog, served.backlog.held.Load() > 0)
-		require.Less(t, served.held.Load(), int64(maxPipelined+3*maxValue))
+		require.Equal(t, x.backlog, served.backlog.held.Bytes() > 0)
+		require.Less(t, served.held.Bytes(), int64(maxPipelined+3*maxValue))
 
 		in := bufio.NewReader(socket)
 		for i := range x.commands {
@@ -98,7 +96,7 @@ func TestTheRestOfAnOverlongPipelineIsRejected(t *testing.T) {
 		if served.overflowed.Load() {
 			after++
 		}
-		require.Less(t, s.held.Load(), int64(maxBacklogs+1<<20))
+		require.Less(t, s.held.Bytes(), int64(maxBacklogs+1<<20))
 	}
 
 	in, executed := bufio.NewReader(socket), 0
@@ -136,7 +134,7 @@ func TestInputAfterQuitIsDiscarded(t *testing.T) {
 func TestBacklogsEndWithTheirConnection(t *testing.T) {
 	t.Parallel()
 	s, socket, served := withoutTimeouts(t)
-	for command := encode(nil, "ECHO", strings.Repeat("x", maxValue)); served.backlog.held.Load() == 0; {
+	for command := encode(nil, "ECHO", strings.Repeat("x", maxValue)); served.backlog.held.Bytes() == 0; {
 		_, err := socket.Write(command)
 		require.NoError(t, err)
 	}

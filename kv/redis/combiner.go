@@ -19,7 +19,7 @@ const (
 	maxCombinedTime = 20 * time.Millisecond
 )
 
-const errNoTurn = temporaryError("the command timed out while it waited for other commands on its key")
+var errNoTurn = temporaryError("the command timed out while it waited for other commands on its key")
 
 // combiner runs the jobs that wait for the same key in one transaction, one after the other
 // (REDIS-11). Separate transactions on a hot key would conflict with each other, and would each

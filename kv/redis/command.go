@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // command is an entry in the table of commands. At most one of plan and local is set.
@@ -177,9 +178,9 @@ func (c *conn) handle(in resp.Command) bool {
 	case !c.authenticated.Load() && cmd != commands["auth"] && cmd != commands["hello"]:
 		c.rejected(in.Args[0])
 		r.fail(errNoAuth)
-	case c.server.stopping.Load() && (cmd.usesStore() || cmd == commands["exec"]):
+	case c.server.cfg.Service.Stopping() && (cmd.usesStore() || cmd == commands["exec"]):
 		c.rejected(in.Args[0])
-		r.fail(unavailable + errStopping.Error())
+		r.fail(errorText(service.ErrStopping))
 	case cmd == commands["exec"] && c.txn.open:
 		c.exec(size)
 		return true
@@ -225,7 +226,7 @@ func (c *conn) submit(cmd *command, args [][]byte, size int64) (errText string) 
 func (c *conn) submitPlan(p *plan, keys [][]byte, size int64) (errText string) {
 	k := &call{reply: c.reply(), size: size}
 	if !c.work.admit(k, p.demand()) {
-		return unavailable + errNoMemory.Error()
+		return errorText(errNoMemory)
 	}
 	if p.keyspace {
 		c.work.add(k, nil, &unit{plans: []*plan{p}, barrier: true})

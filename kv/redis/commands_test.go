@@ -99,7 +99,7 @@ func TestAFailureAfterAStepIsUnknown(t *testing.T) {
 	require.Regexp(t, "^-UNAVAILABLE", outcome())
 	s.wrote = true
 	require.Regexp(t, "^-UNKNOWN", outcome())
-	s.server.stopping.Store(true)
+	s.server.cfg.Service.Close()
 	require.Regexp(t, "^-UNKNOWN .*stopping", outcome())
 }
 
@@ -135,7 +135,7 @@ func TestPlainInfoDoesNotDependOnTheKeyCount(t *testing.T) {
 	release := make(chan struct{})
 	s, err := Start(Config{
 		Listener: l, Timeout: time.Hour, Logger: slog.New(slog.DiscardHandler),
-		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
+		Service: withoutCluster(t),
 		CountKeys: func(context.Context) (KeyCount, error) {
 			calls.Add(1)
 			<-release
@@ -143,7 +143,6 @@ func TestPlainInfoDoesNotDependOnTheKeyCount(t *testing.T) {
 		},
 	})
 	require.NoError(t, err)
-	defer s.Kill()
 	conn := connect(t, s)
 	in := bufio.NewReader(conn)
 	var plain []string

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -36,7 +37,7 @@ type conn struct {
 	raw, stream net.Conn
 	in          *resp.Reader
 
-	access Access
+	caller service.Caller
 	// authenticated is set once the client needs no AUTH. Any goroutine may read this field and id.
 	authenticated atomic.Bool
 	// alive is canceled by kill.
@@ -61,7 +62,7 @@ type conn struct {
 	overflowed atomic.Bool
 
 	// held is the memory of the connection's commands and replies. Any goroutine may change it.
-	held     atomic.Int64
+	held     service.Account
 	arriving arrival
 	// lastIO is the server's uptime when the client last sent or received something.
 	lastIO atomic.Int64
@@ -97,6 +98,7 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 		server: s, raw: raw, stream: raw, id: id, version: resp.V2,
 		progress: make(chan struct{}, 1), awaitTimer: time.NewTimer(stallDelay),
 	}
+	c.held.Budget, c.held.Allowance, c.backlog.held.Budget = &s.held, allowance, &s.held
 	c.out.changed = make(chan struct{}, 1)
 	c.work = schedule{conn: c, last: map[string]*unit{}}
 	c.work.outages.timeout, c.work.outages.partitionOf = s.cfg.Timeout, s.store.PartitionOf
@@ -106,7 +108,7 @@ func newConn(s *Server, raw net.Conn, id int64) *conn {
 	c.noteIO()
 	c.alive, c.cancel = context.WithCancel(context.Background())
 	if s.cfg.Admit == nil {
-		c.setAccess(Access{Trusted: true})
+		c.setCaller(service.Trusted())
 	}
 	return c
 }
@@ -141,7 +143,7 @@ func (e eagerReader) Read(p []byte) (int, error) {
 // prepareRead sets the deadline of the next read if the node is stopping. It returns an error if
 // nothing more may be read.
 func (c *conn) prepareRead() error {
-	if !c.server.stopping.Load() {
+	if !c.server.cfg.Service.Stopping() {
 		return nil
 	}
 	now := time.Now()
@@ -202,7 +204,7 @@ func (c *conn) admit() bool {
 		return true
 	}
 	_ = c.raw.SetDeadline(time.Now().Add(max(admitTimeout, c.server.cfg.Timeout)))
-	stream, access, err := c.server.cfg.Admit(c.raw)
+	stream, caller, err := c.server.cfg.Admit(c.raw)
 	if stream != nil {
 		c.stream = stream
 	}
@@ -213,7 +215,7 @@ func (c *conn) admit() bool {
 		c.hangUp(c.discardInput())
 		return false
 	}
-	c.setAccess(access)
+	c.setCaller(caller)
 	return true
 }
 

@@ -1,5 +1,6 @@
 // Package redis serves Redis clients. It implements the Redis commands for strings, counters, TTLs,
-// transactions and scripts on top of the Go client, so every node can serve every key.
+// transactions and scripts on top of the node's own Go client (package service), so every node can
+// serve every key.
 //
 // Each connection has two goroutines. One reads commands and starts their execution, and the other
 // writes the replies in the order of the commands. A command on keys is translated into a plan:
@@ -28,8 +29,8 @@
 //	REDIS-5  EXEC runs one transaction. It changes nothing if the version of a watched key has
 //	         changed since WATCH, or if WATCH failed. Commands that change the connection are
 //	         queued too, and take effect only if the transaction commits.
-//	REDIS-6  Stop closes each connection once its client has paused and all its commands have a
-//	         reply. Commands that arrive after Stop has begun are rejected.
+//	REDIS-6  A stopping node closes each connection once its client has paused and all its commands
+//	         have a reply. Commands that arrive after it has begun to stop are rejected.
 //	REDIS-7  In a secure cluster, each command is authorized with the client's current permissions
 //	         before the node executes it with its own. Until it sends AUTH, a client without a
 //	         certificate is limited to 10 s and 32 commands of 16 KiB, and may be evicted to make

@@ -69,9 +69,11 @@ func (k KeyCount) infoLine() string {
 	return fmt.Sprintf("db0:keys=%d,expires=%d,avg_ttl=0\r\n", k.Keys, k.Expiring)
 }
 
+func mayCountKeys(p *auth.Permit) error { return p.CheckPrefix(nil) }
+
 // freshKeyCount returns a count that began after the earlier commands of the connection ended.
 func (c *conn) freshKeyCount() (count KeyCount, errText string) {
-	if errText = c.authorize(func(p *auth.Permit) error { return p.CheckPrefix(nil) }); errText != "" {
+	if errText = c.authorize(mayCountKeys); errText != "" {
 		return count, errText
 	}
 	c.work.drain()
@@ -92,12 +94,7 @@ func (c *conn) freshKeyCount() (count KeyCount, errText string) {
 
 // recentKeyCount returns a count if the client may see it and it is available quickly.
 func (c *conn) recentKeyCount() (count KeyCount, known bool) {
-	allowed := c.access.Trusted
-	c.authorize(func(p *auth.Permit) error {
-		allowed = p.CheckPrefix(nil) == nil
-		return nil // the client has not asked for the count, so there is no denial to log
-	})
-	if !allowed {
+	if !c.caller.May(mayCountKeys) {
 		return count, false
 	}
 	call := c.server.countKeys(time.Now().Add(-maxCountAge))

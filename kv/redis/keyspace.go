@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -145,7 +146,7 @@ func planFlush(a [][]byte) (*plan, string) {
 		return nil, errSyntax
 	}
 	return &plan{
-		keyspace: true, permit: func(p *auth.Permit) error { return p.CheckRange(kvop.Range{}, auth.Data) },
+		keyspace: true, permit: func(p *auth.Permit) error { return service.CheckRangeDelete(p, kvop.Range{}) },
 		change: func(tx *client.Tx, r *reply) error {
 			err := flushInTxn(tx)
 			if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // maxKeys bounds the keys of one command. Beyond maxAtomic the command is executed in steps.
@@ -216,8 +217,7 @@ func inStepsIfLarge(p *plan, render func(r *reply, found int)) (*plan, string) {
 		return p, ""
 	}
 	for i := range p.items {
-		op := kvop.Op{Key: p.items[i].Key, Value: p.items[i].Value}
-		if err := op.CheckKeyAndValue(kvop.Limits{MaxKey: maxKey, MaxValue: maxValue}); err != nil {
+		if err := service.CheckSizes(&p.items[i]); err != nil {
 			return nil, "ERR " + err.Error()
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // Everything that a connection keeps in memory is counted (REDIS-8). The size of a command is known
@@ -17,7 +18,7 @@ import (
 const (
 	// maxHeld bounds the memory of all connections. Commands that are pipelined after others only
 	// start within half of it, so that long pipelines leave room for other clients.
-	maxHeld = 256 << 20
+	maxHeld = service.DefaultMemory
 	// allowance is the memory that each connection may hold even when maxHeld is used up.
 	allowance = 64 << 10
 	// maxPipelined is the memory of a connection beyond which its next command waits.
@@ -42,27 +43,10 @@ const (
 )
 
 var (
-	errNoMemory      = errors.New("this node holds too many commands and replies")
+	errNoMemory      = service.Errorf(service.Overloaded, "this node holds too many commands and replies")
 	errReplyTooLarge = errors.New("the values have more than 16 MiB: read fewer keys at once")
 	errTxnTooLarge   = errors.New("the transaction reads or creates more than 32 MiB of values: split it into smaller ones")
 )
-
-// hold counts memory unconditionally, or releases it. Any goroutine may call it.
-func (c *conn) hold(size int64) {
-	c.held.Add(size)
-	c.server.held.Add(size)
-}
-
-// tryHold counts memory if the connection stays within its allowance or the server within limit.
-// Any goroutine may call it.
-func (c *conn) tryHold(size, limit int64) bool {
-	own, all := c.held.Add(size), c.server.held.Add(size)
-	if own <= allowance || all <= limit {
-		return true
-	}
-	c.hold(-size)
-	return false
-}
 
 // holdPipelined counts memory for a command that follows unanswered ones, and waits for their
 // replies while there is no room. It returns false, and has counted nothing, once all of them are
@@ -70,7 +54,7 @@ func (c *conn) tryHold(size, limit int64) bool {
 func (c *conn) holdPipelined(size int64) bool {
 	for c.out.unanswered.Load() > 0 && !c.overflowed.Load() {
 		// The connection's own backlog must leave room for executing it.
-		if c.held.Load()+size <= maxPipelined && c.tryHold(size, (maxHeld+c.backlog.held.Load())/2) {
+		if c.held.Bytes()+size <= maxPipelined && c.held.TryAdd(size, (maxHeld+c.backlog.held.Bytes())/2) {
 			return true
 		}
 		c.awaitProgress()
@@ -81,12 +65,12 @@ func (c *conn) holdPipelined(size int64) bool {
 // reserve counts memory for the command that is being read. It waits for the connection's own
 // replies as long as necessary, but only briefly for other connections.
 func (c *conn) reserve(size int64) bool {
-	if c.holdPipelined(size) || c.tryHold(size, maxHeld) {
+	if c.holdPipelined(size) || c.held.TryAdd(size, maxHeld) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(c.alive, c.server.cfg.Timeout/3)
 	defer cancel()
-	for pause := time.Millisecond; !c.tryHold(size, maxHeld); pause = min(2*pause, maxReservePause) {
+	for pause := time.Millisecond; !c.held.TryAdd(size, maxHeld); pause = min(2*pause, maxReservePause) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -123,7 +107,7 @@ func (c *conn) admitArg(size int) bool {
 func (c *conn) commandArrived() int64 {
 	size := c.arriving.size + callOverhead
 	if missing := size - c.arriving.reserved; !c.holdPipelined(missing) {
-		c.hold(missing)
+		c.held.Add(missing)
 	}
 	c.arriving = arrival{}
 	return size
@@ -131,7 +115,7 @@ func (c *conn) commandArrived() int64 {
 
 // commandSkipped releases the memory of a command that was not read completely.
 func (c *conn) commandSkipped() {
-	c.hold(-c.arriving.reserved)
+	c.held.Add(-c.arriving.reserved)
 	c.arriving = arrival{}
 }
 
@@ -140,11 +124,11 @@ func (c *conn) commandSkipped() {
 func (c *conn) executed(k *call) {
 	growth := int64(cap(k.reply.data)) - k.working
 	if growth <= 0 || !k.readOnly {
-		c.hold(growth)
-	} else if !c.tryHold(growth, maxHeld) {
+		c.held.Add(growth)
+	} else if !c.held.TryAdd(growth, maxHeld) {
 		k.reply.data = nil
 		k.reply.outcome(errNoMemory)
-		c.hold(int64(cap(k.reply.data)) - k.working)
+		c.held.Add(int64(cap(k.reply.data)) - k.working)
 	}
 	k.size += int64(cap(k.reply.data))
 	k.working = 0
@@ -163,7 +147,7 @@ type meter struct {
 // raise increases one of the amounts to size.
 func (m *meter) raise(amount *int64, size int) error {
 	if growth := int64(size) - *amount; growth > 0 {
-		if !m.conn.tryHold(growth, maxHeld) {
+		if !m.conn.held.TryAdd(growth, maxHeld) {
 			return errNoMemory
 		}
 		*amount += growth
@@ -234,7 +218,7 @@ func (s *Server) evictStalledClients() {
 // while more than half of maxHeld is in use. Commands end within Config.Timeout, so a connection
 // that is silent for twice as long is waiting for its client.
 func (s *Server) evictStalled(now time.Duration) {
-	excess := s.held.Load() - maxHeld/2
+	excess := s.held.Bytes() - maxHeld/2
 	if excess <= 0 {
 		return
 	}
@@ -245,7 +229,7 @@ func (s *Server) evictStalled(now time.Duration) {
 	var stalled []holder
 	s.mu.Lock()
 	for c := range s.conns {
-		bytes := c.held.Load() + c.backlog.held.Load()
+		bytes := c.held.Bytes() + c.backlog.held.Bytes()
 		if bytes > allowance && now-time.Duration(c.lastIO.Load()) > 2*s.cfg.Timeout {
 			stalled = append(stalled, holder{c, bytes})
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // ask sends a command and returns its reply.
@@ -54,20 +55,20 @@ func TestOnlySmallCommandsAreServedWithoutMemory(t *testing.T) {
 	require.Equal(t, "QUEUED", ask(t, conn, "COMMAND"))
 	require.Contains(t, ask(t, conn, "SET", "k", large), errNoMemory.Error())
 	require.Contains(t, ask(t, conn, "EXEC"), "EXECABORT")
-	require.Eventually(t, func() bool { return s.held.Load() == maxHeld }, 10*time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return s.held.Bytes() == maxHeld }, 10*time.Minute, time.Millisecond)
 }
 
 // REDIS-8: a reply that does not fit is dropped if its command has no effects, and kept otherwise.
 func TestOnlyRepliesToReadsAreDropped(t *testing.T) {
-	c := &conn{server: &Server{}}
-	c.server.held.Store(maxHeld)
+	c := &conn{held: service.Account{Budget: &service.Budget{}, Allowance: allowance}}
+	c.held.Budget.Add(maxHeld)
 	for _, readOnly := range []bool{true, false} {
 		k := &call{readOnly: readOnly}
 		k.reply.bulk(make([]byte, maxValue))
 		c.executed(k)
 		require.Equal(t, readOnly, strings.HasPrefix(string(k.reply.data), "-UNAVAILABLE"))
-		require.Equal(t, k.size, c.held.Load())
-		c.hold(-k.size)
+		require.Equal(t, k.size, c.held.Bytes())
+		c.held.Add(-k.size)
 	}
 }
 
@@ -110,5 +111,5 @@ func TestStalledClientsAreEvictedWhenMemoryIsShort(t *testing.T) {
 	_, err := io.Copy(io.Discard, stalled)
 	require.NoError(t, err)
 	require.Equal(t, "PONG", ask(t, idle, "PING"))
-	require.Eventually(t, func() bool { return s.held.Load() == maxHeld }, 10*time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return s.held.Bytes() == maxHeld }, 10*time.Minute, time.Millisecond)
 }

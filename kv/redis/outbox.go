@@ -146,7 +146,7 @@ func (c *conn) write() {
 			c.kill() // so that nothing more is read
 		}
 		k.reply.data = nil
-		c.hold(-k.size)
+		c.held.Add(-k.size)
 		c.out.unanswered.Add(-1)
 		signal(c.progress)
 	}

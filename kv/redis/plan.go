@@ -88,16 +88,14 @@ type results struct {
 
 // run executes the plan of a single command.
 func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply) {
-	a, err := results{}, error(nil)
 	switch {
 	case p.direct != nil:
 		if err := p.direct(ctx, m, r); err != nil {
 			r.outcome(m.explain(err))
 		}
-		return
 	case p.change != nil:
 		began := len(r.data)
-		err = m.conn.server.combiner.transactOn(ctx, p.reads, m, func(tx *client.Tx) error {
+		err := m.conn.server.combiner.transactOn(ctx, p.reads, m, func(tx *client.Tx) error {
 			r.data = r.data[:began]
 			return p.change(tx, r)
 		})
@@ -105,22 +103,19 @@ func (p *plan) run(ctx context.Context, store *client.Client, m *meter, r *reply
 			r.data = r.data[:began]
 			r.outcome(err)
 		}
-		return
 	case len(p.items) == 0:
+		p.render(r, &results{})
 	case p.isSingle():
 		res, err := store.Do(ctx, p.single())
 		p.renderSingle(r, &res, err)
-		return
 	default:
-		res := client.Result{}
-		res, err = store.Batch(ctx, p.items)
-		a = results{items: res.Items, conditionFailed: res.ConditionFailed}
+		res, err := store.Batch(ctx, p.items)
+		if err != nil {
+			r.outcome(err)
+			return
+		}
+		p.render(r, &results{items: res.Items, conditionFailed: res.ConditionFailed})
 	}
-	if err != nil {
-		r.outcome(err)
-		return
-	}
-	p.render(r, &a)
 }
 
 // isSingle reports whether the plan is a single operation.

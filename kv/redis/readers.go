@@ -18,10 +18,10 @@ func queueOf(key []byte, onlyReads bool) []byte {
 // onlyReads reports whether the script says that it does not write, or was slow and did not write
 // the last time. Quick scripts that sometimes write, like rate limiters, belong with the writers.
 func (s *scriptRun) onlyReads() bool {
-	return s.readOnly || s.conn.server.scripts.isSlowReader(s.access.identity(), s.script)
+	return s.readOnly || s.conn.server.scripts.isSlowReader(s.caller.Identity(), s.script)
 }
 
 // noteExecution remembers what onlyReads needs to know about an execution.
 func (s *scriptRun) noteExecution(took time.Duration, wrote bool) {
-	s.conn.server.scripts.setSlowReader(s.access.identity(), s.script, !wrote && took > maxCombinedTime)
+	s.conn.server.scripts.setSlowReader(s.caller.Identity(), s.script, !wrote && took > maxCombinedTime)
 }

@@ -37,7 +37,7 @@ func TestAScriptCountsAsAReaderWhileItIsSlowAndDoesNotWrite(t *testing.T) {
 	script, err := lua.Compile([]byte("return 1"))
 	require.NoError(t, err)
 	run := &scriptRun{script: script, conn: &conn{server: &Server{}}}
-	run.conn.server.scripts.add(run.access.identity(), script)
+	run.conn.server.scripts.add(run.caller.Identity(), script)
 	require.False(t, run.onlyReads())
 	run.noteExecution(time.Second, false)
 	require.True(t, run.onlyReads())

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -58,16 +59,22 @@ func FuzzPatterns(f *testing.F) {
 	})
 }
 
+// withoutCluster returns a service whose cluster does not answer.
+func withoutCluster(t *testing.T) *service.Service {
+	s := service.New(service.Config{Client: client.Config{Endpoints: []string{"node"}, Dialer: dialNowhere}})
+	t.Cleanup(s.Close)
+	return s
+}
+
 // unreachable is a server whose cluster does not answer.
 func unreachable(t *testing.T, maxConns int) *Server {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s, err := Start(Config{
 		Listener: l, MaxConns: maxConns, Timeout: 50 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
+		Service: withoutCluster(t),
 	})
 	require.NoError(t, err)
-	t.Cleanup(s.Stop)
 	return s
 }
 
@@ -143,7 +150,7 @@ func TestCommandsGiveTheirMemoryBack(t *testing.T) {
 		_, err = io.Copy(io.Discard, conn)
 		require.NoError(t, err)
 	}
-	require.Eventually(t, func() bool { return s.held.Load() == 0 }, 10*time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return s.held.Bytes() == 0 }, 10*time.Minute, time.Millisecond)
 }
 
 // REDIS-7: clients that do not log in keep nobody out, and cannot send commands without end.
@@ -151,11 +158,10 @@ func TestUnauthenticatedClientsAreEvicted(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s, err := Start(Config{
-		Listener: l, MaxConns: 1, Timeout: time.Hour, Admit: func(c net.Conn) (net.Conn, Access, error) { return c, Access{}, nil },
-		Client: client.Config{Endpoints: []string{l.Addr().String()}, Dialer: dialNowhere},
+		Listener: l, MaxConns: 1, Timeout: time.Hour, Admit: func(c net.Conn) (net.Conn, service.Caller, error) { return c, service.Caller{}, nil },
+		Service: withoutCluster(t),
 	})
 	require.NoError(t, err)
-	defer s.Kill()
 	first, second := connect(t, s), connect(t, s)
 	_, err = first.Read(make([]byte, 1))
 	require.Error(t, err)

@@ -2,9 +2,14 @@ package redis
 
 import (
 	"bufio"
+	"errors"
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/resp"
 )
 
 // A connection that stayed in MULTI would reply QUEUED to the next commands of its client.
@@ -15,14 +20,26 @@ func TestARejectedExecEndsTheTransaction(t *testing.T) {
 	require.Contains(t, ask(t, conn, "EXEC", "now"), "wrong number of arguments")
 	require.Contains(t, ask(t, conn, "PING"), "PONG")
 
-	require.Contains(t, ask(t, conn, "MULTI"), "OK")
-	s.stopping.Store(true)
-	_, err := conn.Write([]byte("*1\r\n$4\r\nEXEC\r\nPING\r\n"))
-	require.NoError(t, err)
+	// The test takes the place of the reading goroutine, which a stopping node would soon end.
+	conn, served := net.Pipe()
+	c := newConn(s, served, 2)
+	go c.write()
+	defer c.out.close()
+	s.cfg.Service.Close()
 	in := bufio.NewReader(conn)
-	for _, want := range []string{"this node is stopping", "PONG"} {
+	for _, x := range [][2]string{{"MULTI", "OK"}, {"EXEC", "the node is stopping"}, {"PING", "PONG"}} {
+		c.handle(resp.Command{Args: [][]byte{[]byte(x[0])}})
 		reply, err := in.ReadString('\n')
 		require.NoError(t, err)
-		require.Contains(t, reply, want)
+		require.Contains(t, reply, x[1])
+	}
+}
+
+// REDIS-2: ERR tells a client not to retry, so it is not the reply to a problem of the node.
+func TestProblemsOfTheNodeAreTemporary(t *testing.T) {
+	for _, err := range []error{client.ErrAccessDenied, client.ErrWrongCluster} {
+		var r reply
+		r.outcome(errors.Join(&client.Error{Outcome: client.Failed, Cause: err}, err))
+		require.True(t, r.isUnavailable(), "%s", r.data)
 	}
 }

@@ -3,10 +3,10 @@ package redis
 import (
 	"bytes"
 	"errors"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // bulkOverhead bounds the framing of a string in a reply.
@@ -53,26 +53,33 @@ func (r *reply) value(it *client.ItemResult) {
 
 // outcome appends the error reply for an operation that did not succeed (REDIS-2).
 func (r *reply) outcome(err error) {
-	var e *client.Error
-	errors.As(err, &e)
-	switch partial, isPartial := errors.AsType[*partialError](err); {
-	case isPartial:
-		r.fail("UNKNOWN " + partial.Error())
-	case errors.Is(err, client.ErrOutcomeUnknown):
-		r.fail("UNKNOWN the write may be applied, now or later, or never: read the key")
-	case errors.Is(err, errNoMemory), errors.Is(err, errStopping), isTemporary(err):
-		r.fail(unavailable + err.Error())
-	case e == nil:
-		r.fail("ERR " + err.Error())
-	case errors.Is(err, client.ErrInvalid), errors.Is(err, client.ErrWrongCluster), errors.Is(err, client.ErrAccessDenied):
-		r.fail("ERR " + reason(e))
-	default:
-		r.fail(unavailable + reason(e))
+	failure := service.Classify(err, nil)
+	if _, explained := errors.AsType[*service.Error](err); failure.Code == service.Unknown && !explained {
+		failure = errUnknown
 	}
+	r.fail(errorText(failure))
 }
 
-// reason returns the cause of an error, without the text that the Go client adds for its own users.
-func reason(e *client.Error) string { return strings.TrimPrefix(e.Cause.Error(), "holdfast: ") }
+var errUnknown = service.Errorf(service.Unknown, "the write may be applied, now or later, or never: read the key")
+
+// errorText returns the error reply for a failure, or "" for nil.
+func errorText(failure *service.Error) string {
+	if failure == nil {
+		return ""
+	}
+	switch failure.Code {
+	case service.Unknown:
+		return "UNKNOWN " + failure.Message
+	case service.Unavailable, service.Overloaded:
+		return unavailable + failure.Message
+	case service.Denied:
+		return "NOPERM " + failure.Message
+	case service.Unauthenticated:
+		return "NOAUTH " + failure.Message
+	default:
+		return "ERR " + failure.Message
+	}
+}
 
 // unavailable begins the reply to a command that failed for a temporary reason.
 const unavailable = "UNAVAILABLE not applied: "

@@ -97,7 +97,7 @@ func (c *conn) submitScan(a [][]byte, size int64) (errText string) {
 	if errText != "" {
 		return errText
 	}
-	prefix, user := literalPrefix(o.pattern), c.access.identity()
+	prefix, user := literalPrefix(o.pattern), c.caller.Identity()
 	p := readsPrefix(prefix)
 	if errText = c.authorize(p.checkPermissions); errText != "" {
 		return errText

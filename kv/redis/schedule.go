@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -152,8 +153,8 @@ func (s *schedule) beginTurn(keys [][]byte, received time.Time) (t turn, errText
 	t = turn{keys: keys, received: received, began: time.Now()}
 	t.deadline = s.outages.deadline(keys, received, t.began)
 	switch {
-	case s.conn.server.stopping.Load():
-		errText = unavailable + errStopping.Error()
+	case s.conn.server.cfg.Service.Stopping():
+		errText = errorText(service.ErrStopping)
 	case !t.deadline.After(t.began):
 		errText = unavailable + "earlier commands of the pipeline have timed out"
 	}

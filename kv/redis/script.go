@@ -50,7 +50,7 @@ func (c *conn) parseEval(args [][]byte) (run *scriptRun, errText string) {
 		return nil, errText
 	}
 	run = &scriptRun{
-		script: script, keys: rest[:keys], args: rest[keys:], conn: c, access: c.access,
+		script: script, keys: rest[:keys], args: rest[keys:], conn: c, caller: c.caller,
 		readOnly: !commands[name].writes || script.NoWrites(),
 	}
 	return run, c.authorize(run.checkPermissions)
@@ -60,7 +60,7 @@ func (c *conn) findScript(sha []byte) *lua.Script {
 	if len(sha) != 2*sha1.Size {
 		return nil
 	}
-	return c.server.scripts.get(c.access.identity(), strings.ToLower(string(sha)))
+	return c.server.scripts.get(c.caller.Identity(), strings.ToLower(string(sha)))
 }
 
 // loadScript returns the compiled form of a script, and keeps it for EVALSHA.
@@ -71,9 +71,9 @@ func (c *conn) loadScript(source []byte) (script *lua.Script, errText string) {
 	}
 	memory := int64(min(len(source), lua.MaxSource)) * compileOverhead
 	if !c.reserve(memory) {
-		return nil, unavailable + errNoMemory.Error()
+		return nil, errorText(errNoMemory)
 	}
-	defer c.hold(-memory)
+	defer c.held.Add(-memory)
 	interpreters := c.server.interpreters
 	if len(source) > maxQuickSource {
 		interpreters = c.server.slowInterpreters
@@ -86,7 +86,7 @@ func (c *conn) loadScript(source []byte) (script *lua.Script, errText string) {
 	if err != nil {
 		return nil, err.Error()
 	}
-	c.server.scripts.add(c.access.identity(), script)
+	c.server.scripts.add(c.caller.Identity(), script)
 	return script, ""
 }
 
@@ -105,7 +105,7 @@ func (c *conn) manageScripts(a [][]byte, r *reply) {
 			r.boolean(c.findScript(sha) != nil)
 		}
 	case sub == "FLUSH" && (len(a) == 2 || len(a) == 3 && isSyncOrAsync(a[2])):
-		c.server.scripts.flush(c.access.identity())
+		c.server.scripts.flush(c.caller.Identity())
 		r.ok()
 	case sub == "FLUSH":
 		r.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")

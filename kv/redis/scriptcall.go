@@ -34,7 +34,7 @@ func (c *conn) submitScript(args [][]byte, size int64) (errText string) {
 	}
 	k := &call{reply: c.reply(), size: size}
 	if !c.work.admit(k, demand{writes: !run.readOnly}) {
-		return unavailable + errNoMemory.Error()
+		return errorText(errNoMemory)
 	}
 	s, keys := &scriptCall{run: run, call: k}, run.storeKeys()
 	s.job = job{run: s.attempt, meter: &meter{conn: c, call: k}}

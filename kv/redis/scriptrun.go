@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/lua"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -32,13 +33,8 @@ var (
 	errScriptValues  = errors.New("a script may read and create 32 MiB of values: nothing was changed")
 )
 
-// temporaryError is the reason why a script was not applied, if another try may succeed.
-type temporaryError string
-
-// Error implements error.
-func (e temporaryError) Error() string { return string(e) }
-
-func isTemporary(err error) bool { return errors.As(err, new(temporaryError)) }
+// temporaryError returns the reason why a command was not applied, if another try may succeed.
+func temporaryError(why string) error { return &service.Error{Code: service.Unavailable, Message: why} }
 
 // semaphore has an element for each holder.
 type semaphore chan struct{}
@@ -59,9 +55,9 @@ type scriptRun struct {
 	script     *lua.Script
 	keys, args [][]byte
 	readOnly   bool
-	// conn is charged for memory. access is what its client could do when it sent the command.
+	// conn is charged for memory. caller is who its client was when it sent the command.
 	conn   *conn
-	access Access
+	caller service.Caller
 }
 
 // storeKeys returns the keys of the store that the script has declared.
@@ -155,11 +151,11 @@ func (e *scriptExecution) demote() error {
 
 func (e *scriptExecution) end() {
 	e.suspend()
-	e.conn.hold(-e.held)
+	e.conn.held.Add(-e.held)
 }
 
 func (e *scriptExecution) reserve(bytes int) error {
-	if !e.conn.tryHold(int64(bytes), maxHeld) {
+	if !e.conn.held.TryAdd(int64(bytes), maxHeld) {
 		return errNoMemory
 	}
 	e.held += int64(bytes)
@@ -220,7 +216,7 @@ func (e *scriptExecution) plan(args [][]byte, r *reply) (p *plan, errText string
 		return nil, "ERR Write commands are not allowed from read-only scripts."
 	}
 	if p, errText = cmd.plan(args); errText == "" {
-		errText = e.conn.authorizeAs(e.access, p.checkPermissions)
+		errText = errorText(e.caller.Authorize(p.checkPermissions))
 	}
 	if errText != "" {
 		return nil, errText

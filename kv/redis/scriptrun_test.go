@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/lua"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 func TestSlowScriptsDoNotHoldUpQuickOnes(t *testing.T) {
@@ -23,7 +24,7 @@ func TestSlowScriptsDoNotHoldUpQuickOnes(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			s := &scriptRun{script: script, conn: &conn{server: server}}
+			s := &scriptRun{script: script, conn: &conn{server: server, held: service.Account{Budget: &server.held}}}
 			return store.Txn(ctx, func(tx *client.Tx) error { return s.execute(tx, &reply{version: resp.V2}) })
 		}
 

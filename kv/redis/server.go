@@ -8,11 +8,10 @@ import (
 	"net"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -32,11 +31,10 @@ type Config struct {
 	// Admit runs before the first command, for example to perform a TLS handshake. If it rejects
 	// the client, its error is sent as the reply on the connection that it returns, if any. With
 	// nil, all clients are trusted.
-	Admit func(net.Conn) (net.Conn, Access, error)
-	// Guard authorizes the commands of the clients that Admit returns. It is nil if Admit is.
-	Guard *auth.Guard
-	// Client says how to reach the cluster. Its timeouts are replaced.
-	Client client.Config
+	Admit func(net.Conn) (net.Conn, service.Caller, error)
+	// Service has the client that executes the commands, and stops the Server. Its attempts should
+	// time out after AttemptTimeout.
+	Service *service.Service
 	// Version is the version of Holdfast that INFO reports.
 	Version string
 	// CountKeys returns the numbers for the keyspace section of INFO. With nil, INFO omits it.
@@ -45,13 +43,16 @@ type Config struct {
 	MaxConns int
 	// Timeout is the time within which each command gets a reply (1.5 s).
 	Timeout time.Duration
-	// AttemptTimeout is how long a request to a node may stay unanswered before it is retried (a
-	// third of Timeout, at most 1 s).
-	AttemptTimeout time.Duration
 	// MaxAtOnce lowers the number of commands that share a batch or a transaction, of those that one
 	// connection executes concurrently, and of the keys in one page of a list.
 	MaxAtOnce int
 	Logger    *slog.Logger
+}
+
+// AttemptTimeout returns how long a request to a node may stay unanswered before it is retried, so
+// that a command can still succeed within Config.Timeout.
+func AttemptTimeout(timeout time.Duration) time.Duration {
+	return min(cmp.Or(timeout, defaultTimeout)/3, time.Second)
 }
 
 // atOnce applies MaxAtOnce to one of the default bounds.
@@ -71,9 +72,7 @@ type Server struct {
 	interpreters, slowInterpreters semaphore
 	combiner                       combiner
 	// held is the memory of all connections.
-	held atomic.Int64
-	// stopping is set when no more commands are executed.
-	stopping atomic.Bool
+	held service.Budget
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
@@ -84,13 +83,12 @@ type Server struct {
 	running sync.WaitGroup
 }
 
-// Start begins to accept connections. After an error the listener is still open.
+// Start accepts connections until Config.Service is stopped or closed. After an error the listener
+// is still open.
 func Start(cfg Config) (*Server, error) {
 	cfg.Timeout, cfg.MaxConns = cmp.Or(cfg.Timeout, defaultTimeout), cmp.Or(cfg.MaxConns, defaultMaxConns)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	cfg.AttemptTimeout = cmp.Or(cfg.AttemptTimeout, min(cfg.Timeout/3, time.Second))
-	cfg.Client.RequestTimeout, cfg.Client.AttemptTimeout = cfg.Timeout, cfg.AttemptTimeout
-	store, err := client.Dial(context.Background(), cfg.Client)
+	store, err := cfg.Service.Client()
 	if err != nil {
 		return nil, fmt.Errorf("redis: %w", err)
 	}
@@ -98,34 +96,32 @@ func Start(cfg Config) (*Server, error) {
 	s.interpreters = make(semaphore, max(runtime.GOMAXPROCS(0), minInterpreters))
 	s.slowInterpreters = make(semaphore, max(runtime.GOMAXPROCS(0)/2, 1))
 	s.combiner = combiner{transact: store.Txn, slack: cfg.Timeout / 6, maxJobs: cfg.atOnce(maxCombined), queues: map[string]*jobQueue{}}
+	s.held.Limit = maxHeld
+	cfg.Service.Attach(s)
 	s.running.Go(s.accept)
 	s.running.Go(s.evictStalledClients)
 	return s, nil
 }
 
 // HeldBytes returns the memory of the commands and replies of all connections.
-func (s *Server) HeldBytes() int64 { return s.held.Load() }
+func (s *Server) HeldBytes() int64 { return s.held.Bytes() }
 
 // Addr is the address that clients connect to.
 func (s *Server) Addr() string { return s.cfg.Listener.Addr().String() }
 
-// Stop stops the server after it has replied to all commands (REDIS-6). That takes at most
-// Config.Timeout plus twice lingerTimeout, for clients that keep sending or do not close their
-// connection.
-func (s *Server) Stop() {
-	s.stopping.Store(true)
+// Drain implements service.FrontEnd (REDIS-6). It takes at most Config.Timeout plus three times
+// lingerTimeout, for clients that keep sending or do not close their connection.
+func (s *Server) Drain() {
 	s.end((*conn).stop)
-	defer time.AfterFunc(s.cfg.Timeout+3*lingerTimeout, func() { s.end((*conn).kill) }).Stop()
-	s.running.Wait()
-	_ = s.store.Close() // it returns no error
+	defer time.AfterFunc(s.cfg.Timeout+3*lingerTimeout, s.Disconnect).Stop()
+	s.Wait()
 }
 
-// Kill stops the server as a crash would: pending commands get no reply.
-func (s *Server) Kill() {
-	s.end((*conn).kill)
-	_ = s.store.Close()
-	s.running.Wait()
-}
+// Disconnect implements service.FrontEnd.
+func (s *Server) Disconnect() { s.end((*conn).kill) }
+
+// Wait implements service.FrontEnd.
+func (s *Server) Wait() { s.running.Wait() }
 
 func (s *Server) end(each func(*conn)) {
 	s.mu.Lock()

@@ -2,10 +2,10 @@ package redis
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -16,23 +16,6 @@ const (
 	// longer.
 	maxListTime = time.Minute
 )
-
-var errStopping = errors.New("this node is stopping: use another one")
-
-// partialError is the failure of a command that has already changed some of its keys (REDIS-2).
-type partialError struct{ cause error }
-
-// Error implements error.
-func (e *partialError) Error() string {
-	why := e.cause.Error()
-	if failed, ok := errors.AsType[*client.Error](e.cause); ok {
-		why = reason(failed)
-	}
-	return "the command was applied to some of its keys, and may be applied to others: repeat it (" + why + ")"
-}
-
-// Is makes the error match client.ErrOutcomeUnknown.
-func (e *partialError) Is(target error) bool { return target == client.ErrOutcomeUnknown }
 
 // steps executes a command that is too large for one operation of the store. The command has no
 // deadline as a whole. Instead, each step has Config.Timeout (REDIS-1).
@@ -47,8 +30,8 @@ func newSteps(m *meter) *steps { return &steps{meter: m, server: m.conn.server} 
 
 // do runs one step with a timeout.
 func (s *steps) do(timeout time.Duration, step func(context.Context) error) error {
-	if s.server.stopping.Load() {
-		return s.failed(errStopping)
+	if s.server.cfg.Service.Stopping() {
+		return s.failed(service.ErrStopping)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -56,10 +39,12 @@ func (s *steps) do(timeout time.Duration, step func(context.Context) error) erro
 	return s.failed(step(ctx))
 }
 
-// failed returns the error of the command, given that of a step.
+// failed returns the error of the command, given that of a step. Once some keys have changed, the
+// outcome is unknown (REDIS-2).
 func (s *steps) failed(err error) error {
 	if err = s.meter.explain(err); err != nil && s.wrote {
-		return &partialError{err}
+		return service.Errorf(service.Unknown, "the command was applied to some of its keys, and may be applied to others: repeat it (%s)",
+			service.Classify(err, nil))
 	}
 	return err
 }
@@ -120,8 +105,8 @@ func (s *steps) awaitOutage(ctx context.Context, prefix []byte) error {
 			return nil
 		case <-time.After(s.server.cfg.Timeout / 8):
 		}
-		if s.server.stopping.Load() {
-			return errStopping
+		if s.server.cfg.Service.Stopping() {
+			return service.ErrStopping
 		}
 		s.meter.conn.noteIO()
 		probe, cancel := context.WithTimeout(ctx, s.server.cfg.Timeout*7/8)

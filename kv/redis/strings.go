@@ -6,11 +6,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/machine"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
-	// maxKey and maxValue are the store's limits on the sizes of a key and a value.
-	maxKey, maxValue = 4 << 10, 1 << 20
+	maxValue = service.MaxValue
 
 	errSyntax   = "ERR syntax error"
 	errInteger  = "ERR value is not an integer or out of range"

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/resp"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -100,7 +101,7 @@ func (c *conn) rejected(name []byte) {
 
 // resetTxn forgets the queued commands and watched keys, and releases their memory.
 func (c *conn) resetTxn() {
-	c.hold(-c.txn.held)
+	c.held.Add(-c.txn.held)
 	c.txn = transaction{}
 }
 
@@ -113,8 +114,7 @@ func (c *conn) queue(cmd *command, in resp.Command, size int64, r *reply) bool {
 		r.fail(text)
 		return false
 	}
-	switch {
-	case len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory:
+	if len(t.queue) == maxQueued || t.bytes+in.Size > maxQueuedBytes || t.held+size > maxQueuedMemory {
 		return reject(fmt.Sprintf("ERR the transaction is too large: the limits are %d commands and %d MiB", maxQueued, maxQueuedBytes>>20))
 	}
 	if errText := checkSubcommand(in.Args); errText != "" {
@@ -185,14 +185,14 @@ func (c *conn) addWatched(ctx context.Context, keys [][]byte) error {
 	for _, key := range keys {
 		size += int64(len(key)) + argOverhead
 	}
-	if !c.tryHold(size, maxHeld) {
+	if !c.held.TryAdd(size, maxHeld) {
 		return errNoMemory
 	}
 	m := &meter{conn: c, call: &call{}}
 	now, err := c.server.store.MultiGet(m.limitReads(ctx, 1, func(bytes int) (int, error) { return bytes, nil }), keys)
-	c.hold(-m.call.working)
+	c.held.Add(-m.call.working)
 	if err != nil {
-		c.hold(-size)
+		c.held.Add(-size)
 		return m.explain(err)
 	}
 	c.txn.held += size
@@ -217,15 +217,15 @@ func (c *conn) unwatch(_ [][]byte, r *reply) {
 type session struct {
 	name    string
 	version resp.Version
-	access  Access
+	caller  service.Caller
 }
 
-func (c *conn) session() session { return session{c.name, c.version, c.access} }
+func (c *conn) session() session { return session{c.name, c.version, c.caller} }
 
 func (c *conn) restoreSession(s session) {
 	c.name, c.version = s.name, s.version
-	if c.access != s.access {
-		c.setAccess(s.access)
+	if c.caller != s.caller {
+		c.setCaller(s.caller)
 	}
 }
 
@@ -245,7 +245,7 @@ func (c *conn) exec(size int64) {
 		why = c.authorize(t.checkPermissions)
 	}
 	if why == "" && (!c.prepare(&t, k) || !c.work.admit(k, t.demand())) {
-		why = unavailable + errNoMemory.Error()
+		why = errorText(errNoMemory)
 	}
 	if why != "" {
 		c.restoreSession(before)
@@ -268,7 +268,7 @@ func (c *conn) exec(size int64) {
 // prepare runs the queued commands that need no store, and plans the others, in their order. It
 // reports whether there is memory for the replies, which it adds to the call of EXEC.
 func (c *conn) prepare(t *transaction, k *call) bool {
-	access := c.access
+	caller := c.caller
 	for i := range t.queue {
 		q, errText := &t.queue[i], ""
 		q.reply.version = c.version
@@ -279,7 +279,7 @@ func (c *conn) prepare(t *transaction, k *call) bool {
 		case q.cmd.local != nil:
 			q.cmd.local(c, q.args, &q.reply)
 		case q.plan != nil: // the plan is made again, because an expiry time has come closer
-			if q.plan, errText = q.cmd.plan(q.args); errText == "" && c.access != access {
+			if q.plan, errText = q.cmd.plan(q.args); errText == "" && c.caller != caller {
 				errText = c.authorize(q.plan.checkPermissions)
 			}
 		}

@@ -131,7 +131,7 @@ type Config struct {
 	// Tuning has the settings for which the program has no flags.
 	Tuning Tuning
 
-	// Only tests set these. redisAttemptTimeout is redis.Config.AttemptTimeout, handOverTimeout
+	// Only tests set these. redisAttemptTimeout replaces redis.AttemptTimeout, handOverTimeout
 	// replaces maxHandOver, and unaryTimeout is grpcio.KVConfig.UnaryTimeout.
 	redisAttemptTimeout, handOverTimeout, unaryTimeout time.Duration
 }

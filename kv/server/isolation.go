@@ -26,5 +26,6 @@ func (s *Server) setCutOff(cutOff bool) {
 	} else {
 		s.log.Info("this node can reach a majority of the cluster again")
 	}
+	s.service.SetCutOff(cutOff)
 	s.diversion.SetCutOff(cutOff)
 }

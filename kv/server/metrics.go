@@ -17,11 +17,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/server/httplimit"
-	"github.com/holdfastdb/holdfast/kv/server/recent"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 const (
@@ -165,13 +164,13 @@ func (h *timedHost) Submit(lane env.Lane, job env.Job) {
 }
 
 // startSampling starts to take samples of the metrics of clients' requests and log commits.
-func (s *Server) startSampling(m *grpcio.Metrics) {
-	s.recent = recent.New(recent.Sources{
-		Responses: m.Responses(), Latencies: m.Latencies(), Commits: s.host.seconds[env.LaneWAL].(prometheus.Histogram),
+func (s *Server) startSampling(m *service.Metrics) {
+	s.recent = newSamples(sampleSources{
+		responses: m.Responses(), latencies: m.Latencies(), commits: s.host.seconds[env.LaneWAL].(prometheus.Histogram),
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	s.endRecent = cancel
-	s.running.Go(func() { s.recent.Run(ctx) })
+	s.running.Go(func() { s.recent.run(ctx) })
 	s.startUsage(ctx)
 }
 

@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/redis"
-	"github.com/holdfastdb/holdfast/kv/secure"
 )
 
 // CheckRedisAddress returns an error if other machines could reach the Redis port without
@@ -44,17 +42,14 @@ func (s *Server) serveRedis() (err error) {
 	if s.redisListener == nil {
 		return nil
 	}
-	store := s.embeddedConfig()
-	store.Endpoints = store.Endpoints[:1] // this node
-	var admit func(net.Conn) (net.Conn, redis.Access, error)
-	if s.secure != nil {
-		admit = s.admitRedisClient
+	cfg := redis.Config{
+		Listener: s.redisListener, Service: s.service, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
+		MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis, MaxAtOnce: s.cfg.Tuning.RedisAtOnce,
 	}
-	s.redis, err = redis.Start(redis.Config{
-		Listener: s.redisListener, Admit: admit, Guard: s.guard, Version: s.cfg.Version, Logger: s.log, Timeout: s.cfg.RedisTimeout,
-		AttemptTimeout: s.cfg.redisAttemptTimeout, MaxConns: s.cfg.files().redis, CountKeys: s.countForRedis,
-		Client: store, MaxAtOnce: s.cfg.Tuning.RedisAtOnce,
-	})
+	if s.secure != nil {
+		cfg.Admit = redis.AdmitTLS(s.service, s.secure.Credentials, s.secure.Optional)
+	}
+	s.redis, err = redis.Start(cfg)
 	if err == nil {
 		s.registry.MustRegister(clientMemory("redis", s.redis.HeldBytes))
 		s.log.Info("serving Redis clients", "address", s.redis.Addr())
@@ -71,64 +66,12 @@ func (s *Server) countForRedis(ctx context.Context) (redis.KeyCount, error) {
 	return redis.KeyCount{Keys: totals.Keys, Expiring: totals.Expiring}, err
 }
 
-// redisTLS explains to a rejected Redis client how to connect, with the option names of redis-cli.
-const redisTLS = "connect with TLS and ca.crt, and with a token or the tls.crt and tls.key of a user " +
-	"(redis-cli: --tls --cacert, and --askpass or --cert and --key)"
-
-// admitRedisClient performs the TLS handshake of a Redis connection, and authenticates the client
-// if it presents a certificate.
-func (s *Server) admitRedisClient(raw net.Conn) (net.Conn, redis.Access, error) {
-	conn, encrypted, err := secure.DetectTLS(raw)
-	switch {
-	case err != nil:
-		return nil, redis.Access{}, err
-	case !encrypted && s.secure.Optional:
-		return conn, redis.Access{Trusted: true}, nil
-	}
-	credentials := auth.Credentials{Plaintext: !encrypted}
-	if encrypted {
-		conn, credentials.Certificate, err = s.secure.Credentials.ServerHandshake(conn)
-		if err != nil || credentials.Certificate.NoCertificate { // without a certificate it must send AUTH
-			return conn, redis.Access{}, err
-		}
-	}
-	who, err := s.guard.AuthenticateDataClient(credentials, raw.RemoteAddr().String())
-	if err != nil {
-		return conn, redis.Access{}, errors.New(redisDenial(err))
-	}
-	return conn, redis.Access{Principal: who}, nil
-}
-
-// redisDenial returns the reply to a Redis client whose connection was denied.
-func redisDenial(err error) string {
-	switch auth.ReasonOf(err) {
-	case auth.NoTLS:
-		return "NOAUTH this cluster needs certificates: " + redisTLS
-	case auth.NoPermission:
-		return "NOPERM " + err.Error()
-	default:
-		return "NOAUTH " + err.Error() + "; " + redisTLS
-	}
-}
-
 // RedisAddr returns the address for Redis clients, or "" if there is none.
 func (s *Server) RedisAddr() string {
 	if s.redis == nil {
 		return ""
 	}
 	return s.redis.Addr()
-}
-
-// endRedis disconnects the Redis clients. Unless crash is set, it first replies to all their
-// commands.
-func (s *Server) endRedis(crash bool) {
-	switch {
-	case s.redis == nil:
-	case crash:
-		s.redis.Kill()
-	default:
-		s.redis.Stop()
-	}
 }
 
 // closeRedisListener closes the port if nothing served it.

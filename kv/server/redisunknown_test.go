@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/redis"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // silentNode opens sessions, but never responds to a write.
@@ -54,12 +55,12 @@ func TestBatchedWritesWithoutAResponseAreUnknown(t *testing.T) {
 	kvpb.RegisterKVServer(rpc, node)
 	go func() { _ = rpc.Serve(nodeListener) }()
 	t.Cleanup(rpc.Stop)
+	own := service.New(service.Config{Client: client.Config{Endpoints: []string{nodeListener.Addr().String()}}})
+	t.Cleanup(own.Close)
 	s, err := redis.Start(redis.Config{
-		Listener: listen(), Timeout: 200 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-		Client: client.Config{Endpoints: []string{nodeListener.Addr().String()}},
+		Listener: listen(), Service: own, Timeout: 200 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
-	t.Cleanup(s.Stop)
 
 	conn, err := net.Dial("tcp", s.Addr())
 	require.NoError(t, err)

@@ -155,5 +155,5 @@ func (b *backend) Status() *kvpb.NodeStatus {
 
 // Recent implements grpcio.Recorder.
 func (b *backend) Recent() *kvpb.RecentResponse {
-	return b.server.recent.Response(uint64(b.server.cfg.Node))
+	return b.server.recent.response(uint64(b.server.cfg.Node))
 }

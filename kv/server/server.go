@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/feature"
@@ -30,8 +31,8 @@ import (
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/redis"
-	"github.com/holdfastdb/holdfast/kv/server/recent"
 	"github.com/holdfastdb/holdfast/kv/server/usage"
+	"github.com/holdfastdb/holdfast/kv/service"
 	"github.com/holdfastdb/holdfast/kv/storage"
 	"github.com/holdfastdb/holdfast/kv/storage/rowcache"
 	"github.com/holdfastdb/holdfast/kv/wal"
@@ -73,15 +74,12 @@ type Server struct {
 	// conns are the incoming connections.
 	conns *grpcio.Conns
 	// secure and guard are nil if the node is insecure.
-	secure *dial.Secure
-	guard  *auth.Guard
-	// embedded executes calls on keys. coordination executes those on leases and locks, which must
-	// not wait behind bulk work.
-	embedded, coordination embeddedClient
-	store                  *store.Service
-	endRefresh             context.CancelFunc
-	recent                 *recent.Samples
-	endRecent              context.CancelFunc
+	secure     *dial.Secure
+	guard      *auth.Guard
+	service    *service.Service
+	endRefresh context.CancelFunc
+	recent     *samples
+	endRecent  context.CancelFunc
 	// usage measures the keys and the disk for status requests.
 	usage *usage.Meter
 
@@ -277,25 +275,25 @@ func (s *Server) openLoop() (err error) {
 // serve starts all goroutines.
 func (s *Server) serve() {
 	s.conns = grpcio.NewConns(s.cfg.files().clients, s.log)
-	s.embedded.cfg, s.coordination.cfg = s.embeddedConfig(), s.embeddedConfig()
+	gate := s.newGate()
+	s.service = service.New(s.serviceConfig())
 	s.registry.MustRegister(s.peers.Collector())
-	metrics := grpcio.NewMetrics(s.registry)
+	metrics := service.NewMetrics(s.registry)
 	s.startSampling(metrics)
 	s.health = grpcio.NewHealth()
-	s.diversion = grpcio.NewDiversion(s.health)
+	s.diversion = grpcio.NewDiversion(s.service, s.health)
 	s.kv = grpcio.NewKV(grpcio.KVConfig{
 		Loop: s.loop, Backend: s.node, Dial: s.cfg.Dial, Secure: s.secure, Metrics: metrics, Conns: s.conns,
-		Watch: s.watch, List: s.list, UnaryTimeout: s.cfg.unaryTimeout, Diversion: s.diversion,
+		Service: s.service, UnaryTimeout: s.cfg.unaryTimeout, Diversion: s.diversion,
 
 		MaxOutstanding: s.cfg.Tuning.MaxOutstanding, MaxBuffered: s.cfg.Tuning.MaxBuffered, MaxBatchBytes: s.cfg.Tuning.MaxBatchBytes,
-		MaxHeld: s.cfg.Tuning.MaxHeld,
+		MaxHeld: s.cfg.Tuning.MaxHeld, MaxWatchResponse: s.cfg.Tuning.WatchResponseBytes,
 	})
 	s.registry.MustRegister(clientMemory("grpc", s.kv.HeldBytes))
 	s.registerNode()
-	s.store = store.New(store.Config{KV: s.kv, Data: s.embedded.open, Coordination: s.coordination.open})
 	s.grpc = grpcio.NewServer(grpcio.Services{
-		KV: s.kv, Store: s.store, Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers, Health: s.health, Gate: s.newGate(),
-		Diversion: s.diversion,
+		KV: s.kv, Store: store.New(s.service, s.kv), Cluster: grpcio.NewCluster(s.loop, &backend{s.node, s}), Peers: s.peers,
+		Health: s.health, Gate: gate, Diversion: s.diversion,
 	})
 	s.book = newAddressBook(s.cfg.FS, s.dir, s.peers, s.log)
 	s.node.OnMembersChanged(s.book.changed)
@@ -311,6 +309,32 @@ func (s *Server) serve() {
 	})
 	s.probes.watch(s)
 	s.watchIsolation()
+}
+
+// serviceConfig returns the configuration of the service, whose clients connect with the node's own
+// credentials. Their first endpoint is the node itself.
+func (s *Server) serviceConfig() service.Config {
+	own, open := s.cfg.Members[s.cfg.Node], s.cfg.Dial
+	if open == nil {
+		open = dial.TCP
+	}
+	endpoints := []string{own}
+	for _, id := range sortedIDs(s.cfg.Members) {
+		if address := s.cfg.Members[id]; address != own {
+			endpoints = append(endpoints, address)
+		}
+	}
+	direct := func(ctx context.Context, address string) (net.Conn, error) {
+		if address == own { // other machines may know this one by an address that it cannot use
+			address = s.Addr()
+		}
+		return open(ctx, address)
+	}
+	cfg := service.Config{Client: client.Config{Endpoints: endpoints, Dialer: s.secure.Open(direct, 0, dial.DeadAfter)}, Guard: s.guard}
+	if s.redisListener != nil {
+		cfg.AttemptTimeout = cmp.Or(s.cfg.redisAttemptTimeout, redis.AttemptTimeout(s.cfg.RedisTimeout))
+	}
+	return cfg
 }
 
 // nodeFailed reports a failure (SRV-4).

@@ -89,23 +89,19 @@ var settingRows = map[string]func(*settingTest){
 			dialed.Store(true)
 			return dial.TCP(ctx, address)
 		}
-		t.withRedis().start()
-		t.cluster.redis(1).do("GET k")
-		require.True(t, dialed.Load(), "the Redis service connects with Dial")
-		dialed.Store(false)
-		t.readWithEmbeddedClient()
-		require.True(t, dialed.Load(), "the embedded client connects with Dial")
+		t.readWithOwnClient()
+		require.True(t, dialed.Load(), "the node's own client connects with Dial")
 		t.expect(reaches{"peers.cfg.Dial": t.Dial, "kv.cfg.Dial": t.Dial})
 	},
 	"TLSDir": func(t *settingTest) {
-		t.withTLS().withRedis().readWithEmbeddedClient() // which needs the certificate
+		t.withTLS().withRedis().readWithOwnClient() // which needs the certificate
 		t.expect(reaches{
 			"peers.cfg.Secure.Credentials.dir": t.TLSDir, "kv.cfg.Secure.Credentials.dir": t.TLSDir,
 			"secure.Optional": false,
 		})
 		require.NotNil(t, t.server.guard)
 		require.False(t, t.field("redis.cfg.Admit").IsNil())
-		require.False(t, t.field("redis.cfg.Guard").IsNil())
+		require.False(t, t.field("service.cfg.Guard").IsNil())
 	},
 	"TLSOptional": func(t *settingTest) {
 		t.TLSOptional = true
@@ -123,8 +119,8 @@ var settingRows = map[string]func(*settingTest){
 	},
 	"RedisAddress": func(t *settingTest) { require.Equal(t, t.withRedis().RedisAddress, t.start().RedisAddr()) },
 	"RedisTimeout": func(t *settingTest) {
-		t.RedisTimeout = 7 * time.Second
-		t.withRedis().expect(reaches{"redis.cfg.Timeout": t.RedisTimeout, "redis.store.cfg.RequestTimeout": t.RedisTimeout})
+		t.RedisTimeout = 600 * time.Millisecond
+		t.withRedis().expect(reaches{"redis.cfg.Timeout": t.RedisTimeout, "redis.store.cfg.AttemptTimeout": 200 * time.Millisecond})
 	},
 	"MetricsAddress": func(t *settingTest) {
 		t.MetricsAddress = t.reservedAddress()
@@ -430,9 +426,9 @@ func (t *settingTest) withTLS() *settingTest {
 	return t
 }
 
-// readWithEmbeddedClient starts the node, and reads a key with the client that serves its watches.
-func (t *settingTest) readWithEmbeddedClient() {
-	store, err := t.start().embedded.open()
+// readWithOwnClient starts the node, and reads a key with the client that its front ends share.
+func (t *settingTest) readWithOwnClient() {
+	store, err := t.start().service.Client()
 	require.NoError(t, err)
 	eventually(t, func() bool {
 		_, err := store.Get(t.Context(), []byte("k"))

@@ -45,8 +45,7 @@ func (s *Server) Stop(ctx context.Context) error {
 // It returns when the files are closed. Closing the log does not make any more of it durable.
 func (s *Server) Kill() {
 	s.ending.Do(func() {
-		s.endRedis(true)
-		s.store.Close()
+		s.service.Close()
 		s.health.End()
 		s.conns.EndSilent()
 		s.grpc.Stop()
@@ -59,9 +58,7 @@ func (s *Server) Kill() {
 func (s *Server) shutDown(ctx context.Context) error {
 	s.health.Shutdown()
 	s.probes.end("the node is stopping")
-	// The clients of these two services still need this node.
-	s.store.Stop(ctx)
-	s.endRedis(false)
+	s.service.Stop(ctx) // its calls still need this node
 	handOver(ctx, s.loop, s.node, cmp.Or(s.cfg.handOverTimeout, maxHandOver))
 	var failure error
 	// An error means that ctx has ended. The following steps then stop everything abruptly.
@@ -136,10 +133,8 @@ func (s *Server) release() error {
 		s.loop.Close()
 	}
 	if s.kv != nil {
-		s.store.Close()
+		s.service.Close()
 		s.kv.Close()
-		s.embedded.close()
-		s.coordination.close()
 	}
 	if s.metrics != nil {
 		s.metrics.close()

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/client"
@@ -200,23 +199,6 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 	require.NoError(t, err)
 	_, err = stream.Recv()
 	require.Equal(t, codes.InvalidArgument, status.Code(err), err)
-}
-
-// A large state is sent in responses that a gRPC client accepts by default, and no token is ahead
-// of the events that were sent.
-func TestLargeWatchResponsesAreSplit(t *testing.T) {
-	changes := &client.Changes{Token: []byte("new"), Synced: true}
-	for range 20 {
-		changes.Events = append(changes.Events, client.Event{Kind: client.EventPut, Value: make([]byte, 600<<10)})
-	}
-	responses, events := watchResponses(changes, []byte("old"), maxWatchResponse), 0
-	for i, resp := range responses {
-		last := i == len(responses)-1
-		require.Less(t, proto.Size(resp), 4<<20)
-		require.Equal(t, []bool{last, last}, []bool{string(resp.Token) == "new", resp.Synced})
-		events += len(resp.Events)
-	}
-	require.Equal(t, 20, events)
 }
 
 // A client that can hold fewer operations than the cluster has partitions can still watch them all.

@@ -1,13 +1,13 @@
 package store
 
 import (
-	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/holdfastdb/holdfast/kv/client/core"
 	"github.com/holdfastdb/holdfast/kv/kvop"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // This file converts between the messages of the service and the items of a batch.
@@ -93,12 +93,8 @@ func putItem(in *storepb.PutRequest) (item core.Item, err error) {
 	return item, err
 }
 
-// limits are the default limits of keys and values, in the Go client and in the nodes.
-var limits = kvop.Limits{MaxKey: 4 << 10, MaxValue: 1 << 20}
-
 func checkSizes(item *core.Item) error {
-	op := kvop.Op{Key: item.Key, Value: item.Value, CondValue: item.ExpectValue}
-	if err := op.CheckKeyAndValue(limits); err != nil {
+	if err := service.CheckSizes(item); err != nil {
 		return invalidf("%v", err)
 	}
 	return nil
@@ -116,8 +112,6 @@ func duration(field string, ms uint64, lowest, highest time.Duration) (time.Dura
 func milliseconds(d time.Duration) uint64 {
 	return uint64((d + time.Millisecond - 1) / time.Millisecond)
 }
-
-func formatLease(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 func parseLease(text string) (uint64, error) {
 	id, err := strconv.ParseUint(text, 16, 64)

@@ -13,7 +13,7 @@ func (s *Service) Watch(in *storepb.WatchRequest, stream storepb.Store_WatchServ
 		return s.reject(kvpb.RequestKind_WATCH, err)
 	}
 	req := &kvpb.WatchRequest{Keys: in.Keys, Prefix: in.Prefix, State: in.InitialState, Token: in.ResumeToken}
-	return s.cfg.KV.Watch(req, watchStream{stream})
+	return s.kv.Watch(req, watchStream{stream})
 }
 
 var eventKinds = map[kvpb.WatchEventKind]storepb.Event_Kind{

@@ -8,7 +8,7 @@ source: no system in particular
 testbed: in-process
 oracles: [restart]
 edits:
-  - package: kv/server
-    func: Server.shutDown
-    old: 's.endRedis(false)'
-    new: 's.endRedis(true)'
+  - package: kv/service
+    func: Service.Stop
+    old: 'draining.Go(f.Drain)'
+    new: 'draining.Go(f.Disconnect)'

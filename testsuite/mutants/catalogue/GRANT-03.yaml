@@ -8,6 +8,6 @@ testbed: in-process
 oracles: [permissions]
 edits:
   - package: kv/auth
-    func: Permit.checkOps
+    func: Permit.CheckOps
     old: 'case op.GetCond() != kvpb.Condition_NONE, op.GetLease() != 0:'
     new: 'case len(ops) == 1 && (op.GetCond() != kvpb.Condition_NONE || op.GetLease() != 0):'

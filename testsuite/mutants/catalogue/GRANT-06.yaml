@@ -5,10 +5,10 @@ title: the commands of a Redis script are not checked against the permissions of
 origin: own
 source: no system in particular
 directed:
-  package: ./kv/server
+  package: kv/redis
   run: TestRedisScriptsHaveThePermissionsOfTheirCaller
 edits:
   - package: kv/redis
     func: scriptExecution.plan
-    old: 'errText = e.conn.authorizeAs(e.access, p.checkPermissions)'
+    old: 'errText = errorText(e.caller.Authorize(p.checkPermissions))'
     new: 'errText = ""'

@@ -6,7 +6,7 @@ source: no system in particular
 testbed: in-process
 oracles: [permissions/allowed]
 edits:
-  - package: kv/grpcio/store
-    func: Service.batch
-    old: 'batchRequest(items)'
-    new: 'batchRequest(items[min(conditions, len(items)):])'
+  - package: kv/service
+    func: Service.Batch
+    old: 'p.CheckOps(ops)'
+    new: 'p.CheckOps(slices.DeleteFunc(slices.Clone(ops), hasCondition))'

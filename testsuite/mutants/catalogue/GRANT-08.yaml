@@ -6,7 +6,7 @@ source: no system in particular
 testbed: in-process
 oracles: [permissions/waiting]
 edits:
-  - package: kv/grpcio
-    func: KV.Delegate
-    old: 'd.Wait == 0 || from.call == nil'
-    new: 'd.Wait >= 0 || from.call == nil'
+  - package: kv/service
+    func: Service.Execute
+    old: 'call.Wait > 0 && !from.Caller.trusted'
+    new: 'false'

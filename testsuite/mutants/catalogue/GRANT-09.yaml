@@ -7,6 +7,6 @@ testbed: in-process
 oracles: [permissions/allowed, permissions/visible]
 edits:
   - package: kv/auth
-    func: Permit.checkLease
+    func: Permit.CheckLease
     old: 'owner != LeaseOwner{p.who.Role, p.who.Name}'
     new: 'owner.Role != p.who.Role'

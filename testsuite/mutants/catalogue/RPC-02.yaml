@@ -5,10 +5,10 @@ title: an applied write whose result is dropped for lack of memory is reported a
 origin: external
 source: "cockroachdb/cockroach#103817"
 directed:
-  package: ./kv/grpcio
+  package: kv/service
   run: TestLargeResultsOfWritesAreBounded
 edits:
-  - package: kv/grpcio
-    func: dropped
-    old: 'c != classWrite || resp.Code == kvpb.Code_CONDITION_FAILED'
-    new: 'c != classWrite || resp.Code != kvpb.Code_OUTCOME_UNKNOWN'
+  - package: kv/service
+    func: Dropped
+    old: 'readOnly || code == kvpb.Code_CONDITION_FAILED'
+    new: 'readOnly || code != kvpb.Code_OUTCOME_UNKNOWN'

@@ -7,7 +7,7 @@ source: "kragniz/python-etcd3#729"
 testbed: in-process
 oracles: [watch, liveness/clients]
 edits:
-  - package: kv/server
+  - package: kv/grpcio
     func: watchResponses
     old: 'resp, size := &kvpb.WatchResponse{Token: previous}, 0'
     new: 'resp, size := &kvpb.WatchResponse{Token: changes.Token}, 0'

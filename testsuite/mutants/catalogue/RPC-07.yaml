@@ -10,5 +10,5 @@ oracles: [leaks]
 edits:
   - package: kv/grpcio
     func: clientStream.end
-    old: 's.kv.held.add(-s.buffered)'
+    old: 's.kv.held.Add(int64(-s.buffered))'
     new: ''

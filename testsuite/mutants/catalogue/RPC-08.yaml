@@ -8,7 +8,7 @@ source: no system in particular
 testbed: in-process
 oracles: [watch]
 edits:
-  - package: kv/server
-    func: Server.watch
+  - package: kv/grpcio
+    func: KV.Watch
     old: 'token = changes.Token'
     new: ''

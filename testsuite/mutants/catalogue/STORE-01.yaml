@@ -7,7 +7,7 @@ source: no system in particular
 testbed: in-process
 oracles: [ledger, linearizability, counters, serializability, store]
 edits:
-  - package: kv/grpcio/store
-    func: classify
-    old: 'return failf(codes.Unknown, "%s", describe(err, cause))'
-    new: 'return failf(codes.Unavailable, "%s", describe(err, cause))'
+  - package: kv/service
+    func: Service.Execute
+    old: 'Classify(err, cause)'
+    new: 'Classify(notApplied(ctx, err), cause)'

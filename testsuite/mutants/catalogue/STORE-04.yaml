@@ -6,7 +6,7 @@ source: no system in particular
 testbed: in-process
 oracles: [leases, locks]
 edits:
-  - package: kv/grpcio/store
+  - package: kv/service
     func: Service.KeepAlive
     old: 'append(l.Keys, l.key())'
     new: '[][]byte{l.key()}'

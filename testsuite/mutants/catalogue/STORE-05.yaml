@@ -6,7 +6,7 @@ source: no system in particular
 testbed: in-process
 oracles: [locks]
 edits:
-  - package: kv/grpcio/store
+  - package: kv/service
     func: Service.Unlock
-    old: 'in.FencingToken != 0 && in.FencingToken != entry.Version'
+    old: 'token != 0 && token != entry.Version'
     new: 'false'

@@ -7,7 +7,7 @@ source: no system in particular
 testbed: in-process
 oracles: [locks, leases]
 edits:
-  - package: kv/grpcio/store
+  - package: kv/service
     func: place.leaveItems
     old: 'Kind: core.RequireValue, Key: p.claim, ExpectValue: p.call'
     new: 'Kind: core.Get, Key: p.claim'

@@ -7,7 +7,7 @@ source: no system in particular
 testbed: in-process
 oracles: [leases]
 edits:
-  - package: kv/grpcio/store
-    func: execution.readLease
+  - package: kv/service
+    func: Execution.readLease
     old: 'err = x.ended(ctx, id)'
     new: 'err = errNoLease'

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/loopback"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/redis"
+	"github.com/holdfastdb/holdfast/kv/service"
 )
 
 // defaultRedis differs from the standard Redis port, where other programs on this machine may
@@ -57,8 +58,9 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	if err != nil {
 		return err
 	}
+	own := service.New(service.Config{Client: client.Config{Endpoints: c.Endpoints()}, AttemptTimeout: redis.AttemptTimeout(0)})
 	server, err := redis.Start(redis.Config{
-		Listener: l, Version: build.Version(), Logger: c.log, CountKeys: c.keyCounter(), Client: client.Config{Endpoints: c.Endpoints()},
+		Listener: l, Version: build.Version(), Logger: c.log, CountKeys: c.keyCounter(), Service: own,
 	})
 	if err != nil {
 		_ = l.Close()
@@ -67,7 +69,7 @@ func (s *services) start(ctx context.Context, c *Cluster, o *options) error {
 	s.redis = server.Addr()
 	s.running.Go(func() {
 		<-ctx.Done()
-		server.Stop()
+		own.Stop(context.WithoutCancel(ctx))
 	})
 	return nil
 }

@@ -1,4 +1,4 @@
-package recent
+package server
 
 import (
 	"context"
@@ -12,28 +12,29 @@ import (
 )
 
 const (
-	// interval is the length of a sample.
-	interval = 10 * time.Second
-	// kept bounds the number of samples (REC-2).
-	kept = int(time.Hour / interval)
+	// sampleInterval is the length of a sample.
+	sampleInterval = 10 * time.Second
+	// maxSamples bounds the number of samples, of about 300 bytes each.
+	maxSamples = int(time.Hour / sampleInterval)
 )
 
-// Sources are the metrics that samples are taken from.
-type Sources struct {
-	// Responses are counters.
-	Responses map[kvpb.Code]prometheus.Metric
-	// Latencies are histograms with the same buckets. Commits is one, too.
-	Latencies []prometheus.Metric
-	Commits   prometheus.Metric
+// sampleSources are the metrics that samples are taken from.
+type sampleSources struct {
+	// responses are counters.
+	responses map[kvpb.Code]prometheus.Metric
+	// latencies are histograms with the same buckets, and commits is another histogram.
+	latencies []prometheus.Metric
+	commits   prometheus.Metric
 }
 
-// Samples holds the samples of the last hour.
-type Samples struct {
-	sources Sources
+// samples holds the samples of the last hour, for people who look at a cluster without Prometheus.
+// They are differences of metrics that exist anyway, so they add no cost to requests and commits.
+type samples struct {
+	sources sampleSources
 
 	mu sync.Mutex
 	// last holds the values of the metrics at the end of the newest sample.
-	last    totals
+	last    metricTotals
 	samples []sample
 }
 
@@ -44,14 +45,14 @@ type sample struct {
 	responses, latencies, commits []uint32
 }
 
-// New returns an empty Samples, whose first interval begins now.
-func New(sources Sources) *Samples {
-	return &Samples{sources: sources, last: sources.read()}
+// newSamples returns no samples yet. The first interval begins now.
+func newSamples(sources sampleSources) *samples {
+	return &samples{sources: sources, last: sources.read()}
 }
 
-// Run takes samples until ctx ends.
-func (s *Samples) Run(ctx context.Context) {
-	ticker := time.NewTicker(interval)
+// run takes samples until ctx ends.
+func (s *samples) run(ctx context.Context) {
+	ticker := time.NewTicker(sampleInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -64,22 +65,22 @@ func (s *Samples) Run(ctx context.Context) {
 }
 
 // take ends a sample, and drops the oldest one if there are too many.
-func (s *Samples) take() {
+func (s *samples) take() {
 	now := s.sources.read()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.samples) == kept {
+	if len(s.samples) == maxSamples {
 		s.samples = append(s.samples[:0], s.samples[1:]...)
 	}
 	s.samples = append(s.samples, sample{
-		end: now.at, length: now.at.Sub(s.last.at), responses: since(now.responses, s.last.responses),
-		latencies: since(now.latencies.counts, s.last.latencies.counts), commits: since(now.commits.counts, s.last.commits.counts),
+		end: now.at, length: now.at.Sub(s.last.at), responses: differences(now.responses, s.last.responses),
+		latencies: differences(now.latencies.counts, s.last.latencies.counts), commits: differences(now.commits.counts, s.last.commits.counts),
 	})
 	s.last = now
 }
 
-// Response returns the samples of a node, as the response to Cluster.Recent.
-func (s *Samples) Response(node uint64) *kvpb.RecentResponse {
+// response returns the samples of a node, as the response to Cluster.Recent.
+func (s *samples) response(node uint64) *kvpb.RecentResponse {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := &kvpb.RecentResponse{Node: node, LatencyBounds: s.last.latencies.bounds, CommitBounds: s.last.commits.bounds}
@@ -92,8 +93,8 @@ func (s *Samples) Response(node uint64) *kvpb.RecentResponse {
 	return out
 }
 
-// totals are the values of the metrics since the start of the node.
-type totals struct {
+// metricTotals are the values of the metrics since the start of the node.
+type metricTotals struct {
 	at        time.Time
 	responses []uint64 // by code
 	latencies histogram
@@ -106,18 +107,18 @@ type histogram struct {
 	counts []uint64
 }
 
-func (s *Sources) read() totals {
-	t := totals{at: time.Now()}
-	for code, m := range s.Responses {
+func (s *sampleSources) read() metricTotals {
+	t := metricTotals{at: time.Now()}
+	for code, m := range s.responses {
 		if more := int(code) + 1 - len(t.responses); more > 0 {
 			t.responses = append(t.responses, make([]uint64, more)...)
 		}
 		t.responses[code] = uint64(valueOf(m).GetCounter().GetValue())
 	}
-	for _, m := range s.Latencies {
+	for _, m := range s.latencies {
 		t.latencies.add(m)
 	}
-	t.commits.add(s.Commits)
+	t.commits.add(s.commits)
 	return t
 }
 
@@ -144,8 +145,8 @@ func valueOf(m prometheus.Metric) *dto.Metric {
 	return &value
 }
 
-// since returns the differences, without zeros at the end.
-func since(now, before []uint64) []uint32 {
+// differences returns the differences, without zeros at the end.
+func differences(now, before []uint64) []uint32 {
 	n := len(now)
 	for n > 0 && now[n-1] == before[n-1] {
 		n--

@@ -1,4 +1,4 @@
-package grpcio
+package service
 
 import (
 	"cmp"
@@ -32,12 +32,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18),
 	}, []string{"kind"})
 	reg.MustRegister(requests, responses, latencies)
-	m := &Metrics{
+	return &Metrics{
 		requests:  byNumber(kvpb.RequestKind_name, requests.WithLabelValues),
 		responses: byNumber(kvpb.Code_name, responses.WithLabelValues),
 		latencies: byNumber(kvpb.RequestKind_name, latencies.WithLabelValues),
 	}
-	return m
 }
 
 // Responses returns the counters of responses, by code.
@@ -68,32 +67,31 @@ func byNumber[M any](names map[int32]string, labelled func(...string) M) []M {
 	return all
 }
 
-// received counts a request.
-func (m *Metrics) received(kind kvpb.RequestKind) {
+// Received counts a request.
+func (m *Metrics) Received(kind kvpb.RequestKind) {
 	if m != nil {
 		m.requests[known(int(kind), len(m.requests))].Inc()
 	}
 }
 
-// responded counts a response.
-func (m *Metrics) responded(code kvpb.Code) {
+// Responded counts a response.
+func (m *Metrics) Responded(code kvpb.Code) {
 	if m != nil {
 		m.responses[known(int(code), len(m.responses))].Inc()
 	}
 }
 
-// latency records how long a request took.
-func (m *Metrics) latency(kind kvpb.RequestKind, d time.Duration) {
+// Latency records how long a request took.
+func (m *Metrics) Latency(kind kvpb.RequestKind, d time.Duration) {
 	if m != nil {
 		m.latencies[known(int(kind), len(m.latencies))].Observe(d.Seconds())
 	}
 }
 
-// unary counts a whole unary call.
-func (m *Metrics) unary(kind kvpb.RequestKind, code kvpb.Code, d time.Duration) {
-	m.received(kind)
-	m.responded(code)
-	m.latency(kind, d)
+// Count counts a request together with its response.
+func (m *Metrics) Count(kind kvpb.RequestKind, code kvpb.Code) {
+	m.Received(kind)
+	m.Responded(code)
 }
 
 // known maps numbers that a newer or broken client may send to 0, the unspecified value.

@@ -1,4 +1,4 @@
-package recent
+package server
 
 import (
 	"context"
@@ -12,8 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
-// REC-1, REC-2: a sample has what the metrics counted in its 10 s, and only those of the last hour
-// are kept.
+// A sample has what the metrics counted in its 10 s, and only those of the last hour are kept.
 func TestSamplesHaveWhatWasCountedInTheLastHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ok, unknown := prometheus.NewCounter(prometheus.CounterOpts{}), prometheus.NewCounter(prometheus.CounterOpts{})
@@ -23,13 +22,13 @@ func TestSamplesHaveWhatWasCountedInTheLastHour(t *testing.T) {
 		reads, writes, commits := times(), times(), times()
 		ok.Add(1000)
 		commits.Observe(1)
-		s := New(Sources{
-			Responses: map[kvpb.Code]prometheus.Metric{kvpb.Code_OK: ok, kvpb.Code_OUTCOME_UNKNOWN: unknown},
-			Latencies: []prometheus.Metric{reads, writes}, Commits: commits,
+		s := newSamples(sampleSources{
+			responses: map[kvpb.Code]prometheus.Metric{kvpb.Code_OK: ok, kvpb.Code_OUTCOME_UNKNOWN: unknown},
+			latencies: []prometheus.Metric{reads, writes}, commits: commits,
 		})
 		ctx, cancel := context.WithCancel(t.Context())
-		go s.Run(ctx)
-		require.Empty(t, s.Response(3).Samples)
+		go s.run(ctx)
+		require.Empty(t, s.response(3).Samples)
 
 		ok.Add(7)
 		unknown.Inc()
@@ -37,9 +36,9 @@ func TestSamplesHaveWhatWasCountedInTheLastHour(t *testing.T) {
 		writes.Observe(0.05)
 		writes.Observe(5)
 		commits.Observe(0.002)
-		time.Sleep(interval + 4*time.Second)
+		time.Sleep(sampleInterval + 4*time.Second)
 		synctest.Wait()
-		r := s.Response(3)
+		r := s.response(3)
 		require.Equal(t, uint64(3), r.Node)
 		require.Equal(t, []float64{0.001, 0.01, 0.1}, r.LatencyBounds)
 		require.Equal(t, r.LatencyBounds, r.CommitBounds)
@@ -53,10 +52,10 @@ func TestSamplesHaveWhatWasCountedInTheLastHour(t *testing.T) {
 		ok.Add(2)
 		time.Sleep(59 * time.Minute)
 		synctest.Wait()
-		require.Equal(t, uint32(7), s.Response(3).Samples[0].Responses[kvpb.Code_OK])
+		require.Equal(t, uint32(7), s.response(3).Samples[0].Responses[kvpb.Code_OK])
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		r = s.Response(3)
+		r = s.response(3)
 		require.Len(t, r.Samples, 360)
 		require.Empty(t, r.Samples[0].Responses)
 		require.Less(t, r.Samples[0].AgeMs, uint64(time.Hour.Milliseconds()))

@@ -1,4 +1,4 @@
-package store
+package service
 
 import (
 	"bytes"
@@ -42,7 +42,7 @@ func newPlace(layout core.Layout, name string, lease uint64) *place {
 }
 
 // prefix returns the prefix of the lease's keys in the queue.
-func (p *place) prefix() []byte { return []byte(string(p.queue) + formatLease(p.lease) + ".") }
+func (p *place) prefix() []byte { return []byte(string(p.queue) + FormatLease(p.lease) + ".") }
 
 // newKey returns a key for the queue that no other call uses. It has the form that core.IsLockKey
 // recognizes.
@@ -73,10 +73,10 @@ func (p *place) leaveItems() []core.Item {
 
 // entries returns the keys that the lease has in the queue, the earliest first. There is at most
 // one, unless nodes of an older version have written them.
-func (x *execution) entries(ctx context.Context, p *place) (entries []core.Pair, err error) {
+func (x *Execution) entries(ctx context.Context, p *place) (entries []core.Pair, err error) {
 	const page, most = 16, 32
 	for op := (core.Op{Kind: core.Scan, Prefix: p.prefix(), Key: p.queue, Limit: page}); ; {
-		res, err := x.client.Do(ctx, op)
+		res, err := x.Client.Do(ctx, op)
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +94,7 @@ func (x *execution) entries(ctx context.Context, p *place) (entries []core.Pair,
 }
 
 // join takes over the place that the lease already has, or else adds it to the end of the queue.
-func (x *execution) join(ctx context.Context, p *place, value []byte) error {
+func (x *Execution) join(ctx context.Context, p *place, value []byte) error {
 	// The condition on the claim keeps concurrent calls from adding two places. A claim can exist
 	// without a place, if somebody has deleted the key in the queue.
 	claim := core.Item{Kind: core.PutIfAbsent, Key: p.claim, Value: p.call, Lease: p.lease}
@@ -112,7 +112,7 @@ func (x *execution) join(ctx context.Context, p *place, value []byte) error {
 			p.key = p.newKey()
 			items = []core.Item{claim, {Kind: core.PutIfAbsent, Key: p.key, Value: core.QueueValue(p.lease, value), Lease: p.lease}}
 		}
-		res, err := x.client.Batch(ctx, items)
+		res, err := x.Client.Batch(ctx, items)
 		switch {
 		case err != nil:
 			if !errors.Is(err, client.ErrOutcomeUnknown) {
@@ -139,13 +139,13 @@ func (x *execution) join(ctx context.Context, p *place, value []byte) error {
 // confirm makes sure that a place at the front of the queue belongs to this call, and reports
 // whether it still exists. A later call that has taken it over may not know that it is at the
 // front, and could give it up.
-func (x *execution) confirm(ctx context.Context, p *place) (exists bool, err error) {
-	res, err := x.client.Get(ctx, p.claim)
+func (x *Execution) confirm(ctx context.Context, p *place) (exists bool, err error) {
+	res, err := x.Client.Get(ctx, p.claim)
 	if err != nil || bytes.Equal(res.Value, p.call) {
 		return err == nil, err
 	}
 	// The other call may have returned the lock already.
 	p.adopted = true
-	res, err = x.client.Batch(ctx, p.claimItems())
+	res, err = x.Client.Batch(ctx, p.claimItems())
 	return err == nil && !res.ConditionFailed, err
 }

@@ -1,4 +1,4 @@
-package store
+package service
 
 import (
 	"context"
@@ -38,8 +38,8 @@ func (s *Service) endLease(ctx context.Context, c *client.Client, id uint64) (fo
 
 // ended is called for a lease that has lost its record or another part. It returns errNoLease once
 // nothing is left of the lease.
-func (x *execution) ended(ctx context.Context, id uint64) error {
-	if _, err := x.service.endLease(ctx, x.client, id); err != nil {
+func (x *Execution) ended(ctx context.Context, id uint64) error {
+	if _, err := x.service.endLease(ctx, x.Client, id); err != nil {
 		return notApplied(ctx, err)
 	}
 	return errNoLease
@@ -78,10 +78,11 @@ func (p *lateParts) add(l *lease) {
 	defer p.mu.Unlock()
 	part := p.byLease[l.id]
 	if part == nil {
-		if len(p.byLease) >= maxLateLeases || p.service.stopping.Err() != nil {
+		if len(p.byLease) >= maxLateLeases || p.service.Stopping() {
 			return
 		}
-		part = &latePart{timer: time.AfterFunc(l.remaining, func() { p.check(l.id) })}
+		id := l.id // the timer must not keep the record, which may be large
+		part = &latePart{timer: time.AfterFunc(l.remaining, func() { p.check(id) })}
 		p.byLease[l.id] = part
 	}
 	part.expires = time.Now().Add(l.ttl())
@@ -98,7 +99,7 @@ func (p *lateParts) check(id uint64) {
 	ctx, cancel := context.WithTimeout(s.stopping, lateTimeout)
 	defer cancel()
 	var record client.Result
-	c, err := s.cfg.Coordination()
+	c, err := s.coordination.open()
 	if err == nil {
 		record, err = c.TTL(ctx, recordKey(id))
 	}

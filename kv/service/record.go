@@ -1,4 +1,4 @@
-package store
+package service
 
 import (
 	"cmp"
@@ -7,8 +7,6 @@ import (
 	"errors"
 	"slices"
 	"time"
-
-	"google.golang.org/grpc/codes"
 
 	"github.com/holdfastdb/holdfast/kv/auth"
 	"github.com/holdfastdb/holdfast/kv/client/core"
@@ -37,7 +35,7 @@ type lease struct {
 	remaining time.Duration
 }
 
-func recordKey(id uint64) []byte { return []byte(core.LeaseRecordPrefix + formatLease(id)) }
+func recordKey(id uint64) []byte { return []byte(core.LeaseRecordPrefix + FormatLease(id)) }
 
 func (l *lease) key() []byte { return recordKey(l.id) }
 
@@ -57,7 +55,7 @@ func (r *record) belongsTo(layout core.Layout) bool {
 
 // decode reports whether data is a valid record. Nodes of older versions let clients overwrite one.
 func (r *record) decode(data []byte) bool {
-	return json.Unmarshal(data, r) == nil && r.TTLMs > 0 && r.TTLMs <= milliseconds(kvop.MaxLeaseTTL) && len(r.Keys) <= placement.MaxPartitions
+	return json.Unmarshal(data, r) == nil && r.TTLMs > 0 && r.TTLMs <= uint64(kvop.MaxLeaseTTL.Milliseconds()) && len(r.Keys) <= placement.MaxPartitions
 }
 
 // errLeaseRemains means that a lease has ended, but that some of its keys may still exist.
@@ -65,13 +63,13 @@ var errLeaseRemains = errors.New("the lease has ended, and is being deleted")
 
 // findLease reads the record of a lease, and checks that the client may use the lease. If the lease
 // has ended, it returns errLeaseRemains or errNoLease.
-func (x *execution) findLease(ctx context.Context, id uint64) (*lease, error) {
-	layout, err := x.client.Layout(ctx)
+func (x *Execution) findLease(ctx context.Context, id uint64) (*lease, error) {
+	layout, err := x.Client.Layout(ctx)
 	if err != nil {
 		return nil, err
 	}
 	l := &lease{id: id}
-	res, err := x.client.TTL(ctx, l.key())
+	res, err := x.Client.TTL(ctx, l.key())
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +77,7 @@ func (x *execution) findLease(ctx context.Context, id uint64) (*lease, error) {
 	if !valid && id&leaseTag != leaseTag {
 		return nil, errNoLease
 	}
-	if err := x.from.AuthorizeLease(l.Owner, l.Keys); err != nil {
+	if err := x.authorizeLease(l.Owner, l.Keys); err != nil {
 		return nil, err
 	}
 	if !valid || !l.belongsTo(layout) {
@@ -91,7 +89,7 @@ func (x *execution) findLease(ctx context.Context, id uint64) (*lease, error) {
 
 // readLease is like findLease, but deletes what remains of a lease that has ended, and then returns
 // errNoLease (PLAIN-7).
-func (x *execution) readLease(ctx context.Context, id uint64) (*lease, error) {
+func (x *Execution) readLease(ctx context.Context, id uint64) (*lease, error) {
 	l, err := x.findLease(ctx, id)
 	if err == errLeaseRemains {
 		err = x.ended(ctx, id)
@@ -106,11 +104,11 @@ type leasedKeys struct {
 }
 
 // leasesOf returns the leases that the items of a batch use.
-func (x *execution) leasesOf(ctx context.Context, items []core.Item) (leases []leasedKeys, err error) {
+func (x *Execution) leasesOf(ctx context.Context, items []core.Item) (leases []leasedKeys, err error) {
 	if !slices.ContainsFunc(items, func(it core.Item) bool { return it.Lease != 0 }) {
 		return nil, nil
 	}
-	layout, err := x.client.Layout(ctx)
+	layout, err := x.Client.Layout(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -136,8 +134,8 @@ func (x *execution) leasesOf(ctx context.Context, items []core.Item) (leases []l
 
 // attach makes sure that a lease has a part in the partition of each key. It creates a part and
 // adds it to the record in one transaction (PLAIN-3).
-func (x *execution) attach(ctx context.Context, id uint64, keys ...[]byte) error {
-	layout, err := x.client.Layout(ctx)
+func (x *Execution) attach(ctx context.Context, id uint64, keys ...[]byte) error {
+	layout, err := x.Client.Layout(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,8 +155,8 @@ func (x *execution) attach(ctx context.Context, id uint64, keys ...[]byte) error
 		key := keys[missing]
 		l.Keys = append(l.Keys, key)
 		value := l.encode()
-		if len(value) > limits.MaxValue {
-			return failf(codes.FailedPrecondition, "the lease has too many long keys: use another lease for this key")
+		if len(value) > MaxValue {
+			return Errorf(Impossible, "the lease has too many long keys: use another lease for this key")
 		}
 		items := []core.Item{{Kind: core.CASVersion, Key: l.key(), ExpectVersion: l.version, Value: value, Lease: id}}
 		// The part with the record exists already, and to begin it again would renew it.
@@ -169,7 +167,7 @@ func (x *execution) attach(ctx context.Context, id uint64, keys ...[]byte) error
 				{Kind: core.CASVersion, Key: l.key(), ExpectVersion: l.version, Value: value, KeepTTL: true},
 			}
 		}
-		res, err := x.client.Do(ctx, core.Op{Kind: core.Batch, LeaseUser: l.Owner.QuotaUser(), Items: items})
+		res, err := x.Client.Do(ctx, core.Op{Kind: core.Batch, LeaseUser: l.Owner.QuotaUser(), Items: items})
 		switch {
 		case err != nil:
 			return notApplied(ctx, err)
@@ -187,20 +185,16 @@ func (x *execution) attach(ctx context.Context, id uint64, keys ...[]byte) error
 	}
 }
 
-var errTooManyLeases = failf(codes.ResourceExhausted, "the cluster or this user has too many leases: an operator can see them with `holdfast lease list`")
+var errTooManyLeases = Errorf(Overloaded, "the cluster or this user has too many leases: an operator can see them with `holdfast lease list`")
 
 // whyNotAttached returns the error for a part that could not be created. Either the lease is just
 // being deleted, or there is no room for another lease.
-func (x *execution) whyNotAttached(ctx context.Context, l *lease) error {
+func (x *Execution) whyNotAttached(ctx context.Context, l *lease) error {
 	return cmp.Or[error](x.checkParts(ctx, l.id, [][]byte{l.key()}), errTooManyLeases)
 }
 
 // checkParts returns errNoLease if a lease has ended in the partition of one of the keys. Only a
 // renewal can find that out, so it is for calls that have already failed.
-func (x *execution) checkParts(ctx context.Context, id uint64, keys [][]byte) error {
-	lost, err := x.client.RenewLease(ctx, id, keys)
-	if lost {
-		return x.ended(ctx, id)
-	}
-	return notApplied(ctx, err)
+func (x *Execution) checkParts(ctx context.Context, id uint64, keys [][]byte) error {
+	return notApplied(ctx, x.renew(ctx, id, keys))
 }

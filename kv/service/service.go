@@ -1,0 +1,176 @@
+package service
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/holdfastdb/holdfast/kv/auth"
+	"github.com/holdfastdb/holdfast/kv/client"
+)
+
+const (
+	// maxQueued is the queue of the client that all front ends share. It has room for the commands
+	// of all Redis connections together with all calls over gRPC.
+	maxQueued = 128 << 10
+	// stopGrace is how long Stop lets calls finish, and waiters leave their queues.
+	stopGrace = 2 * time.Second
+)
+
+// Config configures a Service.
+type Config struct {
+	// Client says how to reach the cluster, with the permissions of a node.
+	Client client.Config
+	// AttemptTimeout, if set, replaces that of Client for calls on keys. It must suit the front end
+	// with the shortest timeout.
+	AttemptTimeout time.Duration
+	// Guard knows the users. It is nil if the node is insecure.
+	Guard *auth.Guard
+}
+
+// FrontEnd is a front end whose commands do not pass through Service.Execute.
+type FrontEnd interface {
+	// Drain closes each connection once its commands have a response, and waits for that.
+	Drain()
+	// Disconnect closes all connections at once.
+	Disconnect()
+	// Wait returns when the commands of closed connections have ended.
+	Wait()
+}
+
+// Service executes the calls of one node's clients. It is safe for concurrent use. The errors of
+// the calls are of type *Error.
+type Service struct {
+	cfg Config
+	// data executes calls on keys. coordination executes those on leases and locks, which must not
+	// wait behind bulk work.
+	data, coordination lazyClient
+	// lists, rangeDeletes and lockCalls have one element for each such call in progress.
+	lists, rangeDeletes, lockCalls chan struct{}
+	late                           lateParts
+	isolation                      isolation
+
+	// stopping ends the calls that wait, and closed ends all work.
+	stopping, closed context.Context
+	stop, close      context.CancelFunc
+	// mu orders additions to running and frontEnds with the end of stopping.
+	mu        sync.RWMutex
+	running   sync.WaitGroup
+	frontEnds []FrontEnd
+}
+
+// New returns a service, which connects to the cluster with its first call. Stop or Close releases
+// it.
+func New(cfg Config) *Service {
+	s := &Service{
+		cfg: cfg, lists: make(chan struct{}, maxLists), rangeDeletes: make(chan struct{}, maxRangeDeletes),
+		lockCalls: make(chan struct{}, maxLockCalls),
+	}
+	s.data.cfg, s.coordination.cfg = cfg.Client, cfg.Client
+	s.data.cfg.MaxQueued = maxQueued
+	if cfg.AttemptTimeout != 0 {
+		s.data.cfg.AttemptTimeout = cfg.AttemptTimeout
+	}
+	s.late.service, s.late.byLease = s, map[uint64]*latePart{}
+	s.isolation.pending = map[*alarm]struct{}{}
+	s.closed, s.close = context.WithCancel(context.Background())
+	s.stopping, s.stop = context.WithCancel(s.closed)
+	return s
+}
+
+// Client returns the node's own client, which may read and write all keys. The service closes it.
+func (s *Service) Client() (*client.Client, error) { return s.data.open() }
+
+// Attach makes a front end stop together with the service. Call it before Stop and Close.
+func (s *Service) Attach(f FrontEnd) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.frontEnds = append(s.frontEnds, f)
+}
+
+// Stopping reports whether Stop or Close has been called. New calls then fail with ErrStopping.
+func (s *Service) Stopping() bool { return s.stopping.Err() != nil }
+
+// Stop rejects new calls, ends those that wait, and gives the others a short time to finish
+// (PLAIN-5). Call it while the node still serves requests.
+func (s *Service) Stop(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, stopGrace)
+	defer cancel()
+	defer context.AfterFunc(ctx, s.close)()
+	var draining sync.WaitGroup
+	for _, f := range s.beginStopping() {
+		draining.Go(f.Drain)
+	}
+	draining.Wait()
+	s.release()
+}
+
+// Close ends all calls at once, and waits for them to return. As in a crash, the attached front
+// ends do not respond to their commands.
+func (s *Service) Close() {
+	frontEnds := s.beginStopping()
+	for _, f := range frontEnds {
+		f.Disconnect()
+	}
+	s.close()
+	s.release()
+	for _, f := range frontEnds {
+		f.Wait()
+	}
+}
+
+func (s *Service) beginStopping() []FrontEnd {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stop()
+	return s.frontEnds
+}
+
+// release waits for the running calls, and closes the clients.
+func (s *Service) release() {
+	s.running.Wait()
+	s.late.stop()
+	s.data.close()
+	s.coordination.close()
+}
+
+// enter counts a call as running, unless the service is stopping.
+func (s *Service) enter() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.Stopping() {
+		return false
+	}
+	s.running.Add(1)
+	return true
+}
+
+// lazyClient is a Go client that is created when it is first needed. Most nodes only serve programs
+// that use the Go client themselves.
+type lazyClient struct {
+	cfg    client.Config
+	mu     sync.Mutex
+	client *client.Client
+	closed bool
+}
+
+func (l *lazyClient) open() (c *client.Client, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed {
+		return nil, ErrStopping
+	}
+	if l.client == nil {
+		l.client, err = client.Dial(context.Background(), l.cfg)
+	}
+	return l.client, err
+}
+
+func (l *lazyClient) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closed = true
+	if l.client != nil {
+		_ = l.client.Close() // it returns nil
+	}
+}
