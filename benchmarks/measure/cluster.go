@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
 const (
@@ -29,6 +29,7 @@ type cluster struct {
 	store Store
 	dir   string
 	nodes []Node
+	ports testport.Pool
 	// running has the process of each node.
 	running []*process
 	// shards is the layout that settle saw last.
@@ -39,11 +40,15 @@ type cluster struct {
 
 // startCluster starts the servers with new data in dir, and waits until they accept writes.
 func startCluster(ctx context.Context, store Store, dir string, valueSize int) (*cluster, error) {
-	addresses, err := freeAddresses(2 * servers)
-	if err != nil {
-		return nil, err
-	}
 	c := &cluster{store: store, dir: dir, running: make([]*process, servers), value: make([]byte, valueSize)}
+	addresses := make([]string, 2*servers)
+	for i := range addresses {
+		var err error
+		if addresses[i], err = c.ports.Address(); err != nil {
+			c.stop()
+			return nil, err
+		}
+	}
 	for i := range servers {
 		id := i + 1
 		c.nodes = append(c.nodes, Node{
@@ -85,6 +90,7 @@ func (c *cluster) stop() {
 			p.kill()
 		}
 	}
+	c.ports.Close()
 }
 
 // settle waits until all shards accept writes, and either one server leads all of them or each has
@@ -193,22 +199,4 @@ func (c *cluster) rest(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
-}
-
-// freeAddresses returns loopback addresses on which nobody listens. Their ports are below those
-// that systems give to outgoing connections, so that a server that is down does not lose its port.
-func freeAddresses(n int) ([]string, error) {
-	var addresses []string
-	for range 100 * n {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20000+rand.IntN(12000)))
-		if err != nil {
-			continue
-		}
-		defer l.Close() // after all have been found, so that they differ
-		addresses = append(addresses, l.Addr().String())
-		if len(addresses) == n {
-			return addresses, nil
-		}
-	}
-	return nil, errors.New("found no free ports between 20000 and 32000")
 }

@@ -84,7 +84,7 @@ func newCluster(t testing.TB, n int) *cluster {
 		servers: map[env.NodeID]*Server{}, clients: map[env.NodeID]kvpb.KVClient{},
 	}
 	for id := env.NodeID(1); id <= env.NodeID(n); id++ {
-		l := testport.Reserve(t)
+		l := testport.Listen(t)
 		address := l.Addr().String()
 		c.members[id], c.reserved[address] = address, l
 		c.clients[id] = kvpb.NewKVClient(dialNode(t, address, nil))
@@ -92,9 +92,6 @@ func newCluster(t testing.TB, n int) *cluster {
 	t.Cleanup(func() {
 		for _, s := range c.servers {
 			s.Kill()
-		}
-		for _, l := range c.reserved {
-			_ = l.Close()
 		}
 	})
 	return c

@@ -406,7 +406,7 @@ func (t *settingTest) nodeDeps() (deps node.Deps) {
 
 // reservedAddress returns an address on which the node can listen. Otherwise it never responds.
 func (t *settingTest) reservedAddress() string {
-	l := testport.Reserve(t)
+	l := testport.Listen(t)
 	t.cluster.reserved[l.Addr().String()] = l
 	return l.Addr().String()
 }

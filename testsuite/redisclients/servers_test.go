@@ -14,6 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"github.com/stretchr/testify/require"
+
+	"github.com/holdfastdb/holdfast/internal/testport"
 )
 
 var control = flag.Bool("control", false, "run the tests of libraries against redis-server, to check the tests themselves")
@@ -54,25 +56,9 @@ func threeNodes(t *testing.T) []string {
 // startRedis returns the address of a real Redis.
 func startRedis(t *testing.T) string {
 	program := redisTool(t, "redis-server")
-	for range 10 { // another process may take the port first
-		if address, ok := tryRedis(t, program); ok {
-			if newClient(t, address).ExpireNX(t.Context(), "none", time.Hour).Err() != nil {
-				t.Skip("there is no redis-server of version 7 or newer here")
-			}
-			return address
-		}
-	}
-	require.FailNow(t, "redis-server does not start")
-	return ""
-}
-
-// tryRedis starts Redis on a port that was free, and reports whether it listens there.
-func tryRedis(t *testing.T, program string) (address string, ok bool) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	address := testport.Address(t)
+	host, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
-	host, port, err := net.SplitHostPort(l.Addr().String())
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
 	cmd := exec.CommandContext(t.Context(), program, "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
 	log, err := cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -81,8 +67,12 @@ func tryRedis(t *testing.T, program string) (address string, ok bool) {
 	for lines := bufio.NewScanner(log); lines.Scan(); {
 		if strings.Contains(lines.Text(), "Ready to accept connections") {
 			go io.Copy(io.Discard, log)
-			return net.JoinHostPort(host, port), true
+			if newClient(t, address).ExpireNX(t.Context(), "none", time.Hour).Err() != nil {
+				t.Skip("there is no redis-server of version 7 or newer here")
+			}
+			return address
 		}
 	}
-	return "", false
+	require.FailNow(t, "redis-server does not start")
+	return ""
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/testsuite/live"
 )
 
@@ -97,10 +97,7 @@ func TestReleasedOutputStays(t *testing.T) {
 	c, err := live.NewCluster(live.ClusterConfig{Binary: binary, Dir: dir, Name: cluster, Nodes: 3, Partitions: shardedSet.partitions})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, c.Close()) }()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	metrics := l.Addr().String()
-	require.NoError(t, l.Close())
+	metrics := testport.Address(t)
 	require.NoError(t, c.Start(ctx, 1, "--metrics-addr", metrics))
 	require.NoError(t, c.StartAll(ctx, 2, 3))
 	require.NoError(t, c.AtRest(ctx, c.Ids()...))

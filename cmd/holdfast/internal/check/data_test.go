@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -23,10 +23,7 @@ import (
 // CHECK-1: the directory of a real node passes after several runs, and is rejected while the node
 // runs.
 func TestDataOfARealNodePasses(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	address := testport.Address(t)
 	dir := filepath.Join(t.TempDir(), "d")
 	for i := range 3 {
 		s, err := server.Start(server.Config{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -39,7 +40,7 @@ func TestCheckOfAClusterIsOneLine(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(out), &is))
 	require.Len(t, is.Problems, 2)
 
-	code, out = checked(testContext(t), style.Text, closedPort(t))
+	code, out = checked(testContext(t), style.Text, testport.Address(t))
 	require.Equal(t, exit.Undecided, code)
 	require.Regexp(t, `^UNKNOWN: no answer from 127.0.0.1:\d+: .*refused\n$`, out)
 }

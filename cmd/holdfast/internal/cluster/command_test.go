@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -86,11 +87,11 @@ func TestAddRejectsANodeThatDoesNotIdentifyItself(t *testing.T) {
 		code      int
 		text      string
 	}{
-		{"4=" + closedPort(t), nil, c.addresses(1), exit.NotApplied, "does not respond"},
+		{"4=" + testport.Address(t), nil, c.addresses(1), exit.NotApplied, "does not respond"},
 		{arg, status(&kvpb.NodeStatus{Node: 5, Cluster: 7, Store: 1}), c.addresses(1), exit.Denied, "cannot add node 4 at " + joining.address + ": node 5 responds at this address"},
 		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 8, ClusterName: "other", Store: 1}), c.addresses(1), exit.Denied, `it belongs to cluster "other", the nodes at --endpoints to cluster "mine"`},
 		{arg, status(&kvpb.NodeStatus{Node: 4, Cluster: 7}), c.addresses(1), exit.Denied, "the ID of its log"},
-		{arg, nil, []string{closedPort(t)}, exit.NotApplied, "none of the endpoints"},
+		{arg, nil, []string{testport.Address(t)}, exit.NotApplied, "none of the endpoints"},
 	} {
 		joining.status = x.status
 		code, out, talk := c.run(testContext(t), x.endpoints, "add", x.arg)

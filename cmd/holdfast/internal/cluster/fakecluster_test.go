@@ -198,19 +198,3 @@ func quick(endpoints ...string) *operator {
 	o.callTimeout, o.pause = 200*time.Millisecond, time.Millisecond
 	return o
 }
-
-// deaf is an address at which nobody accepts connections.
-func deaf(t *testing.T) string {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, lis.Close()) })
-	return lis.Addr().String()
-}
-
-// closedPort is an address at which connections are refused.
-func closedPort(t *testing.T) string {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, lis.Close())
-	return lis.Addr().String()
-}

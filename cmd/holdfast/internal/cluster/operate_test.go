@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -26,7 +27,7 @@ func TestSilentEndpointsDoNotBlock(t *testing.T) {
 	c := newFakeCluster(t, 2)
 	c.nodes[2].silent = true
 	for name, address := range map[string]string{
-		"never answers": c.nodes[2].address, "never accepts": deaf(t), "refuses": closedPort(t),
+		"never answers": c.nodes[2].address, "never accepts": testport.Listen(t).Addr().String(), "refuses": testport.Address(t),
 	} {
 		a, err := quick(address, c.nodes[1].address).run(testContext(t), "x", removal)
 		require.NoError(t, err, name)
@@ -96,8 +97,8 @@ func TestFailureReportsWhatIsKnown(t *testing.T) {
 		code     int
 		text     string
 	}{
-		"refused":       {closedPort(t), nil, exit.NotApplied, "connection refused"},
-		"never accepts": {deaf(t), nil, exit.NotApplied, "no response"},
+		"refused":       {testport.Address(t), nil, exit.NotApplied, "connection refused"},
+		"never accepts": {testport.Listen(t).Addr().String(), nil, exit.NotApplied, "no response"},
 		"never answers": {c.nodes[2].address, nil, exit.Unknown, "no response"},
 		"under way":     {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OK, Message: "joint"}, exit.Unknown, "last response: joint"},
 		"in doubt":      {c.nodes[1].address, &kvpb.ChangeMembersResponse{Code: kvpb.Code_OUTCOME_UNKNOWN}, exit.Unknown, "OUTCOME_UNKNOWN"},

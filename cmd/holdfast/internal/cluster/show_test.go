@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -175,7 +176,7 @@ func TestSizesAndTimesAreForPeople(t *testing.T) {
 func TestShowingAsksTheDriver(t *testing.T) {
 	c := newFakeShards(t, 4)
 	for _, command := range []string{"nodes", "partitions", "balance", "ring", "rebalance"} {
-		for _, endpoints := range [][]string{c.addresses(1), c.addresses(3), append([]string{closedPort(t)}, c.addresses(2, 3)...)} {
+		for _, endpoints := range [][]string{c.addresses(1), c.addresses(3), append([]string{testport.Address(t)}, c.addresses(2, 3)...)} {
 			code, out, talk := c.run(testContext(t), endpoints, command)
 			require.Zero(t, code, talk)
 			require.Empty(t, talk)
@@ -191,7 +192,7 @@ func TestShowingAsksTheDriver(t *testing.T) {
 	require.Zero(t, code)
 	require.Equal(t, "warning: "+noDriver+"\n", talk)
 	require.Contains(t, out, "?")
-	code, _, talk = c.run(testContext(t), []string{closedPort(t)}, "balance")
+	code, _, talk = c.run(testContext(t), []string{testport.Address(t)}, "balance")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "no node reports the placement: 127.0.0.1:")
 	require.Contains(t, talk, "connection refused\nnext: ")

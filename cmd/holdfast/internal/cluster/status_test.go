@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -151,7 +152,7 @@ func TestStatusAsksTheLeaderOfTheHighestTerm(t *testing.T) {
 	code, _, talk = c.run(testContext(t), c.addresses(1), "status")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "the cluster has no leader\nnext: ")
-	code, _, talk = c.run(testContext(t), []string{closedPort(t)}, "status")
+	code, _, talk = c.run(testContext(t), []string{testport.Address(t)}, "status")
 	require.Equal(t, exit.NotApplied, code)
 	require.Contains(t, talk, "no node answered")
 }

@@ -46,7 +46,7 @@ func newNodes(t *testing.T, n, initial, partitions int) *testNodes {
 		reserved: map[string]net.Listener{}, running: map[env.NodeID]*server.Server{}, journals: map[env.NodeID]*output.Buffer{},
 	}
 	for id := range env.NodeID(n) {
-		l := testport.Reserve(t)
+		l := testport.Listen(t)
 		c.members[id+1], c.reserved[l.Addr().String()] = l.Addr().String(), l
 	}
 	t.Cleanup(func() {

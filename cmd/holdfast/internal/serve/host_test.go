@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
@@ -104,10 +105,7 @@ func serveStatus(t *testing.T, status *kvpb.NodeStatus) string {
 // Goal: other nodes are fine if they are members of the cluster, or not started yet. Strangers,
 // and nodes with another id, are mistakes in the settings.
 func TestOtherNodesAreLookedFor(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	nobody := l.Addr().String()
-	require.NoError(t, l.Close())
+	nobody := testport.Address(t)
 	n := &hostNeeds{ID: 1, Cluster: 7, ClusterName: "mine"}
 	for want, test := range map[string]struct {
 		id      env.NodeID

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
@@ -31,7 +32,7 @@ func TestAServiceIsReadyBeforeItsClusterHasAMajority(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", socket)
 
 	o := sharded(t)
-	o.peers = append(o.peers, "2="+freeAddresses(t, 1)[0])
+	o.peers = append(o.peers, "2="+testport.Address(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)

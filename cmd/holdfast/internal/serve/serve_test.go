@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
@@ -107,10 +108,7 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 // oneNode has the options of a cluster of one node on a free port.
 func oneNode(t *testing.T) options {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	address := testport.Address(t)
 	return options{
 		id: 1, listen: address, peers: []string{"1=" + address}, compact: "0", data: filepath.Join(t.TempDir(), "d"), cluster: "c", fresh: freshAuto,
 		logLevel: "error", logFormat: "text", gcPercent: 100, memory: "0", cache: autoSize,

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/nodestatus"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
@@ -23,23 +23,11 @@ import (
 // hang is how long a test waits for what must happen.
 const hang = time.Minute
 
-// freeAddresses are addresses that nothing listens on.
-func freeAddresses(t *testing.T, n int) (addresses []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-	}
-	return addresses
-}
-
 // SERVE-3: one template serves initial members and later nodes. Four nodes get the same --peers
 // with three of them. The fourth starts first, waits for the others, and joins with its advertised
 // address.
 func TestOneTemplateServesInitialMembersAndLaterNodes(t *testing.T) {
-	addresses := freeAddresses(t, 4)
+	addresses := testport.Addresses(t, 4)
 	var peers []string
 	for i, address := range addresses[:3] {
 		peers = append(peers, fmt.Sprintf("%d=%s", i+1, address))
@@ -88,7 +76,7 @@ func TestALaterNodeWaitsOnlyForItsCluster(t *testing.T) {
 	require.ErrorContains(t, err, "node 7 is already a member")
 	require.Contains(t, exit.Text(err), "--rejoin")
 
-	o = later(freeAddresses(t, 1)[0])
+	o = later(testport.Address(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.NoError(t, run(ctx, streams(&talk), o))
