@@ -1,5 +1,5 @@
-// Package process runs programs together with everything that they start, and kills and pauses them
-// as a unit.
+// Package process runs programs together with everything that they start, and stops, kills and
+// pauses them as a unit.
 //
 // On Linux it uses the guard of package sandbox, and needs seccomp and namespaces only if a Command
 // asks for them. Other Unix systems use a process group, which a daemon can leave. On Windows,

@@ -39,8 +39,10 @@ type Command struct {
 	Janitor *Janitor
 }
 
-// tree is a program with its descendants. *sandbox.Process implements it.
+// tree is a program with its descendants.
 type tree interface {
+	// Main returns the handle of the program's main process.
+	Main() *os.Process
 	Kill()
 	Wait() (syscall.WaitStatus, error)
 	Pause(context.Context) error
@@ -133,10 +135,46 @@ func (c Command) argv() ([]string, error) {
 
 // Kill ends all processes with SIGKILL, and returns when they are gone. It may be called again, and
 // after they have ended by themselves.
-func (g *Group) Kill() error {
-	g.tree.Kill()
-	<-g.done
-	return g.err
+func (g *Group) Kill() error { return Kill(g) }
+
+// Kill is Group.Kill for several groups. It does not wait for one before it kills the next.
+func Kill(groups ...*Group) error {
+	for _, g := range groups {
+		g.tree.Kill()
+	}
+	var errs []error
+	for _, g := range groups {
+		<-g.done
+		errs = append(errs, g.err)
+	}
+	return errors.Join(errs...)
+}
+
+// Stop sends SIGTERM to the main process of each group, and waits until all processes are gone. If
+// the context ends first, it kills them and returns an error. Succeeded tells whether a program has
+// stopped gracefully.
+func Stop(ctx context.Context, groups ...*Group) error {
+	var errs []error
+	for _, g := range groups {
+		if err := g.tree.Main().Signal(syscall.SIGTERM); !errors.Is(err, os.ErrProcessDone) {
+			errs = append(errs, err)
+		}
+	}
+	for _, g := range groups {
+		errs = append(errs, g.Wait(ctx))
+	}
+	return errors.Join(errs...)
+}
+
+// Wait waits until all processes are gone. If the context ends first, it kills them and returns an
+// error. An exit status other than 0 is not an error.
+func (g *Group) Wait(ctx context.Context) error {
+	select {
+	case <-g.done:
+		return g.err
+	case <-ctx.Done():
+		return errors.Join(context.Cause(ctx), g.Kill())
+	}
 }
 
 // Pause stops all processes until Resume or Kill (GROUP-3). If it fails, they keep running. The
@@ -156,13 +194,17 @@ func (g *Group) Resume(context.Context) error { return g.tree.Resume() }
 // Done returns a channel that is closed when all processes have ended (GROUP-1).
 func (g *Group) Done() <-chan struct{} { return g.done }
 
+// PID returns the ID of the main process.
+func (g *Group) PID() int { return g.tree.Main().Pid }
+
 // PIDs returns the IDs of all processes, or nil if they have ended.
 func (g *Group) PIDs() []int {
 	pids, _ := g.tree.Descendants()
 	return pids
 }
 
-func (g *Group) ended() bool {
+// Ended reports whether Done is closed.
+func (g *Group) Ended() bool {
 	select {
 	case <-g.done:
 		return true
@@ -175,7 +217,7 @@ func (g *Group) ended() bool {
 // "running" until Done is closed.
 func (g *Group) Status() string {
 	switch {
-	case !g.ended():
+	case !g.Ended():
 		return "running"
 	case g.err != nil:
 		return g.err.Error()
@@ -185,14 +227,21 @@ func (g *Group) Status() string {
 	return fmt.Sprintf("exit status %d", g.status.ExitStatus())
 }
 
-// Succeeded reports whether the main process has exited with status 0.
-func (g *Group) Succeeded() bool {
-	return g.ended() && g.err == nil && g.status.Exited() && g.status.ExitStatus() == 0
+// ExitCode returns the exit status of the main process, or -1 if it still runs or has not exited
+// by itself.
+func (g *Group) ExitCode() int {
+	if !g.Ended() || g.err != nil {
+		return -1
+	}
+	return g.status.ExitStatus()
 }
+
+// Succeeded reports whether the main process has exited with status 0.
+func (g *Group) Succeeded() bool { return g.ExitCode() == 0 }
 
 // Killed reports whether the main process has ended by SIGKILL.
 func (g *Group) Killed() bool {
-	return g.ended() && g.status.Signaled() && g.status.Signal() == syscall.SIGKILL
+	return g.Ended() && g.status.Signaled() && g.status.Signal() == syscall.SIGKILL
 }
 
 // Run runs a program to its end. It fails if the exit status is not 0, and kills the program if the
@@ -205,10 +254,8 @@ func Run(ctx context.Context, c Command) error {
 	if err != nil {
 		return err
 	}
-	select {
-	case <-g.Done():
-	case <-ctx.Done():
-		return errors.Join(context.Cause(ctx), g.Kill())
+	if err := g.Wait(ctx); err != nil {
+		return err
 	}
 	if !g.Succeeded() {
 		return errors.New(g.Status())

@@ -92,6 +92,32 @@ func TestKillEndsGrandchildren(t *testing.T) {
 	})
 }
 
+func TestStopLetsProgramsEndByThemselves(t *testing.T) {
+	eachStarter(t, func(t *testing.T, start func(Command) *Group) {
+		trapping := func(action string) *Group {
+			r, w, err := os.Pipe()
+			require.NoError(t, err)
+			defer r.Close()
+			g := start(Command{Shell: "trap '" + action + "' TERM; sleep 1000 & echo ready; wait", Stdout: w})
+			require.NoError(t, w.Close())
+			_, err = bufio.NewReader(r).ReadString('\n')
+			require.NoError(t, err)
+			return g
+		}
+		graceful, failing := trapping("exit 0"), trapping("exit 5")
+		require.NoError(t, Stop(t.Context(), graceful, failing))
+		require.True(t, graceful.Succeeded())
+		require.Equal(t, 5, failing.ExitCode())
+		require.NoError(t, Stop(t.Context(), graceful), "it has already ended")
+
+		deaf := trapping("")
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		require.ErrorIs(t, Stop(ctx, deaf), context.Canceled)
+		require.True(t, deaf.Killed())
+	})
+}
+
 // GROUP-2
 func TestNothingSurvivesTheCaller(t *testing.T) {
 	eachStarter(t, func(t *testing.T, _ func(Command) *Group) {

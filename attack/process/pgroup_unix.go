@@ -101,6 +101,8 @@ func (g *processGroup) members() (pids []int, stopped bool, err error) {
 	return pids, stopped, nil
 }
 
+func (g *processGroup) Main() *os.Process { return g.program.Process }
+
 func (g *processGroup) Kill() {
 	_, _ = g.signal(syscall.SIGKILL), g.program.Process.Kill()
 }

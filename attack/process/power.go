@@ -40,51 +40,34 @@ const stallTime = 150 * time.Millisecond
 // the last sync (GROUP-4). The end of the context only shortens the stall. Unless a node has no
 // Disk, the result has an entry for each node, even with an error.
 func LosePower(ctx context.Context, nodes ...Powered) ([]PowerLoss, error) {
-	var running []Powered
-	var disks []*disk.Disk
-	for _, n := range nodes {
+	running := make([]bool, len(nodes))
+	for i, n := range nodes {
 		if n.Disk == nil {
 			return nil, fmt.Errorf("node %d cannot lose power, because its syncs are not tracked", n.ID)
 		}
-		if n.Group != nil && !n.Group.ended() {
-			running, disks = append(running, n), append(disks, n.Disk)
+		running[i] = n.Group != nil && !n.Group.Ended()
+	}
+	var groups []*Group
+	for i, n := range nodes {
+		if running[i] {
+			n.Disk.Stall()
+			groups = append(groups, n.Group)
 		}
 	}
-	StallSyncs(ctx, disks...)
-	for _, n := range running {
-		n.Group.tree.Kill()
-	}
-	var errs []error
-	killed := map[uint64]bool{}
-	for _, n := range running {
-		errs = append(errs, n.Group.Kill())
-		killed[n.ID] = n.Group.Killed()
-	}
-	losses := make([]PowerLoss, len(nodes))
-	for i, n := range nodes {
-		loss, err := RollBack(n.ID, n.Disk)
-		loss.Killed = killed[n.ID]
-		losses[i], errs = loss, append(errs, err)
-	}
-	return losses, errors.Join(errs...)
-}
-
-// StallSyncs is the first step of a power loss. It blocks the syncs of running nodes, and gives the
-// nodes some time to acknowledge writes. The caller must then kill them.
-func StallSyncs(ctx context.Context, disks ...*disk.Disk) {
-	for _, d := range disks {
-		d.Stall()
-	}
-	if len(disks) > 0 {
+	if len(groups) > 0 {
 		sleep.For(ctx, stallTime)
 	}
-}
-
-// RollBack is the last step of a power loss. It takes the unsynced data of a node that is down.
-func RollBack(id uint64, d *disk.Disk) (PowerLoss, error) {
-	loss, err := d.PowerLoss()
-	if err != nil {
-		err = fmt.Errorf("power loss of node %d: %w", id, err)
+	errs := []error{Kill(groups...)}
+	losses := make([]PowerLoss, len(nodes))
+	for i, n := range nodes {
+		loss, err := n.Disk.PowerLoss()
+		if err != nil {
+			errs = append(errs, fmt.Errorf("power loss of node %d: %w", n.ID, err))
+		}
+		losses[i] = PowerLoss{
+			Node: n.ID, Killed: running[i] && n.Group.Killed(),
+			Writes: loss.Writes, Syncs: loss.Syncs, LostBytes: loss.Bytes, LostFiles: loss.Files,
+		}
 	}
-	return PowerLoss{Node: id, Writes: loss.Writes, Syncs: loss.Syncs, LostBytes: loss.Bytes, LostFiles: loss.Files}, err
+	return losses, errors.Join(errs...)
 }

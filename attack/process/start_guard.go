@@ -2,6 +2,18 @@
 
 package process
 
-import "github.com/holdfastdb/holdfast/attack/sandbox"
+import (
+	"os"
 
-func startTree(cfg sandbox.Config) (tree, error) { return sandbox.Start(cfg) }
+	"github.com/holdfastdb/holdfast/attack/sandbox"
+)
+
+// guarded is the tree below the guard of package sandbox.
+type guarded struct{ *sandbox.Process }
+
+func (g guarded) Main() *os.Process { return g.Program }
+
+func startTree(cfg sandbox.Config) (tree, error) {
+	p, err := sandbox.Start(cfg)
+	return guarded{p}, err
+}
