@@ -66,7 +66,7 @@ func TestTheProgramSurvivesAKilledLeader(t *testing.T) {
 		}
 		require.Equal(t, fmt.Sprintf("seller: sold ticket %d\n", ticket), next(out.seller))
 		// Reading the line released the seller, so the kill races with its next transaction.
-		require.NoError(t, cluster.Kill9(victims...))
+		require.NoError(t, cluster.Kill9(ctx, victims...))
 	}
 	require.NoError(t, <-done)
 	require.Len(t, cluster.Up(), 2)

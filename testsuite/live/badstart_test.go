@@ -234,7 +234,6 @@ func TestNodesOfAnotherClusterAreRefused(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
 	c := newCluster(t)
-	c.free(c.node(3)) // a port where somebody listens and does not answer keeps new nodes from starting
 	require.NoError(t, c.StartAll(ctx, 1, 2))
 	_, _, err := c.Leader(ctx, 0)
 	require.NoError(t, err)

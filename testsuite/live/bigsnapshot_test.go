@@ -176,8 +176,7 @@ func TestGroupKeepsItsPaceWhileASnapshotStreams(t *testing.T) {
 	}))
 	took := time.Since(begin)
 	during, rateDuring, p99During := p.lap()
-	resident, err := c.resident(leader)
-	require.NoError(t, err)
+	resident := residentBytes(t, c, leader)
 	stop()
 	wait()
 

@@ -42,7 +42,7 @@ func (c *Cluster) Paused() []uint64 {
 // crashed are the nodes that ended by themselves. It must not be called while a node is being
 // ended.
 func (c *Cluster) crashed() []uint64 {
-	return c.those(func(n *node) bool { return n.proc != nil && n.proc.ended() })
+	return c.those(func(n *node) bool { return n.proc != nil && n.proc.Ended() })
 }
 
 func (c *Cluster) those(are func(*node) bool) []uint64 {
@@ -140,13 +140,4 @@ func (c *Cluster) Tails() string {
 		fmt.Fprintf(&b, "--- node %d, %s\n%s\n", id, c.Log(id), c.Tail(id))
 	}
 	return b.String()
-}
-
-// resident is the resident memory of a running node in bytes, 0 if the system does not report it.
-func (c *Cluster) resident(id uint64) (int64, error) {
-	p := c.process(id)
-	if p == nil {
-		return 0, fmt.Errorf("live: node %d does not run", id)
-	}
-	return residentBytes(p.handle.Pid)
 }

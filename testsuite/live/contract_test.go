@@ -5,7 +5,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,13 +16,10 @@ import (
 // without the cluster's knowledge.
 func TestNodeThatEndedByItselfCannotBeKilled(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
 	c := startCluster(t)
-	p := c.process(2)
-	require.NoError(t, p.signal(os.Kill))
-	require.NoError(t, p.wait(ctx))
+	require.NoError(t, c.process(2).Kill())
 	require.Equal(t, []uint64{2}, c.crashed())
-	require.Error(t, c.Kill9(ctx, 2))
+	require.Error(t, c.Kill9(t.Context(), 2))
 }
 
 const (
@@ -43,9 +39,6 @@ func TestNodesDoNotOutliveTheProcessThatStartedThem(t *testing.T) {
 		require.NoError(t, c.Pause(t.Context(), 2))
 		fmt.Println(strings.Join(c.Addresses(), "\n"))
 		syscall.Exit(0) // os.Exit sleeps for a second under the race detector
-	}
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux ends the children of a process that died")
 	}
 	child := exec.Command(os.Args[0], "-test.run", "^TestNodesDoNotOutliveTheProcessThatStartedThem$")
 	child.Env = append(os.Environ(), orphanBinary+"="+program(t), orphanDir+"="+t.TempDir())

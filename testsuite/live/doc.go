@@ -7,8 +7,8 @@
 //
 // Contract, by number:
 //
-//	PROC-1  Only processes that a Cluster started itself get a signal, through their handle. Close
-//	        leaves none behind; on Linux the kernel ends them should this process die first.
+//	PROC-1  Only processes that a Cluster started itself get a signal. Package attack/process starts
+//	        and ends them, so none outlives Close, or this process if it dies first.
 //	PROC-2  A fault succeeds only if it took effect: a kill if the operating system reports death
 //	        by SIGKILL, a pause if it reports the process as stopped, a lost disk if the node is a
 //	        member again under another replica id.

@@ -3,14 +3,12 @@ package live
 import (
 	"context"
 	"slices"
-	"sync"
 )
 
 // Fleet is the part of a target.Store that all adapters share: processes behind proxies.
 type Fleet struct {
 	*Cluster
-	// acts serializes starts and ends of nodes, so that an ended one is not taken for crashed.
-	acts sync.Mutex
+	// died is guarded by Cluster.acts.
 	died []uint64
 }
 
@@ -25,11 +23,7 @@ func NewFleet(cfg ClusterConfig) (*Fleet, error) {
 }
 
 // Launch starts a process and does not wait for it to answer.
-func (f *Fleet) Launch(id uint64, flags ...string) error {
-	f.acts.Lock()
-	defer f.acts.Unlock()
-	return f.launch(id, flags)
-}
+func (f *Fleet) Launch(id uint64, flags ...string) error { return f.launch(id, flags) }
 
 // Start is target.Store's.
 func (f *Fleet) Start(_ context.Context, id uint64) error { return f.Launch(id) }

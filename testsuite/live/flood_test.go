@@ -36,12 +36,7 @@ func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
 	require.NoError(t, c.Start(ctx, 1))
 	l := newLoad(t, c, LoadConfig{Seed: 1, TLSDir: operator})
 	require.NoError(t, l.FirstWrite(ctx))
-	memory := func() int64 {
-		bytes, err := residentBytes(c.process(1).handle.Pid)
-		require.NoError(t, err)
-		return bytes
-	}
-	before := memory()
+	before := residentBytes(t, c, 1)
 
 	opened := 0
 	for ; opened < 10_000; opened++ {
@@ -58,7 +53,7 @@ func TestAFloodOfHalfOpenConnectionsIsBounded(t *testing.T) {
 			require.NoError(t, l.FirstWrite(ctx))
 		}
 	}
-	more := memory() - before
+	more := residentBytes(t, c, 1) - before
 	t.Logf("%d connections, %d KiB more memory", opened, more>>10)
 	require.Greater(t, opened, 500)
 	require.Less(t, more, int64(floodMemory))

@@ -63,9 +63,6 @@ func (h *Holdfast) Clients(timeouts target.Patience) clients.Config {
 		},
 		DialGRPC: func(_, node int) (*grpc.ClientConn, error) { return dial.Node(addresses[node-1], nil) },
 		DialRedis: func(ctx context.Context, _, node int) (net.Conn, error) {
-			if h.process(uint64(node)) == nil { // another program may have taken the port
-				return nil, fmt.Errorf("live: node %d is not running", node)
-			}
 			return dial.TCP(ctx, h.node(uint64(node)).redis)
 		},
 	}

@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/linear"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -72,19 +72,20 @@ func TestBenchRecordsALinearizableHistoryThroughAFailOver(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "h.jsonl")
 	var talk output.Buffer
-	bench, err := startProcess(c.cfg.Binary, []string{
+	cmd := newCommand(c.cfg.Binary,
 		"bench", "--endpoints", strings.Join(c.Addresses(), ","), "--ops", "all", "--keys", "20", "--clients", "8",
-		"--rate", "800", "--duration", "1h", "--timeout", "20s", "--record", file, "-o", "json",
-	}, nil, &talk, &talk, nil)
+		"--rate", "800", "--duration", "1h", "--timeout", "20s", "--record", file, "-o", "json")
+	cmd.Stdout, cmd.Stderr = &talk, &talk
+	bench, err := process.Spawn(cmd)
 	require.NoError(t, err)
-	defer func() { _ = bench.handle.Kill(); <-bench.done }()
+	defer func() { require.NoError(t, bench.Kill()) }()
 	// works waits until bench has reported two more seconds.
 	works := func() {
 		before := strings.Count(talk.String(), "ops/s")
 		require.NoError(t, await(ctx, "bench to work", func() (bool, error) {
-			return strings.Count(talk.String(), "ops/s") > before+1 || bench.ended(), nil
+			return strings.Count(talk.String(), "ops/s") > before+1 || bench.Ended(), nil
 		}))
-		require.False(t, bench.ended(), talk.String())
+		require.False(t, bench.Ended(), talk.String())
 	}
 	works()
 	require.NoError(t, c.Kill9(ctx, leader))
@@ -92,8 +93,7 @@ func TestBenchRecordsALinearizableHistoryThroughAFailOver(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.Start(ctx, leader))
 	works()
-	require.NoError(t, bench.signal(syscall.SIGTERM))
-	require.NoError(t, bench.wait(ctx))
+	require.NoError(t, process.Stop(ctx, bench))
 	require.NoError(t, c.CaughtUp(ctx))
 
 	check, err := Exec(ctx, "", c.cfg.Binary, "check", "history", file)

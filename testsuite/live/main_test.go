@@ -2,7 +2,9 @@ package live
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -93,6 +95,20 @@ func startCluster(t *testing.T) *Cluster {
 	c := newCluster(t)
 	require.NoError(t, c.StartAll(testContext(t), c.Ids()...))
 	return c
+}
+
+// residentBytes returns the resident memory of a running node, or 0 on systems other than Linux.
+func residentBytes(t *testing.T, c *Cluster, id uint64) int64 {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		return 0
+	}
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", c.process(id).PID()))
+	require.NoError(t, err)
+	var size, resident int64
+	_, err = fmt.Sscan(string(text), &size, &resident)
+	require.NoError(t, err)
+	return resident * int64(os.Getpagesize())
 }
 
 func newLoad(t *testing.T, c *Cluster, cfg LoadConfig) *Load {

@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 
 	"github.com/holdfastdb/holdfast/attack/disk"
-	attackprocess "github.com/holdfastdb/holdfast/attack/process"
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/sandbox"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 )
@@ -32,23 +30,6 @@ func (c *Cluster) trackDisks() error {
 	return nil
 }
 
-// start starts the node's process, in a sandbox if its disk is tracked.
-func (n *node) start(binary string, args []string, log *os.File, ended func(exitState)) (*process, error) {
-	if n.disk == nil {
-		return startProcess(binary, args, nil, log, log, ended)
-	}
-	boxed, err := sandbox.Start(sandbox.Config{Path: binary, Args: args, Env: environment(), Stdout: log, Stderr: log, Handler: n.disk})
-	if err != nil {
-		return nil, fmt.Errorf("live: starting %s: %w", binary, err)
-	}
-	p := &process{handle: boxed.Program, done: make(chan struct{})}
-	go func() {
-		status, err := boxed.Wait()
-		p.finish(exitState{status, err}, ended)
-	}()
-	return p, nil
-}
-
 // CanLosePower implements target.Powered.
 func (f *Fleet) CanLosePower() error { return f.untracked }
 
@@ -59,34 +40,19 @@ func (f *Fleet) LosePower(ctx context.Context, ids ...uint64) ([]target.PowerLos
 	}
 	f.acts.Lock()
 	defer f.acts.Unlock()
-	running := f.those(func(n *node) bool { return n.proc != nil && slices.Contains(ids, n.id) })
-	var disks []*disk.Disk
-	for _, id := range running {
-		disks = append(disks, f.node(id).disk)
+	nodes := make([]process.Powered, len(ids))
+	for i, id := range ids {
+		nodes[i] = process.Powered{ID: id, Disk: f.node(id).disk}
+		if p := f.process(id); p != nil {
+			nodes[i].Group = p.Group
+		}
 	}
-	attackprocess.StallSyncs(ctx, disks...)
-	f.bury()
-	// A stalled node must not survive, even if another node has ended by itself or ctx has ended.
-	errs := []error{f.Kill9(ctx, running...)}
-	for _, id := range running {
-		errs = append(errs, f.kill(id))
+	losses, err := process.LosePower(ctx, nodes...)
+	for _, loss := range losses {
+		// A node that has ended by itself is not reaped, so that Died reports it.
+		if loss.Killed {
+			err = errors.Join(err, f.reap(loss.Node))
+		}
 	}
-	var losses []target.PowerLoss
-	for _, id := range ids {
-		loss, err := f.rollBack(id)
-		loss.Killed = slices.Contains(running, id)
-		losses, errs = append(losses, loss), append(errs, err)
-	}
-	return losses, errors.Join(errs...)
-}
-
-// rollBack takes the unsynced data of a node that is down (PROC-5).
-func (c *Cluster) rollBack(id uint64) (target.PowerLoss, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n := c.node(id)
-	if n.proc != nil {
-		return target.PowerLoss{Node: id}, nil // A change of members has just started it.
-	}
-	return attackprocess.RollBack(id, n.disk)
+	return losses, err
 }

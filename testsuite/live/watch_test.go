@@ -77,7 +77,7 @@ func TestLastWordsOfNodes(t *testing.T) {
 	for id := range uint64(5) {
 		c.nodes = append(c.nodes, &node{id: id + 1, outside: id == 4})
 	}
-	c.nodes[0].proc, c.nodes[2].proc, c.nodes[2].paused = &process{}, &process{}, true
+	c.nodes[0].proc, c.nodes[2].proc, c.nodes[2].paused = &instance{}, &instance{}, true
 	w := &Watch{
 		cluster: c, lives: make(map[invariant.Replica]life), leaders: make(map[uint64]uint64), last: make(map[uint64]word),
 		election: invariant.NewElectionSafety(), progress: invariant.NewProgress(), hashes: invariant.NewStateHash(),

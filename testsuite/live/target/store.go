@@ -2,9 +2,9 @@ package target
 
 import (
 	"context"
-	"os"
 	"time"
 
+	"github.com/holdfastdb/holdfast/attack/process"
 	"github.com/holdfastdb/holdfast/attack/relay"
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
@@ -112,17 +112,4 @@ type Observer interface {
 }
 
 // Tail is the end of a log, for error messages.
-func Tail(file string) string {
-	f, err := os.Open(file)
-	if err != nil {
-		return err.Error()
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return err.Error()
-	}
-	tail := make([]byte, min(info.Size(), 3000))
-	n, _ := f.ReadAt(tail, info.Size()-int64(len(tail))) // A part is better than nothing.
-	return string(tail[:n])
-}
+func Tail(file string) string { return process.Tail(file) }
