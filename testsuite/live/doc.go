@@ -1,9 +1,9 @@
 // Package live runs Holdfast clusters of real processes on this machine. Nothing in it is
 // simulated: sockets, files, syncs and signals are the operating system's.
 //
-// A Cluster owns the processes. A Load is clients at work, with the recorder of their history. A
-// Watch polls the status of all nodes and checks it with the oracles of checker/invariant. Holdfast
-// makes a Cluster a target for the plans of testsuite/live/attack.
+// A Cluster owns the processes. An Actor records the operations of a client, which a plan lists or
+// a Load draws. A Watch polls the status of all nodes and checks it with the oracles of
+// checker/invariant. Holdfast makes a Cluster a target for the plans of testsuite/live/attack.
 //
 // Contract, by number:
 //

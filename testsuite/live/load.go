@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/internal/sleep"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 )
@@ -45,6 +46,8 @@ type Load struct {
 	cfg      LoadConfig
 	clients  []holdfastClient
 	recorder *history.SyncRecorder
+	// actors has the actor of each worker, and then the one of FirstWrite.
+	actors []*Actor
 	// acknowledged counts the writes that began after the last call of Work.
 	acknowledged atomic.Pointer[atomic.Int64]
 	probes       atomic.Int64
@@ -59,13 +62,14 @@ func NewLoad(ctx context.Context, cfg LoadConfig) (*Load, error) {
 	cfg.Keys, cfg.OpTimeout = cmp.Or(cfg.Keys, 30), cmp.Or(cfg.OpTimeout, 10*time.Second)
 	l := &Load{cfg: cfg, recorder: history.NewSyncRecorder()}
 	l.acknowledged.Store(new(atomic.Int64))
+	for i := range loadWorkers + 1 {
+		l.actors = append(l.actors, &Actor{Number: i, Recorder: l.recorder})
+	}
+	for i, a := range l.actors[:loadWorkers] {
+		l.workers = append(l.workers, &worker{Actor: a, load: l, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i)))})
+	}
 	if err := l.Connect(ctx); err != nil {
 		return nil, errors.Join(err, l.Close())
-	}
-	for i := range loadWorkers {
-		l.workers = append(l.workers, &worker{
-			load: l, number: i, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i))), seen: make(map[string]history.Result),
-		})
 	}
 	return l, nil
 }
@@ -83,6 +87,9 @@ func (l *Load) Connect(ctx context.Context) error {
 			return err
 		}
 		l.clients = append(l.clients, holdfastClient{Client: c})
+	}
+	for i, a := range l.actors {
+		a.Client = l.clients[i%loadClients]
 	}
 	return nil
 }
@@ -125,72 +132,21 @@ func (l *Load) Work(ctx context.Context, writes int64) error {
 
 // FirstWrite writes until it succeeds, each time with a new value.
 func (l *Load) FirstWrite(ctx context.Context) error {
-	return await(ctx, "a write to succeed", func() (bool, error) {
-		n := l.probes.Add(1)
-		in := history.Input{
-			Kind: history.Put, Key: fmt.Sprintf("%sprobe-%d", l.cfg.Prefix, n%4), Value: fmt.Sprintf("probe-%d", n),
-		}
-		_, err := l.perform(ctx, loadWorkers, in, false)
-		return err == nil, err
-	})
+	return l.actors[loadWorkers].Insist(ctx, history.Put, fmt.Sprintf("%sprobe-%d", l.cfg.Prefix, l.probes.Add(1)%4))
 }
 
-// FinalReads reads every key that was ever written, each until it succeeds. The workers must have
-// stopped.
+// FinalReads reads every key of the history, each until it succeeds, and returns how many keys
+// there are. The workers must have stopped.
 func (l *Load) FinalReads(ctx context.Context) (keys int, err error) {
-	all := make(chan string)
-	errs := make([]error, loadWorkers)
-	var readers sync.WaitGroup
-	for i := range errs {
-		readers.Go(func() {
-			for key := range all {
-				errs[i] = errors.Join(errs[i], l.readOnce(ctx, i, key))
-			}
-		})
-	}
-	for _, key := range l.keys() {
-		all <- key
-		keys++
-	}
-	close(all)
-	readers.Wait()
-	return keys, errors.Join(errs...)
-}
-
-// readOnce tries to read a key until it succeeds or ctx ends.
-func (l *Load) readOnce(ctx context.Context, number int, key string) error {
-	return await(ctx, "the final read of key "+key, func() (bool, error) {
-		_, err := l.perform(ctx, number, history.Input{Kind: history.Get, Key: key}, false)
-		return err == nil, err
-	})
-}
-
-// keys are all keys that were written to.
-func (l *Load) keys() []string {
-	seen := make(map[string]bool)
-	var keys []string
+	seen, shares := map[string]bool{}, make([][]string, len(l.actors))
 	for _, op := range l.History().Operations {
 		if !seen[op.Key] {
 			seen[op.Key] = true
-			keys = append(keys, op.Key)
+			reader := len(seen) % len(shares)
+			shares[reader] = append(shares[reader], op.Key)
 		}
 	}
-	return keys
-}
-
-// perform performs and records one operation; err is why it is not OK.
-func (l *Load) perform(ctx context.Context, number int, in history.Input, noSession bool) (history.Result, error) {
-	acknowledged := l.acknowledged.Load()
-	id := l.recorder.Invoke(uint64(number), in, time.Now().UnixNano())
-	result, outcome, err := l.clients[number%len(l.clients)].Do(ctx, in, target.How{NoSession: noSession})
-	why := ""
-	if err != nil {
-		why = err.Error()
-	} else if in.Kind != history.Get {
-		acknowledged.Add(1)
-	}
-	l.recorder.Complete(id, outcome, result, why, time.Now().UnixNano())
-	return result, err
+	return len(seen), Finish(ctx, l.actors, func(a *Actor) []string { return shares[a.Number] }, history.Get)
 }
 
 // History is what was recorded so far.
@@ -200,29 +156,20 @@ func (l *Load) History() *history.History {
 
 // worker issues one operation after the other.
 type worker struct {
-	load   *Load
-	number int
-	rng    *rand.Rand
-	count  int
-	// seen is what the worker last saw of each key.
-	seen map[string]history.Result
+	*Actor
+	load  *Load
+	rng   *rand.Rand
+	count int
 }
 
 func (w *worker) run(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		timer.Reset(time.Duration(w.rng.ExpFloat64() * float64(loadThink)))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	for sleep.For(ctx, time.Duration(w.rng.ExpFloat64()*float64(loadThink))) {
 		in, noSession := w.draw()
+		acknowledged := w.load.acknowledged.Load()
 		// Not ctx: operations are completed, so that few outcomes are unknown.
-		result, err := w.load.perform(context.Background(), w.number, in, noSession)
-		if known, ok := in.Known(&result); ok && err == nil {
-			w.seen[in.Key] = known
+		answer := w.Do(context.Background(), in, target.How{NoSession: noSession})
+		if answer.Outcome == history.OK && in.Kind != history.Get {
+			acknowledged.Add(1)
 		}
 	}
 }
@@ -242,7 +189,7 @@ const (
 // draw chooses the next operation.
 func (w *worker) draw() (in history.Input, noSession bool) {
 	in.Key = fmt.Sprintf("%skey-%02d", w.load.cfg.Prefix, w.rng.IntN(w.load.cfg.Keys))
-	known := w.seen[in.Key]
+	known := w.Seen(in.Key)
 	p := w.rng.IntN(100)
 	below := func(share int) bool {
 		p -= share
@@ -251,7 +198,7 @@ func (w *worker) draw() (in history.Input, noSession bool) {
 	w.count++
 	switch {
 	case below(shareOnce):
-		in.Kind, in.Key = history.Put, fmt.Sprintf("%sonce-%d-%d", w.load.cfg.Prefix, w.number, w.count)
+		in.Kind, in.Key = history.Put, fmt.Sprintf("%sonce-%d-%d", w.load.cfg.Prefix, w.Number, w.count)
 	case below(sharePut):
 		in.Kind = history.Put
 		noSession = w.rng.IntN(100) < shareNoSession && !w.load.cfg.Sessions
@@ -267,7 +214,7 @@ func (w *worker) draw() (in history.Input, noSession bool) {
 		in.Kind = history.Get
 	}
 	if in.Kind.CarriesValue() {
-		in.Value = fmt.Sprintf("%d.%d", w.number, w.count)
+		in.Value = fmt.Sprintf("%d.%d", w.Number, w.count)
 	}
 	return in, noSession
 }

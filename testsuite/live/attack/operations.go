@@ -3,10 +3,10 @@ package attack
 import (
 	"context"
 	"sync"
-	"time"
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	realclients "github.com/holdfastdb/holdfast/testsuite/clients"
+	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 )
@@ -19,63 +19,46 @@ const (
 
 // play performs an operation of the plan and returns how many operations of the history it
 // acknowledged. Each key is one, and for a scan each key of the plan.
-func (c *clients) play(ctx context.Context, a *actor, op *plan.Operation) (acknowledged int64) {
+func (c *clients) play(ctx context.Context, a *live.Actor, op *plan.Operation) (acknowledged int64) {
 	how := target.How{NoSession: op.NoSession, Follower: op.Follower}
 	ins := c.inputs(a, op)
-	several, can := a.client.(target.Several)
+	several, can := a.Client.(target.Several)
+	answers := make([]target.Answer, len(ins))
 	switch {
 	case can && op.Scan > 0:
 		c.count(&c.scans)
-		return c.atOnce(a, ins, func() []target.Answer { return scanned(ctx, several, ins, op.Scan, how) })
+		answers = a.Record(ins, func() []target.Answer { return scanned(ctx, several, ins, op.Scan, how) })
 	case can && len(ins) > 1:
 		c.count(&c.many)
-		return c.atOnce(a, ins, func() []target.Answer { return several.DoSeveral(ctx, ins, how) })
+		answers = a.Record(ins, func() []target.Answer { return several.DoSeveral(ctx, ins, how) })
+	default:
+		var each sync.WaitGroup
+		for i, in := range ins {
+			each.Go(func() { answers[i] = a.Do(ctx, in, how) })
+		}
+		each.Wait()
 	}
-	var each sync.WaitGroup
-	var mu sync.Mutex
-	for _, in := range ins {
-		each.Go(func() {
-			if _, outcome, _ := c.perform(ctx, a, in, how); outcome == history.OK {
-				mu.Lock()
-				acknowledged++
-				mu.Unlock()
-			}
-		})
+	for _, answer := range answers {
+		if answer.Outcome == history.OK {
+			acknowledged++
+		}
 	}
-	each.Wait()
 	return acknowledged
 }
 
 // inputs are the operations of the history, one for each key.
-func (c *clients) inputs(a *actor, op *plan.Operation) (ins []history.Input) {
+func (c *clients) inputs(a *live.Actor, op *plan.Operation) (ins []history.Input) {
 	if op.Scan > 0 {
 		for _, key := range c.keys {
 			ins = append(ins, history.Input{Kind: history.Get, Key: key})
 		}
 		return ins
 	}
-	ins = append(ins, a.input(op))
+	ins = append(ins, op.Input(a.Seen(op.Key)))
 	for _, item := range op.Also {
 		ins = append(ins, history.Input{Kind: item.Kind, Key: item.Key, Value: item.Value, Stale: op.Stale})
 	}
 	return ins
-}
-
-// atOnce records the operations of one request, from its call to its end.
-func (c *clients) atOnce(a *actor, ins []history.Input, do func() []target.Answer) (acknowledged int64) {
-	ids := make([]history.OpID, len(ins))
-	for i, in := range ins {
-		ids[i] = c.invoke(a, in)
-	}
-	answers := do()
-	now := time.Now().UnixNano()
-	for i, in := range ins {
-		c.complete(a, ids[i], in, answers[i], now)
-		if answers[i].Outcome == history.OK {
-			acknowledged++
-		}
-	}
-	return acknowledged
 }
 
 // scanned is the result of a scan for each key; a missing key does not exist.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/testsuite/live"
 	"github.com/holdfastdb/holdfast/testsuite/live/target"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/scenario"
@@ -101,7 +102,7 @@ func TestEachKeyIsAnOperationOfTheHistory(t *testing.T) {
 		{each, each, []string{"erase b", "get a", "get b", "get c", "put a", "put c"}, 2},
 	} {
 		all := &clients{run: &Run{Plan: p}, recorder: history.NewSyncRecorder(), keys: p.Keys()}
-		a := &actor{number: 1, client: c.client, seen: map[string]history.Result{}}
+		a := &live.Actor{Number: 1, Client: c.client, Recorder: all.recorder}
 		require.EqualValues(t, 2, all.play(t.Context(), a, &write))
 		require.EqualValues(t, 3, all.play(t.Context(), a, &scan))
 		slices.Sort(c.notes.sent)
@@ -115,7 +116,7 @@ func TestEachKeyIsAnOperationOfTheHistory(t *testing.T) {
 			`erase b "": ok true ""`, `get a "": ok true "v1"`, `get b "": ok false ""`, `get c "": ok false ""`,
 			`put a "v1": ok false ""`, `put c "v2": unknown false ""`,
 		}, got)
-		require.EqualValues(t, 7, a.seen["a"].Version, "conditions expect what was seen")
+		require.EqualValues(t, 7, a.Seen("a").Version, "conditions expect what was seen")
 		var rec scenario.Record
 		describeClients(&rec, p, c.client)
 		_, listed := rec.Judge()
