@@ -153,7 +153,7 @@ func TestReconnectRetriesWithTheSameNumber(t *testing.T) {
 		done <- err
 	}()
 	<-applied
-	s.grpc.Stop()
+	s.stop()
 	serve(t, 1, s.address, store.execute)
 	require.NoError(t, <-done)
 	require.True(t, res.Duplicate)
@@ -322,7 +322,7 @@ func TestFailoverUnderLoad(t *testing.T) {
 		})
 	}
 	<-enough
-	a.grpc.Stop()
+	a.stop()
 	leader.Store(2)
 	wg.Wait()
 	store.mu.Lock()

@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -151,7 +153,7 @@ type fakeServer struct {
 	kvpb.UnimplementedKVServer
 	node    uint64
 	address string
-	grpc    *grpc.Server
+	stop    func()
 	// table is its routing table. Without one it rejects requests for the table, as old servers do.
 	table atomic.Pointer[kvpb.RoutingTable]
 	// handle returns nil for no response.
@@ -218,21 +220,13 @@ func (s *fakeServer) answer(req *kvpb.Request) *kvpb.Response {
 func serve(t testing.TB, node uint64, address string, handle func(*kvpb.Request) *kvpb.Response) *fakeServer {
 	t.Helper()
 	if address == "" {
-		address = "127.0.0.1:0"
+		address = testport.Address(t)
 	}
 	lis, err := net.Listen("tcp", address)
 	require.NoError(t, err)
-	s := &fakeServer{node: node, address: lis.Addr().String(), grpc: grpc.NewServer(grpc.ForceServerCodecV2(dial.Codec{}), grpc.MaxRecvMsgSize(dial.MaxRequestBytes)), handle: handle, ended: make(chan struct{}, 1)}
-	kvpb.RegisterKVServer(s.grpc, s)
-	served := make(chan struct{})
-	go func() {
-		defer close(served)
-		_ = s.grpc.Serve(lis)
-	}()
-	t.Cleanup(func() {
-		s.grpc.Stop()
-		<-served
-	})
+	s := &fakeServer{node: node, address: lis.Addr().String(), handle: handle, ended: make(chan struct{}, 1)}
+	s.stop = grpctest.Serve(t, lis, func(server *grpc.Server) { kvpb.RegisterKVServer(server, s) },
+		grpc.ForceServerCodecV2(dial.Codec{}), grpc.MaxRecvMsgSize(dial.MaxRequestBytes))
 	return s
 }
 

@@ -221,7 +221,7 @@ func TestEndpointsOfTwoClustersAreNoticed(t *testing.T) {
 func TestUnreachableEndpointDelaysNothing(t *testing.T) {
 	f := newFakeShards(t, 1, 2)
 	gone := serve(t, 9, "", nil)
-	gone.grpc.Stop()
+	gone.stop()
 	c := open(t, Config{AttemptTimeout: time.Hour}, f.nodes[0], gone)
 	_, err := c.Put(patient(t), []byte("k"), nil)
 	require.NoError(t, err)
@@ -245,7 +245,7 @@ func TestWipedClusterIsNoticed(t *testing.T) {
 	c := open(t, Config{}, first)
 	_, err := c.Put(patient(t), []byte("k"), nil)
 	require.NoError(t, err)
-	first.grpc.Stop()
+	first.stop()
 	node(first.address, 2)
 	for range 3 {
 		_, err := c.Put(patient(t), []byte("k"), nil)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -28,10 +29,9 @@ func (o *operator) TransferLeader(req *kvpb.TransferLeaderRequest, reply func(*k
 // startCluster serves the operators' service of a backend.
 func startCluster(t *testing.T, backend Backend) (client kvpb.ClusterClient, stopLoop func()) {
 	t.Helper()
-	loop, stopLoop := startLoop(t, nil)
-	l := listen(t, "")
-	serve(t, l, func(srv *grpc.Server) { kvpb.RegisterClusterServer(srv, NewCluster(loop, backend)) })
-	return kvpb.NewClusterClient(connect(t, l.Addr().String())), stopLoop
+	loop, stopLoop := grpctest.StartLoop(t, nil)
+	address := grpctest.Start(t, func(srv *grpc.Server) { kvpb.RegisterClusterServer(srv, NewCluster(loop, backend)) }, ServerOptions()...)
+	return kvpb.NewClusterClient(grpctest.Connect(t, address)), stopLoop
 }
 
 // The operators' calls reach the backend on the loop, and its answers are returned unchanged.
@@ -75,7 +75,7 @@ func TestOperatorsCallsWithoutAnswer(t *testing.T) {
 		change:   func(*kvpb.ChangeMembersRequest, func(*kvpb.ChangeMembersResponse)) {},
 		transfer: func(*kvpb.TransferLeaderRequest, func(*kvpb.TransferLeaderResponse)) {},
 	}
-	loop, stopLoop := startLoop(t, nil)
+	loop, stopLoop := grpctest.StartLoop(t, nil)
 	service := NewCluster(loop, silent)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -12,7 +12,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -34,23 +36,23 @@ func startGuarded(t *testing.T, limit int) *guarded {
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	peers.Start(g.loop, func(env.NodeID, []byte) {})
-	l := listen(t, "")
+	l := testport.Listen(t)
 	g.address = l.Addr().String()
-	serve(t, g.conns.Listen(l), func(srv *grpc.Server) {
+	grpctest.Serve(t, g.conns.Listen(l), func(srv *grpc.Server) {
 		kvpb.RegisterKVServer(srv, g.kv)
 		kvpb.RegisterPeerServer(srv, NewPeerService(peers))
-	})
+	}, ServerOptions()...)
 	return g
 }
 
 func (g *guarded) put(t *testing.T) error {
-	_, err := kvpb.NewKVClient(connect(t, g.address)).Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})
+	_, err := kvpb.NewKVClient(grpctest.Connect(t, g.address)).Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})
 	return err
 }
 
 // connectPeer opens a stream as node 2, and requires that it is accepted.
 func (g *guarded) connectPeer(t *testing.T) {
-	stream, err := kvpb.NewPeerClient(connect(t, g.address)).Connect(t.Context())
+	stream, err := kvpb.NewPeerClient(grpctest.Connect(t, g.address)).Connect(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(&kvpb.PeerFrame{Hello: &kvpb.Hello{Protocol: peer.Protocol, Cluster: 99, From: 2, To: 1}}))
 	response, err := stream.Recv()
@@ -118,10 +120,10 @@ func TestNothingIdleDelaysAStop(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(peers.Close)
 	srv := NewServer(Services{KV: s.kv, Cluster: NewCluster(s.loop, s.node), Peers: peers, Health: health})
-	l := listen(t, "")
+	l := testport.Listen(t)
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(conns.Listen(l)) }()
-	conn := connect(t, l.Addr().String())
+	conn := grpctest.Connect(t, l.Addr().String())
 	watch, err := healthpb.NewHealthClient(conn).Watch(t.Context(), &healthpb.HealthCheckRequest{})
 	require.NoError(t, err)
 	status, err := watch.Recv()

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -144,14 +146,14 @@ func TestClosedLoopRefuses(t *testing.T) {
 	_, err := s.client.Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})
 	require.Equal(t, codes.Unavailable, status.Code(err))
 	require.ErrorContains(t, err, "not applied")
-	_, err = kvpb.NewClusterClient(connect(t, s.address)).Status(t.Context(), &kvpb.StatusRequest{})
+	_, err = kvpb.NewClusterClient(grpctest.Connect(t, s.address)).Status(t.Context(), &kvpb.StatusRequest{})
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }
 
 // Cluster.Status returns the node's status.
 func TestStatus(t *testing.T) {
 	s := startService(t, &fakeNode{id: 4}, KVConfig{})
-	st, err := kvpb.NewClusterClient(connect(t, s.address)).Status(t.Context(), &kvpb.StatusRequest{})
+	st, err := kvpb.NewClusterClient(grpctest.Connect(t, s.address)).Status(t.Context(), &kvpb.StatusRequest{})
 	require.NoError(t, err)
 	require.Equal(t, uint64(4), st.Node)
 }
@@ -191,9 +193,7 @@ func TestForwardingHappensOnce(t *testing.T) {
 // GRPC-4, GRPC-5: if the leader is unreachable a write is not applied. If it dies with the write,
 // the outcome is unknown.
 func TestForwardingFailures(t *testing.T) {
-	l := listen(t, "")
-	gone := l.Addr().String()
-	require.NoError(t, l.Close())
+	gone := testport.Address(t)
 	s := startService(t, answering(notLeader(2, gone)), KVConfig{})
 	_, err := s.client.Put(t.Context(), &kvpb.PutRequest{Key: []byte("k")})
 	require.Equal(t, codes.Unavailable, status.Code(err))

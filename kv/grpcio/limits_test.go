@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/peer"
 )
@@ -25,7 +26,7 @@ import (
 // works in a synctest bubble. connect opens a new connection.
 func startLimited(t *testing.T, node *fakeNode, cfg KVConfig) (s *kvService, connect func() *grpc.ClientConn) {
 	s = &kvService{node: node}
-	s.loop, s.stopLoop = startLoop(t, nil)
+	s.loop, s.stopLoop = grpctest.StartLoop(t, nil)
 	cfg.Loop, cfg.Backend = s.loop, node
 	s.kv = NewKV(cfg)
 	t.Cleanup(s.kv.Close)

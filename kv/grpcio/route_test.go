@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -28,7 +30,7 @@ func withoutReplica(t *testing.T, routeTimeout time.Duration, addresses ...strin
 	for i, address := range addresses {
 		node.replicas = append(node.replicas, &kvpb.RoutingNode{Node: uint64(i + 2), Address: address})
 	}
-	loop, _ := startLoop(t, nil)
+	loop, _ := grpctest.StartLoop(t, nil)
 	kv := NewKV(KVConfig{Loop: loop, Backend: node, UnaryTimeout: time.Hour, RouteTimeout: routeTimeout})
 	t.Cleanup(kv.Close)
 	return kv
@@ -36,8 +38,7 @@ func withoutReplica(t *testing.T, routeTimeout time.Duration, addresses ...strin
 
 // deadNode returns the address of a node that closes every connection.
 func deadNode(t *testing.T) string {
-	l := listen(t, "")
-	t.Cleanup(func() { _ = l.Close() })
+	l := testport.Listen(t)
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			_ = conn.Close()
@@ -121,7 +122,7 @@ func TestUnaryCallWaitsForAPartitionToBePlaced(t *testing.T) {
 		}
 		reply(resp)
 	}}}
-	loop, _ := startLoop(t, nil)
+	loop, _ := grpctest.StartLoop(t, nil)
 	kv := NewKV(KVConfig{Loop: loop, Backend: node, UnaryTimeout: time.Hour, RouteTimeout: time.Hour})
 	t.Cleanup(kv.Close)
 	resp, err := kv.Do(t.Context(), &kvpb.Request{Kind: kvpb.RequestKind_WRITE})

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/peer"
 	"github.com/holdfastdb/holdfast/kv/service"
@@ -238,7 +239,7 @@ func TestStreamEndsOnStop(t *testing.T) {
 // A stream whose client is gone ends, even with unanswered requests (goleak checks the goroutines).
 func TestStreamEndsWithClient(t *testing.T) {
 	s := startService(t, &fakeNode{answer: func(*kvpb.Request, func(*kvpb.Response)) {}}, KVConfig{})
-	conn := connect(t, s.address)
+	conn := grpctest.Connect(t, s.address)
 	stream, err := kvpb.NewKVClient(conn).Stream(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, stream.Send(writes(1, 3, nil)))

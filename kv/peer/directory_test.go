@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -198,7 +199,7 @@ func TestTemporaryPeersAreBounded(t *testing.T) {
 	addr := addresses(t, 1)
 	nowhere := func(context.Context, string) (net.Conn, error) { return nil, errors.New("nobody is there") }
 	s := startNode(t, Config{Self: 1, Dial: nowhere}, addr[1])
-	client := kvpb.NewPeerClient(connect(t, addr[1]))
+	client := kvpb.NewPeerClient(grpctest.Connect(t, addr[1]))
 	var ends []func()
 	greet := func(id uint64) {
 		ends = append(ends, connectUnknown(t, client, &kvpb.Hello{From: id, To: 1, Address: "127.0.0.1:1"}))
@@ -223,7 +224,7 @@ func TestTemporaryPeersAreBounded(t *testing.T) {
 func TestTwoProcessesWithOneIDAreReported(t *testing.T) {
 	addr := addresses(t, 1)
 	s := startNode(t, Config{Self: 1}, addr[1])
-	client := kvpb.NewPeerClient(connect(t, addr[1]))
+	client := kvpb.NewPeerClient(grpctest.Connect(t, addr[1]))
 	end := connectUnknown(t, client, &kvpb.Hello{From: 5, To: 1, Store: 11})
 	end2 := connectUnknown(t, client, &kvpb.Hello{From: 5, To: 1, Store: 11, Channel: 1})
 	connectUnknown(t, client, &kvpb.Hello{From: 6, To: 1, Store: 12})

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"log/slog"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -12,8 +13,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/testsuite/output"
@@ -53,16 +56,18 @@ func prepareNode(t *testing.T, cfg Config, prepare func(*Transport), address str
 	require.NoError(t, err)
 	s.peers = peers
 	prepare(peers)
-	loop, stopLoop := startLoop(t, peers)
+	loop, stopLoop := grpctest.StartLoop(t, peers)
 	s.loop = loop
 	peers.Start(loop, func(from env.NodeID, payload []byte) {
 		s.got = append(s.got, received{from, string(payload)})
 	})
-	var more []grpc.ServerOption
+	options := grpcio.ServerOptions()
 	if cfg.deadAfter > 0 {
-		more = append(more, grpc.KeepaliveParams(keepalive.ServerParameters{Timeout: cfg.deadAfter}))
+		options = append(options, grpc.KeepaliveParams(keepalive.ServerParameters{Timeout: cfg.deadAfter}))
 	}
-	stopServer := serve(t, listen(t, address), func(srv *grpc.Server) { kvpb.RegisterPeerServer(srv, grpcio.NewPeerService(peers)) }, more...)
+	l, err := net.Listen("tcp", address)
+	require.NoError(t, err)
+	stopServer := grpctest.Serve(t, l, func(srv *grpc.Server) { kvpb.RegisterPeerServer(srv, grpcio.NewPeerService(peers)) }, options...)
 	s.stop = sync.OnceFunc(func() {
 		peers.Close()
 		stopServer()
@@ -116,9 +121,7 @@ func TestLateMessagesArriveInOrder(t *testing.T) {
 func addresses(t *testing.T, n int) map[env.NodeID]string {
 	m := make(map[env.NodeID]string)
 	for id := 1; id <= n; id++ {
-		l := listen(t, "")
-		m[env.NodeID(id)] = l.Addr().String()
-		require.NoError(t, l.Close())
+		m[env.NodeID(id)] = testport.Address(t)
 	}
 	return m
 }
@@ -299,7 +302,7 @@ func TestHelloRefusals(t *testing.T) {
 func TestForeignStreamsAreRefused(t *testing.T) {
 	addr := addresses(t, 2)
 	b := startNode(t, Config{Self: 2, Addresses: addr}, addr[2])
-	client := kvpb.NewPeerClient(connect(t, addr[2]))
+	client := kvpb.NewPeerClient(grpctest.Connect(t, addr[2]))
 	for reason, frame := range map[string]*kvpb.PeerFrame{
 		"you use 1":               {Hello: &kvpb.Hello{Protocol: 1, Cluster: 99, From: 1, To: 2}},
 		"must begin with a Hello": {Payloads: [][]byte{[]byte("x")}},

@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/checker/history"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -191,14 +191,9 @@ func TestExitCodeOfAnUnansweredWriteSaysThatItsOutcomeIsUnknown(t *testing.T) {
 	// try reports whether the request was sent before the timeout, which a busy machine can
 	// prevent.
 	try := func(k command, timeout time.Duration) (exit Exit, sent bool) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		server, node := grpc.NewServer(), &silentNode{}
-		kvpb.RegisterKVServer(server, node)
-		served := make(chan error, 1)
-		go func() { served <- server.Serve(l) }()
-		defer func() { server.Stop(); <-served }()
-		exit, err = Exec(ctx, "", binary, append(strings.Fields(k.args), "--timeout", timeout.String(), "--endpoints", l.Addr().String())...)
+		node := &silentNode{}
+		address := grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterKVServer(s, node) })
+		exit, err := Exec(ctx, "", binary, append(strings.Fields(k.args), "--timeout", timeout.String(), "--endpoints", address)...)
 		require.NoError(t, err)
 		return exit, node.ignored.Load()
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/sim"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -343,7 +344,7 @@ func (s *statusStub) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeSta
 // Status shows live and dead nodes, as text and as JSON.
 func TestStatusShowsEveryNode(t *testing.T) {
 	stub := func(status *kvpb.NodeStatus) string {
-		return testnode.Stub(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, &statusStub{status: status}) })
+		return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, &statusStub{status: status}) })
 	}
 	a, b := stub(&kvpb.NodeStatus{
 		Node: 1, ClusterName: "c", Version: "v", UptimeMs: 61500,

@@ -3,18 +3,18 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"net"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -67,21 +67,10 @@ func newFakeCluster(t *testing.T, n uint64) *fakeCluster {
 }
 
 func (c *fakeCluster) start(id uint64) *fakeNode {
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(c.t, err)
-	n := &fakeNode{c: c, id: id, address: lis.Addr().String()}
+	l := testport.Listen(c.t)
+	n := &fakeNode{c: c, id: id, address: l.Addr().String()}
 	c.nodes[id] = n
-	server := grpc.NewServer(grpcio.ServerOptions()...)
-	kvpb.RegisterClusterServer(server, n)
-	served := make(chan struct{})
-	go func() {
-		defer close(served)
-		_ = server.Serve(lis)
-	}()
-	c.t.Cleanup(func() {
-		server.Stop()
-		<-served
-	})
+	grpctest.Serve(c.t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, n) }, grpcio.ServerOptions()...)
 	return n
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"net"
 	"testing"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -32,13 +32,8 @@ func (m *measuring) Recent(context.Context, *kvpb.RecentRequest) (*kvpb.RecentRe
 func TestRecentSaysWhatIsMissing(t *testing.T) {
 	c := newFakeShards(t, 7)
 	serve := func(node int, s kvpb.ClusterServer) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		server := grpc.NewServer(grpcio.ServerOptions()...)
-		kvpb.RegisterClusterServer(server, s)
-		go func() { _ = server.Serve(l) }()
-		t.Cleanup(server.Stop)
-		c.shards.nodes[node-1].Address = l.Addr().String()
+		register := func(server *grpc.Server) { kvpb.RegisterClusterServer(server, s) }
+		c.shards.nodes[node-1].Address = grpctest.Start(t, register, grpcio.ServerOptions()...)
 	}
 	bounds := []float64{0.01, 0.1}
 	serve(2, &measuring{recent: &kvpb.RecentResponse{

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -23,7 +22,9 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/connect"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/grpcio"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/placement"
 )
@@ -78,13 +79,9 @@ func (n *fakeNode) Recent(context.Context, *kvpb.RecentRequest) (*kvpb.RecentRes
 // startNode returns the address of a fake node, and how to stop it.
 func startNode(t *testing.T) (address string, stop func()) {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	server := grpc.NewServer(grpcio.ServerOptions()...)
-	kvpb.RegisterClusterServer(server, &fakeNode{address: listener.Addr().String()})
-	go func() { _ = server.Serve(listener) }()
-	t.Cleanup(server.Stop)
-	return listener.Addr().String(), server.Stop
+	l := testport.Listen(t)
+	node := &fakeNode{address: l.Addr().String()}
+	return node.address, grpctest.Serve(t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, node) }, grpcio.ServerOptions()...)
 }
 
 // handlerFor is the handler of a console that asks one node.

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/certs"
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/osio"
 )
@@ -92,14 +93,7 @@ func (a statusServer) Status(context.Context, *kvpb.StatusRequest) (*kvpb.NodeSt
 // serveStatus is the address of a node with this status.
 func serveStatus(t *testing.T, status *kvpb.NodeStatus) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s := grpc.NewServer()
-	kvpb.RegisterClusterServer(s, statusServer{status: status})
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
-	t.Cleanup(func() { s.Stop(); require.NoError(t, <-served) })
-	return l.Addr().String()
+	return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, statusServer{status: status}) })
 }
 
 // Goal: other nodes are fine if they are members of the cluster, or not started yet. Strangers,

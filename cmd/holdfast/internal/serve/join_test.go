@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"context"
-	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -42,17 +42,7 @@ func telling(t *testing.T, status *kvpb.NodeStatus) string {
 
 func answering(t *testing.T, n told) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s := grpc.NewServer()
-	kvpb.RegisterClusterServer(s, n)
-	served := make(chan error, 1)
-	go func() { served <- s.Serve(l) }()
-	t.Cleanup(func() {
-		s.Stop()
-		require.NoError(t, <-served)
-	})
-	return l.Addr().String()
+	return grpctest.Start(t, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, n) })
 }
 
 // working is the status of a member of cluster c, whose members are nodes 1 and 2 and the given

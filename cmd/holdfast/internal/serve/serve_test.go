@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
 )
@@ -80,8 +80,7 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 	patience := askTimeout
 	askTimeout = 0
 	t.Cleanup(func() { askTimeout = patience })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := testport.Listen(t)
 	address := l.Addr().String()
 	o := oneNode(t)
 	o.peers = append(o.peers, "2="+address)
@@ -93,13 +92,9 @@ func TestOnlyUnreachableNodesAreSilent(t *testing.T) {
 	}
 	require.ErrorContains(t, fresh(), "the node at "+address+" is reachable", "it accepts connections")
 
-	srv := grpc.NewServer()
-	kvpb.RegisterClusterServer(srv, mute{})
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = srv.Serve(l) })
+	stop := grpctest.Serve(t, l, func(s *grpc.Server) { kvpb.RegisterClusterServer(s, mute{}) })
 	err = fresh()
-	srv.Stop()
-	serving.Wait()
+	stop()
 	require.ErrorContains(t, err, "the node at "+address+" is reachable")
 	require.Contains(t, exit.Text(err), "--new")
 	require.NoError(t, fresh(), "nobody is there any more")

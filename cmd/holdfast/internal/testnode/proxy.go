@@ -3,12 +3,12 @@ package testnode
 import (
 	"context"
 	"sync"
-	"testing"
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
@@ -61,18 +61,9 @@ func (n *Node) Proxy(intercept Interceptor) string {
 	conn, err := grpc.NewClient(n.Address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(n.t, err)
 	n.t.Cleanup(func() { _ = conn.Close() })
-	return Stub(n.t, func(s *grpc.Server) {
+	return grpctest.Start(n.t, func(s *grpc.Server) {
 		kvpb.RegisterKVServer(s, &proxy{node: kvpb.NewKVClient(conn), intercept: intercept})
-	})
-}
-
-// Stub starts a gRPC server with the services that register adds, and returns its address.
-func Stub(t testing.TB, register func(*grpc.Server)) string {
-	l, s := listen(t), grpc.NewServer(grpc.WaitForHandlers(true))
-	register(s)
-	go func() { _ = s.Serve(l) }() // Serve returns when the server is stopped.
-	t.Cleanup(s.Stop)
-	return l.Addr().String()
+	}, grpc.WaitForHandlers(true))
 }
 
 type proxy struct {
