@@ -1,37 +1,32 @@
 package client_test
 
 import (
-	"context"
-	"log/slog"
-	"net"
-	"os"
+	"fmt"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 // startCluster starts an empty cluster of one node and four partitions in this process. It returns
 // a client of the cluster, and a function that stops both.
 func startCluster() (c *client.Client, stop func()) {
-	dir, err := os.MkdirTemp("", "holdfast-example-")
-	check(err)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(err)
-	address := listener.Addr().String()
-	node, err := server.Start(server.Config{
-		Node: 1, ClusterName: "example", Members: map[env.NodeID]string{1: address},
-		Listen: func(string, string) (net.Listener, error) { return listener, nil },
-		Dir:    dir, New: true, Partitions: 4, Replicas: 1, Logger: slog.New(slog.DiscardHandler),
-	})
-	check(err)
-	// Requests have no timeout, so that a slow machine does not fail an example.
-	c, err = client.Dial(context.Background(), client.Config{Endpoints: []string{address}, RequestTimeout: -1})
-	check(err)
-	return c, func() {
-		check(c.Close())
-		node.Kill()
-		check(os.RemoveAll(dir))
+	var e example
+	cluster := servertest.Start(&e, 1, func(cfg *server.Config) { cfg.Partitions, cfg.Replicas = 4, 1 })
+	return servertest.Dial(&e, cluster.Endpoints()...), e.stop
+}
+
+// example stands in for the testing.T that examples do not have.
+type example struct{ cleanups []func() }
+
+func (*example) Helper()            {}
+func (*example) Fatal(args ...any)  { panic(fmt.Sprint(args...)) }
+func (e *example) Cleanup(f func()) { e.cleanups = append(e.cleanups, f) }
+
+func (e *example) stop() {
+	for _, cleanup := range slices.Backward(e.cleanups) {
+		cleanup()
 	}
 }
 

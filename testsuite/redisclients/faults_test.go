@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -17,71 +16,56 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/checker"
+	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
-// trio is three nodes whose ports stay reserved while they are down.
+// trio is three nodes that can be cut off.
 type trio struct {
-	t       *testing.T
-	timeout time.Duration
-	members map[env.NodeID]string
-	ports   map[string]*net.TCPListener
-	nodes   [3]struct {
-		*server.Server
-		dir, redis string
-	}
+	*servertest.Cluster
+	// redis has the Redis port of each node. It stays open while the node is down, so that clients
+	// wait instead of filling the history with failed writes.
+	redis [3]*net.TCPListener
 	// isolated is the node that reaches no other one, 0 for none.
 	isolated atomic.Uint64
 }
 
 // newTrio starts nodes that give up on a command after timeout, or after their default if it is 0.
 func newTrio(t *testing.T, timeout time.Duration) *trio {
-	c := &trio{t: t, timeout: timeout, members: map[env.NodeID]string{}, ports: map[string]*net.TCPListener{}}
-	reserve := func() string {
-		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		require.NoError(t, err)
-		t.Cleanup(func() { _ = l.Close() })
-		c.ports[l.Addr().String()] = l
-		return l.Addr().String()
+	c := &trio{}
+	for i := range c.redis {
+		c.redis[i] = testport.Listen(t).(*net.TCPListener)
 	}
-	for i := range c.nodes {
-		c.members[env.NodeID(i+1)], c.nodes[i].redis, c.nodes[i].dir = reserve(), reserve(), t.TempDir()
-	}
-	for i := range c.nodes {
-		c.start(i)
-	}
-	return c
-}
-
-func (c *trio) start(i int) {
-	n, id := &c.nodes[i], env.NodeID(i+1)
-	s, err := server.Start(server.Config{
-		Node: id, ClusterName: "test", Members: c.members, Dir: n.dir, New: n.Server == nil, Partitions: 4,
-		RedisAddress: n.redis, RedisTimeout: c.timeout, Logger: slog.New(slog.DiscardHandler),
-		Listen: func(_, address string) (net.Listener, error) {
-			f, err := c.ports[address].File()
+	c.Cluster = servertest.Start(t, len(c.redis), func(cfg *server.Config) {
+		id, members, port := cfg.Node, cfg.Members, c.redis[cfg.Node-1]
+		cfg.Partitions, cfg.RedisAddress, cfg.RedisTimeout = 4, port.Addr().String(), timeout
+		cfg.ElectionTimeout = 0 // The default is shorter, so that faults cause elections.
+		cfg.Listen = func(network, address string) (net.Listener, error) {
+			if address != port.Addr().String() {
+				return net.Listen(network, address)
+			}
+			f, err := port.File()
 			if err != nil {
 				return nil, err
 			}
 			defer f.Close()
 			return net.FileListener(f)
-		},
-		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+		}
+		cfg.Dial = func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := dial.TCP(ctx, address)
 			if err != nil {
 				return nil, err
 			}
 			return cuttable{conn, func() bool {
 				alone := env.NodeID(c.isolated.Load())
-				return (id == alone) != (address == c.members[alone])
+				return (id == alone) != (address == members[alone])
 			}}, nil
-		},
+		}
 	})
-	require.NoError(c.t, err)
-	c.t.Cleanup(s.Kill)
-	n.Server = s
+	return c
 }
 
 // cuttable is a connection that breaks when it is used across a partition.
@@ -142,7 +126,7 @@ func TestGoRedisHistoriesAreLinearizable(t *testing.T) {
 	defer stop()
 	for i := range 9 {
 		clients.Go(func() {
-			r := redis.NewClient(&redis.Options{Addr: c.nodes[i%3].redis, MaxRetries: -1})
+			r := redis.NewClient(&redis.Options{Addr: c.redis[i%3].Addr().String(), MaxRetries: -1})
 			defer r.Close()
 			for random := rand.New(rand.NewPCG(1, uint64(i))); ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
 				if operate(h, r, random, answers.Load()/1000) {
@@ -157,22 +141,22 @@ func TestGoRedisHistoriesAreLinearizable(t *testing.T) {
 		goal := counter.Load() + more
 		require.Eventually(t, func() bool { return counter.Load() >= goal }, hang, time.Millisecond)
 	}
-	for i := range c.nodes {
+	for _, node := range c.Running {
 		require.Eventually(t, func() bool { // all partitions have begun on this node
-			st, err := c.nodes[i].Status(ctx)
+			st, err := node.Status(ctx)
 			return err == nil && len(st.Groups) == 5
 		}, hang, 10*time.Millisecond)
 	}
-	for i := range c.nodes {
+	for id := env.NodeID(1); id <= 3; id++ {
 		await(&answers, 300)
-		c.isolated.Store(uint64(i + 1))
+		c.isolated.Store(uint64(id))
 		await(&failures, 3)
 		await(&answers, 300)
 		c.isolated.Store(0)
 		await(&answers, 300)
-		c.nodes[i].Kill()
+		c.Kill(id)
 		await(&answers, 300)
-		c.start(i)
+		c.Start(id)
 	}
 	await(&answers, 300)
 	t.Logf("%d answers, %d failures", answers.Load(), failures.Load())

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"sync"
 	"testing"
 	"time"
@@ -13,8 +11,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 // hang is the time after which a wait is abandoned. It only ends tests that hang.
@@ -23,21 +21,10 @@ const hang = 5 * time.Minute
 // serve returns the address of a new cluster with one node, which does not give up early, however
 // busy the machine is.
 func serve(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s, err := server.Start(server.Config{
-		Node: 1, ClusterName: "test", Members: map[env.NodeID]string{1: l.Addr().String()}, Dir: t.TempDir(), New: true,
-		Partitions: 4, Replicas: 1, RedisAddress: "127.0.0.1:0", RedisTimeout: hang, Logger: slog.New(slog.DiscardHandler),
-		Listen: func(network, address string) (net.Listener, error) {
-			if address == l.Addr().String() {
-				return l, nil
-			}
-			return net.Listen(network, address)
-		},
+	c := servertest.Start(t, 1, func(cfg *server.Config) {
+		cfg.Partitions, cfg.Replicas, cfg.RedisAddress, cfg.RedisTimeout = 4, 1, "127.0.0.1:0", hang
 	})
-	require.NoError(t, err)
-	t.Cleanup(s.Kill)
-	return s.RedisAddr()
+	return c.Running[1].RedisAddr()
 }
 
 // connect returns a client of a new cluster.

@@ -44,11 +44,10 @@ func threeNodes(t *testing.T) []string {
 		return []string{address, address, address}
 	}
 	var addresses []string
-	c := newTrio(t, hang)
-	for i := range c.nodes {
-		r := newClient(t, c.nodes[i].redis)
+	for _, port := range newTrio(t, hang).redis {
+		r := newClient(t, port.Addr().String())
 		require.Eventually(t, func() bool { return r.Del(t.Context(), "ready").Err() == nil }, hang, 10*time.Millisecond)
-		addresses = append(addresses, c.nodes[i].redis)
+		addresses = append(addresses, port.Addr().String())
 	}
 	return addresses
 }

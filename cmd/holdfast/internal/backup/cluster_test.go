@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,34 +41,7 @@ func startCluster(t testing.TB, nodes, partitions int) []string {
 // startClosed starts a cluster whose nodes have certificates.
 func startClosed(t testing.TB, nodes, partitions int, tlsDir func(env.NodeID) string) []string {
 	t.Helper()
-	dir, members, listeners := t.TempDir(), map[env.NodeID]string{}, map[string]net.Listener{}
-	for id := range nodes {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		members[env.NodeID(id+1)], listeners[l.Addr().String()] = l.Addr().String(), l
-	}
-	var electionTimeout time.Duration
-	if nodes > 1 {
-		electionTimeout = time.Second // a busy machine must not keep deposing the leaders
-	}
-	for id := range members {
-		s, err := server.Start(server.Config{
-			Node: id, ClusterName: "test", Version: "test", Members: members, Partitions: partitions, New: true,
-			Dir: filepath.Join(dir, fmt.Sprint(id)), Logger: slog.New(slog.DiscardHandler), TLSDir: tlsDir(id), ElectionTimeout: electionTimeout,
-			Listen: func(_, address string) (net.Listener, error) { return listeners[address], nil },
-		})
-		require.NoError(t, err)
-		t.Cleanup(s.Kill)
-	}
-	return slices.Sorted(maps.Values(members))
-}
-
-func dialCluster(t testing.TB, endpoints []string) *client.Client {
-	t.Helper()
-	c, err := client.Dial(t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = c.Close() })
-	return c
+	return servertest.Start(t, nodes, func(cfg *server.Config) { cfg.Partitions, cfg.TLSDir = partitions, tlsDir(cfg.Node) }).Endpoints()
 }
 
 // stateOf returns all keys with values and versions.
@@ -122,7 +94,7 @@ func keepWriting(t testing.TB, cl *client.Client) (stop func()) {
 func TestBackupsOfAClusterInUse(t *testing.T) {
 	t.Parallel()
 	endpoints := startCluster(t, 3, 5)
-	cl := dialCluster(t, endpoints)
+	cl := servertest.Dial(t, endpoints...)
 	for i := range 3000 {
 		if i%500 == 0 {
 			var items []client.Item
@@ -161,7 +133,7 @@ func TestBackupsOfAClusterInUse(t *testing.T) {
 		partitions = partitions[1:]
 		o := restoreOptions{connection: connection{connect.Options{Endpoints: other, Timeout: hang}}, at: filepath.Base(file)}
 		require.NoError(t, b.s.restore(t.Context(), &o, b.dir))
-		now, err := dialCluster(t, other).Snapshot(t.Context())
+		now, err := servertest.Dial(t, other...).Snapshot(t.Context())
 		require.NoError(t, err)
 		requireSame(t, states[file], stateOf(t, now))
 		require.NoError(t, now.Close())
@@ -178,7 +150,7 @@ func TestUpdatesBringARestoredClusterUpToDate(t *testing.T) {
 	}
 	b.create(m, createOptions{})
 	endpoints := startCluster(t, 1, 4)
-	cl := dialCluster(t, endpoints)
+	cl := servertest.Dial(t, endpoints...)
 	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}, update: true}
 	err := b.s.restore(t.Context(), &o, b.dir)
 	require.Equal(t, exit.Denied, exit.Code(err))
@@ -234,7 +206,7 @@ func TestRestoresContinue(t *testing.T) {
 	m.erase("kk2")
 	second := b.create(m, createOptions{})
 	endpoints := startCluster(t, 3, 4)
-	cl := dialCluster(t, endpoints)
+	cl := servertest.Dial(t, endpoints...)
 	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
 
 	data, err := os.ReadFile(first.File)

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 // A move completes through full backups and deleted files, with values, deletions and
@@ -19,7 +20,7 @@ import (
 func TestAMoveSurvivesFullAndDeletedBackups(t *testing.T) {
 	t.Parallel()
 	endpoints := startCluster(t, 1, 2)
-	b, m, cl := newBench(t, t.TempDir()), newModel(1), dialCluster(t, endpoints)
+	b, m, cl := newBench(t, t.TempDir()), newModel(1), servertest.Dial(t, endpoints...)
 	o := restoreOptions{connection: connection{connect.Options{Endpoints: endpoints, Timeout: hang}}}
 	// The backup of an empty cluster does not use the new cluster up.
 	wrong := newBench(t, t.TempDir())
@@ -100,7 +101,7 @@ func TestAnUpdateKeepsKeysInTheirLease(t *testing.T) {
 	t.Parallel()
 	ctx, b, from, to := t.Context(), newBench(t, t.TempDir()), startCluster(t, 1, 2), startCluster(t, 1, 3)
 	storeOf := func(endpoints []string) storepb.StoreClient {
-		_, err := dialCluster(t, endpoints).DeleteRange(ctx, client.ListSpec{Prefix: []byte("none")}) // waits for the cluster
+		_, err := servertest.Dial(t, endpoints...).DeleteRange(ctx, client.ListSpec{Prefix: []byte("none")}) // waits for the cluster
 		require.NoError(t, err)
 		conn, err := dial.Node(endpoints[0], nil)
 		require.NoError(t, err)

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/secure"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 var password = strings.Repeat("p", users.PasswordBytes)
@@ -163,7 +164,7 @@ func TestARestoreWarnsOfWhatItDrops(t *testing.T) {
 	b.s.streams.In = strings.NewReader(string(data))
 	require.NoError(t, b.s.restore(t.Context(), &o, "-"))
 	require.Regexp(t, `warning: .* has no TTLs(?s:.*)warning: .* has no users`, b.talk.String())
-	got, err := dialCluster(t, o.Endpoints).Get(t.Context(), []byte("key"))
+	got, err := servertest.Dial(t, o.Endpoints...).Get(t.Context(), []byte("key"))
 	require.NoError(t, err)
 	require.Equal(t, "value", string(got.Value))
 }

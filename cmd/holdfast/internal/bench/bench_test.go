@@ -16,12 +16,13 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 func small() Options {
 	return Options{
 		Mix: Mixed, Reads: 0.5, Clients: 4, Duration: 20 * time.Millisecond, KeySize: 8, ValueSize: 16, Keys: 10,
-		Timeout: testnode.Timeout, Seed: 1, Prefill: true,
+		Timeout: servertest.Timeout, Seed: 1, Prefill: true,
 	}
 }
 
@@ -106,7 +107,7 @@ func TestStallIsChargedToEverythingThatWasDue(t *testing.T) {
 		stall.Do(func() { time.Sleep(35 * time.Millisecond) })
 		return nil
 	}))
-	r := &Run{Options: o, Clients: []*client.Client{testnode.Dial(t, proxy)}}
+	r := &Run{Options: o, Clients: []*client.Client{servertest.Dial(t, proxy)}}
 	report, _, err := r.Do(context.Background())
 	require.NoError(t, err)
 	require.Equal(t, int64(5), report.OK+report.Missed)
@@ -148,7 +149,7 @@ func TestOutcomesAreCountedAsTheyAre(t *testing.T) {
 		if want == history.Failed {
 			o.Clients, o.Duration, o.Timeout, fault = 4, 20*time.Millisecond, 5*time.Millisecond, testnode.Unreachable
 		}
-		report, h, err := (&Run{Options: o, Clients: []*client.Client{testnode.Dial(t, n.Proxy(fault))}}).Do(ctx)
+		report, h, err := (&Run{Options: o, Clients: []*client.Client{servertest.Dial(t, n.Proxy(fault))}}).Do(ctx)
 		cancel()
 		require.NoError(t, err)
 		require.Zero(t, report.OK)
@@ -159,7 +160,7 @@ func TestOutcomesAreCountedAsTheyAre(t *testing.T) {
 			require.Equal(t, want, op.Outcome)
 		}
 	}
-	m := testnode.Dial(t, n.Proxy(testnode.OnWrite(func(*kvpb.Request) *kvpb.Response { return testnode.Reject("too large") })))
+	m := servertest.Dial(t, n.Proxy(testnode.OnWrite(func(*kvpb.Request) *kvpb.Response { return testnode.Reject("too large") })))
 	o := small()
 	o.Mix, o.Duration = Puts, time.Hour // The first rejection ends the run.
 	_, _, err := (&Run{Options: o, Clients: []*client.Client{m}}).Do(context.Background())

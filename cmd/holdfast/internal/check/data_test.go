@@ -1,8 +1,6 @@
 package check
 
 import (
-	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,30 +10,26 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
-	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/datadir"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/osio"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 	"github.com/holdfastdb/holdfast/raft"
 )
 
 // CHECK-1: the directory of a real node passes after several runs, and is rejected while the node
 // runs.
 func TestDataOfARealNodePasses(t *testing.T) {
-	address := testport.Address(t)
 	dir := filepath.Join(t.TempDir(), "d")
-	for i := range 3 {
-		s, err := server.Start(server.Config{
-			Node: 1, ClusterName: "c", Members: map[env.NodeID]string{1: address}, Dir: dir, New: i == 0,
-			Logger: slog.New(slog.DiscardHandler),
-		})
-		require.NoError(t, err)
+	c := servertest.New(t, 1, func(cfg *server.Config) { cfg.ClusterName, cfg.Dir = "c", dir })
+	for range 3 {
+		c.Start(1)
 		code, _, talk := checkData(t, dir)
 		require.Equal(t, exit.Failure, code)
 		require.Contains(t, talk, "the data directory is in use: ")
 		require.Contains(t, talk, "stop the node first")
-		require.NoError(t, s.Stop(context.Background()))
+		c.Stop(1)
 	}
 	code, out, _ := checkData(t, dir)
 	require.Zero(t, code, out)

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 // program runs command lines against a real node.
@@ -66,7 +67,7 @@ func (p *program) Write([]byte) (int, error) { return 0, p.lost }
 // newProgram starts a node, and makes it the endpoint of the program's commands.
 func newProgram(t *testing.T) *program {
 	n := testnode.Start(t)
-	return &program{Node: n, t: t, env: map[string]string{"HOLDFAST_ENDPOINTS": n.Address, "HOLDFAST_TIMEOUT": testnode.Timeout.String()}}
+	return &program{Node: n, t: t, env: map[string]string{"HOLDFAST_ENDPOINTS": n.Address, "HOLDFAST_TIMEOUT": servertest.Timeout.String()}}
 }
 
 // offline returns a program for commands that contact no node.

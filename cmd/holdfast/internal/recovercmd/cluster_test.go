@@ -2,10 +2,9 @@ package recovercmd
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"log/slog"
-	"net"
+	"maps"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -15,49 +14,33 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/exit"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
-	"github.com/holdfastdb/holdfast/internal/testport"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/grpcio/dial"
+	"github.com/holdfastdb/holdfast/kv/grpcio/grpctest"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 	"github.com/holdfastdb/holdfast/testsuite/output"
 )
 
 // hang only ends tests that hang; it says nothing about a busy machine.
 const hang = 10 * time.Minute
 
-// nodes are real nodes in this process, on loopback ports.
+// testNodes are real nodes that can belong to an old cluster or to a new one.
 type testNodes struct {
-	t          *testing.T
-	dir        string
-	partitions int
-	initial    int
-	members    map[env.NodeID]string
-	reserved   map[string]net.Listener
-	running    map[env.NodeID]*server.Server
-	journals   map[env.NodeID]*output.Buffer
+	*servertest.Cluster
+	t        *testing.T
+	dir      string
+	initial  int
+	journals map[env.NodeID]*output.Buffer
 }
 
-// newNodes reserves ports for nodes, of which some found a cluster. None runs yet.
+// newNodes returns nodes that are down, of which some found a cluster.
 func newNodes(t *testing.T, n, initial, partitions int) *testNodes {
-	c := &testNodes{
-		t: t, dir: t.TempDir(), partitions: partitions, initial: initial, members: map[env.NodeID]string{},
-		reserved: map[string]net.Listener{}, running: map[env.NodeID]*server.Server{}, journals: map[env.NodeID]*output.Buffer{},
+	return &testNodes{
+		Cluster: servertest.New(t, n, func(cfg *server.Config) { cfg.Partitions, cfg.New = partitions, false }),
+		t:       t, dir: t.TempDir(), initial: initial, journals: map[env.NodeID]*output.Buffer{},
 	}
-	for id := range env.NodeID(n) {
-		l := testport.Listen(t)
-		c.members[id+1], c.reserved[l.Addr().String()] = l.Addr().String(), l
-	}
-	t.Cleanup(func() {
-		for _, s := range c.running {
-			s.Kill()
-		}
-		for _, l := range c.reserved {
-			_ = l.Close()
-		}
-	})
-	return c
 }
 
 func (c *testNodes) data(name string, id env.NodeID) string {
@@ -68,27 +51,10 @@ func (c *testNodes) data(name string, id env.NodeID) string {
 func (c *testNodes) start(cluster string, id env.NodeID, change func(*server.Config)) {
 	c.t.Helper()
 	c.journals[id] = &output.Buffer{}
-	cfg := server.Config{
-		Node: id, ClusterName: cluster, Members: map[env.NodeID]string{}, Dir: c.data(cluster, id), Partitions: c.partitions,
-		Logger: slog.New(slog.NewTextHandler(c.journals[id], nil)), ElectionTimeout: time.Second,
-		Listen: func(network, address string) (net.Listener, error) {
-			if l := c.reserved[address]; l != nil {
-				delete(c.reserved, address)
-				return l, nil
-			}
-			return net.Listen(network, address)
-		},
-	}
-	for member := range env.NodeID(c.initial) {
-		cfg.Members[member+1] = c.members[member+1]
-	}
-	cfg.Members[id] = c.members[id]
-	if change != nil {
-		change(&cfg)
-	}
-	s, err := server.Start(cfg)
-	require.NoError(c.t, err)
-	c.running[id] = s
+	c.Start(id, func(cfg *server.Config) {
+		cfg.ClusterName, cfg.Dir, cfg.Logger = cluster, c.data(cluster, id), slog.New(slog.NewTextHandler(c.journals[id], nil))
+		maps.DeleteFunc(cfg.Members, func(member env.NodeID, _ string) bool { return int(member) > c.initial && member != id })
+	}, change)
 }
 
 // found starts the initial members for the first time.
@@ -101,14 +67,13 @@ func (c *testNodes) found(cluster string) {
 // end ends all nodes, some gracefully and some like a crash.
 func (c *testNodes) end() {
 	c.t.Helper()
-	for id, s := range c.running {
+	for id := range c.Running {
 		if id%2 == 0 {
-			require.NoError(c.t, s.Stop(context.Background()))
+			c.Stop(id)
 		} else {
-			s.Kill()
+			c.Kill(id)
 		}
 	}
-	clear(c.running)
 }
 
 func (c *testNodes) await(what string, is func() bool) {
@@ -122,7 +87,7 @@ func (c *testNodes) awaitReplicas(count int, keys map[string]uint64) {
 	c.t.Helper()
 	c.await("all replicas have all writes", func() bool {
 		replicas, commit := map[uint64][]*kvpb.GroupStatus{}, map[uint64]uint64{}
-		for _, s := range c.running {
+		for _, s := range c.Running {
 			st, err := s.Status(c.t.Context())
 			if err != nil {
 				return false
@@ -144,22 +109,11 @@ func (c *testNodes) awaitReplicas(count int, keys map[string]uint64) {
 // client connects to some of the nodes.
 func (c *testNodes) client(ids ...env.NodeID) *client.Client {
 	c.t.Helper()
-	var endpoints []string
-	for _, id := range ids {
-		endpoints = append(endpoints, c.members[id])
-	}
-	cl, err := client.Dial(c.t.Context(), client.Config{Endpoints: endpoints, RequestTimeout: hang})
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = cl.Close() })
-	return cl
+	return servertest.Dial(c.t, c.Endpoints(ids...)...)
 }
 
 func (c *testNodes) operators(id env.NodeID) kvpb.ClusterClient {
-	c.t.Helper()
-	conn, err := dial.Node(c.members[id], nil)
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = conn.Close() })
-	return kvpb.NewClusterClient(conn)
+	return kvpb.NewClusterClient(grpctest.Connect(c.t, c.Members[id]))
 }
 
 // put writes keys, and returns the partition of each.

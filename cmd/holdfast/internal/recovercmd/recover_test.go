@@ -110,8 +110,7 @@ func TestFiveNodesLoseThree(t *testing.T) {
 		}
 		return p.Driver && !slices.ContainsFunc(p.Groups, func(g *kvpb.PlacedGroup) bool { return !g.Metadata && len(g.Holds) < 3 })
 	})
-	c.running[1].Kill()
-	delete(c.running, 1)
+	c.Kill(1)
 	requireReadable(t, c.client(2, 6), keys, lost)
 	requireVersionsAbove(t, c.client(2, 6), 1<<50)
 }
@@ -133,16 +132,15 @@ func (c *testNodes) requireOldNodeRefused(id env.NodeID) {
 	c.t.Helper()
 	c.start("old", id, nil)
 	c.await("the node is refused", func() bool { return strings.Contains(c.journals[id].String(), "you belong to cluster") })
-	c.running[id].Kill()
-	_, err := server.Start(server.Config{Node: id, ClusterName: "new", Members: c.members, Dir: c.data("old", id), Partitions: 8})
+	c.Kill(id)
+	_, err := server.Start(server.Config{Node: id, ClusterName: "new", Members: c.Members, Dir: c.data("old", id), Partitions: 8})
 	require.ErrorContains(c.t, err, "the data directory belongs to another cluster")
 	c.start("new", id, func(cfg *server.Config) { cfg.Join = true })
 	c.await("the node is refused", func() bool {
-		st, err := c.running[id].Status(c.t.Context())
+		st, err := c.Running[id].Status(c.t.Context())
 		return err == nil && st.Refused != ""
 	})
-	c.running[id].Kill()
-	delete(c.running, id)
+	c.Kill(id)
 }
 
 // Goal: an unsharded cluster continues with a single node, by one command, and others can be added.
@@ -152,7 +150,7 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	c.found("old")
 	keys := put(t, c.client(1, 2, 3), 50)
 	c.await("the cluster has an id", func() bool {
-		st, err := c.running[1].Status(t.Context())
+		st, err := c.Running[1].Status(t.Context())
 		return err == nil && st.ClusterId != 0
 	})
 	outdated := c.client(1, 2, 3)
@@ -173,9 +171,9 @@ func TestThreeNodesLoseTwo(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrWrongCluster)
 
 	c.start("new", 2, func(cfg *server.Config) { cfg.Join = true })
-	st, err := c.running[2].Status(t.Context())
+	st, err := c.Running[2].Status(t.Context())
 	require.NoError(t, err)
-	add := &kvpb.AddMember{Node: 2, Address: c.members[2], Store: st.Store}
+	add := &kvpb.AddMember{Node: 2, Address: c.Members[2], Store: st.Store}
 	c.await("node 2 is a voter", func() bool {
 		resp, err := c.operators(1).ChangeMembers(t.Context(), &kvpb.ChangeMembersRequest{Change: &kvpb.ChangeMembersRequest_Add{Add: add}})
 		return err == nil && resp.Done

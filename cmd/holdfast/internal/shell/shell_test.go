@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/style"
 	"github.com/holdfastdb/holdfast/cmd/holdfast/internal/testnode"
 	"github.com/holdfastdb/holdfast/kv/client"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
 
 // Lines are split as HELP says.
@@ -156,7 +157,7 @@ func TestDialogueInJSON(t *testing.T) {
 // SCAN lists the keys with a prefix, over several pages, up to its limit.
 func TestScanLists(t *testing.T) {
 	n := testnode.Start(t)
-	m := testnode.Dial(t, n.Proxy(testnode.SmallPages))
+	m := servertest.Dial(t, n.Proxy(testnode.SmallPages))
 	script := "PUT user1 john\nPUT user2 \"a\\tb\"\nPUT user3 c\nPUT user4 d\nPUT other x\n"
 	out, _, err := talk(t, m, script+"SCAN user\nscan none\nSCAN\n", nil)
 	require.NoError(t, err)
@@ -171,7 +172,7 @@ func TestScanLists(t *testing.T) {
 	out, _, _ = talk(t, m, "SCAN", nil)
 	require.Equal(t, scanMost+1, strings.Count(out, "\n"))
 	require.True(t, strings.HasSuffix(out, "... first 100 keys; `holdfast scan --limit 0` lists all\n"), out)
-	_, talked, err := talk(t, testnode.Dial(t, n.Proxy(testnode.Unreachable)), "SCAN", func(s *Session) { s.Cluster.Timeout = 20 * time.Millisecond })
+	_, talked, err := talk(t, servertest.Dial(t, n.Proxy(testnode.Unreachable)), "SCAN", func(s *Session) { s.Cluster.Timeout = 20 * time.Millisecond })
 	require.Equal(t, exit.NotApplied, exit.Code(err))
 	require.Contains(t, talked, "cannot scan: timed out after 20ms")
 }
@@ -218,7 +219,7 @@ func TestFirstFailureDecidesTheExitCode(t *testing.T) {
 	}
 	// Closing the client while its write is in flight leaves the outcome unknown.
 	var cl atomic.Pointer[client.Client]
-	cl.Store(testnode.Dial(t, n.Proxy(testnode.LoseWrites(func() { _ = cl.Load().Close() }))))
+	cl.Store(servertest.Dial(t, n.Proxy(testnode.LoseWrites(func() { _ = cl.Load().Close() }))))
 	_, talked, err := talk(t, cl.Load(), "PUT a b\nBAD\n", nil)
 	require.Equal(t, exit.Unknown, exit.Code(err))
 	require.Contains(t, talked, "outcome unknown: put a: ")

@@ -1,22 +1,15 @@
 package testnode
 
 import (
-	"log/slog"
-	"net"
 	"regexp"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/holdfastdb/holdfast/kv/client"
-	"github.com/holdfastdb/holdfast/kv/env"
-	"github.com/holdfastdb/holdfast/kv/server"
+	"github.com/holdfastdb/holdfast/kv/server/servertest"
 )
-
-// Timeout is a request timeout that even a very busy machine does not reach.
-const Timeout = 5 * time.Minute
 
 // Node is an unsharded cluster of one node.
 type Node struct {
@@ -29,28 +22,8 @@ type Node struct {
 
 // Start starts a node with its data in a temporary directory.
 func Start(t testing.TB) *Node {
-	l := listen(t)
-	s, err := server.Start(server.Config{
-		Node: 1, ClusterName: "test", Version: "test", Members: map[env.NodeID]string{1: l.Addr().String()}, New: true,
-		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler), Listen: func(_, _ string) (net.Listener, error) { return l, nil },
-	})
-	require.NoError(t, err)
-	t.Cleanup(s.Kill)
-	return &Node{Address: l.Addr().String(), Client: Dial(t, l.Addr().String()), t: t}
-}
-
-// Dial returns a client that is closed when the test ends.
-func Dial(t testing.TB, address string) *client.Client {
-	c, err := client.Dial(t.Context(), client.Config{Endpoints: []string{address}, RequestTimeout: Timeout})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
-func listen(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	return l
+	address := servertest.Start(t, 1, nil).Members[1]
+	return &Node{Address: address, Client: servertest.Dial(t, address), t: t}
 }
 
 // Put stores alternating keys and values, in order.
