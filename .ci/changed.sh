@@ -32,6 +32,9 @@ changed() { [[ -z ${SINCE-} ]] || grep -qE "$1" <<<"$CHANGED_FILES"; }
 # affected reports whether the tests of a package depend on a changed file.
 affected() { grep -qxF "$1" <<<"$AFFECTED_PACKAGES"; }
 
+# directories turns the names of files into those of their packages.
+directories() { sed 's,^,./,; s,/[^/]*$,,'; }
+
 # only_changed keeps those lines of its input that name a changed package.
 only_changed() {
 	if [[ -z ${SINCE-} ]]; then cat; else grep -xF "$CHANGED_PACKAGES" || true; fi
@@ -65,7 +68,9 @@ affected_packages() {
 		echo "$CHANGED_PACKAGES"
 		users "$library"
 		if $program; then users ./testsuite/live; fi # They build the program.
-		if changed '\.md$'; then git grep -lF '.md"' -- '*_test.go' | sed 's,^,./,; s,/[^/]*$,,'; fi
+		sed -nE 's,^(.*/)?([^/]*\.md)$,\2",p' <<<"$CHANGED_FILES" | while read -r page; do
+			git grep -lF "$page" -- '*_test.go' | directories || true
+		done
 		if changed '\.go$'; then echo ./testsuite/mutants; fi # The edits of planted bugs must still apply.
 	} | sort -u | grep -xF "$(cut -d ' ' -f 1 "$LOGS/deps")"
 }
@@ -90,7 +95,7 @@ wanted() {
 	test | programs) changed . ;;
 	compile | format | vet | staticcheck | build) changed '\.go$' ;;
 	race) [[ -n $(concurrent_packages | only_changed) ]] ;;
-	fuzz) [[ -n $(git grep --untracked -l '^func Fuzz' -- '*_test.go' | sed 's,^,./,; s,/[^/]*$,,' | only_changed) ]] ;;
+	fuzz) [[ -n $(git grep --untracked -l '^func Fuzz' -- '*_test.go' | directories | only_changed) ]] ;;
 	mutants) [[ -n $(changed_mutants) ]] ;;
 	sim) affected ./testsuite/run && changed '^(raft|hashing|kv|netsim|spec|checker|testsuite)/' ;;
 	tidy) changed '\.go$|(^|/)go\.(mod|sum)$' ;;
