@@ -5,7 +5,7 @@ title: the commands of a Redis script are not checked against the permissions of
 origin: own
 source: no system in particular
 directed:
-  package: kv/redis
+  package: ./kv/server
   run: TestRedisScriptsHaveThePermissionsOfTheirCaller
 edits:
   - package: kv/redis

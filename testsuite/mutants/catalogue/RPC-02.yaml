@@ -5,7 +5,7 @@ title: an applied write whose result is dropped for lack of memory is reported a
 origin: external
 source: "cockroachdb/cockroach#103817"
 directed:
-  package: kv/service
+  package: ./kv/grpcio
   run: TestLargeResultsOfWritesAreBounded
 edits:
   - package: kv/service
