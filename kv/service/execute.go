@@ -18,7 +18,8 @@ type Origin struct {
 	Caller    Caller
 	Admission *Admission
 	Conn      Conn
-	// Returned, if set, is called when a call ends that began on a node that was already cut off.
+	// Returned, if set, is called when a call is ended with ErrCutOff that began while the node was
+	// already cut off. Such a client has not moved to another node by itself.
 	Returned func()
 }
 
