@@ -84,8 +84,8 @@ func (x *Executor) Run(ctx context.Context, beside ...func(context.Context)) {
 	for _, do := range beside {
 		wg.Go(func() { do(attack) })
 	}
-	changes := false
-	for _, f := range x.injectable() {
+	faults, changes := x.injectable(), false
+	for _, f := range faults {
 		if f.Kind.Changes() {
 			changes = true
 			wg.Go(func() { x.inject(ctx, overtime, &f) })
@@ -99,6 +99,11 @@ func (x *Executor) Run(ctx context.Context, beside ...func(context.Context)) {
 	}
 	endOvertime()
 	wg.Wait()
+	for _, f := range faults {
+		if x.plan.Overtime > 0 && !f.Kind.Changes() && x.record.counted(f.Kind.RequiredCounter()) == 0 && ctx.Err() == nil {
+			x.record.Differently(f.Kind.Name, "without overtime, since real clients stop at the time of healing")
+		}
+	}
 	x.engine.Logf("HEALED")
 	x.engine.Event(events.Event{Kind: events.Healed})
 	x.engine.Heal(ctx)
@@ -144,8 +149,7 @@ func (x *Executor) awaitChange(ctx context.Context) {
 }
 
 // injectUntilEffect injects a fault. If the plan has overtime, it repeats the fault until one of
-// its kind has taken effect, or until attack ends. Real clients stop at Plan.HealAt, so later
-// repeats would have no traffic to affect.
+// its kind has taken effect, or until attack ends.
 func (x *Executor) injectUntilEffect(ctx, attack context.Context, f *plan.Fault) {
 	hit, declined := x.inject(ctx, attack, f)
 	if declined || x.plan.Overtime == 0 || f.Kind == plan.HangDisk {
@@ -155,13 +159,7 @@ func (x *Executor) injectUntilEffect(ctx, attack context.Context, f *plan.Fault)
 	if _, other := x.repeating.LoadOrStore(counter, true); other {
 		return
 	}
-	for earlier := 0; !declined && x.record.counted(counter) == 0; earlier++ {
-		if !x.sleep(attack, x.plan.Settings.Heartbeat) {
-			if earlier > 0 && ctx.Err() == nil {
-				x.record.Differently(f.Kind.Name, "repeated until the time of healing, but not in overtime")
-			}
-			return
-		}
+	for earlier := 0; !declined && x.record.counted(counter) == 0 && x.sleep(attack, x.plan.Settings.Heartbeat); earlier++ {
 		var wg sync.WaitGroup
 		for _, again := range x.plan.Repeat(f, hit, earlier, x.now()) {
 			wg.Go(func() {

@@ -134,7 +134,7 @@ func TestAFaultWithoutEffectIsRepeatedIfThePlanHasOvertime(t *testing.T) {
 
 	got = play(t, p, only(plan.Wipe, misses))
 	require.Equal(t, verdict.Vacuous, got.verdict.Outcome)
-	require.Equal(t, []string{"wipe: repeated until the time of healing, but not in overtime"}, got.Differently)
+	require.Equal(t, []string{"wipe: without overtime, since real clients stop at the time of healing"}, got.Differently)
 
 	got = play(t, p, only(plan.Wipe, func(_ context.Context, f *Fault) { f.Skip("impossible") }))
 	require.Equal(t, []string{"1s wipe [2]", "10s healed"}, got.course)
