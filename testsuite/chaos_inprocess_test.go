@@ -16,9 +16,11 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
 	"github.com/holdfastdb/holdfast/kv/kvpb/storepb"
 	"github.com/holdfastdb/holdfast/testsuite/inprocess"
+	"github.com/holdfastdb/holdfast/testsuite/plan"
 	"github.com/holdfastdb/holdfast/testsuite/run"
 	"github.com/holdfastdb/holdfast/testsuite/summary"
 )
@@ -37,12 +39,23 @@ var scenes = []string{
 	"held locks acquired after a recovery", "watches ended by a node that was cut off", "interrupted writes with an unknown outcome",
 }
 
+// checks are the counters of activities that give up at an error, since faults may explain it. If
+// one of them always gave up, it would find nothing. Each occurs in several of the default seeds.
+var checks = []string{
+	"calls rightly allowed", "calls rightly denied", "keys checked for read permission", "front ends toured",
+	"permissions withdrawn while a call relied on them", "lists of users restored", "CAs replaced",
+	"Redis replies predicted", "keys of large Redis commands compared", "deletions of all keys", "invalid requests rejected",
+	"increments confirmed by a node that was stopped", "metrics checked", "statuses checked", "nodes that released all memory",
+	"nodes whose settings were checked", "data directories verified", "recoveries checked", "clusters recovered",
+	"writes that had to survive a recovery", plan.CounterTriggered,
+}
+
 // inProcessSeeds returns the seeds of HOLDFAST_IN_PROCESS, which is a seed or a range like 1-500.
 func inProcessSeeds(t *testing.T) (first, last uint64) {
 	text := os.Getenv("HOLDFAST_IN_PROCESS")
 	switch {
 	case text != "":
-	case testing.Short():
+	case testing.Short(), race.Enabled:
 		return 1, 4
 	case os.Getenv("HOLDFAST_LONG") != "":
 		return 1, 500
@@ -79,7 +92,10 @@ func TestChaosInProcess(t *testing.T) {
 				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
 			}
 		}
-		if !t.Failed() {
+		if !t.Failed() && hasDefaultSeeds(seeds) {
+			for _, counter := range checks {
+				assert.Positive(t, evidence.Count(counter), "no run has counted %q", counter)
+			}
 			requireAllCallsExercised(t, seeds)
 		}
 	})
@@ -101,15 +117,18 @@ func TestChaosInProcess(t *testing.T) {
 	}
 }
 
-// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none
-// of the runs. seeds has Result.Calls for each seed. It does nothing unless the default seeds have
-// run.
-func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
+func hasDefaultSeeds(seeds map[uint64]map[string]bool) bool {
 	for seed := range uint64(gateSeeds) {
 		if seeds[seed+1] == nil {
-			return
+			return false
 		}
 	}
+	return true
+}
+
+// requireAllCallsExercised fails for each gRPC method and Redis command that has succeeded in none
+// of the runs. seeds has Result.Calls for each seed.
+func requireAllCallsExercised(t *testing.T, seeds map[uint64]map[string]bool) {
 	succeeded := map[string]bool{}
 	for _, file := range []protoreflect.FileDescriptor{kvpb.File_kv_kvpb_kvpb_proto, storepb.File_kv_kvpb_storepb_holdfast_proto} {
 		for i := range file.Services().Len() {

@@ -123,7 +123,10 @@ func (c *Cluster) Leader(group uint64) *Node {
 	return nil
 }
 
-// Groups returns the Raft groups of the cluster. The first one takes the requests of operators.
+// FirstLeader returns the leader of the first group, which takes the requests of operators, or nil.
+func (c *Cluster) FirstLeader() *Node { return c.Leader(c.Groups()[0]) }
+
+// Groups returns the Raft groups of the cluster.
 func (c *Cluster) Groups() (groups []uint64) {
 	for _, id := range cluster.GroupsOf(c.Plan) {
 		groups = append(groups, uint64(id))

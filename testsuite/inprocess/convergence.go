@@ -82,7 +82,7 @@ func (c *convergence) note(node uint64, g *kvpb.GroupStatus) {
 
 // finish waits until nothing lags. A node with a hung disk may lag forever.
 func (c *convergence) finish(ctx context.Context) error {
-	if slices.ContainsFunc(c.run.Plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.HangDisk }) {
+	if planHas(c.run.Plan, plan.HangDisk) {
 		return nil
 	}
 	committed := map[uint64]uint64{}

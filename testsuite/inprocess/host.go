@@ -112,19 +112,20 @@ type brakes struct {
 	list []*brake
 }
 
-// apply adds a brake. release removes it, and returns how often it held up work.
-func (b *brakes) apply(on env.Lane, delay time.Duration) (release func() int64) {
+// apply adds a brake.
+func (b *brakes) apply(on env.Lane, delay time.Duration) *brake {
 	added := &brake{on: on, delay: delay, released: make(chan struct{})}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.list = append(slices.Clip(b.list), added)
-	return func() int64 {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.list = slices.DeleteFunc(slices.Clone(b.list), func(other *brake) bool { return other == added })
-		close(added.released)
-		return added.hits.Load()
-	}
+	return added
+}
+
+func (b *brakes) release(applied *brake) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.list = slices.DeleteFunc(slices.Clone(b.list), func(other *brake) bool { return other == applied })
+	close(applied.released)
 }
 
 func (b *brakes) all() []*brake {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/checker/history"
 	"github.com/holdfastdb/holdfast/checker/verdict"
+	"github.com/holdfastdb/holdfast/internal/race"
 	"github.com/holdfastdb/holdfast/kv/env"
 	"github.com/holdfastdb/holdfast/kv/node"
 	"github.com/holdfastdb/holdfast/kv/server"
@@ -33,6 +34,9 @@ func smallPlan(faults ...plan.Fault) *plan.Plan {
 
 // executeWith runs a plan on a calm network. prepare may be nil.
 func executeWith(t *testing.T, p *plan.Plan, prepare func(*Run) *Activity) *Result {
+	if race.Enabled {
+		t.Skip("a run is too slow for the race detector, which sees the seeds of TestChaosInProcess instead")
+	}
 	return Execute(t, p, Options{Variant: &Variant{WarmUp: true, CacheBytes: 64 << 10, Tuning: server.Tuning{MemTableBytes: 64 << 10}}, Activity: prepare})
 }
 

@@ -39,7 +39,7 @@ func newKeyspace(r *Run) *Activity {
 	return &Activity{Finale: func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 		defer cancel()
-		n := r.Cluster.Leader(r.Cluster.Groups()[0])
+		n := r.Cluster.FirstLeader()
 		if n == nil {
 			return nil
 		}
@@ -142,6 +142,9 @@ func (k *keyspace) useManyKeys(n int) {
 		}
 		k.compare(reply, c.want, []string{c.command, c.args[0]})
 	}
+	if !k.ended {
+		k.node.cluster.run.Count("keys of large Redis commands compared", int64(n))
+	}
 }
 
 // versions returns the version of each key, or nil.
@@ -168,7 +171,7 @@ func (k *keyspace) wipe(ctx context.Context, how string, do func() bool) {
 		return
 	}
 	after := k.versions(ctx)
-	if after == nil {
+	if before == nil || after == nil {
 		return
 	}
 	for key, version := range after {

@@ -114,11 +114,16 @@ func awaitRelease(ctx context.Context, h prober, n *Node) {
 
 // heldMemory returns an error that describes memory which is charged without a reason, or nil.
 func heldMemory(gauges map[string]float64) error {
-	for _, series := range slices.Sorted(maps.Keys(gauges)) {
+	const clientMemory = "holdfast_client_memory_bytes"
+	all := slices.Sorted(maps.Keys(gauges))
+	if !slices.ContainsFunc(all, func(series string) bool { return strings.HasPrefix(series, clientMemory) }) {
+		return fmt.Errorf("%s is missing", clientMemory)
+	}
+	for _, series := range all {
 		labels, isQueue := strings.CutPrefix(series, "holdfast_peer_queued_bytes")
 		switch bytes := gauges[series]; {
 		case bytes == 0:
-		case strings.HasPrefix(series, "holdfast_client_memory_bytes"):
+		case strings.HasPrefix(series, clientMemory):
 			return fmt.Errorf("%s is %v", series, bytes)
 		case isQueue && gauges["holdfast_peer_queued_messages"+labels] == 0:
 			return fmt.Errorf("%s is %v although the queue is empty", series, bytes)

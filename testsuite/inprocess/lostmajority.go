@@ -112,7 +112,7 @@ func (l *lostMajority) chooseSurvivors() (nodes []*Node) {
 	statuses := l.run.Cluster.Statuses()
 	for _, st := range statuses {
 		n := l.run.Cluster.Node(int(st.Node))
-		if !n.everDamaged() && st.Refused == "" && slices.ContainsFunc(st.Groups, func(g *kvpb.GroupStatus) bool { return g.Applied > 0 }) {
+		if !n.isDamaged() && st.Refused == "" && slices.ContainsFunc(st.Groups, func(g *kvpb.GroupStatus) bool { return g.Applied > 0 }) {
 			nodes = append(nodes, n)
 		}
 	}

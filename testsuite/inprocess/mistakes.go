@@ -42,7 +42,7 @@ func (m *mistakes) attack(ctx context.Context) {
 	o := newOperator(r)
 	defer o.close()
 	for sleep.For(ctx, plan.Between(m.random, 0, 20*r.Plan.HealAt/requests)) {
-		n := r.Cluster.Leader(r.Cluster.Groups()[0])
+		n := r.Cluster.FirstLeader()
 		if n == nil || m.random.IntN(3) == 0 {
 			n = plan.Pick(m.random, r.Cluster.Nodes...)
 		}

@@ -73,7 +73,7 @@ func (m *monitoring) attack(ctx context.Context) {
 // finish requires that the members become ready, unless the plan may have left one without a role.
 func (m *monitoring) finish(ctx context.Context) error {
 	r := m.run
-	if slices.ContainsFunc(r.Plan.Faults, func(f plan.Fault) bool { return changes[f.Kind] != nil || f.Kind == plan.HangDisk }) {
+	if slices.ContainsFunc(r.Plan.Faults, func(f plan.Fault) bool { return f.Kind.Changes() || f.Kind == plan.HangDisk }) {
 		return nil
 	}
 	o := newOperator(r)
@@ -90,7 +90,7 @@ func (m *monitoring) finish(ctx context.Context) error {
 			}
 		}
 	}
-	if leader := r.Cluster.Leader(r.Cluster.Groups()[0]); leader != nil {
+	if leader := r.Cluster.FirstLeader(); leader != nil {
 		m.scrape(ctx, leader)
 		m.ask(ctx, o, leader)
 		m.listServices(ctx, o, leader)

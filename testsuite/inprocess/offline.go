@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"slices"
 
@@ -51,9 +50,6 @@ func newOfflineCheck(r *Run) *Activity {
 // index.
 func verifyData(files env.FS, node int, hashes map[position]uint64) error {
 	owner, err := datadir.ReadIdentity(files, DataDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the node's data was replaced by a recovery
-	}
 	if err != nil {
 		return err
 	}

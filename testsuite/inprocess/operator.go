@@ -55,7 +55,7 @@ func newOperator(r *Run) *operator {
 func (o *operator) insist(ctx context.Context, try func(ctx context.Context, leader *Node, c kvpb.ClusterClient) bool) bool {
 	c, timeout := o.run.Cluster, o.run.Plan.Settings.ElectionTimeout
 	for ok := ctx.Err() == nil; ok; ok = sleep.For(ctx, timeout/4) {
-		leader := c.Leader(c.Groups()[0])
+		leader := c.FirstLeader()
 		if leader == nil {
 			continue
 		}
@@ -125,23 +125,15 @@ func (f *fault) step(s plan.Step) bool {
 
 // request returns the request for a step, or nil while the node to add is down.
 func (f *fault) request(s plan.Step) *kvpb.ChangeMembersRequest {
-	req, id := new(kvpb.ChangeMembersRequest), uint64(s.Node)
-	switch s.Do {
-	case plan.Add:
-		n := f.Cluster.Node(s.Node)
-		st := n.Status()
-		if st == nil {
-			return nil
-		}
-		req.Change = &kvpb.ChangeMembersRequest_Add{Add: &kvpb.AddMember{Node: id, Address: n.Address(), AsLearner: s.Learner, Store: st.Store}}
-	case plan.Remove:
-		req.Change = &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: id}}
-	case plan.Promotion:
-		req.Change = &kvpb.ChangeMembersRequest_Promote{Promote: &kvpb.PromoteMember{Node: id}}
-	default:
-		req.Change = &kvpb.ChangeMembersRequest_Demote{Demote: &kvpb.DemoteMember{Node: id}}
+	if s.Do != plan.Add {
+		return s.Request("", 0)
 	}
-	return req
+	n := f.Cluster.Node(s.Node)
+	st := n.Status()
+	if st == nil {
+		return nil
+	}
+	return s.Request(n.Address(), st.Store)
 }
 
 func (f *fault) transfer(to int) bool {

@@ -250,7 +250,7 @@ func (p *permissions) restart(ctx context.Context) error {
 	r, s := p.run, p.run.Stream("permissions/restart")
 	n := plan.Pick(s, r.Cluster.Nodes...)
 	before := n.Status()
-	if p.admin.version == 0 || before.GetTableVersion() < p.admin.version || n.everDamaged() || planHas(r.Plan, plan.HangDisk) || losesMajority(r) {
+	if p.admin.version == 0 || before.GetTableVersion() < p.admin.version || n.isDamaged() || planHas(r.Plan, plan.HangDisk) || losesMajority(r) {
 		return nil
 	}
 	// The node stores the list in the background, which takes a few syncs.
@@ -275,12 +275,6 @@ func (p *permissions) restart(ctx context.Context) error {
 		_ = other.Start() // Start reports an error that no fault explains
 	}
 	return nil
-}
-
-func (n *Node) everDamaged() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.damaged
 }
 
 // dialUnlimited returns a Go client that has the default limits, whatever the plan has drawn.

@@ -86,20 +86,20 @@ func pause(f *fault) {
 	if p == nil {
 		return
 	}
-	release := f.node.brakes.apply(anyWork, 0)
+	defer f.node.brakes.release(f.node.brakes.apply(anyWork, 0))
 	p.net.SetPaused(true)
 	f.Hit(true)
 	sleep.For(p.alive, min(f.For, f.Plan.HealAt-f.Now()))
 	p.net.SetPaused(false)
-	release()
 }
 
 // slow returns a fault that delays a kind of work by Param units, or stalls it if unit is 0.
 func slow(work env.Lane, unit time.Duration) func(*fault) {
 	return func(f *fault) {
-		release := f.node.brakes.apply(work, time.Duration(f.Param)*unit)
+		b := f.node.brakes.apply(work, time.Duration(f.Param)*unit)
 		f.Wait()
-		f.AddEffects(release())
+		f.node.brakes.release(b)
+		f.AddEffects(b.hits.Load())
 	}
 }
 
@@ -109,11 +109,9 @@ func hang(f *fault) {
 	if f.Param == 1 {
 		lane = env.LaneApply
 	}
-	f.node.brakes.apply(lane, 0)
+	b := f.node.brakes.apply(lane, 0)
 	f.Wait()
-	for _, b := range f.node.brakes.all() {
-		f.AddEffects(b.hits.Load())
-	}
+	f.AddEffects(b.hits.Load())
 }
 
 func (f *fault) jump(sign int64) {

@@ -107,9 +107,13 @@ func (c *recovered) checkUsers(ctx context.Context) {
 		}
 	}
 	resp, err := c.admin.Access(ctx, &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_EXPORT})
-	if err == nil && resp.Code == kvpb.Code_OK && c.PKI != nil && !bytes.Equal(resp.List, users.Append(nil, newest.Users.Export())) {
+	if err != nil || resp.Code != kvpb.Code_OK || c.PKI == nil {
+		return
+	}
+	if !bytes.Equal(resp.List, users.Append(nil, newest.Users.Export())) {
 		c.old.violate("users", "the users are %v, but the survivors knew %+v", resp.Users, newest.Users)
 	}
+	c.run.Count("lists of users compared after a recovery", 1)
 }
 
 // checkOldClient requires that a client of the old cluster cannot use the new one. At the first
@@ -202,6 +206,7 @@ func (c *recovered) checkSessions(ctx context.Context) error {
 		if slices.Contains(c.old.sessions, id) {
 			c.old.violate("session-reused", "the old and the new cluster have both opened a session with the ID %d", id)
 		}
+		c.run.Count("sessions compared after a recovery", 1)
 	}
 	return nil
 }
@@ -292,6 +297,7 @@ func (c *recovered) checkRaises(ctx context.Context) error {
 		c.old.violate("retry", "a write got version %d, and its retry after %d raises of the versions gets %d",
 			first.Results[0].Version, raises, retry.Results[0].Version)
 	}
+	c.run.Count("retries after many raises of the versions", 1)
 	last, err := c.do(ctx, put())
 	if err == nil && last.Results[0].Version <= floor {
 		c.old.violate("version-reused", "a write gets version %d after the versions were raised above %d", last.Results[0].Version, floor)

@@ -3,9 +3,11 @@ package inprocess
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -41,7 +43,7 @@ func newRedisDialog(r *Run) *Activity {
 		return nil
 	}
 	return &Activity{Finale: func(ctx context.Context) error {
-		n := r.Cluster.Leader(r.Cluster.Groups()[0])
+		n := r.Cluster.FirstLeader()
 		if n == nil {
 			return nil
 		}
@@ -84,12 +86,17 @@ func (d *redisDialog) exchange(data []byte) (reply any) {
 	return reply
 }
 
-func (d *redisDialog) send(args ...string) any {
-	data := resp.AppendArray(nil, len(args))
+// appendCommand appends the encoding of a Redis command.
+func appendCommand(data []byte, args ...string) []byte {
+	data = resp.AppendArray(data, len(args))
 	for _, arg := range args {
 		data = resp.AppendBulk(data, arg)
 	}
-	reply := d.exchange(data)
+	return data
+}
+
+func (d *redisDialog) send(args ...string) any {
+	reply := d.exchange(appendCommand(nil, args...))
 	if !d.ended {
 		d.node.cluster.run.noteRedisReply(args[0], reply)
 	}
@@ -281,5 +288,11 @@ func (d *redisDialog) leave() {
 		want = "OK"
 	}
 	d.compare(d.exchange([]byte(last)), want, []string{last})
-	d.compare(d.send("PING"), "the end of the connection", []string{last, "PING"})
+	if d.ended {
+		return
+	}
+	// The deadline of the last exchange still applies.
+	if reply, err := resp.ReadReply(d.in); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		d.node.violate(OracleRedisDialog, "reply", "does not close the connection after %q: the next reply is %v, %v", last, reply, err)
+	}
 }

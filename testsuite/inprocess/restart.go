@@ -56,7 +56,7 @@ func newRestart(r *Run) *Activity {
 // sendIncrements sends increments without waiting for replies, until the connection has ended. Its
 // pauses grow, since a node may take seconds to transfer its leaderships.
 func sendIncrements(ctx context.Context, conn net.Conn, write time.Duration) {
-	command := resp.AppendBulk(resp.AppendBulk(resp.AppendArray(nil, 2), "INCR"), restartKey)
+	command := appendCommand(nil, "INCR", restartKey)
 	for pause := write / 8; sleep.For(ctx, pause); pause += pause / 32 {
 		if _, err := conn.Write(command); err != nil {
 			return

@@ -12,7 +12,6 @@ import (
 	"github.com/holdfastdb/holdfast/checker/verdict"
 	"github.com/holdfastdb/holdfast/kv/client"
 	"github.com/holdfastdb/holdfast/kv/kvpb"
-	"github.com/holdfastdb/holdfast/kv/placement"
 	"github.com/holdfastdb/holdfast/kv/secure"
 	"github.com/holdfastdb/holdfast/testsuite/clients"
 	"github.com/holdfastdb/holdfast/testsuite/plan"
@@ -70,7 +69,7 @@ func newRestoration(r *Run) *Activity {
 
 // restoreUsers copies the users of the run's cluster to a node of a new one, and compares them.
 func restoreUsers(ctx context.Context, r *Run, n *Node, operator *Client) error {
-	export, source := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_EXPORT}, r.Cluster.Leader(placement.MetaGroup)
+	export, source := &kvpb.AccessRequest{Action: kvpb.AccessAction_ACCESS_EXPORT}, r.Cluster.FirstLeader()
 	if source == nil {
 		return errors.New("the old cluster has no driver")
 	}

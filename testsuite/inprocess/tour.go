@@ -134,11 +134,6 @@ func (t *tour) newVisitor(ctx context.Context, who access.Principal, stream stri
 	return v
 }
 
-func (v *visitor) depart() {
-	v.leave()
-	v.background.Wait()
-}
-
 // perform executes an action that lacks the permission with the number flaw. It reports whether the
 // action needs that many.
 func (v *visitor) perform(a action, flaw int) bool {

@@ -88,8 +88,7 @@ func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd,
 		}
 	})
 	v.lasts, v.leave = context.WithCancel(ctx)
-	defer v.background.Wait()
-	defer v.leave()
+	defer v.depart()
 	actions, err := connect(v)
 	waiting := waitingActions(actions)
 	for ; err == nil && calls > 0 && sleep.For(v.lasts, time.Duration(s.Int64N(int64(2*pause)+1))); calls-- {
@@ -103,6 +102,12 @@ func (p *permissions) visit(ctx context.Context, s *rand.Rand, connect frontEnd,
 			}
 		})
 	}
+}
+
+// depart ends the visit, and waits until the visitor's connection and watches are closed.
+func (v *visitor) depart() {
+	v.leave()
+	v.background.Wait()
 }
 
 func (v *visitor) hasPassword() bool { return passwordHashes[v.who.Secret] != nil }

@@ -112,16 +112,23 @@ func (g *grpcVisitor) list(ctx context.Context, form rangeForm) {
 
 func (g *grpcVisitor) follow(ctx context.Context, c *guardedCall, spec watchSpec) {
 	stream, err := g.kv.Watch(ctx, &kvpb.WatchRequest{Keys: spec.keys, Prefix: spec.prefix, State: spec.state})
+	followStream(g.visitor, c, stream, err, (*kvpb.WatchResponse).GetEvents)
+}
+
+// followStream checks whether a watch was allowed, and the keys of its events, until it ends. err
+// is the result of opening the stream.
+func followStream[R any, E interface{ GetKey() []byte }](v *visitor, c *guardedCall, stream grpc.ServerStreamingClient[R], err error, events func(*R) []E) {
 	for first := true; err == nil; first = false {
-		var resp *kvpb.WatchResponse
-		if resp, err = stream.Recv(); first && err == nil {
-			g.judge(c, admitted)
+		var resp *R
+		resp, err = stream.Recv()
+		if first && err == nil {
+			v.judge(c, admitted)
 		}
-		for _, e := range resp.GetEvents() {
-			g.received(c, e.Key)
+		for _, e := range events(resp) {
+			v.received(c, e.GetKey())
 		}
 	}
-	g.judge(c, admissionOf(err))
+	v.judge(c, admissionOf(err))
 }
 
 // operatorCalls call the Cluster service, with requests that change nothing if they are allowed.

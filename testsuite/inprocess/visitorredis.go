@@ -101,10 +101,7 @@ func redisAdmission(reply any) admission {
 func (r *redisVisitor) send(commands ...guardedCommand) (replies []any) {
 	var data []byte
 	for _, c := range commands {
-		data = resp.AppendArray(data, len(c.args))
-		for _, arg := range c.args {
-			data = resp.AppendBulk(data, arg)
-		}
+		data = appendCommand(data, c.args...)
 	}
 	err := r.conn.SetDeadline(time.Now().Add(2 * time.Second))
 	if err == nil {
@@ -278,6 +275,7 @@ func (r *redisVisitor) useScripts(context.Context) {
 		if redisAdmission(r.send(guardedCommand{args: []string{"EVALSHA", other.value.(string), "0"}})[0]) == admitted {
 			r.violate("leak", "%v ran a script that %v has loaded", r.who.Name, other.owner)
 		}
+		r.run.Count("scripts of other users tried", 1)
 	}
 	if sha, ok := r.send(guardedCommand{args: []string{"SCRIPT", "LOAD", fmt.Sprint("return ", r.keys.Add(1))}})[0].([]byte); ok {
 		r.leaveBehind("script", string(sha))
@@ -290,8 +288,11 @@ func (r *redisVisitor) useCursors(context.Context) {
 		page, _ = r.send(guardedCommand{args: []string{"SCAN", cursor, "MATCH", guardedZones[0] + "*", "COUNT", "1"}})[0].([]any)
 		return page
 	}
-	if other, found := r.foreign("cursor"); found && other.node == r.node && scan(other.value.(string)) != nil {
-		r.violate("leak", "%v continued a scan of %v", r.who.Name, other.owner)
+	if other, found := r.foreign("cursor"); found && other.node == r.node {
+		if scan(other.value.(string)) != nil {
+			r.violate("leak", "%v continued a scan of %v", r.who.Name, other.owner)
+		}
+		r.run.Count("cursors of other users tried", 1)
 	}
 	if page := scan("0"); len(page) == 2 {
 		if cursor, _ := page[0].([]byte); string(cursor) != "0" {

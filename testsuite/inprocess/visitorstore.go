@@ -169,16 +169,7 @@ func (s *storeVisitor) deleteRange(ctx context.Context, form rangeForm) {
 
 func (s *storeVisitor) follow(ctx context.Context, c *guardedCall, spec watchSpec) {
 	stream, err := s.store.Watch(ctx, &storepb.WatchRequest{Keys: spec.keys, Prefix: spec.prefix, InitialState: spec.state})
-	for first := true; err == nil; first = false {
-		var resp *storepb.WatchResponse
-		if resp, err = stream.Recv(); first && err == nil {
-			s.judge(c, admitted)
-		}
-		for _, e := range resp.GetEvents() {
-			s.received(c, e.Key)
-		}
-	}
-	s.judge(c, admissionOf(err))
+	followStream(s.visitor, c, stream, err, (*storepb.WatchResponse).GetEvents)
 }
 
 var mayLease = access.Need{Permission: access.Leases}

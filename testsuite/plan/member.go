@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"github.com/holdfastdb/holdfast/kv/kvpb"
 )
 
 // Changes of members of an unsharded cluster are retried until they are done or everything is
@@ -113,6 +115,24 @@ type Step struct {
 	Learner bool
 	// After is the delay before the step.
 	After time.Duration
+}
+
+// Request returns the request for a step other than Transfer. Only Add uses the node's address and
+// the number of its log.
+func (s Step) Request(address string, store uint64) *kvpb.ChangeMembersRequest {
+	req, node := new(kvpb.ChangeMembersRequest), uint64(s.Node)
+	switch s.Do {
+	case Add:
+		req.Change = &kvpb.ChangeMembersRequest_Add{Add: &kvpb.AddMember{Node: node, Address: address, AsLearner: s.Learner, Store: store}}
+	case Remove:
+		req.Change = &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: node}}
+	case Promotion:
+		req.Change = &kvpb.ChangeMembersRequest_Promote{Promote: &kvpb.PromoteMember{Node: node}}
+	case Demotion:
+		req.Change = &kvpb.ChangeMembersRequest_Demote{Demote: &kvpb.DemoteMember{Node: node}}
+	case Transfer:
+	}
+	return req
 }
 
 // Action is what an operator requests.

@@ -91,27 +91,16 @@ func (t *task) permitted() bool {
 }
 
 func (t *task) send(leader int, attempt uint64) {
-	s, n := &t.steps[0], uint64(t.steps[0].Node)
-	req := new(kvpb.ChangeMembersRequest)
-	switch s.Do {
-	case plan.Transfer:
+	s := &t.steps[0]
+	if s.Do == plan.Transfer {
 		t.transfer(leader, attempt)
 		return
-	case plan.Add:
-		store := t.cluster.Store(s.Node)
-		if store == 0 {
-			return // down: its log cannot be named
-		}
-		req.Change = &kvpb.ChangeMembersRequest_Add{Add: &kvpb.AddMember{
-			Node: n, Address: fmt.Sprintf("node-%d:1", n), AsLearner: s.Learner, Store: store,
-		}}
-	case plan.Remove:
-		req.Change = &kvpb.ChangeMembersRequest_Remove{Remove: &kvpb.RemoveMember{Node: n}}
-	case plan.Promotion:
-		req.Change = &kvpb.ChangeMembersRequest_Promote{Promote: &kvpb.PromoteMember{Node: n}}
-	case plan.Demotion:
-		req.Change = &kvpb.ChangeMembersRequest_Demote{Demote: &kvpb.DemoteMember{Node: n}}
 	}
+	store := t.cluster.Store(s.Node)
+	if s.Do == plan.Add && store == 0 {
+		return // down: its log cannot be named
+	}
+	req := s.Request(fmt.Sprintf("node-%d:1", s.Node), store)
 	t.cluster.ChangeMembers(leader, req, func(resp *kvpb.ChangeMembersResponse) {
 		if resp.Code == kvpb.Code_OK && resp.Done {
 			t.finish(s)
