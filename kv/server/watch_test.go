@@ -146,6 +146,7 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 	for id := range c.members {
 		c.start(id, true)
 	}
+	c.awaitLevel()
 	cl := c.connect()
 	put := func(key, value string) {
 		_, err := cl.Put(t.Context(), []byte(key), []byte(value))
@@ -153,9 +154,14 @@ func TestWatchesThroughAnyNode(t *testing.T) {
 	}
 	quiet, err := c.clients[3].Watch(t.Context(), &kvpb.WatchRequest{})
 	require.NoError(t, err)
-	begun, err := quiet.Recv()
-	require.NoError(t, err)
-	require.Empty(t, begun.Events)
+	// While a partition has no leader yet, the others already report progress. Such a token would
+	// resume that partition with a reset.
+	var begun *kvpb.WatchResponse
+	for !begun.GetSynced() {
+		begun, err = quiet.Recv()
+		require.NoError(t, err)
+		require.Empty(t, begun.Events)
+	}
 	put("a", "1")
 	resumed, err := c.clients[1].Watch(t.Context(), &kvpb.WatchRequest{Token: begun.Token})
 	require.NoError(t, err)
